@@ -51,10 +51,9 @@ const ROOMS: readonly Room[] = [
   ...folders('runtime/net runtime/codec runtime/lanes runtime/paths', ANYTHING),
   ...folders('runtime/modules runtime/offload runtime/watchdog runtime/store runtime/threads runtime/hub', ANYTHING),
   ...folders('api hosting', NOTHING),
-  room('index', /^packages\/actors\/src\/persistent\/index\.ts$/, ANYTHING),
-  ...folders('persistent', NOTHING, true),
+  room('persistent', /^packages\/actors\/src\/persistent\/(?!index\.ts)/, /^croner$/, true),
   ...folders('system http', ANYTHING),
-  room('index', /^packages\/actors\/src\/[\w-]+\.ts$/, ANYTHING),
+  room('index', /^packages\/actors\/src\/([\w-]+|persistent\/index)\.ts$/, ANYTHING),
   ...folders('metrics nats inspect command', ANYTHING),
   ...folders('testing', ANYTHING),
 

@@ -520,6 +520,12 @@ const persistence: Package = {
   of: 'actors/persistent',
   sections: [
     {
+      title: 'Persistent actors',
+      text: 'From `@troupe/actors/persistent`. The guides are [persistence.md](persistence.md) and [reminders.md](reminders.md).',
+      whole: ['persistent', 'rows', 'Rows', 'RowRange', 'remind', 'Reminder', 'keysOf', 'KeysOptions', 'StoredKey'],
+      rows: ['forget', 'fencingToken', 'RowId', 'When', 'ReminderOptions'],
+    },
+    {
       title: 'Stores',
       text: 'From `@troupe/actors/persistent`. The guide is [stores.md](stores.md).',
       whole: ['sqlite', 'postgres', 'PostgresOptions', 'StoreHealth'],

@@ -54,6 +54,13 @@ export interface EventKind<Data> {
   on(system: Pick<Scope, 'channel'>, of: AnyRef, listener: (data: Data) => void): Stop
 }
 
+/** The store of each durable event that a module has declared on this thread. */
+const durableStores = new Map<string, EventStore>()
+/** Returns the store of the durable event with this name, for events that a persistent actor has yet to publish. */
+export function eventStoreOf(name: string): EventStore | undefined {
+  return durableStores.get(name)
+}
+
 /** The delay before a subscription made with `on` retries an actor that it could not reach. */
 const RETRY_DELAY_MS = 1_000
 
@@ -65,6 +72,7 @@ export function event<Data = void>(name: string, options: EventOptions = {}): Ev
   if (typeof name !== 'string' || name === '')
     throw new InvalidCall(`event: the name must be a string that is not empty, and not ${describeValue(name)}`)
   const durable = storeOf(name, options)
+  if (durable !== undefined) durableStores.set(name, durable)
   const checkRef = (of: AnyRef): ActorRef => {
     const ref: unknown = of
     if (ref instanceof ActorRef) return ref

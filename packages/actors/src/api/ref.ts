@@ -62,6 +62,12 @@ export interface AskOptions {
   signal?: AbortSignal | undefined
   /** The identity that handlers see as `ctx.caller`: `ref.with({ caller: user({ name: 'ann' }) })`. @default none */
   caller?: Identity | undefined
+  /**
+   * Makes a persistent actor run the call once. For 7 days, a call of the same handler with this key gets the first
+   * answer. `with` throws InvalidCall if the actor is not persistent.
+   * @default none
+   */
+  idempotencyKey?: string | undefined
 }
 
 /**

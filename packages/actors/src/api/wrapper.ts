@@ -16,6 +16,7 @@ import {
   type HandlerOptions,
   INNER,
   OWN,
+  persistence,
   remake,
   remaking,
   source,
@@ -191,6 +192,10 @@ function checkWrappable(name: string, inner: BehaviorValue): void {
   if (isHosted(inner))
     throw new InvalidCall(
       `${name}(…): '${inner.name}' has a host already, and cannot be wrapped; wrap the behavior first, and host the result: replicated(${name}(…))`,
+    )
+  if (persistence in inner)
+    throw new InvalidCall(
+      `${name}(…): '${inner.name}' is persistent, and cannot be wrapped; wrap the behavior first: persistent(${name}(…))`,
     )
   // A pool's router forwards each call, so a wrapper around it would never see a result.
   if (isDispatcher(inner))

@@ -9,6 +9,7 @@ import {
   type BehaviorValue,
   checkOptionKeys,
   define,
+  persistence,
   remake,
   remaking,
   source,
@@ -130,6 +131,10 @@ export function hostedAs<Options>(
     }
     if (inner?.[source] === undefined)
       throw new InvalidCall(`${name}(…): the first argument must be a behavior, made by behavior() or a wrapper`)
+    if (persistence in inner)
+      throw new InvalidCall(
+        `${name}(…): '${inner.name}' keeps its state in a store, so it needs no ${name}(…); spawn sharded(persistent(…)), or singleton(persistent(…))`,
+      )
     const value: HostedValue & BehaviorValue = {
       ...inner,
       name: `${name}(${inner.name})`,
@@ -192,7 +197,24 @@ export function keyed<B extends AnyBehavior>(
   const { core, cell } = receiver(by)
   const protocolOf = (value: AnyBehavior): Protocol => core.behaviors.protocolOf(value as unknown as BehaviorValue)
   const gateways = core.groups.get(protocolOf(gateway), group)
-  return new KeyedRefs(gateways, protocolOf(behavior), cell) as unknown as Keyed<B>
+  const refs = new KeyedRefs(gateways, protocolOf(behavior), cell)
+  ;(behavior as unknown as BehaviorValue)[persistence]?.register(by as never, refs as never)
+  return refs as unknown as Keyed<B>
+}
+
+/**
+ * Returns `cart` for `persistent(cart)`, and undefined for a behavior that is not persistent. The store files a key
+ * under the name of its group, so a host should use this name by default.
+ */
+export function persistentName(behavior: AnyBehavior): string | undefined {
+  return (behavior as unknown as BehaviorValue | undefined)?.[persistence]?.name
+}
+/**
+ * If the behavior is persistent, opens this node's store. A host awaits it before it runs keys on a node. Waits while
+ * the database is down. Rejects if the system has no store, or another one than the other nodes.
+ */
+export async function openStoreFor(by: Sends, behavior: AnyBehavior): Promise<void> {
+  await (behavior as unknown as BehaviorValue)[persistence]?.openStore(by as never)
 }
 
 /**

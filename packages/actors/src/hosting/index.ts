@@ -10,6 +10,8 @@ export {
   intake,
   keyed,
   openHosted,
+  openStoreFor,
+  persistentName,
   remainingTime,
   /** @deprecated Use `remainingTime`. */
   remainingTime as patience,
@@ -28,7 +30,7 @@ export {
   localNodeOf,
   simulatedTime,
 } from './detached.ts'
-export { FLUSH, isWorking, stopIfIdle, stopsLast, watchAs } from './lifetime.ts'
+export { FLUSH, isWorking, PASSIVATE_IF_IDLE, stopIfIdle, stopsLast, watchAs } from './lifetime.ts'
 export type { SimulatedTime } from '../core/platform.ts'
 export {
   announce,

@@ -9,7 +9,7 @@ import type { RoutedRef } from '../core/actors/keyed-ref.ts'
 import { hasWork } from '../core/supervision/idle.ts'
 import { receiver, type Sends } from './host.ts'
 
-export { FLUSH } from '../core/behaviors/built-in.ts'
+export { FLUSH, PASSIVATE_IF_IDLE } from '../core/behaviors/built-in.ts'
 
 /**
  * True if an actor has work in progress: messages, pipes, offloaded runs, goroutines, event subscribers, pending

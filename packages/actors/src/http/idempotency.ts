@@ -6,13 +6,14 @@
 // - A call that has not run is forgotten, so that it can be retried.
 // - No key is forgotten early. When no more keys fit, new ones are refused.
 // - A retry that is unknown here may have run at another gateway, or before a restart, so it is in doubt. Only
-//   replicated actors can resolve that (keys.ts).
+//   replicated and persistent actors can resolve that (keys.ts).
 import { RecentKeys } from '../hosting/recent-keys.ts'
 import { type HttpAnswer, isStream } from './answer.ts'
 import type { CallInput } from './arguments.ts'
 import { Denied } from './problem.ts'
 
-const KEY_TTL_MS = 300_000
+/** How long a call is remembered by its Idempotency-Key. */
+export const KEY_TTL_MS = 300_000
 const MAX_ANSWERS = 10_000
 /**
  * How many cached responses above MAX_ANSWERS are evicted at once. A Map finds its first entry slowly after many

@@ -65,6 +65,7 @@ const TRANSIENT_ERRORS = new Map([
   ['thread-lost', 'the thread of the actor was lost'],
   ['node-lost', 'the node of the actor was lost'],
   ['move-in-doubt', 'the actor is moving to a node that cannot be reached'],
+  ['not-stored', 'the call could not be stored'],
   ['no-quorum', 'too few replicas of the actor answer'],
   ['not-begun', 'the actor has no state yet'],
   ['group-refused', 'the replicas of the actor cannot take this call now'],

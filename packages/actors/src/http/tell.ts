@@ -4,7 +4,7 @@
 // - A message that is rejected, as by a full mailbox, is reported to its caller. Only an ask learns of its rejection,
 //   so a message that might be rejected is sent as an ask, and the reply is discarded.
 // - A caller that waits for each 202 has its tells handled in order, even through different gateways.
-// - The 202 does not wait for the handler.
+// - The 202 does not wait for the handler, unless the actor is persistent: then it says that the turn is stored.
 import { randomUUID } from 'node:crypto'
 import { type CallKey, RoutedRef } from '../core/actors/keyed-ref.ts'
 import type { ActorRef } from '../core/actors/ref.ts'
@@ -37,7 +37,9 @@ export async function deliver(core: Core, { ref, handler, who }: AuthorizedReque
   const { name, isRead } = handler!
   const { args, timeoutMs } = tell
   if (ref instanceof RoutedRef && ref.remembers && !isRead) {
-    const key: CallKey = { ...(tell.key ?? { key: randomUUID(), age: undefined }), isTell: true }
+    // No caller can repeat a key that is made up here, so a persistent actor need not store it.
+    const madeUp = (): CallKey => ({ key: randomUUID(), age: undefined, ...(ref.isPersistent && { keepMs: 0 }) })
+    const key: CallKey = { ...(tell.key ?? madeUp()), isTell: true }
     const to = ref.with({ deadline: timeoutMs, caller: who }) as RoutedRef
     return await to.askUnder(key, name, args).then(discardReply, rethrowUnlessRan)
   }

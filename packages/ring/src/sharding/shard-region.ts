@@ -13,10 +13,20 @@ import {
   type Later,
   NameTaken,
   type Ref,
+  SpawnFailed,
   SystemClosed,
   thread,
 } from '@troupe/actors'
-import { composed, expendable, findOrSpawn, sites, spawnRoot, spawnOnWorker } from '@troupe/actors/hosting'
+import {
+  composed,
+  expendable,
+  findOrSpawn,
+  openStoreFor,
+  persistentName,
+  sites,
+  spawnRoot,
+  spawnOnWorker,
+} from '@troupe/actors/hosting'
 import { describeConflict, type GroupWire, groupOf, type GroupSettings, regionName } from './group.ts'
 import { shard } from './shard.ts'
 import { type Shard, shardCoordinator, type ShardCoordinator } from './shard-coordinator.ts'
@@ -60,9 +70,11 @@ export const shardRegion = composed<GroupSettings, Behavior<[], State, Handlers>
     checkpoint: 'turn',
     upgrade: (_from, old: State) => old,
     started(ctx, why) {
-      if (why === 'moved') return
+      if (why === 'moved') return undefined
       if (ctx.state.node === '') ctx.state.node = sites(ctx)[0]!.id
       ctx.self.tell.seek!()
+      // a node without the group's store must get no shards, even if it has the code
+      return why === 'spawned' && persistentName(inner) !== undefined ? openStoreFor(ctx, inner) : undefined
     },
     handlers: {
       /** Joins the group's coordinator, and spawns it first if there is none. */
@@ -129,10 +141,16 @@ async function wasSpawned(spawned: Promise<unknown>): Promise<boolean> {
   try {
     await spawned
   } catch (error) {
-    if (error instanceof BehaviorUnavailable) return false
+    if (error instanceof BehaviorUnavailable || lacksStore(error)) return false
     if (!(error instanceof NameTaken)) throw error
   }
   return true
+}
+
+/** True if a region could not start because its node has no store, or one that it cannot use. */
+function lacksStore(error: unknown): boolean {
+  const { code } = (error instanceof SpawnFailed ? Object(error.cause) : {}) as { readonly code?: unknown }
+  return code === 'invalid-call' || code === 'store-unusable'
 }
 
 /** Replies to the callers that wait in `opened`. Stops the region if its settings conflict with `other`. */

@@ -14,6 +14,7 @@ import {
   type Later,
   type Ref,
   Refusal,
+  type Timer,
 } from '@troupe/actors'
 import {
   stopOrphans,
@@ -25,6 +26,8 @@ import {
   isHosted,
   isWorking,
   keyed,
+  PASSIVATE_IF_IDLE,
+  persistentName,
   registerRouter,
   sites,
   stopIfIdle,
@@ -63,6 +66,8 @@ interface State extends Colocation, HostNaming, SingletonStart {
    */
   maker: Ref<ShardCoordinator> | undefined
   seenTells?: SeenTells
+  /** For a persistent group: the timer that looks for idle actors. It runs only while the shard has actors. */
+  idleTimer?: Timer | undefined
 }
 type ShardStateWire = Omit<State, 'live'> & {
   live: (Pick<KeyedActor, 'child' | 'isHosted' | 'resting' | 'used' | 'ending'> & { isNamed?: boolean; key: string })[]
@@ -114,7 +119,7 @@ export const shard = composed<GroupSettings, ShardBehavior>(import.meta, 'shard'
       unpipe(ctx)
       return ctx.self.tell.gather!()
     }
-    if (settings.idle < Infinity) ctx.every(Math.max(1, settings.idle / 2), 'sweep')
+    if (persistentName(inner) === undefined) startIdleTimer(ctx, settings)
     if (settings.isSingleton) scheduleStarts(ctx)
     if (why === 'spawned') return ctx.watch(ctx.state.maker!, 'abandoned')
     // the shard restarted without its records: stop its former actors on other threads, so that no key gets two
@@ -122,7 +127,9 @@ export const shard = composed<GroupSettings, ShardBehavior>(import.meta, 'shard'
   },
   handlers: {
     route: (ctx, key, method, ...args) =>
-      method === FLUSH ? undefined : send(ctx, inner, settings, key, ({ child }) => handOver(ctx, child, method, args)),
+      method === FLUSH
+        ? flushed(ctx, settings, key, args[0])
+        : send(ctx, inner, settings, key, ({ child }) => handOver(ctx, child, method, args)),
     /**
      * Forwards a tell that is numbered for deduplication, and replies when the key's actor has it. That may take long
      * for a replicated actor, so the reply is deferred.
@@ -268,7 +275,19 @@ async function startSingleton(ctx: Ctx, inner: AnyBehavior, settings: GroupSetti
   if (!live.has(SINGLETON_KEY)) spawnActor(ctx, inner, settings, SINGLETON_KEY)
 }
 
+function startIdleTimer(ctx: Ctx, { idle }: GroupSettings): Timer | undefined {
+  return idle < Infinity ? ctx.every(Math.max(1, idle / 2), 'sweep') : undefined
+}
+/** Handles a `FLUSH`, with which a key's actor may ask to be passivated before its idle time is over. */
+function flushed(ctx: Ctx, { isSingleton }: GroupSettings, key: string, request: unknown): void {
+  const actor = request === PASSIVATE_IF_IDLE && !isSingleton ? ctx.state.live.get(key) : undefined
+  if (actor?.ending === false && actor.waiting === 0) passivate(ctx, key, actor)
+}
 function passivateIdle(ctx: Ctx, { idle }: GroupSettings): void {
+  if (ctx.state.live.size === 0 && ctx.state.idleTimer !== undefined) {
+    ctx.cancel(ctx.state.idleTimer)
+    ctx.state.idleTimer = undefined
+  }
   const now = ctx.now()
   for (const [key, actor] of ctx.state.live) {
     if (actor.ending) continue
@@ -319,6 +338,7 @@ function spawnActor(ctx: Ctx, inner: AnyBehavior, settings: GroupSettings, key: 
     throw new InvalidCall(`singleton '${settings.group}': it has no other keys`)
   const actor = isHosted(inner) ? hostActor(ctx, inner, settings, key) : spawnChild(ctx, inner, settings, key)
   ctx.state.live.set(key, actor)
+  if (persistentName(inner) !== undefined) ctx.state.idleTimer ??= startIdleTimer(ctx, settings)
   return actor
 }
 /**

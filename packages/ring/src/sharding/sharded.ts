@@ -14,7 +14,18 @@ import {
   type Ref,
   type SpawnOptions,
 } from '@troupe/actors'
-import { findOrSpawn, hosted, isHosted, keyed, type Opener, type Site, sites, spawnRoot } from '@troupe/actors/hosting'
+import {
+  findOrSpawn,
+  hosted,
+  isHosted,
+  keyed,
+  type Opener,
+  openStoreFor,
+  persistentName,
+  type Site,
+  sites,
+  spawnRoot,
+} from '@troupe/actors/hosting'
 import { isAvailable, openAvailableGroup } from '../available/available.ts'
 import { hasCheckpoint } from './passivation.ts'
 import { type CacheSpec, readCache } from './read-cache.ts'
@@ -28,21 +39,25 @@ import type { TableCopy } from './shard-coordinator.ts'
  */
 export interface ShardOptions {
   /**
-   * The name of the group. `system.spawn` with the same name finds the same group, on all nodes.
+   * The name of the group. `system.spawn` with the same name finds the same group, on all nodes. A store files
+   * the keys of a persistent group under this name.
    * @default the name of the behavior
    */
   name?: string
   /** How many shards the group has, 1 to 4,096. It cannot be changed later. @default 64 */
   shards?: number
   /**
-   * After how many ms without a message an actor ends. Its state ends with it, unless the behavior has a `checkpoint`.
-   * The next message starts the actor again.
-   * @default never
+   * After how many ms without a message an actor ends. Its state ends with it, unless the behavior is persistent or
+   * has a `checkpoint`. The next message starts the actor again.
+   * @default never; 60,000 for a persistent behavior
    */
   idle?: number
   /** An actor of `shardTable` that receives the owning node of each shard, before any shard moves. @default none */
   table?: Ref<TableCopy>
 }
+
+/** After how many ms without a message a persistent actor leaves memory, by default. */
+const PERSISTENT_IDLE_MS = 60_000
 
 /**
  * Makes a group of actors from a behavior, one for each key: `const buckets = await system.spawn(sharded(bucket, {
@@ -53,7 +68,9 @@ export function sharded<I extends unknown[], S, H>(
   b: Behavior<I, S, H>,
   ...options: [] extends I ? [options?: ShardOptions & { init?: I[0] }] : [options: ShardOptions & { init: I[0] }]
 ): Hosted<Keyed<Behavior<I, S, H>>> {
-  const { name = b?.name, shards = 64, idle = Infinity, init, table, ...others } = options[0] ?? {}
+  const storedName = persistentName(b)
+  const defaultIdle = storedName === undefined ? Infinity : PERSISTENT_IDLE_MS
+  const { name = storedName ?? b?.name, shards = 64, idle = defaultIdle, init, table, ...others } = options[0] ?? {}
   const isAvailableBehavior = typeof b === 'object' && isAvailable(b)
   if (isHosted(b) && b.name === undefined)
     throw new InvalidCall('sharded(…): this is a sharded group already: pass the behavior itself')
@@ -113,6 +130,7 @@ export async function openGroup(
 ): Promise<Keyed<AnyBehavior>> {
   const { group } = settings
   const [{ id }] = sites(system) as [Site]
+  if (persistentName(inner) !== undefined) await openStoreFor(system, inner)
   const region = await findOrSpawnRegion(system, inner, settings, id)
   const requested = groupOf(inner, settings)
   const other = await region.with({ deadline: Infinity }).ask.opened(requested)

@@ -3,7 +3,7 @@
 // It is the only key of a sharded group with one shard, which keeps it running (singleton-start.ts). So it moves, and
 // is fenced off in a split network, like the actor of any key.
 import { type Behavior, type Hosted, InvalidCall, type Ref } from '@troupe/actors'
-import { describeUnknownOption, hosted, isHosted, openHosted } from '@troupe/actors/hosting'
+import { describeUnknownOption, hosted, isHosted, openHosted, persistentName } from '@troupe/actors/hosting'
 import { isAvailable } from '../available/available.ts'
 import { openGroup } from './sharded.ts'
 import { SINGLETON_KEY } from './singleton-start.ts'
@@ -34,7 +34,7 @@ export function singleton<I extends unknown[], S, H>(
     throw new InvalidCall('singleton(…): the first argument must be a behavior, made by behavior() or a wrapper')
   if (name !== undefined && (typeof name !== 'string' || name === ''))
     throw new InvalidCall('singleton: the name must be a string that is not empty')
-  const group = name ?? b.name
+  const group = name ?? persistentName(b) ?? b.name
   const invalid = (why: string): InvalidCall => new InvalidCall(`singleton '${group}': ${why}`)
   const unknownOption = describeUnknownOption(options[0] ?? {}, ['name', 'init'])
   if (unknownOption !== undefined) throw invalid(unknownOption)

@@ -5,7 +5,7 @@
 // - Beyond MAX_DISTINCT_LETTERS in a slice, further dead letters are counted by reason only.
 // - Internal messages that a package retries are not reported once their receiver has stopped. Users read dead letters
 //   to find their own lost messages.
-import { handlerIn, isRetriedFeedMethod } from '../behaviors/built-in.ts'
+import { handlerIn, isRetriedMethod } from '../behaviors/built-in.ts'
 import type { ActorId } from '../errors.ts'
 import type { Platform } from '../platform.ts'
 
@@ -58,7 +58,7 @@ export function expendable(behavior: string, methods: readonly string[]): void {
   expendables.set(behavior, new Set(methods))
 }
 function isReported({ to, method, reason }: DeadLetter): boolean {
-  if (isRetriedFeedMethod(method)) return false
+  if (isRetriedMethod(method)) return false
   if (reason !== 'stopped' && reason !== 'lost') return true
   const name = to.slice(0, to.lastIndexOf('#'))
   const outer = name.endsWith(')') ? name.slice(0, name.indexOf('(')) : name

@@ -1,16 +1,19 @@
-// Decides whether an actor's outgoing message must be held back. Three things can hold it:
+// Decides whether an actor's outgoing message must be held back. Four things can hold it:
 // - Recorder: a host runs the actor's turns and performs their effects. Nothing is sent, and a turn cannot wait.
 // - Outbox: the turn ends with a checkpoint, which must be written first.
+// - Transaction: the actor is persistent, and its turn must be stored first. An ask does not flush this outbox.
 // - Fence: the actor has just moved here, and its earlier messages to the same target must arrive first.
 //
-// Invariant: no message overtakes an earlier one of the same actor. `extra.holds` lets other actors skip these checks.
+// Invariant: no message overtakes an earlier one of the same actor, except that the asks of a persistent actor overtake
+// the tells of their own turn. `extra.holds` lets other actors skip these checks.
 import type { Address } from './address.ts'
+import { TroupeError } from '../errors.ts'
 import type { AskAnswer, LiveActor, SenderFenceView, ActorOutbox } from './live-actor.ts'
 import type { ActorThread } from './thread.ts'
 
-/** Returns the actor's outbox if its outgoing messages must wait for a checkpoint now. */
+/** Returns the actor's outbox if its outgoing messages must wait for a checkpoint or a commit now. */
 export function outboxOf(owner: LiveActor | undefined): ActorOutbox | undefined {
-  const outbox = owner?.extra?.checkpoint?.outbox
+  const outbox = owner?.extra?.checkpoint?.outbox ?? owner?.extra?.transactions?.outbox
   return outbox?.open === true ? outbox : undefined
 }
 /**
@@ -39,10 +42,18 @@ export function reply(owner: LiveActor | undefined, core: ActorThread, to: [numb
   const recorder = owner?.extra?.recorded
   if (recorder !== undefined) return recorder.reply(thread, number, answer)
   if (thread < 0) return
-  if ('error' in answer) return send(owner, 0, () => core.failTo(thread, number, answer.error))
-  if (outboxOf(owner) === undefined) return core.replyTo(thread, number, answer.value)
+  const outbox = outboxOf(owner)
+  if (outbox !== undefined) return holdReply(outbox, core, to, answer)
+  if ('error' in answer) core.failTo(thread, number, answer.error)
+  else core.replyTo(thread, number, answer.value)
+}
+function holdReply(outbox: ActorOutbox, core: ActorThread, to: [number, number], answer: AskAnswer): void {
+  // The ask's own turn may be stored, even if the turn that replies is not.
+  const drop = ({ code, message, actor }: TroupeError): void =>
+    core.failTo(...to, new TroupeError(code, message, { actor, ran: 'unknown' }))
+  if ('error' in answer) return outbox.add(0, () => core.failTo(...to, answer.error), drop)
   const copy = core.copyFor(answer.value, core, 'the late reply')
-  send(owner, core.copied.bytes, () => core.replyTo(thread, number, copy))
+  outbox.add(core.copied.bytes, () => core.replyTo(...to, copy), drop)
 }
 /** Sends the contents of the actor's outbox now, before an operation that cannot wait for the checkpoint. */
 export function flush(owner: LiveActor | undefined): void {

@@ -9,7 +9,7 @@ import { ActorRef, type AskLimits, type RefReceiver } from './ref.ts'
 import type { Address } from './address.ts'
 import type { From } from './ask.ts'
 import { argumentList, senderFor } from './caller.ts'
-import { calledAs, handlerIn, ONCE } from '../behaviors/built-in.ts'
+import { calledAs, handlerIn, isRetriedMethod, ONCE } from '../behaviors/built-in.ts'
 import { type ActorId, InvalidCall, isLoss, NotSendable, SystemClosed } from '../errors.ts'
 import type { LiveActor } from './live-actor.ts'
 import type { Protocol } from '../behaviors/protocol.ts'
@@ -43,6 +43,8 @@ export interface CallKey {
    * without a value once the call is certain to run.
    */
   readonly isTell?: boolean
+  /** For persistent actors: how many ms the call's outcome is kept. The default is 7 days. With 0 it is not stored. */
+  readonly keepMs?: number
 }
 const deduplicatingNames = new Set<string>()
 /**
@@ -109,6 +111,9 @@ export class RoutedRef extends ActorRef {
   get userKey(): string | undefined {
     return this.group.userKey(this.key)
   }
+  override get isPersistent(): boolean {
+    return this.protocol.isPersistent
+  }
   override get tell(): object {
     return (this.#tells ??= new this.protocol.Tells(senderFor(this)))
   }
@@ -168,11 +173,13 @@ export class RoutedRef extends ActorRef {
   override sendTell(method: number, shape: number, argument: unknown): void {
     const recorded = this.owner?.extra?.recorded
     if (recorded !== undefined) return recorded.tell(this, this.#nameOf(method), argumentList(shape, argument))
+    if (this.protocol.isPersistent) return this.tellUnknown(this.#nameOf(method), argumentList(shape, argument))
     const direct = this.#directRef
     if (direct !== undefined) direct.sendTell(method, shape, argument)
     else this.#tell(this.#nameOf(method), argumentList(shape, argument))
   }
   override sendAsk(method: number, name: string, shape: number, argument: unknown): Promise<unknown> {
+    if (this.limits?.idempotencyKey !== undefined) return this.askUnknown(name, argumentList(shape, argument))
     const direct = this.#directRef
     if (direct !== undefined) return direct.sendAsk(method, name, shape, argument)
     const args = argumentList(shape, argument)
@@ -189,15 +196,33 @@ export class RoutedRef extends ActorRef {
   override tellUnknown(name: string, args: readonly unknown[]): void {
     const recorded = this.owner?.extra?.recorded
     if (recorded !== undefined) return recorded.tell(this, name, args)
-    this.#tell(name, args)
+    if (!this.protocol.isPersistent) return this.#tell(name, args)
+    const call = this.#withIdempotencyKey(name, args)
+    if (!this.#storeTell(this.owner, ...call)) this.#tell(...call)
+  }
+  /**
+   * Adds a tell to the transaction of a persistent sender, and returns true if there is one. A ref without an owner, as
+   * from a closure, counts for the actor whose handler is running synchronously.
+   */
+  #storeTell(owner: LiveActor | undefined, name: string, args: readonly unknown[]): boolean {
+    const { spare } = this.group.core
+    const sender = owner ?? (spare.ended ? undefined : spare.cell)
+    return sender?.extra?.transactions?.storeTell(this, name, args) === true
+  }
+  #withIdempotencyKey(name: string, args: readonly unknown[]): [name: string, args: readonly unknown[]] {
+    const key = this.limits?.idempotencyKey
+    if (key === undefined || !this.protocol.isPersistent || isRetriedMethod(name)) return [name, args]
+    return [ONCE, [{ key, age: undefined } satisfies CallKey, name, ...args]]
   }
   override askUnknown(name: string, args: readonly unknown[]): Promise<unknown> {
+    if (this.limits?.idempotencyKey !== undefined) return this.#askWithRetry(...this.#withIdempotencyKey(name, args))
     return this.protocol.idempotent.has(handlerIn(name)) ? this.#askWithRetry(name, args) : this.#askKey(name, args)
   }
   /** True if the key's actor deduplicates calls by idempotency key. */
   get remembers(): boolean {
     const { name } = this.protocol
     return (
+      this.protocol.isPersistent ||
       deduplicatingNames.has(this.group.protocol.name) ||
       deduplicatingNames.has(name.slice(0, Math.max(0, name.indexOf('('))))
     )
@@ -211,6 +236,10 @@ export class RoutedRef extends ActorRef {
     return caller === undefined ? [name, ...args] : [calledAs(name), caller, ...args]
   }
   override sendForward(owner: LiveActor, from: From, asked: boolean, name: string, args: readonly unknown[]): void {
+    if (this.protocol.isPersistent) {
+      ;[name, args] = this.#withIdempotencyKey(name, args)
+      if (!asked && this.#storeTell(owner, name, args)) return
+    }
     const { core } = this.group
     const head = (core.platform.methods.intern(ROUTE) << METHOD_SHIFT) | MANY_ARGUMENTS | (asked ? ASKED : 0)
     const routed = [this.key, name, ...args]
@@ -222,7 +251,8 @@ export class RoutedRef extends ActorRef {
     core.tell(this.#firstHopOf(routed), this.owner, core.platform.methods.intern(ROUTE), MANY_ARGUMENTS, routed)
   }
   #askKey(name: string, args: readonly unknown[], limits?: AskLimits): Promise<unknown> {
-    return this.#ask(ROUTE, name, [this.key, name, ...args], limits)
+    const shown = name === ONCE ? handlerIn(String(args[1])) : name
+    return this.#ask(ROUTE, shown, [this.key, name, ...args], limits)
   }
   /**
    * Asks, and retries if a thread or node was lost, so that the key's next actor answers. It retries only once, because
@@ -279,7 +309,8 @@ export const routedRefSerializer: Serializer<RoutedRef> = {
   wire: ['protocol', 'protocol', 'text', 'text'],
   copy(ref, to) {
     checkSameSystem(ref.group, (to as RefReceiver).core)
-    return ref.bound((to as RefReceiver).cell, undefined)
+    // As in a frame, the copy loses the options of `with`.
+    return ref.bound((to as RefReceiver).cell, ref.limits && {})
   },
   pack({ group, protocol, key }, from) {
     checkSameSystem(group, from)

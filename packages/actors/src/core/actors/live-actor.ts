@@ -1,6 +1,7 @@
 // The interface of a local actor that addresses, refs and messages use. core/turns/cell.ts implements it.
 //
-// Invariant: if `extra` has a recorder, a sender fence or an outbox, the actor's outgoing messages go through it.
+// Invariant: if `extra` has a recorder, a sender fence, an outbox or transactions, the actor's outgoing messages go
+// through it.
 import type { Address } from './address.ts'
 import type { Asker, Chain, From } from './ask.ts'
 import type { TroupeError } from '../errors.ts'
@@ -49,7 +50,7 @@ interface OpenTurn {
 export interface SendState {
   /**
    * True if the actor's outgoing messages may be held back: to keep their order after a move, for replication, or until
-   * a checkpoint is written.
+   * a checkpoint or a transaction is stored.
    */
   readonly holds: boolean
   /**
@@ -61,6 +62,8 @@ export interface SendState {
   readonly senderFence: SenderFenceView | undefined
   /** Set if the actor's behavior uses checkpoints. */
   readonly checkpoint: { readonly outbox: ActorOutbox | undefined } | undefined
+  /** Set if the actor is persistent. */
+  readonly transactions: TransactionGate | undefined
   /** The keyed ref that addresses this actor, if it is the actor of a key. */
   readonly as: RoutedRef | undefined
   /**
@@ -85,11 +88,26 @@ export interface ActorOutbox extends FrameHolder {
   readonly owner: Address
   /** True while a handler of the actor is in progress, so its outgoing messages must wait here for the checkpoint. */
   readonly open: boolean
-  add(bytes: number, send: () => void): void
+  /** Queues `send`. If a transaction fails, `drop` is called in its place. */
+  add(bytes: number, send: () => void, drop?: (error: TroupeError) => void): void
   /** Queues a message for a local actor. The argument must already be the receiver's copy. */
   send(to: Address, cell: LiveActor, head: number, from: From, argument: unknown, bytes: number): void
   /** Sends all queued messages, in order. */
   release(): void
+}
+
+/** Holds back what a persistent actor sends until its turns are stored (persistent/activation.ts). */
+export interface TransactionGate {
+  /** Takes the tells to actors that are not persistent, forwarded messages, and deferred replies. */
+  readonly outbox: ActorOutbox
+  /** True if all ended turns are stored. */
+  readonly isStored: boolean
+  /** Calls `then` once all ended turns are stored, or with an error if they never will be. */
+  whenStored(then: (error?: TroupeError) => void): void
+  /** Adds a tell to a persistent actor to the transaction. Returns false if it must be sent instead. */
+  storeTell(to: RoutedRef, method: string, args: readonly unknown[]): boolean
+  /** Runs `send` with the outbox closed, for messages that show only what is stored. */
+  bypass(send: () => void): void
 }
 
 /**

@@ -26,6 +26,8 @@ export interface AskLimits {
   lasting?: boolean
   /** The caller's identity, which is attached to both asks and tells. */
   caller?: Identity | undefined
+  /** Makes a persistent actor run the call once, however often it is sent. */
+  idempotencyKey?: string | undefined
   /**
    * Receives a reply that arrives after the deadline or the abort, to release what it holds. The value is not a copy.
    */
@@ -63,12 +65,13 @@ export class ActorRef {
     return (this.#ask ??= new this.address.protocol.Asks(senderFor(this)))
   }
 
-  /** Returns a ref to the same actor that applies a deadline in ms, an AbortSignal or a caller to every ask. */
+  /** Returns a ref to the same actor that applies these limits to every ask. */
   with(limits: AskLimits): ActorRef {
     if (typeof limits !== 'object' || limits === null) {
-      throw new InvalidCall('with(): pass an object with deadline, signal or caller')
+      throw new InvalidCall('with(): pass an object with deadline, signal, caller or idempotencyKey')
     }
-    const { deadline, signal, caller } = limits
+    const { deadline, signal, caller, idempotencyKey } = limits
+    if (idempotencyKey !== undefined) this.#checkIdempotencyKey(idempotencyKey)
     if (caller !== undefined) checkCaller(caller)
     if (deadline !== undefined && !(deadline > 0)) {
       throw new InvalidCall(`with({ deadline: ${deadline} }): the deadline must be a number of ms above 0`)
@@ -77,6 +80,18 @@ export class ActorRef {
       throw new InvalidCall('with({ signal }): the signal must be an AbortSignal')
     }
     return this.bound(this.owner, { ...this.limits, ...limits })
+  }
+  #checkIdempotencyKey(key: unknown): void {
+    if (typeof key !== 'string' || key === '')
+      throw new InvalidCall('with({ idempotencyKey }): the key must be a string that is not empty')
+    if (this.isPersistent) return
+    throw new InvalidCall(
+      `with({ idempotencyKey }): ${this.id} is not a key of a persistent group, so it would run a repeated call again; leave out the key`,
+    )
+  }
+  /** True if the ref leads to a key of a persistent group. */
+  get isPersistent(): boolean {
+    return false
   }
   /** Returns a ref to the same actor for use by the actor `owner`, which becomes the sender of its messages. */
   bound(owner: LiveActor | undefined, limits = this.limits): ActorRef {

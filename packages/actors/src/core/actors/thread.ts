@@ -27,6 +27,8 @@ export interface ActorThread extends BehaviorThread {
   readonly groups: { get(protocol: Protocol, name: string): KeyedGroup }
   /** True once the system is closed, so no further reply can arrive. */
   readonly isClosed: boolean
+  /** The reusable turn. Unless it has ended, a handler of its actor is running synchronously. */
+  readonly spare: { readonly ended: boolean; readonly cell: LiveActor }
 
   /** Returns the Address for the numbers that identify an actor in a frame. */
   address(protocol: Protocol, home: number, birth: number, serial: number): Address

@@ -12,12 +12,6 @@ export const GONE = '~gone'
 export const HEARD = '~heard'
 /** The method that delivers a turn's durable events to the actor that stores them. */
 export const STORE = '~store'
-/**
- * True for the built-in messages of event subscriptions. A retry or renewal repairs their loss, so they are not
- * reported as dead letters.
- */
-export const isRetriedFeedMethod = (method: string): boolean =>
-  method === FOLLOW || method === UNFOLLOW || method === HEARD
 
 /**
  * The built-in method that wraps a call which may be a retry. Its first two arguments are a `CallKey` (an idempotency
@@ -25,11 +19,19 @@ export const isRetriedFeedMethod = (method: string): boolean =>
  */
 export const ONCE = '~once'
 
+/** The method that makes a persistent actor read its stored messages. Only persistent behaviors have it. */
+export const WAKE = '~wake'
+/** True for the built-in messages that are sent again when needed. They are never stored, and never dead letters. */
+export const isRetriedMethod = (method: string): boolean =>
+  method === FOLLOW || method === UNFOLLOW || method === HEARD || method === WAKE
+
 /**
  * A built-in ask to a keyed actor that no handler sees. Its reply or failure proves that all earlier messages on the
  * same route have arrived.
  */
 export const FLUSH = '~flush'
+/** An argument of `FLUSH`, which asks the router to passivate the key's actor if it is idle. */
+export const PASSIVATE_IF_IDLE = 'idle'
 
 const CALLER_PREFIX = '~as '
 /**

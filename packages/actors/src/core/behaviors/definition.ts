@@ -63,6 +63,7 @@ export interface BehaviorValue {
   readonly [remake]?: (from: Source) => BehaviorValue
   readonly [wraps]?: { readonly inner: BehaviorValue; readonly isPerCopy: boolean }
   readonly [body]?: Body
+  readonly [persistence]?: Persistence
 }
 /** The key under which a behavior stores its Source: the module URL and name from which other threads load it. */
 export const source: unique symbol = Symbol('source')
@@ -89,6 +90,16 @@ export const OWN = 'own'
  */
 export const body: unique symbol = Symbol('body')
 export type Body = (ctx: unknown, ...args: unknown[]) => unknown
+/** The key under which a persistent behavior offers what the host of its group needs. */
+export const persistence: unique symbol = Symbol('persistence')
+export interface Persistence {
+  /** The name of the behavior inside `persistent(…)`. */
+  readonly name: string
+  /** Opens the store of the caller's system. `by` is a context or a system. */
+  openStore(by: never): Promise<unknown>
+  /** Tells the caller's thread of a group of this behavior, so that it wakes the keys that have due messages. */
+  register(by: never, group: never): void
+}
 /** Copies a value for the actor that is being started. */
 export type Copy = <T>(value: T) => T
 

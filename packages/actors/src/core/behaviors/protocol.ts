@@ -6,7 +6,7 @@
 //
 // `ref.tell` and `ref.ask` are instances of a class that is generated once per protocol, with one method per handler.
 // So a call needs no closure and no Proxy. Only unknown names reach a Proxy, at the end of the prototype chain.
-import { calledAs } from './built-in.ts'
+import { calledAs, WAKE } from './built-in.ts'
 import type { BehaviorValue, Handler, MailboxOptions, SupervisionOptions } from './definition.ts'
 import { InvalidCall } from '../errors.ts'
 import { MANY_ARGUMENTS } from '../frames/message.ts'
@@ -50,6 +50,8 @@ export class Protocol {
   readonly methods: ReadonlyMap<string, number>
   /** The names of the handlers that may safely run twice for one ask. */
   readonly idempotent: ReadonlySet<string>
+  /** True if the actors are persistent, so that tells from other persistent actors are stored. */
+  readonly isPersistent: boolean
   readonly Tells: View
   readonly Asks: View
 
@@ -61,6 +63,7 @@ export class Protocol {
     this.version = version
     this.methods = new Map(methods.map(method => [method, core.platform.methods.intern(method)]))
     this.idempotent = new Set(idempotent)
+    this.isPersistent = this.methods.has(WAKE)
     this.Tells = viewClass(this, tellMethod, (ref, method, args) => ref.tellUnknown(method, args))
     this.Asks = viewClass(this, askMethod, (ref, method, args) => ref.askUnknown(method, args))
   }

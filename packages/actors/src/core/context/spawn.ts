@@ -26,7 +26,7 @@ import { type RemoteBehavior, toRemoteBehavior, findLocalSource, protocolOf } fr
 import { type GoroutineValue, refuseGoroutine } from './goroutine.ts'
 import { checkStart, GoroutineRunner } from './goroutine-run.ts'
 import { sealed } from '../channels/value.ts'
-import { send, flush, outboxOf } from '../actors/gate.ts'
+import { send, flush } from '../actors/gate.ts'
 import type { LoadedBehavior, Protocol } from '../behaviors/protocol.ts'
 import { sealedFor, unsealedFrom } from '../values/sealed.ts'
 import { beginStopping } from '../supervision/lifecycle.ts'
@@ -294,7 +294,8 @@ export class Spawning {
     const { checkpoints, scheduler } = this.#core
     checkpoints.placed(cell)
     if (by === undefined) scheduler.enqueue(cell)
-    else if (outboxOf(by) === undefined) scheduler.enqueueChild(cell, by)
+    // A persistent actor's child starts at once, as the turn may await it.
+    else if (by.extra?.checkpoint?.outbox?.open !== true) scheduler.enqueueChild(cell, by)
     else this.#enqueueAfterCheckpoint(cell, by)
   }
   #enqueueAfterCheckpoint(cell: Cell, by: Cell): void {

@@ -205,6 +205,19 @@ export class Feed implements ActorFeed {
     const changes = this.#pending.filter(change => change.turn === turn)
     if (changes.length === 0) return
     this.#pending = this.#pending.filter(change => change.turn !== turn)
+    this.#apply(changes)
+  }
+  detach(turn: Turn | undefined): () => void {
+    const isTaken = (change: PendingChange): boolean => change.turn === turn || change.turn === undefined
+    const changes = this.#pending.filter(isTaken)
+    if (changes.length > 0) this.#pending = this.#pending.filter(change => !isTaken(change))
+    return () => {
+      this.#hasChanged = true
+      this.#apply(changes)
+      this.publish()
+    }
+  }
+  #apply(changes: readonly PendingChange[]): void {
     for (const { event: emitted, out } of changes) {
       if (emitted !== undefined) {
         this.#history.add(emitted)
@@ -362,5 +375,8 @@ export const LISTENER = '~listener'
  */
 const isListener = ({ address }: ActorRef): boolean => address.protocol.name === LISTENER
 function sendUpdate(ref: ActorRef, token: number, update: FeedUpdateWire): void {
-  ref.tellUnknown(HEARD, [token, update])
+  // The feed of a persistent actor holds only stored events, so its updates need not wait for a commit.
+  const transactions = ref.owner?.extra?.transactions
+  if (transactions === undefined) ref.tellUnknown(HEARD, [token, update])
+  else transactions.bypass(() => ref.tellUnknown(HEARD, [token, update]))
 }

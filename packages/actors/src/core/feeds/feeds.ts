@@ -106,6 +106,11 @@ export class ThreadFeeds {
       const { id } = cell.address
       throw new InvalidCall(`${id}: a readonly handler changes nothing, so it cannot emit '${name}'`, { actor: id })
     }
+    const transactions = cell.extra?.transactions
+    if (transactions !== undefined) {
+      transactions.emitting(name, data, store !== undefined)
+      return Feed.of(ctx, cell).emit(undefined, name, data)
+    }
     const hasTurn = turn !== undefined || cell.extra?.recorded !== undefined
     if (!hasTurn && store !== undefined) {
       const { id } = cell.address

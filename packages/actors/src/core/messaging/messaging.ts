@@ -184,7 +184,8 @@ export abstract class Messaging implements RefReceiver {
     if (limits?.signal !== undefined) ask.follow(limits.signal)
     if (ask.settled) return promise
     try {
-      this.#send(ask, owner, method, shape, argument)
+      if (owner?.extra?.transactions?.isStored === false) this.#sendWhenStored(ask, owner, method, shape, argument)
+      else this.#send(ask, owner, method, shape, argument)
     } catch (error) {
       const sent = ask.via === undefined ? name : this.platform.methods.text(method)
       ask.fail(unsendableArgument(this.failures, error, { to, method: sent, shape, argument }))
@@ -193,6 +194,21 @@ export abstract class Messaging implements RefReceiver {
     return promise
   }
 
+  /** Holds a persistent actor's ask until its earlier turns are stored, as the ask may reveal what they have done. */
+  #sendWhenStored(ask: Ask, owner: LiveActor, method: number, shape: number, argument: unknown): void {
+    const copy = this.copyFor(argument, this)
+    const send = this.core.deferred(() => this.#send(ask, owner, method, shape, copy))
+    owner.extra!.transactions!.whenStored(error => {
+      if (error !== undefined) return ask.fail(this.failures.toTroupeError(error))
+      try {
+        if (!ask.settled) send()
+      } catch (failure) {
+        ask.fail(
+          unsendableArgument(this.failures, failure, { to: ask.target, method: ask.method, shape, argument: copy }),
+        )
+      }
+    })
+  }
   #send(ask: Ask, owner: LiveActor | undefined, method: number, shape: number, argument: unknown): void {
     const { target: to } = ask
     flush(owner)

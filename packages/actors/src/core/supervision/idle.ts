@@ -1,7 +1,7 @@
 // Decides whether an actor has work in progress, and stops it only if it has none. Hosts use this to passivate actors.
 //
 // Work is a queued or running message, a piped promise, an offloaded job, a channel wait, an awaited reply, a follower,
-// a goroutine, or any work of a child. Timers and watches do not count, because they may continue for ever.
+// a goroutine, a commit, or any work of a child. Timers and watches do not count, because they may continue for ever.
 //
 // Invariants:
 // - `hasWork` is synchronous. For remote children and askers it uses the last answer, and queries again for the next
@@ -37,7 +37,7 @@ function hasOwnWork(cell: Cell, asking: Turn | undefined): boolean {
   if (extra === undefined) return false
   if (extra.run !== undefined || extra.interleavedQueue?.count || extra.pipes?.size || extra.waits?.isWaiting)
     return true
-  if (extra.feed?.hasListeners === true) return true
+  if (extra.feed?.hasListeners === true || extra.transactions?.hasWork === true) return true
   const isResult = (argument: unknown): boolean => !(argument instanceof UserTimer)
   return (
     extra.endNotices !== undefined ||

@@ -243,6 +243,15 @@ function act(cell: Cell, decision: SupervisionDecision, error: unknown, method: 
   }
 }
 
+/**
+ * Ends the incarnation of a running actor, and starts the next with the same mailbox. Supervision does not count it. A
+ * persistent actor does this when its memory is out of date. Open turns fail with `error`.
+ */
+export function reincarnate(cell: Cell, error: TroupeError): void {
+  if (cell.status === 'running' || cell.status === 'starting') restart(cell, error, 0, 0)
+}
+
+/** `times` counts the recent restarts after faults, this one included. It is 0 if no fault is the cause. */
 function restart(cell: Cell, error: unknown, delay: number, times: number): void {
   const { core, address } = cell
   cell.status = 'waiting'
@@ -255,7 +264,7 @@ function restart(cell: Cell, error: unknown, delay: number, times: number): void
     if (cell.extra!.stopping) return beginStopping(cell, 'stopped', undefined)
     const startAgain = (): void => {
       if (cell.status !== 'waiting') return
-      core.emit('restarted', { ...identify(address), error: core.failures.portable(error), times })
+      if (times > 0) core.emit('restarted', { ...identify(address), error: core.failures.portable(error), times })
       if (cell.status === 'waiting') start(cell, 'restarted') // an event listener may have stopped the actor
     }
     core.timers.set(new Alarm(startAgain), core.platform.now() + delay)

@@ -17,6 +17,11 @@ export interface ActorFeed {
   store(turn: Turn | undefined): Promise<unknown> | undefined
   /** Adds a successful turn's buffered events to the updates that `publish` sends after the checkpoint. */
   commit(turn: Turn | undefined, isReadonly: boolean): void
+  /**
+   * Takes the buffered events of a persistent actor's turn, and those emitted outside turns. The returned function
+   * commits and publishes them.
+   */
+  detach(turn: Turn | undefined): () => void
   /** Sends the committed updates to the subscribers. */
   publish(): void
   /** Discards the events of a failed turn, or of all turns if none is given. Keeps the first `count` events. */

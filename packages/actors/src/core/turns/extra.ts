@@ -7,6 +7,7 @@
 // - Local children are linked by cell. Remote children are keyed by id, because each ref has its own Address object.
 import type { Cell } from './cell.ts'
 import type { Address } from '../actors/address.ts'
+import type { ActorTransactions } from './transactions.ts'
 import type { EffectRecorder, SenderFenceView, SendState } from '../actors/live-actor.ts'
 import type { Checkpoint } from './checkpoint.ts'
 import type { EndNotices } from './end-notices.ts'
@@ -197,15 +198,18 @@ export class Extra extends (WithRareFields as unknown as new () => RareFields & 
   senderFence: SenderFenceView | undefined = undefined
   /** The actor's checkpoint state, if its behavior uses checkpoints. */
   checkpoint: Checkpoint | undefined = undefined
+  /** Set if the actor is persistent. */
+  transactions: ActorTransactions | undefined = undefined
   /**
    * True if the actor's outgoing messages may be held back: to keep their order after a move, for replication, or until
-   * a checkpoint is written.
+   * a checkpoint or a transaction is stored.
    */
   get holds(): boolean {
     const { senderFence, checkpoint, recorded } = this
     return (
       senderFence !== undefined ||
       recorded !== undefined ||
+      this.transactions !== undefined ||
       (checkpoint !== undefined && checkpoint.outbox !== undefined)
     )
   }

@@ -93,7 +93,8 @@ function nextRoundRobin(cell: Cell, extra: Extra): Mailbox | undefined {
   return undefined
 }
 function ready(cell: Cell, queue: Mailbox | undefined): Mailbox | undefined {
-  return queue !== undefined && queue.count > 0 && mayBegin(cell, queue) ? queue : undefined
+  if (queue === undefined || queue.count === 0 || !mayBegin(cell, queue)) return undefined
+  return cell.extra?.transactions?.admits(queue) === false ? undefined : queue
 }
 
 function mayBegin(cell: Cell, queue: Mailbox): boolean {

@@ -1,0 +1,18 @@
+// The interface through which the core reaches the transactions of a persistent actor (persistent/activation.ts). The
+// core holds no code of persistence, so other programs load none.
+//
+// Invariant: `extra.transactions` is set from the actor's `started` hook on, and each incarnation replaces it.
+import type { TransactionGate } from '../actors/live-actor.ts'
+import type { Mailbox } from './mailbox.ts'
+
+export interface ActorTransactions extends TransactionGate {
+  /** True if the actor must not be passivated, because it waits for the store or has stored messages to handle. */
+  readonly hasWork: boolean
+  /** True if the oldest message of the queue may start. Otherwise the actor is scheduled again when it may. */
+  admits(queue: Mailbox): boolean
+  /**
+   * Makes an emitted event part of the transaction. Subscribers get it after the commit. Throws if a durable event
+   * cannot be stored.
+   */
+  emitting(name: string, data: unknown, isDurable: boolean): void
+}

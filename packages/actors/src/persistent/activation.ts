@@ -1,0 +1,555 @@
+// An activation is one incarnation of a persistent actor on one thread. It claims the key, connects the parts that
+// store its turns, and ends when the actor stops, moves, or loses the key.
+//
+//   claiming ─▶ starting (the user's hook) ─▶ ready ─▶ stopping (the user's hook, the last commit) ─▶ ended
+//
+// Invariants:
+// - Nothing passes from one activation to the next, except the mailbox. The next one reads the store.
+// - A claim counts only if this node still has its lease after it. Any later owner's claim is then later, too.
+// - An activation that has lost its key stores and sends nothing more.
+import type { Turn as AnyContext } from '../api/identity.ts'
+import { Address } from '../core/actors/address.ts'
+import type { KeyedRefs, RoutedRef } from '../core/actors/keyed-ref.ts'
+import { FLUSH, isRetriedMethod, PASSIVATE_IF_IDLE } from '../core/behaviors/built-in.ts'
+import type { BehaviorValue, Handler, Started, Stopping } from '../core/behaviors/definition.ts'
+import type { Context } from '../core/context/context.ts'
+import { type ActorId, InvalidCall, SpawnFailed, TroupeError } from '../core/errors.ts'
+import { beginStopping, reincarnate } from '../core/supervision/lifecycle.ts'
+import type { Core } from '../core/thread/core.ts'
+import type { Cell } from '../core/turns/cell.ts'
+import type { Mailbox } from '../core/turns/mailbox.ts'
+import type { ActorTransactions } from '../core/turns/transactions.ts'
+import * as turns from '../core/turns/turns.ts'
+import { receiver, type Sends } from '../hosting/host.ts'
+import type { Claimed, JsonText, Row } from '../store/contract.ts'
+import type { Failed } from '../store/group-commit.ts'
+import { checkName, MAX_GROUP_BYTES } from '../store/names.ts'
+import { decode, encode, type RefHooks } from '../store/values.ts'
+import { Admission } from './admission.ts'
+import type { Changes, Effect } from './changes.ts'
+import { type CommitOwner, CommitQueue } from './commit-queue.ts'
+import { NotStored } from './errors.ts'
+import { Inbox } from './inbox.ts'
+import { bodyOf, type CallBody, type EventBody } from './message-body.ts'
+import { Receipts } from './receipts.ts'
+import { changesWithin, readRows, type RowRangeQuery } from './row-reader.ts'
+import { type Describe, StoredState } from './stored-state.ts'
+import { PersistentThread } from './thread.ts'
+import { TransactionOutbox, Transactions } from './transaction.ts'
+
+/** What a behavior of Troupe's own, such as a workflow, may add to `persistent`. */
+export interface PersistenceHooks<State = never> {
+  /** Returns the columns that are stored beside each state. The version is that of the behavior by default. */
+  readonly describe?: (state: State) => ReturnType<Describe>
+  /** Runs before `stopping`, outside any transaction. It is not called if the key is lost. */
+  readonly beforeStop?: (activation: Activation, why: Stopping) => Promise<void> | void
+}
+
+/** The pause between two checks whether this node has its lease again, so that a key may be claimed. */
+const LEASE_POLL_MS = 50
+
+/** Returns the activation of the actor whose context this is. Throws InvalidCall if the actor is not persistent. */
+export function activationOf(ctx: AnyContext | Context, call = 'this call'): Activation {
+  const { cell } = receiver(ctx as Sends)
+  const activation = cell?.extra?.transactions
+  if (activation !== undefined) return activation as Activation
+  throw new InvalidCall(
+    `${call} needs the ctx of a persistent actor: spawn sharded(persistent(…)), or singleton(persistent(…))`,
+  )
+}
+
+export class Activation implements ActorTransactions, CommitOwner {
+  readonly cell: Cell
+  readonly core: Core
+  readonly thread: PersistentThread
+  /** The behavior inside `persistent(…)`. */
+  readonly behavior: BehaviorValue
+  readonly group: string
+  readonly key: string
+  /** The hooks for values whose refs send in this actor's name. */
+  readonly refs: RefHooks
+  readonly storedState: StoredState
+  readonly commits: CommitQueue
+  readonly transactions = new Transactions(this)
+  readonly inbox = new Inbox(this)
+  readonly admission = new Admission(this)
+  readonly outbox: TransactionOutbox
+  /** Set by the first claim. */
+  receipts!: Receipts
+  /** True if the latest transaction that has changed the state has forgotten the key. */
+  isForgotten = false
+  /** True if a turn was cut off while its handler may still run. Nothing that this actor sends can be trusted then. */
+  hasRunawayTurn = false
+  readonly #hooks: PersistenceHooks | undefined
+  readonly #why: Started
+  readonly #stopWatchingStore: () => void
+  #phase: 'claiming' | 'starting' | 'ready' | 'stopping' | 'ended' = 'claiming'
+  /** True once the user's `started` hook has been called, so that `stopping` is owed. */
+  #hasStarted = false
+  /** Settles when the claim in flight has its answer. */
+  #claim: PromiseWithResolvers<void> | undefined = undefined
+  #holds = 0
+  #abort: AbortController | undefined = undefined
+
+  /** Starts to claim the key of the cell. */
+  constructor(cell: Cell, behavior: BehaviorValue, hooks: PersistenceHooks | undefined, why: Started) {
+    const extra = cell.extra!
+    const previous = extra.transactions as Activation | undefined
+    this.cell = cell
+    this.core = cell.core as Core
+    this.thread = PersistentThread.of(this.core)
+    this.behavior = behavior
+    this.group = extra.as!.group.name
+    this.key = extra.as!.key
+    this.refs = this.thread.refs.hooks(cell)
+    this.storedState = new StoredState(cell, behavior, this.refs, hooks?.describe)
+    this.commits = new CommitQueue(this, this.thread.store)
+    this.outbox = new TransactionOutbox(this)
+    this.#hooks = hooks
+    this.#why = previous?.isForgotten === true ? 'spawned' : why
+    if (previous !== undefined) previous.#end()
+    extra.transactions = this
+    this.thread.register(extra.as!, false)
+    this.#stopWatchingStore = this.thread.store.onRewound(() => this.lose('the store has lost confirmed commits'))
+    this.inbox.expect()
+    this.thread.store
+      .ready()
+      .then(() => {
+        checkName('the key of a persistent actor', this.key)
+        this.#sendClaim()
+      })
+      .catch((error: unknown) => this.#failStart(error))
+  }
+
+  get id(): ActorId {
+    return this.cell.extra!.as!.id
+  }
+  get epoch(): number {
+    return this.commits.epoch
+  }
+  get isStarting(): boolean {
+    return this.#phase === 'starting'
+  }
+  get isReady(): boolean {
+    return this.#phase === 'ready'
+  }
+  get isEnded(): boolean {
+    return this.#phase === 'ended'
+  }
+  /** True if the other nodes cannot have declared this one down. */
+  get isLeased(): boolean {
+    return this.core.platform.leased?.() ?? true
+  }
+  /** Aborted when the activation has ended. */
+  get signal(): AbortSignal {
+    this.#abort ??= new AbortController()
+    if (this.isEnded) this.#abort.abort()
+    return this.#abort.signal
+  }
+  /** The actor's state. Taking a transaction back replaces the object. */
+  get state(): unknown {
+    return this.cell.state
+  }
+  set state(state: unknown) {
+    this.cell.state = state
+  }
+  /** The wall-clock time in whole ms, as the store needs it. */
+  now(): number {
+    return Math.floor(this.core.platform.wall())
+  }
+  handlerNamed(name: string | undefined): Handler | undefined {
+    const { handlers } = this.behavior
+    return name !== undefined && Object.hasOwn(handlers, name) ? handlers[name] : undefined
+  }
+
+  // ── start ─────────────────────────────────────────────────────────────────────────────────────────────────────
+
+  #sendClaim(): void {
+    if (this.#phase !== 'claiming') return
+    if (!this.isLeased) return void this.core.later(LEASE_POLL_MS, () => this.#sendClaim())
+    const { group, key } = this
+    this.thread.store.submit(
+      this,
+      () => {
+        if (this.#phase !== 'claiming' || !this.inbox.sending()) return undefined
+        this.#claim = Promise.withResolvers()
+        this.admission.covered = this.cell.mailbox?.count ?? 0
+        return { kind: 'claim', group, key } as const
+      },
+      answer => this.#claimed(answer),
+    )
+  }
+  #claimed(answer: Claimed | Failed): void {
+    this.#claim!.resolve()
+    this.#claim = undefined
+    if (this.#phase !== 'claiming' || this.cell.status !== 'running') return
+    if (answer.kind === 'failed') return this.#failStart(new NotStored(this.id, answer.reason))
+    if (this.#hasStarted) return this.#claimedAgain(answer)
+    if (!this.isLeased) {
+      this.inbox.expect()
+      return this.#sendClaim()
+    }
+    try {
+      this.storedState.load(answer)
+    } catch (error) {
+      return this.#failStart(error)
+    }
+    this.commits.epoch = answer.epoch
+    this.receipts = new Receipts({ read: (...args) => this.#readReceipt(...args), now: () => this.now() }, answer)
+    this.#phase = 'starting'
+    this.#start(() => {
+      this.#phase = 'ready'
+      if (answer.inbox.messages.length > 0) this.inbox.overtakes = 0
+      this.inbox.receive(answer.inbox)
+    })
+  }
+  /** Runs the user's `started` hook as the first transaction, which also stores an upgraded state. */
+  #start(then: () => void): void {
+    const { cell } = this
+    const { started } = this.behavior
+    this.#hasStarted = true
+    if (started === undefined) {
+      if (this.storedState.isUpgraded) this.transact(() => {})
+      return then()
+    }
+    turns.hook(
+      cell,
+      'started',
+      // Through the loaded behavior, which a simulation has instrumented. It calls `runStarted`.
+      ctx => cell.loaded!.behavior.started!(ctx, this.#why),
+      error => {
+        if (this.#phase !== 'starting') return
+        if (error === undefined) then()
+        else this.#failStart(error)
+      },
+    )
+  }
+  runStarted(ctx: Context): unknown {
+    return this.#runHook(() => this.behavior.started!(ctx, this.#why))
+  }
+  /** Runs a hook of the user as a transaction. Unlike in a handler, a refusal takes it back. */
+  #runHook(run: () => unknown): unknown {
+    const { transactions } = this
+    const turn = this.cell.turn!
+    const transaction = transactions.begin(turn)
+    const commit = (): void => {
+      if (turn.ended) return
+      if (this.isEnded) return transactions.abort(transaction, 'the actor has lost its key')
+      // A forgotten key must not be stored again by its last hook.
+      transaction.forgets ||= this.isForgotten
+      transactions.commit(transaction)
+    }
+    const abort = (error: unknown): never => {
+      transactions.abort(transaction, error)
+      throw error
+    }
+    let result: unknown
+    try {
+      result = run()
+    } catch (error) {
+      abort(error)
+    }
+    return turns.isPromise(result) ? Promise.resolve(result).then(commit, abort) : commit()
+  }
+  /** Stops an actor that cannot start, and fails the asks that wait for it. The next message tries again. */
+  #failStart(cause: unknown): void {
+    const { cell, core, id, key } = this
+    if (this.#phase !== 'claiming' && this.#phase !== 'starting') return
+    const isOwn = !this.#hasStarted && cause instanceof TroupeError
+    const error = isOwn
+      ? cause
+      : core.failures.make(SpawnFailed, `${id} could not start`, cause, cell.address, 'started', 'no')
+    if (!core.closing)
+      core.emit('fault', {
+        actor: cell.address.id,
+        key,
+        method: 'started',
+        error: core.failures.portable(error),
+        decision: 'stop',
+      })
+    if (isOwn) {
+      cell.mailbox?.some((_argument, from) => {
+        if (from !== undefined && !(from instanceof Address)) from.fail(core.failures.toTroupeError(error))
+        return false
+      })
+    }
+    beginStopping(cell, 'faulted', error)
+  }
+
+  /** Checks whether another owner has stored the key meanwhile. Returns false, as no turn may start until then. */
+  claimAgain(): false {
+    if (!this.inbox.isIdle) return false
+    this.#phase = 'claiming'
+    this.inbox.expect()
+    this.#sendClaim()
+    return false
+  }
+  #claimedAgain({ epoch, inbox }: Claimed): void {
+    if (epoch !== 0) return this.lose('another owner has stored the key')
+    this.#phase = 'ready'
+    this.inbox.receive(inbox)
+  }
+  /** Restarts an actor whose key is forgotten, so that its `started` hook runs again. Returns true if it does. */
+  renewIfForgotten(): boolean {
+    if (!this.isForgotten || this.behavior.started === undefined) return false
+    this.#phase = 'stopping'
+    this.#reincarnateSoon(new NotStored(this.id, 'the key is forgotten'))
+    return true
+  }
+
+  // ── end ───────────────────────────────────────────────────────────────────────────────────────────────────────
+
+  /** Runs the hooks of a stop, a move or a restart, and waits for the last commit. */
+  async stop(ctx: Context, why: Stopping): Promise<void> {
+    const { stopping } = this.behavior
+    const reason = why === 'faulted' && this.isForgotten ? 'stopped' : why
+    this.inbox.close()
+    this.#cutOffOpenTurn()
+    if (!this.isEnded) this.#phase = 'stopping'
+    try {
+      if (this.#hasStarted && !this.isEnded) await this.#hooks?.beforeStop?.(this, reason)
+      if (this.#hasStarted && stopping !== undefined && !ctx.isEnded) await this.#runHook(() => stopping(ctx, reason))
+    } catch (error) {
+      // After a failed move the actor stays, and may resume.
+      this.#reincarnateSoon(new NotStored(this.id, 'its stopping hook has failed'))
+      throw error
+    } finally {
+      this.transactions.endImplicit()
+      while (this.commits.isBusy) await this.stored().catch(() => {})
+      // A claim that arrives late would fence the next owner.
+      if (!this.core.closeStages.isActive) await this.#claimAnswered()
+      this.#end()
+    }
+  }
+  #claimAnswered(): Promise<void> | undefined {
+    return this.#claim && this.core.noted(this.#claim.promise, 'the store')
+  }
+  /**
+   * Takes back a turn that the core has ended while its handler awaits. That handler may go on, and its tells would
+   * look like those of later turns. So the actor stops instead of restarting, and the key gets a new one.
+   */
+  #cutOffOpenTurn(): void {
+    const { transactions, cell } = this
+    transactions.endImplicit()
+    if (transactions.open?.turn?.ended !== true) return
+    this.hasRunawayTurn = cell.extra!.stopping = cell.extra!.attention = true
+    transactions.abort(transactions.open, new Error('its turn was cut off'))
+  }
+  #end(): void {
+    if (this.isEnded) return
+    this.#phase = 'ended'
+    this.inbox.close()
+    this.#stopWatchingStore()
+    this.#abort?.abort()
+  }
+  #reincarnateSoon(error: TroupeError): void {
+    const { cell } = this
+    this.core.later(0, () => cell.extra!.transactions === this && reincarnate(cell, error))
+  }
+
+  /** Ends an activation whose memory is out of date. The next one claims the key again. */
+  onLost(why: string): void {
+    if (this.isEnded) return
+    this.#end()
+    if (!this.core.closing) this.core.log(this.cell, 'warn', `it reads its state again: ${why}`, undefined)
+    this.#reincarnateSoon(new NotStored(this.id, why))
+  }
+  /** Like `onLost`, and also gives up the changes that are not stored. */
+  lose(why: string): void {
+    this.onLost(why)
+    this.commits.fail(why)
+  }
+
+  // ── what the core and the commit queue call ───────────────────────────────────────────────────────────────────
+
+  get hasWork(): boolean {
+    return !this.isReady || !this.commits.isStored || this.inbox.hasWork || this.#holds > 0
+  }
+  get isStored(): boolean {
+    return this.commits.isStored
+  }
+  admits(queue: Mailbox): boolean {
+    return this.admission.admits(queue)
+  }
+  proceed(): void {
+    turns.proceed(this.cell)
+  }
+  whenStored(then: Effect): void {
+    this.commits.after(then)
+  }
+  bypass(send: () => void): void {
+    this.outbox.isBypassed = true
+    try {
+      send()
+    } finally {
+      this.outbox.isBypassed = false
+    }
+  }
+  storeTell({ group, key, id }: RoutedRef, method: string, args: readonly unknown[]): boolean {
+    if (isRetriedMethod(method)) return false
+    if (this.hasRunawayTurn) return true
+    if (!this.#hasStarted || (this.isEnded && this.transactions.open === undefined)) return false
+    this.#addTell(group.name, key, encode(bodyOf(method, args), this.refs, `the tell to ${id}: the call`))
+    return true
+  }
+  #addTell(group: string, key: string, body: JsonText): void {
+    checkName('the key of a persistent actor', key)
+    this.transactions.current().changes.addTell({ group, key, body })
+  }
+  emitting(event: string, data: unknown, isDurable: boolean): void {
+    const body = isDurable ? this.encode({ event, data } satisfies EventBody, `${event}: the event`) : undefined
+    const { changes } = this.transactions.current()
+    if (body !== undefined) changes.addEvent(body)
+  }
+  /** Queues the changes of an ended transaction. */
+  record(changes: Changes): void {
+    this.inbox.changed(changes)
+    if (changes.receipts) for (const receipt of changes.receipts) this.receipts.add(receipt)
+    this.commits.add(changes)
+  }
+  onStored(changes: Changes): void {
+    this.inbox.stored(changes)
+    if (changes.tells !== undefined) this.thread.wake(changes.tells)
+  }
+  #readReceipt(name: string, isOwn: boolean, done: (value: JsonText | null) => void): void {
+    const { group, key } = this
+    const read = (): void =>
+      this.thread.store.submit(
+        this,
+        () => (this.isEnded ? undefined : ({ kind: 'receipt', group, key, name } as const)),
+        answer => {
+          if (answer.kind === 'failed') return this.lose(answer.reason)
+          done(answer.value)
+          this.proceed()
+        },
+      )
+    if (isOwn) this.commits.after(read)
+    else read()
+  }
+
+  // ── what handlers and workflows call ──────────────────────────────────────────────────────────────────────────
+
+  /** Throws NotStorable, whose message calls the value `root`. */
+  encode(value: unknown, root?: string): JsonText {
+    return encode(value, this.refs, root)
+  }
+  /** The refs in the result send in this actor's name. */
+  decode(text: JsonText): unknown {
+    return decode(text, this.refs)
+  }
+  /** The refs in the result belong to no actor. */
+  decodeDetached(text: JsonText): unknown {
+    return decode(text, this.thread.detachedRefs)
+  }
+  /** Returns the handle of a persistent group, or the ref of one of its keys. It belongs to no actor. */
+  refTo(group: string): KeyedRefs
+  refTo(group: string, key: string): RoutedRef
+  refTo(group: string, key?: string): KeyedRefs | RoutedRef {
+    const handle = this.thread.refs.group(group)
+    return key === undefined ? handle : handle.at(key)
+  }
+
+  /** Returns the changes of the open transaction. Throws InvalidCall outside one, and in a readonly handler. */
+  changesFor(call: string, ctx?: AnyContext): Changes {
+    const { open } = this.transactions
+    // Reading `turn` throws if the context has ended.
+    const isReading = (ctx as Context | undefined)?.turn?.method.readonly === true
+    if (open !== undefined && !open.isImplicit && !isReading) return open.changes
+    const why = isReading
+      ? 'a readonly handler changes nothing'
+      : 'its turn has ended; await all work inside the handler'
+    throw new InvalidCall(`${this.id}: ${call}: ${why}`, { actor: this.id })
+  }
+  /** Runs synchronous work as a transaction, or as part of the open one. An error takes its own transaction back. */
+  transact<T>(work: () => T): T {
+    const { transactions } = this
+    if (this.isEnded) throw new NotStored(this.id, 'the actor has ended here')
+    transactions.endImplicit()
+    if (transactions.open !== undefined) return work()
+    const transaction = transactions.begin(undefined)
+    try {
+      const result = work()
+      transactions.commit(transaction)
+      return result
+    } catch (error) {
+      transactions.abort(transaction, error)
+      throw error
+    }
+  }
+  /** Runs the effect after the commit of the open transaction, or with an error if there will be none. */
+  afterCommit(then: Effect): void {
+    this.transactions.hold(then)
+  }
+  /** Resolves once all ended transactions are stored. Rejects with NotStored. */
+  stored(): Promise<void> {
+    const { promise, resolve, reject } = Promise.withResolvers<void>()
+    this.commits.after(error => (error === undefined ? resolve() : reject(error)))
+    return this.core.noted(promise, 'the store')
+  }
+
+  setRow(name: string, value: JsonText | null): void {
+    this.changesFor('setRow').setRow(checkName('the name of a row', name), value)
+  }
+  /** Sets a reminder whose key is woken from `wake` on, and which is handled from `due` on. Null ends it. */
+  setReminder(
+    name: string,
+    reminder: { method: string; args?: readonly unknown[]; due: number; wake?: number } | null,
+  ): void {
+    const changes = this.changesFor('setReminder')
+    checkName('the name of a reminder', name)
+    if (reminder === null) return changes.changeMessage({ kind: 'delete', name })
+    const { method, args = [], due, wake = due } = reminder
+    const body = this.encode({ method, args } satisfies CallBody, 'the reminder')
+    changes.changeMessage({ kind: 'remind', name, body, due: Math.ceil(due), wake: Math.ceil(wake) })
+  }
+  /** Stores a tell to a key of a persistent group. */
+  tell(group: string, key: string, method: string, args: readonly unknown[]): void {
+    this.changesFor('tell')
+    checkName('the name of a persistent group', group, MAX_GROUP_BYTES)
+    this.#addTell(group, key, this.encode(bodyOf(method, args), `the tell to ${group}: the call`))
+  }
+  /** Makes the open transaction delete the key, whatever else it changes. */
+  forget(ctx?: AnyContext): void {
+    this.changesFor('forget', ctx)
+    this.transactions.open!.forgets = true
+  }
+
+  async readRow(name: string): Promise<JsonText | null> {
+    const changed = this.transactions.open?.changes.rows?.get(name)
+    if (changed !== undefined) return changed
+    await this.stored()
+    const answer = await this.thread.store.send({ kind: 'row', group: this.group, key: this.key, name } as const)
+    if (answer.kind === 'failed') throw new NotStored(this.id, answer.reason)
+    return answer.value
+  }
+  /** `limit` may be Infinity. */
+  async readRows(query: RowRangeQuery): Promise<Row[]> {
+    const overlay = changesWithin(this.transactions.open?.changes.rows, query)
+    await this.stored()
+    return await readRows(
+      this.thread.store,
+      { ...query, group: this.group, key: this.key },
+      overlay,
+      () => !this.isEnded,
+    )
+  }
+
+  /** Prevents passivation until the returned function is called. The actor may still move or stop. */
+  keepAwake(): () => void {
+    let isHeld = true
+    this.#holds++
+    return () => {
+      if (isHeld) this.#holds--
+      isHeld = false
+    }
+  }
+  /** Asks the host to passivate the actor once all is stored, if it is idle then. */
+  passivate(): void {
+    this.afterCommit(error => {
+      if (error !== undefined || !this.isReady || this.core.closeStages.isActive) return
+      this.refTo(this.group, this.key)
+        .askUnknown(FLUSH, [PASSIVATE_IF_IDLE])
+        .catch(() => {}) // The host's own idle time then applies.
+    })
+  }
+}

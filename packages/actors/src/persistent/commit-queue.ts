@@ -1,0 +1,120 @@
+// Sends the ended transactions of one key to the store, and runs their effects once they are stored.
+//
+//   transaction ─▶ pending ─▶ in flight ─▶ stored: effects run, in order
+//
+// Invariants:
+// - One commit is in flight at a time. It holds all transactions that have ended since the last one was sent.
+// - If a commit fails, all later transactions fail with it, as they have built on it.
+// - Each effect runs exactly once.
+import type { ActorId } from '../core/errors.ts'
+import type { StoreClient } from '../store/client.ts'
+import type { ActorKey, Commit, Committed, Fenced } from '../store/contract.ts'
+import type { Failed } from '../store/group-commit.ts'
+import type { Changes, Effect } from './changes.ts'
+import { NotStored } from './errors.ts'
+
+/** How many turns of a key may wait for the store. */
+export const MAX_TURNS_AHEAD = 1_000
+/** No turn starts while the pending changes are larger, so that a commit stays below the store's limit. */
+const MAX_PENDING_CHARS = 4 * 2 ** 20
+
+export interface CommitOwner extends ActorKey {
+  readonly id: ActorId
+  /** Called for each stored commit, before its effects run. */
+  onStored(changes: Changes): void
+  /** Called after the effects of a stored commit, as more turns may start now. */
+  proceed(): void
+  /** Called if the store has refused a commit, before the effects fail. */
+  onLost(why: string): void
+}
+
+export class CommitQueue {
+  /** The fencing token that commits carry. It is 0 while the key is not stored. */
+  epoch = 0
+  readonly #owner: CommitOwner
+  readonly #store: Pick<StoreClient, 'submit'>
+  #pending: Changes | undefined = undefined
+  #inFlight: Changes | undefined = undefined
+  /** Why the queue takes no more changes. */
+  #failure: string | undefined = undefined
+
+  constructor(owner: CommitOwner, store: Pick<StoreClient, 'submit'>) {
+    this.#owner = owner
+    this.#store = store
+  }
+
+  /** True if the store has all changes so far. It stays false after a failure. */
+  get isStored(): boolean {
+    return !this.isBusy && this.#failure === undefined
+  }
+  get isBusy(): boolean {
+    return this.#pending !== undefined || this.#inFlight !== undefined
+  }
+  get isFull(): boolean {
+    const pending = this.#pending
+    const turns = (pending?.turns ?? 0) + (this.#inFlight?.turns ?? 0)
+    return turns >= MAX_TURNS_AHEAD || (pending !== undefined && pending.chars >= MAX_PENDING_CHARS)
+  }
+  /** The changes that have not been sent yet. */
+  get pending(): Changes | undefined {
+    return this.#pending
+  }
+
+  add(changes: Changes): void {
+    if (this.#failure !== undefined) return this.#drop(changes, this.#failure, 'no')
+    const last = this.#pending ?? this.#inFlight
+    if (changes.isEmpty) {
+      if (last === undefined) for (const effect of changes.effects) effect()
+      else last.absorb(changes)
+    } else if (this.#pending !== undefined) this.#pending.absorb(changes)
+    else {
+      this.#pending = changes
+      if (this.#inFlight === undefined) this.#submit()
+    }
+  }
+  /** Runs the effect once all changes so far are stored. `turns` counts towards MAX_TURNS_AHEAD. */
+  after(effect: Effect, turns = 0): void {
+    if (this.#failure !== undefined) return effect(new NotStored(this.#owner.id, this.#failure))
+    const last = this.#pending ?? this.#inFlight
+    if (last === undefined) return effect()
+    last.effects.push(effect)
+    last.turns += turns
+  }
+
+  /** Gives up all changes that are not stored yet. One that is in flight may still reach the store. */
+  fail(why: string, inFlight: 'no' | 'unknown' = 'unknown'): void {
+    const [first, second] = [this.#inFlight, this.#pending]
+    this.#failure ??= why
+    this.#inFlight = this.#pending = undefined
+    if (first !== undefined) this.#drop(first, why, inFlight)
+    if (second !== undefined) this.#drop(second, why, 'no')
+  }
+  #drop({ effects }: Changes, why: string, ran: 'no' | 'unknown'): void {
+    const error = new NotStored(this.#owner.id, why, ran)
+    for (const effect of effects) effect(error)
+  }
+
+  #submit(): void {
+    this.#store.submit(this.#owner, this.#make, this.#done)
+  }
+  readonly #make = (): Commit | undefined => {
+    this.#inFlight = this.#pending
+    this.#pending = undefined
+    return this.#inFlight?.toCommit(this.#owner, this.epoch)
+  }
+  readonly #done = (outcome: Committed | Fenced | Failed): void => {
+    const changes = this.#inFlight
+    if (changes === undefined) return
+    if (outcome.kind !== 'committed') {
+      const why = outcome.kind === 'fenced' ? 'the key has another owner' : outcome.reason
+      this.#owner.onLost(why)
+      return this.fail(why, outcome.kind === 'failed' && outcome.why === 'unknown' ? 'unknown' : 'no')
+    }
+    this.epoch = outcome.epoch
+    this.#inFlight = undefined
+    if (this.#pending !== undefined) this.#submit()
+    this.#owner.onStored(changes)
+    for (const effect of changes.effects) effect()
+    this.#owner.proceed()
+  }
+}

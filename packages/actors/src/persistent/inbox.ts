@@ -1,0 +1,282 @@
+// Reads the stored messages of one key, and queues each tell and reminder as a turn of its own.
+//
+// Invariants:
+// - The commit of a message's turn deletes the message, or moves it to its next time. So it takes effect once.
+// - A read does not show changes that are not stored yet. They are applied to its page, and so are all later ones.
+// - One message is queued at a time, in the order of the page.
+// - A message that fails stays in the store, and is tried again after a pause that doubles. Later ones pass it.
+import { handlerIn } from '../core/behaviors/built-in.ts'
+import { messageOf, UnknownMethod } from '../core/errors.ts'
+import { MANY_ARGUMENTS, METHOD_SHIFT, TIMED } from '../core/frames/message.ts'
+import type { SelfCall } from '../core/turns/self-calls.ts'
+import { type Inbox as InboxPage, type MessageChange, NEVER, type StoredMessage } from '../store/contract.ts'
+import type { Activation } from './activation.ts'
+import { Changes } from './changes.ts'
+import { publishEvent } from './durable-events.ts'
+import { type CallBody, callOf } from './message-body.ts'
+import { timesUpTo } from './schedule.ts'
+
+const FIRST_RETRY_DELAY_MS = 1_000
+const MAX_RETRY_DELAY_MS = 3_600_000
+/** A message that is due within this time gets a timer in memory, as a sweep may come a quarter of a second late. */
+const MAX_TIMER_MS = 10_000
+
+/** A stored message that waits for its turn. */
+export class Delivery implements SelfCall {
+  readonly method: number
+  readonly args: unknown[]
+  readonly message: StoredMessage
+  /** The change that records the message as handled. */
+  readonly handled: MessageChange
+  cancelled = false
+  hasStarted = false
+
+  constructor(method: number, args: unknown[], message: StoredMessage, handled: MessageChange) {
+    this.method = method
+    this.args = args
+    this.message = message
+    this.handled = handled
+  }
+  take(): unknown[] {
+    this.hasStarted = true
+    return this.args
+  }
+}
+
+export class Inbox {
+  /**
+   * How many messages of the mailbox may start before the stored ones are handled. So an ask that follows a stored tell
+   * seldom overtakes it, and neither kind starves the other.
+   */
+  overtakes = Infinity
+  readonly #activation: Activation
+  /** `queued`: a read waits for its batch. `sent`: the store has it. `handling`: its page is being worked off. */
+  #phase: 'idle' | 'queued' | 'sent' | 'handling' | 'closed' = 'idle'
+  /** True if the store may have messages that the latest read has not seen. */
+  #isStale = false
+  /** While a read is sent: the changes that it cannot see. */
+  #unseen: Changes[] = []
+  #page: Map<string, StoredMessage> | undefined = undefined
+  #delivery: Delivery | undefined = undefined
+  /** The names of the events that are being published. */
+  #publishing: Set<string> | undefined = undefined
+  /** By message name: the functions that cancel the timers. */
+  #timers: Map<string, () => void> | undefined = undefined
+  #onRead: (() => void)[] = []
+
+  constructor(activation: Activation) {
+    this.#activation = activation
+  }
+
+  get hasWork(): boolean {
+    return (this.#phase !== 'idle' && this.#phase !== 'closed') || (this.#publishing?.size ?? 0) > 0
+  }
+  /** True if no read is in flight and no page is open, so that a claim may read the inbox. */
+  get isIdle(): boolean {
+    return this.#phase === 'idle'
+  }
+
+  // ── reading ───────────────────────────────────────────────────────────────────────────────────────────────────
+
+  /** Handles a wake-up. `onRead` is called when the store has answered a read. */
+  wake(onRead: (() => void) | undefined): void {
+    if (this.#phase === 'closed') return onRead?.()
+    this.#takePrecedence()
+    this.#request()
+    if (onRead !== undefined) this.#onRead.push(onRead)
+  }
+  #takePrecedence(): void {
+    this.overtakes = Math.min(this.overtakes, this.#activation.cell.mailbox?.count ?? 0)
+  }
+  #request(): void {
+    if (this.#phase === 'sent' || this.#phase === 'handling') this.#isStale = true
+    if (this.#phase !== 'idle') return
+    const activation = this.#activation
+    const { group, key } = activation
+    this.expect()
+    activation.thread.store.submit(
+      activation,
+      () => (this.sending() ? ({ kind: 'inbox', group, key } as const) : undefined),
+      answer => (answer.kind === 'failed' ? activation.lose(answer.reason) : this.receive(answer)),
+    )
+  }
+  /** Notes that a read or a claim waits for its batch. */
+  expect(): void {
+    this.#phase = 'queued'
+  }
+  /** Notes that the read or the claim is being sent. Returns false if it is not wanted any more. */
+  sending(): boolean {
+    if (this.#phase !== 'queued') return false
+    const { pending } = this.#activation.commits
+    this.#phase = 'sent'
+    this.#isStale = false
+    this.#unseen = pending === undefined ? [] : [pending]
+    return true
+  }
+  /** Takes the answer to the read or the claim. */
+  receive({ messages, more }: InboxPage): void {
+    if (this.#phase !== 'sent') return
+    this.#phase = 'handling'
+    if (messages.length > 0) {
+      const page = (this.#page = new Map(messages.map(message => [message.name, message])))
+      for (const changes of this.#unseen) applyTo(page, changes)
+      // If only events are left, the end of their publishing asks for the next page.
+      this.#isStale ||= more && messages.some(({ kind, name }) => kind !== 'event' || !page.has(name))
+      for (const message of page.values()) if (message.kind === 'event') this.#publish(message, more)
+      this.#takePrecedence()
+    }
+    this.#unseen = []
+    for (const onRead of this.#onRead.splice(0)) onRead()
+    this.#queueNext()
+    this.#activation.proceed()
+  }
+
+  /** Takes note of a transaction that has ended. */
+  changed(changes: Changes): void {
+    if (changes.messages === undefined && !changes.forgets) return
+    if (this.#phase === 'sent') this.#unseen.push(changes)
+    if (this.#page === undefined) return
+    applyTo(this.#page, changes)
+    const delivery = this.#delivery
+    if (delivery === undefined || delivery.hasStarted || this.#page.get(delivery.message.name) === delivery.message)
+      return
+    delivery.cancelled = true
+    this.#queueNext()
+  }
+  /** Takes note of a commit, whose messages may be due soon. */
+  stored({ messages, events }: Changes): void {
+    if (events !== undefined) this.#request()
+    if (messages !== undefined && this.#phase !== 'closed')
+      for (const list of messages.values()) for (const change of list) this.#setTimer(change)
+  }
+  #setTimer(change: MessageChange): void {
+    const { core } = this.#activation
+    const { name } = change
+    if (change.kind === 'remind' && change.keepTime === true && this.#timers?.has(name)) return
+    this.#timers?.get(name)?.()
+    this.#timers?.delete(name)
+    if (change.kind === 'delete') return
+    const ms = (change.kind === 'fail' ? change.retryAt : change.due) - core.platform.wall()
+    if (ms > MAX_TIMER_MS) return
+    // One ms more, as the timers' clock and the wall clock round differently.
+    const cancel = core.later(Math.max(0, ms + 1), () => {
+      this.#timers!.delete(name)
+      this.#request()
+    })
+    ;(this.#timers ??= new Map()).set(name, cancel)
+  }
+
+  /** Stops reading and delivering. What is not handled stays in the store. */
+  close(): void {
+    this.#phase = 'closed'
+    this.#page = undefined
+    if (this.#delivery !== undefined) this.#delivery.cancelled = true
+    for (const cancel of this.#timers?.values() ?? []) cancel()
+    for (const onRead of this.#onRead.splice(0)) onRead()
+  }
+
+  // ── turns ─────────────────────────────────────────────────────────────────────────────────────────────────────
+
+  /** Returns the stored message whose turn has just started, if the turn is for one. */
+  takeStarted(): Delivery | undefined {
+    const delivery = this.#delivery
+    if (delivery?.hasStarted !== true) return undefined
+    this.#delivery = undefined
+    this.#page?.delete(delivery.message.name)
+    return delivery
+  }
+  /** Continues after the turn of a stored message. After a turn that has awaited, one other message may go first. */
+  finished(hasAwaited: boolean): void {
+    if (hasAwaited) this.overtakes = Math.max(this.overtakes, 1)
+    this.#queueNext()
+  }
+  /** Stores that a message has failed, and when to try it again. */
+  failed({ name, tries }: StoredMessage, error: unknown): void {
+    const activation = this.#activation
+    const retryAt = activation.now() + Math.min(MAX_RETRY_DELAY_MS, FIRST_RETRY_DELAY_MS * 2 ** tries)
+    const changes = new Changes()
+    changes.changeMessage({ kind: 'fail', name, tries: tries + 1, error: messageOf(error), retryAt })
+    activation.record(changes)
+  }
+
+  #queueNext(): void {
+    this.#delivery = undefined
+    if (this.#phase !== 'handling') return
+    const { cell, core } = this.#activation
+    for (const message of this.#page?.values() ?? []) {
+      try {
+        this.#delivery = this.#deliveryOf(message)
+      } catch (error) {
+        this.#giveUpFor(message, error)
+        continue
+      }
+      // This queue is served even while the mailbox waits. The handler's own rules still decide when its turn starts.
+      const queue = (cell.extra!.interleavedSystemQueue ??= core.newMailbox())
+      queue.push((this.#delivery.method << METHOD_SHIFT) | MANY_ARGUMENTS | TIMED, undefined, this.#delivery, 0)
+      return core.scheduler.enqueue(cell)
+    }
+    this.#page = undefined
+    this.#phase = 'idle'
+    this.overtakes = Infinity
+    if (!this.#isStale) return
+    this.#takePrecedence()
+    this.#request()
+  }
+  #deliveryOf(message: StoredMessage): Delivery {
+    const activation = this.#activation
+    const { kind, name, body, due, rule } = message
+    const call = activation.decode(body) as CallBody
+    if (!Object.hasOwn(activation.behavior.handlers, handlerIn(call.method)))
+      throw new UnknownMethod(`'${activation.behavior.name}' has no handler '${call.method}'`)
+    const { times, next } = rule === null ? { times: [due], next: NEVER } : timesUpTo(rule, due, activation.now())
+    const [method, args] = kind === 'reminder' ? callOf(call, { times }) : callOf(call)
+    const handled: MessageChange =
+      next === NEVER ? { kind: 'delete', name } : { kind: 'remind', name, body, due: next, rule: rule! }
+    return new Delivery(activation.core.platform.methods.intern(method), args, message, handled)
+  }
+  /** Fails a message that has no turn, so that no `fault` event reports it. */
+  #giveUpFor(message: StoredMessage, error: unknown): void {
+    const { core, cell } = this.#activation
+    core.log(
+      cell,
+      'error',
+      `a stored ${message.kind} has failed, and is tried again later: ${messageOf(error)}`,
+      undefined,
+    )
+    this.failed(message, error)
+  }
+
+  #publish(message: StoredMessage, hasMore: boolean): void {
+    const activation = this.#activation
+    const { name } = message
+    const publishing = (this.#publishing ??= new Set())
+    this.#page!.delete(name)
+    if (publishing.has(name)) return
+    publishing.add(name)
+    const end = (record: () => void): void => {
+      publishing.delete(name)
+      if (this.#phase === 'closed') return
+      record()
+      if (hasMore && publishing.size === 0) this.#request()
+    }
+    const changes = new Changes()
+    changes.changeMessage({ kind: 'delete', name })
+    publishEvent(activation.thread, activation, message).then(
+      () => end(() => activation.record(changes)),
+      (error: unknown) => end(() => this.#giveUpFor(message, error)),
+    )
+  }
+}
+
+/** Makes a page of messages look as if it had been read after these changes were stored. */
+function applyTo(page: Map<string, StoredMessage>, { forgets, messages }: Changes): void {
+  if (forgets) for (const { kind, name } of page.values()) if (kind === 'reminder') page.delete(name)
+  for (const [name, list] of messages ?? []) {
+    for (const change of list) {
+      const message = page.get(name)
+      if (message === undefined) break
+      if (change.kind !== 'remind' || change.keepTime !== true || change.rule !== message.rule) page.delete(name)
+      else if (change.body !== message.body) page.set(name, { ...message, body: change.body })
+    }
+  }
+}

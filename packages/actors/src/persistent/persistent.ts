@@ -1,0 +1,150 @@
+// `persistent(behavior)`: the same behavior, whose turns are transactions. README.md describes the parts.
+//
+// Invariants:
+// - Handlers see their own state and context, without a layer in between.
+// - The state never travels with the actor. After a move, a restart or an upgrade, the next activation reads the store.
+// - The result is plain data like any wrapped behavior, so each thread and node can rebuild it.
+import type { AnyBehavior } from '../api/behavior.ts'
+import type { Turn as AnyContext } from '../api/identity.ts'
+import { copySchemas } from '../api/takes.ts'
+import { DeferredReply } from '../core/actors/deferred-reply.ts'
+import type { CallKey, KeyedRefs } from '../core/actors/keyed-ref.ts'
+import { ONCE, WAKE } from '../core/behaviors/built-in.ts'
+import {
+  type BehaviorValue,
+  body,
+  define,
+  type Handler,
+  notABehavior,
+  persistence,
+  remake,
+  remaking,
+  source,
+  type Wrap,
+} from '../core/behaviors/definition.ts'
+import { isDispatcher } from '../core/behaviors/dispatcher.ts'
+import type { Context } from '../core/context/context.ts'
+import { isHosted } from '../core/context/opening.ts'
+import { scopeOwner } from '../core/context/scope.ts'
+import { InvalidCall } from '../core/errors.ts'
+import { receiver, type Sends } from '../hosting/host.ts'
+import { Activation, activationOf, type PersistenceHooks } from './activation.ts'
+import { runKeyedCall } from './keyed-call.ts'
+import { storeOf } from './store-of.ts'
+import { PersistentThread } from './thread.ts'
+import { runTurn } from './turn.ts'
+
+const NAME = 'persistent'
+
+/** By a behavior's `state` function, which the copies of a behavior in a simulation share. */
+const hooksByState = new WeakMap<BehaviorValue['state'], PersistenceHooks>()
+/** Cached, because a thread builds a method table for each behavior value. */
+const wrapped = new WeakMap<BehaviorValue, BehaviorValue>()
+
+const wrap: Wrap = inner => {
+  let value = wrapped.get(inner)
+  if (value === undefined) wrapped.set(inner, (value = Object.freeze(persistentValue(checked(inner)))))
+  return value
+}
+define('wrapper', import.meta.url, NAME, wrap)
+
+/**
+ * Makes a behavior whose actors survive any crash: `system.spawn(sharded(persistent(cart)))`. Each turn is a
+ * transaction, which is stored before its reply leaves. The system needs a `dataDir` or a `store`. Throws InvalidCall if
+ * a handler interleaves.
+ */
+export function persistent<B extends AnyBehavior>(behavior: B): B {
+  return wrap(behavior as unknown as BehaviorValue) as unknown as B
+}
+
+/**
+ * In a handler of a persistent actor: deletes its state, rows and reminders with this turn, including those that the
+ * turn writes. The next message finds a new actor. Throws InvalidCall.
+ */
+export function forget(ctx: AnyContext): void {
+  activationOf(ctx, 'forget').forget(ctx)
+}
+
+/**
+ * In a handler of a persistent actor: returns a number that is greater than that of each earlier owner of its key.
+ * Another service can use it to refuse an old owner. It is 0 until the key is first stored.
+ */
+export function fencingToken(ctx: AnyContext): number {
+  return activationOf(ctx, 'fencingToken').epoch
+}
+
+/** Gives a behavior of Troupe's own its hooks. Call it at module level, before `persistent(behavior)` runs an actor. */
+export function setPersistenceHooks<State>(behavior: AnyBehavior, hooks: PersistenceHooks<State>): void {
+  hooksByState.set((behavior as unknown as BehaviorValue).state, hooks)
+}
+
+function checked(inner: BehaviorValue): BehaviorValue {
+  if (isHosted(inner) || (inner?.[source] !== undefined && isDispatcher(inner)))
+    throw new InvalidCall('persistent(…): this has a host already; pass the behavior itself: sharded(persistent(…))')
+  if (inner?.[source] === undefined || body in inner) throw new InvalidCall(notABehavior('persistent(…)', inner))
+  if (persistence in inner) throw new InvalidCall(`persistent(…): '${inner.name}' is persistent already`)
+  for (const [method, rules] of Object.entries(inner.options ?? {})) {
+    if (rules?.interleave !== true) continue
+    throw new InvalidCall(
+      `persistent(${inner.name}): '${method}' interleaves, so it would see and change a turn that may still be taken back; use readonly, or ctx.pipe`,
+    )
+  }
+  return inner
+}
+
+function persistentValue(inner: BehaviorValue): BehaviorValue {
+  const { name, version, options, mailbox, supervision, upgrade } = inner
+  const handlers: Record<string, Handler> = {}
+  for (const [method, handler] of Object.entries(inner.handlers))
+    handlers[method] = copySchemas(handler, (ctx, ...args) => runTurn(activationIn(ctx), ctx as Context, handler, args))
+  handlers[ONCE] = (ctx, key, method, ...args) =>
+    runKeyedCall(activationIn(ctx), ctx as Context, key as CallKey, method as string, args)
+  handlers[WAKE] = wake
+  return {
+    name: `${NAME}(${name})`,
+    version,
+    state: noState,
+    snapshot: noState,
+    restore: noState,
+    ...(upgrade && { upgrade: noState }),
+    handlers,
+    options: { ...options, [WAKE]: { interleave: true } },
+    ...(mailbox && { mailbox }),
+    // A fault has been taken back, so there is nothing for a restart to repair.
+    supervision: { ...supervision, onFault: supervision?.onFault ?? 'resume' },
+    started(ctx, why) {
+      const cell = (ctx as Context)[scopeOwner]()
+      if (cell.extra?.as === undefined)
+        throw new InvalidCall(
+          `'${name}' is stored by its key: spawn sharded(persistent(…)), or singleton(persistent(…))`,
+        )
+      const current = cell.extra.transactions as Activation | undefined
+      if (current?.isStarting === true) return current.runStarted(ctx as Context)
+      return void new Activation(cell, inner, hooksByState.get(inner.state), why)
+    },
+    stopping: (ctx, why) => (activationIn(ctx) as Activation | undefined)?.stop(ctx as Context, why),
+    [source]: { url: import.meta.url, name: NAME, options: [], inner: inner[source] },
+    [remake]: remaking(wrap, inner),
+    [persistence]: {
+      name,
+      openStore: async (by: Sends) => await storeOf(by).ready(),
+      register(by: Sends, group: KeyedRefs) {
+        const { core, cell } = receiver(by)
+        PersistentThread.of(core).register(group, cell === undefined)
+      },
+    },
+  }
+}
+
+const noState = (): undefined => undefined
+const activationIn = (ctx: unknown): Activation => (ctx as Context)[scopeOwner]().extra?.transactions as Activation
+
+/** Makes the actor read its stored messages. An ask is answered once it has, which slows the sweeper down. */
+function wake(ctx: unknown): DeferredReply | undefined {
+  const { inbox, core } = activationIn(ctx)
+  const handle = (ctx as Context).turn!.asker?.handle()
+  // The reply has no owner, so that it waits for no commit.
+  const reply = handle && new DeferredReply(core, handle.thread, handle.number, undefined)
+  inbox.wake(reply && (() => reply.resolve(undefined)))
+  return reply
+}

@@ -1,0 +1,88 @@
+// The receipts of one key: the stored outcomes of calls under an idempotency key.
+//
+// Invariants:
+// - A receipt commits with the turn of its call, so a call has run if and only if its receipt is stored.
+// - Memory holds only hashes of the receipts' names. While they are complete, a new call needs no read.
+// - A call starts only when `lookUp` knows whether it has a receipt.
+import type { CallKey } from '../core/actors/keyed-ref.ts'
+import { handlerIn } from '../core/behaviors/built-in.ts'
+import { slotOf } from '../core/groups/groups.ts'
+import type { Claimed, JsonText, Receipt } from '../store/contract.ts'
+
+/** The maximum number of hashes in memory, some 5 MB. A key with more receipts reads the store for each new call. */
+const MAX_HASHES = 200_000
+/** Hashes are small integers, which a Map holds without allocation. */
+const HASH_VALUES = 2 ** 30
+
+/** A receipt's value. It has neither `value` nor `refusal` if the reply is deferred, or cannot be stored. */
+export interface ReceiptBody {
+  readonly value?: unknown
+  readonly refusal?: { readonly code: string; readonly data: unknown; readonly message: string }
+  /** The hash of the arguments, if the call came through a door. */
+  readonly digest?: string
+}
+
+export const receiptName = ({ key }: CallKey, method: string): string => `${handlerIn(method)}/${key}`
+
+export interface ReceiptSource {
+  /** Reads a receipt from the store. With `isOwn`, it waits until all ended transactions are stored. */
+  read(name: string, isOwn: boolean, done: (value: JsonText | null) => void): void
+  now(): number
+}
+
+export class Receipts {
+  readonly #source: ReceiptSource
+  /** The expiry of each receipt by the hash of its name, oldest first, in minutes so that it is a small integer. */
+  readonly #hashes = new Map<number, number>()
+  #isComplete: boolean
+  /** The reads for the calls that start next, by name. Undefined until the store has answered. */
+  readonly #reads = new Map<string, { value: JsonText | null | undefined }>()
+
+  constructor(source: ReceiptSource, { receipts, moreReceipts }: Pick<Claimed, 'receipts' | 'moreReceipts'>) {
+    this.#source = source
+    this.#isComplete = !moreReceipts
+    for (const receipt of receipts) this.add(receipt)
+  }
+
+  /** Returns a receipt's value, or null if there is none. Returns undefined if a read must end first, and starts it. */
+  lookUp(name: string): JsonText | null | undefined {
+    const isOwn = this.#hashes.has(slotOf(name, HASH_VALUES))
+    if (!isOwn && this.#isComplete) return null
+    const known = this.#reads.get(name)
+    if (known !== undefined) return known.value
+    // Only the heads of the mailbox and of the stored messages wait. Older reads were for asks that have expired.
+    if (this.#reads.size > 2) this.#reads.delete(this.#reads.keys().next().value!)
+    const read: { value: JsonText | null | undefined } = { value: undefined }
+    this.#reads.set(name, read)
+    this.#source.read(name, isOwn, value => (read.value = value))
+    return undefined
+  }
+  /** Like `lookUp`, for a call that starts. */
+  take(name: string): JsonText | null {
+    const value = this.lookUp(name)!
+    this.#reads.delete(name)
+    return value
+  }
+
+  /** Notes a receipt of an ended transaction. */
+  add({ name, expires }: Receipt): void {
+    const hashes = this.#hashes
+    const hash = slotOf(name, HASH_VALUES)
+    const minute = Math.max(Math.ceil(expires / 60_000), hashes.get(hash) ?? 0)
+    this.#reads.delete(name)
+    hashes.delete(hash)
+    hashes.set(hash, minute)
+    if (hashes.size > MAX_HASHES) this.#trim()
+  }
+  /** Drops the expired hashes, and then the oldest ones, until a quarter of the room is free. */
+  #trim(): void {
+    const hashes = this.#hashes
+    const minute = this.#source.now() / 60_000
+    for (const [hash, expires] of hashes) if (expires < minute) hashes.delete(hash)
+    for (const hash of hashes.keys()) {
+      if (hashes.size <= MAX_HASHES * 0.75) return
+      hashes.delete(hash)
+      this.#isComplete = false
+    }
+  }
+}

@@ -1,0 +1,70 @@
+// What the persistent actors of one thread share: the store's client, the known groups, and the sweeper.
+//
+// Invariant: it is created when a thread first opens or hosts a persistent group, and ends with that thread.
+import { KeyedRefs } from '../core/actors/keyed-ref.ts'
+import { WAKE } from '../core/behaviors/built-in.ts'
+import type { Handler } from '../core/behaviors/definition.ts'
+import { scopeOwner } from '../core/context/scope.ts'
+import type { Core } from '../core/thread/core.ts'
+import { receiver, type Sends } from '../hosting/host.ts'
+import type { StoreClient } from '../store/client.ts'
+import type { StoredTell } from '../store/contract.ts'
+import { checkName, idOf, MAX_GROUP_BYTES } from '../store/names.ts'
+import type { RefHooks } from '../store/values.ts'
+import { storeOf } from './store-of.ts'
+import { StoredRefs } from './stored-refs.ts'
+import { Sweeper } from './sweeper.ts'
+
+const threads = new WeakMap<Core, PersistentThread>()
+
+export class PersistentThread {
+  readonly core: Core
+  /** The thread itself, for functions that take a context or a system. */
+  readonly scope: Sends
+  readonly store: StoreClient
+  readonly refs: StoredRefs
+  /** The hooks for values whose refs belong to no actor. */
+  readonly detachedRefs: RefHooks
+  /** For each handler that has returned on this thread: true if it has ever returned a promise. */
+  readonly awaits = new Map<Handler, boolean>()
+  readonly #sweeper: Sweeper
+
+  private constructor(core: Core) {
+    this.core = core
+    this.scope = { [scopeOwner]: () => core } as unknown as Sends
+    this.store = storeOf(this.scope)
+    this.refs = new StoredRefs(core)
+    this.detachedRefs = this.refs.hooks(undefined)
+    this.#sweeper = new Sweeper(core, this.store, this.refs.groups)
+  }
+  /** Throws InvalidCall if the system has no store. */
+  static of(core: Core): PersistentThread {
+    let thread = threads.get(core)
+    if (thread === undefined) threads.set(core, (thread = new PersistentThread(core)))
+    return thread
+  }
+
+  /** Makes this thread sweep a group. `isOpener` is true if the program has spawned it here. */
+  register({ group, protocol }: Pick<KeyedRefs, 'group' | 'protocol'>, isOpener: boolean): void {
+    const { groups } = this.refs
+    const known = groups.get(group.name)
+    if (known === undefined || protocol.isNewerThan(known.protocol)) {
+      checkName('the name of a persistent group', group.name, MAX_GROUP_BYTES)
+      groups.set(group.name, new KeyedRefs(group, protocol, undefined))
+    }
+    this.#sweeper.start(isOpener)
+  }
+
+  /** Tells the receivers of stored tells to read them. If that is lost, or the system closes, a sweep wakes them. */
+  wake(tells: readonly StoredTell[]): void {
+    const { closing, closeStages } = this.core
+    if (closing || closeStages.isActive) return
+    const receivers = tells.length === 1 ? tells : new Map(tells.map(tell => [idOf(tell), tell])).values()
+    for (const { group, key } of receivers) this.refs.group(group).at(key).tellUnknown(WAKE, [])
+  }
+}
+
+/** Returns the names of the persistent groups that the caller's thread has spawned or hosts. */
+export function persistentGroups(by: Sends): string[] {
+  return [...(threads.get(receiver(by).core)?.refs.groups.keys() ?? [])]
+}

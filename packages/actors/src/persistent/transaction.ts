@@ -1,0 +1,155 @@
+// The transactions of one activation: at most one is open. It ends by joining the commit queue, or by being taken back.
+//
+// Invariants:
+// - The state, rows, messages, tells and receipt of a transaction reach the store together, or not at all.
+// - Its events, plain tells and deferred replies leave after its commit, in order.
+// - Taking it back restores the state, and cancels the timers that it has set.
+// - Code outside turns that tells or emits gets an implicit transaction, which ends with the running microtask.
+import { messageOf, type TroupeError } from '../core/errors.ts'
+import type { Cell } from '../core/turns/cell.ts'
+import { Outbox } from '../core/turns/outbox.ts'
+import type { Turn } from '../core/turns/turn.ts'
+import { NotStorable } from '../store/errors.ts'
+import type { Activation } from './activation.ts'
+import { Changes, type Effect } from './changes.ts'
+import { NotStored } from './errors.ts'
+import type { Delivery } from './inbox.ts'
+
+/** The size limit of a transaction without its state. With the state and pending turns, it fits the store's limit. */
+const MAX_TRANSACTION_CHARS = 24 * 2 ** 20
+
+export class Transaction {
+  readonly changes = new Changes()
+  /** The handler's or hook's turn; undefined for work outside turns. */
+  readonly turn: Turn | undefined
+  /** The number of the actor's latest timer when the transaction began. */
+  readonly lastTimer: number
+  /** The stored message that the turn handles. */
+  delivery: Delivery | undefined = undefined
+  forgets = false
+  isImplicit = false
+
+  constructor(turn: Turn | undefined, lastTimer: number) {
+    this.turn = turn
+    this.lastTimer = lastTimer
+  }
+}
+
+export class Transactions {
+  open: Transaction | undefined = undefined
+  readonly #activation: Activation
+
+  constructor(activation: Activation) {
+    this.#activation = activation
+  }
+
+  begin(turn: Turn | undefined): Transaction {
+    this.endImplicit()
+    return (this.open = new Transaction(turn, this.#activation.cell.extra!.timerCount))
+  }
+  /** Returns the open transaction, or begins an implicit one. */
+  current(): Transaction {
+    if (this.open !== undefined) return this.open
+    const transaction = this.begin(undefined)
+    transaction.isImplicit = true
+    void Promise.resolve().then(() => this.endImplicit())
+    return transaction
+  }
+  endImplicit(): void {
+    if (this.open?.isImplicit !== true) return
+    try {
+      this.commit(this.open)
+    } catch (error) {
+      this.#activation.cell.fault(error, 'outside a turn', undefined)
+    }
+  }
+
+  /** Ends the transaction, and queues its changes. If they cannot be stored, takes it back and throws. */
+  commit(transaction: Transaction): void {
+    const activation = this.#activation
+    const { cell, storedState } = activation
+    const { changes, turn, forgets } = transaction
+    if (this.open !== transaction) return
+    try {
+      if (changes.chars > MAX_TRANSACTION_CHARS)
+        throw new NotStorable(
+          'the rows, tells and events of a turn',
+          '',
+          `over ${MAX_TRANSACTION_CHARS} characters long`,
+        )
+      if (forgets) storedState.forget(changes)
+      else storedState.save(changes)
+    } catch (error) {
+      this.abort(transaction, error)
+      throw error
+    }
+    this.open = undefined
+    if (forgets) cancelTimers(cell, 0)
+    if (forgets || changes.state !== undefined) activation.isForgotten = forgets
+    const publish = cell.extra!.feed?.detach(turn)
+    if (publish !== undefined) changes.effects.push(error => error === undefined && publish())
+    activation.record(changes)
+  }
+
+  /** Takes the transaction back. A stored message that it has handled counts as failed. */
+  abort(transaction: Transaction, cause: unknown): void {
+    if (this.open !== transaction) return
+    const activation = this.#activation
+    const { cell, core } = activation
+    const { changes, turn, delivery, lastTimer } = transaction
+    this.open = undefined
+    cell.extra!.feed?.detach(turn)
+    cancelTimers(cell, lastTimer)
+    if (delivery !== undefined) activation.inbox.failed(delivery.message, cause)
+    if (changes.effects.length > 0) {
+      const error = new NotStored(activation.id, `its turn was taken back: ${messageOf(cause)}`)
+      // Later, so that the turn's own asker gets the fault itself.
+      core.later(0, () => changes.effects.forEach(effect => effect(error)))
+    }
+    if (activation.isEnded) return
+    try {
+      activation.storedState.rollBack()
+    } catch (error) {
+      activation.lose(`its state could not be restored: ${messageOf(error)}`)
+    }
+  }
+
+  /** Runs the effect after the commit of the open transaction, or else of all that have ended. */
+  hold(effect: Effect): void {
+    if (this.open === undefined) this.#activation.commits.after(effect)
+    else this.open.changes.effects.push(effect)
+  }
+}
+
+/** Cancels the timers of `ctx.after` and `ctx.every` whose numbers are above `last`. */
+function cancelTimers({ core, extra }: Cell, last: number): void {
+  if (extra!.timerCount === last) return
+  for (const timer of extra!.timers?.values() ?? []) {
+    if (timer.number <= last) continue
+    core.timers.clear(timer)
+    timer.cancelled = true
+    extra!.timers!.delete(timer.number)
+  }
+}
+
+/** Holds a persistent actor's plain tells, forwards and deferred replies as effects of its transactions. */
+export class TransactionOutbox extends Outbox {
+  isBypassed = false
+  readonly #activation: Activation
+
+  constructor(activation: Activation) {
+    super(activation.cell)
+    this.#activation = activation
+  }
+  override get open(): boolean {
+    const { transactions, commits, hasRunawayTurn } = this.#activation
+    return !this.isBypassed && (transactions.open !== undefined || !commits.isStored || hasRunawayTurn)
+  }
+  override add(_bytes: number, send: () => void, drop?: (error: TroupeError) => void): void {
+    const { id, transactions, hasRunawayTurn } = this.#activation
+    if (hasRunawayTurn) drop?.(new NotStored(id, 'a turn was cut off'))
+    else transactions.hold(error => (error === undefined ? send() : drop?.(error)))
+  }
+  /** Nothing leaves before its commit, even if the turn waits for an answer. */
+  override release(): void {}
+}

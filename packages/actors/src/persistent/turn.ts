@@ -1,0 +1,172 @@
+// Runs one handler of a persistent actor as a transaction, and holds its reply until the store has what it depends on.
+//
+// Invariants:
+// - A turn that returns or refuses is committed. One that faults is taken back. So is one whose refusal says that the
+//   call has not run, as when it has escaped from an ask.
+// - No reply or refusal leaves before all earlier turns are stored, also from a readonly handler.
+// - A tell that is lost with a failed commit becomes a dead letter. A stored message is simply still there.
+import type { Asker } from '../core/actors/ask.ts'
+import { DeferredReply } from '../core/actors/deferred-reply.ts'
+import type { Handler } from '../core/behaviors/definition.ts'
+import type { Context } from '../core/context/context.ts'
+import { Refusal, type TroupeError, TurnExpired } from '../core/errors.ts'
+import { ASKED } from '../core/frames/message.ts'
+import { MESSAGES } from '../core/turns/extra.ts'
+import type { Turn } from '../core/turns/turn.ts'
+import { isPromise } from '../core/turns/turns.ts'
+import type { Activation } from './activation.ts'
+import type { Changes } from './changes.ts'
+import type { Transaction } from './transaction.ts'
+
+export type Outcome = { readonly value: unknown } | { readonly error: unknown }
+/** Adds the receipt of a call to its transaction. `isDeferred` is true if the outcome is not the reply. */
+export type AddReceipt = (changes: Changes, outcome: Outcome, isDeferred: boolean) => void
+
+/** Runs the handler in the turn of `ctx`, and returns or throws as the handler does. */
+export function runTurn(
+  activation: Activation,
+  ctx: Context,
+  handler: Handler,
+  args: readonly unknown[],
+  addReceipt?: AddReceipt,
+): unknown {
+  const call = new HandlerCall(activation, ctx.turn!, addReceipt)
+  let value: unknown
+  try {
+    value = handler(ctx, ...args)
+  } catch (error) {
+    return call.end({ error }, false)
+  }
+  const { awaits } = activation.thread
+  if (!isPromise(value)) {
+    if (!awaits.has(handler)) awaits.set(handler, false)
+    return call.end({ value }, false)
+  }
+  awaits.set(handler, true)
+  return Promise.resolve(value).then(
+    result => call.end({ value: result }, true),
+    (error: unknown) => call.end({ error }, true),
+  )
+}
+
+class HandlerCall {
+  readonly #activation: Activation
+  readonly #turn: Turn
+  /** Kept here, as a forward takes the asker off its turn. */
+  readonly #asker: Asker | undefined
+  readonly #isMail: boolean
+  /** Undefined for a readonly handler. */
+  readonly #transaction: Transaction | undefined
+  readonly #addReceipt: AddReceipt | undefined
+  /** When the turn began, if its handler has a deadline. */
+  readonly #startedAt: number
+
+  constructor(activation: Activation, turn: Turn, addReceipt: AddReceipt | undefined) {
+    const { cell, core, inbox, transactions } = activation
+    const delivery = inbox.takeStarted()
+    this.#activation = activation
+    this.#turn = turn
+    this.#asker = turn.asker
+    this.#addReceipt = addReceipt
+    this.#isMail = cell.extra!.last === MESSAGES
+    this.#startedAt = turn.method.limit === undefined ? 0 : core.platform.now()
+    if (this.#isMail) activation.admission.started()
+    transactions.endImplicit()
+    if (turn.method.readonly && delivery === undefined) return
+    this.#transaction = transactions.begin(turn)
+    if (delivery === undefined) return
+    this.#transaction.delivery = delivery
+    this.#transaction.changes.changeMessage(delivery.handled)
+  }
+
+  end(outcome: Outcome, hasAwaited: boolean): unknown {
+    const transaction = this.#transaction
+    // A turn that was cut off has lost its transaction, and its asker has an error.
+    if (!this.#turn.ended) {
+      try {
+        this.#finish(outcome, hasAwaited)
+      } finally {
+        if (transaction?.delivery !== undefined) this.#activation.inbox.finished(hasAwaited)
+      }
+    }
+    if ('error' in outcome) throw outcome.error
+    return outcome.value
+  }
+
+  #finish(outcome: Outcome, hasAwaited: boolean): void {
+    const { transactions, commits } = this.#activation
+    const transaction = this.#transaction
+    const isDeferred = this.#turn.fate === 'forwarded' || ('value' in outcome && outcome.value instanceof DeferredReply)
+    if ('error' in outcome && !(outcome.error instanceof Refusal && outcome.error.ran === 'yes')) {
+      if (transaction !== undefined) this.#abort(transaction, outcome.error)
+      return
+    }
+    if (transaction === undefined) transactions.endImplicit()
+    else {
+      try {
+        if (!hasAwaited) this.#checkDeadline()
+        this.#addReceipt?.(transaction.changes, outcome, isDeferred)
+        transactions.commit(transaction)
+      } catch (error) {
+        this.#abort(transaction, error)
+        throw error
+      }
+    }
+    if (!commits.isStored) this.#holdReply(outcome, isDeferred)
+  }
+
+  #abort(transaction: Transaction, error: unknown): void {
+    const { transactions, core, cell } = this.#activation
+    transactions.abort(transaction, error)
+    const { fate, method } = this.#turn
+    if (fate === 'forwarded') this.#asker?.fail(core.failures.fault(error, cell.address, method.name))
+  }
+
+  /** Throws if a synchronous handler has overrun its deadline, which the core would notice only after the commit. */
+  #checkDeadline(): void {
+    const { core, id } = this.#activation
+    const { limit, name } = this.#turn.method
+    if (limit === undefined || core.platform.now() - this.#startedAt <= limit) return
+    const advice = 'let the handler do less, or give it a longer deadline'
+    throw new TurnExpired(`${id}.${name}: its turn took longer than ${limit} ms; ${advice}`, {
+      actor: id,
+      method: name,
+    })
+  }
+
+  #holdReply(outcome: Outcome, isDeferred: boolean): void {
+    const { commits, core, cell } = this.#activation
+    const { address } = cell
+    const [turn, asker] = [this.#turn, this.#asker]
+    const { name } = turn.method
+    const reads = this.#transaction === undefined ? 1 : 0
+    if (asker === undefined) {
+      if (this.#isMail && reads === 0)
+        commits.after(error => error !== undefined && core.deadLetter(address, name, 'lost'))
+      return
+    }
+    const fail = (error: TroupeError): void => asker.fail(core.failures.toTroupeError(error))
+    if (isDeferred) return commits.after(error => error !== undefined && fail(error), reads)
+    // The core must not reply when the handler returns.
+    turn.from = asker.sender
+    turn.head &= ~ASKED
+    const answer = this.#copyOf(outcome)
+    commits.after(error => {
+      if (error !== undefined) fail(error)
+      else if ('error' in answer) asker.fail(answer.error)
+      else asker.reply(answer.value, address, name)
+    }, reads)
+  }
+  /** Copies the outcome, as later turns may change the objects in it. */
+  #copyOf(outcome: Outcome): { readonly value: unknown } | { readonly error: TroupeError } {
+    const { core, cell } = this.#activation
+    const { name } = this.#turn.method
+    if ('error' in outcome) return { error: core.failures.refusal(outcome.error as Refusal, cell.address, name) }
+    if (typeof outcome.value !== 'object') return outcome
+    try {
+      return { value: core.copyFor(outcome.value, core) }
+    } catch (error) {
+      return { error: core.failures.unsendable(error, `the reply of ${name}`, cell.address.id, name, 'yes') }
+    }
+  }
+}
