@@ -190,6 +190,7 @@ describe('crashes', () => {
       void increment(cluster.system('b'), 'k')
       expect(await crashed).toBe('b')
       await cluster.restart()
+      expect(await cluster.system('b').lookup(storeUser, 'nobody')).toBeUndefined()
       for (const [at, name] of cluster.names.entries()) expect(await increment(cluster.system(name), 'k')).toBe(3 + at)
     }))
 

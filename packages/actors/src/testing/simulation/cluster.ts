@@ -275,6 +275,7 @@ export class SimCluster {
       this.#updateView(node, other, 'up')
       void this.#afterDelay(MAX_GOSSIP_DELAY_MS, () => this.#updateView(other, node, 'up'))
     }
+    if (first === undefined) this.#registryNode = node.id
     node.hub.hub.announceRegistry(this.#registryNode)
     void this.#giveUpUnknown(node)
     while (node.world.threads.some(({ core }) => core.nodes.all.length < others.length))
