@@ -62,7 +62,7 @@ const ROOMS: readonly Room[] = [
   room('log', /^packages\/paxos\/src\/log\//, NOTHING, true),
   room('disk', /^packages\/paxos\/src\/disk\//, /^(@troupe\/actors\/hosting|node:(fs|path))$/),
   room('hosting', /^packages\/paxos\/src\/hosting\//, ACTORS),
-  room('behavior', /^packages\/paxos\/src\/(backup|decisions|replicas|replicated)\.ts$/, ACTORS),
+  room('behavior', /^packages\/paxos\/src\/(backup|decisions|read-replicated|replicas|replicated)\.ts$/, ACTORS),
   room('index', /^packages\/paxos\/src\/index\.ts$/, ACTORS),
 
   room('nodes', /^packages\/ring\/src\/hashing\/(node|ring-error)\.ts$/, NOTHING, true),

@@ -310,6 +310,8 @@ const paxos: Package = {
         'ReplicaReport',
         'backup',
         'Backup',
+        'readReplicated',
+        'StoredGroup',
       ],
       rows: ['ReadMode', 'QuorumSizes', 'Stale', 'decisions', 'NoQuorum', 'NotBegun', 'GroupRefused'],
     },
@@ -524,6 +526,11 @@ const persistence: Package = {
       text: 'From `@troupe/actors/persistent`. The guides are [persistence.md](persistence.md) and [reminders.md](reminders.md).',
       whole: ['persistent', 'rows', 'Rows', 'RowRange', 'remind', 'Reminder', 'keysOf', 'KeysOptions', 'StoredKey'],
       rows: ['forget', 'fencingToken', 'RowId', 'When', 'ReminderOptions'],
+    },
+    {
+      title: 'Importing actors',
+      text: 'From `@troupe/actors/persistent`. The guide is [from-replicated.md](from-replicated.md).',
+      whole: ['importActors', 'ImportOptions', 'Imported', 'StoredActor', 'StoredTimer'],
     },
     {
       title: 'Stores',

@@ -88,7 +88,8 @@ function load(store: Store, spec: ReplicaSpec): Candidate | undefined {
     throw error
   }
 }
-function membersAt(spec: ReplicaSpec, { snapshot, first, votes }: Stored<Sealed>, slot: number): Members {
+/** Returns the group's members after the given slot of a stored log. */
+export function membersAt(spec: ReplicaSpec, { snapshot, first, votes }: Stored<Sealed>, slot: number): Members {
   let members = snapshot?.members ?? founders(spec.founders, spec.options.quorums)
   for (const { value } of votes.slice(0, slot + 1 - first))
     if (value.kind === 'members' && value.members.epoch === members.epoch + 1) members = value.members
