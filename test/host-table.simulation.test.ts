@@ -1,6 +1,7 @@
 // Each part of `ctx` under each host, while the actor runs and through an idle end. docs/hosts.md must say what happens.
-import { ActorStopped, behavior, type Ref, thread } from '@troupe/actors'
+import { ActorStopped, behavior, type Ref, resource, thread } from '@troupe/actors'
 import { simulate, type Simulation } from '@troupe/actors/testing'
+import { replicated } from '@troupe/paxos'
 import { expect, test } from 'vitest'
 import { beginPart, describeError, documented, HOSTS, open, type Part, PARTS } from './fixtures/host-table.ts'
 
@@ -106,4 +107,13 @@ test.each(HOSTS)('in a close, the hooks of other actors can still call it: %s', 
   }
   expect(await simulate(1, run, { threads: 2, latency: 2 })).toBeLessThan(2_000)
   expect(logged).toEqual(['2 finished'])
+})
+
+test('a replicated actor cannot use a resource', async () => {
+  const db = resource('db', { open: () => 'opened' })
+  const user = behavior(import.meta, { name: 'user', state: () => 0, handlers: { use: ctx => void db.of(ctx) } })
+  await simulate(1, async sim => {
+    const ref = await sim.spawn(replicated(user, { durable: false, replicas: 1 }))
+    await expect(ref.ask.use()).rejects.toMatchObject({ code: 'not-deterministic' })
+  })
 })

@@ -1,6 +1,7 @@
 // `groupOf(ctx)`: a key reaches the other keys of its group, whatever hosts it.
 import { behavior, type Context, type Hosted, type Keyed, type Ref, wrapper } from '@troupe/actors'
 import { targetOf } from '@troupe/actors/hosting'
+import { persistent } from '@troupe/actors/persistent'
 import { simulate, simulateNodes } from '@troupe/actors/testing'
 import { replicated } from '@troupe/paxos'
 import { available, groupOf, sharded } from '@troupe/ring'
@@ -43,6 +44,7 @@ const hosts: Record<string, () => unknown> = {
   sharded: () => sharded(account, { name: 'eu/accounts', shards: 4 }),
   'sharded with a checkpoint': () => sharded(saved, { shards: 4 }),
   'sharded and wrapped': () => sharded(counted(account), { shards: 4 }),
+  persistent: () => sharded(persistent(account), { name: 'eu/accounts', shards: 4 }),
   replicated: () => sharded(replicated(account, { durable: false }), { name: 'eu/accounts', shards: 4 }),
   available: () => sharded(available(merged, { durable: false }), { shards: 4 }),
 }

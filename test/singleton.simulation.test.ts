@@ -4,6 +4,7 @@
 import { behavior, type Context, type Events, InvalidCall, type System } from '@troupe/actors'
 import { environmentOf } from '@troupe/actors/hosting'
 import { anyone, door, gateway } from '@troupe/actors/http'
+import { persistent } from '@troupe/actors/persistent'
 import { simulate, type SimulatedNodes, simulateNodes, type Simulation } from '@troupe/actors/testing'
 import { replicated } from '@troupe/paxos'
 import { available, groupOf, sharded, singleton } from '@troupe/ring'
@@ -120,6 +121,19 @@ test('a replicated singleton keeps its state when a node is killed', async () =>
     expect([a.id, await a.ask.add()]).toEqual(['total', 11])
     cluster.kill('a')
     expect(await b.ask.add()).toBe(12)
+  })
+})
+
+test('a persistent singleton comes back by itself with its state when its node is killed', async () => {
+  await simulateNodes(1, async cluster => {
+    const refs = await Promise.all(cluster.names.map(name => cluster.system(name).spawn(singleton(persistent(clock)))))
+    expect([refs[0]!.id, await refs[0]!.ask.add()]).toEqual(['clock', 1])
+    const { node } = await lastTick(cluster.system('a'), 100)
+    cluster.kill(node!)
+    const { node: next, incarnation } = await lastTick(otherThan(cluster, node), 3_000)
+    expect([next === node, incarnation]).toEqual([false, 2])
+    expect(await refs[cluster.names.indexOf(next!)]!.ask.add()).toBe(2)
+    expectOneAtATime()
   })
 })
 
