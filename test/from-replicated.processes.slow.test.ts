@@ -30,7 +30,8 @@ describe.skipIf((await missing()) !== undefined)('data of the last release', () 
     const startedAt = Date.now()
     const written = node(['store-carts.ts', oldDir, end], { cwd: programs, timeout: 120_000 })
     // Windows reports the kill as an exit code
-    await (end === 'kill' ? expect(written).rejects.toThrow(/failed with (SIGKILL|1)\n$/) : written)
+    if (end === 'kill') await expect(written).rejects.toThrow(/failed with (SIGKILL|1)\n$/)
+    else await written
 
     const cluster = `import-${process.pid}`
     await using importer = await createSystem({ threads: 0, dataDir: newDir, node: { name: 'import', cluster } })

@@ -73,7 +73,7 @@ test('refs to replicated groups lead where the option says, and are refused with
 
     const pages = await sim.spawn(sharded(notes, { name: 'pages', shards: 2 }))
     const { group, ...refs } = (await pages.at('ann').ask.read()) as { group: Keyed<typeof note> }
-    const targets = [group.at('bob'), ...(Object.values(refs) as Ref<typeof note>[])]
+    const targets = [group.at('bob'), ...Object.values<Ref<typeof note>>(refs)]
     expect(await Promise.all(targets.map(ref => ref.ask.read()))).toEqual([
       ...Array(3).fill('persistent'),
       'replicated',
@@ -83,11 +83,13 @@ test('refs to replicated groups lead where the option says, and are refused with
 
 test('what could not run is refused with its key', async () => {
   await simulate(1, async sim => {
-    const refusalOf = (one: StoredActor) => expect(importActors(sim, notes, [one])).rejects
-    await refusalOf(actor('ann', { peer: await sim.spawn(note) })).toThrow(/key 'ann' .*state\.peer/)
-    await refusalOf(actor('ann', 0, { version: 3 })).toThrow('its version is 3')
-    await refusalOf(actor('ann', 0, { timers: [{ id: 1, handler: 'gone', args: [], at: 0 }] })).toThrow("'gone'")
-    await refusalOf(actor('a\0', 0)).toThrow('without NUL')
+    const refusalOf = (one: StoredActor) => importActors(sim, notes, [one]).catch((error: Error) => error.message)
+    expect(await refusalOf(actor('ann', { peer: await sim.spawn(note) }))).toMatch(/key 'ann' .*state\.peer/)
+    expect(await refusalOf(actor('ann', 0, { version: 3 }))).toMatch('its version is 3')
+    expect(await refusalOf(actor('ann', 0, { timers: [{ id: 1, handler: 'gone', args: [], at: 0 }] }))).toMatch(
+      "'gone'",
+    )
+    expect(await refusalOf(actor('a\0', 0))).toMatch('without NUL')
     await expect(importActors(sim, note, [])).rejects.toThrow('must be persistent(behavior)')
   })
 })
