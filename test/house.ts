@@ -49,12 +49,15 @@ const ROOMS: readonly Room[] = [
   room('store', /^packages\/actors\/src\/store\/[\w-]+\.ts$/, NOTHING, true),
   ...folders('store/sql', ANYTHING),
   ...folders('runtime/net runtime/codec runtime/lanes runtime/paths', ANYTHING),
-  ...folders('runtime/modules runtime/offload runtime/watchdog runtime/store runtime/threads runtime/hub', ANYTHING),
+  ...folders(
+    'runtime/modules runtime/offload runtime/watchdog runtime/store runtime/threads runtime/inspection runtime/hub',
+    ANYTHING,
+  ),
   ...folders('api hosting', NOTHING),
   room('persistent', /^packages\/actors\/src\/persistent\/(?!index\.ts)/, /^croner$/, true),
-  ...folders('system http', ANYTHING),
+  ...folders('inspect system http', ANYTHING),
   room('index', /^packages\/actors\/src\/([\w-]+|persistent\/index)\.ts$/, ANYTHING),
-  ...folders('metrics nats inspect command', ANYTHING),
+  ...folders('metrics nats dashboard command', ANYTHING),
   ...folders('testing', ANYTHING),
 
   room('agreement', /^packages\/paxos\/src\/(ballot|quorum|membership|paxos-error)\.ts$/, NOTHING, true),

@@ -49,12 +49,15 @@ function nodeIn(id: unknown): { node?: string } {
   return node === undefined ? {} : { node }
 }
 
-export function reportOf({ name, permits, holders, waiters }: Lock, now: number): LockReport {
+/** Reports a lock, with at most `limit` of its holders, and as many of its waiters. */
+export function reportOf({ name, permits, holders, waiters }: Lock, now: number, limit = Infinity): LockReport {
   const describeRequest = ({ id, ticket, wants, owner, granted, asked, until }: Request) => ({ ticket, permits: wants, owner, ...nodeIn(id), age: now - (granted ?? asked), left: until - now }) // prettier-ignore
   return {
     name,
     permits,
-    holders: [...holders].map(describeRequest).map(({ ticket, ...rest }) => ({ token: ticket, ...rest })),
-    waiters: [...waiters].map(describeRequest).map(({ left: _left, ...rest }) => rest),
+    holders: [...Iterator.from(holders).take(limit)]
+      .map(describeRequest)
+      .map(({ ticket, ...rest }) => ({ token: ticket, ...rest })),
+    waiters: [...Iterator.from(waiters).take(limit)].map(describeRequest).map(({ left: _left, ...rest }) => rest),
   }
 }

@@ -22,6 +22,7 @@ import {
   StaleToken,
   WaitTimeout,
 } from './lock-errors.ts'
+import './inspection.ts'
 import { reportOf, type ServerReport } from './lock-report.ts'
 import { type Effect, LockTable, type RefusedBecause, snapshotOf, tableOf, type TableSnapshot } from './lock-table.ts'
 import { WatchedClients } from './watched-clients.ts'

@@ -4,6 +4,7 @@
 // repeating it gives the same result.
 import { type AnyRef, InvalidCall, type Ref } from '@troupe/actors'
 import { withKey } from '@troupe/actors/hosting'
+import { CHANGE_DEADLINE_MS } from './hosting/inspection.ts'
 import { MEMBERS } from './hosting/replica-client.ts'
 import type { GroupReport } from './hosting/group-status.ts'
 
@@ -22,8 +23,6 @@ interface Members {
   inspect(): GroupReport
   exchange(leaving: string | undefined, joining: string | undefined): void
 }
-/** How long a change of replicas may take. A new replica must catch up first. */
-const CHANGE_DEADLINE_MS = 60_000
 
 /**
  * The replicas behind the ref of a replicated actor. Throws InvalidCall for another ref. The changes reject with

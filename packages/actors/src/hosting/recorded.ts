@@ -69,6 +69,9 @@ export interface Call {
   readonly asked: boolean
 }
 
+/** The key under which a RecordedActor gives inspection its state and timers. */
+export const recordedActor: unique symbol = Symbol('recordedActor')
+
 /**
  * An actor without a mailbox, which a replica drives call by call. It records its side effects instead of performing
  * them, so the same calls give the same results on every replica.
@@ -79,6 +82,10 @@ export class RecordedActor {
   constructor(by: Sends, behavior: AnyBehavior, self: AnyRef) {
     if (!((self as unknown) instanceof RoutedRef)) throw new InvalidCall('RecordedActor: self is a ref of a group')
     this.#actor = new Actor(receiver(by).core, behavior as unknown as BehaviorValue, self as unknown as RoutedRef)
+  }
+  /** @internal */
+  get [recordedActor](): Actor {
+    return this.#actor
   }
   /** Sets the `ctx.key` of later turns. The default is the key of `self`. */
   set key(key: string) {

@@ -26,6 +26,7 @@ import { type OpenDoor, openDoor } from './door.ts'
 import { IdentifyRefusal, type AuthorizedRequest } from './access-control.ts'
 import { ALL_FEEDS, FeedRoutes } from './feed-routes.ts'
 import { checkOptions, type GatewayOptions } from './gateway-options.ts'
+import { Guests, guests } from './guests.ts'
 import { type Incoming, NodeIncoming, nodeRequestIn, WebIncoming } from './incoming.ts'
 import { Limiter } from './limits.ts'
 import { MountedServers } from './mounted-servers.ts'
@@ -91,6 +92,7 @@ export class OpenGateway implements ObservedGateway {
   readonly '~base': string
   /** The servers that `serve` has started for this gateway. */
   readonly servers = new Set<Server>()
+  readonly [guests]: Guests
   readonly #observers: Gateways['listeners']
   readonly #core: FeedThread
   readonly system: System
@@ -112,6 +114,7 @@ export class OpenGateway implements ObservedGateway {
     checkOptions(options, Object.keys(doors))
     this['~base'] = base
     this.system = system
+    this[guests] = new Guests(Object.keys(doors))
     this.#core = threadOf(receiver(system))
     this.#doors = new Map(Object.entries(doors).map(([name, door]) => [name, openDoor(name, door)]))
     this.#limiter = new Limiter(options.limits ?? {})
@@ -211,6 +214,8 @@ export class OpenGateway implements ObservedGateway {
     this.#running++
     try {
       const [path, query] = this.#admission.pathOf(incoming)
+      const ofGuest = this[guests].answer(incoming, path, query)
+      if (ofGuest !== undefined) return await ofGuest
       cors = this.#admission.checkOrigin(incoming)
       if (isServerClosing && incoming.method !== 'OPTIONS') throw closingDown()
       answer = await this.#answer(incoming, path, query)

@@ -49,7 +49,7 @@ export interface Actions {
   /** Lets a stuck run try again. */
   resume: { input: KeyTarget; result: Done }
   /** Cancels a run, which then undoes its steps. */
-  cancel: { input: KeyTarget & { reason?: string }; result: Done }
+  cancel: { input: KeyTarget; result: Done }
   /** Sends a signal to a run. */
   signal: { input: KeyTarget & { name: string; value?: unknown }; result: Done }
   /** Tries a failing message again at once. */

@@ -11,7 +11,7 @@ import { InvalidCall } from '../core/errors.ts'
 import { nodeId, type NodeIdentity } from '../core/links/errors.ts'
 import { NO_EVENTS } from '../runtime/net/socket.ts'
 import type { Accept, Carrier, CarrierEvents, ConnectionEvents, DiscoveredNodes } from '../runtime/net/transport.ts'
-import type { Connection, Listener, ListenLimits } from '../runtime/net/transport.ts'
+import type { CarrierStatus, Connection, Listener, ListenLimits } from '../runtime/net/transport.ts'
 import { type PacketKind, NatsNodeConnection, type PacketRoute, type Packet } from './connection.ts'
 import { isAboutCredentials, type ServerEvents, watchServer } from './server.ts'
 import { nameOf, token } from './subjects.ts'
@@ -65,6 +65,9 @@ export class NatsTransport implements Carrier {
   /** True if a refusal of the credentials was reported since this node was last connected. */
   #isRefused = false
   #denied: Error | undefined
+  #lastError: CarrierStatus['lastError'] = null
+  /** The server that this node is connected to, or was last. */
+  #server: string
   /** The nodes that have answered or sent a hello. `#isFounded` is true if one of them is a cluster member. */
   readonly #found = new Set<string>()
   #isFounded = false
@@ -75,6 +78,7 @@ export class NatsTransport implements Carrier {
   /** `hasOtherServers` is true if the client can fail over to another server. */
   constructor(nc: NatsConnection, self: NodeIdentity, hasOtherServers = false) {
     this.#nc = nc
+    this.#server = nc.getServer()
     this.#cluster = `troupe.${token(self.cluster)}`
     this.#name = token(self.name)
     this.#incarnation = self.incarnation.toString(36)
@@ -85,7 +89,10 @@ export class NatsTransport implements Carrier {
       onDisconnect: () => this.#onDisconnect(),
       onReconnect: () => this.#onReconnect(),
       onGap: ms => this.events.deaf(ms),
-      onError: error => this.#deny(error),
+      onError: error => {
+        this.#lastError = { at: Date.now(), message: error.message }
+        this.#deny(error)
+      },
     }
     watchServer(nc, events, hasOtherServers)
     void nc.closed().then(error => {
@@ -267,8 +274,12 @@ export class NatsTransport implements Carrier {
 
   // ── the server ──────────────────────────────────────────────────────────────────────────────────────────────────
 
+  status(): CarrierStatus {
+    return { location: this.#server, up: this.#isConnected, lastError: this.#lastError }
+  }
   #onDisconnect(): void {
     this.#isConnected = false
+    this.#lastError = { at: Date.now(), message: `the connection to ${this.#server} was lost` }
     for (const { connection } of [...this.#connections.values()]) {
       if (connection.isOpen) connection.end('closed', 'this node has lost its NATS server')
     }
@@ -276,6 +287,7 @@ export class NatsTransport implements Carrier {
   #onReconnect(): void {
     this.#isConnected = true
     this.#isRefused = false
+    this.#server = this.#nc.getServer()
     for (const { connection } of [...this.#connections.values()]) connection.ask()
     this.#sendHello()
   }

@@ -7,6 +7,7 @@
 //   configuration.
 // - After a crash the next start continues the recovery, with or without the option.
 // - Disks of the old cluster are refused by their lineage (core/links/lineage.ts).
+import { randomUUID } from 'node:crypto'
 import { rmSync } from 'node:fs'
 import { join } from 'node:path'
 import { checkOptionKeys } from '../core/behaviors/definition.ts'
@@ -47,6 +48,17 @@ export async function prepareNode({ name, recover }: NodeOptions, dataDir: strin
   return { settings: { lineage: record.lineage, foundsAlone: true }, warning }
 }
 
+/**
+ * Marks the `dataDir` of a stopped node, so that its next start founds a new cluster from that disk alone, as with
+ * `node: { recover }`. Whatever had not reached this disk is lost. Rejects with InvalidCall if the node still runs, or the
+ * folder has no data.
+ */
+export async function markForRecovery({ dataDir, node }: { dataDir: string; node: string }): Promise<void> {
+  if (typeof dataDir !== 'string' || dataDir === '' || typeof node !== 'string' || !/^[\w.-]{1,64}$/.test(node))
+    throw new InvalidCall("markForRecovery: it takes { dataDir, node }: the node's folder, and its name")
+  await beginRecovery(dataDir, node, randomUUID(), 'recover')
+}
+
 function checkRecover(recover: NonNullable<NodeOptions['recover']>): void {
   const isText = (value: unknown): boolean => typeof value === 'string' && value !== '' && value.length <= MAX_ID_LENGTH
   if (!isText(recover?.from) || !isText(recover.id))
@@ -56,20 +68,23 @@ function checkRecover(recover: NonNullable<NodeOptions['recover']>): void {
   checkOptionKeys('createSystem: node: recover', recover, ['from', 'id'])
 }
 
-async function beginRecovery(dataDir: string, name: string, id: string): Promise<void> {
+async function beginRecovery(
+  dataDir: string,
+  name: string,
+  id: string,
+  call = 'createSystem: node: recover',
+): Promise<void> {
   const { lineage: before = BLANK, ids = [] } = readRecovery(dataDir) ?? {}
   if (ids.includes(id)) return
   // Refuse an empty folder: with a wrong path or a replaced disk, the new, empty cluster would lock out the nodes that
   // have the data.
   if (!(await hasData(dataDir, name)))
-    throw new InvalidCall(
-      `createSystem: node: recover: ${dataDir} has no data to recover from: check dataDir, or remove recover`,
-    )
+    throw new InvalidCall(`${call}: ${dataDir} has no data to recover from: check dataDir, or remove recover`)
   // Refuse if the node still runs: this start would fail after marking the folder, and the next ordinary start would
   // carry out the recovery unexpectedly.
   const unlock = await tryLock(join(dataDir, `votes-${name}.lock`))
   if (unlock === undefined)
-    throw new InvalidCall(`createSystem: node: recover: node ${name} still runs with ${dataDir}: stop all nodes first`)
+    throw new InvalidCall(`${call}: node ${name} still runs with ${dataDir}: stop all nodes first`)
   try {
     const lineage = Math.max(Date.now(), before + 1)
     for (const store of (await findStores(dataDir)).stores) markStore(dataDir, store, lineage)

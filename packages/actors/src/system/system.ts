@@ -47,6 +47,7 @@ import { Gateways, gateways } from './gateways.ts'
 import { GroupHealth } from './group-health.ts'
 import type { NodeStore } from './node-store.ts'
 import { drainStore } from './store-close.ts'
+import { ProbePort, probePort, RECORDED_EVENT } from './probe-port.ts'
 import { type RemoteCluster, remoteCluster } from './remote.ts'
 import { type SystemSettings, checkSystemOptions, type SystemOptions } from './options.ts'
 import { coreMaker, FLUSH_SPANS_WITHIN_MS, type MakeCore } from './tracing.ts'
@@ -157,6 +158,7 @@ export async function startSystem(options: SystemOptions): Promise<System> {
 /** Implements `System`. That interface supplies the precise types, because the core does not know users' types. */
 class LocalSystem extends SystemScope implements Methods<System> {
   readonly [gateways] = new Gateways()
+  readonly [probePort]: ProbePort
   readonly #events = new EventEmitter()
   readonly #announcements = new Announcements(this.#events)
   readonly #groupHealth = new GroupHealth()
@@ -206,6 +208,7 @@ class LocalSystem extends SystemScope implements Methods<System> {
     this.#platform = new NodePlatform(parts, 0, (event, data) => this.#emit(event, data), openPaths)
     this.#platform.store = this.#store
     this.#core = makeCore(this.#platform, limits)
+    this[probePort] = new ProbePort(parts, this.#core, { system: this, isClosing: () => this.isClosing })
     this.#endListening = onStrayRejection(reason => this.#takeRejection(reason))
     this.#platform.start(this.#core, this.#wakePorts)
     if (this.#hosts !== undefined) this.#watchHosts(this.#hosts, settings)
@@ -427,6 +430,7 @@ class LocalSystem extends SystemScope implements Methods<System> {
     await Promise.all([this.#cluster?.close(), this.#store?.close()])
     core.deadLetters.publish()
     core.isClosed = true
+    this[probePort].close()
     this.#platform.close()
     await new Promise(done => setImmediate(done)) // Node.js reports the most recent unhandled rejections only now.
     this.#endListening()
@@ -434,6 +438,8 @@ class LocalSystem extends SystemScope implements Methods<System> {
   }
 
   #emit(event: string, data: unknown): void {
+    if (event === RECORDED_EVENT) [event, data] = data as [string, unknown]
+    else this[probePort].record(event, data)
     if (event === MAJORITY_REPORT) this.#groupHealth.note(data as MajorityReport, performance.now())
     else this.#announcements.announce(event, data)
   }

@@ -10,6 +10,7 @@ import { PortConnection } from '../runtime/store/port-connection.ts'
 import { NodePlatform, loadPathOpener } from '../runtime/threads/node-platform.ts'
 import type { HostTask } from '../runtime/threads/workers.ts'
 import { reportUnhandledRejection } from '../core/supervision/lifecycle.ts'
+import { ProbePort, RECORDED_EVENT } from './probe-port.ts'
 import { coreMaker } from './tracing.ts'
 
 export async function host({
@@ -24,9 +25,12 @@ export async function host({
   store,
 }: HostTask): Promise<void> {
   const makeCore = await coreMaker(coreFrom)
-  const platform = new NodePlatform(parts, thread, undefined, await loadPathOpener(parts.node))
+  const emit = (event: string, data: unknown): void =>
+    core.calls.send(0, 'emit', port.record(event, data) ? [RECORDED_EVENT, [event, data]] : [event, data])
+  const platform = new NodePlatform(parts, thread, emit, await loadPathOpener(parts.node))
   platform.store = store && new PortConnection(store)
   const core = makeCore(platform, limits)
+  const port = new ProbePort(parts, core)
   process.on('unhandledRejection', reason => reportUnhandledRejection(core, reason))
   const inOrder = await new Promise<boolean>(done => {
     platform.onGone = (other, inOrder) => {
@@ -40,6 +44,7 @@ export async function host({
     core.takeover.begin(replaces, quarantined)
   })
   await core.flushSpans()
+  port.close()
   platform.close()
   // After an orderly end, never return: the pool would reuse this worker, which may have loaded old code. The main
   // thread terminates it.

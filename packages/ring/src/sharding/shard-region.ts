@@ -28,6 +28,7 @@ import {
   spawnOnWorker,
 } from '@troupe/actors/hosting'
 import { describeConflict, type GroupWire, groupOf, type GroupSettings, regionName } from './group.ts'
+import './inspection.ts'
 import { shard } from './shard.ts'
 import { type Shard, shardCoordinator, type ShardCoordinator } from './shard-coordinator.ts'
 import { type TableState, NO_TABLE, type Table, write } from './shard-table.ts'

@@ -11,7 +11,7 @@
 import { ActorRef } from '../actors/ref.ts'
 import type { Address } from '../actors/address.ts'
 import type { Cell } from '../turns/cell.ts'
-import { ASKED } from '../frames/message.ts'
+import { ASKED, METHOD_SHIFT } from '../frames/message.ts'
 import { isMovable } from '../moving/departures.ts'
 import { HeavyHitters } from './heavy-hitters.ts'
 import type { TurnSampler } from '../turns/scheduler.ts'
@@ -44,6 +44,11 @@ export interface Sample {
   readonly talks: readonly (readonly [to: ActorRef, from: ActorRef, rate: number, at: number])[]
 }
 
+/** Is told of each sampled turn, which has taken `ms` and stands for `weight` turns. */
+export interface TurnObserver {
+  sampled(cell: Cell, method: number, from: Address | undefined, ms: number, weight: number): void
+}
+
 export class Sampler implements TurnSampler {
   readonly #core: BalanceThread
   readonly #actors = new HeavyHitters(MAX_TRACKED_ACTORS)
@@ -60,13 +65,16 @@ export class Sampler implements TurnSampler {
   // The turn that is being sampled.
   #cell: Cell | undefined = undefined
   #from: Address | undefined = undefined
-  #messages = 1
+  #head = 0
   #startedAt = 0
   // The elapsed ms that the load statistics cover, and the thread's busy part of them. Both halve each round.
   #ms = 0
   #busyMs = 0
   #lastAt: number
   #lastBusy: number
+  #observer: TurnObserver | undefined = undefined
+  /** True once a report has been taken. The sampling then goes on without an observer. */
+  #isReporting = false
 
   constructor(core: BalanceThread) {
     this.#core = core
@@ -81,7 +89,7 @@ export class Sampler implements TurnSampler {
   begin(cell: Cell, turn: Turn): void {
     this.#cell = cell
     this.#from = turn.sender
-    this.#messages = (turn.head & ASKED) === 0 ? 1 : 2
+    this.#head = turn.head
     this.#startedAt = this.#core.platform.now()
   }
   /** Finishes measuring the sampled turn after its handler has returned. */
@@ -95,7 +103,9 @@ export class Sampler implements TurnSampler {
       const { name } = address.protocol
       this.#actors.add(address, undefined, took)
       this.spent.set(name, (this.spent.get(name) ?? 0) + took)
-      if (from !== undefined && !from.equals(address)) this.#pairs.add(address, from, this.#messages * this.#step)
+      const messages = (this.#head & ASKED) === 0 ? 1 : 2
+      if (from !== undefined && !from.equals(address)) this.#pairs.add(address, from, messages * this.#step)
+      this.#observer?.sampled(cell, this.#head >> METHOD_SHIFT, from, now - this.#startedAt, this.#step)
       this.#cell = undefined
       this.#from = undefined
     }
@@ -108,12 +118,33 @@ export class Sampler implements TurnSampler {
     this.until = (this.#randomState >>> 8) % (2 * this.#step - 1)
   }
 
+  // ── for inspection ──────────────────────────────────────────────────────────────────────────────────────────
+
+  /** Shows the samples to `observer`, and samples one turn in `step` from now on. */
+  observe(observer: TurnObserver, step: number): void {
+    this.#observer = observer
+    this.#setStep(step)
+    this.#taken = 0
+  }
+  stopObserving(): void {
+    const { scheduler } = this.#core
+    this.#observer = undefined
+    if (this.#isReporting) return
+    scheduler.sampler = undefined
+    scheduler.sampling = false
+  }
+  #setStep(step: number): void {
+    this.#step = step
+    this.until = Math.min(this.until, 2 * step - 2)
+  }
+
   // ── once a round ────────────────────────────────────────────────────────────────────────────────────────────
 
   take(): Sample {
     const { platform, directory } = this.#core
     const now = platform.now()
     const busyMs = platform.busy()
+    this.#isReporting = true
     this.#ms += now - this.#lastAt
     this.#busyMs += busyMs - this.#lastBusy
     this.#lastAt = now
@@ -171,17 +202,21 @@ export class Sampler implements TurnSampler {
     this.#pairs.decay(DECAY_PER_ROUND)
     this.#ms *= DECAY_PER_ROUND
     this.#busyMs *= DECAY_PER_ROUND
-    const turns = this.#taken * this.#step
-    this.#step = Math.max(1, Math.round(turns / SAMPLES_PER_ROUND))
+    // An observer sets the step by its own windows of time.
+    if (this.#observer !== undefined) return
+    this.#setStep(Math.max(1, Math.round((this.#taken * this.#step) / SAMPLES_PER_ROUND)))
     this.#taken = 0
-    this.until = Math.min(this.until, 2 * this.#step - 2)
   }
 }
 
 /** Returns this thread's load report. The first call starts the sampling. */
 export function sample(core: BalanceThread): Sample {
+  return samplerOf(core).take()
+}
+/** Returns this thread's sampler, and starts it if there is none. */
+export function samplerOf(core: BalanceThread): Sampler {
   const { scheduler } = core
   const sampler = scheduler.sampler instanceof Sampler ? scheduler.sampler : new Sampler(core)
   scheduler.sampler = sampler
-  return sampler.take()
+  return sampler
 }

@@ -59,7 +59,7 @@ export interface MembershipSettings {
   readonly times?: Partial<MembershipTimes>
 }
 
-export type NotConnected = 'refused' | 'replaced' | 'self' | 'unreachable' | 'rejected' | 'expelled'
+export type NotConnected = 'refused' | 'replaced' | 'self' | 'unreachable' | 'rejected' | 'expelled' | 'declared'
 export type MembershipEvent =
   /** A clock tick, at least every `MembershipTimes.tick` ms. The first one starts the protocol. */
   | { readonly kind: 'tick' }
@@ -71,6 +71,7 @@ export type MembershipEvent =
    * A `connect` has failed. `refused`: no process listens at any of the addresses. `replaced`: another node answers
    * there. Both prove that a node which was there has ended. `self`: this node has dialed itself. `unreachable`:
    * nothing is known. `rejected` and `expelled`: the other node refused the handshake (`Membership.objection` there).
+   * `declared`, without a `connect`: an operator vouches that the node has ended, so it stops counting as a voter.
    */
   | {
       readonly kind: 'failed'

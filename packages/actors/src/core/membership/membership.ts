@@ -13,7 +13,7 @@ import type { MemberStatus, MembershipEffect, MembershipEvent, MembershipSetting
 import { type MemberRecordWire, hasEnded, Members } from './members.ts'
 import type { HeartbeatWire, MembershipMessage } from './messages.ts'
 import { type Objection, objectionTo, objectionToHeartbeat } from './objections.ts'
-import { MemberPeer } from './peer.ts'
+import { evidenceOfEnd, MemberPeer } from './peer.ts'
 import { nameOf, type NodeId, nodeIdOf, type MembershipView } from './membership-view.ts'
 import { Seeds } from './seeds.ts'
 import { applySilences, packSilences } from './silences.ts'
@@ -248,10 +248,10 @@ export class Membership {
     if (why === 'rejected') this.#refused(undefined, reason ?? 'the other node gave no reason')
     const peer = id === undefined ? undefined : this.#peers.get(id)
     if (peer === undefined) return
-    peer.failed(this.#now)
-    const gone = why === 'replaced' || (why === 'refused' && peer.wasConnected)
-    const cause = `its connection closed, and ${why === 'refused' ? 'nobody' : 'another'} answers there`
-    if (gone && !peer.connected && this.#members.raise(peer.id, 'down', cause, true)) this.#spread()
+    if (why === 'declared') this.#consensus.quorum.exclude(peer.id, this.#now)
+    else peer.failed(this.#now)
+    const cause = why === 'declared' ? reason : evidenceOfEnd(peer, why)
+    if (cause !== undefined && this.#members.raise(peer.id, 'down', cause, true)) this.#spread()
   }
   #refused(by: NodeId | undefined, why: string): void {
     if (this.#members.get(this.id)!.state !== 'joining' || this.#refusals.has(why)) return

@@ -8,6 +8,7 @@
 // - Leases run in real time, even while this process is paused. Only silence is excused.
 // - A peer that does not receive this node's heartbeats counts as silent, since nothing can be decided with it.
 // - After a pause, this node reads the pending messages before it counts any peer as silent.
+import type { NotConnected } from './events.ts'
 import { FailureDetector } from './failure-detector.ts'
 import type { MembershipTimes } from './times.ts'
 import type { HeartbeatWire } from './messages.ts'
@@ -247,4 +248,10 @@ export class MemberPeer {
   age(id: NodeId, now: number): number {
     return (this.ages.get(id) ?? 0) + this.detector.silence(now)
   }
+}
+
+/** Returns the reason for which a failed `connect` proves that a peer has ended, if it does. */
+export function evidenceOfEnd({ connected, wasConnected }: MemberPeer, why: NotConnected): string | undefined {
+  if (connected || !(why === 'replaced' || (why === 'refused' && wasConnected))) return undefined
+  return `its connection closed, and ${why === 'refused' ? 'nobody' : 'another'} answers there`
 }

@@ -19,13 +19,14 @@ import { forWire, membershipMessage } from '../../core/membership/messages.ts'
 import { type NodeId, nodeIdOf } from '../../core/membership/membership-view.ts'
 import type { VoteRecord } from '../../core/membership/vote-records.ts'
 import { nameOf } from '../../core/peers/thread-ids.ts'
-import { RELEASE_9 } from '../../core/peers/release.ts'
+import { RELEASE, RELEASE_9 } from '../../core/peers/release.ts'
 import type { MemberNotification } from '../../core/peers/node-settings.ts'
 import type { NodeInfo } from '../../core/peers/node-settings.ts'
 import { assertNever } from '../../core/platform.ts'
 import { systemSerializers } from '../../core/thread/serializers.ts'
 import type { Codec } from '../codec/codec.ts'
 import { CutDetector } from './cut-detector.ts'
+import type { MembersWire } from './inspection.ts'
 import type { KnownNodes } from './known-nodes.ts'
 import type { VoteFile } from './vote-file.ts'
 import type { Hub } from './hub.ts'
@@ -160,6 +161,26 @@ export class HubMembers {
     const { id: self } = this.#membership
     if (id === self || nameOf(id) !== nameOf(self)) return false
     return this.#membership.members().some(one => one.id === self && one.state !== 'joining')
+  }
+
+  // ── for inspectors ────────────────────────────────────────────────────────────────────────────────────────────
+
+  describe(): MembersWire {
+    const membership = this.#membership
+    const now = this.#deps.now()
+    const members = membership.members().map(member => {
+      const { id, name: node, state, why } = member
+      const release = id === membership.id ? RELEASE.number : this.#releaseOf(id)
+      const votes = !hasEnded(state) && membership.roster?.voters.includes(id) === true
+      return { id, node, state, why, zone: metadataOf(member).zone, release, votes }
+    })
+    return { majority: membership.quorumUntil(now) > now, members }
+  }
+  /** Takes an operator's word that a member has ended. If that is this node, it is expelled. */
+  declareDown(id: string): void {
+    const reason = 'an operator has declared it down'
+    if (id === this.#membership.id) return this.step({ kind: 'failed', why: 'expelled', reason })
+    this.step({ kind: 'failed', id: id as NodeId, why: 'declared', reason })
   }
 
   // ── links ─────────────────────────────────────────────────────────────────────────────────────────────────────

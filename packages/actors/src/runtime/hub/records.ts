@@ -4,6 +4,7 @@
 // - A record is validated completely before it takes effect. An invalid one throws BadFrame, which ends the link.
 // - All records share one order, so the notice of a thread's end follows all its frames.
 import { HUB } from '../../core/peers/thread-ids.ts'
+import type { Answer, Question } from '../inspection/endpoint.ts'
 import { BadFrame } from '../codec/wire-bytes.ts'
 
 /** Record kind: the texts that the numbers in later frames stand for (runtime/codec/wire-tables.ts). */
@@ -14,15 +15,18 @@ export const FRAMES = 2
 export const THREADS = 3
 /** Record kind: asks the receiving node to pause or resume sending user frames to one of the sender's threads. */
 export const FLOW = 4
+/** Record kind: an inspector's question, or its answer. Only nodes of release 9 or later know it. */
+export const INSPECT = 5
 
 /** A thread that is gone. `inOrder`: it ended gracefully. `heir`: its replacement, -1 for none, 0 if not yet known. */
 export type GoneThread = readonly [thread: number, inOrder: boolean, heir: number]
 export type Flow = readonly [thread: number, stopped: boolean]
+export type InspectRecord = { readonly id: number } & ({ readonly question: Question } | { readonly answer: Answer })
 
 const encoder = new TextEncoder()
 const decoder = new TextDecoder('utf-8', { fatal: true })
 
-export function packRecord(record: readonly GoneThread[] | Flow): Uint8Array {
+export function packRecord(record: readonly GoneThread[] | Flow | InspectRecord): Uint8Array {
   return encoder.encode(JSON.stringify(record))
 }
 export function goneThreads(bytes: Uint8Array): GoneThread[] {
@@ -37,6 +41,16 @@ export function flow(bytes: Uint8Array): Flow {
     throw new BadFrame('an invalid FLOW record', 0)
   }
   return record as unknown as Flow
+}
+export function inspectRecord(bytes: Uint8Array): InspectRecord {
+  const record = Object(parsed(bytes)) as { id?: unknown; question?: Partial<Question>; answer?: unknown }
+  const { id, question, answer } = record
+  const isValid =
+    answer === undefined
+      ? typeof question?.name === 'string' && typeof question.timeoutMs === 'number'
+      : typeof answer === 'object' && answer !== null
+  if (typeof id !== 'number' || !isValid) throw new BadFrame('an invalid INSPECT record', 0)
+  return record as InspectRecord
 }
 
 const isThread = (value: unknown): boolean =>

@@ -89,7 +89,15 @@ export interface Carrier extends Transport {
   settle(): void
   /** Stops answering discovery requests, because this node was expelled. */
   withdraw(): void
+  status(): CarrierStatus
   close(): Promise<void>
+}
+
+/** The state of a node's connection to its broker, for operators. `location` has no password. */
+export interface CarrierStatus {
+  readonly location: string
+  readonly up: boolean
+  readonly lastError: { readonly at: number; readonly message: string } | null
 }
 
 export interface DiscoveredNodes {

@@ -1,0 +1,7 @@
+// @troupe/actors/dashboard: see and mend a running cluster. Public names only.
+export * from '../inspect/api.ts'
+export { connect, type ConnectOptions } from '../inspect/client.ts'
+export { type RunningDashboard, runningDashboards } from '../inspect/running.ts'
+export { markForRecovery } from '../system/recovery.ts'
+export { type Dashboard, dashboard, inspect } from './dashboard.ts'
+export type { DashboardOptions, InspectOptions } from './options.ts'

@@ -1,0 +1,167 @@
+// Answers the dashboard's HTTP requests: the page's files, views, actions and the log. inspect/client.ts has the protocol.
+//
+// Invariants:
+// - A request with a foreign Host or Origin gets nothing. Without the token it gets only the page's files, which hold no
+//   data. The token is read from a header alone, so no other site can make a browser send it.
+// - A body is read only after the token has been checked, and only up to MAX_BODY_BYTES.
+// - Every failure becomes a response. An unexpected one says nothing of its cause.
+import { hash, timingSafeEqual } from 'node:crypto'
+import { isIP } from 'node:net'
+import { setTimeout as sleep } from 'node:timers/promises'
+import { type ActionName, InspectError, STATUS_OF_ERROR, type ViewName } from '../inspect/api.ts'
+import type { ClusterInspector } from '../inspect/inspector.ts'
+import { pageFiles } from '../inspect/page-files.ts'
+import type { ServerSettings } from './options.ts'
+
+const MAX_BODY_BYTES = 2 ** 20
+const MAX_LOG_STREAMS = 64
+/** A quiet stream gets a comment this often, so that clients and proxies keep it open. */
+const HEARTBEAT_INTERVAL_MS = 15_000
+
+const SAFETY_HEADERS = {
+  'content-security-policy':
+    "default-src 'none'; script-src 'self'; style-src 'self'; connect-src 'self'; img-src 'self' data:; " +
+    "font-src data:; base-uri 'none'; form-action 'none'; frame-ancestors 'none'",
+  'x-content-type-options': 'nosniff',
+  'referrer-policy': 'no-referrer',
+  'cross-origin-resource-policy': 'same-origin',
+  'cross-origin-opener-policy': 'same-origin',
+  'cache-control': 'no-store',
+}
+
+/** A request, from node:http or from a gateway. `path` is below the dashboard's root, and has no leading slash. */
+export interface DashboardRequest {
+  readonly method: string
+  readonly path: string
+  readonly query: URLSearchParams
+  /** The caller's address, for the log. */
+  readonly address: string
+  /** Aborts when the caller has gone. */
+  readonly signal: AbortSignal
+  header(name: string): string | undefined
+  /** Reads the body. Resolves with undefined if it has more than `maxBytes`. */
+  text(maxBytes: number): Promise<string | undefined>
+}
+export interface DashboardResponse {
+  readonly status: number
+  readonly headers: Record<string, string>
+  readonly body: string | AsyncIterable<string>
+}
+
+export class Routes {
+  readonly #inspector: ClusterInspector
+  readonly #allowedHosts: readonly string[]
+  readonly #tokenHash: Buffer
+  #files: ReturnType<typeof pageFiles> | undefined
+  #logStreams = 0
+
+  constructor(inspector: ClusterInspector, { token, allowedHosts }: ServerSettings) {
+    this.#inspector = inspector
+    this.#allowedHosts = allowedHosts
+    this.#tokenHash = hash('sha256', `Bearer ${token}`, 'buffer')
+  }
+
+  async answer(request: DashboardRequest): Promise<DashboardResponse> {
+    try {
+      this.#checkSite(request)
+      if (!request.path.startsWith('api/')) return await this.#file(request)
+      this.#checkToken(request)
+      return await this.#api(request)
+    } catch (error) {
+      const { code, message } = error instanceof InspectError ? error : unexpected(error)
+      const response = json({ code, message }, STATUS_OF_ERROR[code])
+      if (code === 'unauthorized') response.headers['www-authenticate'] = 'Bearer'
+      return response
+    }
+  }
+
+  /** Refuses a page of another site, and a name that an attacker has pointed at this machine (DNS rebinding). */
+  #checkSite(request: DashboardRequest): void {
+    const host = URL.parse(`http://${request.header('host') ?? ''}`)
+    const name = host?.hostname ?? ''
+    if (name !== 'localhost' && isIP(name.replace(/^\[(.*)\]$/, '$1')) === 0 && !this.#allowedHosts.includes(name))
+      throw new InspectError('forbidden', 'the dashboard does not answer to this host name: add it to allowedHosts')
+    const origin = request.header('origin')
+    if (origin === undefined) return
+    const from = URL.parse(origin)
+    if (from === null || (from.host !== host!.host && !this.#allowedHosts.includes(from.hostname)))
+      throw new InspectError('forbidden', 'pages of other sites may not use the dashboard')
+  }
+  #checkToken(request: DashboardRequest): void {
+    const given = hash('sha256', request.header('authorization') ?? '', 'buffer')
+    if (!timingSafeEqual(given, this.#tokenHash))
+      throw new InspectError('unauthorized', 'the token is missing or wrong')
+  }
+
+  async #file({ method, path }: DashboardRequest): Promise<DashboardResponse> {
+    const file = method === 'GET' || method === 'HEAD' ? (await (this.#files ??= pageFiles())).get(path) : undefined
+    if (file === undefined) throw new InspectError('not-found', 'there is no such page')
+    return { status: 200, headers: { ...SAFETY_HEADERS, 'content-type': file.type }, body: file.body }
+  }
+
+  async #api(request: DashboardRequest): Promise<DashboardResponse> {
+    const { method, path, address } = request
+    if (method === 'GET' && path === 'api/logs') return this.#logs(request)
+    const [, kind, name] = /^api\/(views|actions)\/(\w+)$/.exec(path) ?? []
+    if (method !== 'POST' || kind === undefined)
+      throw new InspectError('not-found', 'there are POST api/views/NAME, POST api/actions/NAME and GET api/logs')
+    const input = (await inputOf(request)) as never
+    if (kind === 'views') return json(await this.#inspector.view(name as ViewName, input))
+    return json(await this.#inspector.act(name as ActionName, input, address))
+  }
+
+  #logs({ query, signal }: DashboardRequest): DashboardResponse {
+    if (this.#logStreams >= MAX_LOG_STREAMS)
+      throw new InspectError('failed', `${MAX_LOG_STREAMS} clients follow the log already`)
+    const headers = { ...SAFETY_HEADERS, 'content-type': 'text/event-stream', 'x-accel-buffering': 'no' }
+    return { status: 200, headers, body: this.#logEvents(query.get('follow') !== 'false', signal) }
+  }
+  async *#logEvents(follow: boolean, gone: AbortSignal): AsyncGenerator<string, void, undefined> {
+    const ending = new AbortController()
+    const lines = this.#inspector
+      .logs({ follow, signal: AbortSignal.any([gone, ending.signal]) })
+      [Symbol.asyncIterator]()
+    this.#logStreams++
+    try {
+      yield ':\n\n'
+      for (let next = lines.next(); ;) {
+        const result = await withHeartbeat(next)
+        if (result?.done === true) return
+        yield result === undefined ? ':\n\n' : `data: ${JSON.stringify(result.value)}\n\n`
+        if (result !== undefined) next = lines.next()
+      }
+    } finally {
+      this.#logStreams--
+      ending.abort()
+    }
+  }
+}
+
+/** Resolves with undefined if `next` takes longer than the interval of heartbeats. */
+async function withHeartbeat<T>(next: Promise<T>): Promise<T | undefined> {
+  const done = new AbortController()
+  try {
+    return await Promise.race([next, sleep(HEARTBEAT_INTERVAL_MS, undefined, { signal: done.signal })])
+  } finally {
+    done.abort()
+  }
+}
+
+async function inputOf(request: DashboardRequest): Promise<unknown> {
+  const text = await request.text(MAX_BODY_BYTES)
+  if (text === undefined) throw new InspectError('too-large', `a request may have ${MAX_BODY_BYTES} bytes`)
+  try {
+    return text === '' ? {} : JSON.parse(text)
+  } catch {
+    throw new InspectError('bad-request', 'the body is not JSON')
+  }
+}
+
+function json(value: unknown, status = 200): DashboardResponse {
+  return { status, headers: { ...SAFETY_HEADERS, 'content-type': 'application/json' }, body: JSON.stringify(value) }
+}
+
+function unexpected(error: unknown): InspectError {
+  console.error('the dashboard has failed to answer a request:', error)
+  return new InspectError('failed', 'the dashboard has failed: the standard error of its process has the cause')
+}

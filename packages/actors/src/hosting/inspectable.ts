@@ -1,0 +1,110 @@
+// Lets a package show its actors in the dashboard, and mend them from there: `inspectable('lock server', { locks })`.
+//
+// Invariants:
+// - Hooks run on the actor's thread, outside of its turns, also while a turn waits. They must not change its state.
+// - Hooks run only while somebody inspects the system. What they return is plain JSON, and crosses nodes.
+import type { AnyBehavior } from '../api/behavior.ts'
+import type { AnyRef } from '../api/ref.ts'
+import type { Sends } from './host.ts'
+import type { RecordedActor } from './recorded.ts'
+
+/** A running actor, as the hooks of an `Inspection` see it. */
+export interface InspectedActor<State, Options = undefined> {
+  readonly state: State
+  /** For a composed behavior: its options. */
+  readonly options: Options
+  /** The ref by which others call the actor. For one inside a replica, that of the whole group. */
+  readonly ref: AnyRef
+  /** The caller for lookups and spawns. It belongs to no actor. */
+  readonly by: Sends
+  /** What `ctx.elapsed()` would return. */
+  readonly elapsed: number
+  /** For a composed behavior: loads the behavior inside it. */
+  inner(): Promise<AnyBehavior>
+}
+
+/** What a behavior contributes to inspection. It defines the hooks that apply to it. */
+export interface Inspection<State, Options = undefined> {
+  /** Returns the actor that a replica drives, whose state is then shown in place of the replica's. */
+  inside?(state: State): RecordedActor | undefined
+  replica?(actor: InspectedActor<State, Options>): InspectedReplica | undefined
+  /** Returns a copy of a sharded group's table: the id of each shard's actor. The highest `epoch` counts. */
+  shardTable?(actor: InspectedActor<State, Options>): InspectedShardTable
+  /** Returns the number of running keys of a shard. */
+  shardKeys?(actor: InspectedActor<State, Options>): number
+  /** Returns the ref of a key, for an actor that has a `shardTable`. */
+  keyRef?(actor: InspectedActor<State, Options>, key: string): Promise<AnyRef>
+  /** Counts the locks with `search` in their names, and lists the `limit` ones with the most waiters. */
+  locks?(actor: InspectedActor<State, Options>, search: string, limit: number): InspectedLocks
+  /** Reports the readers of durable events that an actor feeds, and its connection to NATS. */
+  readers?(actor: InspectedActor<State, Options>): Promise<readonly InspectedReader[]>
+  /** Takes a lock from the holder with `token`, or from all holders. Resolves with how many have lost it. */
+  breakLock?(actor: InspectedActor<State, Options>, lock: string, token: bigint | undefined): Promise<number>
+  replaceReplica?(actor: InspectedActor<State, Options>, from: string, to: string): Promise<void>
+}
+
+/** A replica's own view of its group. */
+export interface InspectedReplica {
+  readonly group: string
+  readonly member: string
+  readonly role: 'leader' | 'candidate' | 'follower' | 'learner'
+  readonly knowsLeader: boolean
+  /** How often the voters have changed. */
+  readonly epoch: number
+  readonly decided: number
+  /** The voters. Only a leader knows their `lag`, in entries. */
+  readonly voters: readonly { readonly member: string; readonly node: string; readonly lag: number | null }[]
+}
+export interface InspectedShardTable {
+  readonly group: string
+  readonly shardCount: number
+  readonly epoch: number
+  readonly shards: readonly string[]
+}
+export interface InspectedLocks {
+  readonly total: number
+  readonly locks: readonly {
+    readonly lock: string
+    readonly permits: number
+    readonly holders: readonly (InspectedLockRequest & { readonly token: string; readonly leaseLeftMs: number })[]
+    readonly waiters: readonly InspectedLockRequest[]
+    readonly waiterCount: number
+  }[]
+}
+interface InspectedLockRequest {
+  readonly owner: string | null
+  readonly node: string | null
+  readonly permits: number
+  readonly ageMs: number
+}
+export interface InspectedReader {
+  readonly reader: string
+  readonly event: string
+  readonly lag: number | null
+  readonly error: string | null
+}
+
+type AnyInspection = Inspection<unknown, unknown>
+const inspections = new Map<string, AnyInspection>()
+
+/**
+ * Declares what the dashboard and the command line show of a behavior's actors, and can do to them. `name` is the name
+ * of a behavior, or of a layer made with `composed`. Call it at module level.
+ */
+export function inspectable<State, Options = undefined>(name: string, inspection: Inspection<State, Options>): void {
+  inspections.set(name, inspection as AnyInspection)
+}
+/** Returns the inspection of a behavior, by its name or by that of its outermost layer. */
+export function inspectionOf(behavior: string): AnyInspection | undefined {
+  const open = behavior.indexOf('(')
+  return inspections.get(behavior) ?? (open < 0 ? undefined : inspections.get(behavior.slice(0, open)))
+}
+
+/** Writes a backup of all `dataDir`s into a new folder. `omitted` says what it lacks. */
+type BackUp = (by: Sends, folder: string) => Promise<{ readonly omitted?: readonly { path: string; why: string }[] }>
+let backUp: BackUp | undefined
+/** Declares the function that the action `backup` calls for the data of replicated actors. Call it at module level. */
+export function backsUpWith(write: BackUp): void {
+  backUp = write
+}
+export const declaredBackUp = (): BackUp | undefined => backUp

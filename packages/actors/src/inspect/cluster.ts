@@ -1,0 +1,192 @@
+// Sends an inspector's questions to the nodes and threads of a cluster, and sorts what comes back.
+//
+//   inspector ──▶ hub ══ link ══▶ hub of each node ──▶ the probe of each thread that is not blocked
+//
+// Invariants:
+// - It needs only the hub, or in a process that is no node an agent of its own. So it works on any thread.
+// - Each question has a timeout. A question for all threads never rejects: it lists those that have not answered.
+import { threadId } from 'node:worker_threads'
+import { nameOf } from '../core/peers/thread-ids.ts'
+import { RELEASE } from '../core/peers/release.ts'
+import type { HubQuestions, MembersWire, MemberWire } from '../runtime/hub/inspection.ts'
+import { type Answer, answerOf, Endpoint, type Failure, HUB_ENDPOINT } from '../runtime/inspection/endpoint.ts'
+import { NodeAgent, type ThreadAnswerWire } from '../runtime/inspection/node-agent.ts'
+import type { SharedSystem } from '../runtime/threads/shared-system.ts'
+import { InspectError, type InspectErrorCode } from './api.ts'
+import type { ProbeQuestions } from './probe/probe.ts'
+import { SharedResults } from './shared-results.ts'
+import { withoutLogins } from './value-text.ts'
+import type { Unanswered } from './views.ts'
+
+/** The node name of a process that is no node. */
+const LOCAL = 'local'
+/** How long a thread may take to answer. The first answer includes loading the probe. */
+const THREAD_TIMEOUT_MS = 3_000
+/** What a node gets on top of that, to survey its threads and to pass the answers on. */
+const NODE_TIMEOUT_MS = 1_500
+/** How long a node may take that this one suspects. */
+const SUSPECT_TIMEOUT_MS = 500
+const MAX_MEMBERS_AGE_MS = 100
+
+export type ProbeQuestion = keyof ProbeQuestions
+export type ArgsOf<Q extends ProbeQuestion> = Parameters<ProbeQuestions[Q]>[0]
+export type AnswerTo<Q extends ProbeQuestion> = Awaited<ReturnType<ProbeQuestions[Q]>>
+
+/** A thread of the cluster: its node's name, and its logical number. */
+export interface ThreadPlace {
+  readonly node: string
+  readonly thread: number
+}
+export interface Gathered<T> {
+  readonly answers: readonly (ThreadPlace & { readonly value: T })[]
+  readonly unanswered: readonly Unanswered[]
+  /** All threads of the nodes that have answered, silent ones too. */
+  readonly threads: readonly (ThreadAnswerWire & { readonly node: string })[]
+}
+
+let clustersOfThread = 0
+
+export class Cluster {
+  readonly shared: SharedSystem
+  /** The name of this process's node. */
+  readonly node: string
+  readonly endpoint: Endpoint
+  readonly #agent: NodeAgent | undefined
+  readonly #members = new SharedResults(MAX_MEMBERS_AGE_MS)
+  isClosed = false
+
+  constructor(shared: SharedSystem) {
+    this.shared = shared
+    this.node = shared.node === undefined ? LOCAL : nameOf(shared.node.id)
+    this.endpoint = new Endpoint(shared, `inspector ${threadId}.${++clustersOfThread}`, () => undefined)
+    this.#agent = shared.node === undefined ? new NodeAgent(shared) : undefined
+  }
+
+  /** The nodes as this one knows them, itself first. Of those that have ended, only the last of each name. */
+  members(): Promise<MembersWire> {
+    const id = this.shared.node?.id ?? ''
+    const self: MemberWire = {
+      id,
+      node: this.node,
+      state: 'up',
+      why: '',
+      zone: '',
+      release: RELEASE.number,
+      votes: true,
+    }
+    if (this.#agent !== undefined) return Promise.resolve({ majority: true, members: [self] })
+    return this.#members.get('', async () => {
+      const { majority, members } = await this.askNode(self, 'members', null, THREAD_TIMEOUT_MS)
+      const newestFirst = members.toSorted(
+        (a, b) => Number(hasEnded(a)) - Number(hasEnded(b)) || (a.id < b.id ? 1 : -1),
+      )
+      const named = [...Map.groupBy(newestFirst, ({ node }) => node).values()].map(([first]) => first!)
+      const rank = (member: MemberWire): number => (member.id === id ? 0 : hasEnded(member) ? 2 : 1)
+      return { majority, members: named.toSorted((a, b) => rank(a) - rank(b) || (a.node < b.node ? -1 : 1)) }
+    })
+  }
+  async living(): Promise<MemberWire[]> {
+    return (await this.members()).members.filter(member => !hasEnded(member))
+  }
+  /** Returns the living node of a name. */
+  async member(node: string): Promise<MemberWire> {
+    const living = await this.living()
+    const member = living.find(one => one.node === node)
+    if (member !== undefined) return member
+    throw new InspectError(
+      'not-found',
+      `there is no node '${node}'; there are ${living.map(one => one.node).join(', ')}`,
+    )
+  }
+
+  /** Asks the hub of a node. Rejects with InspectError. */
+  async askNode<Q extends keyof HubQuestions>(
+    member: MemberWire,
+    name: Q,
+    args: HubQuestions[Q]['args'],
+    timeoutMs = NODE_TIMEOUT_MS,
+  ): Promise<HubQuestions[Q]['value']> {
+    const answer = await this.tryNode(member, name, args, timeoutMs)
+    if ('value' in answer) return answer.value
+    throw errorOf(answer, `node ${member.node}`)
+  }
+  async tryNode<Q extends keyof HubQuestions>(
+    { id, state }: MemberWire,
+    name: Q,
+    args: HubQuestions[Q]['args'],
+    withinMs = NODE_TIMEOUT_MS,
+  ): Promise<Failure | { readonly value: HubQuestions[Q]['value'] }> {
+    if (this.isClosed) throw new InspectError('unreachable', 'the system is closed')
+    const timeoutMs = state === 'suspect' ? SUSPECT_TIMEOUT_MS : withinMs
+    const question = { name, args, timeoutMs }
+    const answer: Answer = await (this.#agent === undefined
+      ? this.endpoint.ask(HUB_ENDPOINT, { name: id, args: question, timeoutMs: timeoutMs + NODE_TIMEOUT_MS })
+      : answerOf(() => this.#agent!.answer(question)))
+    return answer as never
+  }
+
+  /** Asks all threads of all nodes, or of the one that is named. */
+  async askAll<Q extends ProbeQuestion>(name: Q, args: ArgsOf<Q>, only?: string): Promise<Gathered<AnswerTo<Q>>> {
+    const members = only === undefined ? await this.living() : [await this.member(only)]
+    const question = { name, args, timeoutMs: THREAD_TIMEOUT_MS }
+    const unanswered: Unanswered[] = []
+    const ofNodes = members.map(async member => {
+      const { node } = member
+      const answer = await this.tryNode(member, 'threads', { question }, THREAD_TIMEOUT_MS + NODE_TIMEOUT_MS)
+      if ('value' in answer) return answer.value.map(one => ({ ...one, node }))
+      unanswered.push(unansweredOf(node, null, answer))
+      return []
+    })
+    const threads = (await Promise.all(ofNodes)).flat()
+    const answers = threads.flatMap(({ node, thread, answer }) => {
+      if ('value' in answer) return [{ node, thread, value: answer.value as AnswerTo<Q> }]
+      unanswered.push(unansweredOf(node, thread, answer))
+      return []
+    })
+    return { answers, unanswered, threads }
+  }
+
+  /** Asks one thread, or any of a node that is not blocked. Rejects with InspectError. */
+  async askOne<Q extends ProbeQuestion>(
+    { node, thread }: { readonly node: string; readonly thread: number | 'any' },
+    name: Q,
+    args: ArgsOf<Q>,
+    timeoutMs = THREAD_TIMEOUT_MS,
+  ): Promise<AnswerTo<Q>> {
+    const asked = { question: { name, args, timeoutMs }, only: thread }
+    const [one] = await this.askNode(await this.member(node), 'threads', asked, timeoutMs + NODE_TIMEOUT_MS)
+    if (one === undefined) throw new InspectError('unanswered', `thread ${thread} of node ${node} does not run`)
+    if ('value' in one.answer) return one.answer.value as AnswerTo<Q>
+    throw errorOf(one.answer, `thread ${one.thread} of node ${node}`)
+  }
+
+  /** Forgets what is known of the members, after an action. */
+  refresh(): void {
+    this.#members.clear()
+  }
+  close(): void {
+    this.isClosed = true
+    this.#agent?.close()
+    this.endpoint.close()
+  }
+}
+
+export const hasEnded = ({ state }: Pick<MemberWire, 'state'>): boolean => state === 'down' || state === 'left'
+
+const SILENCES: readonly string[] = ['blocked', 'unreachable', 'timeout', 'old-release'] satisfies Unanswered['why'][]
+
+export function unansweredOf(node: string, thread: number | null, { code, message }: Failure): Unanswered {
+  const why = SILENCES.includes(code) ? (code as Unanswered['why']) : 'failed'
+  return { node, thread, why, detail: withoutLogins(message) }
+}
+/** Joins the lists of several questions, and names each node or thread once. */
+export function allUnanswered(...lists: readonly { readonly unanswered: readonly Unanswered[] }[]): Unanswered[] {
+  const all = lists.flatMap(({ unanswered }) => unanswered)
+  return [...new Map(all.map(one => [`${one.node} ${one.thread}`, one])).values()]
+}
+
+export function errorOf({ code, message }: Failure, who: string): InspectError {
+  if (SILENCES.includes(code)) return new InspectError('unanswered', `${who} did not answer: ${message}`)
+  const known: InspectErrorCode = code === 'not-found' || code === 'bad-request' ? code : 'failed'
+  return new InspectError(known, withoutLogins(message))
+}

@@ -1,0 +1,214 @@
+// The inspector of a cluster: checks what is asked, applies the permissions, and shares views between watchers.
+//
+// Invariants:
+// - Without `actions`, nothing changes. Without `state`, no thread is asked for a user's value.
+// - An action is logged before it starts, and again if it fails. The line has none of the action's values.
+// - Equal queries within MAX_VIEW_AGE_MS share one view, except across an action.
+import { messageOf } from '../core/errors.ts'
+import { LOG_ENDPOINT } from '../runtime/inspection/endpoint.ts'
+import type { SharedSystem } from '../runtime/threads/shared-system.ts'
+import { breakLock, call, end, move, replaceReplica } from './actor-actions.ts'
+import { actorDetail, actorsView, behaviorsView, nameOfTarget } from './actor-views.ts'
+import {
+  type ActionInput,
+  type ActionName,
+  type ActionResult,
+  InspectError,
+  type Inspector,
+  type LogLine,
+  type LogOptions,
+  type QueryArguments,
+  type ViewName,
+  type ViewQuery,
+  type ViewResult,
+} from './api.ts'
+import { allUnanswered, Cluster } from './cluster.ts'
+import { groupsView, locksView, readersView, shardsView } from './group-views.ts'
+import { checkInput, checkQuery } from './inputs.ts'
+import { followLogs } from './logs.ts'
+import { backup, down, drain, recover } from './node-actions.ts'
+import { nodesView } from './node-views.ts'
+import type { LogLineWire } from './probe/event-log.ts'
+import { MAX_PROBLEMS_OF_KIND, problemsOf } from './problems.ts'
+import { SharedResults } from './shared-results.ts'
+import { StoreViews } from './store-views.ts'
+import { clip } from './value-text.ts'
+import type { ActorView, ProblemsView, Target } from './views.ts'
+
+const MAX_VIEW_AGE_MS = 900
+/** How often new threads and nodes are asked to record their events. */
+const ATTACH_INTERVAL_MS = 5_000
+const MAX_LOGGED_CHARS = 1_000
+
+export interface Permissions {
+  readonly actions: boolean
+  readonly state: boolean
+  readonly maxStateChars: number
+}
+
+type ViewMakers = { readonly [N in ViewName]: (query: ViewQuery<N>) => Promise<Omit<ViewResult<N>, 'at'>> }
+type ActionRunners = { readonly [N in ActionName]: (input: ActionInput<N>) => Promise<ActionResult<N>> }
+
+export class ClusterInspector implements Inspector {
+  readonly #cluster: Cluster
+  readonly #permissions: Permissions
+  readonly #results = new SharedResults(MAX_VIEW_AGE_MS)
+  readonly #attached = new SharedResults(ATTACH_INTERVAL_MS / 2)
+  readonly #store: StoreViews
+  readonly #views: ViewMakers
+  readonly #actions: ActionRunners
+  readonly #timer: NodeJS.Timeout
+
+  constructor(shared: SharedSystem, permissions: Permissions) {
+    const cluster = (this.#cluster = new Cluster(shared))
+    const maxChars = permissions.state ? permissions.maxStateChars : 0
+    const store = (this.#store = new StoreViews(cluster, maxChars))
+    const startedAt = Date.now()
+    this.#permissions = permissions
+    this.#views = {
+      about: async () => ({
+        cluster: shared.node?.cluster ?? '',
+        node: cluster.node,
+        pid: process.pid,
+        startedAt,
+        allowsActions: permissions.actions,
+        allowsState: permissions.state,
+        maxStateChars: permissions.maxStateChars,
+        unanswered: [],
+      }),
+      problems: () => this.#problems(),
+      nodes: () => nodesView(cluster),
+      behaviors: () => behaviorsView(cluster),
+      actors: query => actorsView(cluster, query),
+      actor: target => this.#actor(target, maxChars),
+      groups: query => groupsView(cluster, query),
+      shards: () => shardsView(cluster),
+      locks: query => locksView(cluster, query),
+      stored: () => store.stored(),
+      keys: query => store.keys(query),
+      messages: query => store.messages(query),
+      runs: query => store.runs(query),
+      run: target => store.run(target),
+      readers: () => readersView(cluster),
+    }
+    this.#actions = {
+      drain: ({ node }) => drain(cluster, node),
+      down: ({ node }) => down(cluster, node),
+      move: input => move(cluster, input),
+      end: input => end(cluster, input),
+      call: input => call(cluster, input, maxChars),
+      replaceReplica: input => replaceReplica(cluster, input),
+      recover: ({ node }) => recover(cluster, node),
+      breakLock: input => breakLock(cluster, input),
+      resume: target => store.resume(target),
+      cancel: target => store.cancel(target),
+      signal: input => store.signal(input),
+      retry: message => store.retry(message),
+      discard: message => store.discard(message),
+      backup: ({ folder }) => backup(cluster, folder),
+    }
+    this.#timer = setInterval(() => void this.attach().catch(() => {}), ATTACH_INTERVAL_MS).unref()
+  }
+
+  /** Makes all threads record their events, so that the log has what happened before somebody looks. */
+  attach(): Promise<unknown> {
+    return this.#attached.get('', () => this.#cluster.askAll('attach', null))
+  }
+
+  async view<N extends ViewName>(name: N, ...[query]: QueryArguments<N>): Promise<ViewResult<N>> {
+    checkQuery(name, query ?? {})
+    if (this.#cluster.isClosed) throw new InspectError('unreachable', 'the system is closed')
+    const make = async (): Promise<unknown> => ({
+      ...(await this.#views[name]((query ?? {}) as never)),
+      at: Date.now(),
+    })
+    return (await this.#results.get(`${name} ${JSON.stringify(query ?? {})}`, make)) as ViewResult<N>
+  }
+
+  /** `by` names the caller in the log. */
+  async act<N extends ActionName>(name: N, input: ActionInput<N>, by = 'the program'): Promise<ActionResult<N>> {
+    if (!this.#permissions.actions)
+      throw new InspectError(
+        'forbidden',
+        'this dashboard is read-only: start it with { actions: true } to allow actions',
+      )
+    checkInput(name, input)
+    const what = describeAction(name, input)
+    this.#log('info', `${what}, asked by ${by}`)
+    try {
+      return await this.#actions[name](input)
+    } catch (error) {
+      this.#log('warn', `${what} has failed: ${messageOf(error)}`)
+      throw error instanceof InspectError ? error : new InspectError('failed', messageOf(error), { cause: error })
+    } finally {
+      await this.#refresh()
+    }
+  }
+
+  logs(options: LogOptions = {}): AsyncIterable<LogLine> {
+    return followLogs(this.#cluster, () => this.attach(), this.#permissions.state, options)
+  }
+
+  close(): void {
+    clearInterval(this.#timer)
+    this.#cluster.close()
+  }
+
+  async #refresh(): Promise<void> {
+    this.#cluster.refresh()
+    await this.#cluster.askAll('refresh', null).catch(() => {}) // the action has closed the system
+    this.#results.clear()
+    this.#store.refresh()
+  }
+  #log(level: 'info' | 'warn', whole: string): void {
+    const text = clip(whole, MAX_LOGGED_CHARS)
+    const line: LogLineWire = {
+      at: Date.now(),
+      kind: 'action',
+      level,
+      actor: null,
+      handler: null,
+      text,
+      detail: null,
+      data: null,
+    }
+    this.#cluster.endpoint.tell(LOG_ENDPOINT, 'line', line)
+    this.#cluster.endpoint.tell('0', 'announce', { level, text })
+  }
+
+  async #actor(target: Target, maxChars: number): Promise<Omit<ActorView, 'at'>> {
+    const [running, stored] = await Promise.all([actorDetail(this.#cluster, target, maxChars), this.#store.key(target)])
+    return { actor: running.actor, stored: stored.key, unanswered: allUnanswered(running, stored) }
+  }
+
+  async #problems(): Promise<Omit<ProblemsView, 'at'>> {
+    const limit = MAX_PROBLEMS_OF_KIND
+    const [nodes, behaviors, groups, locks, readers, stored, ...lists] = await Promise.all([
+      this.view('nodes'),
+      this.view('behaviors'),
+      this.view('groups', { limit }),
+      this.view('locks', {}),
+      this.view('readers'),
+      this.#store.sick(limit),
+      ...(['calls', 'busy', 'mailbox', 'turn'] as const).map(by => this.view('actors', { by, limit: 2 * limit })),
+    ])
+    const problems = problemsOf({
+      nodes,
+      behaviors: behaviors.behaviors,
+      actors: lists.flatMap(({ actors }) => actors),
+      groups: groups.groups,
+      locks: locks.locks,
+      readers: readers.readers,
+      stuckRuns: stored.stuckRuns,
+      failing: stored.failing,
+    })
+    return { problems, unanswered: allUnanswered(nodes, behaviors, groups, locks, readers, stored, ...lists) }
+  }
+}
+
+/** Describes an action for the log. The values that it passes to an actor may be secret, and are left out. */
+function describeAction(name: string, input: object): string {
+  const { args: _args, value: _value, target, ...names } = input as { args?: unknown; value?: unknown; target?: Target }
+  const fields = Object.entries({ ...(target && { target: nameOfTarget(target) }), ...names })
+  return [name, ...fields.map(([field, value]) => `${field}=${JSON.stringify(value)}`)].join(' ')
+}

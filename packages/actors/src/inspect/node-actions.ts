@@ -1,0 +1,87 @@
+// The actions on nodes: drain, down, recover and backup.
+//
+// Invariant: `down` overrides the membership protocol only where that cannot decide: without a majority. A node that
+// answers expels itself, and a silent one is removed by the voters once its leases have run out.
+import { randomUUID } from 'node:crypto'
+import { setTimeout as sleep } from 'node:timers/promises'
+import type { MemberWire } from '../runtime/hub/inspection.ts'
+import { Endpoint } from '../runtime/inspection/endpoint.ts'
+import { type ActionResult, type Done, InspectError } from './api.ts'
+import { type Cluster, errorOf } from './cluster.ts'
+
+/** A drain has 30 s, and then reports what is left. */
+const DRAIN_TIMEOUT_MS = 40_000
+/** How long `down` waits for the voters to remove a node. */
+const DOWN_TIMEOUT_MS = 20_000
+const DOWN_POLL_INTERVAL_MS = 100
+const RECOVER_TIMEOUT_MS = 120_000
+const BACKUP_TIMEOUT_MS = 3_600_000
+const MAX_LISTED_ACTORS = 100
+
+export async function drain(cluster: Cluster, node: string): Promise<ActionResult<'drain'>> {
+  const { moved, left } = await cluster.askOne({ node, thread: 0 }, 'drain', null, DRAIN_TIMEOUT_MS)
+  const rest = left.length === 0 ? '' : `, and ${left.length} could not`
+  const message = `Node ${node} is drained: ${moved} ${moved === 1 ? 'actor has' : 'actors have'} moved${rest}.`
+  return { message, moved, left: left.slice(0, MAX_LISTED_ACTORS).map(({ actor, why }) => ({ actor, why })) }
+}
+
+export async function down(cluster: Cluster, node: string): Promise<Done> {
+  const member = await cluster.member(node)
+  const { id } = member
+  if (node === cluster.node)
+    throw new InspectError('failed', `node ${node} serves this dashboard: declare it down from another`)
+  const answer = await cluster.tryNode(member, 'down', { id })
+  const hasAnswered = 'value' in answer
+  const { majority } = await cluster.members()
+  if (!hasAnswered && answer.code === 'old-release' && member.state !== 'suspect')
+    throw new InspectError(
+      'failed',
+      `node ${node} runs a release that cannot be declared down while it answers: end its process`,
+    )
+  if (hasAnswered || !majority) await tellOthers(cluster, member, hasAnswered)
+  for (
+    const until = performance.now() + DOWN_TIMEOUT_MS;
+    performance.now() < until;
+    await sleep(DOWN_POLL_INTERVAL_MS)
+  ) {
+    if ((await cluster.living()).every(one => one.id !== id)) return { message: `Node ${node} is down.` }
+  }
+  throw new InspectError('unanswered', `node ${node} did not answer, and the other nodes still hear it`)
+}
+/** Tells all other nodes that a member has ended. If it has not said so itself, this node must at least suspect it. */
+async function tellOthers(cluster: Cluster, { id, node, state }: MemberWire, hasConfirmed: boolean): Promise<void> {
+  if (!hasConfirmed && state !== 'suspect')
+    throw new InspectError('unanswered', `node ${node} did not answer, but is still heard`)
+  const others = (await cluster.living()).filter(one => one.id !== id)
+  await Promise.all(others.map(one => cluster.tryNode(one, 'down', { id })))
+}
+
+export async function recover(cluster: Cluster, node: string): Promise<Done> {
+  if (node !== cluster.node)
+    throw new InspectError('failed', `recover works on the node that serves this dashboard, ${cluster.node}`)
+  if (cluster.shared.node?.dataDir === undefined)
+    throw new InspectError('failed', `node ${node} has no dataDir to recover from`)
+  const others = (await cluster.living()).filter(one => one.node !== node && one.state !== 'suspect')
+  if (others.length > 0)
+    throw new InspectError(
+      'failed',
+      `stop all other nodes first: ${others.map(one => one.node).join(', ')} still ${others.length === 1 ? 'runs' : 'run'}`,
+    )
+  // The system closes meanwhile, with its hub and the inspector's endpoint. So this asks the main thread directly.
+  const endpoint = new Endpoint(cluster.shared, `recovery ${randomUUID()}`, () => undefined)
+  const answer = await endpoint.ask('0', { name: 'recover', args: null, timeoutMs: RECOVER_TIMEOUT_MS })
+  endpoint.close()
+  if (!('value' in answer)) throw errorOf(answer, 'the main thread')
+  const next = 'Start it again, and then the other nodes with empty folders.'
+  return { message: `Node ${node} has closed, and will start a new cluster from its disk alone. ${next}` }
+}
+
+export async function backup(cluster: Cluster, folder: string): Promise<Done> {
+  const { path, notes } = await cluster.askOne(
+    { node: cluster.node, thread: 0 },
+    'backup',
+    { folder },
+    BACKUP_TIMEOUT_MS,
+  )
+  return { message: [`The backup is in ${path}, on node ${cluster.node}.`, ...notes].join(' ') }
+}

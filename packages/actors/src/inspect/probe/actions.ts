@@ -1,0 +1,59 @@
+// Carries out an operator's actions on the actors of one thread.
+//
+// Invariants:
+// - An action uses the ways that a program has: a call is an ask, and a move is a handoff. Only `end` takes a short cut.
+// - An action that fails throws, and its message goes to the operator.
+import { ActorRef } from '../../core/actors/ref.ts'
+import { fromJson } from '../../client/value.ts'
+import { beginStopping, requestStop } from '../../core/supervision/lifecycle.ts'
+import type { Cell } from '../../core/turns/cell.ts'
+import type { Sends } from '../../hosting/host.ts'
+import { InspectError } from '../api.ts'
+import { valueText } from '../value-text.ts'
+import type { ValueText } from '../views.ts'
+import { contributors } from './contributions.ts'
+import { insideOf } from './labels.ts'
+
+export interface CallWire {
+  readonly handler: string
+  /** The arguments as tagged JSON (client/value.ts). */
+  readonly args: string
+  readonly maxStateChars: number
+}
+
+export async function call(ref: ActorRef, { handler, args, maxStateChars }: CallWire): Promise<ValueText> {
+  // The hidden handlers take a caller's identity, or skip the checks of a layer.
+  if (handler.startsWith('~')) throw new InspectError('bad-request', `'${handler}' is no handler of the behavior`)
+  return valueText(await ref.askUnknown(handler, fromJson(args) as unknown[]), maxStateChars)
+}
+
+export async function move(cell: Cell, to: { node?: string; thread?: number }): Promise<void> {
+  refuseReplica(cell, 'move')
+  await new ActorRef(cell.address, undefined).move(to as { node: string })
+}
+
+/** Ends an actor without waiting for its turn. Its children and its `stopping` hook end in their own time. */
+export function end(cell: Cell): void {
+  refuseReplica(cell, 'end')
+  // A goroutine is interrupted by a request, and a moving actor has no turn to wait for.
+  if (cell.extra?.run === undefined && (cell.status === 'running' || cell.status === 'starting'))
+    beginStopping(cell, 'stopped', undefined)
+  else requestStop(cell, false)
+}
+
+function refuseReplica(cell: Cell, action: string): void {
+  if (insideOf(cell) !== undefined)
+    throw new InspectError('failed', `${action} does not work for a replicated actor: replace one of its replicas`)
+}
+
+export function breakLock(by: Sends, cell: Cell, lock: string, token: string | null): Promise<number> {
+  const [server] = contributors(by, [cell], 'breakLock')
+  if (server === undefined) throw new InspectError('not-found', 'that actor is no lock server')
+  return server.hooks.breakLock(server.actor, lock, token === null ? undefined : BigInt(token))
+}
+
+export function replaceReplica(by: Sends, cell: Cell, from: string, to: string): Promise<void> {
+  const [replica] = contributors(by, [cell], 'replaceReplica')
+  if (replica === undefined) throw new InspectError('not-found', 'that actor is not replicated')
+  return replica.hooks.replaceReplica(replica.actor, from, to)
+}

@@ -1,0 +1,129 @@
+// Collects what packages report of their actors on one thread (hosting/inspectable.ts): replicas, shards and locks.
+//
+// Invariants:
+// - An actor inside a replica reports like any other. So a replicated lock server shows its locks.
+// - Of thousands of replicated groups, a thread names only the sickest. Their replicas are then asked for by name.
+import { displayBehavior } from '../../core/actors/display-names.ts'
+import { ActorRef } from '../../core/actors/ref.ts'
+import { type Source, source } from '../../core/behaviors/definition.ts'
+import { type Cell, NO_STATE } from '../../core/turns/cell.ts'
+import type { Sends } from '../../hosting/host.ts'
+import {
+  type InspectedActor,
+  type InspectedLocks,
+  type InspectedReplica,
+  type InspectedShardTable,
+  type Inspection,
+  inspectionOf,
+} from '../../hosting/inspectable.ts'
+import { Ranking } from '../ranking.ts'
+import { groupRefOf, insideOf, isHere } from './labels.ts'
+
+type Hooks = Inspection<unknown, unknown>
+/** An actor that has the hook `H`. `cell` is the actor on this thread: for one inside a replica, that replica. */
+interface Contributor<H extends keyof Hooks> {
+  readonly cell: Cell
+  readonly hooks: Required<Pick<Hooks, H>>
+  readonly actor: InspectedActor<unknown, unknown>
+}
+
+export interface ShardsWire {
+  readonly tables: readonly (InspectedShardTable & { readonly behavior: string; readonly isPersistent: boolean })[]
+  /** The id of each shard on the thread, with its number of keys. */
+  readonly shards: readonly (readonly [id: string, keys: number])[]
+}
+export interface LockServerWire extends InspectedLocks {
+  readonly server: string
+  /** Among the replicas of one server, the highest rank has the newest state. */
+  readonly rank: number
+}
+export interface SickGroupsWire {
+  /** The number of groups whose first voter on a living node is on this thread. So each group counts once. */
+  readonly total: number
+  readonly groups: readonly (readonly [group: string, sickness: number])[]
+}
+
+/** Yields those of `cells` that have a hook. */
+export function* contributors<H extends keyof Hooks>(
+  by: Sends,
+  cells: Iterable<Cell>,
+  hook: H,
+): Generator<Contributor<H>> {
+  for (const cell of cells) {
+    if (!isHere(cell)) continue
+    for (const one of [cell, insideOf(cell)?.cell]) {
+      const hooks = one && one.state !== NO_STATE ? inspectionOf(one.address.protocol.name) : undefined
+      if (hooks?.[hook] !== undefined)
+        yield { cell, hooks: hooks as Contributor<H>['hooks'], actor: inspectedActor(by, cell, one!) }
+    }
+  }
+}
+function inspectedActor(by: Sends, outer: Cell, cell: Cell): InspectedActor<unknown, unknown> {
+  const { platform } = cell.core
+  const { options, inner } = cell.loaded!.behavior[source] as { options?: readonly unknown[]; inner?: Source }
+  const startedAt = cell === outer ? undefined : insideOf(outer)!.origin
+  return {
+    by,
+    state: cell.state,
+    options: options?.[0],
+    ref: refOf(outer) as never,
+    elapsed:
+      startedAt === undefined ? platform.now() - (cell.extra?.origin ?? platform.now()) : platform.wall() - startedAt,
+    inner: async () => (await platform.load(inner!)) as never,
+  }
+}
+/** Returns the ref by which code outside of actors calls an actor. */
+export function refOf(cell: Cell): ActorRef {
+  return groupRefOf(cell)?.bound(undefined) ?? new ActorRef(cell.address, undefined)
+}
+
+/** Ranks the replicas of one group: the leader of the latest epoch first, then those that know the most. */
+export function rankOf(by: Sends, cell: Cell): number {
+  const [one] = contributors(by, [cell], 'replica')
+  const replica = one?.hooks.replica(one.actor)
+  return replica === undefined ? 0 : replica.decided + (replica.role === 'leader' ? 0.5 : 0)
+}
+
+export function replicasOn(by: Sends, cells: Iterable<Cell>): InspectedReplica[] {
+  return [...contributors(by, cells, 'replica')].flatMap(({ hooks, actor }) => hooks.replica(actor) ?? [])
+}
+export function sickGroups(
+  replicas: readonly InspectedReplica[],
+  { search, limit, nodes }: { search: string; limit: number; nodes: readonly string[] },
+): SickGroupsWire {
+  const ranking = new Ranking<readonly [string, number]>(limit)
+  let total = 0
+  for (const { group, member, knowsLeader, voters } of replicas.toSorted((a, b) => (a.group < b.group ? -1 : 1))) {
+    if (!group.includes(search)) continue
+    const living = voters.filter(({ node }) => node === '' || nodes.includes(node))
+    if (living[0]?.member === member) total++
+    const maxLag = Math.max(0, ...voters.map(({ lag }) => lag ?? 0))
+    const sickness = (knowsLeader ? 0 : 100) + (voters.length - living.length) + maxLag / (maxLag + 100)
+    ranking.add(sickness, [group, sickness])
+  }
+  return { total, groups: ranking.items }
+}
+
+export function shardsOn(by: Sends, cells: readonly Cell[]): ShardsWire {
+  return {
+    tables: Array.from(contributors(by, cells, 'shardTable'), ({ cell, hooks, actor }) => {
+      const { name } = cell.address.protocol
+      const inner = name.slice(name.indexOf('(') + 1, -1)
+      return {
+        ...hooks.shardTable(actor),
+        behavior: displayBehavior(inner),
+        isPersistent: inner.startsWith('persistent('),
+      }
+    }),
+    shards: Array.from(contributors(by, cells, 'shardKeys'), ({ cell, hooks, actor }) => {
+      return [cell.address.id, hooks.shardKeys(actor)] as const
+    }),
+  }
+}
+
+export function locksOn(by: Sends, cells: readonly Cell[], search: string, limit: number): LockServerWire[] {
+  return Array.from(contributors(by, cells, 'locks'), ({ cell, hooks, actor }) => {
+    const server = groupRefOf(cell)?.id ?? cell.extra?.name ?? cell.address.id
+    return { server, rank: rankOf(by, cell), ...hooks.locks(actor, search, limit) }
+  })
+}

@@ -1,0 +1,86 @@
+// Names a thread's actors for operators, and finds them again by those names.
+//
+// Invariants:
+// - A replica stands for the actor that it drives: it has that actor's name, and shows that actor's state.
+// - Looking for an actor never starts one, and adds nothing to the thread's tables.
+import { BEHAVIOR_NAMES, displayActor, displayBehavior } from '../../core/actors/display-names.ts'
+import type { RoutedRef } from '../../core/actors/keyed-ref.ts'
+import type { Core } from '../../core/thread/core.ts'
+import { type Cell, NO_STATE } from '../../core/turns/cell.ts'
+import type { RecordedActor } from '../../core/groups/recorded-actor.ts'
+import { inspectionOf } from '../../hosting/inspectable.ts'
+import { recordedActor } from '../../hosting/recorded.ts'
+import type { ActorLabel } from '../views.ts'
+
+/** Troupe's behaviors that users spawn and call as their own. */
+const PUBLIC_BEHAVIORS = new Set(['lock server', 'decisions'])
+/** The layers whose actors only route or supervise. */
+const INTERNAL_LAYER = /^(shard|shard keeper|warden|pool)\(/
+
+export function isInternal(behavior: string): boolean {
+  return (BEHAVIOR_NAMES.has(behavior) && !PUBLIC_BEHAVIORS.has(behavior)) || INTERNAL_LAYER.test(behavior)
+}
+
+/** Returns the actor that a replica drives. */
+export function insideOf({ address, state }: Cell): RecordedActor | undefined {
+  if (state === NO_STATE) return undefined
+  return inspectionOf(address.protocol.name)?.inside?.(state)?.[recordedActor]
+}
+/** Returns the ref of a group by which others reach the actor, if it has one. */
+export function groupRefOf(cell: Cell): RoutedRef | undefined {
+  return cell.extra?.as ?? insideOf(cell)?.cell.extra!.as
+}
+
+export function labelOf(cell: Cell): ActorLabel {
+  const { id, protocol } = cell.address
+  const behavior = displayBehavior(protocol.name)
+  const routed = groupRefOf(cell)
+  if (routed === undefined) return { target: { actor: id }, label: cell.extra?.name ?? displayActor(id), behavior }
+  const { group, key } = routed
+  return { target: key === '' ? { actor: routed.id } : { group: group.name, key }, label: routed.id, behavior }
+}
+/** Labels an actor of which only the id is known. */
+export function labelOfId(id: string, key?: string): ActorLabel {
+  return { target: { actor: id }, label: displayActor(id, key), behavior: displayBehavior(id.split('#', 1)[0]!) }
+}
+
+/** True if `name` is the actor's own name, or that of its key: `group/key`. It builds no string, as it scans millions. */
+export function hasName(cell: Cell, name: string): boolean {
+  const routed = groupRefOf(cell)
+  if (routed === undefined) return cell.extra?.name === name
+  const { group, key } = routed
+  if (key === '') return group.name === name
+  const at = group.name.length
+  return name.length === at + 1 + key.length && name.endsWith(key) && name[at] === '/' && name.startsWith(group.name)
+}
+/** True if `text` is part of the actor's name or key. */
+export function mentions(cell: Cell, text: string): boolean {
+  const routed = groupRefOf(cell)
+  if (routed === undefined) return cell.extra?.name?.includes(text) === true
+  return (
+    routed.key.includes(text) || routed.group.name.includes(text) || (text.includes('/') && routed.id.includes(text))
+  )
+}
+
+const ACTOR_ID = /#((?:[^~/#]+~[^~/]+\/)?\d+)\.((?:[^~/#]+~[^~/]+\/)?\d+)\.(\d+)$/
+
+/** Returns the actor with this id, if this thread hosts it. */
+export function cellWithId(core: Core, id: string): Cell | undefined {
+  const parts = ACTOR_ID.exec(id)
+  if (parts === null) return undefined
+  const [home, birth, serial] = [threadOf(core, parts[1]!), threadOf(core, parts[2]!), Number(parts[3])]
+  if (home === undefined || birth === undefined) return undefined
+  const address =
+    core.routes.find(home, birth, serial) ??
+    (home === core.platform.thread ? core.directory.find(birth, serial) : undefined)
+  const cell = address && core.directory.at(address)
+  return cell?.address.id === id ? cell : undefined
+}
+function threadOf({ threadIds }: Core, text: string): number | undefined {
+  const node = text.slice(0, Math.max(0, text.lastIndexOf('/')))
+  if (node === threadIds.self) return Number(text.slice(text.lastIndexOf('/') + 1))
+  return threadIds.self === '' ? undefined : threadIds.of(node).find(thread => threadIds.text(thread) === text)
+}
+
+/** False once the actor has stopped, or has moved away. */
+export const isHere = ({ status }: Cell): boolean => status !== 'stopped' && status !== 'moved'

@@ -1,0 +1,310 @@
+// A thread's probe answers an inspector's questions about that thread. It is loaded at the first one.
+//
+// Invariants:
+// - Turns are sampled only until WATCH_MS after the last question that needs figures. Events are recorded until
+//   RECORD_MS after the last question of any kind.
+// - Questions and answers are JSON that crosses nodes, so their names and fields are fixed.
+import type { Events } from '../../api/events.ts'
+import type { ActorRef } from '../../core/actors/ref.ts'
+import type { Drained } from '../../core/cluster/leave.ts'
+import { scopeOwner, SystemScope } from '../../core/context/scope.ts'
+import type { Core } from '../../core/thread/core.ts'
+import type { Cell } from '../../core/turns/cell.ts'
+import type { Sends } from '../../hosting/host.ts'
+import { type Endpoint, failure, LOG_ENDPOINT, type Question } from '../../runtime/inspection/endpoint.ts'
+import { storeOf } from '../../persistent/store-of.ts'
+import { discardMessage, retryMessage } from '../../persistent/stored-messages.ts'
+import type { KeyQuery, MessageId, MessageQuery } from '../../store/contract.ts'
+import { InspectError } from '../api.ts'
+import { SharedResults } from '../shared-results.ts'
+import type { ActorLabel, ActorsQuery, KeyTarget, Traffic } from '../views.ts'
+import { breakLock, call, type CallWire, end, move, replaceReplica } from './actions.ts'
+import { countBehaviors, describeActor, measureHandlers, topActors } from './actors.ts'
+import { contributors, locksOn, rankOf, refOf, replicasOn, shardsOn, sickGroups } from './contributions.ts'
+import { EventLog } from './event-log.ts'
+import { cellWithId, hasName, isHere, labelOf } from './labels.ts'
+import { Profile } from './profile.ts'
+import { RUN_STATUSES, runDetail } from './runs.ts'
+import { storedKey, storedMessages, StoreLink, storeRank } from './store.ts'
+import { type ActorFilter, type Scan, scanActors, USERS_ACTORS, visitActors } from './scan.ts'
+
+const WATCH_MS = 5_000
+const RECORD_MS = 60_000
+/** The longest time for which a scan of all actors is reused. */
+const MAX_SCAN_AGE_MS = 30_000
+const MAX_CALLEES = 100
+
+/** What the main thread's probe can do to its system. */
+export interface SystemControl {
+  drain(): Promise<Drained>
+  /** Closes the system, and marks its disk for a recovery. */
+  recover(): Promise<void>
+}
+
+/** The caller of what a probe looks up, spawns and asks: code outside of actors, on any thread. */
+class ProbeScope extends SystemScope {
+  readonly #core: Core
+  constructor(core: Core) {
+    super()
+    this.#core = core
+  }
+  protected get isClosing(): boolean {
+    return this.#core.closing
+  }
+  [scopeOwner](): Core {
+    return this.#core
+  }
+}
+
+/** The questions of a probe, each a method with one argument. `id` is that of an actor on the thread. */
+export class ProbeQuestions {
+  readonly #core: Core
+  readonly #by: Sends
+  readonly #log: EventLog
+  readonly #announce: (event: string, data: unknown) => void
+  readonly #system: SystemControl | undefined
+  readonly #scans = new SharedResults(0, MAX_SCAN_AGE_MS)
+  readonly #storeLink: StoreLink
+  #profile: Profile | undefined
+  #cancelIdle: () => void = () => {}
+
+  constructor(core: Core, log: EventLog, announce: (event: string, data: unknown) => void, system?: SystemControl) {
+    this.#core = core
+    this.#by = new ProbeScope(core) as unknown as Sends
+    this.#log = log
+    this.#announce = announce
+    this.#system = system
+    this.#storeLink = new StoreLink(core)
+  }
+
+  /** Only makes the thread record its events. */
+  attach(_: null): void {}
+
+  /** Only makes the thread sample its turns. */
+  async watch(_: null): Promise<void> {
+    await this.#watch()
+  }
+
+  async load(_: null) {
+    const [{ busy, turnsPerSecond }, store] = await Promise.all([this.#watch(), this.#storeLink.describe()])
+    return { store, busy, turnsPerSecond, heap: this.#core.platform.heap(), actors: this.#core.directory.size }
+  }
+  async behaviors(_: null) {
+    const [profile, scan] = await Promise.all([this.#watch(), this.#scan()])
+    return { behaviors: countBehaviors(scan), handlers: [...measureHandlers(this.#core, profile), ...this.#log.faults] }
+  }
+  async actors(query: ActorFilter & Required<Pick<ActorsQuery, 'by' | 'limit'>>) {
+    const [profile, scan] = await Promise.all([this.#watch(), this.#scan(query)])
+    return { total: scan.total, actors: topActors(scan, profile, query) }
+  }
+  /** Finds an actor by its id, its name, or `group/key`. Among replicas, the one with the highest `rank` is best. */
+  async find({ name }: { name: string }) {
+    const cell = cellWithId(this.#core, name) ?? (await this.#findByName(name))
+    return cell === undefined ? null : { id: cell.address.id as string, rank: rankOf(this.#by, cell) }
+  }
+  async actor({ id, maxStateChars }: { id: string; maxStateChars: number }) {
+    const profile = await this.#watch()
+    return describeActor(this.#cell(id), profile, maxStateChars)
+  }
+  /** Labels those of `ids` that run here, and lists the actors here that `caller` has called lately. */
+  async related({ caller, ids }: { caller: string; ids: readonly string[] }) {
+    const profile = await this.#watch()
+    const labels = ids.flatMap((id): (readonly [string, ActorLabel])[] => {
+      const cell = cellWithId(this.#core, id)
+      return cell === undefined ? [] : [[id, labelOf(cell)]]
+    })
+    const callees = [...profile.actors].flatMap((cell): Traffic[] => {
+      const callsPerSecond = cell.address.id === caller ? undefined : profile.callersOf(cell).get(caller)
+      return callsPerSecond === undefined ? [] : [{ peer: labelOf(cell), callsPerSecond }]
+    })
+    return { labels, callees: callees.toSorted((a, b) => b.callsPerSecond - a.callsPerSecond).slice(0, MAX_CALLEES) }
+  }
+
+  async sickGroups(query: Parameters<typeof sickGroups>[1]) {
+    return sickGroups(await this.#report('replicas', cells => replicasOn(this.#by, cells)), query)
+  }
+  async replicas({ groups }: { groups: readonly string[] }) {
+    const wanted = new Set(groups)
+    return (await this.#report('replicas', cells => replicasOn(this.#by, cells))).filter(({ group }) =>
+      wanted.has(group),
+    )
+  }
+  shards(_: null) {
+    return this.#report('shards', cells => shardsOn(this.#by, cells))
+  }
+  locks({ search, limit }: { search: string; limit: number }) {
+    return this.#report(`locks ${limit} ${search}`, cells => locksOn(this.#by, cells, search, limit))
+  }
+  async readers(_: null) {
+    const all = contributors(this.#by, (await this.#scan()).inspectable, 'readers')
+    return (await Promise.all(Array.from(all, ({ hooks, actor }) => hooks.readers(actor)))).flat()
+  }
+
+  storeRank(_: null) {
+    return storeRank(this.#core)
+  }
+  storedCounts(_: null) {
+    return storeOf(this.#by).counts()
+  }
+  async storeStatistics({ groups }: { groups: readonly string[] }) {
+    const [client, now] = [storeOf(this.#by), Math.floor(this.#core.platform.wall())]
+    const [{ kind, location }, all] = await Promise.all([client.health(), client.statistics(groups, now)])
+    const statistics = all.map(({ oldestDue, ...rest }) => ({
+      ...rest,
+      backlogMs: oldestDue === null ? null : now - oldestDue,
+    }))
+    return { store: { kind: kind as string, location }, statistics }
+  }
+  storedKeys(query: KeyQuery) {
+    return storeOf(this.#by).keys(query)
+  }
+  storedKey({ maxChars, ...key }: KeyTarget & { maxChars: number }) {
+    return storedKey(this.#by, key, maxChars)
+  }
+  storedMessages({ query, maxChars }: { query: MessageQuery; maxChars: number }) {
+    return storedMessages(this.#by, query, maxChars)
+  }
+  run({ maxChars, ...key }: KeyTarget & { maxChars: number }) {
+    return runDetail(storeOf(this.#by), key, maxChars)
+  }
+  async isRun(key: KeyTarget) {
+    return RUN_STATUSES.includes((await storeOf(this.#by).peek(key))?.status ?? '')
+  }
+  retryMessage(message: MessageId) {
+    return retryMessage(this.#by, message)
+  }
+  discardMessage(message: MessageId) {
+    return discardMessage(this.#by, message)
+  }
+
+  call({ id, ...what }: CallWire & { id: string }) {
+    return call(refOf(this.#cell(id)), what)
+  }
+  /** Calls a key of a group whose table is on this thread. That starts the key's actor, if it does not run. */
+  async callKey({ group, key, ...what }: CallWire & { group: string; key: string }) {
+    return await call(await this.#keyRef(group, key), what)
+  }
+  move({ id, ...to }: { id: string; node?: string; thread?: number }) {
+    return move(this.#cell(id), to)
+  }
+  end({ id }: { id: string }) {
+    end(this.#cell(id))
+  }
+  breakLock({ id, lock, token }: { id: string; lock: string; token: string | null }) {
+    return breakLock(this.#by, this.#cell(id), lock, token)
+  }
+  replaceReplica({ id, from, to }: { id: string; from: string; to: string }) {
+    return replaceReplica(this.#by, this.#cell(id), from, to)
+  }
+  drain(_: null) {
+    return this.#system!.drain()
+  }
+  recover(_: null) {
+    return this.#system!.recover()
+  }
+  async backup({ folder }: { folder: string }) {
+    return await (await import('./backup.ts')).backUp(this.#by, folder)
+  }
+  /** Drops what the thread has kept of earlier answers, after an action. */
+  refresh(_: null): void {
+    this.#scans.clear()
+  }
+  /** Writes an action into the program's own log. */
+  announce({ level, text }: Pick<Events['log'], 'level' | 'text'>): void {
+    this.#announce('log', { actor: 'dashboard', level, text, data: undefined })
+  }
+
+  /** Starts to sample, or goes on with it for WATCH_MS. */
+  async #watch(): Promise<Profile> {
+    const profile = (this.#profile ??= new Profile(this.#core))
+    this.#keepAwake()
+    await profile.update()
+    return profile
+  }
+  #keepAwake(): void {
+    this.#cancelIdle()
+    this.#cancelIdle = this.#core.later(WATCH_MS, () => {
+      this.#profile?.stop()
+      this.#profile = undefined
+      this.#scans.clear() // it refers to actors that may have ended
+    })
+  }
+  #shared<T extends { readonly costMs: number }>(key: string, work: () => Promise<T>): Promise<T> {
+    if (this.#profile === undefined) this.#keepAwake()
+    return this.#scans.get(key, work, ({ costMs }) => costMs)
+  }
+  #scan({ search, behavior, internal }: ActorFilter = USERS_ACTORS): Promise<Scan> {
+    const filter = { search, behavior, internal }
+    return this.#shared(JSON.stringify(filter), () => scanActors(this.#core, filter))
+  }
+  /** Returns a report on the actors that packages contribute. */
+  async #report<T>(key: string, make: (cells: readonly Cell[]) => T): Promise<T> {
+    const { platform } = this.#core
+    const shared = await this.#shared(key, async () => {
+      const { inspectable } = await this.#scan()
+      const startedAt = platform.now()
+      return { report: make(inspectable), costMs: platform.now() - startedAt }
+    })
+    return shared.report
+  }
+  async #findByName(name: string): Promise<Cell | undefined> {
+    const search = async (): Promise<{ cell: Cell | undefined; costMs: number }> => {
+      let cell: Cell | undefined
+      const costMs = await visitActors(this.#core, one => hasName(one, name) && (cell = one) !== undefined)
+      return { cell, costMs }
+    }
+    const { cell } = await this.#shared(`find ${name}`, search)
+    if (cell === undefined || isHere(cell)) return cell
+    this.#scans.clear()
+    return (await search()).cell
+  }
+  #cell(id: string): Cell {
+    const cell = cellWithId(this.#core, id)
+    if (cell === undefined) throw new InspectError('not-found', 'the actor has just moved or ended')
+    return cell
+  }
+  async #keyRef(group: string, key: string): Promise<ActorRef> {
+    for (const { cell, hooks, actor } of contributors(this.#by, (await this.#scan()).inspectable, 'shardTable')) {
+      const [owner] = hooks.shardTable(actor).group === group ? contributors(this.#by, [cell], 'keyRef') : []
+      if (owner !== undefined) return (await owner.hooks.keyRef(actor, key)) as unknown as ActorRef
+    }
+    throw new InspectError('not-found', 'the group has just left that thread')
+  }
+}
+
+export class Probe {
+  readonly #core: Core
+  readonly #log: EventLog
+  readonly #questions: ProbeQuestions
+  #recordsUntil = 0
+
+  /** `announce` emits an event that is not recorded again. Only the main thread has `system`. */
+  constructor(
+    core: Core,
+    endpoint: Endpoint,
+    announce: (event: string, data: unknown) => void,
+    system?: SystemControl,
+  ) {
+    this.#core = core
+    this.#log = new EventLog(core, line => endpoint.tell(LOG_ENDPOINT, 'line', line))
+    this.#questions = new ProbeQuestions(core, this.#log, announce, system)
+  }
+
+  answer({ name, args }: Question): unknown {
+    if (name === 'constructor' || !Object.hasOwn(ProbeQuestions.prototype, name))
+      throw failure('old-release', `it does not know the question '${name}'`)
+    this.#recordsUntil = this.#core.platform.now() + RECORD_MS
+    return this.#questions[name as keyof ProbeQuestions](args as never)
+  }
+
+  /** Returns false if no inspector has asked for a while, so that the event is not recorded. */
+  record(event: string, data: unknown): boolean {
+    if (this.#core.platform.now() >= this.#recordsUntil) return false
+    try {
+      this.#log.record(event as keyof Events, data)
+    } catch {
+      // A user's value that cannot be described must not keep the event from the program's listeners.
+    }
+    return true
+  }
+}

@@ -1,0 +1,82 @@
+// Reads a workflow's run from the store: its state, its input, and its journal as a time line.
+//
+// Invariant: the run is not woken, so a stuck one, or one whose code is gone, shows like any other.
+import type { StoreClient } from '../../store/client.ts'
+import { valueText, withoutLogins } from '../value-text.ts'
+import type { KeyTarget, RunDetail, StepRow } from '../views.ts'
+import { MAX_LISTED_VALUE_CHARS, storedText } from './store.ts'
+
+const INPUT_ROW = 'input'
+const ENTRY_PREFIX = 'step/'
+const MAX_TIMELINE_ENTRIES = 1_000
+
+/** The stored fields of a run, and of an entry of its journal, that operators see. */
+interface RunState {
+  readonly startedAt?: number
+  readonly endedAt?: number
+  readonly why?: string
+  readonly outcome?: { readonly value: unknown } | { readonly error: { readonly message: string } }
+}
+interface JournalEntry {
+  readonly index: number
+  readonly name: string
+  readonly kind: string
+  readonly status: string
+  readonly startedAt: number
+  readonly endedAt?: number
+  readonly attempts?: number
+  readonly failures?: readonly { readonly error: string }[]
+  readonly error?: { readonly message: string }
+  readonly value?: unknown
+}
+
+/** The statuses of runs, those that need an operator first. A group of workflows also has limiters, with another. */
+export const RUN_STATUSES: readonly string[] = [
+  'stuck',
+  'failed',
+  'running',
+  'queued',
+  'new',
+  'cancelled',
+  'done',
+]
+
+const STEP_STATUSES: Readonly<Record<string, StepRow['status']>> = {
+  ...{ running: 'running', retrying: 'running', queued: 'waiting', waiting: 'waiting', done: 'done' },
+  ...{ refused: 'failed', failed: 'failed', cancelled: 'failed', abandoned: 'failed' },
+}
+
+export async function runDetail(
+  store: StoreClient,
+  { group, key }: KeyTarget,
+  maxChars: number,
+): Promise<RunDetail | null> {
+  const stored = await store.peek({ group, key })
+  if (stored?.status == null || !RUN_STATUSES.includes(stored.status)) return null
+  const { startedAt = null, endedAt = null, why, outcome } = JSON.parse(stored.state) as RunState
+  const [inputs, entries] = await Promise.all([
+    store.rows({ group, key, prefix: INPUT_ROW, limit: 1 }),
+    store.rows({ group, key, prefix: ENTRY_PREFIX, reverse: true, limit: MAX_TIMELINE_ENTRIES }),
+  ])
+  const journal = entries.items.map(([, text]) => JSON.parse(text) as JournalEntry).toReversed()
+  const reason = why ?? (outcome !== undefined && 'error' in outcome ? outcome.error.message : null)
+  return {
+    ...{ group, key, version: stored.version, status: stored.status, startedAt, endedAt },
+    reason: reason && withoutLogins(reason),
+    input: storedText(inputs.items[0]?.[1] ?? 'null', maxChars),
+    result: outcome === undefined || 'error' in outcome ? null : valueText(outcome.value, maxChars),
+    steps: journal.map(entry => stepRow(entry, Math.min(maxChars, MAX_LISTED_VALUE_CHARS))),
+    stepCount: journal.at(-1)?.index ?? 0,
+  }
+}
+
+function stepRow(entry: JournalEntry, maxChars: number): StepRow {
+  const { name, kind, status, startedAt, endedAt = null, attempts = 0, failures, error, value } = entry
+  const why =
+    error?.message ?? failures?.at(-1)?.error ?? (status === 'cancelled' || status === 'abandoned' ? status : null)
+  return {
+    ...{ name, kind, status: STEP_STATUSES[status]!, startedAt, endedAt, attempts },
+    error: why && withoutLogins(why),
+    result: value === undefined ? null : valueText(value, maxChars),
+  }
+}

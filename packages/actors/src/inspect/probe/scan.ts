@@ -1,0 +1,114 @@
+// Walks over all actors of a thread, to count them and to find those with full mailboxes and old turns.
+//
+// Invariants:
+// - A scan yields to the event loop every SLICE_MS, so a million actors do not block their thread.
+// - A scan keeps at most some thousand actors, and those that packages report on.
+import { displayBehavior } from '../../core/actors/display-names.ts'
+import type { Protocol } from '../../core/behaviors/protocol.ts'
+import type { Core } from '../../core/thread/core.ts'
+import type { Cell } from '../../core/turns/cell.ts'
+import type { Turn } from '../../core/turns/turn.ts'
+import { inspectionOf } from '../../hosting/inspectable.ts'
+import { Ranking } from '../ranking.ts'
+import { isInternal, mentions } from './labels.ts'
+
+const SLICE_MS = 4
+const ACTORS_PER_CLOCK_READ = 1_024
+/** The most rows that a view may ask for. */
+export const MAX_ROWS = 1_000
+
+export interface ActorFilter {
+  readonly search: string
+  /** A behavior's display name; empty for all. */
+  readonly behavior: string
+  readonly internal: boolean
+}
+export const USERS_ACTORS: ActorFilter = { search: '', behavior: '', internal: false }
+
+export interface Scan {
+  /** The number of actors that match the filter, and those of them that a list may need. */
+  readonly total: number
+  readonly notable: ReadonlySet<Cell>
+  /** These two ignore the filter: the counts by behavior, and the actors that have an `Inspection`. */
+  readonly behaviors: ReadonlyMap<string, BehaviorCount>
+  readonly inspectable: readonly Cell[]
+  readonly costMs: number
+}
+interface BehaviorCount {
+  actors: number
+  queued: number
+  /** Whether the filter takes all, none, or only some of the behavior's actors. */
+  readonly takes: 'all' | 'none' | 'some'
+  readonly isInspectable: boolean
+}
+
+/** Calls `visit` for each actor until it returns true. Resolves with the ms that this has kept the thread busy. */
+export async function visitActors({ directory, platform }: Core, visit: (cell: Cell) => boolean): Promise<number> {
+  let [costMs, since, count] = [0, platform.now(), 0]
+  for (const cell of directory) {
+    if (visit(cell)) break
+    if (++count % ACTORS_PER_CLOCK_READ !== 0 || platform.now() - since < SLICE_MS) continue
+    costMs += platform.now() - since
+    await platform.yieldToEventLoop()
+    since = platform.now()
+  }
+  return costMs + platform.now() - since
+}
+
+export async function scanActors(core: Core, filter: ActorFilter): Promise<Scan> {
+  const behaviors = new Map<string, BehaviorCount>()
+  const [fullest, oldest] = [new Ranking<Cell>(MAX_ROWS), new Ranking<Cell>(MAX_ROWS)]
+  const [first, inspectable]: [Cell[], Cell[]] = [[], []]
+  let [total, protocol, count]: [number, Protocol?, BehaviorCount?] = [0]
+  const costMs = await visitActors(core, cell => {
+    // Neighbours mostly have the same behavior.
+    if (cell.address.protocol !== protocol) {
+      const { name } = (protocol = cell.address.protocol)
+      count = behaviors.get(name) ?? newCount(name, filter)
+      behaviors.set(name, count)
+    }
+    const queued = queuedAt(cell)
+    count!.actors++
+    count!.queued += queued
+    if (count!.isInspectable) inspectable.push(cell)
+    if (count!.takes === 'none' || (count!.takes === 'some' && !mentions(cell, filter.search))) return false
+    if (total++ < MAX_ROWS) first.push(cell)
+    if (queued > 0) fullest.add(queued, cell)
+    if (cell.turn !== undefined || cell.extra?.concurrentTurns?.size) oldest.add(oldestTurnOf(cell)!.ms, cell)
+    return false
+  })
+  return { total, notable: new Set([...fullest.items, ...oldest.items, ...first]), behaviors, inspectable, costMs }
+}
+
+export function matches(cell: Cell, filter: ActorFilter): boolean {
+  const taken = takes(cell.address.protocol.name, filter)
+  return taken === 'all' || (taken === 'some' && mentions(cell, filter.search))
+}
+function takes(name: string, { search, behavior, internal }: ActorFilter): BehaviorCount['takes'] {
+  if (behavior === '' ? !internal && isInternal(name) : displayBehavior(name) !== behavior) return 'none'
+  return search === '' || displayBehavior(name).includes(search) ? 'all' : 'some'
+}
+function newCount(name: string, filter: ActorFilter): BehaviorCount {
+  return { actors: 0, queued: 0, takes: takes(name, filter), isInspectable: inspectionOf(name) !== undefined }
+}
+
+export function queuedAt({ mailbox, extra }: Cell): number {
+  return (mailbox?.count ?? 0) + (extra?.interleavedQueue?.count ?? 0)
+}
+
+export function oldestTurnOf({ turn, extra }: Cell): { handler: string; ms: number } | null {
+  const open = [...(turn === undefined ? [] : [turn]), ...(extra?.concurrentTurns ?? [])]
+  // Concurrent turns are in the order of their start.
+  const [oldest] = open.slice(0, 2).toSorted((a, b) => ageOf(b) - ageOf(a))
+  return oldest === undefined ? null : { handler: oldest.method.name, ms: Math.round(ageOf(oldest)) }
+}
+
+/** When a scan first found each turn that has no deadline. */
+const firstFound = new WeakMap<Turn, number>()
+/** A turn does not store its start, which would cost each message a clock read. So its age comes from its deadline. */
+function ageOf(turn: Turn): number {
+  const { platform, limits } = turn.cell.core
+  if (turn.slot >= 0) return Math.max(0, platform.now() - (turn.due - (turn.method.limit ?? limits.turnLimit)))
+  if (!firstFound.has(turn)) firstFound.set(turn, platform.now())
+  return platform.now() - firstFound.get(turn)!
+}

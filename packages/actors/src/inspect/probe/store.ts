@@ -1,0 +1,90 @@
+// Reads the store of persistent actors for an inspector, through the client of one thread.
+//
+// Invariants:
+// - Nothing here wakes a key, takes its ownership, or needs the user's code. Values are shown as the JSON that is stored.
+// - Looking never creates a store: the default one of a `dataDir` counts only once its file exists.
+import { existsSync } from 'node:fs'
+import type { Core } from '../../core/thread/core.ts'
+import type { Sends } from '../../hosting/host.ts'
+import { storeOf } from '../../persistent/store-of.ts'
+import { listMessages, type MessageInfo } from '../../persistent/stored-messages.ts'
+import type { JsonText, MessageQuery, Page } from '../../store/contract.ts'
+import type { StoreHealth } from '../../store/health.ts'
+import { HIDDEN, valueText, withoutLogins } from '../value-text.ts'
+import type { KeyTarget, LinkRow, MessageRow, StoredKey, ValueText } from '../views.ts'
+
+const MAX_MESSAGES_OF_KEY = 100
+/** The bodies in a list are cut shorter than a state, as there may be a thousand. */
+export const MAX_LISTED_VALUE_CHARS = 1_000
+/** How long a report of the store's health may take. A busy store's thread is then taken for as healthy as before. */
+const HEALTH_TIMEOUT_MS = 300
+const UNITS = Object.entries({ d: 86_400_000, h: 3_600_000, min: 60_000, s: 1_000 })
+
+/** How well a thread can read the store: 2 if it uses it, 1 if it can open it, 0 if there is none. */
+export function storeRank({ platform: { store }, storeClient }: Core): number {
+  if (store === undefined) return 0
+  if (storeClient !== undefined) return 2
+  return !store.isInDataDir || (store.file !== undefined && existsSync(store.file)) ? 1 : 0
+}
+
+/** Reports a thread's connection to the store. It remembers when it first saw an error, which the store does not. */
+export class StoreLink {
+  readonly #core: Core
+  #row: LinkRow | null = null
+
+  constructor(core: Core) {
+    this.#core = core
+  }
+  /** Returns null unless the store is open, or the program has named it. */
+  async describe(): Promise<LinkRow | null> {
+    const { platform, storeClient } = this.#core
+    const { store } = platform
+    if (store === undefined || (store.isInDataDir && storeClient === undefined)) return null
+    const { promise, resolve } = Promise.withResolvers<void>()
+    const cancel = this.#core.later(HEALTH_TIMEOUT_MS, resolve)
+    store.call('health', []).then(health => resolve(this.#update(health as StoreHealth)), resolve as () => void)
+    await promise.finally(cancel)
+    return this.#row
+  }
+  #update({ location, state, lastError: message }: StoreHealth): void {
+    const before = this.#row?.lastError ?? null
+    const error = message === undefined ? null : { at: this.#core.platform.wall(), message: withoutLogins(message) }
+    const lastError = before?.message === error?.message && state !== 'down' ? before : error
+    this.#row = { kind: 'store', location, up: state !== 'down', lastError }
+  }
+}
+
+/** Writes stored JSON as the state of a running actor is written. */
+export function storedText(json: JsonText, maxChars: number): ValueText {
+  return maxChars <= 0 ? HIDDEN : valueText(JSON.parse(json), maxChars)
+}
+
+export async function storedKey(by: Sends, { group, key }: KeyTarget, maxChars: number): Promise<StoredKey | null> {
+  const [stored, { items: messages }] = await Promise.all([
+    storeOf(by).peek({ group, key }),
+    storedMessages(by, { group, key, limit: MAX_MESSAGES_OF_KEY }, maxChars),
+  ])
+  if (stored === null && messages.length === 0) return null
+  const state = stored === null ? valueText(undefined, maxChars) : storedText(stored.state, maxChars)
+  return { group, key, version: stored?.version ?? 0, status: stored?.status ?? null, state, messages }
+}
+
+export async function storedMessages(by: Sends, query: MessageQuery, maxChars: number): Promise<Page<MessageRow>> {
+  const { items, more } = await listMessages(by, query)
+  return { items: items.map(item => messageRow(item, Math.min(maxChars, MAX_LISTED_VALUE_CHARS))), more }
+}
+function messageRow({ method, args, rule, error, retryAt, ...message }: MessageInfo, maxChars: number): MessageRow {
+  return {
+    ...message,
+    handler: method,
+    body: storedText(args, maxChars),
+    rule: rule === undefined ? null : describeRule(rule),
+    error: error && withoutLogins(error),
+    retryAt: retryAt ?? null,
+  }
+}
+function describeRule(rule: NonNullable<MessageInfo['rule']>): string {
+  if (!('every' in rule)) return `cron ${rule.cron}${rule.zone === undefined ? '' : ` (${rule.zone})`}`
+  const [unit, ms] = UNITS.find(([, length]) => rule.every % length === 0) ?? ['ms', 1]
+  return `every ${rule.every / ms} ${unit}`
+}

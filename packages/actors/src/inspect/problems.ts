@@ -1,0 +1,180 @@
+// The view `problems`: what in the other views needs an operator's attention. A pure function of those views.
+//
+// Invariants:
+// - A healthy system has no problems, also under even load.
+// - Each problem names a subject that a view shows and an action takes.
+import { describeBlock } from './node-views.ts'
+import { clip } from './value-text.ts'
+import type {
+  ActorRow,
+  BehaviorRow,
+  GroupRow,
+  LockRow,
+  MessageRow,
+  NodeRow,
+  NodesView,
+  Problem,
+  ProblemKind,
+  ReaderRow,
+  RunRow,
+  Subject,
+} from './views.ts'
+
+export const MAX_PROBLEMS_OF_KIND = 5
+/** An actor is hot if it keeps this share of a thread busy. */
+const HOT_BUSY = 0.5
+/** A key is hot if it has this rate and this share of its behavior's calls, among at least so many actors. */
+const HOT_KEY = { callsPerSecond: 50, share: 0.5, actors: 5 }
+/** A mailbox is full from this share of its capacity on. It is also reported if it holds so many seconds of work. */
+const FULL_MAILBOX = { share: 0.8, minMessages: 100, backlogSeconds: 10 }
+const LONG_TURN_MS = 5_000
+const FULL_HEAP = 0.85
+/** A lock is reported if a request has waited for it this long. */
+const LOCK_WAIT_MS = 5_000
+const MAX_REPLICA_LAG = 1_000
+const MAX_READER_LAG = 1_000
+
+export interface Symptoms {
+  readonly nodes: NodesView
+  readonly behaviors: readonly BehaviorRow[]
+  /** The busiest actors, the fullest mailboxes and the oldest turns. An actor may come several times. */
+  readonly actors: readonly ActorRow[]
+  readonly groups: readonly GroupRow[]
+  readonly locks: readonly LockRow[]
+  readonly stuckRuns: readonly RunRow[]
+  readonly failing: readonly MessageRow[]
+  readonly readers: readonly ReaderRow[]
+}
+
+export function problemsOf({
+  nodes,
+  behaviors,
+  actors,
+  groups,
+  locks,
+  stuckRuns,
+  failing,
+  readers,
+}: Symptoms): Problem[] {
+  const distinct = [...new Map(actors.map(actor => [actor.id, actor])).values()]
+  const all = [
+    ...nodes.nodes.flatMap(node => [...ofNode(node, nodes)]),
+    ...groups.flatMap(group => ofGroup(group) ?? []),
+    ...distinct.flatMap(actor => [...ofActor(actor, behaviors)]),
+    ...locks.flatMap(lock => ofLock(lock) ?? []),
+    ...stuckRuns.map(({ group, key }) =>
+      error('stuck-run', `The run ${shown(`${group}/${key}`)} is stuck`, { kind: 'run', group, key }),
+    ),
+    ...failing.map(ofMessage),
+    ...readers.flatMap(reader => ofReader(reader) ?? []),
+  ]
+  const listed = [...Map.groupBy(all, ({ kind }) => kind).values()].flatMap(some => some.slice(0, MAX_PROBLEMS_OF_KIND))
+  return listed.toSorted((a, b) => Number(b.severity === 'error') - Number(a.severity === 'error'))
+}
+
+function* ofNode(
+  { node, self, state, why, threads, links }: NodeRow,
+  { majority, unanswered }: NodesView,
+): Iterable<Problem> {
+  const subject = (thread: number | null = null): Subject => ({ kind: 'node', node, thread })
+  if (self && !majority) yield error('no-majority', `Node ${node} does not reach a majority of the voters`, subject())
+  const silence = unanswered.find(one => one.node === node && one.thread === null && one.why !== 'old-release')
+  if (state === 'down') yield warning('silent-node', `Node ${node} is down: ${why}`, subject())
+  else if (silence !== undefined)
+    yield error('silent-node', `Node ${node} does not answer: ${silence.detail}`, subject())
+  for (const { thread, blocked, heap } of threads) {
+    const name = `${thread === 0 ? 'The main thread' : `Thread ${thread}`} of node ${node}`
+    if (blocked !== null)
+      yield error(
+        'blocked-thread',
+        `${name} has been blocked for ${seconds(blocked.ms)}, ${describeBlock(blocked)}`,
+        subject(thread),
+      )
+    if (heap > FULL_HEAP) yield warning('full-heap', `${name} uses ${percent(heap)} of its heap`, subject(thread))
+  }
+  for (const { kind, up, lastError } of links) {
+    const what = `Node ${node} cannot reach ${kind === 'nats' ? 'NATS' : 'its store'}`
+    if (!up) yield error('link-down', lastError === null ? what : `${what}: ${shown(lastError.message)}`, subject())
+  }
+}
+
+function ofGroup({ group, leader, replicas }: GroupRow): Problem | undefined {
+  const [name, subject] = [`The group ${shown(group)}`, { kind: 'group', group } as const]
+  const voters = replicas.filter(({ votes }) => votes)
+  const silent = voters.filter(({ role }) => role === 'silent').map(({ node }) => node)
+  const lagging = replicas.find(({ lag }) => (lag ?? 0) > MAX_REPLICA_LAG)
+  if (silent.length > 0 && 2 * silent.length >= voters.length)
+    return error('sick-group', `${name} has no majority: its replicas on ${silent.join(', ')} do not answer`, subject)
+  if (leader === null) return error('sick-group', `${name} has no leader`, subject)
+  if (silent.length > 0)
+    return warning('sick-group', `${name} has no answer from its replica on ${silent.join(', ')}`, subject)
+  return lagging && warning('sick-group', `${name} is ${lagging.lag} entries behind on ${lagging.node}`, subject)
+}
+
+function* ofActor(actor: ActorRow, behaviors: readonly BehaviorRow[]): Iterable<Problem> {
+  const { target, callsPerSecond, busy, queued, capacity, turn } = actor
+  const [name, subject] = [shown(actor.label), { kind: 'actor', target } as const]
+  const all = behaviors.find(({ behavior }) => behavior === actor.behavior)
+  const share = all === undefined ? 0 : Math.min(1, callsPerSecond / all.callsPerSecond)
+  const rate = `${Math.round(callsPerSecond)} calls a second`
+  if (
+    callsPerSecond >= HOT_KEY.callsPerSecond &&
+    share >= HOT_KEY.share &&
+    all!.actors >= HOT_KEY.actors &&
+    'key' in target
+  )
+    yield warning(
+      'hot-actor',
+      `${name} is hot: it gets ${rate}, ${percent(share)} of all calls of ${actor.behavior}`,
+      subject,
+    )
+  else if (busy >= HOT_BUSY)
+    yield warning('hot-actor', `${name} is hot: ${rate} take ${percent(busy)} of a thread`, subject)
+
+  if (queued >= capacity * FULL_MAILBOX.share)
+    yield error('full-mailbox', `The mailbox of ${name} holds ${queued} of ${capacity} messages`, subject)
+  else if (queued >= FULL_MAILBOX.minMessages && queued >= callsPerSecond * FULL_MAILBOX.backlogSeconds)
+    yield warning('full-mailbox', `${queued} messages wait for ${name}, which handles ${rate}`, subject)
+  else if (turn !== null && turn.ms >= LONG_TURN_MS && queued > 0)
+    yield warning(
+      'long-turn',
+      `${name} has been in ${turn.handler} for ${seconds(turn.ms)}, while ${queued} wait`,
+      subject,
+    )
+}
+
+function ofLock({ server, lock, holders, waiters, waiterCount }: LockRow): Problem | undefined {
+  const heldMs = Math.max(0, ...holders.map(({ ageMs }) => ageMs))
+  if (waiterCount === 0 || Math.max(heldMs, waiters[0]!.ageMs) < LOCK_WAIT_MS) return undefined
+  const held = holders.length === 0 ? 'is not granted' : `has been held for ${seconds(heldMs)}`
+  const waiting = waiterCount === 1 ? '1 request waits' : `${waiterCount} requests wait`
+  return warning('held-lock', `The lock ${shown(lock)} ${held}, and ${waiting}`, { kind: 'lock', server, lock })
+}
+
+function ofMessage({ group, key, name, kind, handler, tries, error: why }: MessageRow): Problem {
+  const what = `The ${kind} ${handler ?? ''} for ${shown(key === '' ? group : `${group}/${key}`)}`
+  const text = `${what} has failed ${tries === 1 ? 'once' : `${tries} times`}: ${shown(why ?? '')}`
+  return warning('failing-message', text, { kind: 'message', group, key, name })
+}
+
+function ofReader({ reader, event, lag, error: why }: ReaderRow): Problem | undefined {
+  const [name, subject] = [`The reader ${shown(reader)} of ${event}`, { kind: 'reader', reader } as const]
+  if (why !== null) return warning('lagging-reader', `${name} is held up: ${shown(why)}`, subject)
+  return (lag ?? 0) > MAX_READER_LAG ? warning('lagging-reader', `${name} is ${lag} behind`, subject) : undefined
+}
+
+const error = (kind: ProblemKind, text: string, subject: Subject): Problem => ({
+  kind,
+  severity: 'error',
+  text,
+  subject,
+})
+const warning = (kind: ProblemKind, text: string, subject: Subject): Problem => ({
+  kind,
+  severity: 'warning',
+  text,
+  subject,
+})
+const shown = (text: string): string => clip(text, 200)
+const seconds = (ms: number): string => `${(ms / 1_000).toFixed(ms < 10_000 ? 1 : 0)} s`
+const percent = (share: number): string => `${Math.round(share * 100)} %`
