@@ -51,7 +51,7 @@ const output: OutputOptions = {
       { name: 'core', test: /system[\\/]worker\.ts$/, priority: 3 },
       {
         name: 'api',
-        test: /src[\\/](api|hosting)[\\/][\w-]+\.ts$|(announcements|gateways|policy|store[\\/]description)\.ts$/,
+        test: /src[\\/](api|hosting)[\\/](?!data-copy)[\w-]+\.ts$|(announcements|gateways|policy|store[\\/]description)\.ts$/,
         minShareCount: 2,
         priority: 2,
       },
