@@ -55,6 +55,7 @@ const ROOMS: readonly Room[] = [
   ),
   ...folders('api hosting', NOTHING),
   room('persistent', /^packages\/actors\/src\/persistent\/(?!index\.ts)/, /^croner$/, true),
+  ...folders('workflow', NOTHING, true),
   ...folders('inspect system http', ANYTHING),
   room('index', /^packages\/actors\/src\/([\w-]+|persistent\/index)\.ts$/, ANYTHING),
   ...folders('metrics nats dashboard command', ANYTHING),

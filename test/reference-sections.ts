@@ -533,6 +533,18 @@ const persistence: Package = {
       whole: ['importActors', 'ImportOptions', 'Imported', 'StoredActor', 'StoredTimer'],
     },
     {
+      title: 'Workflows',
+      text: 'From `@troupe/actors/persistent`. The guide is [workflows.md](workflows.md).',
+      whole: [
+        ...['workflow', 'WorkflowDefinition', 'WorkflowContext', 'RunMethods', 'Step', 'StepOptions', 'Limit'],
+        ...['StartOptions', 'ChildOptions', 'RunInfo', 'TimelineOptions', 'TimelineEntry'],
+      ],
+      rows: [
+        ...['Cancelled', 'StepFailed', 'Workflow', 'Startable', 'UndoStep', 'ReceiveOptions', 'Received', 'RunStatus'],
+        ...['RunKey', 'OpenStep', 'StepKind', 'StepStatus', 'FailedAttempt'],
+      ],
+    },
+    {
       title: 'Stores',
       text: 'From `@troupe/actors/persistent`. The guide is [stores.md](stores.md).',
       whole: ['sqlite', 'postgres', 'PostgresOptions', 'StoreHealth'],

@@ -91,6 +91,17 @@ export function copySchemas(handler: Handler, around: Handler): Handler {
   return schemas === undefined ? around : Object.assign(around, { '~takes': schemas, '~gives': gives })
 }
 
+/**
+ * A schema that stands for another one, which depends on the arguments before it: the value of a workflow's signal has
+ * the schema that belongs to its name.
+ */
+export interface DependentSchema extends Schema {
+  readonly '~choose': (earlier: readonly unknown[]) => Schema | undefined
+}
+/** Returns the schema that validates an argument, given the valid arguments before it. */
+export const chosenSchema = (schema: Schema, earlier: readonly unknown[]): Schema =>
+  (schema as Partial<DependentSchema>)['~choose']?.(earlier) ?? schema
+
 // ── bytes ─────────────────────────────────────────────────────────────────────────────────────────────────────────
 
 /**

@@ -120,6 +120,8 @@ export interface Platform {
   readonly isProbe?: true
   /** Yields to the event loop. Resolves after timers, sockets and other threads' frames have been served. */
   yieldToEventLoop(): Promise<void>
+  /** Resolves once no microtask is left, without a turn of the event loop. If it is absent, yield instead. */
+  afterMicrotasks?(): Promise<void>
   /** True if this thread has run for so long without yielding that it should let the event loop run. */
   overdue(): boolean
   /**

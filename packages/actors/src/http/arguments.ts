@@ -6,7 +6,7 @@ import { createHash, hash } from 'node:crypto'
 import type { Problem } from '../client/door-types.ts'
 import { MAX_DEPTH, fromJson } from '../client/value.ts'
 import type { Issue, Schema } from '../api/takes.ts'
-import { rawIn } from '../api/takes.ts'
+import { chosenSchema, rawIn } from '../api/takes.ts'
 import type { System } from '../system/system.ts'
 import { withSizeLimit, concatChunks, withIdleTimeout, unsupportedType } from './body.ts'
 import { type Form, readForm } from './form.ts'
@@ -196,7 +196,7 @@ async function validateArguments(
   const values: unknown[] = []
   for (const [at, schema] of schemas.entries()) {
     try {
-      const validated = schema['~standard'].validate(args[at])
+      const validated = chosenSchema(schema, values)['~standard'].validate(args[at])
       const result = validated instanceof Promise ? await validated : validated
       if (result.issues === undefined) values.push(result.value)
       else for (const issue of result.issues) issues.push({ message: issue.message, path: pathOf(at, issue) })

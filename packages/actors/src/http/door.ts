@@ -54,7 +54,9 @@ type HandlersIn<T> =
       }
 type ClientArguments<F> = F extends (ctx: any, ...args: infer A) => unknown
   ? F extends { readonly '~takes': infer S }
-    ? Inputs<S, A>
+    ? S extends 'own' // the schemas of a workflow, which its parameters already reflect
+      ? A
+      : Inputs<S, A>
     : A
   : never
 /** The input types of the schemas S, one for each of the parameters A. */

@@ -149,6 +149,7 @@ export const instruments = {
     'troupe.group',
     'Stored messages whose handler has failed, and that wait for another attempt',
   ],
+  runs: ['troupe.workflow.runs', 'gauge', '{run}', 'troupe.workflow, troupe.status', 'Stored runs of workflows'],
   held: ['troupe.lock.holders', 'count', '{request}', 'troupe.locks', 'Requests that hold a lock'],
   waiting: ['troupe.lock.waiters', 'count', '{request}', 'troupe.locks', 'Requests that wait for a lock'],
   longest: [

@@ -14,6 +14,7 @@ import { behaviorLabels } from './behavior-labels.ts'
 import { type Instruments, instruments, type Observed } from './instruments.ts'
 import type { BehaviorFigures } from './meter.ts'
 import type { AllReadings } from './readings.ts'
+import type { RunCount } from './run-counts.ts'
 
 /** A lock server: the ref that `spawn(lockServer)` returns. */
 export interface ObservedLocks {
@@ -130,6 +131,14 @@ export function observeStore(health: StoreHealth, measured: StoreMeasurement | u
       ['failing', failing, { 'troupe.group': group }],
     ]),
   ]
+}
+
+export function observeRuns(counts: readonly RunCount[]): Observation[] {
+  return counts.map(({ group, status, count }) => [
+    'runs',
+    count,
+    { 'troupe.workflow': group, 'troupe.status': status },
+  ])
 }
 
 export async function observeGateways(all: readonly ObservedGateway[]): Promise<Observation[]> {

@@ -24,10 +24,12 @@ import {
   observeLinks,
   observeLocks,
   observeNodes,
+  observeRuns,
   observeStore,
   observeThreads,
 } from './observations.ts'
 import { Readings } from './readings.ts'
+import { RunCounts } from './run-counts.ts'
 
 /** The options of `observe`, `prometheus` and `serveMetrics`. */
 export interface ObserveOptions {
@@ -65,6 +67,7 @@ export async function observe(
 ): Promise<AsyncDisposable & { close(): Promise<void> }> {
   const { core } = receiver(system)
   const readings = new Readings(system, core)
+  const runs = new RunCounts(system, core)
   const gateways = gatewaysOf(system)
   const meter = meterProvider.getMeter('@troupe/actors')
   const instruments = makeInstruments(meter)
@@ -87,6 +90,7 @@ export async function observe(
       observeGateways([...gateways.all]),
       withTimeout(() => (system as unknown as Linked)[links]()).then(observeLinks),
       store === undefined ? [] : withTimeout(measure).then(measured => observeStore(store, measured)),
+      withTimeout(() => runs.refresh()).then(() => observeRuns(runs.latest)),
       ...Object.entries(locks).map(async ([name, item]) =>
         observeLocks(name, await withTimeout(() => item.ask.inspect())),
       ),

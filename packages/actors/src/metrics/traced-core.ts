@@ -11,6 +11,7 @@ import {
   context,
   diag,
   isSpanContextValid,
+  ROOT_CONTEXT,
   type Span,
   SpanKind,
   trace,
@@ -25,13 +26,13 @@ import type { ActorRef } from '../core/actors/ref.ts'
 import { handlerIn } from '../core/behaviors/built-in.ts'
 import type { SystemLimits } from '../core/platform.ts'
 import type { ThreadPlatform } from '../core/thread/platform.ts'
-import { Core, type HeaderOf, type TraceHeaders } from '../core/thread/core.ts'
+import { Core, type HeaderOf, type StepSpan, type TraceHeaders } from '../core/thread/core.ts'
 import type { Cell } from '../core/turns/cell.ts'
 import { Mailbox, type TakenMessage } from '../core/turns/mailbox.ts'
 import { Turn } from '../core/turns/turn.ts'
 import { spanName } from './behavior-labels.ts'
 import { endWithError, recordError, TracedBehaviors } from './traced-turns.ts'
-import { fromRequest, toHeaders } from './propagation.ts'
+import { fromHeaders, fromRequest, toHeaders } from './propagation.ts'
 import { type MessageTrace, withBaggageOf } from './trace-context.ts'
 import { TracedInbound, TracedOutbound } from './traced-frames.ts'
 
@@ -79,6 +80,28 @@ export class TracedCore extends Core {
     if (activeTrace() === undefined) return {}
     const { traceparent, tracestate, baggage } = toHeaders(context.active())
     return { ...(traceparent && { traceparent }), ...(tracestate && { tracestate }), ...(baggage && { baggage }) }
+  }
+  override inStepSpan(
+    headers: TraceHeaders | undefined,
+    { group, key, kind, name, attempt }: StepSpan,
+    work: () => Promise<unknown>,
+  ): Promise<unknown> {
+    // The active context is that of whoever caused the last commit, and has nothing to do with this run.
+    if (headers === undefined) return context.with(ROOT_CONTEXT, work)
+    const outer = fromHeaders(headers)
+    const attributes = {
+      'troupe.workflow': group,
+      'troupe.workflow.key': key,
+      'troupe.workflow.attempt': attempt,
+      'thread.id': this.platform.thread,
+    }
+    const span = this.tracer.startSpan(`${group}/${kind} ${name}`, { attributes }, outer)
+    const ended = context.with(trace.setSpan(outer, span), work)
+    ended.then(
+      () => span.end(),
+      (error: unknown) => endWithError(span, error, true),
+    )
+    return ended
   }
   /** Exports this thread's pending spans before it ends. A worker gets no `beforeExit`, so the application cannot. */
   override async flushSpans(): Promise<void> {

@@ -65,6 +65,14 @@ const POOLED_LARGE_MAILBOXES = 4
 /** Returns the value of a request header, given its lowercase name. */
 export type HeaderOf = (name: string) => string | null | undefined
 export type TraceHeaders = { readonly [name in 'traceparent' | 'tracestate' | 'baggage']?: string }
+/** What the span of an attempt says about it: the run, the step, and the attempt's number. */
+export interface StepSpan {
+  readonly group: string
+  readonly key: string
+  readonly kind: string
+  readonly name: string
+  readonly attempt: number
+}
 
 export class Core extends Messaging implements BalanceThread {
   readonly platform: ThreadPlatform
@@ -194,6 +202,10 @@ export class Core extends Messaging implements BalanceThread {
   /** The W3C headers of the active trace, for a request that leaves the cluster. */
   traceHeaders(): TraceHeaders {
     return {}
+  }
+  /** Calls `work` in a span for one attempt of a workflow's step, if the run belongs to a trace. */
+  inStepSpan(_trace: TraceHeaders | undefined, _step: StepSpan, work: () => Promise<unknown>): Promise<unknown> {
+    return work()
   }
   /** Exports this thread's remaining spans. Never rejects. */
   async flushSpans(): Promise<void> {}

@@ -24,6 +24,7 @@ import { Clock } from './clock.ts'
 import { Codec } from '../codec/codec.ts'
 import { EventLoop } from './event-loop.ts'
 import { RemoteLanes, type PostToHub, receiveRemote } from '../lanes/remote-lanes.ts'
+import { afterMicrotasks } from './microtasks.ts'
 import { heapUse } from './heap.ts'
 import type { Receive } from '../lanes/lane.ts'
 import { Lanes } from '../lanes/lanes.ts'
@@ -349,6 +350,7 @@ export class NodePlatform implements ThreadPlatform {
       })
     }))
   }
+  readonly afterMicrotasks: () => Promise<void> = afterMicrotasks
   overdue(): boolean {
     return this.lanes?.hasWork() === true || this.now() - this.#turnedAt >= MAX_BLOCKING_MS
   }

@@ -4,6 +4,7 @@
 // Invariants:
 // - The world owns everything that the threads of a process share. Nothing comes from the real machine.
 // - `now` returns the clock of the thread's node. All calls to the world use the scheduler's time.
+import { afterMicrotasks } from '../../runtime/threads/microtasks.ts'
 import type { BehaviorValue, Source } from '../../core/behaviors/definition.ts'
 import type { Offloading } from '../../core/offload/queue.ts'
 import type { LocalNode, SimulatedTime, StoreConnection, Symbols, VaultRecord } from '../../core/platform.ts'
@@ -96,6 +97,7 @@ export abstract class SimPlatform {
   overdue(): boolean {
     return this.world.random.below(2) === 0
   }
+  readonly afterMicrotasks: () => Promise<void> = afterMicrotasks
   yieldToEventLoop(): Promise<void> {
     return this.world.after(this.world.random.delay(MAX_STEP_MS), this.self)
   }

@@ -1,0 +1,116 @@
+// One attempt of a step: it calls the step's function within a span and a deadline, and reports how that has ended.
+//
+// Invariants:
+// - `onEnd` is called at most once, and never after `abandon`.
+// - The function cannot be stopped. After its deadline its signal is aborted, and whatever it still returns is ignored.
+import type { AnyBehavior } from '../api/behavior.ts'
+import { scopeOwner, SystemScope } from '../core/context/scope.ts'
+import { TroupeError } from '../core/errors.ts'
+import type { Core, TraceHeaders } from '../core/thread/core.ts'
+import { persistentName } from '../hosting/hosted.ts'
+import type { Activation } from '../persistent/activation.ts'
+import type { Step } from './context.ts'
+import type { CallId } from './journal.ts'
+
+export type AttemptEnd = { readonly value: unknown } | { readonly error: unknown }
+
+/** What an attempt needs in order to start. */
+export interface AttemptPlan {
+  readonly call: CallId
+  readonly work: (step: Step) => unknown
+  readonly idempotencyKey: string
+  /** The number of the attempt, from 1. */
+  readonly number: number
+  readonly deadlineMs: number
+  readonly trace: TraceHeaders | undefined
+}
+
+export class Attempt {
+  /** When the function was called. Undefined while the commit that announces the attempt is under way. */
+  startedAt: number | undefined
+  readonly #controller = new AbortController()
+  #onEnd: ((end: AttemptEnd) => void) | undefined
+  #cancelDeadline: (() => void) | undefined
+
+  constructor(onEnd: (end: AttemptEnd) => void) {
+    this.#onEnd = onEnd
+  }
+
+  start(activation: Activation, { call, work, idempotencyKey, number, deadlineMs, trace }: AttemptPlan): void {
+    const { core, group, key } = activation
+    this.startedAt = Math.floor(core.platform.wall())
+    const step = new StepScope(activation, idempotencyKey, this.#controller.signal, number) as unknown as Step
+    const span = { group, key, kind: call.kind, name: call.name, attempt: number }
+    const ended = core.inStepSpan(trace, span, () => this.#withDeadline(core, deadlineMs, () => work(step)))
+    ended.then(
+      value => this.#end({ value }),
+      (error: unknown) => this.#end({ error }),
+    )
+  }
+
+  /** Asks the function to stop. The attempt ends when it has. */
+  abort(reason: Error): void {
+    this.#controller.abort(reason)
+  }
+
+  /** Asks the function to stop, and ignores how it ends. */
+  abandon(reason: Error): void {
+    this.#onEnd = undefined
+    this.#cancelDeadline?.()
+    this.abort(reason)
+  }
+
+  #withDeadline(core: Core, ms: number, work: () => unknown): Promise<unknown> {
+    return new Promise((resolve, reject) => {
+      const result = work()
+      if (typeof (result as Partial<PromiseLike<unknown>> | undefined)?.then !== 'function') return resolve(result)
+      Promise.resolve(result).then(resolve, reject)
+      if (ms === Infinity) return
+      this.#cancelDeadline = core.later(ms, () => {
+        const error = new StepExpired(ms)
+        reject(error)
+        this.abort(error)
+      })
+    })
+  }
+
+  #end(end: AttemptEnd): void {
+    this.#cancelDeadline?.()
+    this.#onEnd?.(end)
+  }
+}
+
+/** The reason with which an attempt's signal is aborted at its deadline. */
+class StepExpired extends TroupeError {
+  constructor(ms: number) {
+    super('step-expired', `the attempt has not ended within ${ms} ms`, { ran: 'unknown' })
+  }
+}
+
+/** The argument of a step's function. Like a system, it acts in the name of no actor, so it holds up no turn. */
+class StepScope extends SystemScope {
+  readonly idempotencyKey: string
+  readonly signal: AbortSignal
+  readonly attempt: number
+  readonly #activation: Activation
+
+  constructor(activation: Activation, idempotencyKey: string, signal: AbortSignal, attempt: number) {
+    super()
+    this.#activation = activation
+    this.idempotencyKey = idempotencyKey
+    this.signal = signal
+    this.attempt = attempt
+  }
+
+  protected get isClosing(): boolean {
+    return this.#activation.core.closing
+  }
+
+  [scopeOwner](): Core {
+    return this.#activation.core
+  }
+
+  group(behavior: AnyBehavior, name: string = persistentName(behavior) ?? behavior.name): unknown {
+    return this.#activation.refTo(name)
+  }
+}

@@ -1,0 +1,53 @@
+// Starts and cancels the child runs of a run, by stored tells.
+//
+// Invariants:
+// - The tell that starts a child is stored with the entry that names it, so the child starts exactly once.
+// - A child answers each parent that waits for it with exactly one notice.
+import type { TraceHeaders } from '../core/thread/core.ts'
+import type { Request } from './execution.ts'
+import type { Ledger, Task } from './ledger.ts'
+import type { Watcher } from './run-state.ts'
+import { CANCEL_CHILD, type RunStore, START_CHILD } from './run-store.ts'
+
+/** How much of its parent's key a child's default key repeats. So the keys of a long chain do not grow. */
+const MAX_PARENT_KEY_CHARS = 100
+
+/** The argument of the handler that starts a child. Stored messages contain it. */
+export interface ChildStart {
+  readonly input: unknown
+  readonly parent: Watcher
+  /** False if the parent does not wait for the child's end. */
+  readonly isAwaited: boolean
+  readonly trace?: TraceHeaders
+}
+
+/** Names the task's child, and starts it with the next commit. Throws NotStorable for its input. */
+export function startChild(store: RunStore, ledger: Ledger, task: Task): void {
+  const { entry } = task
+  const { kind, input, options } = task.call!.request as Extract<Request, { kind: 'child' | 'start' }>
+  const { id, trace } = store.state
+  const start: ChildStart = {
+    input: store.copy(input, 'input'),
+    parent: watcherOf(store, task),
+    isAwaited: kind === 'child',
+    ...(trace !== undefined && { trace }),
+  }
+  const parentKey = store.activation.key.slice(0, MAX_PARENT_KEY_CHARS).toWellFormed()
+  const child = { group: options.group ?? entry.name, key: options.key ?? `${parentKey}/${id}-${entry.index}` }
+  entry.child = child
+  ledger.touch(task)
+  ledger.defer(() => store.tell(child, START_CHILD, start))
+}
+
+/** Cancels the task's child with the next commit, unless that has been done. */
+export function cancelChild(store: RunStore, ledger: Ledger, task: Task): void {
+  const { child, isChildCancelled } = task.entry
+  if (child === undefined || isChildCancelled) return
+  task.entry.isChildCancelled = true
+  ledger.touch(task)
+  ledger.defer(() => store.tell(child, CANCEL_CHILD, watcherOf(store, task)))
+}
+
+function watcherOf({ activation: { group, key }, state: { id } }: RunStore, { entry }: Task): Watcher {
+  return { group, key, id, index: entry.index }
+}

@@ -1,0 +1,270 @@
+// One execution of a workflow's function, from its top. It turns each use of `ctx` into an open call, and hands the
+// function the outcomes that its driver supplies: replay.ts from the journal, run.ts from real work. It performs nothing.
+//
+// Invariants:
+// - The function gets one outcome at a time. The driver calls `advance` once all microtasks have run, and only then
+//   supplies the next. So the same outcomes in the same order lead to the same calls, also with `Promise.race`.
+// - After the function has ended it gets no more outcomes. Open calls are closed, and then a failed run's steps are
+//   undone one by one, the last first.
+import type { Log } from '../api/behavior.ts'
+import { checkOptionKeys } from '../core/behaviors/definition.ts'
+import { InvalidCall, describeValue, messageOf, Refusal } from '../core/errors.ts'
+import { MAX_GROUP_BYTES, MAX_NAME_BYTES } from '../store/names.ts'
+import type { ChildOptions, ReceiveOptions, Step, StepOptions, UndoStep, WorkflowContext } from './context.ts'
+import { definitionOf, type WorkflowFunction } from './definition.ts'
+import {
+  type CallId,
+  describeCall,
+  fromStored,
+  type JournalEntry,
+  keyOfCall,
+  type RunOutcome,
+  toStored,
+} from './journal.ts'
+import { checkDuration, checkFunction, checkLabel, checkStepOptions } from './options.ts'
+import { Cancelled } from './status.ts'
+
+/** What the function asks for by one use of `ctx`. */
+export type Request =
+  | { readonly kind: 'step' | 'undo'; readonly work: (step: Step) => unknown; readonly options: StepOptions<never> }
+  | { readonly kind: 'sleep'; readonly time: number | Date }
+  | { readonly kind: 'receive'; readonly names: readonly string[]; readonly isList: boolean; readonly within: number }
+  | { readonly kind: 'child' | 'start'; readonly input: unknown; readonly options: ChildOptions<never> }
+
+/** A step or wait that the function has asked for, and that has no outcome yet. */
+export interface Call extends CallId {
+  /** The call's `keyOfCall`. */
+  readonly id: string
+  readonly request: Request
+  /** The number of outcomes that the function had got when it made the call. */
+  readonly round: number
+  /** True if the call runs to its end whatever happens to the run, as do those that clean up after Cancelled. */
+  isProtected: boolean
+  readonly promise: PromiseWithResolvers<unknown> | undefined
+}
+
+/** What an execution knows of its run. */
+export interface RunFacts {
+  /** The run's random id, which makes its idempotency keys unique. */
+  readonly id: string
+  readonly key: string
+  readonly version: number
+  /** The time that `ctx.now` returns before the first outcome. */
+  readonly beganAt: number
+  readonly log: Log
+  isCancelled(): boolean
+  progress(value: unknown): void
+  /** Is called when the function has used `ctx` at a moment that no replay can reproduce. `fault` is then set. */
+  onFault(): void
+}
+
+const NO_OPTIONS = {}
+const ignore = (): void => {}
+
+export class Execution {
+  /** The calls without an outcome, by `keyOfCall`. */
+  readonly open: Map<string, Call> = new Map()
+  /** Why this code cannot go on. */
+  fault: string | undefined
+  /** How the run ends. It is set when no call is open and all undos are done. */
+  outcome: RunOutcome | undefined
+  /** The refusal for which the run's steps are being undone. */
+  undoingFor: Refusal | undefined
+
+  readonly #facts: RunFacts
+  readonly #counts = new Map<string, number>()
+  readonly #undos: (() => void)[] = []
+  readonly #opened = new Set<Call>()
+  #time: number
+  #round = 0
+  /** True from the delivery of an outcome until `advance`. Only then may the function use `ctx`. */
+  #isReacting = false
+  #hasSeenCancel = false
+  #end: { readonly value: unknown } | { readonly error: unknown } | undefined
+  #isClosing = false
+
+  constructor(facts: RunFacts) {
+    this.#facts = facts
+    this.#time = facts.beganAt
+  }
+
+  /** True if the function has ended, so that `fateOf` may have changed for calls that are open. */
+  get isClosing(): boolean {
+    return this.#isClosing
+  }
+
+  /** Calls the function. Let the microtasks run, and then call `advance`. */
+  start(run: WorkflowFunction, input: unknown): void {
+    this.#isReacting = true
+    new Promise(resolve => resolve(run(this.#context(), input))).then(
+      value => void (this.#end ??= { value }),
+      (error: unknown) => void (this.#end ??= { error }),
+    )
+  }
+
+  /** Ends an open call. Returns true if the function reacts: then let the microtasks run. Call `advance` next. */
+  settle(call: Call, entry: JournalEntry): boolean {
+    this.open.delete(call.id)
+    this.#opened.delete(call)
+    this.#rememberUndo(call, entry)
+    if (this.#isClosing) return false
+    this.#time = Math.max(this.#time, entry.endedAt!)
+    this.#round++
+    this.#isReacting = true
+    if (entry.status === 'cancelled') this.#hasSeenCancel = true
+    if (entry.error === undefined) call.promise!.resolve(entry.value)
+    else call.promise!.reject(fromStored(entry.error))
+    return true
+  }
+
+  /** Takes note of what the function has done with its last outcome. It may set `fault` or `outcome`, or open an undo. */
+  advance(): void {
+    this.#isReacting = false
+    if (!this.#isClosing) this.#checkEnd()
+    if (!this.#isClosing || this.open.size > 0) return
+    this.undoingFor ??= this.#failure()
+    if (this.undoingFor === undefined) this.outcome = this.#end as RunOutcome
+    else if (this.#undos.length === 0) this.outcome = { error: toStored(this.undoingFor) }
+    else this.#undos.pop()!()
+  }
+
+  /** Returns the open calls that were made since this was last called. */
+  takeOpened(): Call[] {
+    const opened = [...this.#opened]
+    this.#opened.clear()
+    return opened
+  }
+
+  /** Decides on an open call. `'cancel'` waits for its attempt or child to end, and `'abandon'` does not. */
+  fateOf(call: Call): 'continue' | 'cancel' | 'abandon' {
+    if (this.#isClosing && (call.kind === 'sleep' || call.kind === 'receive')) return 'abandon'
+    if (call.isProtected) return 'continue'
+    if (this.#facts.isCancelled()) return 'cancel'
+    if (!this.#isClosing) return 'continue'
+    return 'error' in this.#end! ? 'cancel' : 'abandon'
+  }
+
+  /** Returns a text that is the same in each attempt of a call, and fits into an HTTP header. */
+  idempotencyKeyOf({ kind, name, count }: CallId): string {
+    return `${this.#facts.id}/${kind === 'step' ? '' : `${kind}:`}${encodeURIComponent(name)}/${count}`
+  }
+
+  #checkEnd(): void {
+    const isCancelled = this.#facts.isCancelled()
+    if (this.#end === undefined) {
+      if (this.open.size > 0) return
+      if (!isCancelled) return this.#fail('its code awaits something that is not from ctx; do that in a step')
+      this.#end = { error: Cancelled() }
+    }
+    if ('error' in this.#end && !(this.#end.error instanceof Refusal) && !isCancelled)
+      return this.#fail(`its code has thrown ${describeError(this.#end.error)}`)
+    this.#isClosing = true
+    if ('error' in this.#end) return
+    // A call made just before the return has lost no race. Its `await` was left out, so it still has to run.
+    for (const call of this.open.values()) call.isProtected ||= call.round === this.#round
+  }
+
+  #failure(): Refusal | undefined {
+    if (this.#facts.isCancelled()) return Cancelled()
+    return 'error' in this.#end! ? (this.#end.error as Refusal) : undefined
+  }
+
+  #fail(why: string): void {
+    this.fault ??= why
+  }
+
+  #rememberUndo(call: Call, entry: JournalEntry): void {
+    const { request } = call
+    if (request.kind !== 'step' && request.kind !== 'child') return
+    const undo = request.options.undo as ((result: unknown, step: UndoStep) => unknown) | undefined
+    const mayHaveActed = 'value' in entry || (entry.status !== 'refused' && entry.attempts !== undefined)
+    if (undo === undefined || !(mayHaveActed || entry.status === 'done')) return
+    const undoes = this.idempotencyKeyOf(call)
+    const work = async (step: Step): Promise<void> => void (await undo(entry.value, Object.assign(step, { undoes })))
+    const options = request.kind === 'step' ? request.options : NO_OPTIONS
+    const name = request.kind === 'step' ? call.name : `child ${call.name}`
+    this.#undos.push(() => this.#open(name, call.count, { kind: 'undo', work, options }, undefined))
+  }
+
+  #nextCount(kind: string, name: string): number {
+    const counter = `${kind} ${name}`
+    const count = (this.#counts.get(counter) ?? 0) + 1
+    this.#counts.set(counter, count)
+    return count
+  }
+
+  #open(name: string, count: number, request: Request, promise: Call['promise']): void {
+    const { kind } = request
+    const isProtected = kind === 'undo' || this.#hasSeenCancel
+    const id = keyOfCall({ kind, name, count })
+    const call: Call = { id, kind, name, count, request, round: this.#round, isProtected, promise }
+    this.open.set(id, call)
+    this.#opened.add(call)
+  }
+
+  #call(name: string, request: Request): Promise<never> {
+    const promise = Promise.withResolvers<unknown>()
+    promise.promise.catch(ignore) // the function may await it later, or never
+    if (this.#isReacting) this.#open(name, this.#nextCount(request.kind, name), request, promise)
+    else if (!this.#isClosing) {
+      const call = describeCall({ kind: request.kind, name, count: 1 })
+      this.#fail(`its code comes to ${call} inside a step, or after it has awaited something that is not from ctx`)
+      this.#facts.onFault()
+    }
+    return promise.promise as Promise<never>
+  }
+
+  #context(): WorkflowContext<Record<string, unknown>> {
+    const facts = this.#facts
+    return {
+      key: facts.key,
+      version: facts.version,
+      log: facts.log,
+      now: () => this.#time,
+      progress: value => facts.progress(value),
+      step: (name, work, options = NO_OPTIONS) => {
+        checkLabel('the name of a step', name)
+        checkFunction(`the work of step '${name}'`, work)
+        if (options !== NO_OPTIONS) checkStepOptions(`step '${name}'`, options)
+        return this.#call(name, { kind: 'step', work, options })
+      },
+      sleep: time => {
+        // a negative time is what is left of a wait that is over
+        if (Number.isNaN(typeof time === 'number' ? time : time instanceof Date ? time.getTime() : Number.NaN))
+          throw new InvalidCall(`ctx.sleep: the time is ${describeValue(time)}; it must be a number of ms, or a Date`)
+        return this.#call('', { kind: 'sleep', time })
+      },
+      receive: (name: string | readonly string[], options?: ReceiveOptions) => {
+        const names = [name].flat().map(one => checkLabel('the name of a signal', one))
+        if (names.length === 0) throw new InvalidCall('ctx.receive: the list of names is empty')
+        if (options !== undefined) checkOptionKeys('ctx.receive', options, ['within'])
+        const within = checkDuration('ctx.receive: within', options?.within ?? Infinity)
+        return this.#call(names.join(' or '), { kind: 'receive', names, isList: typeof name !== 'string', within })
+      },
+      child: (workflow, ...[input, options]) => this.#startRun('child', workflow, input, options),
+      start: (workflow, ...[input, options]) => this.#startRun('start', workflow, input, options),
+    }
+  }
+
+  #startRun(
+    kind: 'child' | 'start',
+    workflow: unknown,
+    input: unknown,
+    options: ChildOptions<never> = NO_OPTIONS,
+  ): Promise<never> {
+    const definition = definitionOf(workflow)
+    if (definition === undefined)
+      throw new InvalidCall(`ctx.${kind}: ${describeValue(workflow)} is not a workflow; pass what workflow() returned`)
+    checkOptionKeys(`ctx.${kind}`, options, kind === 'child' ? ['key', 'group', 'undo'] : ['key', 'group'])
+    const { key, group, undo } = options
+    if (key !== undefined) checkLabel(`ctx.${kind}: key`, key, MAX_NAME_BYTES)
+    if (group !== undefined) checkLabel(`ctx.${kind}: group`, group, MAX_GROUP_BYTES)
+    if (undo !== undefined) checkFunction(`ctx.${kind}: undo`, undo)
+    return this.#call(definition.name, { kind, input, options })
+  }
+}
+
+/** Describes what user code has thrown, with the error's class. */
+export function describeError(error: unknown): string {
+  return error instanceof Error ? `${error.name}: ${error.message}` : messageOf(error)
+}

@@ -1,0 +1,143 @@
+// The open journal entries of a run in memory, and the changes that its next commit will store.
+//
+// Invariants:
+// - An entry is encoded when it ends. The function gets a decoded copy, which is what a replay would give it.
+// - Messages to other keys are stored in the same commit as the entries that account for them.
+import type { JsonText } from '../store/contract.ts'
+import type { Attempt } from './attempt.ts'
+import type { Call } from './execution.ts'
+import { entryRow, type Journal, type JournalEntry, keyOfCall, noticeRow } from './journal.ts'
+import type { Permit } from './limiter.ts'
+import type { ResolvedLimit } from './run-state.ts'
+import type { RunStore } from './run-store.ts'
+import type { OpenStep } from './status.ts'
+
+/** How many open steps the run's status shows. */
+const MAX_SHOWN_STEPS = 10
+
+/** An open journal entry, with what belongs to it in memory. */
+export interface Task {
+  readonly entry: JournalEntry
+  /** The function's call. An entry from the store has none until the replay has succeeded. */
+  call?: Call
+  attempt?: Attempt | undefined
+  /** The number of the notice that grants the step's permit. It stays in the store until the attempt is announced. */
+  grantNotice?: number | undefined
+}
+
+/** The fields with which an entry ends. */
+export type Ending = Pick<JournalEntry, 'status' | 'value' | 'error'>
+
+export class Ledger {
+  /** The open entries, by index. */
+  readonly tasks: Map<number, Task> = new Map()
+  readonly #store: RunStore
+  /** The entries from the store whose calls have not been made yet, by `keyOfCall`. */
+  readonly #unclaimed = new Map<string, Task>()
+  readonly #changed = new Set<Task>()
+  readonly #rows = new Map<string, JsonText | null>()
+  #effects: (() => void)[] = []
+  #entries: number
+  #ended: number
+  #unsavedChars = 0
+
+  constructor(store: RunStore, { open, ended }: Journal) {
+    this.#store = store
+    this.#ended = ended.length
+    this.#entries = ended.length + open.length
+    for (const entry of open) {
+      const task = { entry }
+      this.tasks.set(entry.index, task)
+      this.#unclaimed.set(keyOfCall(entry), task)
+    }
+  }
+
+  /** The number of entries in the journal. */
+  get length(): number {
+    return this.#entries
+  }
+  /** The number of rows that wait for the next commit, and the approximate length of their text. */
+  get unsavedRows(): number {
+    return this.#rows.size + this.#changed.size
+  }
+  get unsavedChars(): number {
+    return this.#unsavedChars
+  }
+
+  /** Returns the stored entry of a call, if there is one. */
+  claim(call: Call): Task | undefined {
+    if (this.#unclaimed.size === 0) return undefined
+    const task = this.#unclaimed.get(call.id)
+    this.#unclaimed.delete(call.id)
+    return task && Object.assign(task, { call })
+  }
+
+  add(call: Call): Task {
+    const { kind, name, count } = call
+    const index = ++this.#entries
+    const task: Task = { call, entry: { index, kind, name, count, status: 'waiting', startedAt: this.#store.now() } }
+    this.tasks.set(index, task)
+    this.#changed.add(task)
+    return task
+  }
+
+  /** Notes that an open entry has changed. */
+  touch(task: Task): void {
+    this.#changed.add(task)
+  }
+
+  /** Ends an entry, and returns it as a replay will read it. Throws NotStorable, and then leaves the entry open. */
+  end(task: Task, ending: Ending): JournalEntry {
+    const { activation } = this.#store
+    const { until: _until, wasStopped: _wasStopped, ...kept } = task.entry
+    const entry = { ...kept, ...ending, order: this.#ended + 1, endedAt: this.#store.now() }
+    const text = activation.encode(entry, 'step')
+    this.#ended++
+    this.tasks.delete(entry.index)
+    this.#changed.delete(task)
+    this.#rows.set(entryRow(entry.index), text)
+    this.#unsavedChars += text.length
+    const isPlain = entry.error === undefined && (typeof entry.value !== 'object' || entry.value === null)
+    return isPlain ? entry : (activation.decodeDetached(text) as JournalEntry)
+  }
+
+  /** Requests a permit with the next commit. `use` must differ from that of the run's other requests. */
+  acquire(limit: ResolvedLimit, use: string, isFirst: boolean): Permit {
+    const permit = this.#store.permitFor(limit, use)
+    this.defer(() => this.#store.acquire(permit, limit.settings, isFirst))
+    return permit
+  }
+
+  /** Gives back a permit with the next commit. `startedAt` is set if its work may have started. */
+  release(permit: Pick<Permit, 'limiter' | 'ticket'>, startedAt?: number): void {
+    this.defer(() => this.#store.release(permit, startedAt))
+  }
+
+  deleteNotice(number: number): void {
+    this.#rows.set(noticeRow(number), null)
+  }
+
+  /** Runs `effect` in the transaction of the next commit. */
+  defer(effect: () => void): void {
+    this.#effects.push(effect)
+  }
+
+  /** Writes all changes into the open transaction. */
+  write(): void {
+    const { activation, state } = this.#store
+    const effects = this.#effects
+    this.#effects = []
+    for (const effect of effects) effect()
+    for (const { entry } of this.#changed) activation.setRow(entryRow(entry.index), activation.encode(entry, 'step'))
+    for (const [name, text] of this.#rows) activation.setRow(name, text)
+    this.#changed.clear()
+    this.#rows.clear()
+    this.#unsavedChars = 0
+    state.finished = this.#ended
+    state.steps = this.tasks.values().take(MAX_SHOWN_STEPS).map(toOpenStep).toArray()
+  }
+}
+
+function toOpenStep({ entry: { kind, name, status, until } }: Task): OpenStep {
+  return until === undefined ? { kind, name, status } : { kind, name, status, until }
+}

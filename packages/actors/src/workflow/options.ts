@@ -1,0 +1,80 @@
+// Validates the options of steps and limits, and has their defaults.
+//
+// Invariant: a wrong option throws InvalidCall where it is given. Inside a workflow's function, that makes the run
+// stuck, with the message as its reason.
+import { checkOptionKeys } from '../core/behaviors/definition.ts'
+import { InvalidCall, describeValue } from '../core/errors.ts'
+import { checkName, MAX_GROUP_BYTES } from '../store/names.ts'
+import type { Limit, StepOptions } from './context.ts'
+
+export const DEFAULT_ATTEMPTS = 5
+export const DEFAULT_DEADLINE_MS = 600_000
+const DEFAULT_BACKOFF_MS = { first: 1_000, longest: 60_000 }
+/** The longest name of a step, signal or limit. It leaves room for the rest of a key or an idempotency key. */
+const MAX_NAME_BYTES = 200
+/** A limiter lists the holders of its permits in its state, which each commit writes as a whole. */
+const MAX_CONCURRENCY = 10_000
+
+const STEP_OPTIONS = ['undo', 'attempts', 'backoff', 'deadline', 'limit']
+const LIMIT_OPTIONS = ['name', 'concurrency', 'rate', 'group']
+
+const invalid = (what: string, value: unknown, expected: string): InvalidCall =>
+  new InvalidCall(`${what} is ${describeValue(value)}; it must be ${expected}`)
+
+/** Returns the name of a step, signal or limit, or throws InvalidCall. */
+export function checkLabel(what: string, name: unknown, maxBytes: number = MAX_NAME_BYTES): string {
+  if (typeof name !== 'string' || name === '') throw invalid(what, name, 'a string that is not empty')
+  return checkName(what, name, maxBytes)
+}
+
+/** Returns a number of ms, which may be `Infinity`, or throws InvalidCall. */
+export function checkDuration(what: string, ms: unknown): number {
+  if (typeof ms === 'number' && ms >= 0) return ms
+  throw invalid(what, ms, 'a number of ms, 0 or more')
+}
+
+export function checkFunction(what: string, value: unknown): void {
+  if (typeof value !== 'function') throw invalid(what, value, 'a function')
+}
+
+function checkCount(what: string, count: unknown, max: number): void {
+  if (typeof count === 'number' && count >= 1 && count <= max && Math.floor(count) === count) return
+  throw invalid(what, count, max >= Number.MAX_SAFE_INTEGER ? 'an integer, 1 or more' : `an integer from 1 to ${max}`)
+}
+
+export function checkLimit(what: string, limit: Limit): Limit {
+  checkOptionKeys(what, limit, LIMIT_OPTIONS)
+  const { name, concurrency, rate, group } = limit
+  if (concurrency === undefined && rate === undefined) throw new InvalidCall(`${what} needs concurrency, rate or both`)
+  if (name !== undefined) checkLabel(`${what}.name`, name)
+  if (group !== undefined) checkLabel(`${what}.group`, group, MAX_GROUP_BYTES)
+  if (concurrency !== undefined) checkCount(`${what}.concurrency`, concurrency, MAX_CONCURRENCY)
+  if (rate !== undefined) {
+    checkOptionKeys(`${what}.rate`, rate, ['count', 'per'])
+    checkCount(`${what}.rate.count`, rate.count, Number.MAX_SAFE_INTEGER)
+    if (!(Number.isFinite(rate.per) && rate.per > 0))
+      throw invalid(`${what}.rate.per`, rate.per, 'a number of ms above 0')
+  }
+  return limit
+}
+
+export function checkStepOptions(what: string, options: StepOptions<never>): void {
+  checkOptionKeys(what, options, STEP_OPTIONS)
+  const { undo, attempts, backoff, deadline, limit } = options
+  if (undo !== undefined) checkFunction(`${what}: undo`, undo)
+  if (attempts !== undefined) checkCount(`${what}: attempts`, attempts, Infinity)
+  if (backoff !== undefined) {
+    checkOptionKeys(`${what}: backoff`, backoff, ['first', 'longest'])
+    checkDuration(`${what}: backoff.first`, backoff.first)
+    checkDuration(`${what}: backoff.longest`, backoff.longest)
+  }
+  if (deadline !== undefined && !(typeof deadline === 'number' && deadline > 0))
+    throw invalid(`${what}: deadline`, deadline, 'a number of ms above 0')
+  if (limit !== undefined) checkLimit(`${what}: limit`, limit)
+}
+
+/** Returns the pause after a step's `failed`th failed attempt, in ms. */
+export function backoffAfter(failed: number, { backoff = DEFAULT_BACKOFF_MS }: StepOptions<never>): number {
+  // the exponent is capped, because 0 times Infinity is NaN
+  return Math.min(backoff.longest, backoff.first * 2 ** Math.min(failed - 1, 64))
+}

@@ -1,0 +1,144 @@
+// What a run's key keeps in memory while it has an actor: the run itself while it is loaded, and the callers that wait
+// for its result. It decides when the run is loaded, and when it leaves memory.
+//
+// Invariants:
+// - A key has at most one loaded run. `goOn` marks it as busy in the transaction that gives it a reason to go on.
+// - A caller that waits for the result gets it from whichever actor the key has when the run ends.
+import type { Later } from '../api/behavior.ts'
+import type { Ref } from '../api/ref.ts'
+import { fromStored, type Notice, noticeRow } from './journal.ts'
+import { Run, type RunListener } from './run.ts'
+import { RunStore } from './run-store.ts'
+
+/** The handler that takes over the waiting callers of the key's previous actor. */
+export const AWAIT_RESULT = '~awaitResult'
+/**
+ * How long a run that waits stays in memory, in case something comes soon. A long journal adds to this, because it
+ * takes longer to replay.
+ */
+const LINGER_MS = 1_000
+const LINGER_MS_PER_ENTRY = 5
+const MAX_LINGER_MS = 60_000
+
+/** A caller that waits for the result, until the time at which its ask expires. */
+export interface ResultWaiter {
+  readonly reply: Later<unknown>
+  readonly until: number
+}
+
+export class Resident extends RunStore implements RunListener {
+  #run: Run | undefined
+  #waiters: ResultWaiter[] = []
+  /** The number of waiters at which the expired ones are next removed. */
+  #pruneAt = 8
+  #allowPassivation: (() => void) | undefined
+  #cancelLinger: (() => void) | undefined
+  #firstCommit: PromiseWithResolvers<void> | undefined
+
+  /** Goes on with a run that was busy, and watches for the end of the activation. */
+  activate(): void {
+    this.activation.signal.addEventListener('abort', () => this.#onActivationEnd())
+    if (this.state.isBusy) this.goOn()
+    else this.#linger()
+  }
+
+  /** Loads the run, or wakes it. A run that has just been started has `fresh` input, and nothing to read. */
+  goOn(fresh?: { readonly input: unknown }): void {
+    const { state } = this
+    this.setAlarm(state.dueAt ?? Infinity, true)
+    state.beganAt ??= this.now()
+    this.#stayAwake()
+    if (this.#run !== undefined) return this.#run.wake()
+    this.#run = new Run(this, this)
+    void this.#run.open(fresh)
+  }
+
+  /** Resolves when the loaded run has written its first steps, so that a handler can store them with its own turn. */
+  firstCommit(): Promise<void> | undefined {
+    return this.#run && (this.#firstCommit ??= Promise.withResolvers()).promise
+  }
+
+  /** Stores a notice. A run that is under way goes on, and any other finds the notice when it does. */
+  addNotice(notice: Notice): void {
+    const { activation, state } = this
+    const text = activation.encode(notice, notice.kind)
+    const number = ++state.notices
+    activation.setRow(noticeRow(number), text)
+    // a stuck run gets a grant only while it tries an undo again
+    if (state.status === 'running' || notice.kind === 'grant') this.goOn()
+    this.#run?.notify(number, activation.decodeDetached(text) as Notice)
+  }
+
+  addWaiters(waiters: readonly ResultWaiter[]): void {
+    for (const waiter of waiters) this.#waiters.push(waiter)
+    if (this.#waiters.length >= this.#pruneAt) {
+      this.#prune()
+      this.#pruneAt = 2 * this.#waiters.length + 8
+    }
+    this.answerWaiters()
+  }
+
+  /** Gives the outcome to the callers that wait for it, if the run has ended. */
+  answerWaiters(): void {
+    const { outcome } = this.state
+    if (outcome === undefined) return
+    for (const { reply } of this.#waiters.splice(0)) {
+      if ('value' in outcome) reply.resolve(outcome.value)
+      else reply.reject(fromStored(outcome.error))
+    }
+  }
+
+  async stop(): Promise<void> {
+    await this.#run?.stop()
+  }
+
+  onCommit(isIdle: boolean): void {
+    this.#firstCommit?.resolve()
+    if (isIdle) this.#linger()
+  }
+
+  onLeave(): void {
+    this.#run = undefined
+    this.#firstCommit?.resolve()
+    this.#firstCommit = undefined
+    if (this.activation.isEnded) return
+    this.answerWaiters()
+    this.#linger()
+  }
+
+  #stayAwake(): void {
+    this.#cancelLinger?.()
+    this.#allowPassivation ??= this.activation.keepAwake()
+  }
+
+  #linger(): void {
+    this.#allowPassivation?.()
+    this.#allowPassivation = undefined
+    this.#cancelLinger?.()
+    const ms = Math.min(MAX_LINGER_MS, LINGER_MS + LINGER_MS_PER_ENTRY * (this.#run?.ledger.length ?? 0))
+    this.#cancelLinger = this.activation.core.later(ms, () => this.#unload())
+  }
+
+  /** Drops the run. The actor stops, too, unless somebody waits for the result or follows the status. */
+  #unload(): void {
+    if (this.#run?.isIdle === false) return
+    this.#run?.leave()
+    this.#cancelLinger?.()
+    if (this.state.limiter === undefined) this.activation.passivate()
+  }
+
+  #prune(): void {
+    const now = this.now()
+    this.#waiters = this.#waiters.filter(({ until }) => until > now)
+  }
+
+  #onActivationEnd(): void {
+    const { activation } = this
+    this.#run?.leave()
+    this.#cancelLinger?.()
+    this.#prune()
+    if (this.#waiters.length === 0 || activation.core.closing) return
+    const self = activation.refTo(activation.group, activation.key) as Ref<Record<string, (waiters: unknown) => void>>
+    self.tell[AWAIT_RESULT]!(this.#waiters.splice(0))
+  }
+}

@@ -1,0 +1,167 @@
+// What the handlers of a run do: start it, signal it, cancel it, and take the messages of limiters and other runs.
+//
+// Invariants:
+// - Each function is one transaction, and reads no rows. Whatever needs the journal is left to the loaded run.
+// - A grant that no run needs goes back to its limiter, even if the run has been deleted.
+import { Refusal } from '../core/errors.ts'
+import type { TraceHeaders } from '../core/thread/core.ts'
+import type { ChildStart } from './children.ts'
+import { describeError } from './execution.ts'
+import { INPUT_ROW, type RunOutcome, toStored } from './journal.ts'
+import { isLimiterKey, type Permit } from './limiter.ts'
+import { checkLabel, checkLimit } from './options.ts'
+import type { Resident } from './resident.ts'
+import type { Watcher } from './run-state.ts'
+import { Cancelled } from './status.ts'
+
+/** How many signals may wait in a run. A run reads them all when it wakes. */
+const MAX_WAITING_SIGNALS = 10_000
+/** The length of each of the two random parts of a run's id, in digits of base 36. */
+const ID_PART_DIGITS = 10
+
+type Grant = Pick<Permit, 'limiter' | 'ticket'>
+
+const cancelledOutcome = (): RunOutcome => ({ error: toStored(Cancelled()) })
+
+/** Starts the run, and returns false if it was started before. */
+export function start(run: Resident, input: unknown, trace: TraceHeaders | undefined): boolean {
+  const { state, activation, definition } = run
+  refuseLimiterKey(run)
+  if (state.status !== 'new') return false
+  const text = activation.encode(input, 'input')
+  const limit =
+    typeof definition.limit === 'function' ? definition.limit(activation.decodeDetached(text)) : definition.limit
+  if (limit !== undefined)
+    state.limit = run.resolveLimit(checkLimit(`${definition.name}: limit`, limit), definition.name)
+  activation.setRow(INPUT_ROW, text)
+  Object.assign(state, { status: 'running', version: definition.version ?? 1, id: newId(run), startedAt: run.now() })
+  if (trace?.traceparent !== undefined) state.trace = trace
+  if (state.limit !== undefined) run.enqueue(state.limit)
+  else {
+    // signals that have come before the start have set a time for their deletion, and must be read from the store
+    run.setAlarm(Infinity, true)
+    run.goOn(state.notices === 0 ? { input: activation.decodeDetached(text) } : undefined)
+  }
+  return true
+}
+
+export function signal(run: Resident, name: unknown, value: unknown): boolean {
+  const { state } = run
+  refuseLimiterKey(run)
+  if (state.endedAt !== undefined) return false
+  if (state.signals >= MAX_WAITING_SIGNALS) {
+    const message = `${MAX_WAITING_SIGNALS} signals wait in this run already`
+    throw new Refusal('too-many-signals', undefined, { message })
+  }
+  run.addNotice({ kind: 'signal', name: checkLabel('the name of a signal', name), value, at: run.now() })
+  state.signals++
+  if (state.status === 'new') run.expireAfterKeep()
+  return true
+}
+
+/** Returns true if the run ends as cancelled, whether by this call or by an earlier one. */
+export function cancel(run: Resident): boolean {
+  const { state } = run
+  if (state.isCancelled) return true
+  if (state.status === 'new' || state.endedAt !== undefined || state.isUndoing) return false
+  state.isCancelled = true
+  endSoon(run)
+  return true
+}
+
+export function terminate(run: Resident): boolean {
+  const { state } = run
+  if (state.isTerminated) return true
+  if (state.status === 'new' || state.endedAt !== undefined) return false
+  state.isCancelled = state.isTerminated = true
+  endSoon(run)
+  return true
+}
+
+export function resume(run: Resident): boolean {
+  if (run.state.status !== 'stuck') return false
+  delete run.state.needsResume
+  run.goOn()
+  return true
+}
+
+/** Handles the run's reminder: a wait has ended, a stuck run tries again, or the key has been kept long enough. */
+export function onDue(run: Resident): void {
+  const { state } = run
+  if (state.status === 'new' || state.endedAt !== undefined) return run.activation.forget()
+  // the reminder has been used up
+  delete state.dueAt
+  state.isBusy = false
+  run.goOn()
+}
+
+export function onGrant(run: Resident, grant: Grant): void {
+  const { state } = run
+  if (!run.mayNeed(grant.ticket)) return run.release(grant)
+  const { permit } = state
+  if (grant.ticket !== permit?.ticket) return run.addNotice({ kind: 'grant', permit: grant })
+  state.status = 'running'
+  if (permit.hasRate) state.isStartUnreported = true
+  run.goOn()
+}
+
+export function onPermitCheck(run: Resident, grant: Grant): void {
+  if (!run.mayNeed(grant.ticket)) run.release(grant)
+}
+
+export function onChildStart(run: Resident, { input, parent, isAwaited, trace }: ChildStart): void {
+  try {
+    if (start(run, input, trace)) run.state.parent = parent
+  } catch (error) {
+    // a refusal would drop the message, and the parent would wait for ever
+    if (!(error instanceof Refusal)) throw error
+    if (isAwaited) run.notify(parent, { error: { code: error.code, message: describeError(error) } })
+    return
+  }
+  const { state } = run
+  if (!isAwaited) return
+  if (state.outcome === undefined) (state.watchers ??= []).push(parent)
+  else run.notify(parent, state.outcome)
+}
+
+/** Cancels the run if `parent` has started it. Any other run that waits for it only stops waiting. */
+export function onChildCancel(run: Resident, parent: Watcher): void {
+  const { state } = run
+  const isParent = (other: Watcher | undefined): boolean => other?.id === parent.id && other.index === parent.index
+  if (isParent(state.parent)) return void cancel(run)
+  if (state.watchers?.some(isParent) !== true) return
+  state.watchers = state.watchers.filter(watcher => !isParent(watcher))
+  run.notify(parent, cancelledOutcome())
+}
+
+export function onChildEnd(run: Resident, id: string, index: number, outcome: RunOutcome): void {
+  if (run.state.id === id && run.state.endedAt === undefined) run.addNotice({ kind: 'child', index, outcome })
+}
+
+/** Lets a run that has been cancelled go to its end. One that has not begun has nothing to undo. */
+function endSoon(run: Resident): void {
+  const { state } = run
+  delete state.needsResume
+  if (state.beganAt === undefined) {
+    run.finish(cancelledOutcome())
+    return run.answerWaiters()
+  }
+  if (state.status === 'queued') {
+    run.releaseRunPermit()
+    state.status = 'running'
+  }
+  run.goOn()
+}
+
+function refuseLimiterKey({ activation: { key } }: Resident): void {
+  if (isLimiterKey(key))
+    throw new Refusal('reserved-key', undefined, { message: `the key '${key}' is that of a limit` })
+}
+
+function newId({ activation: { core } }: Resident): string {
+  const part = (): string =>
+    Math.floor(core.platform.random() * 36 ** ID_PART_DIGITS)
+      .toString(36)
+      .padStart(ID_PART_DIGITS, '0')
+  return part() + part()
+}

@@ -1,0 +1,97 @@
+// The stored state of a run, beside its rows: its status, and what handlers must know without reading the journal.
+//
+// Invariants:
+// - Its size does not depend on the number of steps, because each commit writes it as a whole.
+// - This is a stored format: only add to it.
+import type { TraceHeaders } from '../core/thread/core.ts'
+import type { RunOutcome } from './journal.ts'
+import type { LimiterState, LimitSettings, Permit } from './limiter.ts'
+import type { OpenStep, RunInfo, RunKey, RunStatus } from './status.ts'
+
+/** A run that waits for another one to end. */
+export interface Watcher extends RunKey {
+  /** The id of the waiting run, and the index of its journal entry. */
+  readonly id: string
+  readonly index: number
+}
+
+/** A limit with its defaults filled in. */
+export interface ResolvedLimit {
+  readonly name: string
+  readonly limiter: RunKey
+  readonly settings: LimitSettings
+}
+
+export interface RunState {
+  status: RunStatus
+  /** The version of the workflow at the start. */
+  version: number
+  /** A random id, from the start on. A later run under the same key has another. */
+  id: string
+  startedAt?: number
+  /** When the workflow's function was first called. With a limit, that is after the start. */
+  beganAt?: number
+  endedAt?: number
+  outcome?: RunOutcome
+  why?: string
+  steps: OpenStep[]
+  finished: number
+  progress?: unknown
+  isCancelled?: true
+  isTerminated?: true
+  isUndoing?: true
+  /** True if the run is stuck in a way that another try would not mend, so it waits for `resume`. */
+  needsResume?: true
+  /** True if the run has work, so that it goes on as soon as its key is loaded. */
+  isBusy: boolean
+  /** The time of the key's reminder. */
+  dueAt?: number
+  /** The number of the last notice, and how many signals the run has not received yet. */
+  notices: number
+  signals: number
+  /** Grows when the run gives up all its permits. Tickets contain it, so those of earlier requests are recognized. */
+  permitEpoch: number
+  /** The workflow's limit for this run, and the permit that the run holds or waits for. */
+  limit?: ResolvedLimit
+  permit?: Permit
+  /** True from the grant of a permit with a rate until its limiter has been told that the run has gone on. */
+  isStartUnreported?: true
+  /** The run that has started this one, and the runs that wait for its end. */
+  parent?: Watcher
+  watchers?: Watcher[]
+  /** The trace of the call that has started the run. */
+  trace?: TraceHeaders
+  /** Set if this key is a limiter, and no run. */
+  limiter?: LimiterState
+}
+
+export function newRunState(version: number): RunState {
+  return {
+    status: 'new',
+    version,
+    id: '',
+    steps: [],
+    finished: 0,
+    isBusy: false,
+    notices: 0,
+    signals: 0,
+    permitEpoch: 0,
+  }
+}
+
+/** Returns what `status` shows of a run's state. */
+export function runInfoOf(state: RunState): RunInfo {
+  const { status, version, why, startedAt, endedAt, steps, finished, progress, isCancelled = false, parent } = state
+  return {
+    status,
+    version,
+    steps,
+    finished,
+    isCancelled,
+    ...(why !== undefined && { why }),
+    ...(startedAt !== undefined && { startedAt }),
+    ...(endedAt !== undefined && { endedAt }),
+    ...(progress !== undefined && { progress }),
+    ...(parent !== undefined && { parent: { group: parent.group, key: parent.key } }),
+  }
+}

@@ -1,0 +1,171 @@
+// The changes of a run's stored data that both its handlers and its driver make: its alarm, its permits, its end.
+//
+// Invariants:
+// - Each method needs an open transaction of the run's key, so a change and its messages are stored together.
+// - A run with work always has a reminder that wakes its key. That is all of recovery.
+// - Each request for a permit is followed by a release, at the latest when the run ends or gets stuck.
+import type { Activation } from '../persistent/activation.ts'
+import { NEVER, WAKE_AGAIN_MS } from '../store/contract.ts'
+import { storedError } from '../store/names.ts'
+import type { Limit } from './context.ts'
+import { type AnyDefinition, DEFAULT_KEEP_MS } from './definition.ts'
+import type { RunOutcome } from './journal.ts'
+import { limiterKey, type LimiterRequest, type LimitSettings, type Permit } from './limiter.ts'
+import type { ResolvedLimit, RunState, Watcher } from './run-state.ts'
+import type { RunKey } from './status.ts'
+
+/** The handlers by which runs and limiters call each other. Stored messages contain these names. */
+export const DUE = '~due'
+export const LIMIT = '~limit'
+export const LIMIT_DUE = '~limitDue'
+export const GRANTED = '~granted'
+export const CHECK_PERMIT = '~checkPermit'
+export const START_CHILD = '~startChild'
+export const CANCEL_CHILD = '~cancelChild'
+export const CHILD_ENDED = '~childEnded'
+
+/** The name of the one reminder that a run or a limiter has. */
+export const ALARM = 'alarm'
+/** How long a stuck run waits before it tries its code again. */
+export const STUCK_RETRY_MS = 60_000
+
+export class RunStore {
+  readonly activation: Activation
+  readonly definition: AnyDefinition
+
+  constructor(activation: Activation, definition: AnyDefinition) {
+    this.activation = activation
+    this.definition = definition
+  }
+
+  /** The run's state. A rollback replaces the object, so do not keep it. */
+  get state(): RunState {
+    return this.activation.state as RunState
+  }
+
+  now(): number {
+    return Math.floor(this.activation.core.platform.wall())
+  }
+
+  /** Returns a value as the store would give it back. Throws NotStorable. */
+  copy<T>(value: T, what: string): T {
+    return this.activation.decodeDetached(this.activation.encode(value, what)) as T
+  }
+
+  tell({ group, key }: RunKey, method: string, ...args: unknown[]): void {
+    this.activation.tell(group, key, method, args)
+  }
+
+  /** Sets when the run wakes. A busy run is also woken, on any node, a few seconds after its own node has stopped. */
+  setAlarm(at: number, isBusy: boolean): void {
+    const { state } = this
+    const due = Math.min(Math.ceil(at), NEVER)
+    if (due === (state.dueAt ?? NEVER) && isBusy === state.isBusy) return
+    state.isBusy = isBusy
+    if (due === NEVER) delete state.dueAt
+    else state.dueAt = due
+    const wake = isBusy ? Math.min(due, this.now() + WAKE_AGAIN_MS) : due
+    this.activation.setReminder(ALARM, wake === NEVER ? null : { method: DUE, due, wake })
+  }
+
+  /** Sets the time at which a key that is not, or no longer, under way is deleted. */
+  expireAfterKeep(): void {
+    this.setAlarm(this.now() + (this.definition.keep ?? DEFAULT_KEEP_MS), false)
+  }
+
+  // ── permits ───────────────────────────────────────────────────────────────────────────────────────────────────
+
+  resolveLimit({ name: given, group = this.activation.group, concurrency, rate }: Limit, name: string): ResolvedLimit {
+    const settings = {
+      ...(concurrency !== undefined && { concurrency }),
+      ...(rate !== undefined && { rate: { count: rate.count, per: rate.per } }),
+    }
+    return { name: given ?? name, limiter: { group, key: limiterKey(given ?? name) }, settings }
+  }
+
+  /** Describes a permit that is yet to be requested. `use` must differ from that of the run's other requests. */
+  permitFor({ limiter, settings }: ResolvedLimit, use: string): Permit {
+    return { limiter, ticket: this.#ticketPrefix + use, hasRate: settings.rate !== undefined }
+  }
+
+  acquire({ limiter, ticket }: Permit, settings: LimitSettings, isFirst: boolean): void {
+    const { group, key } = this.activation
+    this.#tellLimiter(limiter, { kind: 'acquire', waiter: { group, key, ticket }, settings, isFirst })
+  }
+
+  reportStart({ limiter, ticket }: Permit, at: number): void {
+    this.#tellLimiter(limiter, { kind: 'started', ticket, at })
+  }
+
+  /** Gives back a permit, or withdraws the request for it. `startedAt` is set if its work may have started. */
+  release({ limiter, ticket }: Pick<Permit, 'limiter' | 'ticket'>, startedAt?: number): void {
+    this.#tellLimiter(limiter, { kind: 'release', ticket, ...(startedAt !== undefined && { startedAt }) })
+  }
+
+  /** False if the run has certainly given up the permit with this ticket. */
+  mayNeed(ticket: string): boolean {
+    return this.state.endedAt === undefined && ticket.startsWith(this.#ticketPrefix)
+  }
+
+  /** Puts the run in the queue of the workflow's limit. The grant makes it go on. */
+  enqueue(limit: ResolvedLimit): void {
+    this.state.permit = this.permitFor(limit, 'run')
+    this.acquire(this.state.permit, limit.settings, false)
+    this.state.status = 'queued'
+    delete this.state.why
+    this.setAlarm(Infinity, false)
+  }
+
+  /** Gives back the permit of the workflow's limit, or leaves its queue. */
+  releaseRunPermit(): void {
+    const { state } = this
+    if (state.permit === undefined) return
+    this.release(state.permit, state.status === 'queued' ? undefined : this.now())
+    delete state.permit
+  }
+
+  get #ticketPrefix(): string {
+    return `${this.state.id}/${this.state.permitEpoch}/`
+  }
+
+  #tellLimiter(limiter: RunKey, request: LimiterRequest): void {
+    this.tell(limiter, LIMIT, request)
+  }
+
+  // ── ends ──────────────────────────────────────────────────────────────────────────────────────────────────────
+
+  /** Ends the run. The caller has released the permits of its steps. */
+  finish(outcome: RunOutcome): void {
+    const { state } = this
+    this.releaseRunPermit()
+    state.status = state.isCancelled ? 'cancelled' : 'error' in outcome ? 'failed' : 'done'
+    state.endedAt = this.now()
+    state.outcome = outcome
+    state.steps = []
+    if ('error' in outcome) state.why = storedError(outcome.error.message)
+    else delete state.why
+    for (const watcher of state.watchers ?? []) this.notify(watcher, outcome)
+    delete state.watchers
+    this.expireAfterKeep()
+  }
+
+  notify(watcher: Watcher, outcome: RunOutcome): void {
+    this.tell(watcher, CHILD_ENDED, watcher.id, watcher.index, outcome)
+  }
+
+  /** Makes the run stuck. The caller has released the permits of its steps. */
+  markStuck(reason: string, needsResume: boolean): void {
+    const { state, activation } = this
+    const why = storedError(reason)
+    if (state.why !== why) {
+      const text = `${activation.group}/${activation.key} is stuck: ${why}`
+      activation.core.log(activation.cell, 'error', text, undefined)
+    }
+    this.releaseRunPermit()
+    state.permitEpoch++
+    state.status = 'stuck'
+    state.why = why
+    if (needsResume) state.needsResume = true
+    this.setAlarm(needsResume ? Infinity : this.now() + STUCK_RETRY_MS, false)
+  }
+}

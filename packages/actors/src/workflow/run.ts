@@ -1,0 +1,464 @@
+// A run in memory. It replays the journal, and then drives the workflow's function with real steps, timers, signals and
+// children. It can be dropped whenever no step is running, because everything else is in the store.
+//
+// Invariants:
+// - The function gets an outcome before it is stored, but what it asks for next starts only after the commit. So the
+//   end of one step and the start of the next are one commit.
+// - Nothing is started or undone unless the code has reproduced the whole journal.
+// - A commit that leaves the run with work also leaves it marked as busy.
+import type { Log } from '../api/behavior.ts'
+import { TroupeError } from '../core/errors.ts'
+import { storedError } from '../store/names.ts'
+import { Agenda } from './agenda.ts'
+import { cancelChild, startChild } from './children.ts'
+import { type Call, describeError, Execution } from './execution.ts'
+import {
+  describeCall,
+  type Journal,
+  type JournalEntry,
+  type Notice,
+  readJournal,
+  type RunOutcome,
+  toStored,
+} from './journal.ts'
+import { type Ending, Ledger, type Task } from './ledger.ts'
+import { replay } from './replay.ts'
+import type { RunStore } from './run-store.ts'
+import { Cancelled } from './status.ts'
+import { cancelled, type StepOwner, Steps } from './steps.ts'
+
+/** A run that gets outcome after outcome commits when it has this many rows to write, or rows of this length. */
+const MAX_UNSAVED_ROWS = 500
+const MAX_UNSAVED_CHARS = 4 * 2 ** 20
+/** How long running steps may go on when their actor moves or stops. */
+const STOP_GRACE_MS = 3_000
+const EMPTY_JOURNAL: Journal = { input: undefined, ended: [], open: [], notices: [] }
+
+/** What a run reports to the actor that holds it. */
+export interface RunListener {
+  /** After each commit. `isIdle`: no step is running. */
+  onCommit(isIdle: boolean): void
+  /** The run has ended, is stuck or queued, or has lost its key. It does nothing more. */
+  onLeave(): void
+}
+
+export class Run implements StepOwner {
+  readonly store: RunStore
+  readonly execution: Execution
+  ledger: Ledger
+
+  readonly #listener: RunListener
+  readonly #steps = new Steps(this)
+  readonly #agenda = new Agenda<Task>()
+  /** The notices that have not been looked at, by number. */
+  readonly #notices = new Map<number, Notice>()
+  /** The outcomes that are in the journal, and that the function has not got yet. */
+  #outcomes: (readonly [Call, JournalEntry])[] = []
+  #nextOutcome = 0
+  /** The part of the run's condition for which the fates of the open calls have been applied. */
+  #fatesFor = ''
+  #stuck: { readonly why: string; readonly needsResume: boolean } | undefined
+  #isLive = false
+  #isDriving = true
+  #isStopping = false
+  #hasLeft = false
+  #hasWarned = false
+  #onIdle: (() => void) | undefined
+
+  constructor(store: RunStore, listener: RunListener) {
+    this.store = store
+    this.#listener = listener
+    this.ledger = new Ledger(store, EMPTY_JOURNAL)
+    const { id, version, beganAt } = store.state
+    this.execution = new Execution({
+      id,
+      version,
+      beganAt: beganAt!,
+      key: store.activation.key,
+      log: this.#log(),
+      isCancelled: () => store.state.isCancelled === true,
+      progress: value => this.#setProgress(value),
+      onFault: () => this.wake(),
+    })
+  }
+
+  /** True if the run has stored all that it knows, and no step is running. */
+  get isIdle(): boolean {
+    return !this.#isDriving && !this.#steps.hasWork
+  }
+
+  /** Reads the journal, replays it and goes on. A run that has just been started has `fresh` input instead. */
+  async open(fresh?: { readonly input: unknown }): Promise<void> {
+    try {
+      const journal = fresh === undefined ? await this.#read() : { ...EMPTY_JOURNAL, ...fresh }
+      if (this.#hasLeft) return
+      this.ledger = new Ledger(this.store, journal)
+      // notices that have come during the read are here already, and may be in the journal, too
+      const notices = [...new Map([...journal.notices, ...this.#notices])].toSorted(([a], [b]) => a - b)
+      this.#notices.clear()
+      for (const [number, notice] of notices) this.#notices.set(number, notice)
+      if (this.store.state.isTerminated !== true) await this.#replay(journal)
+    } catch (error) {
+      this.getStuck(`its journal cannot be read: ${describeError(error)}`, false)
+    }
+    this.#isDriving = false
+    this.wake()
+  }
+
+  /** Hands over a notice that has just been stored. */
+  notify(number: number, notice: Notice): void {
+    this.#notices.set(number, notice)
+    this.wake()
+  }
+
+  wake(): void {
+    if (this.#isDriving || this.#hasLeft) return
+    this.#isDriving = true
+    this.#drive().catch((error: unknown) => this.#onDefect(error))
+  }
+
+  /** Starts no more steps, lets those that run end within a few seconds, and stores what is known. */
+  async stop(): Promise<void> {
+    const { store } = this
+    const { activation } = store
+    this.#isStopping = true
+    if (this.#isLive && (this.#isDriving || this.#steps.isRunning)) {
+      const { promise, resolve } = Promise.withResolvers<void>()
+      this.#onIdle = resolve
+      const cancel = activation.core.later(STOP_GRACE_MS, resolve)
+      await activation.core.noted(promise, 'the steps of a run')
+      cancel()
+    }
+    if (this.#hasLeft) return
+    this.#steps.interrupt(interrupted('its actor stops or moves'))
+    activation.transact(() => {
+      if (this.#isLive) this.ledger.write()
+      // a run with work is due at once, so that its next actor starts without delay
+      if (store.state.isBusy || this.#isDriving) store.setAlarm(store.now(), true)
+    })
+    this.leave()
+  }
+
+  /** Drops the run without a commit. */
+  leave(): void {
+    if (this.#hasLeft) return
+    this.#hasLeft = true
+    if (this.#steps.isRunning) this.#steps.interrupt(interrupted('the run goes on elsewhere'))
+    this.#onIdle?.()
+    this.#listener.onLeave()
+  }
+
+  end(task: Task, ending: Ending): void {
+    const entry = this.ledger.end(task, ending)
+    this.#agenda.remove(task)
+    this.#outcomes.push([task.call!, entry])
+  }
+
+  retryAt(task: Task, at: number): void {
+    this.#agenda.addTimer(task, at)
+  }
+
+  getStuck(why: string, needsResume: boolean): void {
+    this.#stuck ??= { why, needsResume }
+  }
+
+  // ── from the store into memory ────────────────────────────────────────────────────────────────────────────────
+
+  async #read(): Promise<Journal> {
+    const { activation } = this.store
+    return readJournal(await activation.readRows({ limit: Infinity }), text => activation.decodeDetached(text))
+  }
+
+  async #replay(journal: Journal): Promise<void> {
+    // only the first execution has nothing to repeat
+    this.#isLive = journal.ended.length + journal.open.length === 0 && this.store.state.status !== 'stuck'
+    const mismatch = await replay(this.execution, this.store.definition.run, journal, this.#quiet)
+    if (mismatch !== undefined) this.getStuck(mismatch, false)
+    this.#isLive = true
+  }
+
+  readonly #quiet = (): Promise<void> => {
+    const { platform } = this.store.activation.core
+    return platform.afterMicrotasks?.() ?? platform.yieldToEventLoop()
+  }
+
+  // ── driving the function ──────────────────────────────────────────────────────────────────────────────────────
+
+  async #drive(): Promise<void> {
+    const { execution, store } = this
+    // lets a handler that has woken the run finish first
+    await Promise.resolve()
+    while (!this.#hasLeft) {
+      if (store.state.isTerminated) return this.#terminate()
+      if (execution.fault !== undefined) this.getStuck(execution.fault, false)
+      if (this.#stuck !== undefined) return this.#markStuck(this.#stuck)
+      if (execution.outcome !== undefined) return this.#finish(execution.outcome)
+      if (this.#needsPermit()) return this.#commitLast(() => store.enqueue(store.state.limit!))
+      this.#decide()
+      if (this.#stuck !== undefined) continue
+      const next = this.#takeOutcome()
+      if (next === undefined) return this.#pause()
+      if (execution.settle(...next)) await this.#quiet()
+      execution.advance()
+      if (this.ledger.unsavedRows >= MAX_UNSAVED_ROWS || this.ledger.unsavedChars >= MAX_UNSAVED_CHARS)
+        await this.#catchUp()
+    }
+  }
+
+  /** True if the run gave up its permit when it got stuck, and must queue again. Undoing needs no permit. */
+  #needsPermit(): boolean {
+    const { limit, permit, isCancelled } = this.store.state
+    return limit !== undefined && permit === undefined && !isCancelled && !this.execution.isClosing
+  }
+
+  /** Takes in the function's new calls, the notices, and at most one event that has an outcome. */
+  #decide(): void {
+    const { execution, ledger, store } = this
+    for (const call of execution.takeOpened()) this.#admit(call)
+    const condition = `${store.state.isCancelled} ${execution.isClosing}`
+    if (condition !== this.#fatesFor) for (const task of ledger.tasks.values()) this.#applyFate(task)
+    this.#fatesFor = condition
+    for (const [number, notice] of this.#notices) this.#takeNotice(number, notice)
+    this.#notices.clear()
+    while (this.#nextOutcome === this.#outcomes.length) if (!this.#takeEvent()) break
+  }
+
+  #takeOutcome(): readonly [Call, JournalEntry] | undefined {
+    if (this.#nextOutcome < this.#outcomes.length) return this.#outcomes[this.#nextOutcome++]
+    this.#outcomes = []
+    this.#nextOutcome = 0
+    return undefined
+  }
+
+  /** Finds or makes the entry of a call, and starts what it asks for. */
+  #admit(call: Call): void {
+    const stored = this.ledger.claim(call)
+    const task = stored ?? this.ledger.add(call)
+    const { request } = call
+    if (this.execution.fateOf(call) !== 'continue') return this.#applyFate(task)
+    switch (request.kind) {
+      case 'step':
+      case 'undo':
+        return stored === undefined ? this.#steps.schedule(task) : this.#steps.recover(task)
+      case 'sleep': {
+        const { time } = request
+        return this.#waitUntil(task, typeof time === 'number' ? task.entry.startedAt + time : time.getTime(), stored)
+      }
+      case 'receive':
+        if (!this.#agenda.addReceiver(task, request.names, call.round)) this.#warnOfOpenReceive(call)
+        return this.#waitUntil(task, task.entry.startedAt + request.within, stored)
+      case 'child':
+      case 'start':
+        if (task.entry.child === undefined) this.#startChild(task)
+    }
+  }
+
+  /** Sets the timer of a wait. A stored wait keeps its time, whatever the code says today. */
+  #waitUntil(task: Task, time: number, stored: Task | undefined): void {
+    const { entry } = task
+    if (stored === undefined && time < Infinity) entry.until = Math.max(entry.startedAt, Math.ceil(time))
+    if (entry.until !== undefined) this.#agenda.addTimer(task, entry.until)
+  }
+
+  #startChild(task: Task): void {
+    try {
+      startChild(this.store, this.ledger, task)
+    } catch (error) {
+      return this.getStuck(`${describeCall(task.entry)} cannot start: ${describeError(error)}`, false)
+    }
+    if (task.entry.kind === 'start') this.end(task, { status: 'done', value: task.entry.child!.key })
+  }
+
+  #applyFate(task: Task): void {
+    const fate = this.execution.fateOf(task.call!)
+    if (fate === 'continue') return
+    const { kind, child } = task.entry
+    if (fate === 'abandon') {
+      this.#giveUp(task, 'the run has ended without it')
+      this.end(task, { status: 'abandoned' })
+    } else if (kind === 'step') this.#steps.cancel(task)
+    else if (child !== undefined) cancelChild(this.store, this.ledger, task)
+    else this.end(task, cancelled())
+  }
+
+  /** Aborts the task's attempt and frees its permit, or cancels its child, without waiting for either. */
+  #giveUp(task: Task, why: string): void {
+    if (task.entry.kind === 'child') cancelChild(this.store, this.ledger, task)
+    else this.#steps.drop(task, interrupted(why))
+  }
+
+  #takeNotice(number: number, notice: Notice): void {
+    const { ledger } = this
+    if (notice.kind === 'signal') return this.#agenda.addSignal({ ...notice, number })
+    if (notice.kind === 'grant') {
+      if (!this.#steps.grant(notice.permit.ticket, number)) this.#refuseGrant(number, notice)
+      return
+    }
+    ledger.deleteNotice(number)
+    const task = ledger.tasks.get(notice.index)
+    if (task === undefined) return
+    const { outcome } = notice
+    if (task.entry.isChildCancelled) this.end(task, { ...outcome, ...cancelled() })
+    else this.end(task, { status: 'value' in outcome ? 'done' : 'refused', ...outcome })
+  }
+
+  #refuseGrant(number: number, { permit }: Extract<Notice, { kind: 'grant' }>): void {
+    this.ledger.deleteNotice(number)
+    this.ledger.release(permit)
+  }
+
+  /** Handles the next timer or signal. Returns false if there is none. */
+  #takeEvent(): boolean {
+    const event = this.#agenda.take(this.store.now())
+    if (event === undefined) return false
+    const { task, signal } = event
+    const { request } = task.call!
+    if (request.kind === 'step' || request.kind === 'undo') this.#steps.schedule(task)
+    else if (signal === undefined) this.end(task, { status: 'done' })
+    else {
+      const { name, value, number } = signal
+      this.end(task, { status: 'done', value: request.kind === 'receive' && request.isList ? { name, value } : value })
+      this.ledger.deleteNotice(number)
+      this.ledger.defer(() => this.store.state.signals--)
+    }
+    return true
+  }
+
+  // ── commits ───────────────────────────────────────────────────────────────────────────────────────────────────
+
+  /** Commits, because the function has all outcomes that there are. */
+  #pause(): void {
+    this.#isDriving = false
+    this.#commit(false)
+    const isIdle = !this.#steps.isRunning
+    if (isIdle) this.#onIdle?.()
+    this.#listener.onCommit(isIdle)
+  }
+
+  /** Commits in the middle of a long series of outcomes, and waits for the store. */
+  async #catchUp(): Promise<void> {
+    if (this.#hasLeft) return
+    this.#commit(true)
+    this.#listener.onCommit(false)
+    await new Promise(done => this.store.activation.whenStored(done))
+  }
+
+  #commit(hasMore: boolean): void {
+    const { store, execution } = this
+    // a step starts only if nothing is left to decide, because the next decision may cancel it
+    const startAttempts =
+      this.#isStopping || (hasMore && execution.isClosing) ? undefined : this.#steps.prepareAttempts()
+    this.#transact(() => {
+      const { state } = store
+      // a run whose undo keeps failing stays stuck while it tries again
+      if (state.status !== 'stuck' || !this.#isRetryingUndo()) {
+        state.status = 'running'
+        if (execution.undoingFor === undefined) delete state.why
+        else state.why = storedError(execution.undoingFor.message)
+      }
+      if (execution.undoingFor !== undefined) state.isUndoing = true
+      const mustReport = state.isStartUnreported === true
+      store.setAlarm(this.#agenda.nextTime, hasMore || mustReport || this.#steps.hasWork)
+      if (startAttempts === undefined && !mustReport) return
+      store.activation.afterCommit(error => {
+        if (error !== undefined) return
+        startAttempts?.()
+        if (mustReport) this.#reportStart()
+      })
+    })
+  }
+
+  /** Tells the workflow's limiter that the run's first steps have started, so that its rate counts from this moment. */
+  #reportStart(): void {
+    const { store } = this
+    const at = store.now()
+    this.ledger.defer(() => {
+      const { permit, isStartUnreported } = store.state
+      if (permit !== undefined && isStartUnreported) store.reportStart(permit, at)
+      delete store.state.isStartUnreported
+    })
+    this.wake()
+  }
+
+  #isRetryingUndo(): boolean {
+    return this.ledger.tasks.values().some(({ entry }) => entry.kind === 'undo' && entry.failed !== undefined)
+  }
+
+  #transact(change: () => void): void {
+    this.store.activation.transact(() => {
+      this.ledger.write()
+      change()
+    })
+  }
+
+  #commitLast(change: () => void): void {
+    for (const [number, notice] of this.#notices) if (notice.kind === 'grant') this.#refuseGrant(number, notice)
+    this.#transact(change)
+    this.leave()
+  }
+
+  #finish(outcome: RunOutcome): void {
+    let stored: RunOutcome
+    try {
+      stored =
+        'value' in outcome
+          ? { value: this.store.copy(outcome.value, 'result') }
+          : { error: this.store.copy(outcome.error, 'refusal') }
+    } catch (error) {
+      return this.#markStuck({ why: `its code has ended, but ${describeError(error)}`, needsResume: false })
+    }
+    this.#commitLast(() => this.store.finish(stored))
+  }
+
+  #markStuck({ why, needsResume }: { why: string; needsResume: boolean }): void {
+    this.#steps.interrupt(interrupted('the run is stuck'))
+    for (const task of this.ledger.tasks.values()) if (task.entry.permit !== undefined) this.#steps.drop(task)
+    this.#commitLast(() => this.store.markStuck(why, needsResume))
+  }
+
+  #terminate(): void {
+    for (const task of this.ledger.tasks.values()) {
+      this.#giveUp(task, 'the run was terminated')
+      this.ledger.end(task, { status: 'abandoned' })
+    }
+    this.#commitLast(() => this.store.finish({ error: toStored(Cancelled()) }))
+  }
+
+  /** Handles a commit that has thrown. The store has the run as it was before, so its next replay starts from there. */
+  #onDefect(error: unknown): void {
+    const { activation } = this.store
+    if (!activation.isEnded && !this.#hasLeft)
+      activation.transact(() => this.store.markStuck(`it cannot be stored: ${describeError(error)}`, true))
+    this.leave()
+  }
+
+  // ── reports of the function ───────────────────────────────────────────────────────────────────────────────────
+
+  #setProgress(value: unknown): void {
+    const progress = this.store.copy(value, 'progress')
+    if (!this.#isLive || this.#hasLeft) return
+    this.ledger.defer(() => (this.store.state.progress = progress))
+    this.wake()
+  }
+
+  #log(): Log {
+    const { core, cell } = this.store.activation
+    const writer = (level: string) => (text: string, data?: unknown) => {
+      if (this.#isLive) core.log(cell, level, text, data)
+    }
+    return { info: writer('info'), warn: writer('warn'), error: writer('error') }
+  }
+
+  #warnOfOpenReceive(call: Call): void {
+    if (this.#hasWarned) return
+    this.#hasWarned = true
+    this.#log().warn(
+      `an earlier ${describeCall({ ...call, count: 1 })} is still open. If it has lost a race, it may take a signal that nobody sees; use its option 'within' instead`,
+    )
+  }
+}
+
+/** The reason with which the signal of a step is aborted when its result is not awaited. */
+function interrupted(why: string): TroupeError {
+  return new TroupeError('step-interrupted', `the step is not waited for: ${why}`, { ran: 'unknown' })
+}

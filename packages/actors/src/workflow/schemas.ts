@@ -1,0 +1,41 @@
+// The schemas with which a door validates the arguments of a run's handlers.
+//
+// Invariant: a door accepts only the signals that have a schema, and never shows the results of steps.
+import type { Handler } from '../core/behaviors/definition.ts'
+import { type DependentSchema, type Schema, takes, type Validated } from '../api/takes.ts'
+import { MAX_TIMELINE_ENTRIES } from './journal.ts'
+
+function schema(validate: (value: unknown) => Validated<unknown> | Promise<Validated<unknown>>): Schema {
+  return { '~standard': { version: 1, vendor: 'troupe', validate } }
+}
+
+const refuse = (message: string): Validated<never> => ({ issues: [{ message }] })
+
+/** Accepts the options of `timeline`, except `values`: the results of steps stay inside. */
+export const timelineSchema: Schema = schema(value => {
+  if (value === undefined) return { value }
+  if (typeof value !== 'object' || value === null) return refuse('this must be an object')
+  const { after = 0, limit = 1, ...rest } = value as Record<string, unknown>
+  const [unknown] = Object.keys(rest)
+  if (unknown !== undefined) return refuse(`there is no '${unknown}'; there are after, limit`)
+  if (!isInteger(after, 0, 2 ** 32)) return refuse('after must be the index of an entry')
+  return isInteger(limit, 1, MAX_TIMELINE_ENTRIES)
+    ? { value }
+    : refuse(`limit must be from 1 to ${MAX_TIMELINE_ENTRIES}`)
+})
+
+const isInteger = (value: unknown, min: number, max: number): boolean =>
+  Number.isInteger(value) && (value as number) >= min && (value as number) <= max
+
+/** Gives the handler `signal(name, value)` the schemas of the workflow's signals. */
+export function takingSignals(signals: Readonly<Record<string, Schema>>, handler: Handler): Handler {
+  const names = Object.keys(signals)
+  const name = schema(value =>
+    names.includes(value as string) ? { value } : refuse(`this must be one of ${names.join(', ')}`),
+  )
+  const value: DependentSchema = {
+    ...schema(given => ({ value: given })),
+    '~choose': ([chosen]) => signals[chosen as string],
+  }
+  return takes([name, value], handler) as Handler
+}

@@ -1,0 +1,239 @@
+// Carries out the steps of a run: their permits, attempts and pauses.
+//
+//   queued ─▶ running ─▶ done, refused, failed or cancelled
+//      ▲         ▼
+//      └──── retrying
+//
+// Invariants:
+// - An attempt starts only when its entry says `running` in the store, and with it all earlier outcomes.
+// - A step with a limit runs only while it holds a permit. Each attempt has its own.
+import { Refusal } from '../core/errors.ts'
+import { storedError } from '../store/names.ts'
+import { Attempt, type AttemptEnd } from './attempt.ts'
+import { describeError, type Execution, type Request } from './execution.ts'
+import { describeCall, toStored } from './journal.ts'
+import type { Ending, Ledger, Task } from './ledger.ts'
+import { backoffAfter, DEFAULT_ATTEMPTS, DEFAULT_DEADLINE_MS } from './options.ts'
+import type { RunStore } from './run-store.ts'
+import { Cancelled, StepFailed } from './status.ts'
+
+/** A run gets stuck when this many attempts of one step in a row have ended with their process. */
+const MAX_CRASHES = 10
+/** How many failed attempts an entry keeps for the timeline. */
+const MAX_KEPT_FAILURES = 5
+
+type StepRequest = Extract<Request, { kind: 'step' | 'undo' }>
+
+/** What the steps need of their run. */
+export interface StepOwner {
+  readonly store: RunStore
+  readonly ledger: Ledger
+  readonly execution: Execution
+  /** Ends a task, and queues its outcome for the function. */
+  end(task: Task, ending: Ending): void
+  /** Calls `Steps.schedule` for the task at this time. */
+  retryAt(task: Task, at: number): void
+  getStuck(why: string, needsResume: boolean): void
+  /** Makes the run look at what has changed, and commit it. */
+  wake(): void
+}
+
+export const cancelled = (): Ending => ({ status: 'cancelled', error: toStored(Cancelled()) })
+
+export class Steps {
+  readonly #run: StepOwner
+  /** The steps whose next attempt starts with the next commit. */
+  readonly #ready = new Set<Task>()
+  readonly #running = new Set<Task>()
+  /** The steps that wait for a permit, by ticket. */
+  readonly #queued = new Map<string, Task>()
+
+  constructor(run: StepOwner) {
+    this.#run = run
+  }
+
+  get isRunning(): boolean {
+    return this.#running.size > 0
+  }
+  /** True if an attempt is under way or could start. */
+  get hasWork(): boolean {
+    return this.#running.size + this.#ready.size > 0
+  }
+
+  /** Goes on with a step whose entry comes from the store. */
+  recover(task: Task): void {
+    const { entry } = task
+    const { ledger } = this.#run
+    if (entry.status === 'retrying') return this.#run.retryAt(task, entry.until ?? Infinity)
+    if (entry.status === 'queued' && entry.permit !== undefined) return void this.#queued.set(entry.permit.ticket, task)
+    if (entry.status !== 'running') return this.schedule(task)
+
+    if (entry.wasStopped !== true) entry.crashes = (entry.crashes ?? 0) + 1
+    delete entry.wasStopped
+    if ((entry.crashes ?? 0) < MAX_CRASHES) return this.schedule(task, true)
+    delete entry.crashes
+    entry.wasStopped = true
+    ledger.touch(task)
+    this.#run.getStuck(`${describeCall(entry)} has ended with its process ${MAX_CRASHES} times in a row`, true)
+  }
+
+  /** Lets the step's next attempt start with the next commit, or when its limit allows. */
+  schedule(task: Task, isFirst = false): void {
+    const { store, ledger } = this.#run
+    const { entry } = task
+    const { limit } = requestOf(task).options
+    const held = entry.permit
+    delete entry.permit
+    delete entry.until
+    entry.status = 'queued'
+    ledger.touch(task)
+    if (limit === undefined) this.#ready.add(task)
+    else {
+      const resolved = store.resolveLimit(limit, entry.name)
+      entry.limit = resolved.name
+      entry.permit = ledger.acquire(resolved, `${entry.index}/${entry.attempts ?? 0}`, isFirst)
+      this.#queued.set(entry.permit.ticket, task)
+    }
+    // after a crash: the release follows the request, or another step would get the permit
+    if (held !== undefined) ledger.release(held, store.now())
+  }
+
+  /** Takes a permit that has been granted, and returns false if no step waits for it. */
+  grant(ticket: string, noticeNumber: number): boolean {
+    const task = this.#queued.get(ticket)
+    if (task === undefined) return false
+    this.#queued.delete(ticket)
+    task.grantNotice = noticeNumber
+    this.#ready.add(task)
+    return true
+  }
+
+  /** Ends the step as cancelled: at once, or when the attempt that is under way has ended. */
+  cancel(task: Task): void {
+    if (task.attempt?.startedAt !== undefined) return task.attempt.abort(Cancelled())
+    this.drop(task, Cancelled())
+    this.#run.end(task, cancelled())
+  }
+
+  /** Gives up the step's permit and attempt. With a `reason`, the attempt is aborted. The entry stays open. */
+  drop(task: Task, reason?: Error): void {
+    const { entry, attempt } = task
+    const { ledger, store } = this.#run
+    if (attempt !== undefined && attempt.startedAt === undefined) this.#takeBack(task)
+    if (entry.permit !== undefined) {
+      this.#queued.delete(entry.permit.ticket)
+      // an attempt of an earlier activation may have started at any time until now
+      ledger.release(entry.permit, entry.status === 'running' ? (attempt?.startedAt ?? store.now()) : undefined)
+      delete entry.permit
+    }
+    if (task.grantNotice !== undefined) ledger.deleteNotice(task.grantNotice)
+    if (reason !== undefined) attempt?.abandon(reason)
+    task.attempt = task.grantNotice = undefined
+    this.#ready.delete(task)
+    this.#running.delete(task)
+    ledger.touch(task)
+  }
+
+  /** Aborts the attempts that are under way. They are repeated later, and count neither as failures nor as crashes. */
+  interrupt(reason: Error): void {
+    for (const task of this.#running) {
+      task.attempt!.abandon(reason)
+      task.entry.wasStopped = true
+      this.#run.ledger.touch(task)
+    }
+    this.#running.clear()
+  }
+
+  /** Marks the steps that are ready as running. Call the result once that is stored: it starts their attempts. */
+  prepareAttempts(): (() => void) | undefined {
+    if (this.#ready.size === 0) return undefined
+    const prepared = Array.from(this.#ready, (task): [Task, Attempt] => {
+      const { entry } = task
+      entry.status = 'running'
+      entry.attempts = (entry.attempts ?? 0) + 1
+      if (task.grantNotice !== undefined) this.#run.ledger.deleteNotice(task.grantNotice)
+      task.grantNotice = undefined
+      task.attempt = new Attempt(end => this.#onEnd(task, end))
+      this.#run.ledger.touch(task)
+      this.#running.add(task)
+      return [task, task.attempt]
+    })
+    this.#ready.clear()
+    return () => {
+      for (const [task, attempt] of prepared) if (this.#running.has(task) && task.attempt === attempt) this.#start(task)
+    }
+  }
+
+  /** Takes back the count of an attempt that was announced and has not started. */
+  #takeBack({ entry }: Task): void {
+    entry.status = 'queued'
+    if (entry.attempts === 1) delete entry.attempts
+    else entry.attempts!--
+  }
+
+  #start(task: Task): void {
+    const { store, ledger, execution } = this.#run
+    const { entry } = task
+    const attempt = task.attempt!
+    const { work, options } = requestOf(task)
+    attempt.start(store.activation, {
+      call: entry,
+      work,
+      idempotencyKey: execution.idempotencyKeyOf(entry),
+      number: entry.attempts!,
+      deadlineMs: options.deadline ?? DEFAULT_DEADLINE_MS,
+      trace: store.state.trace,
+    })
+    const { permit } = entry
+    if (permit?.hasRate !== true) return
+    ledger.defer(() => store.reportStart(permit, attempt.startedAt!))
+    this.#run.wake()
+  }
+
+  #onEnd(task: Task, end: AttemptEnd): void {
+    const startedAt = task.attempt!.startedAt!
+    const isCancelled = this.#run.execution.fateOf(task.call!) === 'cancel'
+    this.drop(task)
+    delete task.entry.crashes
+    if ('value' in end) this.#conclude(task, isCancelled ? { ...cancelled(), ...end } : { status: 'done', ...end })
+    else if (isCancelled) this.#conclude(task, cancelled())
+    else if (end.error instanceof Refusal && end.error.ran === 'yes' && task.entry.kind === 'step')
+      this.#conclude(task, { status: 'refused', error: toStored(end.error) })
+    else this.#onFailure(task, startedAt, storedError(describeError(end.error)))
+    this.#run.wake()
+  }
+
+  #conclude(task: Task, ending: Ending): void {
+    try {
+      this.#run.end(task, ending)
+    } catch (error) {
+      // another try would do the work again, and most likely fail in the same way
+      task.entry.wasStopped = true
+      this.#run.getStuck(`${describeCall(task.entry)} has ended, but ${describeError(error)}`, true)
+    }
+  }
+
+  #onFailure(task: Task, startedAt: number, error: string): void {
+    const { entry } = task
+    const { options } = requestOf(task)
+    const now = this.#run.store.now()
+    const failed = (entry.failed = (entry.failed ?? 0) + 1)
+    const failure = { attempt: entry.attempts!, startedAt, endedAt: now, error }
+    entry.failures = [...(entry.failures ?? []), failure].slice(-MAX_KEPT_FAILURES)
+    if (failed < (options.attempts ?? DEFAULT_ATTEMPTS)) {
+      entry.status = 'retrying'
+      entry.until = now + Math.ceil(backoffAfter(failed, options))
+      return this.#run.retryAt(task, entry.until)
+    }
+    if (entry.kind === 'step')
+      return this.#run.end(task, {
+        status: 'failed',
+        error: toStored(StepFailed({ step: entry.name, attempts: failed, error })),
+      })
+    // an undo is never given up: the stuck run makes one more attempt each time it tries its code
+    entry.status = 'queued'
+    this.#run.getStuck(`${describeCall(entry)} keeps failing: ${error}`, false)
+  }
+}
+
+const requestOf = ({ call }: Task): StepRequest => call!.request as StepRequest

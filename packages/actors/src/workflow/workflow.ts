@@ -1,0 +1,177 @@
+// `workflow()`: makes a persistent behavior out of an async function. Each key of its group is one run.
+//
+// Invariants:
+// - All workflows have the same handlers, so their versions differ only in the function.
+// - A run is stored with the version at its start. So older code refuses a newer run, and newer code takes any.
+import { type Behavior, behavior, type Context, type Later } from '../api/behavior.ts'
+import { type Schema, takes } from '../api/takes.ts'
+import type { Handler } from '../core/behaviors/definition.ts'
+import type { Module } from '../core/behaviors/module-url.ts'
+import { remainingTime } from '../hosting/hosted.ts'
+import { type Activation, activationOf } from '../persistent/activation.ts'
+import { persistent, setPersistenceHooks } from '../persistent/persistent.ts'
+import { type AnyDefinition, checkWorkflow, registerWorkflow, type WorkflowDefinition } from './definition.ts'
+import { fromStored, timelineEntryOf, timelineQuery } from './journal.ts'
+import { handleLimitDue, handleLimitRequest } from './limiter-handlers.ts'
+import { LIMITER_STATUS } from './limiter.ts'
+import { AWAIT_RESULT, Resident, type ResultWaiter } from './resident.ts'
+import * as runs from './run-handlers.ts'
+import { newRunState, runInfoOf, type RunState } from './run-state.ts'
+import { CANCEL_CHILD, CHECK_PERMIT, CHILD_ENDED, DUE, GRANTED, LIMIT, LIMIT_DUE, START_CHILD } from './run-store.ts'
+import { takingSignals, timelineSchema } from './schemas.ts'
+import type { RunInfo, TimelineEntry, TimelineOptions } from './status.ts'
+
+/** The arguments of `start` and `run`. An input that may be undefined can be left out. */
+type InputArguments<Input> = undefined extends Input ? [input?: Input] : [input: Input]
+/** The arguments of `signal`. A value that may be undefined can be left out. */
+type SignalArguments<Signals> = {
+  [Name in keyof Signals]: undefined extends Signals[Name]
+    ? [name: Name, value?: Signals[Name]]
+    : [name: Name, value: Signals[Name]]
+}[keyof Signals]
+
+/** The methods of a run: `orders.at('17').ask.start(input)`. */
+export interface RunMethods<Input, Result, Signals> {
+  /** Starts the run. Once this has replied, the run goes on after any crash. False: it was started before. */
+  start(...input: InputArguments<Input>): boolean
+  /** Waits for the end of the run, and gives its result or throws its refusal. Give the ask a deadline that is long enough. */
+  result(): Result
+  /** `start` and `result` in one call. */
+  run(...input: InputArguments<Input>): Result
+  /** Stores a signal until the run receives it. The run need not have started. False: it has ended. */
+  signal(...signal: SignalArguments<Signals>): boolean
+  /** True: the run ends as cancelled, and its steps are undone. False: it has not started, has ended, or is failing. */
+  cancel(): boolean
+  /** Ends the run as cancelled without calling its code, so nothing is undone. False: it has not started, or has ended. */
+  terminate(): boolean
+  /** Makes a stuck run try its code at once. False: it is not stuck. */
+  resume(): boolean
+  /** Where the run stands. A page can follow it live. */
+  status(): RunInfo
+  /** The run's steps and waits, in the order in which it has come to them. */
+  timeline(options?: TimelineOptions): TimelineEntry[]
+}
+
+/** The methods for which a door has schemas, with the arguments that it accepts. */
+type Checked = 'start' | 'run' | 'signal' | 'timeline'
+
+/** What `workflow` returns: a persistent behavior whose keys are runs. */
+export type Workflow<Input, Result, Signals = {}> = Behavior<
+  [],
+  unknown,
+  {
+    readonly [M in keyof RunMethods<Input, Result, Signals>]: RunMethods<Input, Result, Signals>[M] extends (
+      ...args: infer A
+    ) => infer R
+      ? ((ctx: unknown, ...args: A) => R) & (M extends Checked ? { readonly '~takes': 'own' } : unknown)
+      : never
+  }
+>
+
+type Ctx = Context<RunState>
+
+const residents = new WeakMap<Activation, Resident>()
+const residentOf = (ctx: Ctx): Resident => residents.get(activationOf(ctx))!
+
+/**
+ * Declares an async function that goes on after any crash. Call it at module level, and spawn it as a group:
+ * `system.spawn(sharded(order))`. Each key is one run. Throws InvalidCall when the definition is wrong.
+ */
+export function workflow<Input = void, Result = void, Signals = {}>(
+  meta: Module,
+  definition: WorkflowDefinition<Input, Result, Signals>,
+): Workflow<Input, Result, Signals> {
+  const untyped = definition as AnyDefinition
+  checkWorkflow(untyped)
+  const { name, version = 1 } = untyped
+  const inner = behavior(meta, {
+    name,
+    version,
+    state: () => newRunState(version),
+    upgrade: (_from, old: RunState) => old,
+    started(ctx) {
+      const activation = activationOf(ctx)
+      const resident = new Resident(activation, untyped)
+      residents.set(activation, resident)
+      resident.activate()
+    },
+    handlers: handlersOf(untyped),
+    options: {
+      start: { idempotent: true },
+      run: { idempotent: true },
+      result: { idempotent: true },
+      cancel: { idempotent: true },
+      terminate: { idempotent: true },
+      resume: { idempotent: true },
+      status: { readonly: true },
+      timeline: { readonly: true },
+    },
+  })
+  setPersistenceHooks(inner, {
+    describe: ({ limiter, status, version: own }: RunState) =>
+      limiter === undefined ? { status, version: own } : { status: LIMITER_STATUS, version: 0 },
+    beforeStop: activation => residents.get(activation)?.stop(),
+  })
+  const made = persistent(inner)
+  registerWorkflow(made, untyped)
+  return made as never
+}
+
+function handlersOf({ input, signals, run }: AnyDefinition): Record<string, Handler> {
+  // a function without a parameter for the input needs no schema, and then a door passes none
+  const schemas: Schema[] | undefined = input === undefined ? (run.length < 2 ? [] : undefined) : [input]
+  const withInput = (handler: (ctx: Ctx, input: unknown) => unknown): unknown =>
+    schemas === undefined ? handler : takes(schemas, handler as never)
+  const signal = (ctx: Ctx, name: unknown, value: unknown): boolean => runs.signal(residentOf(ctx), name, value)
+  const own =
+    <A extends unknown[]>(handler: (run: Resident, ...args: A) => unknown) =>
+    (ctx: Ctx, ...args: A) =>
+      handler(residentOf(ctx), ...args)
+  return {
+    start: withInput(async (ctx, value) => await start(ctx, value)),
+    run: withInput(async (ctx, value) => {
+      await start(ctx, value)
+      return result(ctx)
+    }),
+    result,
+    signal: signals === undefined ? signal : takingSignals(signals, signal as Handler),
+    cancel: own(runs.cancel),
+    terminate: own(runs.terminate),
+    resume: own(runs.resume),
+    status: (ctx: Ctx) => runInfoOf(ctx.state),
+    timeline: takes(timelineSchema, (ctx: Ctx, options) => timeline(ctx, options as TimelineOptions | undefined)),
+    [AWAIT_RESULT]: own((resident, waiters: ResultWaiter[]) => resident.addWaiters(waiters)),
+    [DUE]: own(runs.onDue),
+    [GRANTED]: own(runs.onGrant),
+    [CHECK_PERMIT]: own(runs.onPermitCheck),
+    [START_CHILD]: own(runs.onChildStart),
+    [CANCEL_CHILD]: own(runs.onChildCancel),
+    [CHILD_ENDED]: own(runs.onChildEnd),
+    [LIMIT]: own(handleLimitRequest),
+    [LIMIT_DUE]: async (ctx: Ctx) => await handleLimitDue(residentOf(ctx)),
+  } as Record<string, Handler>
+}
+
+/** Starts the run, and waits until it has come to its first steps, so that one commit stores both. */
+async function start(ctx: Ctx, input: unknown): Promise<boolean> {
+  const resident = residentOf(ctx)
+  const isNew = runs.start(resident, input, resident.activation.core.traceHeaders())
+  if (isNew && ctx.state.notices === 0) await resident.firstCommit()
+  return isNew
+}
+
+function result(ctx: Ctx): unknown {
+  const { outcome } = ctx.state
+  if (outcome !== undefined) {
+    if ('error' in outcome) throw fromStored(outcome.error)
+    return outcome.value
+  }
+  const reply: Later<unknown> = ctx.later()
+  residentOf(ctx).addWaiters([{ reply, until: ctx.now() + remainingTime(ctx) }])
+  return reply
+}
+
+async function timeline(ctx: Ctx, options: TimelineOptions | undefined): Promise<TimelineEntry[]> {
+  const rows = await activationOf(ctx).readRows(timelineQuery(options))
+  return rows.map(([, text]) => timelineEntryOf(text, options?.values))
+}
