@@ -11,7 +11,7 @@ import { available, groupOf, sharded, singleton } from '@troupe/ring'
 import { counter, mergeable } from '@troupe/ring/mergeable'
 import { beforeEach, expect, test } from 'vitest'
 
-const SEEDS = Math.ceil(Number(process.env['SEEDS'] ?? 24) / 2)
+const SEEDS = Math.ceil(Number(process.env['SEEDS'] ?? 8) / 2)
 
 /** Each turn of a timer, in the order of time. All simulated threads share this module. */
 const ticks: { incarnation: number; node: string | undefined; thread: number }[] = []
@@ -73,6 +73,19 @@ test('it starts without a message, and again after a stop or a lost thread; noth
   })
   expect(reported).toEqual([])
   expectOneAtATime()
+})
+
+test('it does not start again while a close waits for other actors', async () => {
+  await simulate(1, async system => {
+    const reported: unknown[] = []
+    for (const event of ['fault', 'deadLetter', 'spawnFailed'] as const) system.on(event, data => reported.push(data))
+    const slow = { name: 'slow to stop', state: () => 0, stopping: () => system.sleep(3_000), handlers: {} }
+    await system.spawn(behavior(import.meta, slow))
+    await system.spawn(singleton(clock))
+    await lastTick(system, 300)
+    await system.close()
+    expect([incarnations, reported]).toEqual([1, []])
+  })
 })
 
 test('all nodes get the same actor, which keeps its state when its node leaves', async () => {

@@ -1,5 +1,5 @@
 // Resources in simulations and probes: when they open and close, and what a test can put in their place.
-import { behavior, type Events, goroutine, offload, resource, SystemClosed, thread } from '@troupe/actors'
+import { behavior, type Events, goroutine, node, offload, resource, SystemClosed, thread } from '@troupe/actors'
 import type { Resource, ResourceDefinition } from '@troupe/actors'
 import { probe, simulate, simulateNodes, type Simulation, stubResource } from '@troupe/actors/testing'
 import { beforeEach, expect, test } from 'vitest'
@@ -149,6 +149,16 @@ test('a thread that an upgrade replaces closes its own', async () => {
     await ref.ask.use()
     await sim.upgrade(new URL('./fixtures/upgrade/counter-2.ts', import.meta.url))
     await sim.sleep(1_000)
+    expect([history, await ref.ask.use()]).toEqual([['closed db 1'], 'db 2'])
+  })
+})
+
+test('a node that leaves closes its own, and its actors go on with those of another node', async () => {
+  await simulateNodes(1, async cluster => {
+    track(cluster.system('b'), db)
+    const ref = await cluster.system('b').spawn(user, undefined, { on: node('a') })
+    await ref.ask.use()
+    await cluster.leave('a')
     expect([history, await ref.ask.use()]).toEqual([['closed db 1'], 'db 2'])
   })
 })
