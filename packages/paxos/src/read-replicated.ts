@@ -22,7 +22,9 @@ import type { ReplicaSpec } from './hosting/replica-spec.ts'
 import { namesFrom, specName, storedSpecs } from './hosting/stored-values.ts'
 import { wakeName } from './hosting/wake-notes.ts'
 
-/** The actors of one replicated group, or of all keys of a sharded one, in a data folder. Read them with `for await`. */
+/**
+ * The actors of one replicated group, or of all keys of a sharded one, in a data folder. Read them with `for await`.
+ */
 export interface StoredGroup<State = unknown> extends AsyncIterable<StoredActor<State>> {
   /** Deletes these actors from the folder for good, so that its node does not start them again. Other data stays. */
   remove(): Promise<void>
@@ -44,9 +46,9 @@ const MAX_LISTED_GROUPS = 10
 
 /**
  * Reads the key, state and timers of each actor that `replicated(b, { replicas: 1 })` has stored in the `dataDir` of a
- * stopped node. Pass `name` if the program gave one to `replicated` or `sharded`. The system must be a node, with another
- * `dataDir` or none. Reading rejects with StoreError while the folder is in use, and with GroupRefused if it lacks the
- * group, or if an actor cannot be read completely.
+ * stopped node. Pass `name` if the program gave one to `replicated` or `sharded`. The system must be a node, with
+ * another `dataDir` or none. Reading rejects with StoreError while the folder is in use, and with GroupRefused if it
+ * lacks the group, or if an actor cannot be read completely.
  */
 export function readReplicated<B extends AnyBehavior>(
   system: Pick<Opener, 'lookup'>,

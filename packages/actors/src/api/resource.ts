@@ -39,7 +39,8 @@ interface Owned {
 
 /**
  * Declares something that each thread opens on first use, and closes when the system's actors have stopped: `const db =
- * resource('db', { open: () => new pg.Pool(), close: pool => pool.end() })`. Call it at module level. Throws InvalidCall.
+ * resource('db', { open: () => new pg.Pool(), close: pool => pool.end() })`. Call it at module level. Throws
+ * InvalidCall.
  */
 export function resource<T>(name: string, definition: ResourceDefinition<T>): Resource<T> {
   if (typeof name !== 'string' || name === '')

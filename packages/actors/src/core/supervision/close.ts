@@ -17,8 +17,8 @@ import type { SupervisionThread } from './thread.ts'
 /** The options of `system.close`. */
 export interface CloseOptions {
   /**
-   * The time in ms after which `stopping` hooks, and the closing of resources, are cut off; may be `Infinity`. By default there is no such limit while
-   * hooks keep ending, and they are cut off when none has ended for 10 s.
+   * The time in ms after which `stopping` hooks, and the closing of resources, are cut off; may be `Infinity`. By
+   * default there is no such limit while hooks keep ending, and they are cut off when none has ended for 10 s.
    */
   readonly deadline?: number | undefined
 }
@@ -49,8 +49,8 @@ export function checkCloseOptions(options: CloseOptions): void {
 }
 
 /**
- * Stops the actors of this thread and of `others`, and closes their resources. `hooksOn` reads a thread's count of unfinished hooks, even if that
- * thread is blocked. Resolves with the error to report if a hook was cut off.
+ * Stops the actors of this thread and of `others`, and closes their resources. `hooksOn` reads a thread's count of
+ * unfinished hooks, even if that thread is blocked. Resolves with the error to report if a hook was cut off.
  */
 export async function stopActors(
   core: SupervisionThread,
