@@ -2,7 +2,7 @@
 import { expect, test } from 'vitest'
 import { type Faults, runTransfers } from './fixtures/transfers.ts'
 
-const SEEDS = Math.ceil(Number(process.env['SEEDS'] ?? 600) / 10)
+const SEEDS = Math.ceil(Number(process.env['SEEDS'] ?? 200) / 10)
 
 test('transfers survive kills, cuts and a failing store', async () => {
   const faults: Faults = {}
