@@ -4,6 +4,7 @@
 // - The store in a `dataDir` is created only when this node needs it, never because another node asks about it.
 // - The store has a thread of its own, except in a system without threads that uses PostgreSQL or is bundled.
 import { existsSync } from 'node:fs'
+import { clearTimeout, setImmediate, setTimeout } from 'node:timers'
 import type { StoreIdentity } from '../core/platform.ts'
 import type { Core } from '../core/thread/core.ts'
 import { isBundled } from '../runtime/offload/own-files.ts'
@@ -23,6 +24,8 @@ const OPEN_TIMEOUT_MS = 10_000
 const OPEN_RETRY_DELAY_MS = 200
 /** How long a node that has joined waits for the other nodes to name their stores. Its first use waits for them again. */
 const JOIN_CHECK_TIMEOUT_MS = 2_000
+/** Longer than the store's thread needs to report a slow call by itself. */
+const STALL_AFTER_MS = 2_000
 
 type Emit = (event: string, data: unknown) => void
 
@@ -60,7 +63,9 @@ export class NodeStore extends NodeConnection {
 
   call(name: string, args: readonly unknown[]): Promise<unknown> {
     if (name === 'identify' && this.isInDataDir && this.health === undefined) return this.#identifyUnopened(args[0])
-    return this.#callService(name as ServiceCall, args)
+    const answer = this.#callService(name as ServiceCall, args)
+    if (name === 'sweep' && this.#thread !== undefined) this.#watchForStall(answer)
+    return answer
   }
 
   /** Opens the store. Rejects with StoreUnusable at once, and with StoreUnavailable if it stays down. */
@@ -101,6 +106,27 @@ export class NodeStore extends NodeConnection {
     if (this.#port !== undefined) return await this.#port.call(name, args)
     if (this.#isClosed) throw new StoreUnavailable('the store is closed')
     return await (await (this.#service ??= this.#startService())).call(name, args)
+  }
+
+  /**
+   * Reports the store as slow while a sweep is unanswered for long. A sync on a stalled disk blocks the store's thread,
+   * which then cannot report anything itself.
+   */
+  #watchForStall(answer: Promise<unknown>): void {
+    let isAnswered = false
+    const check = (): void => {
+      if (isAnswered || this.health?.state !== 'up') return
+      this.#changed({ ...this.health, state: 'slow', since: Date.now() })
+      const refresh = (): Promise<void> => this.call('health', []).then(health => this.#changed(health as StoreHealth))
+      answer.finally(refresh).catch(() => {})
+    }
+    // The immediate lets an answer in that has come while this thread was blocked.
+    const timer = setTimeout(() => setImmediate(check), STALL_AFTER_MS).unref()
+    const answered = (): void => {
+      isAnswered = true
+      clearTimeout(timer)
+    }
+    answer.then(answered, answered)
   }
 
   async #startService(): Promise<StoreService> {
