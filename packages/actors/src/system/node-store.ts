@@ -118,7 +118,7 @@ export class NodeStore extends NodeConnection {
       if (isAnswered || this.health?.state !== 'up') return
       this.#changed({ ...this.health, state: 'slow', since: Date.now() })
       const refresh = (): Promise<void> => this.call('health', []).then(health => this.#changed(health as StoreHealth))
-      answer.finally(refresh).catch(() => {})
+      answer.then(refresh, refresh).catch(() => {})
     }
     // The immediate lets an answer in that has come while this thread was blocked.
     const timer = setTimeout(() => setImmediate(check), STALL_AFTER_MS).unref()
