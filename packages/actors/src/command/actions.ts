@@ -5,6 +5,7 @@
 // - A dashboard that allows no actions is found out before the question.
 import { resolve } from 'node:path'
 import type { ActionInput, ActionName, ActionResult } from '../inspect/api.ts'
+import { markForRecovery } from '../system/recovery.ts'
 import { type Command, CommandError, defined, EXIT, type Invocation } from './command.ts'
 import { valueOf } from './figures.ts'
 import type { Screen } from './screen.ts'
@@ -44,13 +45,15 @@ async function confirm(call: Invocation, question: string): Promise<void> {
       EXIT.refused,
       'this dashboard is read-only; start it with dashboard(system, { actions: true })',
     )
-  if (call.output.terminal.stdin.isTTY !== true)
+  await ask(call, `In ${node === 'local' ? `process ${pid}` : `cluster ${cluster}`}: ${question}`)
+}
+async function ask({ output }: Invocation, question: string): Promise<void> {
+  if (output.terminal.stdin.isTTY !== true)
     throw new CommandError(
       EXIT.usage,
       `nothing was done, as there is no terminal to ask. To confirm, pass --yes:\n${question}`,
     )
-  const where = node === 'local' ? `process ${pid}` : `cluster ${cluster}`
-  if (!(await call.output.confirm(`In ${where}: ${question}`))) throw new CommandError(EXIT.failed, 'nothing was done')
+  if (!(await output.confirm(question))) throw new CommandError(EXIT.failed, 'nothing was done')
 }
 
 /** Reads an argument as JSON. A word that is no JSON is a string, unless it begins like an object, array or string. */
@@ -61,6 +64,34 @@ function valueIn(word: string): unknown {
     if (!/^\s*["[{]/.test(word)) return word
     throw new CommandError(EXIT.usage, `${word} is not valid JSON: ${(error as Error).message}`)
   }
+}
+
+const RECOVERY_WARNING = 'Confirmed changes may be lost. The other nodes must never return with their data.'
+const recoverRunningNode = commandFor('recover', {
+  name: 'recover',
+  takes: ['NODE'],
+  summary: "found the cluster again from one node's disk",
+  options: { 'data-dir': { value: 'FOLDER', help: "the node's dataDir, if the node does not run" } },
+  input: ({ args }) => ({ node: args[0]! }),
+  question: ({ node }) =>
+    `Close node ${node}, so that its next start founds a new cluster from its disk alone? ${RECOVERY_WARNING}`,
+})
+/** A node without a majority may not start at all. It has no dashboard then, so `--data-dir` marks its folder directly. */
+const recover: Command = {
+  ...recoverRunningNode,
+  async run(call) {
+    const folder = call.text('data-dir')
+    if (folder === undefined) return await recoverRunningNode.run(call)
+    const [node, dataDir] = [call.args[0]!, resolve(call.output.terminal.cwd, folder)]
+    if (!call.flag('yes'))
+      await ask(call, `Let node ${node} found a new cluster from ${dataDir} alone? ${RECOVERY_WARNING}`)
+    await markForRecovery({ dataDir, node }).catch((error: unknown) => {
+      throw new CommandError(EXIT.failed, (error as Error).message)
+    })
+    const message = `Node ${node} will found a new cluster from its disk. Start it, and then the other nodes with empty folders.`
+    call.output.write({ message }, screen => screen.line(message))
+    return EXIT.ok
+  },
 }
 
 export const ACTIONS: readonly Command[] = [
@@ -112,12 +143,14 @@ export const ACTIONS: readonly Command[] = [
   commandFor('call', {
     name: 'call',
     takes: ['ACTOR', 'HANDLER', '[ARG…]'],
-    summary: 'call a handler; an ARG is JSON or a plain word',
+    summary: 'call a handler; an ARG is JSON or a word',
     options: KEY_OPTION,
     input: call => ({ target: targetOf(call), handler: call.args[1]!, args: call.args.slice(2).map(valueIn) }),
     question: ({ target, handler, args = [] }) =>
       `Call ${handler}(${JSON.stringify(args).slice(1, -1)}) of ${labelOf(target)}?`,
-    draw: (screen, { reply }) => void screen.block(valueOf(reply)),
+    draw(screen, { reply }) {
+      if (reply.text !== 'undefined') screen.block(valueOf(reply))
+    },
   }),
   commandFor('replaceReplica', {
     name: 'replace-replica',
@@ -126,14 +159,7 @@ export const ACTIONS: readonly Command[] = [
     input: ({ args }) => ({ group: args[0]!, from: args[1]!, to: args[2]! }),
     question: ({ group, from, to }) => `Delete the replica of ${group} on node ${from}, and start one on node ${to}?`,
   }),
-  commandFor('recover', {
-    name: 'recover',
-    takes: ['NODE'],
-    summary: "found the cluster again from one node's disk",
-    input: ({ args }) => ({ node: args[0]! }),
-    question: ({ node }) =>
-      `Close node ${node}, so that its next start founds a new cluster from its disk alone? Confirmed changes may be lost. The other nodes must never return with their data.`,
-  }),
+  recover,
   commandFor('breakLock', {
     name: 'break-lock',
     takes: ['SERVER', 'LOCK', '[TOKEN]'],
@@ -152,10 +178,10 @@ export const ACTIONS: readonly Command[] = [
   }),
   commandFor('cancel', {
     name: 'cancel',
-    takes: ['RUN', '[REASON]'],
+    takes: ['RUN'],
     summary: 'cancel a run, which undoes its steps',
     options: KEY_OPTION,
-    input: call => ({ ...keyOf(call), ...defined({ reason: call.args[1] }) }),
+    input: keyOf,
     question: run => `Cancel the run ${labelOf(run)}, and undo its steps?`,
   }),
   commandFor('signal', {

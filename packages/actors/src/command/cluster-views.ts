@@ -1,6 +1,6 @@
 // The commands that show a cluster as a whole: `problems`, `nodes` and `systems`.
 //
-// Invariant: each problem names the command that shows it in full, and the one that usually mends it.
+// Invariant: each problem names the command that shows it in full, and the one that mends it if there is a usual one.
 import type { NodeRow, NodesView, Problem, ThreadRow } from '../inspect/api.ts'
 import { runningDashboards } from '../inspect/running.ts'
 import { type Command, EXIT } from './command.ts'
@@ -35,7 +35,8 @@ function commandsFor({ kind, subject }: Problem): [see: string, mend?: string] {
       return kind === 'silent-node' ? ['nodes', `down ${quoted(subject.node)}`] : ['nodes']
     case 'actor': {
       const target = targetArguments(subject.target)
-      return [`inspect ${target}`, kind === 'hot-actor' ? `move ${target} --node NODE` : `end ${target}`]
+      // What mends a hot actor depends on its callers, which `inspect` shows.
+      return kind === 'hot-actor' ? [`inspect ${target}`] : [`inspect ${target}`, `end ${target}`]
     }
     case 'group':
       return [`groups --search=${quoted(subject.group)}`]

@@ -1,7 +1,7 @@
 // What a subcommand of `troupe` is, what it gets to work with, and how it ends.
 //
 // Invariants:
-// - A subcommand knows the cluster only through its Inspector, the public API that the page uses too.
+// - A subcommand knows a running cluster only through its Inspector, the public API that the page uses too.
 // - It writes only through `Output`, which keeps users' text from acting on the terminal.
 import type { Inspector } from '../inspect/api.ts'
 import type { Output } from './output.ts'

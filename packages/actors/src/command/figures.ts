@@ -24,6 +24,6 @@ export function duration(ms: number): string {
 export const relative = (time: number, now: number): string =>
   time > now ? `in ${duration(time - now)}` : `${duration(now - time)} ago`
 
-export const STATE_IS_HIDDEN = 'hidden: the dashboard was started without state: true'
+const STATE_IS_HIDDEN = 'hidden: the dashboard was started without state: true'
 export const valueOf = ({ text, truncated }: ValueText): string =>
   text === null ? STATE_IS_HIDDEN : truncated ? `${text} … (cut)` : text

@@ -50,7 +50,7 @@ function drawLine(screen: Screen, line: LogLine, showsDetail: boolean): void {
   const [first, ...rest] = line.text.split('\n')
   screen.line(
     styled('dim', `${time}  ${line.node}  `),
-    styled(STYLE_OF_LEVEL[line.level], kind.padEnd(6)),
+    styled(STYLE_OF_LEVEL[line.level], kind.padEnd(11)),
     '  ',
     styled('bold', about),
     first!,

@@ -37,7 +37,7 @@ const SECTIONS: Readonly<Record<string, readonly Command[]>> = {
   ],
   'Mend (each asks first; the dashboard must allow actions)': ACTIONS,
 }
-export const COMMANDS: readonly Command[] = Object.values(SECTIONS).flat()
+const COMMANDS: readonly Command[] = Object.values(SECTIONS).flat()
 
 const EXIT_OF_ERROR: Readonly<Record<InspectErrorCode, ExitCode>> = {
   'bad-request': EXIT.usage,
