@@ -217,6 +217,9 @@ importers:
       '@types/hashring':
         specifier: 3.2.5
         version: 3.2.5
+      '@types/pg':
+        specifier: 8.23.1
+        version: 8.23.1
       comlink:
         specifier: 4.4.2
         version: 4.4.2
@@ -238,6 +241,9 @@ importers:
       nact:
         specifier: 7.6.2
         version: 7.6.2
+      pg:
+        specifier: 8.23.1
+        version: 8.23.1
       piscina:
         specifier: 5.3.2
         version: 5.3.2

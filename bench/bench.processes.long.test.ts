@@ -15,43 +15,61 @@ import { local } from './subjects/local.ts'
 import { lock } from './subjects/lock.ts'
 import { QUICK, inFlight, oneAtATime, oneWay } from './harness/measure.ts'
 import { moving } from './subjects/moving.ts'
+import { persistent } from './subjects/persistent.ts'
 import { processes } from './subjects/processes.ts'
 import { transferTime, valuesPerSecond, shares, together } from './workloads/channels.ts'
+import { runsPerSecond, writesPerSecond } from './workloads/stored.ts'
 import { ring } from './subjects/ring.ts'
 import { savina } from './subjects/savina.ts'
+import { scale } from './subjects/scale.ts'
 import { spawn } from './subjects/spawn.ts'
 import { start } from './subjects/start.ts'
 import { median, quantile, ratio, spread } from './harness/statistics.ts'
 import { amount, table } from './harness/table.ts'
 import { threads } from './subjects/threads.ts'
+import { workflows } from './subjects/workflows.ts'
+import { isInstalled, isLargePeer } from './peers/on-demand.ts'
 
 const MAIN = fileURLToPath(new URL('./main.ts', import.meta.url))
 const run = promisify(execFile)
 
 describe.concurrent('each subject, with tiny counts', () => {
-  test.for([threads, local, spawn, start, channels, moving, balance, processes, http, events, ring, lock, savina])(
-    '$name',
-    { timeout: 120_000 },
-    async (subject, { expect }) => {
-      const { stdout, stderr } = await run(process.execPath, [MAIN, subject.name, '--json', '--quick'])
-      expect(stderr).toBe('')
-      const report = JSON.parse(stdout) as Report
-      expect(Object.keys(report)).toEqual(['subject', 'rows'])
-      expect(report.subject).toBe(subject.name)
-      for (const row of report.rows) {
-        expect(Object.keys(row)).toEqual(['work', 'name', 'unit', 'median', 'spread', 'ratio'])
-        expect(row.median).toSatisfy(Number.isFinite)
-        expect(row.spread).toSatisfy(Number.isFinite)
-      }
-      const ours = report.rows.filter(row => row.name === OURS)
-      expect(new Set(ours.map(row => row.ratio))).toEqual(new Set([1]))
-      for (const work of kindsOf(subject).works) {
-        const names = namesFor(report.rows, work.figures[0]!.work)
-        expect(names, work.id).toEqual(work.contenders)
-        for (const figure of work.figures) expect(namesFor(report.rows, figure.work), figure.work).toContain(OURS)
-      }
-    },
-  )
+  test.for([
+    threads,
+    local,
+    spawn,
+    start,
+    channels,
+    moving,
+    balance,
+    processes,
+    http,
+    events,
+    ring,
+    lock,
+    savina,
+    persistent,
+    workflows,
+    scale,
+  ])('$name', { timeout: 120_000 }, async (subject, { expect }) => {
+    const { stdout, stderr } = await run(process.execPath, [MAIN, subject.name, '--json', '--quick'])
+    expect(stderr).toBe('')
+    const report = JSON.parse(stdout) as Report
+    expect(Object.keys(report)).toEqual(['subject', 'rows'])
+    expect(report.subject).toBe(subject.name)
+    for (const row of report.rows) {
+      expect(Object.keys(row)).toEqual(['work', 'name', 'unit', 'median', 'spread', 'ratio'])
+      expect(row.median).toSatisfy(Number.isFinite)
+      expect(row.spread).toSatisfy(Number.isFinite)
+    }
+    const ours = report.rows.filter(row => row.name === OURS)
+    expect(new Set(ours.map(row => row.ratio))).toEqual(new Set([1]))
+    for (const work of kindsOf(subject).works) {
+      const names = namesFor(report.rows, work.figures[0]!.work)
+      expect(names, work.id).toEqual(work.contenders.filter(name => !isLargePeer(name) || isInstalled(name)))
+      for (const figure of work.figures) expect(namesFor(report.rows, figure.work), figure.work).toContain(OURS)
+    }
+  })
 })
 
 test('no two figures of a subject have one name, as they would stand in one block of the table', () => {
@@ -67,6 +85,9 @@ test('no two figures of a subject have one name, as they would stand in one bloc
     ring,
     lock,
     savina,
+    persistent,
+    workflows,
+    scale,
   ]) {
     const names = works.flatMap(({ figures }) => figures.map(({ work }) => work))
     const twice = names.filter((one, n) => names.indexOf(one) < n)
@@ -94,6 +115,10 @@ describe('what did not happen is not counted', () => {
     await expect(valuesPerSecond(QUICK, pass)).rejects.toThrow(
       /sent 256 values with the sum 32640, but received \d with the sum \d/,
     )
+  })
+  test('a counter that gives one number twice, or a run that skips a step', async () => {
+    await expect(writesPerSecond(QUICK, async () => 1)).rejects.toThrow('the replies of key-0 are not 1 to')
+    await expect(runsPerSecond(QUICK, async () => 6)).rejects.toThrow('a run has returned 6')
   })
   test('bytes that were copied, or are others', async () => {
     await expect(transferTime(QUICK, async bytes => bytes[0]! + bytes.at(-1)!)).rejects.toThrow('the bytes were copied')

@@ -19,13 +19,16 @@ import { lock } from './subjects/lock.ts'
 import { FULL, QUICK } from './harness/measure.ts'
 import { moving } from './subjects/moving.ts'
 import { paxos } from './subjects/paxos.ts'
+import { persistent } from './subjects/persistent.ts'
 import { processes } from './subjects/processes.ts'
 import { ring } from './subjects/ring.ts'
 import { savina } from './subjects/savina.ts'
+import { scale } from './subjects/scale.ts'
 import { spawn } from './subjects/spawn.ts'
 import { start } from './subjects/start.ts'
 import { table } from './harness/table.ts'
 import { threads } from './subjects/threads.ts'
+import { workflows } from './subjects/workflows.ts'
 
 const subjects: Readonly<Record<string, Subject>> = {
   threads,
@@ -41,6 +44,9 @@ const subjects: Readonly<Record<string, Subject>> = {
   ring,
   paxos,
   lock,
+  persistent,
+  workflows,
+  scale,
   savina,
 }
 

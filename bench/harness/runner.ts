@@ -56,6 +56,18 @@ export interface Subject {
   readonly notes?: readonly string[]
   /** By contender: what its rows give and do not, in a few words. */
   readonly gives?: Readonly<Record<string, string>>
+  /** Runs before the first trial. It starts or installs what the trials of these works share. */
+  readonly prepare?: (works: readonly Work[], plan: Plan) => Promise<Prepared>
+}
+
+/** What the trials of a subject share, such as a database server. */
+export interface Prepared {
+  /** Environment variables that tell each trial where to find it. */
+  readonly env: Readonly<Record<string, string>>
+  /** The works without the contenders that this machine cannot run. `notes` says why. */
+  readonly works: readonly Work[]
+  readonly notes: readonly string[]
+  close(): void
 }
 
 export interface Row {
@@ -119,6 +131,18 @@ export function kindsOf(subject: Subject): Subject {
 }
 
 export async function runSubject(subject: Subject, options: RunOptions): Promise<Report> {
+  if (subject.prepare === undefined || subject.works.length === 0) return await runRounds(subject, options, {})
+  options.progress?.(`${subject.name}: preparing`)
+  const prepared = await subject.prepare(subject.works, options.plan)
+  try {
+    const notes = [...(subject.notes ?? []), ...prepared.notes]
+    return await runRounds({ ...subject, works: prepared.works, notes }, options, prepared.env)
+  } finally {
+    prepared.close()
+  }
+}
+
+async function runRounds(subject: Subject, options: RunOptions, env: Prepared['env']): Promise<Report> {
   const results = new Results()
   const failures = new Map<string, string[]>()
   for (let round = 0; round < options.rounds; round++) {
@@ -127,7 +151,7 @@ export async function runSubject(subject: Subject, options: RunOptions): Promise
       for (const name of turned(work.contenders, round)) {
         if (results.failed(work.id, name)) continue
         options.progress?.(`${subject.name}: round ${round + 1} of ${options.rounds}, ${work.id}, ${name}`)
-        const outcome = await runTrial(work, name, options.plan)
+        const outcome = await runTrial(work, name, options.plan, env)
         results.add(work.id, name, outcome)
         if (outcome instanceof Error) tally(failures, `${name}: ${outcome.message}`, work.id)
       }
@@ -240,11 +264,12 @@ function turned<T>(list: readonly T[], by: number): T[] {
 }
 
 /** One trial in a fresh process: its figures, or why there are none. */
-function runTrial(work: Work, name: string, plan: Plan): Promise<Figures | Error> {
+function runTrial(work: Work, name: string, plan: Plan, env: Prepared['env']): Promise<Figures | Error> {
   return new Promise(resolve => {
     const child = fork(TRIAL, [work.id, name, JSON.stringify(plan)], {
       execArgv: [...(work.isBuilt ? BUILT : []), ...(work.nodeFlags ?? [])],
       stdio: ['ignore', 'ignore', 'pipe', 'ipc'],
+      env: { ...process.env, ...env },
     })
     const said: string[] = []
     let figures: Figures | undefined

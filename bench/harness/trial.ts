@@ -100,12 +100,32 @@ const savinaContenders: typeof contenders = {
   'JSON lines': async () => (await import('../peers/orders-by-hand.ts')).jsonLines,
 }
 
+/** The subjects whose actors are in a store: `persistent`, `workflows` and `scale`. */
+const storedContenders: typeof contenders = {
+  troupe: async () => (await import('../peers/troupe-stored.ts')).onPostgres,
+  'troupe, SQLite': async () => (await import('../peers/troupe-stored.ts')).onSqlite,
+  'plain SQL': async () => (await import('../peers/plain-sql.ts')).trials,
+  DBOS: async () => (await import('../peers/dbos.ts')).trials,
+  Restate: async () => (await import('../peers/restate.ts')).trials,
+}
+
+const scaleContenders: typeof contenders = {
+  troupe: async () => (await import('../peers/troupe-scale.ts')).trialsOf('full'),
+  'troupe, a tenth': async () => (await import('../peers/troupe-scale.ts')).trialsOf('tenth'),
+}
+
+function contendersOf(work: string): typeof contenders {
+  if (work.startsWith('savina-')) return savinaContenders
+  if (work.startsWith('scale-')) return scaleContenders
+  return /^(persistent|workflows)-/.test(work) ? storedContenders : contenders
+}
+
 // As a program that cares for its start would: this repository runs TypeScript, which is otherwise stripped anew each
 // time.
 enableCompileCache()
 
 const [work = '', name = '', plan] = process.argv.slice(2)
-const trial = (await (work.startsWith('savina-') ? savinaContenders : contenders)[name]?.(work))?.[work]
+const trial = (await contendersOf(work)[name]?.(work))?.[work]
 if (!trial) throw new Error(`${name} has no trial ${work}`)
 const figures = await trial(plan === undefined ? FULL : (JSON.parse(plan) as Plan))
 if (process.send) process.send(figures, () => process.exit(0))

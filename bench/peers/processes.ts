@@ -42,6 +42,17 @@ export async function start(file: string, ...args: string[]): Promise<ChildProce
   return child
 }
 
+/** Starts a server on the same packages as this process, built or not. Resolves with its first message, its port. */
+export async function startServer(file: string, ...args: string[]): Promise<number> {
+  const child = fork(new URL(file, import.meta.url), args, {
+    stdio: ['ignore', 'ignore', 'inherit', 'ipc'],
+    detached: true,
+  })
+  return await new Promise((resolve, reject) => {
+    child.once('message', resolve).once('exit', () => reject(new Error(`${file} has ended before it listened`)))
+  })
+}
+
 /** One that nobody listens at, just now. */
 export async function freePort(): Promise<number> {
   const server = createServer().listen(0, '127.0.0.1')

@@ -6,7 +6,7 @@
 // of a pipe that only that process holds.
 
 import { spawn } from 'node:child_process'
-import { accessSync, constants, mkdtempSync, statSync } from 'node:fs'
+import { accessSync, chownSync, constants, mkdtempSync, statSync } from 'node:fs'
 import { connect } from 'node:net'
 import { tmpdir } from 'node:os'
 import { delimiter, join } from 'node:path'
@@ -29,22 +29,44 @@ export function findProgram(name: string): string | undefined {
 }
 
 /**
- * The first argument is the folder to delete, the rest what to run. In a session of its own, so that Ctrl-C reaches
- * nobody but us.
+ * The arguments are the folder to delete, the signal that ends the server, and what to run. In a session of its own, so
+ * that Ctrl-C reaches nobody but us.
  */
-const UNTIL_WE_END = 'folder=$1; shift; "$@" & read -r _; kill -9 $!; wait $!; rm -rf "$folder"'
+const UNTIL_WE_END = 'folder=$1; signal=$2; shift 2; "$@" & read -r _; kill -s "$signal" $!; wait $!; rm -rf "$folder"'
 
-/** Runs a program, whose arguments may name a folder of its own, until this process ends. */
+export interface ServeOptions {
+  /** Replaces the environment. */
+  readonly env?: Readonly<Record<string, string>>
+  /** The user who owns the folder and runs the server. */
+  readonly user?: { readonly uid: number; readonly gid: number } | undefined
+  /** The signal that ends the server. */
+  readonly signal?: 'KILL' | 'TERM'
+}
+
+/** Runs a program of the PATH, whose arguments may name a folder of its own, until this process ends. */
 export function serve(name: string, args: (folder: string) => readonly string[]): void {
   const file = findProgram(name)
   if (file === undefined) throw new Error(`${name} is not on the PATH`)
+  serveFile(file, args)
+}
+
+/** Like `serve`, for a program with a known path. Returns a function that ends it earlier. */
+export function serveFile(
+  file: string,
+  args: (folder: string) => readonly string[],
+  { env, user, signal = 'KILL' }: ServeOptions = {},
+): () => void {
   const folder = mkdtempSync(join(tmpdir(), 'troupe-bench-'))
-  const shell = spawn('/bin/sh', ['-c', UNTIL_WE_END, 'sh', folder, file, ...args(folder)], {
+  if (user) chownSync(folder, user.uid, user.gid)
+  const shell = spawn('/bin/sh', ['-c', UNTIL_WE_END, 'sh', folder, signal, file, ...args(folder)], {
+    ...user,
+    env,
     stdio: ['pipe', 'ignore', 'ignore'],
     detached: true,
     cwd: folder,
   })
   shell.unref()
+  return () => void shell.stdin.end()
 }
 
 /** Resolves when somebody listens there. */

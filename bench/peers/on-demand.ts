@@ -1,0 +1,49 @@
+// Peers that are too large for the workspace's installation. The first run that needs one installs it with npm.
+//
+// Invariants:
+// - Versions are pinned, and each set of versions has its own folder. A folder exists only when it is complete.
+// - No install script runs. That of Restate's server would report the installation.
+
+import { execFile } from 'node:child_process'
+import { existsSync, mkdirSync, mkdtempSync, renameSync, rmSync, writeFileSync } from 'node:fs'
+import { createRequire } from 'node:module'
+import { join } from 'node:path'
+import { promisify } from 'node:util'
+
+/** The package with the server's binary, which `@restatedev/restate-server` only wraps. */
+export const RESTATE_SERVER = `@restatedev/restate-server-${process.platform}-${process.arch}`
+
+const PACKAGES = {
+  DBOS: { '@dbos-inc/dbos-sdk': '5.3.0' },
+  Restate: { '@restatedev/restate-sdk': '1.17.2', [RESTATE_SERVER]: '1.8.1' },
+}
+export type LargePeer = keyof typeof PACKAGES
+export const isLargePeer = (name: string): name is LargePeer => Object.hasOwn(PACKAGES, name)
+
+const CACHE = join(import.meta.dirname, '../../node_modules/.cache/bench-peers')
+const INSTALL_TIMEOUT_MS = 300_000
+
+const folderOf = (peer: LargePeer): string => join(CACHE, [peer, ...Object.values(PACKAGES[peer])].join('-'))
+export const isInstalled = (peer: LargePeer): boolean => existsSync(folderOf(peer))
+
+/** Installs the peer unless it is there. Rejects with npm's first line of error. */
+export async function install(peer: LargePeer): Promise<void> {
+  if (isInstalled(peer)) return
+  mkdirSync(CACHE, { recursive: true })
+  const folder = mkdtempSync(join(CACHE, 'installing-'))
+  try {
+    writeFileSync(join(folder, 'package.json'), JSON.stringify({ private: true, dependencies: PACKAGES[peer] }))
+    const args = ['install', '--ignore-scripts', '--no-audit', '--no-fund', '--loglevel=error']
+    await promisify(execFile)('npm', args, { cwd: folder, timeout: INSTALL_TIMEOUT_MS })
+    // another run may have finished first
+    if (!isInstalled(peer)) renameSync(folder, folderOf(peer))
+  } catch (error) {
+    const { stderr, message } = error as Error & { stderr?: string }
+    throw new Error((stderr || message).split('\n')[0], { cause: error })
+  } finally {
+    rmSync(folder, { recursive: true, force: true })
+  }
+}
+
+/** A `require` that finds the packages of an installed peer. */
+export const requireOf = (peer: LargePeer): NodeJS.Require => createRequire(join(folderOf(peer), 'package.json'))

@@ -1,0 +1,36 @@
+// Ours in the subjects "persistent" and "workflows", with the default threads and the default settings of each store.
+//
+// By refs, the callers are on the main thread of the node. Over HTTP, the node is a process of its own
+// (troupe-stored.server.ts). Each trial has an empty store.
+
+import { join } from 'node:path'
+import { createSystem } from '@troupe/actors'
+import { persistent, postgres, sqlite, type StoreDescription } from '@troupe/actors/persistent'
+import { sharded } from '@troupe/ring'
+import type { Trials } from '../harness/measure.ts'
+import { overHttp, runsPerSecond, STEPS, writesPerSecond } from '../workloads/stored.ts'
+import { postgresUrl } from './postgres.ts'
+import { folder, startServer } from './processes.ts'
+import { counter, steps } from './troupe-stored.actors.ts'
+
+function trialsOn(emptyStore: () => Promise<StoreDescription>): Trials {
+  const serve = async (): ReturnType<typeof overHttp> =>
+    await overHttp(await startServer('./troupe-stored.server.ts', JSON.stringify(await emptyStore())))
+  return {
+    async 'persistent-refs'(plan) {
+      const system = await createSystem({ store: await emptyStore() })
+      const counters = await system.spawn(sharded(persistent(counter)))
+      return await writesPerSecond(plan, key => counters.at(key).ask.add(1))
+    },
+    async 'workflows-refs'(plan) {
+      const system = await createSystem({ store: await emptyStore() })
+      const runs = await system.spawn(sharded(steps))
+      return await runsPerSecond(plan, id => runs.at(id).ask.run(STEPS))
+    },
+    'persistent-http': async plan => await writesPerSecond(plan, (await serve()).add),
+    'workflows-http': async plan => await runsPerSecond(plan, (await serve()).run),
+  }
+}
+
+export const onPostgres = trialsOn(async () => postgres(await postgresUrl(), { schema: `troupe_${process.pid}` }))
+export const onSqlite = trialsOn(async () => sqlite(join(folder(), 'store.sqlite')))

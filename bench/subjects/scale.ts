@@ -1,0 +1,70 @@
+// Subject "scale": what a node costs on a large store, beside the same node on a store with a tenth of the content.
+//
+// A ratio near 1 says that keys, reminders and runs at rest cost the node nothing. The memory of PostgreSQL's own
+// processes is not counted.
+
+import { join } from 'node:path'
+import { type Plan, scaled } from '../harness/measure.ts'
+import { type Goal, OURS, type Prepared, type Subject, type Work } from '../harness/runner.ts'
+import { findPostgres, startPostgres } from '../peers/postgres.ts'
+import { folder } from '../peers/processes.ts'
+import { type Content, FILLED_STORES, type FilledStore } from '../workloads/scale.ts'
+import { NO_POSTGRES } from './stores.ts'
+
+const TENTH = 'troupe, a tenth'
+const COUNTS = { keys: 1_000_000, runs: 100_000 }
+const WHAT = { keys: 'a million keys with reminders', runs: '100,000 sleeping runs' }
+
+function workOf(content: Content, store: 'PostgreSQL' | 'SQLite'): Work {
+  const what = `${WHAT[content]}, ${store}`
+  const flat = (atLeast: number): Goal[] => [{ kind: 'ratio', against: TENTH, atLeast }]
+  return {
+    id: `scale-${content}-${store.toLowerCase()}`,
+    isBuilt: true,
+    rounds: 3,
+    contenders: [OURS, TENTH],
+    figures: [
+      { key: 'ms', work: `${what}: to the first reply`, unit: 'ms', better: 'less', goals: flat(0.8) },
+      { key: 'memory', work: `${what}: resident memory`, unit: 'MB', better: 'less', goals: flat(0.95) },
+      { key: 'cpu', work: `${what}: CPU at rest`, unit: 'ms/s', better: 'less' },
+    ],
+  }
+}
+
+async function prepare(chosen: readonly Work[], plan: Plan): Promise<Prepared> {
+  // imported here, as no other subject needs Troupe in the process that starts the trials
+  const { postgres, sqlite } = await import('@troupe/actors/persistent')
+  const { fill } = await import('../peers/troupe-scale.ts')
+  const needsServer = ({ id }: Work): boolean => id.endsWith('postgresql')
+  const programs = chosen.some(needsServer) ? findPostgres() : undefined
+  const server = programs === undefined ? undefined : await startPostgres(programs)
+  const works = chosen.filter(work => server !== undefined || !needsServer(work))
+  const stores: FilledStore[] = []
+  for (const work of works) {
+    const content = work.id.split('-')[1] as Content
+    for (const size of work.contenders.map(name => (name === OURS ? 'full' : 'tenth'))) {
+      const name = `${content}_${size}`
+      const store = needsServer(work) ? postgres(server!.url, { schema: name }) : sqlite(join(folder(), name))
+      stores.push({
+        work: work.id,
+        size,
+        store,
+        content,
+        count: scaled(plan, COUNTS[content] / (size === 'full' ? 1 : 10)),
+      })
+    }
+  }
+  for (const store of stores) await fill(store)
+  return {
+    env: { [FILLED_STORES]: JSON.stringify(stores) },
+    works,
+    notes: works.length < chosen.length ? [`${NO_POSTGRES}: its rows are left out`] : [],
+    close: () => server?.stop(),
+  }
+}
+
+export const scale: Subject = {
+  name: 'scale',
+  prepare,
+  works: (['keys', 'runs'] as const).flatMap(content => [workOf(content, 'PostgreSQL'), workOf(content, 'SQLite')]),
+}
