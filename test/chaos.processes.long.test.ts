@@ -7,6 +7,7 @@ import { join } from 'node:path'
 import { promisify } from 'node:util'
 import { readHistory } from '@troupe/actors/testing'
 import { describe, expect, test } from 'vitest'
+import { hasPgBouncer } from '../packages/actors/test/fixtures/postgres-server.ts'
 
 const MAIN = new URL('chaos/main.ts', import.meta.url).pathname
 
@@ -106,6 +107,29 @@ describe('pnpm chaos', { timeout: 60_000 }, () => {
     const { counts, violations } = (await reported(...args)).report
     expect({ violations, faults: Object.keys(counts.faults).toSorted() }).toEqual({ violations: [], faults: ['clock', 'pause'] }) // prettier-ignore
   })
+  describe.skipIf(!hasPgBouncer)('persistent', { timeout: 300_000 }, () => {
+    const briefly = ['persistent', '--seconds', '1', '--seed', '1']
+    test.for(['postgres', 'pgbouncer', 'sqlite'])(
+      'on %s, an old owner is fenced and the books are right',
+      async store => {
+        const { code, report, stderr } = await reported(...briefly, '--store', store, '--only', 'late,late')
+        expect({ violations: report.violations, code }, stderr).toEqual({ violations: [], code: 0 })
+        expect(Math.min(report.counts.transfers, report.counts.runs, report.counts['fenced batches'])).toBeGreaterThan(
+          0,
+        )
+      },
+    )
+    test.for([
+      ['postgres', 'fence', 'late'],
+      ['pgbouncer', 'fence', 'late'],
+      ['sqlite', 'fence', 'late,late'],
+      ['postgres', 'repeats', 'answers'],
+    ] as const)('on %s, it fails without the %s', async ([store, protection, only]) => {
+      const { code, report } = await reported(...briefly, '--store', store, '--without', protection, '--only', only)
+      expect(code).toBe(1)
+      expect(report.violations).toContainEqual(expect.stringMatching(/^(doubled|overwritten): /))
+    })
+  })
   test('Ctrl-C ends it early, and it says what it has counted', async () => {
     const child = spawn(process.execPath, [MAIN, 'moving', '--seconds', '60', '--seed', '1'])
     let text = ''
@@ -126,6 +150,8 @@ describe('pnpm chaos', { timeout: 60_000 }, () => {
     [['moving', '--seed', '1.5'], /--seed 1.5/],
     [['lock', '--clients', '0'], /--clients 0/],
     [['all', '--only', 'kill,rain'], /no fault 'rain'/],
+    [['persistent', '--store', 'sqlite', '--only', 'crash'], /no fault 'crash'/],
+    [['persistent', '--without', 'luck'], /--without luck/],
   ])('%j makes no sense', async (args, message) => {
     const { code, stderr } = await chaos(...args)
     expect({ code, stderr }).toEqual({ code: 2, stderr: expect.stringMatching(message) })

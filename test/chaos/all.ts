@@ -71,7 +71,7 @@ class All extends Run {
   constructor(options: Options) {
     super(options)
     this.#options = options
-    this.#plan = planOf(generator(options.seed), options.seconds * 1_000, options.only)
+    this.#plan = planOf(generator(options.seed), options.seconds * 1_000, options.only as Fault[])
   }
   #role(name: string, life: number): Told | undefined {
     return CLIENTS.includes(name) ? this.#told(life, 1) : undefined
@@ -182,7 +182,7 @@ class All extends Run {
   }
 
   async settle(): Promise<void> {
-    await sleep(Math.max(...this.#options.only.map(fault => KINDS[fault].ms[1]))) // the last faults are over then
+    await sleep(Math.max(...this.#options.only.map(fault => KINDS[fault as Fault].ms[1]))) // the last faults are over then
     await becomes(this.#clients.registers, isWhole(REPLICAS.length), this.violations)
     const late = sleep(SOON, 'late', { ref: false })
     const own = this.#clients.finish()

@@ -12,7 +12,10 @@ import { moving } from './moving.ts'
 import { leaving, nodes } from './nodes.ts'
 import { overload } from './overload.ts'
 import { paxos, volatile } from './paxos.ts'
-import { type Fault, KINDS } from './plan.ts'
+import { faultsOn, FAULTS } from './persistent/faults.ts'
+import { persistent } from './persistent/run.ts'
+import { type Protection, PROTECTIONS, STORES, type StoreName } from './persistent/store.ts'
+import { KINDS } from './plan.ts'
 import { rolling } from './rolling.ts'
 
 /** `signal`: it is to end early. */
@@ -20,8 +23,8 @@ export interface Options {
   readonly seconds: number
   readonly seed: number
   readonly signal: AbortSignal
-  /** Of `all`: which faults. */
-  readonly only: readonly Fault[]
+  /** Of `all` and `persistent`: which faults. */
+  readonly only: readonly string[]
   /**
    * Of `all`, `lock`, `paxos` and `available`: how many, and where to write what they have seen. Of `rolling`: how many
    * nodes.
@@ -30,6 +33,9 @@ export interface Options {
   readonly history: string | undefined
   /** Of `lock`: how its server is hosted. */
   readonly host: HostingName
+  /** Of `persistent`: the store, and the protection that the run takes out of it. */
+  readonly store: StoreName
+  readonly without: Protection | undefined
 }
 const subjects: Readonly<Record<string, (options: Options) => Promise<Outcome>>> = {
   moving,
@@ -43,6 +49,7 @@ const subjects: Readonly<Record<string, (options: Options) => Promise<Outcome>>>
   all,
   available: outagesOfCopies,
   rolling,
+  persistent,
 }
 
 /** What was counted, what else there is to say, and each thing that must not be. */
@@ -52,23 +59,31 @@ export interface Outcome {
   readonly violations: readonly string[]
 }
 
+const listed = (faults: Readonly<Record<string, { readonly does: string }>>): string =>
+  Object.entries(faults)
+    .map(([name, { does }]) => `  ${name.padEnd(14)} ${does}`)
+    .join('\n')
+
 const USAGE = `pnpm chaos SUBJECT [--seconds N] [--seed S] [--json]
 
 subjects: ${Object.keys(subjects).join(', ')}
 
   --seconds N    how long it runs (60)
   --seed S       decides what happens when (a random one, which is printed)
-  --only FAULTS  for all: only these faults, separated by commas
-  --clients N    for lock, paxos, leaders and all: how many clients at a time (100, 10, 4, 12);
+  --only FAULTS  for all and persistent: only these faults, separated by commas
+  --clients N    for lock, paxos, leaders, all and persistent: how many clients at a time (100, 10, 4, 12, 12);
                  for rolling: how many nodes (30), each of which is restarted once, however long that takes
   --history FILE for lock, paxos, all and available: write all operations to this file, one a line, for other checkers
   --host HOW     for lock: whether its server is one actor or replicated on three processes (${Object.keys(hostings).join(', ')}; plain)
+  --store STORE  for persistent: ${STORES.join(', ')} (postgres)
+  --without WHAT for persistent: take a protection out of the store, so that the run must fail (${PROTECTIONS.join(', ')})
   --json         print one object on standard output: { subject, seed, seconds, counts, notes, violations }
 
 faults of all:
-${Object.entries(KINDS)
-  .map(([name, { does }]) => `  ${name.padEnd(14)} ${does}`)
-  .join('\n')}
+${listed(KINDS)}
+
+faults of persistent, each of which happens at least once, however long that takes:
+${listed(FAULTS)}
 
 Ctrl-C ends the run early, and prints what was found. A second Ctrl-C ends it at once.`
 
@@ -87,6 +102,8 @@ function readCommand(): Command | string {
       history: { type: 'string' },
       only: { type: 'string' },
       host: { type: 'string', default: 'plain' },
+      store: { type: 'string', default: 'postgres' },
+      without: { type: 'string' },
       json: { type: 'boolean' },
       help: { type: 'boolean' },
     },
@@ -103,9 +120,16 @@ function readCommand(): Command | string {
     throw new Error(`--clients ${values.clients}: a whole number from 1 to 10,000`)
   const host = values.host as HostingName
   if (!Object.hasOwn(hostings, host)) throw new Error(`--host ${host}: one of ${Object.keys(hostings).join(', ')}`)
-  const only = (values.only?.split(',') ?? Object.keys(KINDS)) as Fault[]
-  for (const fault of only) if (!Object.hasOwn(KINDS, fault)) throw new Error(`--only ${values.only}: there is no fault '${fault}'`) // prettier-ignore
-  return { subject, seconds, seed, clients, only, host, history: values.history, json: values.json === true }
+  const [store, without] = [values.store as StoreName, values.without as Protection | undefined]
+  if (!STORES.includes(store)) throw new Error(`--store ${store}: one of ${STORES.join(', ')}`)
+  if (without !== undefined && !PROTECTIONS.includes(without))
+    throw new Error(`--without ${without}: one of ${PROTECTIONS.join(', ')}`)
+  if (without === 'repeats' && store === 'sqlite') throw new Error('--without repeats: SQLite loses no answers')
+  const faults = subject === 'persistent' ? faultsOn(store) : Object.keys(KINDS)
+  const only = values.only?.split(',') ?? faults
+  for (const fault of only) if (!faults.includes(fault)) throw new Error(`--only ${values.only}: there is no fault '${fault}'`) // prettier-ignore
+  const { history, json = false } = values
+  return { subject, seconds, seed, clients, only, host, store, without, history, json }
 }
 
 async function main(): Promise<void> {

@@ -10,13 +10,16 @@ export const tell = (news: News): void => void process.send?.(news, () => {})
 /** What replicas say of disks that are made to fail. A store has words of its own for one that is full. */
 const OF_DISKS = new RegExp(`${INJECTED}|the disk is full`)
 
+/** Options that replace those which the process was told, or a function that derives them from these and its role. */
+type Change = SystemOptions | ((options: SystemOptions, role: unknown) => SystemOptions)
+
 /** `role`: what it was told besides. */
-export async function member(change: SystemOptions = {}): Promise<{ system: System; role: unknown }> {
+export async function member(change: Change = {}): Promise<{ system: System; role: unknown }> {
   process.once('disconnect', () => process.exit())
   process.on('SIGINT', () => {}) // of a terminal, to all of them: the first process sees to it
   if (!process.connected) process.exit()
-  const [options, role] = process.argv.slice(2).map(text => JSON.parse(text) as unknown)
-  const system = await createSystem({ ...(options as SystemOptions), ...change })
+  const [options, role] = process.argv.slice(2).map(text => JSON.parse(text) as unknown) as [SystemOptions, unknown]
+  const system = await createSystem({ ...options, ...(typeof change === 'function' ? change(options, role) : change) })
   system.on(
     'expelled',
     ({ why }) => void process.send?.({ expelled: why } satisfies News, () => process.exit(EXPELLED)),

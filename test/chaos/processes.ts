@@ -12,6 +12,7 @@ import type { NodeOptions, SystemOptions } from '@troupe/actors'
 import { ACTORS, OTHERS } from '../build-once.ts'
 import type { Shown } from './available-actors.ts'
 import { type Injected, preload, WELL } from './injected.ts'
+import type { Response } from './persistent/requests.ts'
 
 /** A pause is shorter than the others wait for a node, a stop is longer. */
 export type Outage = 'kill' | 'pause' | 'stop' | 'leave'
@@ -36,6 +37,8 @@ export type News =
   | { readonly shown: Readonly<Record<string, Shown>> }
   /** Of `rolling`: an addition that was answered. */
   | { readonly added: readonly [key: string, id: string] }
+  /** Of `persistent`: the outcome of a client's call. */
+  | { readonly response: Response }
 /** Exit codes of those that the others have declared down, or that have left. */
 export const [EXPELLED, LEFT] = [3, 4]
 
@@ -47,6 +50,8 @@ const BUILT = [`--conditions=${ACTORS}`, `--conditions=${OTHERS}`]
 export class Processes {
   readonly counts = { started: 0, killed: 0, expelled: 0, left: 0 }
   readonly faults: string[] = []
+  /** More flags of Node.js, for the processes that start from now on. */
+  readonly flags: string[] = []
   readonly #folder = mkdtempSync(join(tmpdir(), 'troupe-chaos-'))
   readonly #all = new Map<string, ChildProcess>()
   /** Those that are members, and what has been done to them. */
@@ -97,7 +102,7 @@ export class Processes {
     const args = told.map(value => JSON.stringify(value))
     const injected = this.#injected.has(name) ? ['--import', preload(this.#orders(name))] : []
     const child = fork(join(import.meta.dirname, this.#entry), args, {
-      execArgv: [...process.execArgv, ...BUILT, ...injected],
+      execArgv: [...process.execArgv, ...BUILT, ...injected, ...this.flags],
       stdio: ['ignore', 'ignore', 'inherit', 'ipc'],
       env: { ...process.env, NODE_COMPILE_CACHE: COMPILED },
     })
@@ -145,8 +150,12 @@ export class Processes {
     if (how === 'kill') return child.kill('SIGKILL')
     if (how === 'leave') return child.send('leave')
     child.kill('SIGSTOP')
-    setTimeout(() => child.kill('SIGCONT'), ms)
+    if (ms !== Infinity) setTimeout(() => child.kill('SIGCONT'), ms)
     return true
+  }
+  /** Continues a node that was stopped for Infinity ms. */
+  resume(name: string): void {
+    this.#all.get(name)!.kill('SIGCONT')
   }
 
   /** Whatever its program understands. */

@@ -1,0 +1,55 @@
+// One node of `pnpm chaos persistent`. It hosts its share of the groups, and makes the calls that clients send it.
+//
+// It never repeats a call: the client does, at any node.
+import { persistent, type StoreDescription } from '@troupe/actors/persistent'
+import { sharded } from '@troupe/ring'
+import { member, tell } from '../member.ts'
+import { LEFT } from '../processes.ts'
+import { account, clock, order } from './actors.ts'
+import type { Call, Request } from './requests.ts'
+import { CLOCKS } from './verdict.ts'
+
+export interface Role {
+  readonly store: StoreDescription
+  readonly effects: string
+}
+
+const SHARDS = 12
+/** Short, so that keys also go to rest and wake while faults happen. */
+const IDLE_MS = 300
+
+const { system, role } = await member(({ node }, role) => ({
+  store: (role as Role).store,
+  // after all three were killed, none may found a cluster alone
+  node: { ...node!, expect: 2 },
+}))
+system.on('storeChanged', () => {}) // the first process causes these outages
+const { effects } = role as Role
+const [accounts, clocks, orders] = await Promise.all([
+  system.spawn(sharded(persistent(account), { shards: SHARDS, idle: IDLE_MS })),
+  system.spawn(sharded(persistent(clock), { shards: SHARDS })),
+  system.spawn(sharded(order, { shards: SHARDS })),
+])
+
+async function make(call: Call): Promise<unknown> {
+  if (call.kind === 'read') return await accounts.at(call.account).ask.entries()
+  if (call.kind === 'approve')
+    return await orders.at(call.id).with({ idempotencyKey: 'approval' }).ask.signal('approval', call.isApproved)
+  const { transfer } = call
+  const [from, to] = [accounts.at(transfer.from), accounts.at(transfer.to)]
+  if (call.kind === 'start') return await orders.at(transfer.id).ask.start({ transfer, from, to, effects })
+  const { ask } = from.with({ idempotencyKey: transfer.id })
+  if (call.kind === 'schedule') return await ask.schedule(transfer, to, call.inMs)
+  return await (transfer.amount % 4 === 0 ? ask.readAndTransfer(transfer, to) : ask.transfer(transfer, to))
+}
+
+process.on('message', (message: Request | 'leave') => {
+  if (message === 'leave') return void system.leave().then(() => process.exit(LEFT))
+  const { number, call } = message
+  make(call).then(
+    value => tell({ response: { number, value: value ?? null } }),
+    (error: Error & { code?: string }) => tell({ response: { number, error: error.code ?? String(error) } }),
+  )
+})
+for (const key of CLOCKS) clocks.at(key).tell.wind()
+tell('ready')
