@@ -11,6 +11,9 @@ importers:
       '@fastify/busboy':
         specifier: 3.2.7
         version: 3.2.7
+      croner:
+        specifier: 11.2.0
+        version: 11.2.0
       eventemitter3:
         specifier: 5.0.4
         version: 5.0.4
