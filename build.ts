@@ -125,8 +125,10 @@ async function build(folder: string): Promise<void> {
       plugins: [encoderAtOnce, ...(isDeclared ? [declarations(folder, entries)] : [])],
     })
   const dir = join(folder, `dist-${process.pid}`)
-  // for the one caller that has to require it: see create-system.ts
-  const begins = globSync('src/system/system.ts', { cwd: folder }).map(file => ['start-system', file] as const)
+  // for the callers that have to require them: see create-system.ts and probe-port.ts
+  const begins = globSync('src/{system/system,inspect/probe/probe}.ts', { cwd: folder }).map(
+    file => [`start-${basename(file, '.ts')}`, file] as const,
+  )
   const shared = await bundle([...entries, ...begins, ...threads.filter(([name]) => !ALONE.includes(name))])
   const made = [await shared.write({ ...output, dir })]
   for (const alone of threads.filter(([name]) => ALONE.includes(name)))

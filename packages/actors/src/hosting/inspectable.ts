@@ -25,6 +25,8 @@ export interface InspectedActor<State, Options = undefined> {
 
 /** What a behavior contributes to inspection. It defines the hooks that apply to it. */
 export interface Inspection<State, Options = undefined> {
+  /** Returns the value to show as the actor's state, if that hides its content in private fields. */
+  readonly state?: (state: State) => unknown
   /** Returns the actor that a replica drives, whose state is then shown in place of the replica's. */
   inside?(state: State): RecordedActor | undefined
   replica?(actor: InspectedActor<State, Options>): InspectedReplica | undefined
@@ -36,7 +38,7 @@ export interface Inspection<State, Options = undefined> {
   keyRef?(actor: InspectedActor<State, Options>, key: string): Promise<AnyRef>
   /** Counts the locks with `search` in their names, and lists the `limit` ones with the most waiters. */
   locks?(actor: InspectedActor<State, Options>, search: string, limit: number): InspectedLocks
-  /** Reports the readers of durable events that an actor feeds, and its connection to NATS. */
+  /** Reports the readers of durable events that an actor feeds. */
   readers?(actor: InspectedActor<State, Options>): Promise<readonly InspectedReader[]>
   /** Takes a lock from the holder with `token`, or from all holders. Resolves with how many have lost it. */
   breakLock?(actor: InspectedActor<State, Options>, lock: string, token: bigint | undefined): Promise<number>
@@ -100,8 +102,13 @@ export function inspectionOf(behavior: string): AnyInspection | undefined {
   return inspections.get(behavior) ?? (open < 0 ? undefined : inspections.get(behavior.slice(0, open)))
 }
 
-/** Writes a backup of all `dataDir`s into a new folder. `omitted` says what it lacks. */
-type BackUp = (by: Sends, folder: string) => Promise<{ readonly omitted?: readonly { path: string; why: string }[] }>
+/** What a backup lacks: paths with the reasons, and the nodes that did not pause their tells for it. */
+export interface BackupResult {
+  readonly omitted?: readonly { readonly path: string; readonly why: string }[]
+  readonly unpaused?: readonly string[]
+}
+/** Writes a backup of all `dataDir`s into a new folder. */
+type BackUp = (by: Sends, folder: string) => Promise<BackupResult>
 let backUp: BackUp | undefined
 /** Declares the function that the action `backup` calls for the data of replicated actors. Call it at module level. */
 export function backsUpWith(write: BackUp): void {

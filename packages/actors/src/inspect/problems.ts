@@ -60,7 +60,7 @@ export function problemsOf({
   const all = [
     ...nodes.nodes.flatMap(node => [...ofNode(node, nodes)]),
     ...groups.flatMap(group => ofGroup(group) ?? []),
-    ...distinct.flatMap(actor => [...ofActor(actor, behaviors)]),
+    ...distinct.flatMap(actor => [...ofActor(actor, distinct, behaviors)]),
     ...locks.flatMap(lock => ofLock(lock) ?? []),
     ...stuckRuns.map(({ group, key }) =>
       error('stuck-run', `The run ${shown(`${group}/${key}`)} is stuck`, { kind: 'run', group, key }),
@@ -68,7 +68,12 @@ export function problemsOf({
     ...failing.map(ofMessage),
     ...readers.flatMap(reader => ofReader(reader) ?? []),
   ]
-  const listed = [...Map.groupBy(all, ({ kind }) => kind).values()].flatMap(some => some.slice(0, MAX_PROBLEMS_OF_KIND))
+  const once = new Map(
+    all.toReversed().map(one => [JSON.stringify([one.kind, one.subject, one.kind === 'link-down' && one.text]), one]),
+  )
+  const listed = [...Map.groupBy([...once.values()].toReversed(), ({ kind }) => kind).values()].flatMap(some =>
+    some.slice(0, MAX_PROBLEMS_OF_KIND),
+  )
   return listed.toSorted((a, b) => Number(b.severity === 'error') - Number(a.severity === 'error'))
 }
 
@@ -111,18 +116,17 @@ function ofGroup({ group, leader, replicas }: GroupRow): Problem | undefined {
   return lagging && warning('sick-group', `${name} is ${lagging.lag} entries behind on ${lagging.node}`, subject)
 }
 
-function* ofActor(actor: ActorRow, behaviors: readonly BehaviorRow[]): Iterable<Problem> {
+function* ofActor(actor: ActorRow, actors: readonly ActorRow[], behaviors: readonly BehaviorRow[]): Iterable<Problem> {
   const { target, callsPerSecond, busy, queued, capacity, turn } = actor
   const [name, subject] = [shown(actor.label), { kind: 'actor', target } as const]
   const all = behaviors.find(({ behavior }) => behavior === actor.behavior)
-  const share = all === undefined ? 0 : Math.min(1, callsPerSecond / all.callsPerSecond)
+  // Each replica has a part of its behavior's calls.
+  const copies = actors.filter(({ label }) => label === actor.label)
+  const ofKey = copies.reduce((sum, one) => sum + one.callsPerSecond, 0)
+  const share = all === undefined ? 0 : Math.min(1, ofKey / all.callsPerSecond)
+  const isOneOfMany = all !== undefined && all.actors >= HOT_KEY.actors * copies.length && isKey(actor)
   const rate = `${Math.round(callsPerSecond)} calls a second`
-  if (
-    callsPerSecond >= HOT_KEY.callsPerSecond &&
-    share >= HOT_KEY.share &&
-    all!.actors >= HOT_KEY.actors &&
-    'key' in target
-  )
+  if (callsPerSecond >= HOT_KEY.callsPerSecond && share >= HOT_KEY.share && isOneOfMany)
     yield warning(
       'hot-actor',
       `${name} is hot: it gets ${rate}, ${percent(share)} of all calls of ${actor.behavior}`,
@@ -175,6 +179,9 @@ const warning = (kind: ProblemKind, text: string, subject: Subject): Problem => 
   text,
   subject,
 })
+/** The key of a replicated actor is part of its group's name. */
+const isKey = ({ target, label }: ActorRow): boolean =>
+  'key' in target || (target.actor === label && label.includes('/'))
 const shown = (text: string): string => clip(text, 200)
 const seconds = (ms: number): string => `${(ms / 1_000).toFixed(ms < 10_000 ? 1 : 0)} s`
 const percent = (share: number): string => `${Math.round(share * 100)} %`

@@ -439,7 +439,7 @@ export interface ReaderRow {
   readonly reader: string
   readonly event: string
   readonly node: string
-  /** How many events it has not handled yet, or null if that is not known. */
+  /** How many messages it has not handled yet, or null if that is not known. A message has the events of one turn. */
   readonly lag: number | null
   readonly error: string | null
 }

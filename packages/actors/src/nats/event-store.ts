@@ -17,6 +17,7 @@ import { keyed } from '../hosting/hosted.ts'
 import { receiver, type Sends } from '../hosting/host.ts'
 import { seal, unseal } from '../hosting/recorded.ts'
 import { sites } from '../hosting/routing.ts'
+import { inspectable, type InspectedReader } from '../hosting/inspectable.ts'
 import { routesOwnKeys } from '../hosting/served-key.ts'
 import { Feeder, handlerOf, type EventReferenceWire, type FeedRequestWire } from './feeder.ts'
 import type { NatsSettings } from './options.ts'
@@ -125,7 +126,7 @@ class ThreadEventStore {
     if (request.by !== undefined) this.#ctx.watch(request.reader, 'ended', request.reader.id)
     const log = (text: string): void => this.#ctx.log.warn(`event '${event}': ${text}`)
     const names = [this.#streamFor(event, request.from), streamOf(this.#cluster, event, true)] as const
-    const feeder = new Feeder(request, names, this.open, value => seal(this.#ctx, value).bytes, log)
+    const feeder = new Feeder(event, request, names, this.open, value => seal(this.#ctx, value).bytes, log)
     this.#feeders.set(key, feeder)
     void feeder.run().then(() => {
       if (this.#feeders.get(key) === feeder) this.#feeders.delete(key)
@@ -135,6 +136,11 @@ class ThreadEventStore {
     if (from === undefined) return streamOf(this.#cluster, event)
     const { domains = {} } = this.#settings
     return streamAt(from, event, Object.hasOwn(domains, from) ? domains[from] : undefined)
+  }
+
+  /** Reports the readers that this thread feeds, for operators. */
+  readers(): Promise<InspectedReader[]> {
+    return Promise.all(Array.from(this.#feeders.values(), feeder => feeder.report()))
   }
 
   /** Stops delivering events to the subscribing actor `id`, which has terminated. */
@@ -255,6 +261,7 @@ const store = behavior(import.meta, {
   stopping: ctx => ctx.state.way?.close(),
 })
 routesOwnKeys(store.name)
+inspectable<Stores['state']>(store.name, { readers: async ({ state }) => (await state.way?.readers()) ?? [] })
 
 /**
  * Stores durable events in JetStream, on the NATS server that connects the nodes: `event<Order>('ordered', { durable:

@@ -6,6 +6,8 @@
 //   serve one reader, and each may end at any moment.
 // - A feeder buffers a few MiB of events, however slow its reader is.
 import { setTimeout as sleep } from 'node:timers/promises'
+import { displayActor } from '../core/actors/display-names.ts'
+import type { InspectedReader } from '../hosting/inspectable.ts'
 import type { AnyRef } from '../api/ref.ts'
 import type { ActorRef } from '../core/actors/ref.ts'
 import { ActorStopped, InvalidCall, SystemClosed, UnknownMethod, messageOf } from '../core/errors.ts'
@@ -79,6 +81,8 @@ export interface EventReferenceWire {
 
 /** The maximum length of the error text in a record that holds only a reference to its event. */
 const MAX_ERROR_CHARS = 500
+/** How long a report of a reader's lag waits for JetStream. */
+const REPORT_TIMEOUT_MS = 500
 /** How often an event is delivered before it is recorded as unhandled. */
 const MAX_ATTEMPTS = 5
 /** The delay before the second attempt. It doubles with each further one. */
@@ -93,6 +97,7 @@ const GRACE_MS = { own: 5_000, other: 10_000 } as const
 
 export class Feeder {
   readonly by: number | undefined
+  readonly #event: string
   readonly #request: FeedRequestWire
   readonly #reader: ActorRef
   readonly #stream: StreamName
@@ -113,14 +118,18 @@ export class Feeder {
   #previousGeneration = 0
   #failing = ''
   #tries = 0
+  /** Why the last attempt to read or handle an event has failed, until one succeeds. */
+  #obstacle: string | null = null
 
   constructor(
+    event: string,
     request: FeedRequestWire,
     [stream, unhandled]: readonly [StreamName, StreamName],
     open: () => Promise<Streams>,
     pack: (value: unknown) => Uint8Array,
     log: (text: string) => void,
   ) {
+    this.#event = event
     this.#request = request
     this.by = request.by
     this.#reader = (request.reader as unknown as ActorRef).bound(undefined, { deadline: Infinity })
@@ -134,6 +143,19 @@ export class Feeder {
   end(): void {
     this.#isStopped = true
     this.#ending.abort()
+  }
+
+  /** Reports, for operators, how many messages of the stream the reader has not finished, and what holds it up. */
+  async report(): Promise<InspectedReader> {
+    const [event, { from }] = [this.#event, this.#request]
+    const last = this.#open().then(async streams => (await streams.source(this.#stream)).last)
+    const known = await Promise.race([last.catch(() => undefined), sleep(REPORT_TIMEOUT_MS, undefined, { ref: false })])
+    return {
+      reader: `${displayActor(this.#reader.id)}, ${handlerOf(this.#request)}`,
+      event: from === undefined ? event : `${event}@${from}`,
+      lag: known === undefined ? null : Math.max(0, known - this.#position[0]),
+      error: this.#obstacle,
+    }
   }
 
   /** Delivers the stream's events to the subscribing actor until it stops or this task is replaced. Never rejects. */
@@ -157,6 +179,7 @@ export class Feeder {
   async #backOff(error: unknown): Promise<void> {
     const { kind, reason } = diagnose(error)
     const { from } = this.#request
+    this.#obstacle = reason
     const state = kind === 'unanswered' && from !== undefined ? `waits for cluster '${from}'` : 'reads nothing'
     await sleep(this.#retries.failed(kind, `${this.#reader.id} ${state}: ${reason}`), undefined, { ref: false })
   }
@@ -166,6 +189,7 @@ export class Feeder {
     this.#generation = generation
     for await (const messages of source.read(from, this.#losses, this.#ending.signal)) {
       if (this.#isStopped) return
+      this.#obstacle = null
       if (messages.length === 0) this.#retries.succeeded()
       else await this.#deliver(streams, messages)
     }
@@ -180,6 +204,7 @@ export class Feeder {
       if (made !== this.#generation) throw new Error('another feeder has found that the stream is another one')
       const hasMoved = at[0] !== this.#position[0] || at[1] !== this.#position[1]
       if (hasMoved) this.#retries.succeeded()
+      this.#obstacle = failed === undefined ? null : `event ${failed.number}: ${failed.error}`
       this.#position = at
       unhandledNumber = undefined
       messages.splice(0, progress.messages)

@@ -2,11 +2,14 @@
 // the first one. So a system that nobody inspects pays for one idle channel on each thread.
 //
 // Invariant: an event is recorded once, on the thread where it happened if that has a probe, or else on the main one.
+import { createRequire } from 'node:module'
 import type { Core } from '../core/thread/core.ts'
 import type { Drained } from '../core/cluster/leave.ts'
 import { nameOf } from '../core/peers/thread-ids.ts'
+import type * as probeModule from '../inspect/probe/probe.ts'
 import type { Probe, SystemControl } from '../inspect/probe/probe.ts'
 import { Endpoint } from '../runtime/inspection/endpoint.ts'
+import { isRequired } from '../runtime/offload/own-files.ts'
 import type { SharedSystem } from '../runtime/threads/shared-system.ts'
 
 /** The name under which a thread passes on an event that it has recorded. Its data is `[event, data]`. */
@@ -33,7 +36,7 @@ export class ProbePort {
     this.shared = shared
     this.#owner = owner
     const load = async (): Promise<Probe> => {
-      const { Probe } = await import('../inspect/probe/probe.ts')
+      const { Probe } = await loadProbeModule()
       const announce = (event: string, data: unknown): void => core.emit(RECORDED_EVENT, [event, data])
       return (this.#probe = new Probe(core, this.#endpoint, announce, owner && controlOf(shared, owner)))
     }
@@ -52,6 +55,11 @@ export class ProbePort {
   close(): void {
     this.#endpoint.close()
   }
+}
+
+/** In a program that has required this package, `import` would load a second instance, with other classes. */
+async function loadProbeModule(): Promise<typeof probeModule> {
+  return isRequired ? createRequire(import.meta.url)('./start-probe.js') : await import('../inspect/probe/probe.ts')
 }
 
 function controlOf({ node }: SharedSystem, { system }: Owner): SystemControl {

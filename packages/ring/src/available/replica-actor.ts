@@ -22,6 +22,7 @@ import { MissingChangeSearch } from './protocol/search.ts'
 import type { UntypedRef } from '../sharding/keyed-actor.ts'
 import type { VersionVector } from '../mergeable/version-vector.ts'
 import { type Envelopes, type HandlerRules, type Invocation, SESSION, STATED } from './envelope.ts'
+import './inspection.ts'
 import { KeyTurn, type ReplyFormat, tooFewCopiesError, type TurnHost } from './key-turn.ts'
 import { isTooLong, seenIn, tokenOf } from './session-token.ts'
 

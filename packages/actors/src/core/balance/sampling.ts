@@ -14,7 +14,7 @@ import type { Cell } from '../turns/cell.ts'
 import { ASKED, METHOD_SHIFT } from '../frames/message.ts'
 import { isMovable } from '../moving/departures.ts'
 import { HeavyHitters } from './heavy-hitters.ts'
-import type { TurnSampler } from '../turns/scheduler.ts'
+import type { TurnObserver, TurnSampler } from '../turns/scheduler.ts'
 import type { Turn } from '../turns/turn.ts'
 import type { BalanceThread } from './thread.ts'
 
@@ -44,11 +44,6 @@ export interface Sample {
   readonly talks: readonly (readonly [to: ActorRef, from: ActorRef, rate: number, at: number])[]
 }
 
-/** Is told of each sampled turn, which has taken `ms` and stands for `weight` turns. */
-export interface TurnObserver {
-  sampled(cell: Cell, method: number, from: Address | undefined, ms: number, weight: number): void
-}
-
 export class Sampler implements TurnSampler {
   readonly #core: BalanceThread
   readonly #actors = new HeavyHitters(MAX_TRACKED_ACTORS)
@@ -72,7 +67,7 @@ export class Sampler implements TurnSampler {
   #busyMs = 0
   #lastAt: number
   #lastBusy: number
-  #observer: TurnObserver | undefined = undefined
+  observer: TurnObserver | undefined = undefined
   /** True once a report has been taken. The sampling then goes on without an observer. */
   #isReporting = false
 
@@ -105,7 +100,7 @@ export class Sampler implements TurnSampler {
       this.spent.set(name, (this.spent.get(name) ?? 0) + took)
       const messages = (this.#head & ASKED) === 0 ? 1 : 2
       if (from !== undefined && !from.equals(address)) this.#pairs.add(address, from, messages * this.#step)
-      this.#observer?.sampled(cell, this.#head >> METHOD_SHIFT, from, now - this.#startedAt, this.#step)
+      this.observer?.sampled(cell, this.#head >> METHOD_SHIFT, from, now - this.#startedAt, this.#step)
       this.#cell = undefined
       this.#from = undefined
     }
@@ -122,13 +117,13 @@ export class Sampler implements TurnSampler {
 
   /** Shows the samples to `observer`, and samples one turn in `step` from now on. */
   observe(observer: TurnObserver, step: number): void {
-    this.#observer = observer
+    this.observer = observer
     this.#setStep(step)
     this.#taken = 0
   }
   stopObserving(): void {
     const { scheduler } = this.#core
-    this.#observer = undefined
+    this.observer = undefined
     if (this.#isReporting) return
     scheduler.sampler = undefined
     scheduler.sampling = false
@@ -203,7 +198,7 @@ export class Sampler implements TurnSampler {
     this.#ms *= DECAY_PER_ROUND
     this.#busyMs *= DECAY_PER_ROUND
     // An observer sets the step by its own windows of time.
-    if (this.#observer !== undefined) return
+    if (this.observer !== undefined) return
     this.#setStep(Math.max(1, Math.round((this.#taken * this.#step) / SAMPLES_PER_ROUND)))
     this.#taken = 0
   }

@@ -196,6 +196,19 @@ export class RecordedActor {
     })
   }
   call(call: RecordedCall): RecordedOutcome {
+    const { core, cell } = this
+    const observer = core.scheduler.sampler?.observer
+    if (observer === undefined) return this.#call(call)
+    // The sampler sees only the replica's own turns, each of which may apply many calls, or none.
+    const method = cell.address.protocol.methods.get(handlerIn(call.method))
+    const startedAt = core.platform.now()
+    const outcome = this.#call(call)
+    if (method === undefined) return outcome
+    cell.turns = (cell.turns + 1) | 0
+    observer.sampled(cell, method, undefined, core.platform.now() - startedAt, 1)
+    return outcome
+  }
+  #call(call: RecordedCall): RecordedOutcome {
     const { method, args } = call
     return this.#turn(call, ctx => {
       const { handlers } = this.#behavior

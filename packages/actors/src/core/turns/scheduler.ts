@@ -7,6 +7,7 @@
 //   turns.
 // - A batch has at most MAX_BATCH_TURNS turns, which bounds how long a full mailbox delays the next actor.
 // - While `sampling` is set, the next turn is measured, and the clock is read right after it.
+import type { Address } from '../actors/address.ts'
 import type { Balancer } from './balancer.ts'
 import type { Cell } from './cell.ts'
 import type { Platform } from '../platform.ts'
@@ -31,8 +32,15 @@ const LONG_INTERVAL_MS = 0.25
  */
 const QUEUED_ACTORS_PER_START = 4
 
+/** Is told of each sampled turn, which has taken `ms` and stands for `weight` turns. */
+export interface TurnObserver {
+  sampled(cell: Cell, method: number, from: Address | undefined, ms: number, weight: number): void
+}
+
 /** Measures the cost of a sample of turns (core/balance/sampling.ts). */
 export interface TurnSampler {
+  /** Set while somebody inspects the thread. */
+  readonly observer: TurnObserver | undefined
   /** The number of turns to skip before the next measured one. */
   until: number
   /** The total number of turns since sampling started. */

@@ -8,6 +8,7 @@ import { handlerIn } from '../../core/behaviors/built-in.ts'
 import { METHOD_SHIFT } from '../../core/frames/message.ts'
 import type { Core } from '../../core/thread/core.ts'
 import { type Cell, NO_STATE } from '../../core/turns/cell.ts'
+import { inspectionOf } from '../../hosting/inspectable.ts'
 import { Ranking } from '../ranking.ts'
 import { valueText } from '../value-text.ts'
 import type { ActorDetail, ActorRow, ActorsQuery, Load } from '../views.ts'
@@ -60,7 +61,7 @@ export function topActors(
   }
   const ranking = new Ranking<Cell>(limit)
   for (const cell of scan.notable) if (isHere(cell)) ranking.add(score(cell), cell)
-  for (const cell of profile.actors)
+  for (const cell of profile.actors.union(new Set(scan.inspectable)))
     if (!scan.notable.has(cell) && isHere(cell) && matches(cell, query)) ranking.add(score(cell), cell)
   return ranking.items.map(cell => rowOf(cell, profile))
 }
@@ -80,6 +81,7 @@ function rowOf(cell: Cell, profile: Profile): ActorRowWire {
 export function describeActor(cell: Cell, profile: Profile, maxStateChars: number): ActorDetailWire {
   const { extra, parent } = cell
   const { state, address } = insideOf(cell)?.cell ?? cell
+  const shown = inspectionOf(address.protocol.name)?.state ?? ((own: unknown) => own)
   const children = [...(extra?.remoteChildren?.keys().take(MAX_LISTED_CHILDREN) ?? [])] as string[]
   let childCount = extra?.remoteChildren?.size ?? 0
   for (let child = extra?.firstChild; child !== undefined; child = child.olderSibling)
@@ -90,7 +92,7 @@ export function describeActor(cell: Cell, profile: Profile, maxStateChars: numbe
     handlers: [...address.protocol.methods.keys()].filter(name => !name.startsWith('~')),
     restarts: extra?.endedIncarnations ?? 0,
     pinned: cell.pinned === true,
-    state: valueText(state === NO_STATE ? undefined : state, maxStateChars),
+    state: valueText(maxStateChars === 0 || state === NO_STATE ? undefined : shown(state), maxStateChars),
     mailbox: waitingByHandler(cell),
     timers: timersOf(cell).toSorted((a, b) => a.dueInMs - b.dueInMs),
     parent: parent?.id ?? null,

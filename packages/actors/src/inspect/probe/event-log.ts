@@ -26,6 +26,7 @@ type Draft = Pick<LogLine, 'level' | 'text'> & { handler?: string | undefined; e
 const DEAD_LETTER_REASONS: Readonly<Record<string, string>> = {
   full: 'its mailbox is full',
   stopped: 'it has stopped',
+  lost: 'its thread or node was lost',
   expired: 'the caller no longer waits',
   unknown: 'it has no such handler',
   unreadable: 'the arguments cannot be read',

@@ -11,21 +11,35 @@ import { scopeOwner, SystemScope } from '../../core/context/scope.ts'
 import type { Core } from '../../core/thread/core.ts'
 import type { Cell } from '../../core/turns/cell.ts'
 import type { Sends } from '../../hosting/host.ts'
+import type { InspectedReader, InspectedReplica } from '../../hosting/inspectable.ts'
 import { type Endpoint, failure, LOG_ENDPOINT, type Question } from '../../runtime/inspection/endpoint.ts'
 import { storeOf } from '../../persistent/store-of.ts'
 import { discardMessage, retryMessage } from '../../persistent/stored-messages.ts'
-import type { KeyQuery, MessageId, MessageQuery } from '../../store/contract.ts'
+import type { KeyCount, KeyQuery, ListedKey, MessageId, MessageQuery, Page } from '../../store/contract.ts'
 import { InspectError } from '../api.ts'
 import { SharedResults } from '../shared-results.ts'
-import type { ActorLabel, ActorsQuery, KeyTarget, Traffic } from '../views.ts'
+import type {
+  ActorLabel,
+  ActorsQuery,
+  KeyTarget,
+  LinkRow,
+  MessageRow,
+  RunDetail,
+  StoredKey,
+  Traffic,
+  ValueText,
+} from '../views.ts'
 import { breakLock, call, type CallWire, end, move, replaceReplica } from './actions.ts'
+import { backUp, type BackupWire } from './backup.ts'
+import type { ActorDetailWire, ActorRowWire, BehaviorWire, HandlerWire } from './actors.ts'
 import { countBehaviors, describeActor, measureHandlers, topActors } from './actors.ts'
 import { contributors, locksOn, rankOf, refOf, replicasOn, shardsOn, sickGroups } from './contributions.ts'
+import type { LockServerWire, ShardsWire, SickGroupsWire } from './contributions.ts'
 import { EventLog } from './event-log.ts'
 import { cellWithId, hasName, isHere, labelOf } from './labels.ts'
 import { Profile } from './profile.ts'
 import { RUN_STATUSES, runDetail } from './runs.ts'
-import { storedKey, storedMessages, StoreLink, storeRank } from './store.ts'
+import { storedKey, storedMessages, StoreLink, storeRank, storeStatistics, type StoreStatisticsWire } from './store.ts'
 import { type ActorFilter, type Scan, scanActors, USERS_ACTORS, visitActors } from './scan.ts'
 
 const WATCH_MS = 5_000
@@ -39,6 +53,18 @@ export interface SystemControl {
   drain(): Promise<Drained>
   /** Closes the system, and marks its disk for a recovery. */
   recover(): Promise<void>
+}
+
+interface LoadWire {
+  readonly busy: number
+  readonly turnsPerSecond: number
+  readonly heap: number
+  readonly actors: number
+  readonly store: LinkRow | null
+}
+interface RelatedWire {
+  readonly labels: readonly (readonly [id: string, label: ActorLabel])[]
+  readonly callees: readonly Traffic[]
 }
 
 /** The caller of what a probe looks up, spawns and asks: code outside of actors, on any thread. */
@@ -85,29 +111,31 @@ export class ProbeQuestions {
     await this.#watch()
   }
 
-  async load(_: null) {
+  async load(_: null): Promise<LoadWire> {
     const [{ busy, turnsPerSecond }, store] = await Promise.all([this.#watch(), this.#storeLink.describe()])
     return { store, busy, turnsPerSecond, heap: this.#core.platform.heap(), actors: this.#core.directory.size }
   }
-  async behaviors(_: null) {
+  async behaviors(_: null): Promise<{ behaviors: BehaviorWire[]; handlers: HandlerWire[] }> {
     const [profile, scan] = await Promise.all([this.#watch(), this.#scan()])
     return { behaviors: countBehaviors(scan), handlers: [...measureHandlers(this.#core, profile), ...this.#log.faults] }
   }
-  async actors(query: ActorFilter & Required<Pick<ActorsQuery, 'by' | 'limit'>>) {
+  async actors(
+    query: ActorFilter & Required<Pick<ActorsQuery, 'by' | 'limit'>>,
+  ): Promise<{ total: number; actors: ActorRowWire[] }> {
     const [profile, scan] = await Promise.all([this.#watch(), this.#scan(query)])
     return { total: scan.total, actors: topActors(scan, profile, query) }
   }
   /** Finds an actor by its id, its name, or `group/key`. Among replicas, the one with the highest `rank` is best. */
-  async find({ name }: { name: string }) {
+  async find({ name }: { name: string }): Promise<{ id: string; rank: number } | null> {
     const cell = cellWithId(this.#core, name) ?? (await this.#findByName(name))
-    return cell === undefined ? null : { id: cell.address.id as string, rank: rankOf(this.#by, cell) }
+    return cell === undefined ? null : { id: cell.address.id, rank: rankOf(this.#by, cell) }
   }
-  async actor({ id, maxStateChars }: { id: string; maxStateChars: number }) {
+  async actor({ id, maxStateChars }: { id: string; maxStateChars: number }): Promise<ActorDetailWire> {
     const profile = await this.#watch()
     return describeActor(this.#cell(id), profile, maxStateChars)
   }
   /** Labels those of `ids` that run here, and lists the actors here that `caller` has called lately. */
-  async related({ caller, ids }: { caller: string; ids: readonly string[] }) {
+  async related({ caller, ids }: { caller: string; ids: readonly string[] }): Promise<RelatedWire> {
     const profile = await this.#watch()
     const labels = ids.flatMap((id): (readonly [string, ActorLabel])[] => {
       const cell = cellWithId(this.#core, id)
@@ -120,90 +148,84 @@ export class ProbeQuestions {
     return { labels, callees: callees.toSorted((a, b) => b.callsPerSecond - a.callsPerSecond).slice(0, MAX_CALLEES) }
   }
 
-  async sickGroups(query: Parameters<typeof sickGroups>[1]) {
+  async sickGroups(query: Parameters<typeof sickGroups>[1]): Promise<SickGroupsWire> {
     return sickGroups(await this.#report('replicas', cells => replicasOn(this.#by, cells)), query)
   }
-  async replicas({ groups }: { groups: readonly string[] }) {
+  async replicas({ groups }: { groups: readonly string[] }): Promise<InspectedReplica[]> {
     const wanted = new Set(groups)
     return (await this.#report('replicas', cells => replicasOn(this.#by, cells))).filter(({ group }) =>
       wanted.has(group),
     )
   }
-  shards(_: null) {
+  shards(_: null): Promise<ShardsWire> {
     return this.#report('shards', cells => shardsOn(this.#by, cells))
   }
-  locks({ search, limit }: { search: string; limit: number }) {
+  locks({ search, limit }: { search: string; limit: number }): Promise<LockServerWire[]> {
     return this.#report(`locks ${limit} ${search}`, cells => locksOn(this.#by, cells, search, limit))
   }
-  async readers(_: null) {
+  async readers(_: null): Promise<InspectedReader[]> {
     const all = contributors(this.#by, (await this.#scan()).inspectable, 'readers')
     return (await Promise.all(Array.from(all, ({ hooks, actor }) => hooks.readers(actor)))).flat()
   }
 
-  storeRank(_: null) {
+  storeRank(_: null): number {
     return storeRank(this.#core)
   }
-  storedCounts(_: null) {
+  storedCounts(_: null): Promise<KeyCount[]> {
     return storeOf(this.#by).counts()
   }
-  async storeStatistics({ groups }: { groups: readonly string[] }) {
-    const [client, now] = [storeOf(this.#by), Math.floor(this.#core.platform.wall())]
-    const [{ kind, location }, all] = await Promise.all([client.health(), client.statistics(groups, now)])
-    const statistics = all.map(({ oldestDue, ...rest }) => ({
-      ...rest,
-      backlogMs: oldestDue === null ? null : now - oldestDue,
-    }))
-    return { store: { kind: kind as string, location }, statistics }
+  storeStatistics({ groups }: { groups: readonly string[] }): Promise<StoreStatisticsWire> {
+    return storeStatistics(this.#by, groups)
   }
-  storedKeys(query: KeyQuery) {
+  storedKeys(query: KeyQuery): Promise<Page<ListedKey>> {
     return storeOf(this.#by).keys(query)
   }
-  storedKey({ maxChars, ...key }: KeyTarget & { maxChars: number }) {
+  storedKey({ maxChars, ...key }: KeyTarget & { maxChars: number }): Promise<StoredKey | null> {
     return storedKey(this.#by, key, maxChars)
   }
-  storedMessages({ query, maxChars }: { query: MessageQuery; maxChars: number }) {
+  storedMessages({ query, maxChars }: { query: MessageQuery; maxChars: number }): Promise<Page<MessageRow>> {
     return storedMessages(this.#by, query, maxChars)
   }
-  run({ maxChars, ...key }: KeyTarget & { maxChars: number }) {
+  run({ maxChars, ...key }: KeyTarget & { maxChars: number }): Promise<RunDetail | null> {
     return runDetail(storeOf(this.#by), key, maxChars)
   }
-  async isRun(key: KeyTarget) {
+  async isRun(key: KeyTarget): Promise<boolean> {
     return RUN_STATUSES.includes((await storeOf(this.#by).peek(key))?.status ?? '')
   }
-  retryMessage(message: MessageId) {
+  retryMessage(message: MessageId): Promise<boolean> {
     return retryMessage(this.#by, message)
   }
-  discardMessage(message: MessageId) {
+  discardMessage(message: MessageId): Promise<boolean> {
     return discardMessage(this.#by, message)
   }
 
-  call({ id, ...what }: CallWire & { id: string }) {
+  call({ id, ...what }: CallWire & { id: string }): Promise<ValueText> {
     return call(refOf(this.#cell(id)), what)
   }
   /** Calls a key of a group whose table is on this thread. That starts the key's actor, if it does not run. */
-  async callKey({ group, key, ...what }: CallWire & { group: string; key: string }) {
+  async callKey({ group, key, ...what }: CallWire & { group: string; key: string }): Promise<ValueText> {
     return await call(await this.#keyRef(group, key), what)
   }
-  move({ id, ...to }: { id: string; node?: string; thread?: number }) {
+  move({ id, ...to }: { id: string; node?: string; thread?: number }): Promise<void> {
     return move(this.#cell(id), to)
   }
-  end({ id }: { id: string }) {
+  end({ id }: { id: string }): void {
     end(this.#cell(id))
   }
-  breakLock({ id, lock, token }: { id: string; lock: string; token: string | null }) {
+  breakLock({ id, lock, token }: { id: string; lock: string; token: string | null }): Promise<number> {
     return breakLock(this.#by, this.#cell(id), lock, token)
   }
-  replaceReplica({ id, from, to }: { id: string; from: string; to: string }) {
+  replaceReplica({ id, from, to }: { id: string; from: string; to: string }): Promise<void> {
     return replaceReplica(this.#by, this.#cell(id), from, to)
   }
-  drain(_: null) {
+  drain(_: null): Promise<Drained> {
     return this.#system!.drain()
   }
-  recover(_: null) {
+  recover(_: null): Promise<void> {
     return this.#system!.recover()
   }
-  async backup({ folder }: { folder: string }) {
-    return await (await import('./backup.ts')).backUp(this.#by, folder)
+  backup({ folder }: { folder: string }): Promise<BackupWire> {
+    return backUp(this.#by, folder)
   }
   /** Drops what the thread has kept of earlier answers, after an action. */
   refresh(_: null): void {

@@ -5,10 +5,13 @@
 // - About SAMPLES_PER_SECOND turns are sampled. Below that rate all are, and the figures are exact.
 // - Figures describe the last one or two windows. A window ends at the first reading after WINDOW_MS.
 // - An actor's calls come from its own count of turns. So one sample does not make a quiet actor look busy.
+// - A replica's figures are those of the calls that it applies, and not of its messages to other replicas.
 import type { Address } from '../../core/actors/address.ts'
-import { type Sampler, samplerOf, type TurnObserver } from '../../core/balance/sampling.ts'
+import { type Sampler, samplerOf } from '../../core/balance/sampling.ts'
 import type { Core } from '../../core/thread/core.ts'
 import type { Cell } from '../../core/turns/cell.ts'
+import type { TurnObserver } from '../../core/turns/scheduler.ts'
+import { insideOf } from './labels.ts'
 import type { Load } from '../views.ts'
 
 const SAMPLES_PER_SECOND = 2_000
@@ -58,6 +61,7 @@ export class Profile implements TurnObserver {
   }
 
   sampled(cell: Cell, method: number, from: Address | undefined, ms: number, weight: number): void {
+    if (insideOf(cell) !== undefined) return
     const { actors, handlers } = this.#current
     let actor = actors.get(cell)
     if (actor === undefined)
@@ -68,7 +72,8 @@ export class Profile implements TurnObserver {
     const calls = actor.callers.get(caller)
     if (calls !== undefined || actor.callers.size < MAX_CALLERS) actor.callers.set(caller, (calls ?? 0) + weight)
 
-    const { name } = cell.address.protocol
+    const { protocol } = cell.address
+    const name = cell.extra?.recorded === undefined ? protocol.name : `replica(${protocol.name})`
     let methods = handlers.get(name)
     if (methods === undefined) handlers.set(name, (methods = new Map()))
     let handler = methods.get(method)
@@ -96,11 +101,14 @@ export class Profile implements TurnObserver {
   get busy(): number {
     return Math.max(0, Math.min(1, (this.#core.platform.busy() - this.#windows[0]!.busyMs) / this.#ms))
   }
-  /** The actors that were sampled. Some may have ended. */
+  /** The actors that were sampled, without those inside replicas. Some may have ended. */
   get actors(): Set<Cell> {
-    return new Set(this.#windows.flatMap(({ actors }) => [...actors.keys()]))
+    return new Set(
+      this.#windows.flatMap(({ actors }) => [...actors.keys().filter(cell => cell.extra?.recorded === undefined)]),
+    )
   }
-  loadOf(cell: Cell): Load {
+  loadOf(actor: Cell): Load {
+    const cell = insideOf(actor)?.cell ?? actor
     const all = this.#windows.flatMap(({ actors }) => actors.get(cell) ?? [])
     if (all.length === 0) return { callsPerSecond: 0, busy: 0 }
     const calls = Math.max(1, (cell.turns - all[0]!.turnsBefore) | 0) // the count wraps at 32 bits

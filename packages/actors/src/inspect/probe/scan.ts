@@ -89,7 +89,9 @@ function takes(name: string, { search, behavior, internal }: ActorFilter): Behav
   return search === '' || displayBehavior(name).includes(search) ? 'all' : 'some'
 }
 function newCount(name: string, filter: ActorFilter): BehaviorCount {
-  return { actors: 0, queued: 0, takes: takes(name, filter), isInspectable: inspectionOf(name) !== undefined }
+  // A behavior that only says how to show its state may have millions of actors, which no report needs.
+  const isInspectable = Object.keys(inspectionOf(name) ?? {}).some(hook => hook !== 'state')
+  return { actors: 0, queued: 0, takes: takes(name, filter), isInspectable }
 }
 
 export function queuedAt({ mailbox, extra }: Cell): number {

@@ -5,13 +5,13 @@
 // - Looking never creates a store: the default one of a `dataDir` counts only once its file exists.
 import { existsSync } from 'node:fs'
 import type { Core } from '../../core/thread/core.ts'
-import type { Sends } from '../../hosting/host.ts'
+import { receiver, type Sends } from '../../hosting/host.ts'
 import { storeOf } from '../../persistent/store-of.ts'
 import { listMessages, type MessageInfo } from '../../persistent/stored-messages.ts'
 import type { JsonText, MessageQuery, Page } from '../../store/contract.ts'
 import type { StoreHealth } from '../../store/health.ts'
 import { HIDDEN, valueText, withoutLogins } from '../value-text.ts'
-import type { KeyTarget, LinkRow, MessageRow, StoredKey, ValueText } from '../views.ts'
+import type { KeyTarget, LinkRow, MessageRow, StoredGroupRow, StoredKey, ValueText } from '../views.ts'
 
 const MAX_MESSAGES_OF_KEY = 100
 /** The bodies in a list are cut shorter than a state, as there may be a thousand. */
@@ -52,6 +52,20 @@ export class StoreLink {
     const lastError = before?.message === error?.message && state !== 'down' ? before : error
     this.#row = { kind: 'store', location, up: state !== 'down', lastError }
   }
+}
+
+export interface StoreStatisticsWire {
+  readonly store: { readonly kind: string; readonly location: string }
+  readonly statistics: readonly Pick<StoredGroupRow, 'group' | 'failing' | 'backlogMs'>[]
+}
+export async function storeStatistics(by: Sends, groups: readonly string[]): Promise<StoreStatisticsWire> {
+  const [client, now] = [storeOf(by), Math.floor(receiver(by).core.platform.wall())]
+  const [{ kind, location }, all] = await Promise.all([client.health(), client.statistics(groups, now)])
+  const statistics = all.map(({ oldestDue, ...rest }) => ({
+    ...rest,
+    backlogMs: oldestDue === null ? null : now - oldestDue,
+  }))
+  return { store: { kind, location }, statistics }
 }
 
 /** Writes stored JSON as the state of a running actor is written. */

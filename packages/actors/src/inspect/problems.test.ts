@@ -1,0 +1,94 @@
+import { expect, test } from 'vitest'
+import { problemsOf, type Symptoms } from './problems.ts'
+import type { ActorRow, BehaviorRow, GroupRow, NodeRow, ReplicaRow } from './views.ts'
+
+const node: NodeRow = {
+  ...{
+    node: 'a',
+    id: 'a~1',
+    state: 'up',
+    why: '',
+    zone: '',
+    release: 9,
+    votes: true,
+    self: true,
+    process: null,
+    links: [],
+  },
+  threads: [{ thread: 0, busy: 1, heap: 0.5, actors: 1, turnsPerSecond: 1e6, blocked: null }],
+}
+const cart = (key: string, more: Partial<ActorRow> = {}): ActorRow => ({
+  ...{ id: key, target: { group: 'cart', key }, label: `cart/${key}`, behavior: 'cart', node: 'a', thread: 1 },
+  ...{ status: 'running', callsPerSecond: 100, busy: 0.1, queued: 0, capacity: 65_536, turn: null, ...more },
+})
+const carts = (callsPerSecond: number, actors = 100): BehaviorRow[] => [
+  { behavior: 'cart', internal: false, actors, queued: 0, callsPerSecond, busy: 0, faults: 0, handlers: [] },
+]
+const group = (leader: string | null, ...roles: ReplicaRow['role'][]): GroupRow => {
+  return {
+    group: 'stock',
+    leader,
+    decided: 1,
+    replicas: roles.map((role, i) => ({ node: 'abc'[i]!, role, votes: true, lag: 0 })),
+  }
+}
+function found(symptoms: Partial<Symptoms>): string[] {
+  const nodes = { at: 0, unanswered: [], majority: true, nodes: [node] }
+  const none = {
+    nodes,
+    behaviors: carts(10_000),
+    actors: [],
+    groups: [],
+    locks: [],
+    stuckRuns: [],
+    failing: [],
+    readers: [],
+  }
+  return problemsOf({ ...none, ...symptoms }).map(({ severity, kind }) => `${severity} ${kind}`)
+}
+
+test('even load, a short queue and a long turn that nobody waits for are no problems', () => {
+  const actors = [cart('ann'), cart('bob', { queued: 500 }), cart('cleo', { turn: { handler: 'pay', ms: 20_000 } })]
+  expect(found({ actors, groups: [group('a', 'leader', 'follower', 'follower')] })).toEqual([])
+})
+
+test('a key is hot by its share of the calls, unless its behavior has few actors', () => {
+  expect(found({ actors: [cart('ann')], behaviors: carts(150) })).toEqual(['warning hot-actor'])
+  expect(found({ actors: [cart('ann')], behaviors: carts(150, 2) })).toEqual([])
+  expect(found({ actors: [cart('ann', { busy: 0.9 })] })).toEqual(['warning hot-actor'])
+})
+
+test('the replicas of a hot key are one problem', () => {
+  const actors = ['1', '2', '3'].map(id => cart('ann', { id, target: { actor: 'cart/ann' } }))
+  expect(found({ actors, behaviors: carts(400) })).toEqual(['warning hot-actor'])
+})
+
+test('a mailbox is a problem when it is nearly full, or holds more than ten seconds of work', () => {
+  expect(found({ actors: [cart('ann', { queued: 9, capacity: 10 })] })).toEqual(['error full-mailbox'])
+  expect(found({ actors: [cart('ann', { queued: 1_000 })] })).toEqual(['warning full-mailbox'])
+  expect(found({ actors: [cart('ann', { queued: 1, turn: { handler: 'pay', ms: 6_000 } })] })).toEqual([
+    'warning long-turn',
+  ])
+})
+
+test('a group is an error without a leader or a majority, and a warning with one silent replica', () => {
+  expect(found({ groups: [group('a', 'leader', 'follower', 'silent')] })).toEqual(['warning sick-group'])
+  expect(found({ groups: [group('a', 'leader', 'silent', 'silent')] })).toEqual(['error sick-group'])
+  expect(found({ groups: [group(null, 'follower', 'follower', 'candidate')] })).toEqual(['error sick-group'])
+})
+
+test('a node of an earlier release is no problem, and one that does not answer is', () => {
+  const silent = (why: 'old-release' | 'timeout'): Symptoms['nodes'] => {
+    return { at: 0, majority: true, nodes: [node], unanswered: [{ node: 'a', thread: null, why, detail: '' }] }
+  }
+  expect(found({ nodes: silent('old-release') })).toEqual([])
+  expect(found({ nodes: silent('timeout') })).toEqual(['error silent-node'])
+})
+
+test('errors come first, and each kind has five problems at most', () => {
+  const actors = Array.from({ length: 9 }, (_, i) => cart(String(i), { busy: 0.9 }))
+  expect(found({ actors, stuckRuns: [{ group: 'order', key: '1', version: 1, status: 'stuck' }] })).toEqual([
+    'error stuck-run',
+    ...Array.from({ length: 5 }, () => 'warning hot-actor'),
+  ])
+})
