@@ -5,7 +5,7 @@ import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { createSystem, type Events, InvalidCall, type System, SystemClosed } from '@troupe/actors'
 import { connect, type Dashboard, dashboard, inspect, runningDashboards } from '@troupe/actors/dashboard'
-import { door, gateway } from '@troupe/actors/http'
+import { anyone, door, gateway } from '@troupe/actors/http'
 import { afterAll, beforeAll, describe, expect, test } from 'vitest'
 import { account } from './fixtures/inspected.ts'
 
@@ -138,7 +138,11 @@ test('options that cannot work are refused, without showing the token', async ()
 })
 
 test('a gateway serves the dashboard beside its doors, with the same checks', async () => {
-  const api = gateway(system, { ann: door(await system.spawn(account), { calls: ['report'] }) }, { base: '/api' })
+  const api = gateway(
+    system,
+    { ann: door(await system.spawn(account), { calls: ['fail'], allow: anyone }) },
+    { base: '/api' },
+  )
   await expect(dashboard(system, { gateway: api, path: '/ann' })).rejects.toThrow('already serves /ann')
   const mounted = await dashboard(system, { gateway: api, path: '/ops' })
   const about = (host: string, token: string): Promise<Response> =>

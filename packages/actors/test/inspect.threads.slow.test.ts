@@ -28,7 +28,7 @@ beforeAll(async () => {
   const start = async (name: string): Promise<System> => {
     const settings = { name, cluster, join: ['a'], zone: `zone ${name}`, within: 60_000 }
     const system = await createSystem({ threads: 1, node: settings, endBlockedAfter: Infinity })
-    for (const event of ['log', 'fault', 'threadBlocked', 'nodeChanged', 'expelled'] as const)
+    for (const event of ['log', 'fault', 'deadLetter', 'threadBlocked', 'nodeChanged', 'expelled'] as const)
       system.on(event, () => {})
     return system
   }
@@ -182,6 +182,7 @@ test('a node that is drained gives up its actors, and one that is declared down 
   await expect
     .poll(() => inspector.view('nodes'), patient)
     .toMatchObject({ majority: true, nodes: [{ state: 'up' }, { state: 'down' }] })
+  expect(await inspector.view('actors', { node: 'b' })).toMatchObject({ actors: [], unanswered: [] })
 })
 
 /** Blocks this thread, while another waits until the dashboard reports that, and then has the actor write a log line. */

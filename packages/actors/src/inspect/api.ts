@@ -48,8 +48,8 @@ export interface Actions {
   breakLock: { input: { server: string; lock: string; token?: string }; result: Done }
   /** Lets a stuck run try again. */
   resume: { input: KeyTarget; result: Done }
-  /** Cancels a run, which then undoes its steps. */
-  cancel: { input: KeyTarget; result: Done }
+  /** Cancels a run, which then undoes its steps. With `force` it ends at once and undoes nothing, even if it is stuck. */
+  cancel: { input: KeyTarget & { force?: boolean }; result: Done }
   /** Sends a signal to a run. */
   signal: { input: KeyTarget & { name: string; value?: unknown }; result: Done }
   /** Tries a failing message again at once. */

@@ -127,7 +127,9 @@ export class Cluster {
 
   /** Asks all threads of all nodes, or of the one that is named. */
   async askAll<Q extends ProbeQuestion>(name: Q, args: ArgsOf<Q>, only?: string): Promise<Gathered<AnswerTo<Q>>> {
-    const members = only === undefined ? await this.living() : [await this.member(only)]
+    const known = (await this.members()).members.filter(({ node }) => only === undefined || node === only)
+    if (known.length === 0) await this.member(only!) // throws, and names the nodes
+    const members = known.filter(member => !hasEnded(member))
     const question = { name, args, timeoutMs: THREAD_TIMEOUT_MS }
     const unanswered: Unanswered[] = []
     const ofNodes = members.map(async member => {

@@ -38,6 +38,7 @@ const target = is('{ actor } or { group, key }', value => {
   const { actor, group, key } = value
   return Object.keys(value).length === 1 ? name(actor) === undefined : actor === undefined && !name(group) && !text(key)
 })
+const flag = is('true or false', value => typeof value === 'boolean')
 const list = { search: optional(text), limit: optional(whole(1, MAX_LIMIT)) }
 const page = { after: optional(is('the `next` of a page', value => typeof value === 'string')), limit: list.limit }
 const key = { group: name, key: text }
@@ -52,7 +53,7 @@ const QUERIES: { readonly [N in Exclude<ViewName, 'actor'>]: Partial<Fields<View
     by: optional(oneOf('busy', 'calls', 'mailbox', 'turn')),
     behavior: optional(text),
     node: optional(name),
-    internal: optional(is('true or false', value => typeof value === 'boolean')),
+    internal: optional(flag),
   },
   groups: list,
   shards: {},
@@ -78,7 +79,7 @@ const INPUTS: { readonly [N in ActionName]: Fields<ActionInput<N>> } = {
     token: optional(is('a string of digits', value => isText(value) && /^\d{1,40}$/.test(value))),
   },
   resume: key,
-  cancel: key,
+  cancel: { ...key, force: optional(flag) },
   signal: { ...key, name, value: () => undefined },
   retry: { ...key, name },
   discard: { ...key, name },

@@ -169,7 +169,8 @@ export class StoreViews {
   resume(run: KeyTarget): Promise<Done> {
     return this.#callRun(run, 'resume', [], 'tries again', 'it is not stuck')
   }
-  cancel(run: KeyTarget): Promise<Done> {
+  cancel({ force, ...run }: ActionInput<'cancel'>): Promise<Done> {
+    if (force === true) return this.#callRun(run, 'terminate', [], 'has ended, and nothing is undone', 'it has ended')
     return this.#callRun(run, 'cancel', [], 'is cancelled, and undoes its steps', 'it has ended, or is ending')
   }
   signal({ name, value, ...run }: ActionInput<'signal'>): Promise<Done> {

@@ -31,6 +31,7 @@ const DEAD_LETTER_REASONS: Readonly<Record<string, string>> = {
   unknown: 'it has no such handler',
   unreadable: 'the arguments cannot be read',
 }
+const DECISIONS = { resume: 'goes on', restart: 'restarts', stop: 'stops', escalate: 'stops, and tells its parent' }
 const info = (text: string): Draft => ({ level: 'info', text })
 const warn = (text: string): Draft => ({ level: 'warn', text })
 const failed = (what: string, error: unknown): Draft => ({ level: 'error', text: what + messageOf(error), error })
@@ -38,7 +39,9 @@ const failed = (what: string, error: unknown): Draft => ({ level: 'error', text:
 /** The line of each event that an operator needs. The others, such as `moved`, are routine. */
 const DRAFTS: { readonly [E in keyof Events]?: (event: Events[E]) => Draft } = {
   log: ({ level, text, data }) => ({ level, text: String(text), data }),
-  fault: ({ method, error, decision }) => ({ ...failed(`fault (${decision}): `, error), handler: method }),
+  fault: ({ method, error, decision }) => {
+    return { level: 'error', text: `${messageOf(error)} (the actor ${DECISIONS[decision]})`, handler: method, error }
+  },
   unhandledRejection: ({ error }) => failed('unhandled rejection: ', error),
   deadLetter: ({ method, reason, detail, count }) => {
     const why = detail ?? DEAD_LETTER_REASONS[reason] ?? reason

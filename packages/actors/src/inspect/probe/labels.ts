@@ -10,12 +10,15 @@ import { type Cell, NO_STATE } from '../../core/turns/cell.ts'
 import type { RecordedActor } from '../../core/groups/recorded-actor.ts'
 import { inspectionOf } from '../../hosting/inspectable.ts'
 import { recordedActor } from '../../hosting/recorded.ts'
+import { clip } from '../value-text.ts'
 import type { ActorLabel } from '../views.ts'
 
 /** Troupe's behaviors that users spawn and call as their own. */
 const PUBLIC_BEHAVIORS = new Set(['lock server', 'decisions'])
 /** The layers whose actors only route or supervise. */
 const INTERNAL_LAYER = /^(shard|shard keeper|warden|pool)\(/
+/** An actor with a longer name or key is addressed by its id, so that lists stay small. */
+const MAX_NAME_CHARS = 1_000
 
 export function isInternal(behavior: string): boolean {
   return (BEHAVIOR_NAMES.has(behavior) && !PUBLIC_BEHAVIORS.has(behavior)) || INTERNAL_LAYER.test(behavior)
@@ -32,12 +35,27 @@ export function groupRefOf(cell: Cell): RoutedRef | undefined {
 }
 
 export function labelOf(cell: Cell): ActorLabel {
-  const { id, protocol } = cell.address
+  const { id, protocol, serial } = cell.address
   const behavior = displayBehavior(protocol.name)
   const routed = groupRefOf(cell)
-  if (routed === undefined) return { target: { actor: id }, label: cell.extra?.name ?? displayActor(id), behavior }
-  const { group, key } = routed
-  return { target: key === '' ? { actor: routed.id } : { group: group.name, key }, label: routed.id, behavior }
+  const name = routed?.id ?? nameOf(cell)
+  if (name === undefined)
+    return {
+      target: { actor: id },
+      label: isInternal(protocol.name) ? `${behavior} #${serial}` : displayActor(id),
+      behavior,
+    }
+  if (name.length > MAX_NAME_CHARS) return { target: { actor: id }, label: clip(name, MAX_NAME_CHARS), behavior }
+  return {
+    target: routed?.key ? { group: routed.group.name, key: routed.key } : { actor: name },
+    label: name,
+    behavior,
+  }
+}
+/** Returns the name that a user has given an actor. Troupe's own may be those of groups, as that of a coordinator is. */
+function nameOf({ address, extra }: Cell): string | undefined {
+  const name = extra?.name
+  return name === undefined || isInternal(address.protocol.name) ? undefined : name
 }
 /** Labels an actor of which only the id is known. */
 export function labelOfId(id: string, key?: string): ActorLabel {
@@ -47,7 +65,7 @@ export function labelOfId(id: string, key?: string): ActorLabel {
 /** True if `name` is the actor's own name, or that of its key: `group/key`. It builds no string, as it scans millions. */
 export function hasName(cell: Cell, name: string): boolean {
   const routed = groupRefOf(cell)
-  if (routed === undefined) return cell.extra?.name === name
+  if (routed === undefined) return nameOf(cell) === name
   const { group, key } = routed
   if (key === '') return group.name === name
   const at = group.name.length
@@ -56,7 +74,7 @@ export function hasName(cell: Cell, name: string): boolean {
 /** True if `text` is part of the actor's name or key. */
 export function mentions(cell: Cell, text: string): boolean {
   const routed = groupRefOf(cell)
-  if (routed === undefined) return cell.extra?.name?.includes(text) === true
+  if (routed === undefined) return nameOf(cell)?.includes(text) === true
   return (
     routed.key.includes(text) || routed.group.name.includes(text) || (text.includes('/') && routed.id.includes(text))
   )

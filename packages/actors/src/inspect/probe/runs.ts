@@ -2,33 +2,12 @@
 //
 // Invariant: the run is not woken, so a stuck one, or one whose code is gone, shows like any other.
 import type { StoreClient } from '../../store/client.ts'
+import { INPUT_ROW, type JournalEntry, MAX_TIMELINE_ENTRIES, timelineQuery } from '../../workflow/journal.ts'
+import type { RunState } from '../../workflow/run-state.ts'
+import type { RunStatus, StepStatus } from '../../workflow/status.ts'
 import { valueText, withoutLogins } from '../value-text.ts'
 import type { KeyTarget, RunDetail, StepRow } from '../views.ts'
 import { MAX_LISTED_VALUE_CHARS, storedText } from './store.ts'
-
-const INPUT_ROW = 'input'
-const ENTRY_PREFIX = 'step/'
-const MAX_TIMELINE_ENTRIES = 1_000
-
-/** The stored fields of a run, and of an entry of its journal, that operators see. */
-interface RunState {
-  readonly startedAt?: number
-  readonly endedAt?: number
-  readonly why?: string
-  readonly outcome?: { readonly value: unknown } | { readonly error: { readonly message: string } }
-}
-interface JournalEntry {
-  readonly index: number
-  readonly name: string
-  readonly kind: string
-  readonly status: string
-  readonly startedAt: number
-  readonly endedAt?: number
-  readonly attempts?: number
-  readonly failures?: readonly { readonly error: string }[]
-  readonly error?: { readonly message: string }
-  readonly value?: unknown
-}
 
 /** The statuses of runs, those that need an operator first. A group of workflows also has limiters, with another. */
 export const RUN_STATUSES: readonly string[] = [
@@ -39,9 +18,9 @@ export const RUN_STATUSES: readonly string[] = [
   'new',
   'cancelled',
   'done',
-]
+] satisfies RunStatus[]
 
-const STEP_STATUSES: Readonly<Record<string, StepRow['status']>> = {
+const STEP_STATUSES: Readonly<Record<StepStatus, StepRow['status']>> = {
   ...{ running: 'running', retrying: 'running', queued: 'waiting', waiting: 'waiting', done: 'done' },
   ...{ refused: 'failed', failed: 'failed', cancelled: 'failed', abandoned: 'failed' },
 }
@@ -56,7 +35,7 @@ export async function runDetail(
   const { startedAt = null, endedAt = null, why, outcome } = JSON.parse(stored.state) as RunState
   const [inputs, entries] = await Promise.all([
     store.rows({ group, key, prefix: INPUT_ROW, limit: 1 }),
-    store.rows({ group, key, prefix: ENTRY_PREFIX, reverse: true, limit: MAX_TIMELINE_ENTRIES }),
+    store.rows({ group, key, prefix: timelineQuery().prefix, reverse: true, limit: MAX_TIMELINE_ENTRIES }),
   ])
   const journal = entries.items.map(([, text]) => JSON.parse(text) as JournalEntry).toReversed()
   const reason = why ?? (outcome !== undefined && 'error' in outcome ? outcome.error.message : null)
@@ -75,7 +54,7 @@ function stepRow(entry: JournalEntry, maxChars: number): StepRow {
   const why =
     error?.message ?? failures?.at(-1)?.error ?? (status === 'cancelled' || status === 'abandoned' ? status : null)
   return {
-    ...{ name, kind, status: STEP_STATUSES[status]!, startedAt, endedAt, attempts },
+    ...{ name, kind, status: STEP_STATUSES[status], startedAt, endedAt, attempts },
     error: why && withoutLogins(why),
     result: value === undefined ? null : valueText(value, maxChars),
   }

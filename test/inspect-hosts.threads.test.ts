@@ -1,0 +1,62 @@
+// Under each host, the inspector finds an actor by its key, shows its own state, and calls it.
+import { createSystem, pool, type System } from '@troupe/actors'
+import { inspect, type Inspector, type Target } from '@troupe/actors/dashboard'
+import { lockServer, mutex } from '@troupe/lock'
+import { replicated } from '@troupe/paxos'
+import { available, sharded, singleton } from '@troupe/ring'
+import { afterAll, beforeAll, expect, test } from 'vitest'
+import { likes, stock } from './fixtures/shop.ts'
+
+let system: System
+let inspector: Inspector
+beforeAll(async () => {
+  system = await createSystem({ threads: 0 })
+  system.on('log', () => {})
+  inspector = await inspect(system, { actions: true, state: true })
+})
+afterAll(() => system.close())
+
+async function stateAfter(target: Target, handler: string, ...args: unknown[]): Promise<string | null | undefined> {
+  await inspector.act('call', { target, handler, args })
+  return (await inspector.view('actor', target)).actor?.state.text
+}
+
+test('a singleton is found by the name that its coordinator has too', async () => {
+  await system.spawn(singleton(stock, { name: 'shelf' }))
+  expect(await stateAfter({ actor: 'shelf' }, 'take', 1)).toBe('{ items: 4999 }')
+})
+
+test('a key may have slashes, and may be too long to list', async () => {
+  const bins = await system.spawn(sharded(stock, { name: 'bins', shards: 2 }))
+  expect(await stateAfter({ actor: 'bins/a/b' }, 'take', 2)).toBe('{ items: 4998 }')
+  await bins.at('k'.repeat(100_000)).ask.take(3)
+  const [long] = (await inspector.view('actors', { search: 'kkk' })).actors
+  expect(long!.label.length).toBeLessThan(2_000)
+  expect(await stateAfter(long!.target, 'take', 1)).toBe('{ items: 4996 }')
+})
+
+test('a replicated key is a group of its own', async () => {
+  await system.spawn(sharded(replicated(stock, { replicas: 1, durable: false }), { name: 'depots', shards: 2 }))
+  expect(await stateAfter({ group: 'depots', key: 'north' }, 'take', 5)).toBe('{ items: 4995 }')
+  expect((await inspector.view('groups')).groups).toMatchObject([{ group: 'depots/north', leader: 'local' }])
+})
+
+test('an available actor shows the values of its fields', async () => {
+  const posts = await system.spawn(sharded(available(likes, { durable: false }), { name: 'posts' }))
+  await posts.at('hello').ask.like()
+  expect(await stateAfter({ group: 'posts', key: 'hello' }, 'like')).toBe('{ count: 2 }')
+})
+
+test('the members of a pool are listed, and its router is not', async () => {
+  await (await system.spawn(pool(stock, { size: 2 }))).ask.take(1)
+  const { actors } = await inspector.view('actors', { search: 'pool' })
+  expect(actors.map(({ behavior }) => behavior)).toEqual(['stock (pool member)', 'stock (pool member)'])
+})
+
+test('a plain lock server shows its holder, who learns that the lock is broken', async () => {
+  const held = await mutex(await system.spawn(lockServer), 'door').acquire({ lease: 300 })
+  const { server, lock, holders } = (await inspector.view('locks')).locks[0]!
+  expect(holders).toMatchObject([{ token: String(held.token) }])
+  await inspector.act('breakLock', { server, lock })
+  await expect.poll(() => held.signal.aborted, { timeout: 10_000 }).toBe(true)
+})
