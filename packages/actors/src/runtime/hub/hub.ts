@@ -33,6 +33,7 @@ import { HubClaims, NO_ASK } from './claims.ts'
 import { LossAckProxy } from './loss-ack-proxy.ts'
 import { HubPeer } from './peer.ts'
 import { FLOW, flow, FRAMES, goneThreads, type GoneThread, packRecord, TABLE, THREADS } from './records.ts'
+import { RemoteLosses } from './remote-losses.ts'
 import { StallAnswers } from './stall-answers.ts'
 import { StallDetector } from './stall-detector.ts'
 import { HubSender } from './sender.ts'
@@ -93,6 +94,7 @@ export class Hub {
   readonly #lanes: HubLanes
   readonly #sender: HubSender
   readonly #lossAcks: LossAckProxy
+  readonly #remoteLosses: RemoteLosses
   readonly #mainBlocked: StallDetector
   readonly #claims: HubClaims
   /**
@@ -129,6 +131,7 @@ export class Hub {
     this.#deps = deps
     this.#lanes = deps.lanes
     this.#sender = new HubSender(deps.lanes, deps.codec)
+    this.#remoteLosses = new RemoteLosses(this.#sender, deps.lanes)
     const { lanes, places, now, blockedAfterMs = BLOCKED_AFTER_MS } = deps
     const say = (as: number, operation: CallName, args: unknown): void => this.#broadcastAs(as, operation, args)
     this.#lossAcks = new LossAckProxy(
@@ -335,10 +338,8 @@ export class Hub {
   }
   #threads(peer: HubPeer, gone: readonly GoneThread[]): void {
     for (const [thread, inOrder, replacement] of gone) {
-      const number = peer.tables.thread(thread)
-      this.tellAll('farLost', [number, inOrder])
-      if (replacement !== 0)
-        this.tellAll('farHeir', [number, replacement < 0 ? replacement : peer.tables.thread(replacement)])
+      const by = replacement > 0 ? peer.tables.thread(replacement) : replacement
+      this.#remoteLosses.ended(peer.id, peer.tables.thread(thread), inOrder, replacement === 0 ? undefined : by)
     }
   }
 
@@ -369,6 +370,7 @@ export class Hub {
     })
     peer.takeWaiting((bytes, at, length) => back(bytes, at, length, 0))
     this.tellAll('nodeDown', [id, why])
+    this.#remoteLosses.forget(id)
     if (!hasLeft) this.#lossAcks.nodeDown(id)
   }
   /** Records a node that ended before this one joined, so that frames for it are returned instead of queued. */
@@ -461,6 +463,7 @@ export class Hub {
     const gone: GoneThread = [lost, this.#gone.get(lost)?.[1] ?? false, replacement]
     this.#gone.set(lost, gone)
     this.#tellGone(gone)
+    if (replacement > 0 && !this.#lanes.gone(replacement)) this.#remoteLosses.catchUp(replacement)
   }
   #tellGone(gone: GoneThread): void {
     const record = packRecord([gone])
