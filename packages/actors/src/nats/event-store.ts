@@ -10,6 +10,7 @@ import { randomUUID } from 'node:crypto'
 import { behavior, type Context, type Later } from '../api/behavior.ts'
 import type { EventStore } from '../api/event.ts'
 import type { AnyRef } from '../api/ref.ts'
+import { RoutedRef } from '../core/actors/keyed-ref.ts'
 import { STORE } from '../core/behaviors/built-in.ts'
 import { InvalidCall, SystemClosed, UnknownMethod } from '../core/errors.ts'
 import { RELEASE_9 } from '../core/peers/release.ts'
@@ -122,8 +123,9 @@ class ThreadEventStore {
     const known = this.#feeders.get(key)
     if (known !== undefined && known.by === request.by) return
     known?.end()
-    // watch the subscribing actor to end its event delivery; a replicated one (no `by`) never stops
-    if (request.by !== undefined) this.#ctx.watch(request.reader, 'ended', request.reader.id)
+    // watch the subscribing actor to end its event delivery; a replicated one or a singleton never stops for good
+    if (request.by !== undefined && !((request.reader as unknown) instanceof RoutedRef))
+      this.#ctx.watch(request.reader, 'ended', request.reader.id)
     const log = (text: string): void => this.#ctx.log.warn(`event '${event}': ${text}`)
     const names = [this.#streamFor(event, request.from), streamOf(this.#cluster, event, true)] as const
     const feeder = new Feeder(event, request, names, this.open, value => seal(this.#ctx, value).bytes, log)

@@ -197,7 +197,7 @@ class ReadTurn {
         this.#advance()
         continue
       }
-      const undo = createEmitRollback(this.#ctx)
+      const undo = createRollback(this.#ctx)
       const failed = (error: unknown): ReadProgressWire => {
         undo()
         const failed = { number, error: messageOf(error), event, isFinal: this.#ctx.synchronous }
@@ -271,7 +271,7 @@ function retry(
   const aside = readerStateOf(ctx).aside[handler] ?? []
   const at = aside.indexOf(number)
   if (at < 0) return undefined
-  const undo = createEmitRollback(ctx)
+  const undo = createRollback(ctx)
   const failed = (error: unknown): string => {
     undo()
     return messageOf(error)
@@ -290,9 +290,13 @@ function call({ handlers }: BehaviorValue, ctx: Context, name: string, bytes: Ui
   const handler = Object.hasOwn(handlers, name) ? name : withoutCluster(name)
   return handlers[handler]!(inside(ctx), unseal(ctx as unknown as Sends, { bytes }))
 }
-/** Returns a function that discards the events which the turn emits from now on. */
-function createEmitRollback(ctx: Context): () => void {
+/**
+ * Returns a function that discards the events which the turn emits from now on. For a persistent actor, it takes back all
+ * that the turn does from now on.
+ */
+function createRollback(ctx: Context): () => void {
   const cell = ctx[scopeOwner]()
+  if (cell.extra?.transactions !== undefined) return cell.extra.transactions.savepoint()
   const { turn } = ctx
   const count = cell.extra?.feed?.count(turn) ?? 0
   return () => cell.extra?.feed?.discard(turn, count)

@@ -314,10 +314,10 @@ export class Activation implements ActorTransactions, CommitOwner {
       this.#reincarnateSoon(new NotStored(this.id, 'its stopping hook has failed'))
       throw error
     } finally {
-      this.transactions.endImplicit()
-      while (this.commits.isBusy) await this.stored().catch(() => {})
       // A claim that arrives late would fence the next owner.
       if (!this.core.closeStages.isActive) await this.#claimAnswered()
+      for (this.transactions.endImplicit(); this.commits.isBusy; this.transactions.endImplicit())
+        await this.stored().catch(() => {})
       this.#end()
     }
   }
@@ -376,6 +376,9 @@ export class Activation implements ActorTransactions, CommitOwner {
   }
   whenStored(then: Effect): void {
     this.commits.after(then)
+  }
+  savepoint(): () => void {
+    return this.transactions.savepoint()
   }
   bypass(send: () => void): void {
     this.outbox.isBypassed = true

@@ -19,11 +19,11 @@ import type { Delivery } from './inbox.ts'
 const MAX_TRANSACTION_CHARS = 24 * 2 ** 20
 
 export class Transaction {
-  readonly changes = new Changes()
+  changes = new Changes()
   /** The handler's or hook's turn; undefined for work outside turns. */
   readonly turn: Turn | undefined
   /** The number of the actor's latest timer when the transaction began. */
-  readonly lastTimer: number
+  lastTimer: number
   /** The stored message that the turn handles. */
   delivery: Delivery | undefined = undefined
   forgets = false
@@ -111,6 +111,23 @@ export class Transactions {
       activation.storedState.rollBack()
     } catch (error) {
       activation.lose(`its state could not be restored: ${messageOf(error)}`)
+    }
+  }
+
+  /** Commits the open transaction, and continues it as a new one. The returned function takes only that back. */
+  savepoint(): () => void {
+    const transaction = this.open
+    if (transaction === undefined) return () => {}
+    const reopen = (): void => {
+      const lastTimer = this.#activation.cell.extra!.timerCount
+      this.open = Object.assign(transaction, { changes: new Changes(), lastTimer, forgets: false, delivery: undefined })
+    }
+    this.commit(transaction)
+    reopen()
+    return () => {
+      if (this.open !== transaction) return
+      this.abort(transaction, 'its handler has failed')
+      reopen()
     }
   }
 

@@ -10,6 +10,8 @@ export interface ActorTransactions extends TransactionGate {
   readonly hasWork: boolean
   /** True if the oldest message of the queue may start. Otherwise the actor is scheduled again when it may. */
   admits(queue: Mailbox): boolean
+  /** For a turn that handles a batch: keeps what it has done so far. The result takes back what it does from now on. */
+  savepoint(): () => void
   /**
    * Makes an emitted event part of the transaction. Subscribers get it after the commit. Throws if a durable event
    * cannot be stored.
