@@ -133,7 +133,7 @@ test('an anchor is a heading in lower case, with letters, digits and hyphens alo
 /** What newcomers look for, and the section that shows each by a program. */
 const tasks = {
   'limit a rate by customer': 'docs/recipes.md#limit-a-rate-by-customer',
-  'keep state across a restart': 'docs/persistence.md#keep-state-on-disk',
+  'keep state across a restart': 'docs/persistence.md#persistent-actors',
   'run one scheduled job in the cluster': 'docs/recipes.md#run-a-scheduled-job-once-in-the-cluster',
   'lock a payment': 'docs/recipes.md#lock-a-payment',
   'deploy containers that end on SIGTERM': 'docs/updating.md#the-program',
