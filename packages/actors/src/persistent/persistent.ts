@@ -95,8 +95,11 @@ function checked(inner: BehaviorValue): BehaviorValue {
 function persistentValue(inner: BehaviorValue): BehaviorValue {
   const { name, version, options, mailbox, supervision, upgrade } = inner
   const handlers: Record<string, Handler> = {}
-  for (const [method, handler] of Object.entries(inner.handlers))
-    handlers[method] = copySchemas(handler, (ctx, ...args) => runTurn(activationIn(ctx), ctx as Context, handler, args))
+  for (const [method, handler] of Object.entries(inner.handlers)) {
+    const run: Handler = (ctx, ...args) => runTurn(activationIn(ctx), ctx as Context, handler, args)
+    // A door tells by the length whether a handler has parameters, for which it needs schemas.
+    handlers[method] = copySchemas(handler, Object.defineProperty(run, 'length', { value: handler.length }))
+  }
   handlers[ONCE] = (ctx, key, method, ...args) =>
     runKeyedCall(activationIn(ctx), ctx as Context, key as CallKey, method as string, args)
   handlers[WAKE] = wake

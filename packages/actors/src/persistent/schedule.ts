@@ -31,7 +31,7 @@ export function firstTime(when: When, now: number): { readonly due: number; read
   if (KINDS.filter(kind => kind in when).length !== 1 || ('zone' in when && !('cron' in when)))
     throw new InvalidCall('remind: pass one of { at }, { in }, { every } and { cron, zone }')
   if ('at' in when) {
-    const at = typeof when.at === 'object' ? Number(when.at) : when.at
+    const at = typeof when.at === 'object' && when.at !== null ? Number(when.at) : when.at
     return { due: wholeTime(checked('at', at, -Infinity, 'a Date, or ms since 1970')), rule: undefined }
   }
   if ('in' in when)

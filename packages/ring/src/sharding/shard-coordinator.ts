@@ -112,7 +112,8 @@ export const shardCoordinator = behavior(import.meta, {
     if (why === 'revived' || why === 'restarted') return ctx.stop()
     sites(ctx, 'tend')
     ctx.self.tell.tend()
-    if (why === 'spawned') ctx.every(MEASURE_INTERVAL_MS, 'weigh')
+    // outside a cluster there are no nodes to compare, and the timer would cost a simulation steps for each idle hour
+    if (why === 'spawned' && sites(ctx)[0]!.id !== '') ctx.every(MEASURE_INTERVAL_MS, 'weigh')
   },
   handlers: {
     join(ctx, region: Ref<ShardRegion>, node: string, group: GroupWire, copy: Table): GroupWire | undefined {
