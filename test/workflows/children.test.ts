@@ -84,3 +84,11 @@ test('parents share a child with a given key, and only the one that started it c
       ['build'],
     ])
   }))
+
+test('a run whose child has no group says so', () =>
+  inWorld(async ({ run, sleep, logs }) => {
+    deployed.job = ctx => ctx.child(part, undefined, { group: 'nowhere' })
+    await run().ask.start()
+    await sleep(15_000)
+    expect(logs).toEqual([expect.stringContaining("it waits for the group 'nowhere'")])
+  }))

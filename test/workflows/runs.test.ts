@@ -1,6 +1,6 @@
 // Steps, waits, undoing and getting stuck, in simulated time.
 import { behavior, refusal, resource } from '@troupe/actors'
-import { Cancelled, keysOf, persistent, StepFailed, workflow } from '@troupe/actors/persistent'
+import { Cancelled, keysOf, persistent, type Step, StepFailed, workflow } from '@troupe/actors/persistent'
 import { simulate } from '@troupe/actors/testing'
 import { sharded } from '@troupe/ring'
 import { describe, expect, test } from 'vitest'
@@ -101,6 +101,38 @@ describe('steps', () => {
         Promise.all([ctx.step('slow', slow, { undo: ticket => done.push(`undo ${ticket}`) }), ctx.step('take', refuse)])
       await expect(run().ask.run()).rejects.toMatchObject({ code: 'no-stock', data: { item: 'lamp' } })
       expect(done).toEqual(['slow', 'undo ticket'])
+    }))
+
+  test('a branch that fails before it is awaited is no unhandled rejection', () =>
+    inWorld(async ({ sim, run }) => {
+      const strays: unknown[] = []
+      sim.on('unhandledRejection', ({ error }) => strays.push(error))
+      deployed.job = async ctx => {
+        const branch = ctx.step('take', refuse).then(() => 'taken')
+        await ctx.sleep(100)
+        return await branch.catch(NoStock.is)
+      }
+      expect([await run().ask.run(), strays]).toEqual([true, []])
+    }))
+
+  test('an attempt that fails because its system closes does not count', () =>
+    inWorld(async world => {
+      const call = ({ attempt }: Step): Promise<number> =>
+        world.sleep(1_000).then(() => (attempt === 1 ? fail() : attempt))
+      deployed.job = ctx => ctx.step('call', call, { attempts: 1 })
+      await world.run().ask.start()
+      await world.sim.close()
+      await world.restart()
+      expect(await world.run().ask.result()).toBe(2)
+    }))
+
+  test('runs have different idempotency keys, also after a crash, which fit into a header', () =>
+    inWorld(async world => {
+      deployed.job = ctx => ctx.step('ü b', step => step.idempotencyKey)
+      const first = await world.run('a').ask.run()
+      await world.crash()
+      expect(await world.run('b').ask.run()).not.toBe(first)
+      expect(first).toMatch(/^\w{20}\/%C3%BC%20b\/1$/)
     }))
 
   test('a step whose await was left out still runs', () =>

@@ -6,6 +6,7 @@
 import type { TraceHeaders } from '../core/thread/core.ts'
 import type { Request } from './execution.ts'
 import type { Ledger, Task } from './ledger.ts'
+import { warnIfMissing } from './missing-groups.ts'
 import type { Watcher } from './run-state.ts'
 import { CANCEL_CHILD, type RunStore, START_CHILD } from './run-store.ts'
 
@@ -26,8 +27,9 @@ export function startChild(store: RunStore, ledger: Ledger, task: Task): void {
   const { entry } = task
   const { kind, input, options } = task.call!.request as Extract<Request, { kind: 'child' | 'start' }>
   const { id, trace } = store.state
+  const text = store.activation.encode(input, 'input')
   const start: ChildStart = {
-    input: store.copy(input, 'input'),
+    input: store.activation.decodeDetached(text),
     parent: watcherOf(store, task),
     isAwaited: kind === 'child',
     ...(trace !== undefined && { trace }),
@@ -35,8 +37,9 @@ export function startChild(store: RunStore, ledger: Ledger, task: Task): void {
   const parentKey = store.activation.key.slice(0, MAX_PARENT_KEY_CHARS).toWellFormed()
   const child = { group: options.group ?? entry.name, key: options.key ?? `${parentKey}/${id}-${entry.index}` }
   entry.child = child
+  warnIfMissing(store.activation, child)
   ledger.touch(task)
-  ledger.defer(() => store.tell(child, START_CHILD, start))
+  ledger.defer(() => store.tell(child, START_CHILD, start), text.length)
 }
 
 /** Cancels the task's child with the next commit, unless that has been done. */

@@ -9,6 +9,7 @@
 import type { Log } from '../api/behavior.ts'
 import { checkOptionKeys } from '../core/behaviors/definition.ts'
 import { InvalidCall, describeValue, messageOf, Refusal } from '../core/errors.ts'
+import { mayGoUnhandled } from '../core/harmless-rejections.ts'
 import { MAX_GROUP_BYTES, MAX_NAME_BYTES } from '../store/names.ts'
 import type { ChildOptions, ReceiveOptions, Step, StepOptions, UndoStep, WorkflowContext } from './context.ts'
 import { definitionOf, type WorkflowFunction } from './definition.ts'
@@ -113,26 +114,29 @@ export class Execution {
     this.#isReacting = true
     if (entry.status === 'cancelled') this.#hasSeenCancel = true
     if (entry.error === undefined) call.promise!.resolve(entry.value)
-    else call.promise!.reject(fromStored(entry.error))
+    // a branch that the function awaits only later passes this on, and must not end the process by that
+    else call.promise!.reject(mayGoUnhandled(fromStored(entry.error)))
     return true
   }
 
-  /** Takes note of what the function has done with its last outcome. It may set `fault` or `outcome`, or open an undo. */
+  /** Takes note of what the function has done with its last outcome. It may set `fault` or `outcome`, or open an undo. It may be called again, as after a cancel. */
   advance(): void {
     this.#isReacting = false
     if (!this.#isClosing) this.#checkEnd()
     if (!this.#isClosing || this.open.size > 0) return
-    this.undoingFor ??= this.#failure()
+    this.undoingFor = this.#failure()
+    this.outcome = undefined
     if (this.undoingFor === undefined) this.outcome = this.#end as RunOutcome
     else if (this.#undos.length === 0) this.outcome = { error: toStored(this.undoingFor) }
     else this.#undos.pop()!()
   }
 
-  /** Returns the open calls that were made since this was last called. */
-  takeOpened(): Call[] {
-    const opened = [...this.#opened]
-    this.#opened.clear()
-    return opened
+  /** Yields each open call once. The caller may stop early, and gets the rest the next time. */
+  *takeOpened(): Generator<Call> {
+    for (const call of this.#opened) {
+      this.#opened.delete(call)
+      yield call
+    }
   }
 
   /** Decides on an open call. `'cancel'` waits for its attempt or child to end, and `'abandon'` does not. */

@@ -6,6 +6,7 @@
 // - This is a stored format: only add to it.
 import { InvalidCall, describeValue, Refusal } from '../core/errors.ts'
 import type { JsonText, Row } from '../store/contract.ts'
+import { decode as decodeValue } from '../store/values.ts'
 import type { Permit } from './limiter.ts'
 import type { FailedAttempt, RunKey, StepKind, StepStatus, TimelineEntry, TimelineOptions } from './status.ts'
 
@@ -88,6 +89,17 @@ const numbered = (prefix: string, number: number): string => prefix + String(num
 export const entryRow = (index: number): string => numbered(ENTRY_PREFIX, index)
 export const noticeRow = (number: number): string => numbered(NOTICE_PREFIX, number)
 
+/**
+ * Returns the text of an entry's row. Only its value and its error need `encode`, which is slower and may throw. All
+ * other fields are finite numbers and checked text.
+ */
+export function entryText(entry: JournalEntry, encode: (value: unknown, what: string) => JsonText): JsonText {
+  const { value, error, ...plain } = entry
+  const valueText = 'value' in entry ? `,"value":${encode(value, 'result')}` : ''
+  const errorText = error === undefined ? '' : `,"error":${encode(error, 'refusal')}`
+  return `${JSON.stringify(plain).slice(0, -1)}${valueText}${errorText}}`
+}
+
 /** Decodes all rows of a run, which are in the order of their names. Throws if a value cannot be decoded. */
 export function readJournal(rows: Iterable<Row>, decode: (text: JsonText) => unknown): Journal {
   let input: unknown
@@ -156,9 +168,13 @@ export function timelineEntryOf(text: JsonText, withValue = false): TimelineEntr
     failures,
     ...(endedAt !== undefined && { endedAt }),
     ...(until !== undefined && { until }),
-    ...(error !== undefined && { error: { code: error.code, message: error.message } }),
+    ...(error !== undefined && { error: { code: textOf(error.code), message: textOf(error.message) } }),
     ...(child !== undefined && { child }),
     ...(limit !== undefined && { limit }),
     ...(shown !== undefined && { value: shown.slice(0, MAX_SHOWN_VALUE_CHARS).toWellFormed() }),
   }
 }
+
+/** Reads a string of a parsed row. One with a NUL or half a surrogate pair is stored as `{ $text }`. */
+const textOf = (parsed: unknown): string =>
+  typeof parsed === 'string' ? parsed : (decodeValue(JSON.stringify(parsed)) as string)

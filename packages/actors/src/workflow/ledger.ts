@@ -6,7 +6,7 @@
 import type { JsonText } from '../store/contract.ts'
 import type { Attempt } from './attempt.ts'
 import type { Call } from './execution.ts'
-import { entryRow, type Journal, type JournalEntry, keyOfCall, noticeRow } from './journal.ts'
+import { entryRow, entryText, type Journal, type JournalEntry, keyOfCall, noticeRow } from './journal.ts'
 import type { Permit } from './limiter.ts'
 import type { ResolvedLimit } from './run-state.ts'
 import type { RunStore } from './run-store.ts'
@@ -14,6 +14,9 @@ import type { OpenStep } from './status.ts'
 
 /** How many open steps the run's status shows. */
 const MAX_SHOWN_STEPS = 10
+/** The rows, and the length of their text, at which a commit is full. So no fan-out exceeds the store's limit. */
+const MAX_UNSAVED_ROWS = 500
+const MAX_UNSAVED_CHARS = 4 * 2 ** 20
 
 /** An open journal entry, with what belongs to it in memory. */
 export interface Task {
@@ -56,12 +59,9 @@ export class Ledger {
   get length(): number {
     return this.#entries
   }
-  /** The number of rows that wait for the next commit, and the approximate length of their text. */
-  get unsavedRows(): number {
-    return this.#rows.size + this.#changed.size
-  }
-  get unsavedChars(): number {
-    return this.#unsavedChars
+  /** True if the next commit is large enough. The run then commits before it changes more. */
+  get isFull(): boolean {
+    return this.#rows.size + this.#changed.size >= MAX_UNSAVED_ROWS || this.#unsavedChars >= MAX_UNSAVED_CHARS
   }
 
   /** Returns the stored entry of a call, if there is one. */
@@ -91,7 +91,7 @@ export class Ledger {
     const { activation } = this.#store
     const { until: _until, wasStopped: _wasStopped, ...kept } = task.entry
     const entry = { ...kept, ...ending, order: this.#ended + 1, endedAt: this.#store.now() }
-    const text = activation.encode(entry, 'step')
+    const text = entryText(entry, (value, what) => activation.encode(value, what))
     this.#ended++
     this.tasks.delete(entry.index)
     this.#changed.delete(task)
@@ -117,8 +117,9 @@ export class Ledger {
     this.#rows.set(noticeRow(number), null)
   }
 
-  /** Runs `effect` in the transaction of the next commit. */
-  defer(effect: () => void): void {
+  /** Runs `effect` in the transaction of the next commit. `chars` is the length of the value that it stores. */
+  defer(effect: () => void, chars = 0): void {
+    this.#unsavedChars += chars
     this.#effects.push(effect)
   }
 
@@ -128,7 +129,7 @@ export class Ledger {
     const effects = this.#effects
     this.#effects = []
     for (const effect of effects) effect()
-    for (const { entry } of this.#changed) activation.setRow(entryRow(entry.index), activation.encode(entry, 'step'))
+    for (const { entry } of this.#changed) activation.setRow(entryRow(entry.index), JSON.stringify(entry))
     for (const [name, text] of this.#rows) activation.setRow(name, text)
     this.#changed.clear()
     this.#rows.clear()

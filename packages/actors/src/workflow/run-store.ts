@@ -11,6 +11,7 @@ import type { Limit } from './context.ts'
 import { type AnyDefinition, DEFAULT_KEEP_MS } from './definition.ts'
 import type { RunOutcome } from './journal.ts'
 import { limiterKey, type LimiterRequest, type LimitSettings, type Permit } from './limiter.ts'
+import { warnIfMissing } from './missing-groups.ts'
 import type { ResolvedLimit, RunState, Watcher } from './run-state.ts'
 import type { RunKey } from './status.ts'
 
@@ -90,6 +91,7 @@ export class RunStore {
 
   acquire({ limiter, ticket }: Permit, settings: LimitSettings, isFirst: boolean): void {
     const { group, key } = this.activation
+    warnIfMissing(this.activation, limiter)
     this.#tellLimiter(limiter, { kind: 'acquire', waiter: { group, key, ticket }, settings, isFirst })
   }
 

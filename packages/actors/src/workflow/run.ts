@@ -8,6 +8,7 @@
 // - A commit that leaves the run with work also leaves it marked as busy.
 import type { Log } from '../api/behavior.ts'
 import { TroupeError } from '../core/errors.ts'
+import { NEVER } from '../store/contract.ts'
 import { storedError } from '../store/names.ts'
 import { Agenda } from './agenda.ts'
 import { cancelChild, startChild } from './children.ts'
@@ -27,9 +28,8 @@ import type { RunStore } from './run-store.ts'
 import { Cancelled } from './status.ts'
 import { cancelled, type StepOwner, Steps } from './steps.ts'
 
-/** A run that gets outcome after outcome commits when it has this many rows to write, or rows of this length. */
-const MAX_UNSAVED_ROWS = 500
-const MAX_UNSAVED_CHARS = 4 * 2 ** 20
+/** A run that gets outcome after outcome lets the event loop run after this many. */
+const OUTCOMES_PER_YIELD = 1_000
 /** How long running steps may go on when their actor moves or stops. */
 const STOP_GRACE_MS = 3_000
 const EMPTY_JOURNAL: Journal = { input: undefined, ended: [], open: [], notices: [] }
@@ -57,6 +57,9 @@ export class Run implements StepOwner {
   #nextOutcome = 0
   /** The part of the run's condition for which the fates of the open calls have been applied. */
   #fatesFor = ''
+  /** The tasks whose fate has yet to be applied since that condition has changed. */
+  #unjudged: Task[] = []
+  #outcomesSinceYield = 0
   #stuck: { readonly why: string; readonly needsResume: boolean } | undefined
   #isLive = false
   #isDriving = true
@@ -87,6 +90,11 @@ export class Run implements StepOwner {
     return !this.#isDriving && !this.#steps.hasWork
   }
 
+  get isShuttingDown(): boolean {
+    const { closing, leaving, closeStages } = this.store.activation.core
+    return closing || leaving || closeStages.isActive
+  }
+
   /** Reads the journal, replays it and goes on. A run that has just been started has `fresh` input instead. */
   async open(fresh?: { readonly input: unknown }): Promise<void> {
     try {
@@ -99,7 +107,7 @@ export class Run implements StepOwner {
       for (const [number, notice] of notices) this.#notices.set(number, notice)
       if (this.store.state.isTerminated !== true) await this.#replay(journal)
     } catch (error) {
-      this.getStuck(`its journal cannot be read: ${describeError(error)}`, false)
+      if (this.store.state.isTerminated !== true) return this.#giveUpRun('its journal cannot be read', error, false)
     }
     this.#isDriving = false
     this.wake()
@@ -114,7 +122,7 @@ export class Run implements StepOwner {
   wake(): void {
     if (this.#isDriving || this.#hasLeft) return
     this.#isDriving = true
-    this.#drive().catch((error: unknown) => this.#onDefect(error))
+    this.#drive().catch((error: unknown) => this.#giveUpRun('it cannot be stored', error, true))
   }
 
   /** Starts no more steps, lets those that run end within a few seconds, and stores what is known. */
@@ -130,6 +138,7 @@ export class Run implements StepOwner {
       cancel()
     }
     if (this.#hasLeft) return
+    this.#steps.takeEnded()
     this.#steps.interrupt(interrupted('its actor stops or moves'))
     activation.transact(() => {
       if (this.#isLive) this.ledger.write()
@@ -179,7 +188,10 @@ export class Run implements StepOwner {
 
   readonly #quiet = (): Promise<void> => {
     const { platform } = this.store.activation.core
-    return platform.afterMicrotasks?.() ?? platform.yieldToEventLoop()
+    if (platform.afterMicrotasks !== undefined && ++this.#outcomesSinceYield < OUTCOMES_PER_YIELD)
+      return platform.afterMicrotasks()
+    this.#outcomesSinceYield = 0
+    return platform.yieldToEventLoop()
   }
 
   // ── driving the function ──────────────────────────────────────────────────────────────────────────────────────
@@ -189,19 +201,21 @@ export class Run implements StepOwner {
     // lets a handler that has woken the run finish first
     await Promise.resolve()
     while (!this.#hasLeft) {
-      if (store.state.isTerminated) return this.#terminate()
+      if (store.state.isTerminated) return await this.#terminate()
+      if (this.#stuck === undefined) execution.advance()
       if (execution.fault !== undefined) this.getStuck(execution.fault, false)
-      if (this.#stuck !== undefined) return this.#markStuck(this.#stuck)
-      if (execution.outcome !== undefined) return this.#finish(execution.outcome)
+      if (this.#stuck !== undefined) return await this.#markStuck(this.#stuck)
+      if (execution.outcome !== undefined) return await this.#finish(execution.outcome)
       if (this.#needsPermit()) return this.#commitLast(() => store.enqueue(store.state.limit!))
       this.#decide()
       if (this.#stuck !== undefined) continue
+      if (this.ledger.isFull) {
+        await this.#catchUp()
+        continue
+      }
       const next = this.#takeOutcome()
       if (next === undefined) return this.#pause()
       if (execution.settle(...next)) await this.#quiet()
-      execution.advance()
-      if (this.ledger.unsavedRows >= MAX_UNSAVED_ROWS || this.ledger.unsavedChars >= MAX_UNSAVED_CHARS)
-        await this.#catchUp()
     }
   }
 
@@ -211,16 +225,30 @@ export class Run implements StepOwner {
     return limit !== undefined && permit === undefined && !isCancelled && !this.execution.isClosing
   }
 
-  /** Takes in the function's new calls, the notices, and at most one event that has an outcome. */
+  /**
+   * Takes in the function's new calls, a cancel, the ends of attempts, the notices, and at most one event that has an
+   * outcome. Each part is complete before the next starts. It stops early when the next commit is full.
+   */
   #decide(): void {
     const { execution, ledger, store } = this
-    for (const call of execution.takeOpened()) this.#admit(call)
+    for (const call of execution.takeOpened()) {
+      this.#admit(call)
+      if (ledger.isFull) return
+    }
     const condition = `${store.state.isCancelled} ${execution.isClosing}`
-    if (condition !== this.#fatesFor) for (const task of ledger.tasks.values()) this.#applyFate(task)
+    if (condition !== this.#fatesFor) this.#unjudged = [...ledger.tasks.values()].toReversed()
     this.#fatesFor = condition
-    for (const [number, notice] of this.#notices) this.#takeNotice(number, notice)
-    this.#notices.clear()
-    while (this.#nextOutcome === this.#outcomes.length) if (!this.#takeEvent()) break
+    while (this.#unjudged.length > 0 && !ledger.isFull) {
+      const task = this.#unjudged.pop()!
+      if (ledger.tasks.has(task.entry.index)) this.#applyFate(task)
+    }
+    this.#steps.takeEnded()
+    for (const [number, notice] of this.#notices) {
+      if (ledger.isFull) return
+      this.#notices.delete(number)
+      this.#takeNotice(number, notice)
+    }
+    while (this.#nextOutcome === this.#outcomes.length && !ledger.isFull) if (!this.#takeEvent()) break
   }
 
   #takeOutcome(): readonly [Call, JournalEntry] | undefined {
@@ -256,7 +284,7 @@ export class Run implements StepOwner {
   /** Sets the timer of a wait. A stored wait keeps its time, whatever the code says today. */
   #waitUntil(task: Task, time: number, stored: Task | undefined): void {
     const { entry } = task
-    if (stored === undefined && time < Infinity) entry.until = Math.max(entry.startedAt, Math.ceil(time))
+    if (stored === undefined && time < NEVER) entry.until = Math.max(entry.startedAt, Math.ceil(time))
     if (entry.until !== undefined) this.#agenda.addTimer(task, entry.until)
   }
 
@@ -335,19 +363,23 @@ export class Run implements StepOwner {
     this.#listener.onCommit(isIdle)
   }
 
-  /** Commits in the middle of a long series of outcomes, and waits for the store. */
+  /** Commits because the commit is full, and waits for the store. */
   async #catchUp(): Promise<void> {
-    if (this.#hasLeft) return
     this.#commit(true)
+    await this.#stored()
+  }
+
+  #stored(): Promise<unknown> {
+    // a handler that has started the run may still hold the transaction open, and ends it now
     this.#listener.onCommit(false)
-    await new Promise(done => this.store.activation.whenStored(done))
+    return new Promise(done => this.store.activation.afterCommit(done))
   }
 
   #commit(hasMore: boolean): void {
     const { store, execution } = this
-    // a step starts only if nothing is left to decide, because the next decision may cancel it
-    const startAttempts =
-      this.#isStopping || (hasMore && execution.isClosing) ? undefined : this.#steps.prepareAttempts()
+    // a step that is about to be cancelled or abandoned does not start
+    const isUndecided = hasMore && (execution.isClosing || store.state.isCancelled === true)
+    const startAttempts = this.#isStopping || isUndecided ? undefined : this.#steps.prepareAttempts()
     this.#transact(() => {
       const { state } = store
       // a run whose undo keeps failing stays stuck while it tries again
@@ -392,12 +424,13 @@ export class Run implements StepOwner {
   }
 
   #commitLast(change: () => void): void {
+    if (this.#hasLeft) return
     for (const [number, notice] of this.#notices) if (notice.kind === 'grant') this.#refuseGrant(number, notice)
     this.#transact(change)
     this.leave()
   }
 
-  #finish(outcome: RunOutcome): void {
+  async #finish(outcome: RunOutcome): Promise<void> {
     let stored: RunOutcome
     try {
       stored =
@@ -405,30 +438,44 @@ export class Run implements StepOwner {
           ? { value: this.store.copy(outcome.value, 'result') }
           : { error: this.store.copy(outcome.error, 'refusal') }
     } catch (error) {
-      return this.#markStuck({ why: `its code has ended, but ${describeError(error)}`, needsResume: false })
+      return await this.#markStuck({ why: `its code has ended, but ${describeError(error)}`, needsResume: false })
     }
     this.#commitLast(() => this.store.finish(stored))
   }
 
-  #markStuck({ why, needsResume }: { why: string; needsResume: boolean }): void {
+  async #markStuck({ why, needsResume }: { why: string; needsResume: boolean }): Promise<void> {
+    const { isCancelled } = this.store.state
     this.#steps.interrupt(interrupted('the run is stuck'))
-    for (const task of this.ledger.tasks.values()) if (task.entry.permit !== undefined) this.#steps.drop(task)
-    this.#commitLast(() => this.store.markStuck(why, needsResume))
+    await this.#forEachTask(task => task.entry.permit && this.#steps.drop(task))
+    if (this.store.state.isTerminated) return await this.#terminate()
+    // a cancel that has come meanwhile needs another try
+    this.#commitLast(() => this.store.markStuck(why, needsResume && this.store.state.isCancelled === isCancelled))
   }
 
-  #terminate(): void {
-    for (const task of this.ledger.tasks.values()) {
+  async #terminate(): Promise<void> {
+    await this.#forEachTask(task => {
       this.#giveUp(task, 'the run was terminated')
       this.ledger.end(task, { status: 'abandoned' })
-    }
+    })
     this.#commitLast(() => this.store.finish({ error: toStored(Cancelled()) }))
   }
 
-  /** Handles a commit that has thrown. The store has the run as it was before, so its next replay starts from there. */
-  #onDefect(error: unknown): void {
+  /** Changes each open task, in as many commits as that takes. */
+  async #forEachTask(change: (task: Task) => void): Promise<void> {
+    for (const task of this.ledger.tasks.values()) {
+      if (this.#hasLeft) return
+      change(task)
+      if (!this.ledger.isFull) continue
+      this.#transact(() => {})
+      await this.#stored()
+    }
+  }
+
+  /** Makes the run stuck without writing its journal. Its next replay starts from what the store has. */
+  #giveUpRun(what: string, error: unknown, needsResume: boolean): void {
     const { activation } = this.store
     if (!activation.isEnded && !this.#hasLeft)
-      activation.transact(() => this.store.markStuck(`it cannot be stored: ${describeError(error)}`, true))
+      activation.transact(() => this.store.markStuck(`${what}: ${describeError(error)}`, needsResume))
     this.leave()
   }
 

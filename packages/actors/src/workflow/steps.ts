@@ -8,6 +8,7 @@
 // - An attempt starts only when its entry says `running` in the store, and with it all earlier outcomes.
 // - A step with a limit runs only while it holds a permit. Each attempt has its own.
 import { Refusal } from '../core/errors.ts'
+import { NEVER } from '../store/contract.ts'
 import { storedError } from '../store/names.ts'
 import { Attempt, type AttemptEnd } from './attempt.ts'
 import { describeError, type Execution, type Request } from './execution.ts'
@@ -29,6 +30,8 @@ export interface StepOwner {
   readonly store: RunStore
   readonly ledger: Ledger
   readonly execution: Execution
+  /** True if the run's system closes, or its node leaves. */
+  readonly isShuttingDown: boolean
   /** Ends a task, and queues its outcome for the function. */
   end(task: Task, ending: Ending): void
   /** Calls `Steps.schedule` for the task at this time. */
@@ -47,6 +50,8 @@ export class Steps {
   readonly #running = new Set<Task>()
   /** The steps that wait for a permit, by ticket. */
   readonly #queued = new Map<string, Task>()
+  /** The attempts that have ended, until the run has room for their outcomes in its next commit. */
+  readonly #ended = new Map<Task, AttemptEnd>()
 
   constructor(run: StepOwner) {
     this.#run = run
@@ -63,9 +68,11 @@ export class Steps {
   /** Goes on with a step whose entry comes from the store. */
   recover(task: Task): void {
     const { entry } = task
-    const { ledger } = this.#run
-    if (entry.status === 'retrying') return this.#run.retryAt(task, entry.until ?? Infinity)
-    if (entry.status === 'queued' && entry.permit !== undefined) return void this.#queued.set(entry.permit.ticket, task)
+    const { ledger, store } = this.#run
+    if (entry.status === 'retrying') return this.#run.retryAt(task, entry.until!)
+    const { permit } = entry
+    if (entry.status === 'queued' && permit !== undefined && store.mayNeed(permit.ticket))
+      return void this.#queued.set(permit.ticket, task)
     if (entry.status !== 'running') return this.schedule(task)
 
     if (entry.wasStopped !== true) entry.crashes = (entry.crashes ?? 0) + 1
@@ -131,6 +138,7 @@ export class Steps {
     task.attempt = task.grantNotice = undefined
     this.#ready.delete(task)
     this.#running.delete(task)
+    this.#ended.delete(task)
     ledger.touch(task)
   }
 
@@ -142,6 +150,15 @@ export class Steps {
       this.#run.ledger.touch(task)
     }
     this.#running.clear()
+    this.#ended.clear()
+  }
+
+  /** Enters the attempts that have ended into the journal, until its next commit is full. */
+  takeEnded(): void {
+    for (const [task, end] of this.#ended) {
+      if (this.#run.ledger.isFull) return
+      this.#onEnd(task, end)
+    }
   }
 
   /** Marks the steps that are ready as running. Call the result once that is stored: it starts their attempts. */
@@ -153,7 +170,10 @@ export class Steps {
       entry.attempts = (entry.attempts ?? 0) + 1
       if (task.grantNotice !== undefined) this.#run.ledger.deleteNotice(task.grantNotice)
       task.grantNotice = undefined
-      task.attempt = new Attempt(end => this.#onEnd(task, end))
+      task.attempt = new Attempt(end => {
+        this.#ended.set(task, end)
+        this.#run.wake()
+      })
       this.#run.ledger.touch(task)
       this.#running.add(task)
       return [task, task.attempt]
@@ -200,7 +220,6 @@ export class Steps {
     else if (end.error instanceof Refusal && end.error.ran === 'yes' && task.entry.kind === 'step')
       this.#conclude(task, { status: 'refused', error: toStored(end.error) })
     else this.#onFailure(task, startedAt, storedError(describeError(end.error)))
-    this.#run.wake()
   }
 
   #conclude(task: Task, ending: Ending): void {
@@ -217,12 +236,14 @@ export class Steps {
     const { entry } = task
     const { options } = requestOf(task)
     const now = this.#run.store.now()
-    const failed = (entry.failed = (entry.failed ?? 0) + 1)
+    // what a step calls may have stopped before the run, and a deployment must not make the run fail
+    const counts = !this.#run.isShuttingDown
+    const failed = (entry.failed = (entry.failed ?? 0) + Number(counts))
     const failure = { attempt: entry.attempts!, startedAt, endedAt: now, error }
     entry.failures = [...(entry.failures ?? []), failure].slice(-MAX_KEPT_FAILURES)
-    if (failed < (options.attempts ?? DEFAULT_ATTEMPTS)) {
+    if (!counts || failed < (options.attempts ?? DEFAULT_ATTEMPTS)) {
       entry.status = 'retrying'
-      entry.until = now + Math.ceil(backoffAfter(failed, options))
+      entry.until = Math.min(NEVER, now + Math.ceil(backoffAfter(Math.max(1, failed), options)))
       return this.#run.retryAt(task, entry.until)
     }
     if (entry.kind === 'step')
