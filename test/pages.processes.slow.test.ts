@@ -1,7 +1,6 @@
 // Pages in a real browser: two of them chat while the server is restarted and the room moves; and the demo's page shows
 // what it should, on a desktop and on a phone. None of them has a build step: the gateway serves them its client.
-import { type ChildProcess, spawn } from 'node:child_process'
-import { once } from 'node:events'
+import { spawn } from 'node:child_process'
 import { readFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { createSystem, thread } from '@troupe/actors'
@@ -11,6 +10,7 @@ import { afterAll, beforeAll, describe, expect, onTestFinished, test } from 'vit
 import { openBrowser } from './browser.ts'
 import { room, said } from './fixtures/room.ts'
 import { root } from './run.ts'
+import { type ServedDemo, serveDemo } from './served-demo.ts'
 
 let browser: Browser
 beforeAll(async () => void (browser = await openBrowser()))
@@ -100,28 +100,27 @@ async function saidBy(command: string, enough?: RegExp): Promise<string> {
 }
 
 describe('pnpm demo --serve', () => {
-  let demo: ChildProcess
+  let demo: ServedDemo
   let url: string
   beforeAll(async () => {
-    const args = [join(root, 'apps/demo/src/main.ts'), '--serve', '--port', '0', '--threads', '1']
-    demo = spawn(process.execPath, args, { stdio: ['ignore', 'pipe', 'inherit'] })
-    const [said] = (await once(demo.stdout!, 'data')) as [Buffer]
-    url = /http:\S+/.exec(String(said))![0]
+    demo = await serveDemo('--nodes', '1', '--threads', '1', '--rate', '25')
+    url = demo.url
   })
-  afterAll(() => void demo.kill())
+  afterAll(() => demo[Symbol.asyncDispose]())
 
   test.for([
-    ['a desktop', 1280, 14],
-    ['a phone', 390, 10],
+    ['a desktop', 1280, 8],
+    ['a phone', 390, 8],
   ] as const)('its page fits %s, and shows the airports live', async ([, width, rows]) => {
     const page = await browser.newPage({ viewport: { width, height: 800 } })
     const errors: string[] = []
     page.on('pageerror', error => errors.push(String(error)))
+    page.on('console', message => errors.push(message.text()))
     await page.goto(url)
     const visible = page.locator('#rows tr').filter({ visible: true })
     await expect.poll(() => visible.count(), { timeout: 60_000 }).toBe(rows)
     expect(await visible.first().textContent()).toMatch(/^[A-Z]{3}.+node-1 · 1$/)
-    await expect.poll(() => page.locator('.airports span').count()).toBeGreaterThan(100)
+    await expect.poll(() => page.locator('#airports .mark').count()).toBeGreaterThan(100)
     expect(await page.textContent('#state')).toBe('Live')
     const landed = await page.textContent('#landed')
     await expect.poll(() => page.textContent('#landed')).not.toBe(landed)
@@ -151,22 +150,22 @@ describe('pnpm demo --serve', () => {
   test('nodes come and go as one wants on the page, and airports move there and back', async () => {
     const page = await browser.newPage()
     await page.goto(url)
-    const nodes = page.locator('.node')
-    const airports = (name: string) => nodes.filter({ hasText: name }).locator('.airports span').count()
+    const nodes = page.locator('#nodes li[data-node]')
+    const airports = (name: string) => page.locator(`#airports .mark[data-node=${name}]`).count()
     const long = { timeout: 60_000 }
     // the line before has added one
     await expect.poll(() => airports('node-2'), long).toBeGreaterThan(0)
     await page.click('#shrink', long)
+    await expect.poll(() => page.textContent('#log li'), long).toMatch(/^Removed node-2\. \d+ airports moved/)
     await expect.poll(() => nodes.count(), long).toBe(1)
+    expect(await airports('node-2')).toBe(0)
     await page.click('#grow', long)
-    await expect.poll(() => airports('node-3'), long).toBeGreaterThan(0)
-    expect(await page.textContent('#moves')).toMatch(/^\d+ have moved$/)
+    await expect.poll(() => airports('node-2'), long).toBeGreaterThan(0)
+    await expect.poll(() => page.textContent('#log li'), long).toMatch(/^Added node-2\. \d+ airports moved/)
     await page.close()
   })
 
   test('Ctrl-C ends it, and all that it has started', async () => {
-    const ended = once(demo, 'exit')
-    demo.kill('SIGINT')
-    expect(await ended).toEqual([0, null])
+    expect(await demo.interrupt()).toMatchObject({ code: 0, stderr: '', left: [] })
   })
 })

@@ -2,7 +2,8 @@ import { ThreadLost } from '@troupe/actors'
 import { probe, stub } from '@troupe/actors/testing'
 import type { Grant, LockServer } from '@troupe/lock'
 import { expect, test } from 'vitest'
-import { airport, retryOnThreadLoss, type Destination, type Figures, checkpointedAirport } from './airport.ts'
+import { airport, retryOnThreadLoss, type Destination, checkpointedAirport } from './airport.ts'
+import type { Figures } from './figures.ts'
 
 const permit = (token: bigint): Grant => ({ token, oldest: token })
 /** Runways that are always free. */

@@ -10,6 +10,7 @@
 import { behavior, type Context, type Later, type Ref, ThreadLost } from '@troupe/actors'
 import { environmentOf } from '@troupe/actors/hosting'
 import { type Grant, guard, type LockServer } from '@troupe/lock'
+import { countDeparture, countLandings, type Counts, type Figures, figuresOf, noCounts } from './figures.ts'
 import { runway, vacate } from './runways.ts'
 
 /**
@@ -25,24 +26,13 @@ export interface Destination {
   landed(): number
 }
 
-export interface Figures {
-  departed: number
-  landed: number
-  /** The sum of the delays of all landed flights, in minutes. */
-  delayTotal: number
-  /** The greatest delay of a landed flight, in minutes: negative if all were early, 0 without landings. */
-  longestDelay: number
-  /** The hour, 0–23, in which most flights depart; the earlier on a tie; null without departures. */
-  busiestHour: number | null
-}
-
 /** An airport's figures, and the node and thread that it runs on. */
 export interface AirportStatus extends Figures {
   readonly node: string
   readonly thread: number
 }
 
-interface Airport {
+interface Airport extends Counts {
   readonly locks: Ref<LockServer>
   /** The delays of the departed flights that wait for a runway, by destination. */
   readonly waiting: Map<number, number[]>
@@ -54,11 +44,6 @@ interface Airport {
   /** The fencing token of the newest permit that flights have landed with. */
   newest: bigint
   routes: Map<number, Ref<Destination>>
-  departures: number[]
-  departed: number
-  landed: number
-  delayTotal: number
-  longestDelay: number
 }
 
 const initialState = (locks: Ref<LockServer>): Airport => ({
@@ -69,11 +54,7 @@ const initialState = (locks: Ref<LockServer>): Airport => ({
   clearing: [],
   newest: 0n,
   routes: new Map(),
-  departures: new Array<number>(24).fill(0),
-  departed: 0,
-  landed: 0,
-  delayTotal: 0,
-  longestDelay: 0,
+  ...noCounts(),
 })
 
 const airportNamed = (name: string, hasCheckpoint: boolean) =>
@@ -92,8 +73,7 @@ const airportNamed = (name: string, hasCheckpoint: boolean) =>
         const { state } = ctx
         const to = state.routes.get(destination)
         if (to === undefined && hasCheckpoint) return
-        state.departed++
-        state.departures[hour] = (state.departures[hour] ?? 0) + 1
+        countDeparture(state, hour)
         const others = state.waiting.get(destination)
         if (others === undefined) state.waiting.set(destination, [delay])
         else others.push(delay)
@@ -187,11 +167,7 @@ function land(state: Airport, permit: Grant, delays: readonly number[]): void {
   const runways = guard('a runway', state.newest)
   runways.check(permit)
   state.newest = runways.newest
-  for (const delay of delays) {
-    if (state.landed === 0 || delay > state.longestDelay) state.longestDelay = delay
-    state.landed++
-    state.delayTotal += delay
-  }
+  countLandings(state, delays)
 }
 
 export const airport = airportNamed('airport', false)
@@ -211,15 +187,7 @@ export async function retryOnThreadLoss<T>(ask: () => Promise<T>): Promise<T> {
   }
 }
 
-function statusOf(ctx: Context<Airport>): AirportStatus {
+export function statusOf(ctx: Context<Counts>): AirportStatus {
   const { node = '', thread } = environmentOf(ctx)
   return { ...figuresOf(ctx.state), node, thread }
-}
-function figuresOf({ departed, landed, delayTotal, longestDelay, departures }: Airport): Figures {
-  return { departed, landed, delayTotal, longestDelay, busiestHour: busiest(departures) }
-}
-
-function busiest(departures: readonly number[]): number | null {
-  const max = Math.max(...departures)
-  return max === 0 ? null : departures.indexOf(max)
 }

@@ -14,7 +14,10 @@ const defaults: Options = {
   join: false,
   leave: false,
   killThread: false,
+  killNode: false,
+  store: undefined,
   serve: false,
+  rate: 50,
   port: 3000,
   host: undefined,
   json: false,
@@ -41,7 +44,10 @@ test('what may be said', () => {
     ['--nodes 1 --kill-thread --threads 1', { killThread: true, threads: 1 }],
     ['--kill-thread --threads 2', { killThread: true, threads: 2 }],
     ['--serve --nodes 2 --threads 1', { serve: true, nodes: 2, threads: 1 }],
-    ['--serve --port 0 --host 0.0.0.0', { serve: true, port: 0, host: '0.0.0.0' }],
+    ['--serve --threads 1 --port 0 --host 0.0.0.0', { serve: true, nodes: 3, threads: 1, port: 0, host: '0.0.0.0' }],
+    ['--serve --nodes 1 --rate 2000', { serve: true, rate: 2_000 }],
+    ['--nodes 3 --threads 1 --kill-node', { nodes: 3, threads: 1, killNode: true }],
+    ['--store postgresql://db/flights', { store: 'postgresql://db/flights' }],
   ]
   for (const [line, expected] of said) {
     expect(parseCommandLine(line.split(' ').filter(Boolean)), line).toEqual({ ...defaults, ...expected })
@@ -72,7 +78,17 @@ test('what makes no sense is told in one line', () => {
     [['--port', '65536'], "--port must be a whole number from 0 to 65535, not '65536'"],
     [
       ['--serve', '--moves', '5'],
-      '--serve replays without end; combine it only with --input, --threads, --nodes, --port and --host',
+      '--serve replays without end; combine it only with --input, --threads, --nodes, --store, --rate, --port and --host',
+    ],
+    [['--rate', '9'], "--rate must be a whole number from 10 to 2000, not '9'"],
+    [['--nodes', '2', '--kill-node'], '--kill-node needs --nodes 3 or more, so that a majority remains'],
+    [
+      ['--nodes', '3', '--kill-node', '--leave'],
+      '--kill-node and --store cannot be combined with --moves, --kill-thread, --join or --leave',
+    ],
+    [
+      ['--store', 'mysql://ann:secret@db'],
+      '--store needs the URL of a PostgreSQL database, such as postgres://user@host/name',
     ],
     [['--nodes', '17'], "--nodes must be a whole number from 1 to 16, not '17'"],
     [['--nodes', '0'], "--nodes must be a whole number from 1 to 16, not '0'"],

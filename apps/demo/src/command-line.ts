@@ -29,8 +29,14 @@ export interface Options {
   leave: boolean
   /** Whether the demo crashes a worker thread half-way through the replay. */
   killThread: boolean
+  /** Whether the demo kills a process half-way through the replay. The airports are then persistent. */
+  killNode: boolean
+  /** The URL of the PostgreSQL database for persistent airports; undefined for a temporary SQLite file. */
+  store: string | undefined
   /** Whether to replay endlessly and serve the airports over HTTP. */
   serve: boolean
+  /** The number of flights a second with which `serve` starts. */
+  rate: number
   port: number
   /** The address to listen on; undefined to accept only local connections. */
   host: string | undefined
@@ -47,6 +53,10 @@ const MAX_REPEAT = 1_000_000
 const MAX_THREADS = 64
 const MAX_MOVES = 1_000_000
 const MAX_NODES = 16
+/** The limits of `--rate` and of the page's slider, in flights a second. */
+export const RATES = { min: 10, max: 2_000 }
+/** The fewest nodes of which a majority remains when one is lost. `--serve` starts so many by default. */
+export const MIN_NODES_TO_LOSE_ONE = 3
 
 export const usage = `Replays real flights between airports that are actors, on all cores, and checks
 every figure against a plain single-threaded reduce.
@@ -65,8 +75,8 @@ Usage: pnpm demo [options]
   --threads N    spread the airports over N threads; 0 puts them all on the main
                  thread (default: one for each core, here ${availableParallelism()})
   --nodes N      spread the airports over N processes, including this one
-                 (default: 1). --threads is then for each process; by default
-                 they share the cores, with at least one thread each
+                 (default: 1; with --serve, 3). --threads is then for each
+                 process; by default they share the cores, at least one each
   --over nats    connect the processes over the NATS server at NATS_URL, or at
                  nats://127.0.0.1:4222. Or give an address in place of nats
   --moves N      move random airports N times to other threads and nodes during
@@ -75,7 +85,13 @@ Usage: pnpm demo [options]
   --leave        half-way, one process leaves, and its airports move elsewhere
   --kill-thread  end a thread half-way. Its airports come back as they were, and
                  the flights that are lost are counted
-  --serve        replay without end, and show the airports on a page
+  --kill-node    kill a process half-way. The airports are persistent, and no
+                 flight is lost. Needs --nodes 3 or more
+  --store URL    keep the airports in the PostgreSQL database at this URL
+                 (default for --kill-node and --serve: a temporary SQLite file)
+  --serve        replay without end, and show the cluster on a page, with
+                 buttons that break it
+  --rate N       the flights a second with which that page starts (default: 50)
   --port N       the port of that page (default: 3000)
   --host NAME    the address of that page (default: 127.0.0.1). 0.0.0.0 lets
                  other machines in
@@ -85,6 +101,9 @@ Usage: pnpm demo [options]
 Exit code: 0 all figures verified, 1 some differ or the replay failed,
 2 bad option or input file, 130 interrupted.
 `
+
+const NATS_ADDRESS = 'nats, or the address of a server, such as nats://host:4222'
+const POSTGRES_URL = 'the URL of a PostgreSQL database, such as postgres://user@host/name'
 
 const options = {
   input: { type: 'string' },
@@ -98,27 +117,44 @@ const options = {
   join: { type: 'boolean' },
   leave: { type: 'boolean' },
   'kill-thread': { type: 'boolean' },
+  'kill-node': { type: 'boolean' },
+  store: { type: 'string' },
   serve: { type: 'boolean' },
+  rate: { type: 'string' },
   port: { type: 'string' },
   host: { type: 'string' },
   json: { type: 'boolean' },
   help: { type: 'boolean', short: 'h' },
 } as const
 
+/** The options that take no value, with their fields. */
+const FLAGS = {
+  json: 'json',
+  help: 'help',
+  serve: 'serve',
+  join: 'join',
+  leave: 'leave',
+  'kill-thread': 'killThread',
+  'kill-node': 'killNode',
+} as const
+
 /** The values of options that are not given. */
-const defaults: Omit<Options, 'threads'> & { threads: number | undefined } = {
+const defaults: Omit<Options, 'threads' | 'nodes'> & Record<'threads' | 'nodes', number | undefined> = {
   input: undefined,
   dates: undefined,
   decimal: undefined,
   repeat: 1,
   threads: undefined,
-  nodes: 1,
+  nodes: undefined,
   over: undefined,
   moves: 0,
   join: false,
   leave: false,
   killThread: false,
+  killNode: false,
+  store: undefined,
   serve: false,
+  rate: 50,
   port: 3000,
   host: undefined,
   json: false,
@@ -127,15 +163,27 @@ const defaults: Omit<Options, 'threads'> & { threads: number | undefined } = {
 
 export function parseCommandLine(args: readonly string[]): Options {
   // Package managers pass the -- that ends their own options on to the script.
-  const ownArgs = args[0] === '--' ? args.slice(1) : [...args]
+  const given = parseOptions(args[0] === '--' ? args.slice(1) : [...args])
+  const nodes = given.nodes ?? (given.serve ? MIN_NODES_TO_LOSE_ONE : 1)
+  const complete = { ...given, nodes, threads: given.threads ?? defaultThreads(nodes) }
+  checkCombinations(complete)
+  return complete
+}
+
+function parseOptions(args: string[]): typeof defaults {
   // Parse non-strictly: strict mode has multi-line error messages, and takes the -1 of `--repeat -1` for an option.
-  const { tokens } = parseArgs({ args: ownArgs, options, strict: false, tokens: true })
+  const { tokens } = parseArgs({ args, options, strict: false, tokens: true })
   const parsed = { ...defaults }
   for (const token of tokens) {
     if (token.kind === 'option-terminator') continue
     if (token.kind === 'positional')
       throw new UsageError(`unexpected argument '${token.value}'; name a file with --input FILE`)
     const { name, rawName, value } = token
+    if (Object.hasOwn(FLAGS, name)) {
+      if (value !== undefined) throw new UsageError(`${rawName} takes no value`)
+      parsed[FLAGS[name as keyof typeof FLAGS]] = true
+      continue
+    }
     switch (name) {
       case 'input':
         parsed.input = text(rawName, value, 'a file')
@@ -156,12 +204,16 @@ export function parseCommandLine(args: readonly string[]): Options {
         parsed.nodes = parseInteger(rawName, value, 1, MAX_NODES)
         break
       case 'over':
-        if (value === undefined || !/^(nats$|(nats|tls):\/\/.)/.test(value))
-          throw new UsageError(`${rawName} needs nats, or the address of a server, such as nats://host:4222`)
-        parsed.over = value
+        parsed.over = matching(rawName, value, /^(nats$|(nats|tls):\/\/.)/, NATS_ADDRESS)
         break
       case 'moves':
         parsed.moves = parseInteger(rawName, value, 0, MAX_MOVES)
+        break
+      case 'store':
+        parsed.store = matching(rawName, value, /^postgres(ql)?:\/\//, POSTGRES_URL)
+        break
+      case 'rate':
+        parsed.rate = parseInteger(rawName, value, RATES.min, RATES.max)
         break
       case 'port':
         parsed.port = parseInteger(rawName, value, 0, 65_535)
@@ -169,22 +221,11 @@ export function parseCommandLine(args: readonly string[]): Options {
       case 'host':
         parsed.host = text(rawName, value, 'a name or an address')
         break
-      case 'json':
-      case 'help':
-      case 'serve':
-      case 'join':
-      case 'leave':
-      case 'kill-thread':
-        if (value !== undefined) throw new UsageError(`${rawName} takes no value`)
-        parsed[name === 'kill-thread' ? 'killThread' : name] = true
-        break
       default:
         throw new UsageError(`unknown option ${rawName}; --help lists them`)
     }
   }
-  const checked = { ...parsed, threads: parsed.threads ?? defaultThreads(parsed.nodes) }
-  checkCombinations(checked)
-  return checked
+  return parsed
 }
 
 /** Returns the default number of threads per node: the cores divided among the nodes, and at least one. */
@@ -199,16 +240,22 @@ function checkCombinations({
   nodes,
   over,
   killThread,
+  killNode,
+  store,
   join,
   leave,
   serve,
   json,
   repeat,
 }: Options): void {
-  if (serve && (moves > 0 || killThread || join || leave || json || repeat > 1))
+  if (serve && (moves > 0 || killThread || killNode || join || leave || json || repeat > 1))
     throw new UsageError(
-      '--serve replays without end; combine it only with --input, --threads, --nodes, --port and --host',
+      '--serve replays without end; combine it only with --input, --threads, --nodes, --store, --rate, --port and --host',
     )
+  if ((killNode || store !== undefined) && (moves > 0 || killThread || join || leave))
+    throw new UsageError('--kill-node and --store cannot be combined with --moves, --kill-thread, --join or --leave')
+  if (killNode && nodes < MIN_NODES_TO_LOSE_ONE)
+    throw new UsageError(`--kill-node needs --nodes ${MIN_NODES_TO_LOSE_ONE} or more, so that a majority remains`)
   if (over !== undefined && nodes === 1) throw new UsageError('--over needs a cluster: --nodes 2 or more')
   if ((join || leave) && nodes === 1) throw new UsageError('--join and --leave need a cluster: --nodes 2 or more')
   if ((join || leave) && moves > 0)
@@ -225,6 +272,12 @@ function checkCombinations({
 
 function text(option: string, value: string | undefined, what: string): string {
   if (value === undefined || value === '') throw new UsageError(`${option} needs ${what}`)
+  return value
+}
+
+/** The message leaves the value out, as an address may hold a password. */
+function matching(option: string, value: string | undefined, pattern: RegExp, what: string): string {
+  if (value === undefined || !pattern.test(value)) throw new UsageError(`${option} needs ${what}`)
   return value
 }
 

@@ -4,7 +4,7 @@
 // Invariants:
 // - With --json, standard output holds one JSON object and nothing else. Other messages go to stderr.
 // - The process exits by itself once everything is closed. Ctrl-C takes the same path: it stops the reader, and the
-//   flights already read land. Only a second Ctrl-C ends the process at once.
+//   flights already read land. Only a second Ctrl-C ends the process at once. With --serve, the first one does.
 import { basename } from 'node:path'
 import { inspect } from 'node:util'
 import { createSystem, type Keyed, type Ref, type System, TroupeError } from '@troupe/actors'
@@ -49,12 +49,16 @@ async function main(argv: readonly string[]): Promise<number> {
   const path = options.input ?? dataFile(DEFAULT_FLIGHTS)
   const screen = screenOn(process.stdout)
   if (options.serve) {
+    // listen before the import, which takes a moment
+    const interrupted = new Promise<void>(done => process.on('SIGINT', done).on('SIGTERM', done))
     const { serving } = await import('./serve/serving.ts')
-    await serving({ ...options, path }, url => screen.write(`The airports are at ${url}\nCtrl-C ends it.\n`))
-    return 0
+    await serving({ ...options, path }, screen, interrupted)
+    return process.exit(0) // a node that was interrupted while it started may still hold threads
   }
   const progress = options.json ? silent : withHeading(progressOn(screen, now), screen, heading(options, path))
-  const outcome = await runReplay({ ...options, path }, progress).finally(() => progress.end())
+  const isDurable = options.killNode || options.store !== undefined
+  const run = isDurable ? (await import('./durable/replay.ts')).runDurableReplay : runReplay
+  const outcome = await run({ ...options, path }, progress).finally(() => progress.end())
   if (outcome.airports.size === 0) return INTERRUPTED // interrupted before there was anything to show
   if (options.json) printJson(outcome)
   else screen.write(report(outcome, await namesOf(outcome.airports.keys()), screen))
@@ -63,7 +67,7 @@ async function main(argv: readonly string[]): Promise<number> {
 
 /** Runs the replay and returns its result, which is partial if the replay was interrupted. */
 async function runReplay(options: Options & { path: string }, progress: Progress): Promise<ReplayOutcome> {
-  await using nodes = new Nodes(options.nodes, options.threads, false, options.over)
+  await using nodes = new Nodes(options.nodes, options.threads, options.over)
   await using system = await createSystem({ threads: options.threads, ...nodes.self })
   await nodes.together(system)
   const start = now()

@@ -5,6 +5,14 @@
 import { enableCompileCache, flushCompileCache } from 'node:module'
 
 enableCompileCache()
+process.once('SIGINT', endWhileLoading)
 const { runCommand } = await import('./command.ts')
 flushCompileCache() // worker threads load the same modules, and Node.js would write the cache only at exit
-await runCommand(process.argv.slice(2))
+const running = runCommand(process.argv.slice(2))
+process.off('SIGINT', endWhileLoading)
+await running
+
+function endWhileLoading(): never {
+  process.stderr.write('demo: interrupted before it had started\n')
+  process.exit(130)
+}

@@ -1,6 +1,6 @@
 import fc from 'fast-check'
 import { expect, test } from 'vitest'
-import type { Figures } from './airport.ts'
+import type { Figures } from './figures.ts'
 import { differences, Reference } from './reference.ts'
 
 const flight = fc.record({

@@ -3,7 +3,7 @@
 // Invariants:
 // - The reduce shares no code with the airports that it checks, only the type of their figures.
 // - It processes each row once. Replaying a file n times only multiplies the counts and sums by n.
-import type { Figures } from './airport.ts'
+import type { Figures } from './figures.ts'
 import type { Flight } from './input/flights.ts'
 
 export type AllFigures = Map<string, Figures>

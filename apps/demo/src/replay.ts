@@ -1,6 +1,6 @@
 // Runs a replay: starts the reader and the feeder, two goroutines, and connects them by channels.
 //
-//   file ─▶ reader ─ batches (throttled for --serve) ─▶ feeder ─ messages ─▶ airports
+//   file ─▶ reader ─ batches ─▶ feeder ─ messages ─▶ airports
 //
 // Invariants:
 // - The channel provides backpressure: while the feeder waits for the airports, the reader gets only a few batches
@@ -18,7 +18,6 @@ import { crashThread } from './faults/crash.ts'
 import { firstLossOf } from './faults/losses.ts'
 import type { MoveCounts } from './faults/moves.ts'
 import type { Nodes } from './faults/nodes.ts'
-import { type Pace, paced } from './serve/pace.ts'
 import type { ProgressReport } from './output/progress.ts'
 import { reader } from './reader.ts'
 import type { AllFigures } from './reference.ts'
@@ -45,8 +44,6 @@ export interface Plan {
   readonly airports?: Keyed<typeof airport> | Promise<Keyed<typeof airport> | undefined> | undefined
   /** The lock server for the runways' semaphores; by default, the replay spawns its own. */
   readonly locks?: Ref<LockServer>
-  /** Throttles the flights for a viewer; by default, they depart as fast as possible. */
-  readonly pace?: Pace
   /** An action to run half-way. The flights continue when it resolves. */
   readonly halfWay?: (() => Promise<void>) | undefined
 }
@@ -69,18 +66,16 @@ export interface Replay {
 }
 
 /** How many batches the channel between the reader and the feeder holds. */
-const BUFFERED_BATCHES = 4
+export const BUFFERED_BATCHES = 4
 
 /** Starts a replay. `show` is called repeatedly with its progress. */
 export function replay(
   system: System,
-  { path, spelling = {}, repeat, threads, moves, killThread, nodes, airports, locks, pace, halfWay: action }: Plan,
+  { path, spelling = {}, repeat, threads, moves, killThread, nodes, airports, locks, halfWay: action }: Plan,
   show: (standing: ProgressReport) => void = () => {},
 ): Replay {
   const on = thread(0)
   const batches = system.channel<Batch>({ capacity: BUFFERED_BATCHES })
-  const fed = pace === undefined ? batches : system.channel<Batch>()
-  if (pace !== undefined) paced(batches.receiver, fed.sender, pace).catch(() => {}) // the system has closed
   const standings = system.channel<ProgressReport>({ capacity: 1 })
   const reading = system.go(reader(path, repeat, batches, spelling), { on })
   const losses = firstLossOf(system, killThread, lose => {
@@ -90,7 +85,7 @@ export function replay(
   const placement = placementOf(threads, nodes?.names)
   const feeding = Promise.all([locks ?? openRunways(system), airports]).then(([locks, airports]) => {
     const sharded: Sharded | undefined = airports && { airports, turn: action && onSignal(system, action) }
-    return system.go(feeder(fed, standings, losses, placement, locks, moves, crash, sharded), { on }).done
+    return system.go(feeder(batches, standings, losses, placement, locks, moves, crash, sharded), { on }).done
   })
   const done = Promise.all([feeding, reading.done.catch(nothingIfStopped), forwardProgress(standings, show)])
   return {
@@ -123,6 +118,6 @@ async function forwardProgress(
   for await (const standing of standings) show(standing)
 }
 
-function nothingIfStopped(error: unknown): undefined {
+export function nothingIfStopped(error: unknown): undefined {
   if (!(error instanceof ActorStopped)) throw error
 }

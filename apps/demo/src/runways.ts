@@ -9,7 +9,7 @@ import { type Ref, type System, thread } from '@troupe/actors'
 import { type Grant, lockServer, type LockServer } from '@troupe/lock'
 
 /** The number of runways of each airport. */
-const RUNWAYS = 3
+export const RUNWAYS = 3
 /** How long an airport may wait for a runway, and may hold it. It is long because flights queue on a busy machine. */
 const RUNWAY_TIMEOUT_MS = 120_000
 
@@ -29,7 +29,8 @@ export async function openRunways(system: System, nodes: readonly string[] = [])
   return await system.spawn(hosted, options)
 }
 
-const runwaysOf = (airport: number): string => `runways of ${airport}`
+/** The name of an airport's semaphore, given its number or its code. */
+export const runwaysOf = (airport: number | string): string => `runways of ${airport}`
 
 /** Acquires a runway of that airport under the request id `id`, and resolves with the permit. */
 export function runway(locks: Ref<LockServer>, airport: number, id: string): Promise<Grant> {

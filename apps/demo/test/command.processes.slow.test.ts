@@ -18,7 +18,7 @@ import {
   type Sabotage,
   someFlights,
   start,
-} from './demo-process.ts'
+} from './fixtures/demo-process.ts'
 
 let folder: string
 let some: string
@@ -163,14 +163,14 @@ describe('what is not as it should be has exit code 1', () => {
   })
 
   test('an airport that fails is named', async () => {
-    const fog: Sabotage = ['airport.ts', 'state.landed++', 'if (state.landed++ === 200) throw new Error("fog")']
+    const fog: Sabotage = ['figures.ts', 'counts.landed++', 'if (counts.landed++ === 200) throw new Error("fog")']
     const { code, stdout, stderr } = await ended(start(['--json', '--threads', '0', '--input', some], fog))
     expect([code, stdout]).toEqual([1, ''])
     expect(stderr).toMatch(/^demo: (ORD|DFW) failed at land\nError: fog\n/)
   })
 
   test('a thread that ends is named', async () => {
-    const end: Sabotage = ['airport.ts', 'state.landed++', 'if (state.landed++ === 200) process.exit(7)']
+    const end: Sabotage = ['figures.ts', 'counts.landed++', 'if (counts.landed++ === 200) process.exit(7)']
     const { code, stdout, stderr } = await ended(start(['--json', '--threads', '1', '--input', some], end))
     expect([code, stdout]).toEqual([1, ''])
     expect(stderr).toMatch(/^demo: .*thread 1 has ended.*\n$/)

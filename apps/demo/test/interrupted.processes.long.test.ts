@@ -14,7 +14,7 @@ import {
   type Sabotage,
   someFlights,
   start,
-} from './demo-process.ts'
+} from './fixtures/demo-process.ts'
 
 let folder: string
 let some: string
@@ -55,7 +55,7 @@ test('what a lost thread has taken along is accounted for', async () => {
 })
 
 test('what is wrong besides is not explained by a lost thread', async () => {
-  const later: Sabotage = ['airport.ts', 'state.delayTotal += delay', 'state.delayTotal += delay + 1']
+  const later: Sabotage = ['figures.ts', 'counts.delayTotal += delay', 'counts.delayTotal += delay + 1']
   const { code, stdout, stderr } = await ended(
     start(['--json', '--kill-thread', '--threads', '2', '--input', some], later),
   )
@@ -65,7 +65,7 @@ test('what is wrong besides is not explained by a lost thread', async () => {
 })
 
 test('an airport that fails on another thread is named', async () => {
-  const fog: Sabotage = ['airport.ts', 'state.landed++', 'if (state.landed++ === 200) throw new Error("fog")']
+  const fog: Sabotage = ['figures.ts', 'counts.landed++', 'if (counts.landed++ === 200) throw new Error("fog")']
   const { code, stdout, stderr } = await ended(start(['--json', '--threads', '2', '--input', some], fog))
   expect([code, stdout]).toEqual([1, ''])
   expect(stderr).toMatch(/^demo: (ORD|DFW) failed at land\nError: fog\n/)

@@ -6,6 +6,7 @@ import { setTimeout as sleep } from 'node:timers/promises'
 import { createSystem, type NodeOptions, type Ref, TroupeError } from '@troupe/actors'
 import { replicated } from '@troupe/paxos'
 import { available } from '@troupe/ring'
+import { setIsolated } from '../faults/isolation.ts'
 import { board } from './board.ts'
 import type { Hosting } from './time-line.ts'
 
@@ -48,7 +49,7 @@ const refs = {
 tell({ kind: 'open' })
 let isOver = false
 const callers = [call('consistent'), call('available')]
-process.once('message', () => void show())
+process.on('message', order => (order === 'show' ? void show() : setIsolated(order === 'cut')))
 
 /** Spawns the replicated actor. It retries, because the replicas need three nodes and some may be slow to start. */
 async function spawnConsistent(): Promise<Ref<typeof board>> {

@@ -2,16 +2,17 @@
 // behavior under two hostings, one consistent and one available. At the end, the guarantees of both are checked.
 //
 // Invariants:
-// - The sockets are real. cut-links.ts holds back their traffic during the partition.
+// - The sockets are real. faults/isolation.ts holds back their traffic during the partition.
 // - A process that the others have declared down is restarted with its data.
 // - No child outlives this process.
 import { type ChildProcess, fork } from 'node:child_process'
-import { mkdtempSync, renameSync, rmSync, writeFileSync } from 'node:fs'
+import { mkdtempSync, rmSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { setTimeout as sleep } from 'node:timers/promises'
 import type { CapTask, FromCapNode } from './cap-node.ts'
 import { UsageError } from '../command-line.ts'
+import { ISOLATABLE } from '../faults/isolation.ts'
 import { type RecordedCall, HOSTINGS, renderText, renderSvg, type Recording, findViolations } from './time-line.ts'
 
 const NODES = ['a', 'b', 'c']
@@ -28,7 +29,6 @@ const MIN_ISOLATED_CALLS = 10
 const WARM_UP_CALLS = 10
 /** How long to wait for the processes to be ready. */
 const READY_TIMEOUT_MS = 120_000
-const CUT_LINKS_MODULE = new URL('./cut-links.ts', import.meta.url)
 
 /** Runs the command, and returns its exit code. */
 export async function cap(args: readonly string[]): Promise<number> {
@@ -61,10 +61,7 @@ class Cluster {
   #isOver = false
 
   async run(): Promise<Recording> {
-    for (const name of NODES) {
-      this.#cut(name, [])
-      this.#start(name)
-    }
+    for (const name of NODES) this.#start(name)
     await this.#until(() => this.#open.size === NODES.length && this.#isSteady)
     this.#startedAt = Date.now()
     this.#calls.length = 0
@@ -112,24 +109,14 @@ class Cluster {
       if (Date.now() > until) throw new Error(`the nodes were not ready within ${READY_TIMEOUT_MS / 1_000} s`)
   }
   #split(isCut: boolean): void {
-    const others = NODES.filter(name => name !== ISOLATED_NODE)
-    this.#cut(ISOLATED_NODE, isCut ? others : [])
-    for (const name of others) this.#cut(name, isCut ? [ISOLATED_NODE] : [])
-  }
-  /** Cuts the links from the node `name` to the nodes in `cut`, and restores its other links. */
-  #cut(name: string, cut: readonly string[]): void {
-    const file = join(this.#folder, `${name}.cuts`)
-    writeFileSync(`${file}.new`, JSON.stringify(cut))
-    renameSync(`${file}.new`, file) // atomic, because the child may read the file at any time
+    this.#processes.get(ISOLATED_NODE)!.send(isCut ? 'cut' : 'heal')
   }
   #start(name: string): void {
     const address = (of: string): string => `unix:${join(this.#folder, `${of}.sock`)}`
     const node = { name, cluster: 'cap', listen: address(name), join: NODES.map(address), within: READY_TIMEOUT_MS }
     const task: CapTask = { node, dataDir: join(this.#folder, name) }
-    const preload = new URL(CUT_LINKS_MODULE)
-    preload.searchParams.set('cuts', join(this.#folder, `${name}.cuts`))
     const child = fork(join(import.meta.dirname, 'cap-node.ts'), [JSON.stringify(task)], {
-      execArgv: ['--import', preload.href],
+      execArgv: ISOLATABLE,
       stdio: ['ignore', 'ignore', 'inherit', 'ipc'],
       env: { ...process.env, NODE_COMPILE_CACHE: join(tmpdir(), 'troupe-compiled') },
     })

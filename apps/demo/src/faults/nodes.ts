@@ -1,57 +1,39 @@
-// Starts and stops the processes of `--nodes`: this one and its children, connected by Unix sockets or NATS.
+// The nodes of `--nodes` with airports in memory: this process and its children (`node.ts`).
 //
 // Invariants:
 // - This process is the first node. It founds the cluster, and is the only one that prints.
-// - No child outlives it, even if it is killed: each exits when the channel to its parent closes (`node.ts`).
-// - The sockets are in a temporary folder, which is removed at the end.
-import { type ChildProcess, fork } from 'node:child_process'
-import { mkdtempSync, rmSync } from 'node:fs'
-import { getCompileCacheDir } from 'node:module'
-import { tmpdir } from 'node:os'
-import { basename, dirname, join } from 'node:path'
+// - These airports do not survive their node, so the loss of a node is reported, and ends the replay.
+import type { ChildProcess } from 'node:child_process'
+import { join } from 'node:path'
 import { setTimeout as sleep } from 'node:timers/promises'
 import type { NodeOptions, System } from '@troupe/actors'
-import { nats } from '@troupe/actors/nats'
 import { lossError } from './losses.ts'
 import type { FromNode, NodeTask } from './node.ts'
+import { hasEnded, howEnded, nodeName, NodeProcesses } from './processes.ts'
 
-/** How long a node may take to join. Many may start at once, on few cores. */
-const JOIN_TIMEOUT_MS = 30_000
-/** A child that has not exited after this time is killed. */
-const EXIT_TIMEOUT_MS = 2_000
 /** How long to wait after a failure for the report of a node loss that may have caused it. */
 const LOSS_REPORT_MS = 1_000
-const { NATS_URL = 'nats://127.0.0.1:4222' } = process.env
 
 export class Nodes implements AsyncDisposable {
   /** The names of the initial nodes, this process first. Empty if this process runs alone, without a cluster. */
   readonly names: readonly string[]
-  readonly #folder: string | undefined
+  readonly #processes: NodeProcesses | undefined
   readonly #children = new Map<string, ChildProcess>()
   readonly #threads: number
-  readonly #over: string | undefined
   readonly #listeners: ((what: FromNode) => void)[] = []
   #loss: FromNode | undefined = undefined
 
-  /**
-   * Starts `count` - 1 children with `threads` threads each. With `open`, even a single node forms a cluster, so that
-   * others can join later. `over` is the value of `--over`.
-   */
-  constructor(count: number, threads: number, open = false, over?: string) {
-    this.#over = over === 'nats' ? NATS_URL : over
-    const alone = count === 1 && !open
-    this.names = alone ? [] : Array.from({ length: count }, (_, n) => `node-${n + 1}`)
-    this.#folder = alone ? undefined : mkdtempSync(join(tmpdir(), 'troupe-demo-'))
+  /** Starts `count` - 1 children with `threads` threads each. `over` is the value of `--over`. */
+  constructor(count: number, threads: number, over?: string) {
+    this.names = count === 1 ? [] : Array.from({ length: count }, (_, n) => nodeName(n + 1))
+    this.#processes = count === 1 ? undefined : new NodeProcesses(join(import.meta.dirname, 'node.ts'), over)
     this.#threads = threads
     for (const name of this.names.slice(1)) this.#start(name)
   }
   #start(name: string): ChildProcess {
-    const task: NodeTask = { threads: this.#threads, node: this.#options(name), folder: this.#folder! }
-    const child = fork(join(import.meta.dirname, 'node.ts'), [JSON.stringify(task)], {
-      stdio: ['ignore', 'ignore', 'inherit', 'ipc'],
-      env: { ...process.env, NODE_COMPILE_CACHE: compileCacheDir() },
-      serialization: 'advanced',
-    })
+    const processes = this.#processes!
+    const task: NodeTask = { threads: this.#threads, node: processes.optionsOf(name), folder: processes.folder }
+    const child = processes.start(task)
     child.on('message', message => this.#notify(message as FromNode))
     this.#children.set(name, child)
     return child
@@ -61,7 +43,8 @@ export class Nodes implements AsyncDisposable {
    * Starts one more node, and resolves with its name once it is up. Resolves with undefined if Ctrl-C killed the
    * process before it could ignore the signal. Any other exit is reported as a lost node.
    */
-  join(system: System, name = `node-${this.names.length + 1}`): Promise<string | undefined> {
+  join(system: System): Promise<string | undefined> {
+    const name = nodeName(this.names.length + 1)
     const child = this.#start(name)
     return new Promise((done, fail) => {
       const onExit = (): void => {
@@ -78,8 +61,9 @@ export class Nodes implements AsyncDisposable {
       })
     })
   }
-  /** Makes a node leave, by default the last of the initial nodes. Resolves with its name once it has left. */
-  async leave(name = this.names.at(-1)!): Promise<string> {
+  /** Makes the last of the initial nodes leave. Resolves with its name once it has left. */
+  async leave(): Promise<string> {
+    const name = this.names.at(-1)!
     const child = this.#children.get(name)!
     const left = new Promise<void>((done, fail) => {
       this.listen(({ kind }) => kind === 'left' && done())
@@ -88,22 +72,13 @@ export class Nodes implements AsyncDisposable {
     child.send('leave')
     await left
     this.#children.delete(name)
-    await ended(child)
+    await this.#processes!.stop(child)
     return name
   }
 
   /** The options for `createSystem` that make this process the first node. */
   get self(): { node?: NodeOptions } {
-    return this.names.length === 0 ? {} : { node: this.#options(this.names[0]!) }
-  }
-  #options(name: string): NodeOptions {
-    // a unique cluster name, since other programs may use the same NATS server
-    if (this.#over !== undefined)
-      return { name, cluster: basename(this.#folder!), over: nats({ servers: this.#over }), within: JOIN_TIMEOUT_MS }
-    const address = (of: string): string => `unix:${join(this.#folder!, of)}`
-    const first = this.names[0]!
-    const others = name === first ? [] : [address(first)]
-    return { name, cluster: 'demo', listen: address(name), join: others, within: JOIN_TIMEOUT_MS }
+    return this.#processes === undefined ? {} : { node: this.#processes.optionsOf(this.names[0]!) }
   }
 
   /** Subscribes to the children's messages and to losses of nodes. An earlier loss is delivered at once. */
@@ -156,23 +131,6 @@ export class Nodes implements AsyncDisposable {
   }
 
   async [Symbol.asyncDispose](): Promise<void> {
-    await Promise.all([...this.#children.values()].map(ended))
-    if (this.#folder !== undefined) rmSync(this.#folder, { recursive: true, force: true })
+    await this.#processes?.[Symbol.asyncDispose]()
   }
 }
-
-async function ended(child: ChildProcess): Promise<void> {
-  if (hasEnded(child)) return
-  const gone = new Promise(done => child.once('exit', done))
-  if (child.connected) child.disconnect()
-  const late = setTimeout(() => child.kill('SIGKILL'), EXIT_TIMEOUT_MS)
-  await gone
-  clearTimeout(late)
-}
-/** Returns this process's compile cache, for the children to share. Compiling is most of their startup time. */
-function compileCacheDir(): string | undefined {
-  const directory = getCompileCacheDir()
-  return directory && dirname(directory)
-}
-const hasEnded = (child: ChildProcess): boolean => child.exitCode !== null || child.signalCode !== null
-const howEnded = (child: ChildProcess): string => child.signalCode ?? `exit code ${child.exitCode}`

@@ -3,7 +3,7 @@
 import fc from 'fast-check'
 import { expect, test } from 'vitest'
 import { reconcile } from './reconciliation.ts'
-import type { Figures } from '../airport.ts'
+import type { Figures } from '../figures.ts'
 import { type AllFigures, Reference } from '../reference.ts'
 
 const codes = ['AAA', 'BBB', 'CCC', 'DDD']

@@ -6,7 +6,7 @@
 // Invariants:
 // - Any other missing flight, and any surplus, is unexplained.
 // - A figure for which no flight is missing must equal that of the plain reduce.
-import type { Figures } from '../airport.ts'
+import type { Figures } from '../figures.ts'
 import type { AllFigures } from '../reference.ts'
 
 export interface Reconciliation {

@@ -20,12 +20,19 @@ export function dataFile(name: string): string {
   return join(dirname(found), 'data', name)
 }
 
+/** A row of the package's list of airports. */
+export type AirportRow = Record<'iata' | 'name' | 'city' | 'latitude' | 'longitude', string>
+
+/** Yields all airports that the package knows. */
+export function airportRows(): AsyncIterable<AirportRow> {
+  return compose(createReadStream(dataFile('airports.csv')), parse({ columns: true }))
+}
+
 /** Returns the names and cities for these airport codes, omitting unknown codes. */
 export async function namesOf(codes: Iterable<string>): Promise<Map<string, AirportName>> {
   const wanted = new Set(codes)
   const names = new Map<string, AirportName>()
-  const rows = compose(createReadStream(dataFile('airports.csv')), parse({ columns: true }))
-  for await (const { iata, name, city } of rows as AsyncIterable<Record<'iata' | 'name' | 'city', string>>) {
+  for await (const { iata, name, city } of airportRows()) {
     if (wanted.has(iata)) names.set(iata, { name: name.replace(/ (International|Intl)\b/, ''), city })
   }
   return names

@@ -26,6 +26,17 @@ export interface ReplayOutcome {
   loss: ThreadLoss | undefined
   /** The result of `--join` and `--leave`; undefined without these options. */
   changes?: ClusterChanges | undefined
+  /** The result of `--kill-node`; undefined if no node was killed. */
+  killed?: KilledNode | undefined
+}
+
+/** The node that was killed half-way, and what that cost. Part of the JSON output. */
+export interface KilledNode {
+  readonly node: string
+  /** The number of its airports, all of which went on elsewhere. */
+  readonly moved: number
+  /** The longest time that an airport took to answer after the kill. */
+  readonly pauseMs: number
 }
 
 /** The nodes that joined and left half-way, and how many airports and shards moved. Part of the JSON output. */
@@ -69,7 +80,7 @@ export function isCorrect(outcome: ReplayOutcome): boolean {
 }
 
 export function jsonReport(outcome: ReplayOutcome): string {
-  const { flights, seconds, airports, moves, loss, changes } = outcome
+  const { flights, seconds, airports, moves, loss, changes, killed } = outcome
   const json = {
     flights,
     seconds,
@@ -78,6 +89,7 @@ export function jsonReport(outcome: ReplayOutcome): string {
     moves: moves && plain(moves),
     loss: loss && plainLoss(loss), // omitted from the JSON if undefined
     changes,
+    killed,
   }
   return `${JSON.stringify(json)}\n`
 }
@@ -99,6 +111,7 @@ export function report(outcome: ReplayOutcome, names: ReadonlyMap<string, Airpor
     ...(outcome.moves === undefined ? [] : describeMoves(outcome.moves)),
     ...(outcome.loss === undefined ? [] : describeLoss(outcome.loss)),
     ...(outcome.changes === undefined ? [] : describeChanges(outcome.changes)),
+    ...(outcome.killed === undefined ? [] : describeKill(outcome.killed)),
     verdict(outcome, screen),
     '',
   ].join('\n')
@@ -131,6 +144,13 @@ function describeChanges({ joined, left, moved }: ClusterChanges): string[] {
   const both = [joined && `${joined} joined`, left && `${left} left`].filter(Boolean).join(', and ')
   // the replay may have been interrupted before half-way
   return both === '' ? [] : [`Half-way ${both}: ${counted(moved, 'actor')} moved to another node, live.`]
+}
+
+function describeKill({ node, moved, pauseMs }: KilledNode): string[] {
+  return [
+    `Half-way ${node} was killed by SIGKILL. Its ${counted(moved, 'airport')} went on from the store,`,
+    `on the other nodes, after a pause of ${grouped(pauseMs)} ms at most.`,
+  ]
 }
 
 /** Returns a quantile of the sample, rounded to two decimals; null for an empty sample. */

@@ -3,7 +3,7 @@
 // Invariants:
 // - The table fits any width from 60 columns on. Names and cities are truncated, figures never.
 // - Columns line up with and without colour, since padding is done before painting.
-import type { Figures } from '../airport.ts'
+import type { Figures } from '../figures.ts'
 import type { AirportName } from '../input/airport-names.ts'
 import { clipped, grouped, type Screen } from './screen.ts'
 

@@ -1,4 +1,4 @@
-// Throttles flights to a fixed rate for a viewer, by forwarding the reader's batches in parts.
+// Throttles flights to a given rate for a viewer, by forwarding the reader's batches in parts.
 //
 // Invariants:
 // - A backlog is made up for, so the rate holds over time, but only one second of it, so a machine that slept sends no
@@ -9,11 +9,12 @@ import { setTimeout as sleep } from 'node:timers/promises'
 import type { Batch } from '../batch.ts'
 
 /** The interval at which a throttled replay releases the next few flights of a batch. */
-const PART_INTERVAL_MS = 50
+const PART_INTERVAL_MS = 100
 
 /** The settings of a throttled replay. */
 export interface Pace {
-  readonly perSecond: number
+  /** The rate, which may change at any time. */
+  perSecond: number
   /** Called with the codes of new airports before their first flight. */
   readonly meet: (codes: readonly string[]) => Promise<void>
 }
@@ -22,16 +23,17 @@ export interface Pace {
 export async function paced(
   batches: Receiver<Batch>,
   parts: Sender<Batch>,
-  { perSecond, meet }: Pace,
+  pace: Pace,
   now: () => number = () => performance.now(),
 ): Promise<void> {
   let owed = 0
   let last = now()
   for await (const batch of batches) {
-    if (batch.newcomers.length > 0) await meet(batch.newcomers)
+    if (batch.newcomers.length > 0) await pace.meet(batch.newcomers)
     for (let at = 0; at < batch.origins.length;) {
       await sleep(PART_INTERVAL_MS)
       const time = now()
+      const { perSecond } = pace
       owed = Math.min(owed + ((time - last) * perSecond) / 1_000, perSecond)
       last = time
       if (owed < 1) continue

@@ -1,96 +1,128 @@
-// `--serve`: an endless throttled replay, and a server that shows the airports through an HTTP API and a page.
+// `--serve`: an endless replay between persistent airports, and a page that shows the cluster and breaks it.
+//
+//   file ─▶ reader ─▶ throttle ─▶ checker ─▶ airports ◀─ tower ◀─▶ page ◀─ display ◀─ observers, operator
 //
 // Invariants:
-// - The page consists of plain files. Its script is TypeScript, whose types are stripped when it is served.
-// - Ctrl-C ends the server, and the nodes that the page has started.
-import { once } from 'node:events'
-import { readFile } from 'node:fs/promises'
-import { stripTypeScriptTypes } from 'node:module'
-import { join } from 'node:path'
-import { createSystem, type Receiver, type Ref, type System, thread } from '@troupe/actors'
-import { serve } from '@troupe/actors/http'
-import { sharded } from '@troupe/ring'
-import { airport } from '../airport.ts'
-import { type Options, UsageError } from '../command-line.ts'
-import { open } from './doors.ts'
-import { Nodes } from '../faults/nodes.ts'
+// - The server listens before the nodes start, so the page can say that they are starting.
+// - Ctrl-C ends the server and all nodes, at any moment.
+import { type System, thread } from '@troupe/actors'
+import { dashboard } from '@troupe/actors/dashboard'
+import type { Batch } from '../batch.ts'
+import { MIN_NODES_TO_LOSE_ONE, type Options } from '../command-line.ts'
+import { Cluster, type Running } from '../durable/cluster.ts'
+import { startCounting } from '../durable/counters.ts'
+import { DurableTraffic } from '../durable/traffic.ts'
+import { lossError } from '../faults/losses.ts'
+import { FIRST_NODE } from '../faults/processes.ts'
 import { namesOf } from '../input/airport-names.ts'
-import { replay } from '../replay.ts'
-import { openRunways } from '../runways.ts'
-import { type Order, tower } from './tower.ts'
+import { counted } from '../output/report.ts'
+import type { Screen } from '../output/screen.ts'
+import { reader } from '../reader.ts'
+import { Checker } from './checker.ts'
+import { display, type Show } from './display.ts'
+import { open } from './doors.ts'
+import { Logbook } from './logbook.ts'
+import { observeRunways, observeShards, sampleFlights } from './observers.ts'
+import { Operator } from './operator.ts'
+import type { Order } from './orders.ts'
+import { type Pace, paced } from './pace.ts'
+import { followRates } from './rates.ts'
+import { ReplicaSet } from './replica-set.ts'
+import { PageServer } from './server.ts'
+import { Tally } from './tally.ts'
+import { tower } from './tower.ts'
 
-/** The replay rate for `--serve`. At this rate, one pass over the flights that come with the demo takes a minute. */
-const FLIGHTS_PER_SECOND = 333
-const ENDLESS = 1_000_000
+type Settings = Options & { readonly path: string }
 
-/** Serves until Ctrl-C, and rejects if flights are lost. `onListening` is called with the page's URL. */
-export async function serving(options: Options & { path: string }, onListening: (url: string) => void): Promise<void> {
-  const interrupted = once(process, 'SIGINT')
-  await using nodes = new Nodes(options.nodes, options.threads, true, options.over)
-  await using system = await createSystem({ threads: options.threads, ...nodes.self })
-  await nodes.together(system)
-  const locks = await openRunways(system)
-  const group = await system.spawn(sharded(airport, { init: locks }))
+/** How often the file is replayed: practically without end. */
+const PASSES = 1_000_000
+/** The main thread of this process, which no button ends. */
+const HERE = { on: thread(0) }
+
+/** Serves until `interrupted` resolves. Rejects if the cluster cannot start or go on. */
+export async function serving(options: Settings, screen: Screen, interrupted: Promise<void>): Promise<void> {
+  {
+    using server = await PageServer.listen(options)
+    screen.write(`The airports are at ${server.url}\nStarting ${counted(options.nodes, 'node')}. Ctrl-C ends it.\n`)
+    await using cluster = new Cluster(options)
+    await Promise.race([interrupted, cluster.start().then(running => run(options, cluster, running, server))])
+  }
+  screen.write('\nAll nodes have ended.\n')
+}
+
+/** Connects the parts, and runs them until one fails. */
+async function run(options: Settings, cluster: Cluster, running: Running, server: PageServer): Promise<void> {
+  const { system, airports, runways } = running
+  const { orders, rates, ...actors } = await spawnPageActors(options, cluster.names, running)
+  const show: Show = parts => actors.display.tell.show(parts)
+  const replicaNodes = cluster.names.slice(0, MIN_NODES_TO_LOSE_ONE)
+  const { counters, tally } = await countOnAllNodes(cluster, system, replicaNodes, show)
+  const replicaSet = new ReplicaSet([runways, counters.replicated], replicaNodes)
+
+  const traffic = new DurableTraffic(airports, cluster.closing, sampleFlights(actors.display))
+  const checker = new Checker(traffic)
+  const logbook = new Logbook(log => show({ log }))
+  const deps = { cluster, running, traffic, checker, replicaSet, counters, tally, logbook, show, tower: actors.tower }
+  const operator = new Operator(deps)
+  cluster.onLost = (node, how) => operator.lost(node, how)
+
+  const pace: Pace = {
+    perSecond: options.rate,
+    async meet(codes) {
+      traffic.meet(codes)
+      const [names] = await Promise.all([namesOf(codes), traffic.survey()]) // the survey starts the airports
+      actors.tower.tell.meet(codes.map(code => [code, names.get(code)?.city ?? '']))
+    },
+  }
+  const batches = system.channel<Batch>({ capacity: 1 })
+  const parts = system.channel<Batch>()
+
+  server.open(open(system, { airports, ...actors }))
+  await Promise.all([
+    dashboard(system, { state: true }).then(({ url }) => server.linkDashboard(url)),
+    system.go(reader(options.path, PASSES, batches, options), HERE).done,
+    paced(batches.receiver, parts.sender, pace),
+    forEach(parts, part => checker.depart(part)),
+    forEach(checker.checks(), check => show({ check })),
+    forEach(orders, order => operator.order(order)),
+    followRates(rates, pace, deps),
+    observeShards(running, show),
+    observeRunways(running, replicaSet, show),
+    traffic.failed,
+    rejectIfExpelled(system),
+  ])
+}
+
+/** Spawns the actors that pages follow. Returns them with the channels on which their requests arrive. */
+async function spawnPageActors({ threads, over, rate }: Settings, nodes: string[], { system, airports }: Running) {
   const orders = system.channel<Order>({ capacity: 1 })
-  const init = { group, orders: orders.sender, nodes: [...nodes.names] }
-  const towerRef = await system.spawn(tower, init, { on: thread(0) })
-  const api = open(system, group, towerRef)
-  const server = await listening({ gateway: api, fetch: pageOf }, options)
-  const meet = async (codes: readonly string[]): Promise<void> => {
-    const places = await namesOf(codes)
-    towerRef.tell.meet(codes.map(code => [code, places.get(code)?.city ?? '']))
-  }
-  const pace = { perSecond: FLIGHTS_PER_SECOND, meet }
-  const plan = { ...options, spelling: options, repeat: ENDLESS, nodes, locks, airports: group, pace }
-  const failed = Promise.all([replay(system, plan).done, resizeCluster(system, nodes, orders.receiver, towerRef)])
-  failed.catch(() => {}) // both reject when the system closes
-  onListening(server.url)
-  try {
-    await Promise.race([interrupted, failed])
-  } finally {
-    await server.close()
+  const rates = system.channel<number>({ capacity: 1 })
+  const limits = { threads, isOverNats: over !== undefined }
+  return {
+    tower: await system.spawn(tower, { group: airports, orders: orders.sender, nodes, ...limits }, HERE),
+    display: await system.spawn(display, { rates: rates.sender, perSecond: rate, nodes }, HERE),
+    orders,
+    rates,
   }
 }
 
-/** Adds and removes nodes as the page requests. The first node is this process, and always stays. */
-async function resizeCluster(
-  system: System,
-  nodes: Nodes,
-  orders: Receiver<Order>,
-  towerRef: Ref<typeof tower>,
-): Promise<void> {
-  const names = [...nodes.names]
-  let last = names.length
-  for await (const order of orders) {
-    if (order === 'grow') {
-      const joined = await nodes.join(system, `node-${++last}`)
-      if (joined === undefined) return // Ctrl-C: the whole demo is about to end
-      names.push(joined)
-    } else await nodes.leave(names.pop())
-    towerRef.tell.changed([...names])
+async function countOnAllNodes(cluster: Cluster, system: System, replicas: readonly string[], show: Show) {
+  const tally = new Tally()
+  cluster.onCounted = (node, readings) => {
+    tally.record(node, readings)
+    show({ counters: tally.latest(cluster.names) })
   }
+  const counters = await startCounting(system, replicas, readings => cluster.onCounted(FIRST_NODE, readings))
+  await Promise.all(cluster.names.slice(1).map(node => cluster.request(node, { do: 'count', replicas })))
+  return { counters, tally }
 }
 
-async function listening(api: Parameters<typeof serve>[0], { port, host }: Options): ReturnType<typeof serve> {
-  try {
-    return await serve(api, port, host)
-  } catch (error) {
-    const { code } = error as NodeJS.ErrnoException
-    if (code !== 'EADDRINUSE') throw error
-    throw new UsageError(`port ${port} is taken; choose another one with --port`, { cause: error })
-  }
+function rejectIfExpelled(system: System): Promise<never> {
+  return new Promise((_, fail) => {
+    system.on('expelled', ({ why }) => fail(lossError({ text: `the other nodes go on without this process: ${why}` })))
+  })
 }
 
-const folder = join(import.meta.dirname, '../../page')
-const files: Record<string, readonly [file: string, type: string]> = {
-  '/': ['index.html', 'text/html; charset=utf-8'],
-  '/page.css': ['page.css', 'text/css'],
-  '/page.js': ['page.ts', 'text/javascript'],
-}
-async function pageOf(request: Request): Promise<Response> {
-  const [file, type] = files[new URL(request.url).pathname] ?? []
-  if (file === undefined) return new Response('Nothing is here\n', { status: 404 })
-  const text = await readFile(join(folder, file), 'utf8')
-  const body = file.endsWith('.ts') ? stripTypeScriptTypes(text) : text
-  return new Response(body, { headers: { 'content-type': type!, 'cache-control': 'no-cache' } })
+async function forEach<T>(source: AsyncIterable<T>, handle: (value: T) => unknown): Promise<void> {
+  for await (const value of source) await handle(value)
 }

@@ -3,7 +3,8 @@ import { sharded } from '@troupe/ring'
 import { expect, onTestFinished, test } from 'vitest'
 import { airport } from '../airport.ts'
 import { openRunways } from '../runways.ts'
-import { NotNow, type Order, tower } from './tower.ts'
+import type { Order } from './orders.ts'
+import { NotNow, tower } from './tower.ts'
 
 async function opened() {
   const system = await createSystem({ threads: 0 })
@@ -37,7 +38,7 @@ test('nodes come and go one at a time, within limits', async () => {
   await here.ask.grow()
   expect(await orders.receive()).toMatchObject({ value: 'grow' })
   expect(await here.ask.cluster()).toEqual({ nodes: ['node-1'], most: 4, changing: true })
-  await expect(here.ask.grow()).rejects.toThrow('another node is just coming or going')
+  await expect(here.ask.grow()).rejects.toThrow('the cluster is still busy with the last change')
   await here.ask.changed(['node-1', 'node-2', 'node-3', 'node-4'])
   await expect(here.ask.grow()).rejects.toThrow('there are 4 nodes')
   await here.ask.shrink()

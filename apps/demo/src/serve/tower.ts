@@ -2,58 +2,61 @@
 //
 // Invariants:
 // - An airport that does not answer in time, because it is moving or its node has left, keeps its last known status.
-// - Nodes join and leave one at a time. The tower sends these requests over a channel to the main program, which
-//   manages the processes.
+// - The cluster is changed one order at a time. The tower accepts or refuses an order, and sends it over a channel to
+//   the main program, which manages the processes.
 import { behavior, event, type Keyed, refusal, type Sender } from '@troupe/actors'
-import type { airport, AirportStatus } from '../airport.ts'
+import type { AirportStatus } from '../airport.ts'
+import type { DurableStatus } from '../durable/airport.ts'
+import { type ClusterState, MAX_NODES, type Order, ORDERS, whyNot } from './orders.ts'
 
 /** The last known status of an airport, as the HTTP API returns it. */
-export interface ObservedAirport extends AirportStatus {
+export interface ObservedAirport extends AirportStatus, Partial<Pick<DurableStatus, 'lastLanding'>> {
   readonly code: string
   readonly city: string
+  /** True if the airport has not answered the last poll. */
+  readonly isSilent: boolean
 }
 /**
- * The cluster as the HTTP API returns it: the node names, the maximum number of nodes, and whether a node is joining or
- * leaving.
+ * The cluster as the HTTP API returns it: the node names, the maximum number of nodes, and whether an order is
+ * being carried out.
  */
 export interface Cluster {
   readonly nodes: readonly string[]
   readonly most: number
   readonly changing: boolean
 }
-/** A page's request to add or remove a node. */
-export type Order = 'grow' | 'shrink'
 
 /** Emitted when an airport is found on another node or thread than before. */
 export const moved = event<{ code: string; from: string; to: string }>('moved')
 
-/** Refuses to add or remove a node now. The refusal's data is the reason. */
+/** Refuses an order. The refusal's data is the reason. */
 export const NotNow = refusal<string>('not-now', why => why)
 
-/** The limit on nodes, each of which is a process. */
-const MAX_NODES = 4
 /** The pause between two polls of all airports. */
-const POLL_INTERVAL_MS = 1_000
+const POLL_INTERVAL_MS = 800
 /** How long an airport may take to answer a poll. */
-const POLL_TIMEOUT_MS = 2_000
+const POLL_TIMEOUT_MS = 800
 
 interface Tower {
-  readonly group: Keyed<typeof airport>
+  readonly group: Keyed<{ seen(): AirportStatus }>
   readonly orders: Sender<Order>
   /** The city of each airport, by code. */
   readonly cities: Map<string, string>
   airports: ObservedAirport[]
-  cluster: Cluster
+  cluster: ClusterState
 }
+type Init = Pick<Tower, 'group' | 'orders'> &
+  Pick<ClusterState, 'nodes'> &
+  Partial<Pick<ClusterState, 'threads' | 'isOverNats'>>
 
 export const tower = behavior(import.meta, {
   name: 'tower',
-  state: ({ group, orders, nodes }: Pick<Tower, 'group' | 'orders'> & Pick<Cluster, 'nodes'>): Tower => ({
+  state: ({ group, orders, nodes, threads = 0, isOverNats = false }: Init): Tower => ({
     group,
     orders,
     cities: new Map(),
     airports: [],
-    cluster: { nodes, most: MAX_NODES, changing: false },
+    cluster: { nodes, threads, isOverNats, cutOff: null, isBusy: false },
   }),
   started(ctx) {
     ctx.after(POLL_INTERVAL_MS, 'look')
@@ -79,34 +82,44 @@ export const tower = behavior(import.meta, {
       const before = new Map(airports.map(seen => [seen.code, seen]))
       ctx.state.airports = codes.flatMap((code, at) => {
         const [status, last] = [statuses[at], before.get(code)]
-        if (status === undefined) return last ?? []
+        if (status === undefined) return last === undefined ? [] : { ...last, isSilent: true }
         if (last !== undefined && placeOf(last) !== placeOf(status))
           moved.emit(ctx, { code, from: placeOf(last), to: placeOf(status) })
-        return { code, city: cities.get(code)!, ...status }
+        return { code, city: cities.get(code)!, ...status, isSilent: false }
       })
       ctx.after(POLL_INTERVAL_MS, 'look')
     },
     airports: ctx => ctx.state.airports,
-    cluster: ctx => ctx.state.cluster,
-    /** Records the new list of nodes after one has joined or left. */
-    changed(ctx, nodes: readonly string[]) {
-      ctx.state.cluster = { nodes, most: MAX_NODES, changing: false }
+    cluster({ state: { cluster } }): Cluster {
+      return { nodes: cluster.nodes, most: MAX_NODES, changing: cluster.isBusy }
     },
-    /** Adds one node. */
+    /** Says for each order why it would be refused now, or null. */
+    refusals({ state: { cluster } }) {
+      return Object.fromEntries(ORDERS.map(each => [each, whyNot(each, cluster)])) as Record<Order, string | null>
+    },
+    /** Refuses orders until `changed`, because a node was lost without an order. */
+    changing(ctx) {
+      ctx.state.cluster = { ...ctx.state.cluster, isBusy: true }
+    },
+    /** Records the nodes after a change, and which of them is cut off. */
+    changed(ctx, nodes: readonly string[], cutOff: string | null = null) {
+      ctx.state.cluster = { ...ctx.state.cluster, nodes, cutOff, isBusy: false }
+    },
     grow: ctx => order(ctx.state, 'grow'),
-    /** Removes the last node. Its airports move to the other nodes. */
     shrink: ctx => order(ctx.state, 'shrink'),
+    kill: ctx => order(ctx.state, 'kill'),
+    hang: ctx => order(ctx.state, 'hang'),
+    cut: ctx => order(ctx.state, 'cut'),
+    heal: ctx => order(ctx.state, 'heal'),
   },
-  options: { airports: { readonly: true }, cluster: { readonly: true } },
+  options: { airports: { readonly: true }, cluster: { readonly: true }, refusals: { readonly: true } },
 })
 
 const placeOf = ({ node, thread }: AirportStatus): string => `${node}, thread ${thread}`
 
 function order(state: Tower, what: Order): void {
-  const { nodes, most, changing } = state.cluster
-  if (changing) throw NotNow('another node is just coming or going')
-  if (what === 'grow' && nodes.length >= most) throw NotNow(`there are ${nodes.length} nodes, and may be no more`)
-  if (what === 'shrink' && nodes.length === 1) throw NotNow('the last node stays')
-  state.cluster = { ...state.cluster, changing: true }
+  const reason = whyNot(what, state.cluster)
+  if (reason !== null) throw NotNow(reason)
+  state.cluster = { ...state.cluster, isBusy: true }
   state.orders.trySend(what)
 }

@@ -1,0 +1,63 @@
+// Keeps the display up to date: the shards, the runways, and the flights that are drawn.
+//
+// Invariant: observers only read. One that gets no answer, as during an election, tries again in its next round.
+import { setInterval as every, setTimeout as sleep } from 'node:timers/promises'
+import type { Ref } from '@troupe/actors'
+import { replicas } from '@troupe/paxos'
+import type { Departure } from '../durable/airport.ts'
+import type { Running } from '../durable/cluster.ts'
+import { runwaysOf } from '../runways.ts'
+import type { display, Show } from './display.ts'
+import type { ReplicaSet } from './replica-set.ts'
+
+const SHARDS_INTERVAL_MS = 250
+const RUNWAYS_INTERVAL_MS = 700
+const FLIGHTS_INTERVAL_MS = 250
+/** The most flights that are drawn for one interval. More would hide the map. */
+const MAX_DRAWN_FLIGHTS = 30
+
+export async function observeShards({ shards }: Running, show: Show): Promise<void> {
+  let shownEpoch = 0
+  for await (const _ of every(SHARDS_INTERVAL_MS)) {
+    const { epoch, owners } = await shards.ask.read()
+    if (epoch !== shownEpoch) show({ shards: owners })
+    shownEpoch = epoch
+  }
+}
+
+export async function observeRunways({ runways }: Running, replicaSet: ReplicaSet, show: Show): Promise<never> {
+  for (; ; await sleep(RUNWAYS_INTERVAL_MS)) {
+    const [group, locks] = await Promise.all([
+      replicas(runways).inspect().catch(ignored),
+      runways.with({ deadline: RUNWAYS_INTERVAL_MS }).ask.inspect().catch(ignored),
+    ])
+    if (group === undefined) continue
+    const taken = (locks?.listed ?? []).map(
+      ({ name, holders }) => [name.replace(runwaysOf(''), ''), holders.length] as const,
+    )
+    const isAnswering = (node: string): boolean => group.replicas.some(replica => replica.node === node)
+    show({
+      runways: {
+        replicas: replicaSet.nodes.toSorted().map(node => ({ node, isAnswering: isAnswering(node) })),
+        leader: group.replicas.find(({ member }) => member === group.leader)?.node ?? null,
+        decided: group.decided,
+        taken: Object.fromEntries(taken),
+        waiters: locks?.waiters ?? 0,
+      },
+    })
+  }
+}
+const ignored = (): undefined => undefined
+
+/** Returns a listener for departures, which sends an even sample of them to the pages. */
+export function sampleFlights(to: Ref<typeof display>): (origin: string, flights: readonly Departure[]) => void {
+  const departed: [origin: string, destination: string][] = []
+  setInterval(() => {
+    const all = departed.splice(0)
+    const step = Math.ceil(all.length / MAX_DRAWN_FLIGHTS)
+    if (all.length > 0) to.tell.showFlights(all.filter((_, at) => at % step === 0))
+  }, FLIGHTS_INTERVAL_MS).unref()
+  return (origin, flights) => {
+    for (const [destination] of flights) departed.push([origin, destination])
+  }
+}
