@@ -71,9 +71,21 @@ describe.each(packages)('$name', ({ name, folder, version, publishConfig }) => {
     const known =
       /^(package\.json|LICENSE|README\.md|dist\/([\w-]+\.(js|js\.map|d\.ts)|LICENSES\.txt|dashboard-page\.json))$/
     expect(files.filter(file => !known.test(file))).toEqual([])
-    expect(files.filter(file => file.endsWith('.js')).length).toBeLessThan(50)
+    expect(files.filter(file => file.endsWith('.js')).length).toBeLessThan(90)
     expect(manifestOf(installed(name))).toMatchObject({ name, version, exports: publishConfig.exports })
     expect(readFileSync(join(installed(name), 'package.json'), 'utf8')).not.toMatch(/workspace:|\.\/src/)
+  })
+
+  test('loads at most eight of its files at the start of a program or thread', () => {
+    const dist = join(installed(name), 'dist')
+    for (const start of globSync('{index,worker,start-system}.js', { cwd: dist })) {
+      const loaded = new Set([start])
+      for (const file of loaded) {
+        const imports = readFileSync(join(dist, file), 'utf8').matchAll(/^(?:import|export) (?:.* from )?"\.\/(.+)"/gm)
+        for (const [, imported] of imports) loaded.add(imported!)
+      }
+      expect(loaded.size, [...loaded].join(', ')).toBeLessThanOrEqual(8)
+    }
   })
 
   test('says where it comes from', () => {

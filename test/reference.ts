@@ -154,6 +154,12 @@ function membersOf({ source, node }: Found): Row[] {
     const name = base['expression'].name as string
     if (name.startsWith('Async')) return []
     const [first, left] = (base['typeArguments']?.params ?? []) as Syntax[]
+    if (name === 'Pick') {
+      const picked = ((left!['types'] ?? [left]) as Syntax[]).map(one => `${one['literal'].value}(`)
+      return membersOf(find(source, first!['typeName'].name)).filter(row =>
+        picked.some(one => row.name.startsWith(one)),
+      )
+    }
     const isOmit = name === 'Omit'
     if (KNOWN.has(isOmit ? first!['typeName'].name : name)) return []
     const inherited = membersOf(find(source, isOmit ? first!['typeName'].name : name))

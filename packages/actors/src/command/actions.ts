@@ -180,9 +180,10 @@ export const ACTIONS: readonly Command[] = [
     name: 'cancel',
     takes: ['RUN'],
     summary: 'cancel a run, which undoes its steps',
-    options: KEY_OPTION,
-    input: keyOf,
-    question: run => `Cancel the run ${labelOf(run)}, and undo its steps?`,
+    options: { force: { help: 'end it at once, and undo nothing' }, ...KEY_OPTION },
+    input: call => ({ ...keyOf(call), force: call.flag('force') }),
+    question: run =>
+      `Cancel the run ${labelOf(run)}, ${run.force === true ? 'without undoing' : 'and undo'} its steps?`,
   }),
   commandFor('signal', {
     name: 'signal',
