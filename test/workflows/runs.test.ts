@@ -62,7 +62,7 @@ describe('steps', () => {
       deployed.job = ctx =>
         ctx.step(
           'slow',
-          ({ attempt, signal }) => (signals.push(signal), sleep(attempt === 1 ? 1_700 : 400).then(() => attempt)),
+          ({ attempt, ...rest }) => (signals.push(rest.signal), sleep(attempt === 1 ? 1_700 : 400).then(() => attempt)),
           {
             deadline: 500,
           },

@@ -25,6 +25,15 @@ const MAX_SHOWN_STEPS = 24
 /** The bytes passed to one call of `String.fromCharCode`. It stays below the limit on a function's arguments. */
 const BASE64_CHUNK_BYTES = 0x8000
 
+/**
+ * How deep, and through how many parts, the check for plain JSON goes. A string counts once for each 256 characters. So
+ * a cycle, or a small graph that expands to a huge text, is left to the encoder, which stops at its limits.
+ */
+const MAX_PLAIN_DEPTH = 16
+const MAX_PLAIN_VALUES = 2_000
+/** What `JSON.stringify` writes for a NUL and for half a surrogate pair. */
+const ESCAPED_NON_TEXT = /\\u(?:0000|d[89a-f])/
+
 /** Lets values hold refs to persistent actors and their groups. */
 export interface RefHooks {
   /** Returns the permanent name of a ref to a persistent actor or group, such as `[group, key]`, or else undefined. */
@@ -35,9 +44,38 @@ export interface RefHooks {
 
 /** Encodes a value for storage. Throws NotStorable, whose message calls the value `root`, such as `state`. */
 export function encode(value: unknown, refs?: RefHooks, root = 'value'): JsonText {
+  if (isPlainJson(value, { left: MAX_PLAIN_VALUES }, 0)) {
+    const text = JSON.stringify(value)
+    if (text.length <= MAX_VALUE_CHARS && !ESCAPED_NON_TEXT.test(text)) return text
+  }
   const encoder = new Encoder(refs, root)
   encoder.write(value)
   return encoder.text
+}
+
+/** True if the value needs no tag, apart from its strings. `JSON.stringify` then writes it, several times as fast. */
+function isPlainJson(value: unknown, budget: { left: number }, depth: number): boolean {
+  if (typeof value === 'string') return (budget.left -= value.length >> 8) >= 0
+  if (typeof value === 'number') return Number.isFinite(value) && !Object.is(value, -0)
+  if (typeof value !== 'object') return typeof value === 'boolean'
+  if (value === null) return true
+  const isArray = Array.isArray(value)
+  if (depth >= MAX_PLAIN_DEPTH || Object.getPrototypeOf(value) !== (isArray ? Array.prototype : Object.prototype))
+    return false
+  if (isArray && value.length > budget.left) return false
+  const keys = Object.keys(value)
+  if ((budget.left -= keys.length + 1) < 0 || 'toJSON' in value) return false
+  // an array with a hole or a named property, and an object that would be mistaken for a tag
+  if (isArray ? keys.length !== value.length : keys.length === 1 && keys[0]!.startsWith('$')) return false
+  if (isArray) {
+    for (const item of value) if (!isPlainJson(item, budget, depth + 1)) return false
+  } else {
+    for (const key of keys) {
+      budget.left -= key.length >> 8
+      if (!isPlainJson((value as Record<string, unknown>)[key], budget, depth + 1)) return false
+    }
+  }
+  return budget.left >= 0
 }
 
 /** Decodes a stored value. Throws InvalidCall if it needs a codec, ref hooks or a tag that this program lacks. */

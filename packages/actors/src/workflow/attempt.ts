@@ -28,7 +28,8 @@ export interface AttemptPlan {
 export class Attempt {
   /** When the function was called. Undefined while the commit that announces the attempt is under way. */
   startedAt: number | undefined
-  readonly #controller = new AbortController()
+  /** Made when first needed, because most steps never read their signal. */
+  #controller: AbortController | undefined
   #onEnd: ((end: AttemptEnd) => void) | undefined
   #cancelDeadline: (() => void) | undefined
 
@@ -36,10 +37,14 @@ export class Attempt {
     this.#onEnd = onEnd
   }
 
+  get signal(): AbortSignal {
+    return (this.#controller ??= new AbortController()).signal
+  }
+
   start(activation: Activation, { call, work, idempotencyKey, number, deadlineMs, trace }: AttemptPlan): void {
     const { core, group, key } = activation
     this.startedAt = Math.floor(core.platform.wall())
-    const step = new StepScope(activation, idempotencyKey, this.#controller.signal, number) as unknown as Step
+    const step = new StepScope(activation, idempotencyKey, this, number) as unknown as Step
     const span = { group, key, kind: call.kind, name: call.name, attempt: number }
     const ended = core.inStepSpan(trace, span, () => this.#withDeadline(core, deadlineMs, () => work(step)))
     ended.then(
@@ -50,7 +55,7 @@ export class Attempt {
 
   /** Asks the function to stop. The attempt ends when it has. */
   abort(reason: Error): void {
-    this.#controller.abort(reason)
+    ;(this.#controller ??= new AbortController()).abort(reason)
   }
 
   /** Asks the function to stop, and ignores how it ends. */
@@ -90,16 +95,24 @@ class StepExpired extends TroupeError {
 /** The argument of a step's function. Like a system, it acts in the name of no actor, so it holds up no turn. */
 class StepScope extends SystemScope {
   readonly idempotencyKey: string
-  readonly signal: AbortSignal
   readonly attempt: number
   readonly #activation: Activation
+  readonly #owner: Attempt
+  /** `signal` is an own property, so that `{ ...step }` has it. */
+  static readonly #signal: PropertyDescriptor = {
+    enumerable: true,
+    get(this: StepScope) {
+      return this.#owner.signal
+    },
+  }
 
-  constructor(activation: Activation, idempotencyKey: string, signal: AbortSignal, attempt: number) {
+  constructor(activation: Activation, idempotencyKey: string, owner: Attempt, attempt: number) {
     super()
     this.#activation = activation
     this.idempotencyKey = idempotencyKey
-    this.signal = signal
+    this.#owner = owner
     this.attempt = attempt
+    Object.defineProperty(this, 'signal', StepScope.#signal)
   }
 
   protected get isClosing(): boolean {

@@ -65,6 +65,8 @@ const ignore = (): void => {}
 export class Execution {
   /** The calls without an outcome, by `keyOfCall`. */
   readonly open: Map<string, Call> = new Map()
+  /** The open calls that the driver has not taken up yet. It deletes them here when it does. */
+  readonly unseen: Set<Call> = new Set()
   /** Why this code cannot go on. */
   fault: string | undefined
   /** How the run ends. It is set when no call is open and all undos are done. */
@@ -75,7 +77,6 @@ export class Execution {
   readonly #facts: RunFacts
   readonly #counts = new Map<string, number>()
   readonly #undos: (() => void)[] = []
-  readonly #opened = new Set<Call>()
   #time: number
   #round = 0
   /** True from the delivery of an outcome until `advance`. Only then may the function use `ctx`. */
@@ -106,7 +107,7 @@ export class Execution {
   /** Ends an open call. Returns true if the function reacts: then let the microtasks run. Call `advance` next. */
   settle(call: Call, entry: JournalEntry): boolean {
     this.open.delete(call.id)
-    this.#opened.delete(call)
+    this.unseen.delete(call)
     this.#rememberUndo(call, entry)
     if (this.#isClosing) return false
     this.#time = Math.max(this.#time, entry.endedAt!)
@@ -129,14 +130,6 @@ export class Execution {
     if (this.undoingFor === undefined) this.outcome = this.#end as RunOutcome
     else if (this.#undos.length === 0) this.outcome = { error: toStored(this.undoingFor) }
     else this.#undos.pop()!()
-  }
-
-  /** Yields each open call once. The caller may stop early, and gets the rest the next time. */
-  *takeOpened(): Generator<Call> {
-    for (const call of this.#opened) {
-      this.#opened.delete(call)
-      yield call
-    }
   }
 
   /** Decides on an open call. `'cancel'` waits for its attempt or child to end, and `'abandon'` does not. */
@@ -203,7 +196,7 @@ export class Execution {
     const id = keyOfCall({ kind, name, count })
     const call: Call = { id, kind, name, count, request, round: this.#round, isProtected, promise }
     this.open.set(id, call)
-    this.#opened.add(call)
+    this.unseen.add(call)
   }
 
   #call(name: string, request: Request): Promise<never> {

@@ -50,7 +50,7 @@ export interface JournalEntry extends CallId {
   value?: unknown
   error?: StoredRefusal
   /** When the sleep ends, the wait runs out, or the next attempt starts. */
-  until?: number
+  until?: number | undefined
   /** The attempts that have started. */
   attempts?: number
   /** The attempts that have thrown or timed out. `failures` has the last of them. */
@@ -59,7 +59,7 @@ export interface JournalEntry extends CallId {
   /** The attempts in a row that have ended with their process. */
   crashes?: number
   /** True if the running attempt was aborted in an orderly way, so it does not count as a crash. */
-  wasStopped?: true
+  wasStopped?: true | undefined
   /** The name of the step's limit, and the permit that it holds or waits for. */
   limit?: string
   permit?: Permit
@@ -88,17 +88,6 @@ export interface Journal {
 const numbered = (prefix: string, number: number): string => prefix + String(number).padStart(ROW_NUMBER_DIGITS, '0')
 export const entryRow = (index: number): string => numbered(ENTRY_PREFIX, index)
 export const noticeRow = (number: number): string => numbered(NOTICE_PREFIX, number)
-
-/**
- * Returns the text of an entry's row. Only its value and its error need `encode`, which is slower and may throw. All
- * other fields are finite numbers and checked text.
- */
-export function entryText(entry: JournalEntry, encode: (value: unknown, what: string) => JsonText): JsonText {
-  const { value, error, ...plain } = entry
-  const valueText = 'value' in entry ? `,"value":${encode(value, 'result')}` : ''
-  const errorText = error === undefined ? '' : `,"error":${encode(error, 'refusal')}`
-  return `${JSON.stringify(plain).slice(0, -1)}${valueText}${errorText}}`
-}
 
 /** Decodes all rows of a run, which are in the order of their names. Throws if a value cannot be decoded. */
 export function readJournal(rows: Iterable<Row>, decode: (text: JsonText) => unknown): Journal {

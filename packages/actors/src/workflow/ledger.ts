@@ -3,10 +3,11 @@
 // Invariants:
 // - An entry is encoded when it ends. The function gets a decoded copy, which is what a replay would give it.
 // - Messages to other keys are stored in the same commit as the entries that account for them.
+import type { Activation } from '../persistent/activation.ts'
 import type { JsonText } from '../store/contract.ts'
 import type { Attempt } from './attempt.ts'
 import type { Call } from './execution.ts'
-import { entryRow, entryText, type Journal, type JournalEntry, keyOfCall, noticeRow } from './journal.ts'
+import { entryRow, type Journal, type JournalEntry, keyOfCall, noticeRow } from './journal.ts'
 import type { Permit } from './limiter.ts'
 import type { ResolvedLimit } from './run-state.ts'
 import type { RunStore } from './run-store.ts'
@@ -89,16 +90,20 @@ export class Ledger {
   /** Ends an entry, and returns it as a replay will read it. Throws NotStorable, and then leaves the entry open. */
   end(task: Task, ending: Ending): JournalEntry {
     const { activation } = this.#store
-    const { until: _until, wasStopped: _wasStopped, ...kept } = task.entry
-    const entry = { ...kept, ...ending, order: this.#ended + 1, endedAt: this.#store.now() }
-    const text = entryText(entry, (value, what) => activation.encode(value, what))
+    const { entry } = task
+    const outcomeText = outcomeTextOf(ending, activation)
+    entry.status = ending.status
+    entry.order = this.#ended + 1
+    entry.endedAt = this.#store.now()
+    entry.until = entry.wasStopped = undefined
+    const text = `${JSON.stringify(entry).slice(0, -1)}${outcomeText}}`
     this.#ended++
     this.tasks.delete(entry.index)
     this.#changed.delete(task)
     this.#rows.set(entryRow(entry.index), text)
     this.#unsavedChars += text.length
-    const isPlain = entry.error === undefined && (typeof entry.value !== 'object' || entry.value === null)
-    return isPlain ? entry : (activation.decodeDetached(text) as JournalEntry)
+    const isPlain = ending.error === undefined && (typeof ending.value !== 'object' || ending.value === null)
+    return isPlain ? Object.assign(entry, ending) : (activation.decodeDetached(text) as JournalEntry)
   }
 
   /** Requests a permit with the next commit. `use` must differ from that of the run's other requests. */
@@ -135,8 +140,18 @@ export class Ledger {
     this.#rows.clear()
     this.#unsavedChars = 0
     state.finished = this.#ended
-    state.steps = this.tasks.values().take(MAX_SHOWN_STEPS).map(toOpenStep).toArray()
+    state.steps = []
+    for (const task of this.tasks.values()) if (state.steps.push(toOpenStep(task)) === MAX_SHOWN_STEPS) break
   }
+}
+
+/**
+ * Returns the JSON properties of an entry's value and error. Only those need `encode`, which may throw. All other
+ * fields are finite numbers and checked text.
+ */
+function outcomeTextOf(ending: Ending, activation: Activation): string {
+  const value = 'value' in ending ? `,"value":${activation.encode(ending.value, 'result')}` : ''
+  return ending.error === undefined ? value : `${value},"error":${activation.encode(ending.error, 'refusal')}`
 }
 
 function toOpenStep({ entry: { kind, name, status, until } }: Task): OpenStep {

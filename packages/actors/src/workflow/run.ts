@@ -55,9 +55,9 @@ export class Run implements StepOwner {
   /** The outcomes that are in the journal, and that the function has not got yet. */
   #outcomes: (readonly [Call, JournalEntry])[] = []
   #nextOutcome = 0
-  /** The part of the run's condition for which the fates of the open calls have been applied. */
-  #fatesFor = ''
-  /** The tasks whose fate has yet to be applied since that condition has changed. */
+  /** How many of the two events that change the fates of open calls are known: a cancel, and the function's end. */
+  #fatesFor = 0
+  /** The tasks whose fate has yet to be applied since the last of those events. */
   #unjudged: Task[] = []
   #outcomesSinceYield = 0
   #stuck: { readonly why: string; readonly needsResume: boolean } | undefined
@@ -231,11 +231,12 @@ export class Run implements StepOwner {
    */
   #decide(): void {
     const { execution, ledger, store } = this
-    for (const call of execution.takeOpened()) {
+    for (const call of execution.unseen) {
+      execution.unseen.delete(call)
       this.#admit(call)
       if (ledger.isFull) return
     }
-    const condition = `${store.state.isCancelled} ${execution.isClosing}`
+    const condition = Number(store.state.isCancelled === true) + Number(execution.isClosing)
     if (condition !== this.#fatesFor) this.#unjudged = [...ledger.tasks.values()].toReversed()
     this.#fatesFor = condition
     while (this.#unjudged.length > 0 && !ledger.isFull) {
