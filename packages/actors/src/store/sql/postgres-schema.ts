@@ -78,35 +78,49 @@ const DURABLY = `if current_setting('synchronous_commit') = 'off' then set local
 
 const applyCommit = (s: string): string => `
 -- Stores one commit, and returns its verdict: the key's epoch, or -1 if the key has another owner.
+-- PostgreSQL prepares each expression again in each transaction, so the usual commit evaluates as few as it can.
 create function ${s}.apply_commit(op jsonb, now_ms bigint) returns bigint language plpgsql as $$
 declare
   g text collate "C" := op->>'group';
   k text collate "C" := op->>'key';
   verdict bigint := op->'epoch';
   new_state json := op->>'state';
-  new_version int := case when new_state is null then 0 else coalesce((op->'version')::int, 0) end;
-  new_status text := case when new_state is not null then op->>'status' end;
-  new_expires bigint := case when new_state is null then now_ms + 86400000 end;
-  forgets boolean := coalesce((op->'forget')::boolean, false);
+  list jsonb := op->'rows';
 begin
-  if verdict = 0 then
-    insert into ${s}.actor values (g, k, nextval('${s}.counter'), new_version, new_status, new_expires, new_state)
+  if verdict <> 0 and new_state is not null then
+    update ${s}.actor
+      set version = coalesce((op->'version')::int, 0), status = op->>'status', expires = null, state = new_state
+      where grp = g and key = k and epoch = verdict;
+  elsif new_state is not null then
+    insert into ${s}.actor
+      values (g, k, nextval('${s}.counter'), coalesce((op->'version')::int, 0), op->>'status', null, new_state)
       on conflict do nothing returning epoch into verdict;
-  elsif new_state is not null or forgets then
-    update ${s}.actor set version = new_version, status = new_status, expires = new_expires, state = new_state
+  elsif verdict = 0 then
+    insert into ${s}.actor values (g, k, nextval('${s}.counter'), 0, null, now_ms + 86400000, null)
+      on conflict do nothing returning epoch into verdict;
+  elsif (op->'forget')::boolean then
+    update ${s}.actor set version = 0, status = null, expires = now_ms + 86400000, state = null
       where grp = g and key = k and epoch = verdict;
   else
     -- the row stays locked, so no claim can come between this check and the writes below
-    update ${s}.actor set expires = case when expires is not null then new_expires end
+    update ${s}.actor set expires = case when expires is not null then now_ms + 86400000 end
       where grp = g and key = k and epoch = verdict;
   end if;
   if not found then return -1; end if;
 
-  if forgets then
+  if (op->'forget')::boolean then
     delete from ${s}.entry where grp = g and key = k;
     delete from ${s}.message where grp = g and key = k and kind = 'reminder';
   end if;
-  perform ${s}.apply_lists(g, k, op, now_ms);
+  for i in 0 .. coalesce(jsonb_array_length(list), 0) - 1 loop
+    if list->i->>1 is null then
+      delete from ${s}.entry where grp = g and key = k and name = list->i->>0;
+    else
+      insert into ${s}.entry values (g, k, list->i->>0, (list->i->>1)::json)
+        on conflict (grp, key, name) do update set value = excluded.value;
+    end if;
+  end loop;
+  if op ?| '{receipts,messages,tells,events}' then perform ${s}.apply_lists(g, k, op, now_ms); end if;
   return verdict;
 end $$;
 `
@@ -117,17 +131,6 @@ declare
   list jsonb;
   item jsonb;
 begin
-  list := op->'rows';
-  for i in 0 .. coalesce(jsonb_array_length(list), 0) - 1 loop
-    item := list->i;
-    if item->>1 is null then
-      delete from ${s}.entry where grp = g and key = k and name = item->>0;
-    else
-      insert into ${s}.entry values (g, k, item->>0, (item->>1)::json)
-        on conflict (grp, key, name) do update set value = excluded.value;
-    end if;
-  end loop;
-
   list := op->'receipts';
   for i in 0 .. coalesce(jsonb_array_length(list), 0) - 1 loop
     item := list->i;
@@ -252,12 +255,13 @@ end $$;
 `
 
 const applyBatch = (s: string): string => `
--- Returns [verdicts, answers]. The answer to a commit is null, as its verdict says all.
+-- Returns [verdicts, answers]. The answer to a commit is null or missing, as its verdict says all.
 create function ${s}.apply_batch(writer_id text, batch_number bigint, after_number bigint, now_ms bigint, ops jsonb)
 returns json language plpgsql ${BY_INDEX} as $$
 declare
   last ${s}.writer;
   is_repeat boolean;
+  has_reads boolean := false;
   results bigint[] := '{}';
   verdict bigint;
   answers json[] := '{}';
@@ -282,10 +286,13 @@ begin
   else
     for i in 0 .. jsonb_array_length(ops) - 1 loop
       op := ops->i;
-      verdict := 0;
       if op->>'kind' = 'commit' then
-        verdict := ${s}.apply_commit(op, now_ms);
-      elsif op->>'kind' = 'claim' then
+        results := array_append(results, ${s}.apply_commit(op, now_ms));
+        continue;
+      end if;
+      has_reads := true;
+      verdict := 0;
+      if op->>'kind' = 'claim' then
         update ${s}.actor set epoch = nextval('${s}.counter'),
             expires = case when expires is not null then now_ms + 86400000 end
           where grp = op->>'group' and key = op->>'key' returning epoch into verdict;
@@ -298,6 +305,7 @@ begin
     end if;
   end if;
 
+  if not has_reads and not is_repeat then return json_build_array(results, answers); end if;
   for i in 0 .. jsonb_array_length(ops) - 1 loop
     answer := null;
     if ops->i->>'kind' <> 'commit' then
