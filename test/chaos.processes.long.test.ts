@@ -112,7 +112,7 @@ describe('pnpm chaos', { timeout: 60_000 }, () => {
     test.for(['postgres', 'pgbouncer', 'sqlite'])(
       'on %s, an old owner is fenced and the books are right',
       async store => {
-        const { code, report, stderr } = await reported(...briefly, '--store', store, '--only', 'late,late')
+        const { code, report, stderr } = await reported(...briefly, '--store', store, '--only', 'late')
         expect({ violations: report.violations, code }, stderr).toEqual({ violations: [], code: 0 })
         expect(Math.min(report.counts.transfers, report.counts.runs, report.counts['fenced batches'])).toBeGreaterThan(
           0,
@@ -122,7 +122,7 @@ describe('pnpm chaos', { timeout: 60_000 }, () => {
     test.for([
       ['postgres', 'fence', 'late'],
       ['pgbouncer', 'fence', 'late'],
-      ['sqlite', 'fence', 'late,late'],
+      ['sqlite', 'fence', 'late'],
       ['postgres', 'repeats', 'answers'],
     ] as const)('on %s, it fails without the %s', async ([store, protection, only]) => {
       const { code, report } = await reported(...briefly, '--store', store, '--without', protection, '--only', only)

@@ -10,7 +10,8 @@ import type { History } from './verdict.ts'
 
 /** Some accounts are always busy. The many others go to rest between their transfers. */
 const [BUSY_ACCOUNTS, ALL_ACCOUNTS] = [12, 200]
-const [THINK_MS, RETRY_DELAY_MS, MAX_REMINDER_DELAY_MS] = [40, 100, 2_000]
+const [THINK_MS, RETRY_DELAY_MS] = [40, 100]
+export const MAX_REMINDER_DELAY_MS = 2_000
 /** A node that stalls answers nothing, so a client tries another one after this time. */
 const RESPONSE_TIMEOUT_MS = 2_000
 
@@ -18,6 +19,8 @@ export class Clients {
   readonly violations: string[] = []
   /** How often calls have failed, by the code of their error. */
   readonly errors: Record<string, number> = {}
+  /** While this is set, no client starts a transfer. */
+  isPaused = false
   readonly #transfers: History['transfers'][number][] = []
   readonly #runs = new Map<string, boolean>()
   readonly history: History = { transfers: this.#transfers, runs: this.#runs }
@@ -46,6 +49,11 @@ export class Clients {
   async answered(): Promise<void> {
     await Promise.all(this.#open)
   }
+  /** Makes a transfer from each busy account, all at once. */
+  async burst(): Promise<void> {
+    const accounts = Array.from({ length: BUSY_ACCOUNTS }, (_, n) => `account-${n}`)
+    await Promise.all(accounts.map(from => this.#directly(this.#transfer(from, accounts[this.#below(BUSY_ACCOUNTS)]!))))
+  }
   /** Starts no more transfers, and resolves when the last one is answered. */
   async finish(): Promise<void> {
     this.#state = 'finishing'
@@ -58,9 +66,9 @@ export class Clients {
 
   async #work(): Promise<void> {
     while (this.#state === 'running') {
-      const transfer = { id: `t${this.#numbers++}`, from: this.#account(), to: this.#account(), amount: 1 + this.#below(9) } // prettier-ignore
-      const choice = this.#below(10)
-      if (choice === 0) await this.#byWorkflow(transfer)
+      const [choice, transfer] = [this.#below(10), this.#transfer(this.#account(), this.#account())]
+      if (this.isPaused) await sleep(THINK_MS)
+      else if (choice === 0) await this.#byWorkflow(transfer)
       else if (choice === 1) await this.#byReminder(transfer)
       else await this.#directly(transfer)
       await sleep(this.#below(2 * THINK_MS))
@@ -111,6 +119,9 @@ export class Clients {
     return response
   }
 
+  #transfer(from: string, to: string): Transfer {
+    return { id: `t${this.#numbers++}`, from, to, amount: 1 + this.#below(9) }
+  }
   #account(): string {
     return `account-${this.#below(this.#below(4) === 0 ? ALL_ACCOUNTS : BUSY_ACCOUNTS)}`
   }

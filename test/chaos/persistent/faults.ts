@@ -5,12 +5,14 @@
 import { setTimeout as sleep } from 'node:timers/promises'
 import type { TcpProxy } from '../../../packages/actors/test/fixtures/tcp-proxy.ts'
 import type { Processes } from '../processes.ts'
+import { type Clients, MAX_REMINDER_DELAY_MS } from './clients.ts'
 import { type ChaosStore, ProxiedPostgres, type StoreName } from './store.ts'
 
 /** What a fault works with. */
 export interface Stage {
   readonly store: ChaosStore
   readonly processes: Processes
+  readonly clients: Clients
   readonly nodes: readonly string[]
   below(end: number): number
   /** Resolves when the node's present process has ended. */
@@ -50,13 +52,22 @@ async function stop(stage: Stage, node: string, meanwhile?: () => Promise<void>)
   await Promise.race([ended, sleep(OUTAGE_MS, undefined, { ref: false })])
 }
 
-async function lateBatch(stage: Stage, node: string): Promise<void> {
-  if (!(stage.store instanceof ProxiedPostgres)) {
-    // the node's batch waits for the lock when the node stops, and gets it when the node continues
-    const unlock = await stage.store.database.lock()
-    await sleep(500)
-    return await stop(stage, node, unlock)
-  }
+/** The node's batch waits for the lock when the node stops, and gets the lock when the node continues. */
+async function lateOnSqlite(stage: Stage, node: string): Promise<void> {
+  const { clients, store } = stage
+  // Only the node's first batch waits. It must hold turns of stored keys, and not the claim of a key that wakes.
+  clients.isPaused = true
+  await sleep(MAX_REMINDER_DELAY_MS)
+  await clients.burst()
+  const locking = store.database.lock()
+  while ((await Promise.race([locking, clients.burst()])) === undefined);
+  void clients.burst()
+  await sleep(300)
+  await stop(stage, node, await locking)
+  clients.isPaused = false
+}
+
+async function lateOnPostgres(stage: Stage, node: string): Promise<void> {
   const deliver = await proxyOf(stage, node).holdRequest(TRANSFER, AbortSignal.timeout(TAKEOVER_TIMEOUT_MS))
   await end(stage, node, 'kill')
   await stage.answered(TAKEOVER_TIMEOUT_MS)
@@ -78,7 +89,10 @@ export const FAULTS: Readonly<Record<string, Fault>> = {
     does: 'a node gets SIGSTOP, and continues when it has lost its keys',
     run: (stage, node) => stop(stage, node),
   },
-  late: { does: "a node's last batch reaches the store after its keys have new owners", run: lateBatch },
+  late: {
+    does: "a node's last batch reaches the store after its keys have new owners",
+    run: (stage, node) => (stage.store instanceof ProxiedPostgres ? lateOnPostgres : lateOnSqlite)(stage, node),
+  },
   locked: {
     does: 'another process locks the store, and is killed',
     async run({ store }) {

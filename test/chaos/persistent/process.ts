@@ -16,7 +16,7 @@ export interface Role {
 
 const SHARDS = 12
 /** Short, so that keys also go to rest and wake while faults happen. */
-const IDLE_MS = 300
+const IDLE_MS = 1_000
 
 const { system, role } = await member(({ node }, role) => ({
   store: (role as Role).store,

@@ -40,7 +40,7 @@ class Run implements Stage {
   readonly processes: Processes
   readonly #options: Options
   readonly #random: () => number
-  readonly #clients: Clients
+  readonly clients: Clients
   readonly #folder = mkdtempSync(join(tmpdir(), 'troupe-chaos-persistent-'))
   readonly #effects = join(this.#folder, 'effects.jsonl')
   /** Emits the name of a node whose process has ended. */
@@ -58,7 +58,7 @@ class Run implements Stage {
     this.processes.flags.push(...store.flags)
     // the clients draw in an order that depends on timing, so they must not change the plan of faults
     const random = generator(options.seed + 1)
-    this.#clients = new Clients(random, request => this.processes.order(NODES[Math.floor(random() * 3)]!, request))
+    this.clients = new Clients(random, request => this.processes.order(NODES[Math.floor(random() * 3)]!, request))
   }
 
   below(end: number): number {
@@ -68,14 +68,14 @@ class Run implements Stage {
     await once(this.#ends, node)
   }
   async answered(ms: number): Promise<void> {
-    await within(ms, this.#clients.answered())
+    await within(ms, this.clients.answered())
   }
 
   async start(): Promise<void> {
     writeFileSync(this.#effects, '')
     await Promise.all(NODES.map(node => this.processes.start(node, NODES))) // all three find the store empty
     await this.store.instrument()
-    this.#clients.start(this.#options.clients ?? 12)
+    this.clients.start(this.#options.clients ?? 12)
   }
 
   /** Rounds of all faults, each in a new order. */
@@ -90,19 +90,19 @@ class Run implements Stage {
       await FAULTS[name]!.run(this, NODES[this.below(NODES.length)]!)
       add(this.#faults, name)
       await this.#until(`after '${name}', a node is not back`, () => this.#ready.size === NODES.length)
-      if (!(await within(RECOVERY_TIMEOUT_MS, this.#clients.answered())))
+      if (!(await within(RECOVERY_TIMEOUT_MS, this.clients.answered())))
         this.#violations.push(`stuck: after '${name}', a call is not answered`)
     }
   }
 
   async outcome(): Promise<Outcome> {
-    if (!(await within(RECOVERY_TIMEOUT_MS, this.#clients.finish()))) this.#violations.push('stuck: a last call')
+    if (!(await within(RECOVERY_TIMEOUT_MS, this.clients.finish()))) this.#violations.push('stuck: a last call')
     await FAULTS['blackout']!.run(this, '')
     const killedAt = Date.now()
     await this.#until('stored work is not done', async () => this.#ready.size === NODES.length && (await this.#isIdle(killedAt))) // prettier-ignore
     const restMs = Date.now() - killedAt
     this.processes.end()
-    const { history, errors, violations } = this.#clients
+    const { history, errors, violations } = this.clients
     const books = await this.#books(killedAt)
     const { store, without } = this.#options
     return {
@@ -123,7 +123,7 @@ class Run implements Stage {
   }
 
   async close(): Promise<void> {
-    this.#clients.abort()
+    this.clients.abort()
     this.processes.end()
     await this.store.close()
     rmSync(this.#folder, { recursive: true, force: true, maxRetries: 20 })
@@ -134,7 +134,7 @@ class Run implements Stage {
     else if (news === 'ended') {
       this.#ready.delete(node)
       this.#ends.emit(node)
-    } else if (typeof news === 'object' && 'response' in news) this.#clients.receive(news.response)
+    } else if (typeof news === 'object' && 'response' in news) this.clients.receive(news.response)
   }
 
   async #until(otherwise: string, test: () => boolean | Promise<boolean>): Promise<void> {
