@@ -52,7 +52,7 @@ export async function writesPerSecond({ warmup, budget }: Plan, add: Add): Promi
     return (await load(callers, budget * 3, caller => addTo(keyOf(caller), caller))).rate
   }
   // the first load is the one that compiles the code of all three
-  const keys = await rate(CALLERS, warmup * 10, caller => caller)
+  const keys = await rate(CALLERS, warmup * 15, caller => caller)
   const hot = await rate(CALLERS, warmup, () => 0)
   const alone = await rate(1, warmup, () => 1)
   for (const { key, calls, sum } of counters) {
@@ -68,9 +68,10 @@ export async function runsPerSecond({ warmup, budget }: Plan, run: Run): Promise
     const result = await run(`run-${process.pid}-${runs++}`, caller)
     if (result !== SUM_OF_STEPS) throw new Error(`a run has returned ${result}`)
   }
-  await load(CALLERS, warmup * 15, once)
-  const { rate } = await load(CALLERS, budget * 6, once)
-  const { p50: alone } = await load(1, budget * 3, once)
+  // V8 needs some thousand runs to compile the code, and takes a core for that
+  await load(CALLERS, warmup * 30, once)
+  const { rate } = await load(CALLERS, budget * 5, once)
+  const { p50: alone } = await load(1, budget * 2, once)
   return { rate, alone }
 }
 
