@@ -15,7 +15,9 @@ const TARGETS: Target[] = [
 ]
 
 test.skipIf(process.platform === 'win32').each(TARGETS)('%j', target => {
-  const words = execFileSync('bash', ['-c', String.raw`printf '%s\0' ${targetArguments(target)}`], { encoding: 'utf8' })
+  const words = execFileSync('bash', ['--norc', '-c', String.raw`printf '%s\0' ${targetArguments(target)}`], {
+    encoding: 'utf8',
+  })
   const [name, key] = words.split('\0').slice(0, -1)
   expect(parseTarget(name!, key?.slice('--key='.length))).toEqual(target)
 })
