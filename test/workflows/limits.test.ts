@@ -1,6 +1,7 @@
 // Limits on steps and runs, in simulated time. limits.simulation.test.ts adds crashes at random moments.
 import { keysOf } from '@troupe/actors/persistent'
 import { expect, test } from 'vitest'
+import { storeOf } from '../../packages/actors/test/fixtures/store-access.ts'
 import { deployed, done, isStuck, part } from './scripted.ts'
 import { aborted, Gauge, inWorld } from './simulated.ts'
 
@@ -109,4 +110,30 @@ test("a limiter's key is no run, and an idle limiter is deleted", () =>
     expect(await limiters()).toHaveLength(1)
     await sleep(130_000)
     expect([await limiters(), await run('b').ask.run()]).toEqual([[], 1])
+  }))
+
+test('a permit comes back if an operator deletes the run that holds it', () =>
+  inWorld(async ({ sim, run, sleep }) => {
+    deployed.limit = { concurrency: 1 }
+    deployed.job = async ctx => (ctx.key === 'a' ? await ctx.receive('never') : 'through')
+    await run().ask.start()
+    await sleep(5_000)
+    const key = { group: 'job', key: 'a' }
+    const { epoch } = (await storeOf(sim).send({ kind: 'claim', ...key })) as { epoch: number }
+    await storeOf(sim).send({ kind: 'commit', ...key, epoch, forget: true })
+    expect(await run('b').ask.run()).toBe('through')
+  }))
+
+test('runs that wait leave memory, and those that have ended too', () =>
+  inWorld(async ({ sim, run, sleep }) => {
+    deployed.limit = { concurrency: 2 }
+    deployed.job = async ctx => (ctx.key === 'k0' ? undefined : await ctx.sleep(3e6))
+    for (const key of keys(6)) await run(key).ask.start()
+    await sleep(3_000)
+    const epochs = (): Promise<unknown[]> =>
+      Promise.all(keys(6).map(async key => (await storeOf(sim).peek({ group: 'job', key }))?.epoch))
+    const before = await epochs()
+    for (const key of keys(6)) await run(key).ask.status()
+    // only an actor that starts claims its key
+    expect((await epochs()).filter(epoch => before.includes(epoch))).toEqual([])
   }))

@@ -13,13 +13,13 @@ import type { RunKey } from './status.ts'
 export const LIMITER_STATUS = '~limit'
 const LIMITER_KEY_PREFIX = `${LIMITER_STATUS}/`
 /** The number of waiters that the state holds, and that one read fetches from the rows. */
-export const QUEUE_PAGE_WAITERS = 32
+const QUEUE_PAGE_WAITERS = 32
 /** With a rate, the most grants whose work has not started. It keeps the state small when the rate is high. */
 const MAX_UNSTARTED_GRANTS = 100
 /** Starts are counted in about this many intervals of `per`. A start may count for one interval too long. */
 const RATE_INTERVALS = 64
 /** While others wait, holders are asked this often whether they still exist. An operator may have deleted one. */
-export const CHECK_HOLDERS_EVERY_MS = 300_000
+const CHECK_HOLDERS_EVERY_MS = 300_000
 /** How long a limiter without work is kept before it is deleted. */
 const IDLE_RETENTION_MS = 60_000
 

@@ -28,7 +28,7 @@ export const CHILD_ENDED = '~childEnded'
 /** The name of the one reminder that a run or a limiter has. */
 export const ALARM = 'alarm'
 /** How long a stuck run waits before it tries its code again. */
-export const STUCK_RETRY_MS = 60_000
+const STUCK_RETRY_MS = 60_000
 
 export class RunStore {
   readonly activation: Activation
