@@ -11,6 +11,7 @@ import { persistentName } from '../hosting/hosted.ts'
 import type { Activation } from '../persistent/activation.ts'
 import type { Step } from './context.ts'
 import type { CallId } from './journal.ts'
+import { observers } from './observer.ts'
 
 export type AttemptEnd = { readonly value: unknown } | { readonly error: unknown }
 
@@ -46,7 +47,9 @@ export class Attempt {
     this.startedAt = Math.floor(core.platform.wall())
     const step = new StepScope(activation, idempotencyKey, this, number) as unknown as Step
     const span = { group, key, kind: call.kind, name: call.name, attempt: number }
-    const ended = core.inStepSpan(trace, span, () => this.#withDeadline(core, deadlineMs, () => work(step)))
+    const observer = observers.get(core)
+    const perform = (): unknown => (observer ? observer.attempt(activation, call, step, work) : work(step))
+    const ended = core.inStepSpan(trace, span, () => this.#withDeadline(core, deadlineMs, perform))
     ended.then(
       value => this.#end({ value }),
       (error: unknown) => this.#end({ error }),

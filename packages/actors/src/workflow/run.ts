@@ -23,6 +23,7 @@ import {
   toStored,
 } from './journal.ts'
 import { type Ending, Ledger, type Task } from './ledger.ts'
+import { observers } from './observer.ts'
 import { replay } from './replay.ts'
 import type { RunStore } from './run-store.ts'
 import { Cancelled } from './status.ts'
@@ -181,7 +182,9 @@ export class Run implements StepOwner {
   async #replay(journal: Journal): Promise<void> {
     // only the first execution has nothing to repeat
     this.#isLive = journal.ended.length + journal.open.length === 0 && this.store.state.status !== 'stuck'
-    const mismatch = await replay(this.execution, this.store.definition.run, journal, this.#quiet)
+    const { activation, definition, state } = this.store
+    const run = observers.get(activation.core)?.wrap(definition.run, activation, state.id) ?? definition.run
+    const mismatch = await replay(this.execution, run, journal, this.#quiet)
     if (mismatch !== undefined) this.getStuck(mismatch, false)
     this.#isLive = true
   }
