@@ -4,7 +4,7 @@
 // - A transaction is synced before it returns.
 // - A file that is not a Troupe store is never written.
 // - While another process holds the lock, this one waits with timers, so its thread is not blocked.
-// - No transaction stays open across an await, except in `copyStore`, which has exclusive access.
+// - No transaction stays open across an await, except in `copyStore` and on a read-only connection.
 import { mkdir, open, stat } from 'node:fs/promises'
 import { dirname, resolve, toNamespacedPath } from 'node:path'
 import type { DatabaseSync, StatementSync } from 'node:sqlite'
@@ -80,12 +80,30 @@ export class SqliteFile implements Database {
 
   /** Like `open`, but refuses a path where there is no store yet. */
   static async openExisting(path: string): Promise<SqliteFile> {
-    const size = await stat(path).then(
-      found => found.size,
-      () => 0,
-    )
-    if (size === 0) throw missing(resolve(path))
+    await refuseMissing(path)
     return await SqliteFile.open(path)
+  }
+
+  /** Opens an existing store with a connection that cannot write. It migrates nothing. */
+  static async openReadOnly(relativePath: string): Promise<SqliteFile> {
+    const path = resolve(relativePath)
+    await refuseMissing(path)
+    const { DatabaseSync } = await import('node:sqlite')
+    let file: SqliteFile
+    try {
+      file = new SqliteFile(path, new DatabaseSync(toNamespacedPath(path), { readOnly: true }))
+    } catch (error) {
+      throw cannotOpen(path, error)
+    }
+    try {
+      const record = await file.transaction('read', () => file.#record())
+      if (record === null) throw missing(path)
+      file.id = checkFormat(record, SQLITE_MIGRATIONS.length, path).id
+      return file
+    } catch (error) {
+      file.close()
+      throw error
+    }
   }
 
   /** Returns the cached prepared statement for an SQL text, whose parameters are written `?`. */
@@ -221,9 +239,17 @@ export class SqliteFile implements Database {
 /**
  * Rewrites `$n` parameters as `?`, because early versions of node:sqlite mistake numbered parameters for named ones.
  */
-function positional({ text, values }: Statement): [text: string, ...values: SqlValue[]] {
+export function positional({ text, values }: Statement): [text: string, ...values: SqlValue[]] {
   const inOrder = Array.from(text.matchAll(/\$(\d+)/g), ([, number]) => values[Number(number) - 1]!)
   return [text.replaceAll(/\$\d+/g, '?'), ...inOrder]
+}
+
+async function refuseMissing(path: string): Promise<void> {
+  const size = await stat(path).then(
+    found => found.size,
+    () => 0,
+  )
+  if (size === 0) throw missing(resolve(path))
 }
 
 function foreign(path: string, reason: string): StoreUnusable {

@@ -40,6 +40,10 @@ export class SimNodeStore implements StoreUser {
   get name(): string {
     return nameOf(this.#world.node?.id ?? '')
   }
+  /** The wall-clock time at which the next stored message must wake its actor. */
+  get nextWake(): number {
+    return this.#database.nextWake
+  }
   get hasCrashed(): boolean {
     return this.#world.threads[0]!.state === 'lost'
   }

@@ -36,6 +36,11 @@ export interface SimSchedulerOptions {
   readonly steps: number
   /** Called after each step, so that a test can check invariants across all threads. */
   readonly onStep?: () => void
+  /**
+   * Is called when only timers are pending, and returns a time to which the clock may leap. The timers before it fire
+   * late, and a periodic one only once, so a long wait takes few steps.
+   */
+  readonly leapTo?: () => number
   /** True if the system has event listeners, in which case the callback may be waiting for an event. */
   hasListeners(): boolean
 }
@@ -57,6 +62,8 @@ interface Sleep {
 }
 
 const STEP_SLEEP = 5
+/** If nothing is due for this long, no message is under way at the default latency. */
+const MIN_GAP_FOR_LEAP_MS = 100
 
 export class SimScheduler {
   now = 0
@@ -178,7 +185,8 @@ export class SimScheduler {
     if (this.trace.steps >= this.#options.steps) {
       throw new NotSimulated(`no end after ${this.trace.steps} steps: ${this.#describeWaits()}`)
     }
-    this.now = Math.max(this.now, next)
+    const leap = next - this.now > MIN_GAP_FOR_LEAP_MS ? this.#options.leapTo?.() : undefined
+    this.now = Math.max(this.now, next, leap ?? 0)
     const due: (Stepper | Sleep)[] = []
     for (const { threads } of this.#worlds) {
       for (const thread of threads) if (thread.next <= this.now) due.push(thread)

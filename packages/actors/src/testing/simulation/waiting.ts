@@ -23,6 +23,22 @@ export class WaitScope {
     this.thread = thread
     this.cell = cell
   }
+
+  /** Records the promise in `waits` until it settles, and returns an equivalent promise. */
+  track<T>(what: string, promise: Promise<T>): Promise<T> {
+    const wait = { what }
+    this.waits.add(wait)
+    return promise.then(
+      value => {
+        this.waits.delete(wait)
+        return value
+      },
+      (error: unknown) => {
+        this.waits.delete(wait)
+        throw error
+      },
+    )
+  }
 }
 
 const scopes = new AsyncLocalStorage<WaitScope>()
@@ -42,18 +58,5 @@ export function currentScope(): WaitScope | undefined {
 
 /** Records the promise as a simulated wait of the calling code until it settles, and returns an equivalent promise. */
 export function trackWait<T>(what: string, promise: Promise<T>): Promise<T> {
-  const scope = scopes.getStore()
-  if (scope === undefined) return promise
-  const wait = { what }
-  scope.waits.add(wait)
-  return promise.then(
-    value => {
-      scope.waits.delete(wait)
-      return value
-    },
-    (error: unknown) => {
-      scope.waits.delete(wait)
-      throw error
-    },
-  )
+  return scopes.getStore()?.track(what, promise) ?? promise
 }

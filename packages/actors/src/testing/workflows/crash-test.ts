@@ -1,0 +1,157 @@
+// `crashTest`: runs a workflow once without a crash, then once for each point at which its process can crash, and
+// compares the outcomes.
+//
+// Invariants:
+// - A crash is harmless if the run ends as some run without a crash does. Steps may read clocks and random numbers, so
+//   a differing outcome is compared again, with a run whose steps read what the crashed run's steps have read.
+// - Each failure names the seed and the point that replay it.
+import type { Behavior } from '../../api/behavior.ts'
+import { describeValue, InvalidCall, messageOf } from '../../core/errors.ts'
+import { isHosted } from '../../core/context/opening.ts'
+import type { Hosted, Keyed } from '../../hosting/hosted.ts'
+import { SimulationFailed } from '../simulation/simulation.ts'
+import { intercepting } from './ambient.ts'
+import { differences, structuredCopy } from './difference.ts'
+import type { CrashPoint, Readings } from './recorder.ts'
+import { type AnyOptions, type CrashTestOptions, type Scenario, scenarioOf, type TestOutcome } from './scenario.ts'
+import { Trial } from './trial.ts'
+
+/** The handlers of a workflow from which the test takes the types of its input, result and signals. */
+type RunHandlers = Record<'run' | 'signal', (ctx: never, ...args: never) => unknown>
+type ArgumentsOf<Handler> = Handler extends (ctx: never, ...args: infer Arguments) => unknown ? Arguments : never
+
+/** The result of `crashTest`: the outcome without a crash, and the points at which a crash has not changed it. */
+export interface CrashTestReport<Result, Effects> extends TestOutcome<Result, Effects> {
+  /** A description of each point, in order. */
+  readonly points: readonly string[]
+}
+
+/** The error of a failed `crashTest`. Pass `seed`, and `point` as the option `only`, to replay it. */
+export class CrashTestFailed extends Error {
+  readonly seed: number
+  /** The number of the crash point, from 1. Undefined if the test has failed without a crash. */
+  readonly point: number | undefined
+  constructor(message: string, seed: number, point: number | undefined, cause?: unknown) {
+    super(message, cause === undefined ? undefined : { cause })
+    this.seed = seed
+    this.point = point
+  }
+  override get name(): string {
+    return 'CrashTestFailed'
+  }
+}
+
+/**
+ * Runs a workflow in simulated time, and crashes its process at every point: before and after each commit, and during
+ * each step. Pass its group: `crashTest(sharded(order), { input })`. Rejects with CrashTestFailed if a crash changes the
+ * outcome or the effects, if a run gets stuck, or if the function reads a clock or a random number outside a step.
+ */
+export async function crashTest<Handlers extends RunHandlers, Actors = undefined, Effects = undefined>(
+  group: Hosted<Keyed<Behavior<[], unknown, Handlers>>>,
+  options: CrashTestOptions<
+    ArgumentsOf<Handlers['run']>[0],
+    ReturnType<Handlers['run']>,
+    ArgumentsOf<Handlers['signal']>,
+    Actors,
+    Effects
+  > = {},
+): Promise<CrashTestReport<ReturnType<Handlers['run']>, Effects>> {
+  if (typeof group !== 'object' || group === null || !isHosted(group) || 'handlers' in group)
+    throw new InvalidCall(`crashTest takes the group of a workflow, sharded(order), not ${describeValue(group)}`)
+  const test = new CrashTest(group, options as unknown as AnyOptions)
+  return (await intercepting(() => test.run())) as never
+}
+
+interface NumberedPoint {
+  readonly number: number
+  readonly total: number
+  readonly point: CrashPoint
+}
+
+interface Played {
+  readonly trial: Trial
+  readonly outcome: TestOutcome<unknown, unknown>
+  /** The part of the outcome that must be equal, without the random ids of runs. */
+  readonly compared: unknown
+}
+
+/** Matches a time in ms since 1970, or a date. */
+const TIME = /\b\d{12,13}\b|\d{4}-\d\d-\d\dT/
+const CRASH_SIDES = ['without the crash', 'with it'] as const
+
+class CrashTest {
+  readonly #group: Hosted<unknown>
+  readonly #options: AnyOptions
+  readonly #scenario: Scenario
+
+  constructor(group: Hosted<unknown>, options: AnyOptions) {
+    this.#group = group
+    this.#options = options
+    this.#scenario = scenarioOf(options)
+  }
+
+  async run(): Promise<CrashTestReport<unknown, unknown>> {
+    const plain = await this.#play()
+    const unstable = differences(plain.compared, (await this.#play()).compared, ['the first time', 'the second time'])
+    if (unstable.length > 0) {
+      const advice = 'Let `reset` empty all that a run leaves behind, such as fake services and variables of modules.'
+      throw this.#failure(undefined, 'two runs differ', [...unstable, advice])
+    }
+    const chosen = this.#choose(plain.trial.recorder.points)
+    for (const at of chosen) await this.#crashAt(at, plain)
+    return { ...plain.outcome, points: chosen.map(({ point }) => point.description) }
+  }
+
+  #choose(points: readonly CrashPoint[]): NumberedPoint[] {
+    const { only } = this.#options
+    const all = points.map((point, index) => ({ point, number: index + 1, total: points.length }))
+    if (only === undefined) return all
+    const one = all.find(({ number }) => number === only)
+    if (one !== undefined) return [one]
+    throw new InvalidCall(`crashTest: only is ${describeValue(only)}; this run has the points 1 to ${all.length}`)
+  }
+
+  async #crashAt(at: NumberedPoint, plain: Played): Promise<void> {
+    const { trial, compared } = await this.#play(at)
+    const { repeated, hasReadings, readings } = trial.recorder
+    if (!trial.hasCrashed)
+      throw this.#failure(at, 'the run has not come to this point again', ['Let `reset` empty all that a run leaves.'])
+    let found = differences(plain.compared, compared, CRASH_SIDES)
+    if (found.length > 0 && hasReadings)
+      found = differences((await this.#play(undefined, readings)).compared, compared, CRASH_SIDES)
+    if (found.length === 0) return
+    const advice =
+      repeated.length > 0
+        ? `The crash has repeated ${repeated.join(' and ')}. Use step.idempotencyKey, or ref.with(step) for an actor.`
+        : 'The crash has repeated no step. Look for a variable that a step sets: a replay leaves it unset.'
+    const delay = found.some(line => TIME.test(line)) ? ['A crash takes time. Leave times out with `compare`.'] : []
+    throw this.#failure(at, 'the outcome differs', [...found, advice, ...delay])
+  }
+
+  async #play(at?: NumberedPoint, readings?: Readings): Promise<Played> {
+    const trial = new Trial(this.#group, this.#scenario, at?.point, readings)
+    const { recorder } = trial
+    const [ended] = await Promise.allSettled([trial.run()])
+    // such a call is the likely cause of whatever else has gone wrong
+    if (recorder.unsafeCalls.size > 0) {
+      const advice =
+        "A replay gets other values. Use ctx.now(), or a step: await ctx.step('id', () => crypto.randomUUID())."
+      const what = 'the function reads a clock or a random number outside a step'
+      throw this.#failure(at, what, [...recorder.unsafeCalls, advice])
+    }
+    if (ended.status === 'rejected') {
+      const cause: unknown = ended.reason instanceof SimulationFailed ? ended.reason.cause : ended.reason
+      throw this.#failure(at, messageOf(cause), [], cause)
+    }
+    const { compare = (all: unknown): unknown => all } = this.#options
+    const compared = structuredCopy(compare(ended.value), text => recorder.normalize(text))
+    return { trial, outcome: ended.value, compared }
+  }
+
+  #failure(at: NumberedPoint | undefined, what: string, details: string[], cause?: unknown): CrashTestFailed {
+    const { seed } = this.#scenario
+    const where = at ? `after a crash at point ${at.number} of ${at.total}, ${at.point.description}` : 'without a crash'
+    const replay = `Replay it with { seed: ${seed}${at ? `, only: ${at.number}` : ''} }.`
+    return new CrashTestFailed([`${where}: ${what}`, ...details, replay].join('\n  '), seed, at?.number, cause)
+  }
+}
