@@ -3,6 +3,7 @@ import { amount, bytes, count, duration, percent, relative } from './format.ts'
 
 test('a figure that is not known is a dash, and a small one is not zero', () => {
   for (const format of [amount, bytes, count, duration, percent]) expect(format(null)).toBe('–')
+  expect([0, 0.0001, 0.004, 0.456].map(percent)).toEqual(['0 %', '<0.1 %', '0.4 %', '46 %'])
   expect([0, 0.001, 0.256, 12.34, 4210.4, 12_345].map(amount)).toEqual(['0', '<0.01', '0.26', '12.3', '4,210', '12.3K'])
 })
 

@@ -27,7 +27,11 @@ export function amount(value: Figure): string {
 /** For the ticks of an axis: `500`, `5K`. */
 export const brief = (value: number): string => compact.format(value)
 
-export const percent = (share: Figure): string => (share == null ? UNKNOWN : `${Math.round(share * 100)} %`)
+export function percent(share: Figure): string {
+  if (share == null) return UNKNOWN
+  if (share > 0 && share < 0.001) return '<0.1 %'
+  return `${Number((share * 100).toFixed(share < 0.01 ? 1 : 0))} %`
+}
 
 export function bytes(value: Figure): string {
   if (value == null) return UNKNOWN

@@ -69,7 +69,7 @@ function Navigation({ current }: { current: Section | undefined }): VNode {
       <div class="brand">
         <Logo />
         <span class="faint">
-          <Text of={about.cluster} />
+          <Text of={about.cluster || 'one process'} />
         </span>
       </div>
       <nav aria-label="Views">

@@ -40,7 +40,7 @@ export const recover = (node: string): Action => ({
 export const move = (actor: ActorDetail, nodes: readonly string[]): Action => ({
   verb: 'Move',
   subject: actor.label,
-  consequence: 'It moves with its state, its mailbox and its timers. Its callers notice nothing.',
+  consequence: `It moves with its state, its mailbox and its timers.${'key' in actor.target ? ' A key stays there until its actor ends or its shard moves.' : ''}`,
   fields: [
     { name: 'node', label: 'To node', options: [...nodes.filter(node => node !== actor.node), actor.node] },
     {
@@ -116,9 +116,14 @@ export const cancel = ({ group, key }: KeyTarget): Action => ({
   subject: `run ${group}/${key}`,
   consequence: 'The run stops, and undoes its steps. It cannot be resumed.',
   isDestructive: true,
-  fields: [{ name: 'reason', label: 'Reason', isOptional: true }],
-  run: (inspector, valueOf) =>
-    inspector.act('cancel', { group, key, ...(valueOf('reason') !== '' && { reason: valueOf('reason') }) }),
+  fields: [
+    {
+      name: 'force',
+      label: 'End it at once, and undo nothing. Use this if its code no longer fits its steps.',
+      isSwitch: true,
+    },
+  ],
+  run: (inspector, valueOf) => inspector.act('cancel', { group, key, force: valueOf('force') !== '' }),
 })
 
 export const signal = ({ group, key }: KeyTarget): Action => ({

@@ -96,7 +96,7 @@ function Confirmation({ action, onClose }: { action: Action; onClose: () => void
     closeButton.current!.focus() // the fields and the other button are about to be disabled
     setState('running')
     try {
-      setState(await action.run(poller.inspector, name => values.get(name) as string))
+      setState(await action.run(poller.inspector, name => (values.get(name) as string | null) ?? ''))
     } catch (error) {
       setState(error as Error)
     }

@@ -1,4 +1,4 @@
-// The inputs of an action's dialog: a choice, a line of text, or JSON.
+// The inputs of an action's dialog: a choice, a check box, a line of text, or JSON.
 //
 // Invariant: the browser refuses to submit a value that is not valid, and says why beside the field.
 import type { VNode } from 'preact'
@@ -9,6 +9,8 @@ export interface Field {
   readonly label: string
   /** Makes it a choice. */
   readonly options?: readonly string[]
+  /** Makes it a check box, whose value is empty unless it is ticked. */
+  readonly isSwitch?: boolean
   readonly isOptional?: boolean
   readonly placeholder?: string
   /** Returns what is wrong with a value, or the empty string. */
@@ -17,6 +19,14 @@ export interface Field {
 
 export function FieldInput({ field, isDisabled }: { field: Field; isDisabled: boolean }): VNode {
   const { name, label, options, isOptional = false, placeholder, check } = field
+  if (field.isSwitch === true) {
+    return (
+      <label class="switch">
+        <input type="checkbox" name={name} disabled={isDisabled} />
+        {label}
+      </label>
+    )
+  }
   const common = { name, required: !isOptional, disabled: isDisabled }
   const validate = (input: HTMLInputElement): void =>
     input.setCustomValidity(input.value === '' ? '' : (check?.(input.value) ?? ''))

@@ -107,14 +107,14 @@ function optionsOf<Sample>(
     hooks: { setCursor: [({ cursor }) => onPoint(cursor.idx ?? null)] },
     scales: {
       x: { range: ({ data: [times] }) => spanOf(times[0] ?? 0, times[times.length - 1] ?? 0) },
-      y: { range: (_, __, highest) => [0, max ?? Math.max(1, highest * 1.15)] },
+      y: { range: (_, __, highest) => [0, max ?? uPlot.rangeNum(0, Math.max(1, highest), 0.1, true)[1]] },
     },
     axes: [
       { ...axis, size: 24, space: 84, grid: { show: false }, values: (_, times) => times.map(clock) },
       {
         ...axis,
         size: 50,
-        space: 28,
+        space: 22,
         grid: { stroke: color('--line'), width: 1 },
         values: (_, values) => values.map(formatTick),
       },

@@ -66,7 +66,7 @@ export function InternalSwitch({ route }: { route: Route }): VNode {
   return (
     <label class="switch">
       <input type="checkbox" checked={showsInternal(route)} onChange={toggle} />
-      Troupe’s own too
+      Show Troupe’s own
     </label>
   )
 }

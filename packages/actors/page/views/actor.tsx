@@ -27,7 +27,11 @@ export function Actor({ target }: { target: Target }): VNode {
   const label = actor?.label ?? ('actor' in target ? target.actor : `${target.group}/${target.key}`)
   return (
     <>
-      <Header title={<Text of={label} maxLength={200} />} parent={{ title: 'Actors', href: hrefOf(['actors']) }}>
+      <Header
+        title={<Text of={label} maxLength={200} />}
+        parent={{ title: 'Actors', href: hrefOf(['actors']) }}
+        summary={actor && actor.id !== label ? <Text of={actor.id} /> : undefined}
+      >
         {(actor || answer.result?.stored) && <ActionButton action={call(target, label, actor?.handlers)} />}
         {actor && <ActionButton action={move(actor, nodesThatAreUp(cluster))} />}
         {actor && <ActionButton action={end(actor)} />}
@@ -68,7 +72,7 @@ function Details({ view: { actor, stored, at, unanswered }, isKey }: { view: Act
           />
         </Panel>
       )}
-      <div class={actor ? 'halves from-top' : undefined}>
+      <div class={actor ? 'halves' : undefined}>
         {actor && <Relations actor={actor} />}
         <Panel title={actor ? 'State' : 'Stored state'}>
           <Value of={(actor ?? stored!).state} label="State" />
@@ -91,7 +95,6 @@ const factsOf = (actor: ActorDetail): Parameters<typeof Facts>[0]['of'] => ({
     </>
   ),
   Parent: actor.parent ? <ActorLink actor={actor.parent} /> : '–',
-  Id: <Text of={actor.id} />,
   'Calls a second': amount(actor.callsPerSecond),
   'Thread time': percent(actor.busy),
   'Open turn': <Text of={actor.turn ? `${duration(actor.turn.ms)} in ${actor.turn.handler}` : '–'} />,
@@ -127,7 +130,7 @@ function Relations({ actor }: { actor: ActorDetail }): VNode {
   ]
   const timers = actor.timers.map((timer, index) => ({ ...timer, index }))
   return (
-    <div class="stack">
+    <div class="stack relations">
       <Panel title="Who talks to whom">
         <Table
           label="Callers and callees"
@@ -135,7 +138,7 @@ function Relations({ actor }: { actor: ActorDetail }): VNode {
           keyOf={row => row.direction + JSON.stringify(row.peer?.target)}
           columns={PEER_COLUMNS}
           pageSize={10}
-          empty="No calls since you started to watch."
+          empty="No recent calls."
         />
       </Panel>
       <Panel title="Mailbox">

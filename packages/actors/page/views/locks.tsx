@@ -28,7 +28,7 @@ const COLUMNS: readonly Column<LockRow>[] = [
   text('Lock', row => row.lock, { hrefOf: row => lockHref(row.server, row.lock) }),
   text('Server', row => row.server, { width: 150 }),
   text('Held by', holderOf),
-  { ...text('Token', row => row.holders.at(-1)?.token ?? null, { width: 150 }), kind: 'figure' },
+  { ...text('Token', row => row.holders.at(-1)?.token ?? null, { width: 190 }), kind: 'wide' },
   figure(
     'Held for',
     ({ holders }) => (holders.length > 0 ? Math.max(...holders.map(({ ageMs }) => ageMs)) : null),
@@ -92,7 +92,7 @@ const REQUEST_COLUMNS: readonly Column<LockRequestRow>[] = [
 function Details({ lock }: { lock: LockRow }): VNode {
   const holderColumns: Column<LockRow['holders'][number]>[] = [
     ...REQUEST_COLUMNS,
-    { ...text('Token', row => row.token, { width: 160 }), kind: 'figure' },
+    { ...text('Token', row => row.token, { width: 200 }), kind: 'wide' },
     figure('Held for', row => row.ageMs, duration, 110),
     figure('Lease left', row => row.leaseLeftMs, duration, 110),
     {

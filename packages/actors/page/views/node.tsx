@@ -1,6 +1,6 @@
 // One node: its process, its threads, its links to NATS and the store, and its busiest actors.
 //
-// Invariant: recovery is offered only on the node that answers, and only while it has no majority.
+// Invariant: recovery is offered only on the node that answers, and only once no other node runs.
 import type { VNode } from 'preact'
 import { declareDown, drain, recover } from '../actions/catalog.ts'
 import { ActionButton } from '../actions/dialog.tsx'
@@ -23,15 +23,20 @@ import { NodeState, ThreadTable, WorkCharts } from './nodes.tsx'
 const find = ({ nodes }: NodesView, name: string): NodeRow | undefined =>
   nodes.find(row => row.node === name && isMember(row)) ?? nodes.findLast(row => row.node === name)
 
+const isAlone = ({ nodes }: NodesView): boolean =>
+  nodes.every(row => row.self || !isMember(row) || row.state === 'suspect')
+
 export function Node({ name }: { name: string }): VNode {
-  const { nodes } = useCluster()
+  const { about, nodes } = useCluster()
   const node = nodes.result && find(nodes.result, name)
   return (
     <>
       <Header title={<Text of={name} />} parent={{ title: 'Nodes', href: hrefOf(['nodes']) }}>
-        {node?.self === true && nodes.result?.majority === false && <ActionButton action={recover(name)} />}
-        {node && isMember(node) && <ActionButton action={drain(name)} />}
-        {node && isMember(node) && <ActionButton action={declareDown(name)} />}
+        {node?.self === true && about.cluster !== '' && isAlone(nodes.result!) && (
+          <ActionButton action={recover(name)} />
+        )}
+        {node && isMember(node) && about.cluster !== '' && <ActionButton action={drain(name)} />}
+        {node && isMember(node) && !node.self && <ActionButton action={declareDown(name)} />}
       </Header>
       <ProblemsHere hrefs={[hrefOf(['nodes', name])]} />
       <Loaded of={nodes}>

@@ -4,7 +4,7 @@
 import type { VNode } from 'preact'
 import { isMember, sum, totalsOf, useCluster } from '../cluster.ts'
 import { amount, count, duration, plural } from '../format.ts'
-import type { ActorRow, ActorsQuery, NodesView } from '../inspector.ts'
+import type { ActorRow, NodesView } from '../inspector.ts'
 import { hrefOf } from '../location.ts'
 import { type Column, figure, meter } from '../parts/columns.tsx'
 import { Header, Panel } from '../parts/panel.tsx'
@@ -13,9 +13,10 @@ import { Status } from '../parts/status.tsx'
 import { Table } from '../parts/table.tsx'
 import { Loaded, useView } from '../use-view.tsx'
 import { ACTOR_NAME, isRanked } from './actors.tsx'
-import { NodeCharts, NodeTable } from './nodes.tsx'
+import { NodeCharts, nodeColumn, NodeTable } from './nodes.tsx'
 
-const LEADERS = 5
+/** Two short rankings stand beside a long one. */
+const ROWS_OF: Readonly<Record<LeadersProps['by'], number>> = { calls: 5, mailbox: 3, turn: 3 }
 
 export function Overview(): VNode {
   const { nodes, problems } = useCluster()
@@ -31,25 +32,27 @@ export function Overview(): VNode {
         </Loaded>
       </Panel>
       <NodeCharts />
-      <div class="thirds">
+      <div class="halves">
         <Leaders
           title="Most calls"
           by="calls"
-          column={figure('Calls/s', row => row.callsPerSecond, amount)}
+          column={figure('Calls/s', row => row.callsPerSecond, amount, 132)}
           empty="No actor is being called."
         />
-        <Leaders
-          title="Fullest mailboxes"
-          by="mailbox"
-          column={meter('Waiting', row => row.queued, count, { full: row => row.capacity, warns: true })}
-          empty="No message waits."
-        />
-        <Leaders
-          title="Oldest turns"
-          by="turn"
-          column={figure('Running for', row => row.turn?.ms, duration, 112)}
-          empty="No turn is open."
-        />
+        <div class="stack">
+          <Leaders
+            title="Fullest mailboxes"
+            by="mailbox"
+            column={meter('Waiting', row => row.queued, count, { full: row => row.capacity, warns: true })}
+            empty="No message waits."
+          />
+          <Leaders
+            title="Oldest turns"
+            by="turn"
+            column={figure('Running for', row => row.turn?.ms, duration, 132)}
+            empty="No turn is open."
+          />
+        </div>
       </div>
       <Panel title="Nodes">
         <Loaded of={nodes}>{view => <NodeTable nodes={view.nodes} />}</Loaded>
@@ -84,7 +87,7 @@ const Healthy = ({ isComplete }: { isComplete: boolean }): VNode => (
 
 interface LeadersProps {
   readonly title: string
-  readonly by: NonNullable<ActorsQuery['by']>
+  readonly by: 'calls' | 'mailbox' | 'turn'
   readonly column: Column<ActorRow>
   readonly empty: string
 }
@@ -97,13 +100,13 @@ function Leaders({ title, by, column, empty }: LeadersProps): VNode {
   )
   return (
     <Panel title={title} aside={all}>
-      <Loaded of={useView('actors', { by, limit: LEADERS })}>
+      <Loaded of={useView('actors', { by, limit: ROWS_OF[by] })}>
         {({ actors }) => (
           <Table
             label={title}
             rows={actors.filter(row => isRanked(row, by))}
             keyOf={row => row.id}
-            columns={[ACTOR_NAME, column]}
+            columns={[ACTOR_NAME, nodeColumn<ActorRow>(row => row.node, 100), column]}
             empty={empty}
           />
         )}

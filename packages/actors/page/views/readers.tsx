@@ -32,13 +32,13 @@ const COLUMNS: readonly Column<ReaderRow>[] = [
   text('Event', row => row.event, { width: 180 }),
   nodeColumn(row => row.node, 130),
   { title: 'State', kind: 'wide', cell: row => <State reader={row} /> },
-  figure('Events behind', row => row.lag, count, 124),
+  figure('Messages behind', row => row.lag, count, 140),
 ]
 
 export function Readers(): VNode {
   return (
     <>
-      <Header title="Readers" summary="Who reads durable events, and how many each has yet to handle." />
+      <Header title="Readers" summary="Who reads durable events, and how far behind each one is." />
       <ProblemsHere hrefs={[hrefOf(['readers'])]} />
       <Panel title="Readers">
         <Loaded of={useView('readers')}>

@@ -70,7 +70,7 @@ function Spread({ group }: { group: ShardedGroupRow }): VNode {
     { title: 'Node', cell: row => <Legend owner={row} /> },
     figure('Shards', row => row.shards.length, count, 72),
     figure('Keys', keysOf, count, 88),
-    meter('Share of keys', row => keysOf(row) / (keysOf(group) || 1), percent),
+    meter('Share', row => keysOf(row) / (keysOf(group) || 1), percent),
   ]
   const shardColumns: Column<ShardRow>[] = [
     { title: 'Shard', width: 80, sortBy: row => row.shard, cell: row => row.shard },
@@ -110,10 +110,10 @@ function Spread({ group }: { group: ShardedGroupRow }): VNode {
 }
 
 const Legend = ({ owner: { node, index } }: { owner: Owner }): VNode => (
-  <>
+  <span>
     <span class="swatch" style={{ background: seriesColor(index) }} />
     {index + 1}. <NodeLink node={node} />
-  </>
+  </span>
 )
 
 const OUTER_RADIUS = 186
@@ -125,7 +125,7 @@ const OPENING = 0.036
 function Circles({ group, owners }: { group: ShardedGroupRow; owners: readonly Owner[] }): VNode {
   const width = Math.min(MAX_CIRCLE_WIDTH, (OUTER_RADIUS - INNER_RADIUS) / owners.length)
   const step = (1 - OPENING) / group.shardCount
-  const gap = group.shardCount > 256 ? 0 : step * 0.08
+  const gap = group.shardCount > 256 ? 0 : Math.min(0.002, step * 0.08)
   const spread = owners.map(({ node, shards }) => `${visible(node)} has ${plural(shards.length, 'shard')}`)
   return (
     <svg class="ring" viewBox="-200 -200 400 400" role="img" aria-label={spread.join(', ')}>

@@ -1,6 +1,7 @@
 // One run of a workflow, with the time line of its steps.
 //
-// Invariant: all bars have one scale, from the start of the run to its end, or to now while it goes on.
+// Invariant: all bars have one scale, from the start of the run to the end of its last step. So the steps of a run
+// that has been stuck for days keep their width.
 import type { VNode } from 'preact'
 import { cancel, resume, signal } from '../actions/catalog.ts'
 import { ActionButton } from '../actions/dialog.tsx'
@@ -46,16 +47,21 @@ export function Run({ target }: { target: KeyTarget }): VNode {
   )
 }
 
+/** A step that is still open reaches to `now`. */
+const endOf = ({ endedAt, status }: StepRow, now: number): number | null =>
+  endedAt ?? (status === 'running' || status === 'waiting' ? now : null)
+
 function Details({ run, now }: { run: RunDetail; now: number }): VNode {
   const starts = [run.startedAt, ...run.steps.map(step => step.startedAt)].filter(time => time !== null)
   const from = Math.min(now, ...starts)
-  const to = run.endedAt ?? now
+  const until = run.endedAt ?? now
+  const to = Math.max(from, ...run.steps.map(step => endOf(step, until) ?? from))
   const facts = {
     Status: <RunStatus status={run.status} />,
     Workflow: <Link href={hrefOf(['runs'], { group: run.group })} text={run.group} />,
     Started: dateAndTime(run.startedAt),
     Ended: dateAndTime(run.endedAt),
-    Duration: duration(run.startedAt === null ? null : to - run.startedAt),
+    Duration: duration(run.startedAt === null ? null : until - run.startedAt),
   }
   const rows = run.steps.map((step, index) => ({ ...step, index }))
   return (
@@ -88,9 +94,8 @@ function Details({ run, now }: { run: RunDetail; now: number }): VNode {
 }
 
 function stepColumns(from: number, to: number): Column<StepRow>[] {
-  const endOf = (step: StepRow): number | null => step.endedAt ?? (step.status === 'done' ? null : to)
   const timeOf = (step: StepRow): number | null =>
-    step.startedAt === null ? null : (endOf(step) ?? step.startedAt) - step.startedAt
+    step.startedAt === null ? null : (endOf(step, to) ?? step.startedAt) - step.startedAt
   const share = (ms: number): string => `${(100 * Math.max(0, ms)) / Math.max(1, to - from)}%`
   const bar = (step: StepRow): VNode => {
     const start = step.startedAt ?? step.endedAt
