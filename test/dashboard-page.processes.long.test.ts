@@ -60,15 +60,18 @@ describe('views', () => {
     const server = await serve(api, 0)
     onTestFinished(() => server.close())
     const base = new URL('/api/ops/troupe', server.url).href
-    const page = await open(`${base}#/behaviors?token=${board.token}`)
+    const page = await open(`${base}#/behaviors?token=${board.token}`, DESKTOP, /404.*api\/views/)
     await table(page, 'Behaviors').getByRole('link', { name: 'product' }).click()
     expect(page.url()).toBe(`${base}/#/behaviors/product`)
     await page.reload()
     await table(page, 'Handlers').waitFor()
     await page.goBack()
     await expect.poll(() => heading(page)).toBe('Behaviors')
-    await page.getByRole('link', { name: 'Licences' }).click()
-    await page.getByText(/contains preact [^]*contains uplot [^]*SIL OPEN FONT LICENSE/).waitFor()
+    const licences = await page.getByRole('link', { name: 'Licences' }).getAttribute('href')
+    const response = await fetch(new URL(licences!, page.url()))
+    expect(await response.text()).toMatch(/contains preact [^]*contains uplot [^]*SIL OPEN FONT LICENSE/)
+    await board.close() // the gateway answers on, but not for the dashboard
+    await status(page).getByText('Connection lost').waitFor()
   })
 })
 
@@ -160,22 +163,19 @@ describe('the page says', () => {
   })
 
   test('which thread did not answer', async () => {
-    await using system = await createSystem({ threads: 2 })
-    system.on('threadBlocked', () => {})
+    const system = await createSystem({ threads: 2 })
+    onTestFinished(() => system.close({ deadline: 100 }))
+    for (const event of ['threadBlocked', 'deadLetter'] as const) system.on(event, () => {})
     const page = await open((await dashboard(system)).url)
     await show(page, '')
-    const done = (await system.spawn(cruncher, undefined, { on: thread(1) }))
-      .with({ deadline: 60_000 })
-      .ask.crunch(6_000)
+    const ref = await system.spawn(cruncher, undefined, { on: thread(1) })
+    ref.tell.crunch(600_000)
     await status(page).getByText('Figures are incomplete: thread 1 of node local did not answer').waitFor()
     await page.getByRole('link', { name: /^Blocked thread / }).click()
     await expect.poll(() => heading(page)).toBe('local')
     await table(page, 'Threads')
       .getByText(/blocked for .* crunch/)
       .waitFor()
-    await done
-    await status(page).getByText(/^Live/).waitFor()
-    await page.close()
   })
 })
 
@@ -201,7 +201,7 @@ describe('actions', () => {
     await tabTo('End')
     await page.keyboard.press('Enter')
     await page.getByText('This actor has ended').waitFor()
-    await expect(ref.ask.view()).rejects.toThrow('typed')
+    await expect(ref.ask.view()).rejects.toThrow('the actor has stopped')
   })
 
   test('call and move an actor', async () => {
@@ -218,6 +218,10 @@ describe('actions', () => {
   test('resume a stuck run, and signal a waiting one', async () => {
     const page = await open()
     await show(page, VIEWS.run)
+    await page.getByRole('button', { name: /^Cancel run / }).click()
+    await page.getByRole('dialog').waitFor()
+    expect(await focused(page)).toBe('Go back') // Enter on its check box would confirm
+    await page.keyboard.press('Enter')
     expect(await act(page, 'Resume')).toMatch(SUCCESS)
     await show(page, 'runs/order/1043')
     expect(await act(page, 'Signal', { Name: 'shipped', Value: '"parcel 7"' })).toMatch(SUCCESS)

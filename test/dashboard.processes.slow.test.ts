@@ -54,7 +54,7 @@ test('a stuck workflow is found in one click, and mended by cancelling it', asyn
   expect(await find('Stuck run')).toBe('order/1042')
   await page.getByRole('heading', { name: 'Why it is stuck' }).waitFor()
   expect(await table(page, 'Steps').textContent()).toMatch(/charge card.*reserve item/)
-  expect(await act(page, 'Cancel', { 'End it at once': true })).not.toMatch(/^Failed/)
+  expect(await act(page, 'Cancel run', { 'End it at once': true })).not.toMatch(/^Failed/)
   await page
     .getByRole('definition')
     .filter({ hasText: /^cancelled$/ })

@@ -49,12 +49,12 @@ function pollerOf(token: string | undefined): Poller | undefined {
 }
 
 function Connected({ route, whenRefused }: { route: Route; whenRefused: VNode }): VNode {
-  const { connection } = useConnection()
-  const { result: about, error } = useView('about')
+  const { connection, failure } = useConnection()
+  const { result: about } = useView('about')
   const shell = useMemo(() => about && <Shell about={about} route={route} />, [about, route])
   if (connection === 'refused') return whenRefused
   if (shell !== undefined) return shell
-  if (connection === 'live' && error === undefined)
+  if (connection === 'live')
     return (
       <p aria-busy class="empty">
         Connecting…
@@ -64,7 +64,7 @@ function Connected({ route, whenRefused }: { route: Route; whenRefused: VNode })
     <Card title="No connection">
       <p role="alert">
         <Status tone="critical">
-          {error ? <Text of={error.message} /> : 'The dashboard’s server does not answer.'}
+          <Text of={failure?.message ?? ''} />
         </Status>
       </p>
       <p>The page keeps trying.</p>

@@ -11,6 +11,8 @@ export type Connection = 'live' | 'lost' | 'refused'
 export interface Poll<Result extends View> {
   take(): Promise<Result>
   readonly everyMs: number
+  /** The server always has this view. Any error of it comes from something else, such as a gateway without the page. */
+  readonly provesConnection: boolean
   onResult(result: Result): void
   /** Errors of this view alone. Those of the connection change `Poller.connection`. */
   onError(error: Error): void
@@ -22,6 +24,8 @@ const OVERDUE_MS = 5_000
 export class Poller {
   readonly inspector: Inspector
   connection: Connection = 'live'
+  /** The latest error of any view. */
+  failure: Error | undefined
   isPaused = false
   /** When the cluster took the latest view. */
   answeredAt: number | undefined
@@ -80,13 +84,18 @@ export class Poller {
   }
 
   #record<Result extends View>(poll: Poll<Result>, outcome: Result | Error): void {
-    const code = outcome instanceof InspectError ? outcome.code : undefined
-    this.connection = code === 'unauthorized' ? 'refused' : code === 'unreachable' ? 'lost' : 'live'
-    if (!(outcome instanceof Error)) {
+    if (outcome instanceof Error) {
+      const code = outcome instanceof InspectError ? outcome.code : undefined
+      if (code === 'unauthorized') this.connection = 'refused'
+      else if (code === 'unreachable' || poll.provesConnection) this.connection = 'lost'
+      this.failure = outcome
+      if (this.connection === 'live') poll.onError(outcome)
+    } else {
+      this.connection = 'live'
       this.answeredAt = outcome.at
       this.#unanswered.set(poll, outcome.unanswered)
       poll.onResult(outcome)
-    } else if (this.connection === 'live') poll.onError(outcome)
+    }
     this.#events.dispatchEvent(new Event('change'))
   }
 

@@ -101,7 +101,7 @@ function Navigation({ current }: { current: Section | undefined }): VNode {
   )
 }
 
-function describeConnection(poller: Poller, node: string): [Tone, string] {
+function describeConnection(poller: Poller, { cluster, node }: About): [Tone, string] {
   const { connection, isPaused, isOverdue, answeredAt, unanswered } = poller
   const age = answeredAt === undefined ? '' : ` Figures are from ${clock(answeredAt)}.`
   if (connection === 'lost') return ['critical', `Connection lost.${age}${isPaused ? '' : ' Trying again…'}`]
@@ -109,14 +109,14 @@ function describeConnection(poller: Poller, node: string): [Tone, string] {
   if (isOverdue) return ['warning', `Node ${node} is slow to answer.${age}`]
   if (unanswered.length > 0)
     return ['warning', `Figures are incomplete: ${unanswered.map(describeUnanswered).join('; ')}`]
-  return ['good', `Live, through node ${node}`]
+  return ['good', cluster === '' ? 'Live' : `Live, through node ${node}`]
 }
 
 function StatusBar(): VNode {
   const { about } = useCluster()
   const poller = useConnection()
   const { isPaused } = poller
-  const [tone, text] = describeConnection(poller, about.node)
+  const [tone, text] = describeConnection(poller, about)
   return (
     <header class={`bar ${tone}`}>
       <div class="connection" role="status">

@@ -36,6 +36,7 @@ export function useView<N extends ViewName>(name: N, fields?: Query<ViewQuery<N>
     const poll = {
       take: () => poller.inspector.view(name, ...([JSON.parse(query)] as QueryArguments<N>)),
       everyMs: REFRESH_MS_OF[name] ?? REFRESH_MS,
+      provesConnection: name === 'about',
       onResult: (result: ViewResult<N>) => setAnswer({ result, query }),
       onError: (error: Error) => setAnswer({ error, query }),
     }

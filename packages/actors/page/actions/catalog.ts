@@ -112,8 +112,8 @@ export const resume = ({ group, key }: KeyTarget): Action => ({
 })
 
 export const cancel = ({ group, key }: KeyTarget): Action => ({
-  verb: 'Cancel',
-  subject: `run ${group}/${key}`,
+  verb: 'Cancel run', // a button that says only "Cancel" seems to close the dialog
+  subject: `${group}/${key}`,
   consequence: 'The run stops, and undoes its steps. It cannot be resumed.',
   isDestructive: true,
   fields: [

@@ -1,7 +1,7 @@
 // Asks before each action, carries it out, and shows what came of it.
 //
 // Invariants:
-// - Only this dialog calls `act`, and only after the user has confirmed. The focus never starts on the button that does.
+// - Only this dialog calls `act`, and only after the user has confirmed. A second Enter never confirms.
 // - The dialog keeps the action as it was when the user chose it. A refresh behind it changes nothing.
 // - On a read-only dashboard the buttons stay, and say why they do nothing.
 import { type ComponentChildren, createContext, type VNode } from 'preact'
@@ -85,6 +85,11 @@ const ReadOnly = ({ onClose }: { onClose: () => void }): VNode => (
   </div>
 )
 
+/** Enter in a field submits its form. So the focus starts in a field only if that must be filled in first. */
+function needsTyping({ fields: [first] = [] }: Action): boolean {
+  return first !== undefined && first.options === undefined && first.isSwitch !== true && first.isOptional !== true
+}
+
 function Confirmation({ action, onClose }: { action: Action; onClose: () => void }): VNode {
   const poller = usePoller()
   const closeButton = useRef<HTMLButtonElement>(null)
@@ -121,7 +126,7 @@ function Confirmation({ action, onClose }: { action: Action; onClose: () => void
         {outcome && <Success outcome={outcome} />}
       </div>
       <footer>
-        <button type="button" class="button" ref={closeButton} onClick={onClose}>
+        <button type="button" class="button" ref={closeButton} autofocus={!needsTyping(action)} onClick={onClose}>
           {isAsking ? 'Go back' : 'Close'}
         </button>
         {outcome === undefined && (

@@ -29,8 +29,9 @@ export function Table<Row>({ label, rows, keyOf, columns, empty, pageSize = 100 
   const [order, setOrder] = useState<Order>()
   const [limit, setLimit] = useState(pageSize)
   const held = useHeldRows(sorted(rows, columns, order).slice(0, limit), keyOf, JSON.stringify([order, limit]))
+  const needsRoom = columns.length > MAX_NARROW_COLUMNS || columns.some(({ kind }) => kind === 'wide')
   return (
-    <div class={columns.length > MAX_NARROW_COLUMNS ? 'table many-columns' : 'table few-columns'}>
+    <div class={needsRoom ? 'table many-columns' : 'table few-columns'}>
       <Waiting count={held.waiting} />
       {held.rows.length === 0 ? (
         <p class="empty">{empty}</p>

@@ -31,7 +31,11 @@ export function Node({ name }: { name: string }): VNode {
   const node = nodes.result && find(nodes.result, name)
   return (
     <>
-      <Header title={<Text of={name} />} parent={{ title: 'Nodes', href: hrefOf(['nodes']) }}>
+      <Header
+        title={<Text of={name} />}
+        parent={{ title: 'Nodes', href: hrefOf(['nodes']) }}
+        summary={<Text of={node?.process ? `process ${node.process.pid} on ${node.process.host}` : '–'} />}
+      >
         {node?.self === true && about.cluster !== '' && isAlone(nodes.result!) && (
           <ActionButton action={recover(name)} />
         )}
@@ -65,7 +69,6 @@ function Details({ node, now }: { node: NodeRow; now: number }): VNode {
     Zone: <Text of={node.zone || '–'} />,
     Votes: node.votes ? 'yes' : 'no',
     Release: node.release || '–',
-    Process: <Text of={process ? `${process.pid} on ${process.host}` : '–'} />,
     Started: relative(process?.startedAt, now),
     Memory: bytes(process?.rss),
   }

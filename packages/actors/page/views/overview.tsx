@@ -37,7 +37,7 @@ export function Overview(): VNode {
           title="Most calls"
           by="calls"
           column={figure('Calls/s', row => row.callsPerSecond, amount, 132)}
-          empty="No actor is being called."
+          empty="No actor of your program runs."
         />
         <div class="stack">
           <Leaders
@@ -104,7 +104,7 @@ function Leaders({ title, by, column, empty }: LeadersProps): VNode {
         {({ actors }) => (
           <Table
             label={title}
-            rows={actors.filter(row => isRanked(row, by))}
+            rows={actors.filter(row => by === 'calls' || isRanked(row, by))}
             keyOf={row => row.id}
             columns={[ACTOR_NAME, nodeColumn<ActorRow>(row => row.node, 100), column]}
             empty={empty}
