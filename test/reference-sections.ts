@@ -550,7 +550,17 @@ const persistence: Package = {
         ...['StartOptions', 'ChildOptions', 'RunInfo', 'TimelineOptions', 'TimelineEntry'],
       ],
       rows: [
-        ...['Cancelled', 'StepFailed', 'Workflow', 'Startable', 'UndoStep', 'ReceiveOptions', 'Received', 'RunStatus'],
+        ...[
+          'Cancelled',
+          'ChildCancelled',
+          'StepFailed',
+          'Workflow',
+          'Startable',
+          'UndoStep',
+          'ReceiveOptions',
+          'Received',
+          'RunStatus',
+        ],
         ...['RunKey', 'OpenStep', 'StepKind', 'StepStatus', 'FailedAttempt'],
       ],
     },

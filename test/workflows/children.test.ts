@@ -1,6 +1,6 @@
 // Runs that start other runs, in simulated time.
 import { refusal } from '@troupe/actors'
-import { Cancelled } from '@troupe/actors/persistent'
+import { Cancelled, ChildCancelled } from '@troupe/actors/persistent'
 import { expect, test } from 'vitest'
 import { act, deployed, done, job, part } from './scripted.ts'
 import { inWorld } from './simulated.ts'
@@ -91,4 +91,14 @@ test('a run whose child has no group says so', () =>
     await run().ask.start()
     await sleep(15_000)
     expect(logs).toEqual([expect.stringContaining("it waits for the group 'nowhere'")])
+  }))
+
+test('a child that somebody else cancels fails its parent, which names it', () =>
+  inWorld(async ({ run, sleep }) => {
+    deployed.job = ctx => (ctx.key === 'a' ? ctx.child(job, undefined, { key: 'b' }) : ctx.receive('never'))
+    await run().ask.start()
+    await sleep(500)
+    await run('b').ask.cancel()
+    await expect(run().ask.result()).rejects.toSatisfy(ChildCancelled.is)
+    expect(await run().ask.status()).toMatchObject({ status: 'failed', why: 'its child job/b was cancelled' })
   }))

@@ -1,10 +1,10 @@
 // Steps, waits, undoing and getting stuck, in simulated time.
 import { behavior, refusal, resource } from '@troupe/actors'
-import { Cancelled, keysOf, persistent, type Step, StepFailed, workflow } from '@troupe/actors/persistent'
+import { Cancelled, keysOf, persistent, rows, type Step, StepFailed, workflow } from '@troupe/actors/persistent'
 import { simulate } from '@troupe/actors/testing'
 import { sharded } from '@troupe/ring'
 import { describe, expect, test } from 'vitest'
-import { act, type Ctx, deployed, done, isStuck, waitsFor } from './scripted.ts'
+import { act, type Ctx, deployed, done, isStuck, job, waitsFor } from './scripted.ts'
 import { aborted, inWorld } from './simulated.ts'
 
 const NoStock = refusal<{ item: string }>('no-stock')
@@ -20,7 +20,8 @@ const account = persistent(
   behavior(import.meta, {
     name: 'account',
     state: () => ({ sum: 0 }),
-    handlers: { add: (ctx, n: number) => (ctx.state.sum += n) },
+    handlers: { add: (ctx, n: number) => (ctx.state.sum += n), sum: ctx => ctx.state.sum },
+    options: { sum: { readonly: true } },
   }),
 )
 const brief = workflow(import.meta, { name: 'brief', version: 3, keep: 10_000, run: async ctx => ctx.version })
@@ -156,6 +157,33 @@ describe('steps', () => {
           return step.attempt === 1 ? fail() : sum
         })
       expect(await run().ask.run()).toBe(10)
+    }))
+
+  test('a step cannot call a handler twice under its key, unless that is harmless', () =>
+    inWorld(async ({ sim, run }) => {
+      await sim.spawn(sharded(account))
+      const seen: unknown[] = []
+      const pay = async (step: Step): Promise<void> => {
+        const ann = step.group(account).at('ann').with(step)
+        seen.push(await ann.ask.sum(), await ann.ask.add(1), await ann.ask.sum())
+        seen.push(await ann.with({ idempotencyKey: `${step.idempotencyKey}/2` }).ask.add(2))
+        await ann.ask.add(4)
+      }
+      deployed.job = ctx => ctx.step('pay', pay, { attempts: 1 })
+      const data = { code: 'invalid-call', error: expect.stringContaining('has called account/ann.add already') }
+      await expect(run().ask.run()).rejects.toMatchObject({ data })
+      expect(seen).toEqual([0, 1, 1, 3])
+    }))
+
+  test('an undo gets the stored result, and a back-off needs only one of its numbers', () =>
+    inWorld(async ({ run }) => {
+      deployed.job = async ctx => {
+        const options = { backoff: { first: 10 }, undo: (list: unknown) => done.push(String(list)) }
+        ;(await ctx.step('list', ({ attempt }) => (attempt === 1 ? fail() : [1]), options)).push(2)
+        refuse()
+      }
+      await expect(run().with({ deadline: 500 }).ask.run()).rejects.toSatisfy(NoStock.is)
+      expect(done).toEqual(['1'])
     }))
 
   test('a replay neither logs again nor takes progress back', () =>
@@ -307,6 +335,10 @@ describe('stuck runs', () => {
     ['nests steps', ctx => ctx.step('outer', () => ctx.step('inner', () => 1)), /step 'inner' inside a step/],
     ['misspells an option', ctx => ctx.step('x', () => 1, { retries: 3 } as never), /there is no 'retries'/],
     ['sleeps for no time', ctx => ctx.sleep(Number.NaN), /must be a number of ms, or a Date/],
+    ['sleeps until no date', ctx => ctx.sleep(new Date('never')), /the Date is invalid/],
+    ['throws an Error', () => Promise.reject(new Error('declined')), /declined \(to make a run fail, throw a refusal/],
+    ['takes its ctx for an actor', async ctx => rows(ctx as never, 'lines'), /ctx is not that of an actor/],
+    ['waits for itself', ctx => ctx.child(job, 1, { key: ctx.key }), /the run would wait for itself/],
     ['returns a function', async () => ({ f: () => 1 }), /its code has ended, but .*result\.f/],
   ])('code that %s says so', (_, code, why) =>
     inWorld(async ({ run, reach, logs }) => {
@@ -400,6 +432,7 @@ describe('definitions', () => {
       const runs = await sim.spawn(sharded(brief))
       expect([await runs.at('a').ask.run(), await runs.at('a').ask.start()]).toEqual([3, false])
       expect(await Array.fromAsync(keysOf(runs))).toEqual([{ key: 'a', status: 'done', version: 3 }])
+      expect(() => keysOf(runs, { status: 'completed' })).toThrow(/must be one of new, queued/)
       await sim.sleep(11_000)
       expect(await Array.fromAsync(keysOf(runs))).toEqual([])
       expect([await runs.at('a').ask.start(), await runs.at('a').ask.result()]).toEqual([true, 3])

@@ -6,7 +6,7 @@ import type { Sends } from '../hosting/host.ts'
 import type { Core } from '../core/thread/core.ts'
 import { PersistentThread, persistentGroups } from '../persistent/thread.ts'
 import { AWAIT_RESULT } from '../workflow/resident.ts'
-import { RUN_STATUSES } from '../workflow/status.ts'
+import { RUN_STATUSES } from '../persistent/keys.ts'
 
 /** How long a count is used before the store is asked again. */
 const MAX_AGE_MS = 30_000

@@ -26,6 +26,9 @@ export interface KeysOptions {
   readonly after?: string | undefined
 }
 
+/** The statuses with which the runs of workflows are stored. No other key has one. */
+export const RUN_STATUSES = ['new', 'queued', 'running', 'stuck', 'done', 'failed', 'cancelled'] as const
+
 const PAGE_KEYS = 1_000
 /** The prefix of the status of keys that Troupe keeps for itself in a user's group. */
 const INTERNAL_STATUS = '~'
@@ -41,6 +44,9 @@ export function keysOf<B>(group: Keyed<B>, options: KeysOptions = {}): AsyncGene
     throw new InvalidCall(`keysOf: ${what} is not a persistent group; pass what spawning sharded(persistent(…)) gave`)
   }
   checkOptionKeys('keysOf', options, ['status', 'after'] satisfies (keyof KeysOptions)[])
+  const { status } = options
+  if (status !== undefined && !RUN_STATUSES.includes(status as never) && status?.[0] !== INTERNAL_STATUS)
+    throw new InvalidCall(`keysOf: status is ${describeValue(status)}; it must be one of ${RUN_STATUSES.join(', ')}`)
   return listKeys(PersistentThread.of(refs.group.core as Core), refs.group.name, options)
 }
 

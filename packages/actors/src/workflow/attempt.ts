@@ -5,7 +5,7 @@
 // - The function cannot be stopped. After its deadline its signal is aborted, and whatever it still returns is ignored.
 import type { AnyBehavior } from '../api/behavior.ts'
 import { scopeOwner, SystemScope } from '../core/context/scope.ts'
-import { TroupeError } from '../core/errors.ts'
+import { InvalidCall, TroupeError } from '../core/errors.ts'
 import type { Core, TraceHeaders } from '../core/thread/core.ts'
 import { persistentName } from '../hosting/hosted.ts'
 import type { Activation } from '../persistent/activation.ts'
@@ -101,6 +101,8 @@ class StepScope extends SystemScope {
   readonly attempt: number
   readonly #activation: Activation
   readonly #owner: Attempt
+  /** The calls that this attempt has made through `ref.with(step)`. */
+  #calls: Set<string> | undefined
   /** `signal` is an own property, so that `{ ...step }` has it. */
   static readonly #signal: PropertyDescriptor = {
     enumerable: true,
@@ -116,6 +118,20 @@ class StepScope extends SystemScope {
     this.#owner = owner
     this.attempt = attempt
     Object.defineProperty(this, 'signal', StepScope.#signal)
+  }
+
+  /** Refuses a second call of a handler under one key, which the actor would take for a repeat and drop in silence. */
+  readonly '~admitsKey' = (key: string, actor: string, method: string, isIdempotent: boolean): boolean => {
+    const call = JSON.stringify([key, actor, method])
+    this.#calls ??= new Set()
+    if (!this.#calls.has(call)) {
+      this.#calls.add(call)
+      return true
+    }
+    if (isIdempotent) return false
+    throw new InvalidCall(
+      `with(step): this step has called ${actor}.${method} already, and a second call would count as a repeat; give each call a step or an idempotencyKey of its own`,
+    )
   }
 
   protected get isClosing(): boolean {

@@ -3,6 +3,7 @@
 // Invariants:
 // - The tell that starts a child is stored with the entry that names it, so the child starts exactly once.
 // - A child answers each parent that waits for it with exactly one notice.
+import { InvalidCall } from '../core/errors.ts'
 import type { TraceHeaders } from '../core/thread/core.ts'
 import type { Request } from './execution.ts'
 import type { Ledger, Task } from './ledger.ts'
@@ -22,7 +23,7 @@ export interface ChildStart {
   readonly trace?: TraceHeaders
 }
 
-/** Names the task's child, and starts it with the next commit. Throws NotStorable for its input. */
+/** Names the task's child, and starts it with the next commit. Throws NotStorable or InvalidCall. */
 export function startChild(store: RunStore, ledger: Ledger, task: Task): void {
   const { entry } = task
   const { kind, input, options } = task.call!.request as Extract<Request, { kind: 'child' | 'start' }>
@@ -36,6 +37,8 @@ export function startChild(store: RunStore, ledger: Ledger, task: Task): void {
   }
   const parentKey = store.activation.key.slice(0, MAX_PARENT_KEY_CHARS).toWellFormed()
   const child = { group: options.group ?? entry.name, key: options.key ?? `${parentKey}/${id}-${entry.index}` }
+  if (kind === 'child' && child.group === store.activation.group && child.key === store.activation.key)
+    throw new InvalidCall('the run would wait for itself')
   entry.child = child
   warnIfMissing(store.activation, child)
   ledger.touch(task)

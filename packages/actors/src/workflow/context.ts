@@ -66,7 +66,7 @@ export interface StepOptions<T> {
    * The pause after the first failed attempt, and the longest one, in ms. It doubles with each attempt.
    * @default 1,000 and 60,000
    */
-  readonly backoff?: { readonly first: number; readonly longest: number } | undefined
+  readonly backoff?: { readonly first?: number | undefined; readonly longest?: number | undefined } | undefined
   /** How long one attempt may take, in ms. @default 600,000 */
   readonly deadline?: number | undefined
   /** Each attempt waits for its turn under this limit. @default none */

@@ -8,6 +8,7 @@
 //   undone one by one, the last first.
 import type { Log } from '../api/behavior.ts'
 import { checkOptionKeys } from '../core/behaviors/definition.ts'
+import { scopeOwner } from '../core/context/scope.ts'
 import { InvalidCall, describeValue, messageOf, Refusal } from '../core/errors.ts'
 import { mayGoUnhandled } from '../core/harmless-rejections.ts'
 import { MAX_GROUP_BYTES, MAX_NAME_BYTES } from '../store/names.ts'
@@ -57,9 +58,19 @@ export interface RunFacts {
   progress(value: unknown): void
   /** Is called when the function has used `ctx` at a moment that no replay can reproduce. `fault` is then set. */
   onFault(): void
+  /** Copies a result for its undo, because the function may change the original. Needed only if undos are run. */
+  copy?(value: unknown): unknown
 }
 
 const NO_OPTIONS = {}
+/** Makes functions that take an actor's `ctx`, such as `rows` or a resource's `of`, refuse that of a workflow clearly. */
+const NO_ACTOR: object = {
+  [scopeOwner](): never {
+    throw new InvalidCall(
+      "a workflow's ctx is not that of an actor; use resources and actors in a step, and keep data in its result",
+    )
+  },
+}
 const ignore = (): void => {}
 
 export class Execution {
@@ -154,7 +165,7 @@ export class Execution {
       this.#end = { error: Cancelled() }
     }
     if ('error' in this.#end && !(this.#end.error instanceof Refusal) && !isCancelled)
-      return this.#fail(`its code has thrown ${describeError(this.#end.error)}`)
+      return this.#fail(`its code has thrown ${describeError(this.#end.error)} (to make a run fail, throw a refusal)`)
     this.#isClosing = true
     if ('error' in this.#end) return
     // A call made just before the return has lost no race. Its `await` was left out, so it still has to run.
@@ -176,8 +187,9 @@ export class Execution {
     const undo = request.options.undo as ((result: unknown, step: UndoStep) => unknown) | undefined
     const mayHaveActed = 'value' in entry || (entry.status !== 'refused' && entry.attempts !== undefined)
     if (undo === undefined || !(mayHaveActed || entry.status === 'done')) return
+    const result = typeof entry.value === 'object' ? (this.#facts.copy?.(entry.value) ?? entry.value) : entry.value
     const undoes = this.idempotencyKeyOf(call)
-    const work = async (step: Step): Promise<void> => void (await undo(entry.value, Object.assign(step, { undoes })))
+    const work = async (step: Step): Promise<void> => void (await undo(result, Object.assign(step, { undoes })))
     const options = request.kind === 'step' ? request.options : NO_OPTIONS
     const name = request.kind === 'step' ? call.name : `child ${call.name}`
     this.#undos.push(() => this.#open(name, call.count, { kind: 'undo', work, options }, undefined))
@@ -214,6 +226,7 @@ export class Execution {
   #context(): WorkflowContext<Record<string, unknown>> {
     const facts = this.#facts
     return {
+      ...NO_ACTOR,
       key: facts.key,
       version: facts.version,
       log: facts.log,
@@ -226,8 +239,9 @@ export class Execution {
         return this.#call(name, { kind: 'step', work, options })
       },
       sleep: time => {
-        // a negative time is what is left of a wait that is over
-        if (Number.isNaN(typeof time === 'number' ? time : time instanceof Date ? time.getTime() : Number.NaN))
+        if (time instanceof Date && Number.isNaN(time.getTime()))
+          throw new InvalidCall('ctx.sleep: the Date is invalid')
+        if (!(time instanceof Date) && (typeof time !== 'number' || Number.isNaN(time)))
           throw new InvalidCall(`ctx.sleep: the time is ${describeValue(time)}; it must be a number of ms, or a Date`)
         return this.#call('', { kind: 'sleep', time })
       },

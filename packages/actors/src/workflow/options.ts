@@ -65,8 +65,8 @@ export function checkStepOptions(what: string, options: StepOptions<never>): voi
   if (attempts !== undefined) checkCount(`${what}: attempts`, attempts, Infinity)
   if (backoff !== undefined) {
     checkOptionKeys(`${what}: backoff`, backoff, ['first', 'longest'])
-    checkDuration(`${what}: backoff.first`, backoff.first)
-    checkDuration(`${what}: backoff.longest`, backoff.longest)
+    checkDuration(`${what}: backoff.first`, backoff.first ?? 0)
+    checkDuration(`${what}: backoff.longest`, backoff.longest ?? 0)
   }
   if (deadline !== undefined && !(typeof deadline === 'number' && deadline > 0))
     throw invalid(`${what}: deadline`, deadline, 'a number of ms above 0')
@@ -74,7 +74,8 @@ export function checkStepOptions(what: string, options: StepOptions<never>): voi
 }
 
 /** Returns the pause after a step's `failed`th failed attempt, in ms. */
-export function backoffAfter(failed: number, { backoff = DEFAULT_BACKOFF_MS }: StepOptions<never>): number {
+export function backoffAfter(failed: number, { backoff = {} }: StepOptions<never>): number {
+  const { first = DEFAULT_BACKOFF_MS.first, longest = Math.max(first, DEFAULT_BACKOFF_MS.longest) } = backoff
   // the exponent is capped, because 0 times Infinity is NaN
-  return Math.min(backoff.longest, backoff.first * 2 ** Math.min(failed - 1, 64))
+  return Math.min(longest, first * 2 ** Math.min(failed - 1, 64))
 }

@@ -26,7 +26,7 @@ import { type Ending, Ledger, type Task } from './ledger.ts'
 import { observers } from './observer.ts'
 import { replay } from './replay.ts'
 import type { RunStore } from './run-store.ts'
-import { Cancelled } from './status.ts'
+import { Cancelled, ChildCancelled } from './status.ts'
 import { cancelled, type StepOwner, Steps } from './steps.ts'
 
 /** A run that gets outcome after outcome lets the event loop run after this many. */
@@ -83,6 +83,7 @@ export class Run implements StepOwner {
       isCancelled: () => store.state.isCancelled === true,
       progress: value => this.#setProgress(value),
       onFault: () => this.wake(),
+      copy: value => store.copy(value, 'result'),
     })
   }
 
@@ -331,6 +332,8 @@ export class Run implements StepOwner {
     if (task === undefined) return
     const { outcome } = notice
     if (task.entry.isChildCancelled) this.end(task, { ...outcome, ...cancelled() })
+    else if ('error' in outcome && outcome.error.code === Cancelled.code)
+      this.end(task, { status: 'refused', error: toStored(ChildCancelled(task.entry.child!)) })
     else this.end(task, { status: 'value' in outcome ? 'done' : 'refused', ...outcome })
   }
 

@@ -6,8 +6,14 @@ import { refusal, type RefusalKind } from '../client/refusal.ts'
 /** The refusal of a cancelled run. Its open steps and waits throw it, and so does `result`. */
 export const Cancelled: RefusalKind<void> = refusal('cancelled', 'the run was cancelled')
 
-/** The refusal that `ctx.step` throws when the step has used up its attempts. `error` is that of the last attempt. */
-export const StepFailed: RefusalKind<{ step: string; attempts: number; error: string }> = refusal(
+/** The refusal that `ctx.child` throws if somebody else has cancelled or terminated the child. */
+export const ChildCancelled: RefusalKind<RunKey> = refusal(
+  'child-cancelled',
+  ({ group, key }) => `its child ${group}/${key} was cancelled`,
+)
+
+/** The refusal that `ctx.step` throws when the step has used up its attempts. `error` is the last attempt's error as text, and `code` that error's code, if it has one. */
+export const StepFailed: RefusalKind<{ step: string; attempts: number; error: string; code?: string }> = refusal(
   'step-failed',
   ({ step, attempts, error }) => `step '${step}' has failed ${attempts === 1 ? 'once' : `${attempts} times`}: ${error}`,
 )
@@ -17,7 +23,6 @@ export const StepFailed: RefusalKind<{ step: string; attempts: number; error: st
  * `'stuck'`: cannot go on with this code; `why` has the reason. The other three are final.
  */
 export type RunStatus = 'new' | 'queued' | 'running' | 'stuck' | 'done' | 'failed' | 'cancelled'
-export const RUN_STATUSES: readonly RunStatus[] = ['new', 'queued', 'running', 'stuck', 'done', 'failed', 'cancelled']
 
 /** Names a run: the group of its workflow, and its key. */
 export interface RunKey {

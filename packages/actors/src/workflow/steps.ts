@@ -219,7 +219,7 @@ export class Steps {
     else if (isCancelled) this.#conclude(task, cancelled())
     else if (end.error instanceof Refusal && end.error.ran === 'yes' && task.entry.kind === 'step')
       this.#conclude(task, { status: 'refused', error: toStored(end.error) })
-    else this.#onFailure(task, startedAt, storedError(describeError(end.error)))
+    else this.#onFailure(task, startedAt, end.error)
   }
 
   #conclude(task: Task, ending: Ending): void {
@@ -232,7 +232,8 @@ export class Steps {
     }
   }
 
-  #onFailure(task: Task, startedAt: number, error: string): void {
+  #onFailure(task: Task, startedAt: number, thrown: unknown): void {
+    const error = storedError(describeError(thrown))
     const { entry } = task
     const { options } = requestOf(task)
     const now = this.#run.store.now()
@@ -249,7 +250,7 @@ export class Steps {
     if (entry.kind === 'step')
       return this.#run.end(task, {
         status: 'failed',
-        error: toStored(StepFailed({ step: entry.name, attempts: failed, error })),
+        error: toStored(StepFailed({ step: entry.name, attempts: failed, error, ...codeOf(thrown) })),
       })
     // an undo is never given up: the stuck run makes one more attempt each time it tries its code
     entry.status = 'queued'
@@ -258,3 +259,8 @@ export class Steps {
 }
 
 const requestOf = ({ call }: Task): StepRequest => call!.request as StepRequest
+
+function codeOf(error: unknown): { code?: string } {
+  const code = error instanceof Error && 'code' in error ? error.code : undefined
+  return typeof code === 'string' ? { code: storedError(code) } : {}
+}

@@ -212,6 +212,8 @@ export class RoutedRef extends ActorRef {
   #withIdempotencyKey(name: string, args: readonly unknown[]): [name: string, args: readonly unknown[]] {
     const key = this.limits?.idempotencyKey
     if (key === undefined || !this.protocol.isPersistent || isRetriedMethod(name)) return [name, args]
+    if (this.limits!['~admitsKey']?.(key, this.id, name, this.protocol.idempotent.has(name)) === false)
+      return [name, args]
     return [ONCE, [{ key, age: undefined } satisfies CallKey, name, ...args]]
   }
   override askUnknown(name: string, args: readonly unknown[]): Promise<unknown> {

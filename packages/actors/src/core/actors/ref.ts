@@ -28,6 +28,8 @@ export interface AskLimits {
   caller?: Identity | undefined
   /** Makes a persistent actor run the call once, however often it is sent. */
   idempotencyKey?: string | undefined
+  /** From a workflow's step: is shown each call under the key. It throws, or returns false to send it without the key. */
+  '~admitsKey'?: (key: string, actor: string, method: string, isIdempotent: boolean) => boolean
   /**
    * Receives a reply that arrives after the deadline or the abort, to release what it holds. The value is not a copy.
    */
