@@ -324,7 +324,8 @@ export const namesSaySomething = (tree: Tree): string[] =>
  */
 export function filesAreReadable(tree: Tree): string[] {
   const broken: string[] = []
-  for (const [path, text] of ruled(tree)) {
+  const pages = [...tree].filter(([path]) => /^packages\/\w+\/page\/.*\.tsx?$/.test(path) && !isTest(path))
+  for (const [path, text] of [...ruled(tree), ...pages]) {
     const lines = text.trimEnd().split('\n')
     const header = headerOf(lines)
     if (lines.length > LONGEST) broken.push(`${path} has ${lines.length} lines, more than ${LONGEST}`)

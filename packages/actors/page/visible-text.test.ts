@@ -2,7 +2,7 @@ import { expect, test } from 'vitest'
 import { piecesOf, shortened, visible } from './visible-text.ts'
 
 test('characters that hide or reorder text become escapes, and letters of all scripts stay', () => {
-  expect(visible('a\u202eb\u200b\x1b[2J\n\ud800\u{e0041}')).toBe(String.raw`a\u202eb\u200b\u001b[2J\n\ud800\u{e0041}`)
+  expect(visible('a\u202eb\u200b\x1b[2J\n\ud800 \u{e0041}')).toBe('a\\u202eb\\u200b\\u001b[2J\\n\\ud800 \\u{e0041}')
   expect(visible('שלום 日本 é 😀')).toBe('שלום 日本 é 😀')
 })
 
