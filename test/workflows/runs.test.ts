@@ -143,6 +143,13 @@ describe('steps', () => {
       expect(done).toEqual(['mail'])
     }))
 
+  test('a step that was not awaited logs its failure', () =>
+    inWorld(async ({ run, logs }) => {
+      deployed.job = async ctx => void ctx.step('take', refuse)
+      await run().ask.run()
+      expect(logs).toEqual(["step 'take' was not awaited, and has failed: refused: no-stock"])
+    }))
+
   test('a step reaches persistent actors once under its key, and resources', () =>
     inWorld(async ({ sim, run }) => {
       await sim.spawn(sharded(account))

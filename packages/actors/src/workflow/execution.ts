@@ -120,7 +120,11 @@ export class Execution {
     this.open.delete(call.id)
     this.unseen.delete(call)
     this.#rememberUndo(call, entry)
-    if (this.#isClosing) return false
+    if (this.#isClosing) {
+      if (call.isProtected && entry.error !== undefined)
+        this.#facts.log.warn(`${describeCall(call)} was not awaited, and has failed: ${entry.error.message}`)
+      return false
+    }
     this.#time = Math.max(this.#time, entry.endedAt!)
     this.#round++
     this.#isReacting = true
