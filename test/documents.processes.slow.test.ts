@@ -141,7 +141,7 @@ const tasks = {
   'test with simulated time': 'docs/recipes.md#test-with-simulated-time',
   'run a worker pool beside actors': 'docs/recipes.md#run-slow-functions-on-a-worker-pool',
   'handle errors from another thread': 'docs/recipes.md#handle-errors-from-another-thread',
-  'move from BullMQ': 'docs/coming-from.md#bullmq',
+  'move from BullMQ': 'docs/recipes.md#run-a-job-queue-that-survives-a-restart',
   'move from Piscina': 'docs/coming-from.md#piscina',
   'move from Akka': 'docs/coming-from.md#akka',
 }
