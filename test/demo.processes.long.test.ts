@@ -39,7 +39,7 @@ describe('the buttons of --serve', () => {
   }
   const press = (button: string): Promise<string> =>
     costOf(() => page.locator(`${button}[aria-disabled=false]`).press('Enter'))
-  const NO_LOSS = String.raw`none paused longer than [\d.]+ m?s, and no flight was lost\.`
+  const NO_LOSS = String.raw`none paused longer than [\d.]+\sm?s, and no flight was lost\.`
 
   test('the page says that it is starting, and then shows three nodes whose totals match', async () => {
     expect(await page.textContent('#notice')).toMatch(/^Starting the nodes/)
@@ -120,6 +120,11 @@ test.for([0, 300, 1_500])('Ctrl-C %i ms into the start ends all processes, with 
   await sleep(ms)
   const goodbye = expect.stringMatching(/All nodes have ended\.\n$/) as string
   expect(await demo.interrupt()).toEqual({ code: 0, stdout: goodbye, stderr: '', left: [] })
+})
+
+test('--serve with a file that is not there says so, and ends', async () => {
+  const { code, stderr } = await run('--serve', '--port', '0', '--nodes', '1', '--threads', '0', '--input', 'none.csv')
+  expect([code, stderr]).toEqual([2, expect.stringMatching(/^demo: .*none\.csv.*\n$/)])
 })
 
 describe('--kill-node', () => {

@@ -60,6 +60,9 @@ function labelSlider(perSecond: number): void {
   setText('rate-value', grouped(perSecond))
 }
 
+/** Keeps each number on one line with its unit. */
+const unbroken = (text: string): string => text.replace(/(\d) (m?s)\b/g, '$1\u00a0$2')
+
 const lines = new Map<string, HTMLElement>()
 
 export function showLog(log: readonly Entry[]): void {
@@ -74,7 +77,7 @@ export function showLog(log: readonly Entry[]): void {
     const line =
       cost === null
         ? html('li.running', html('b', `${what} …`))
-        : html(hasFailed ? 'li.failed' : 'li.done', html('b', `${what}.`), ` ${cost}`)
+        : html(hasFailed ? 'li.failed' : 'li.done', html('b', `${what}.`), ` ${unbroken(cost)}`)
     lines.set(key, line)
     byId('log').insertBefore(line, byId('log').children[at] ?? null)
   }

@@ -52,8 +52,9 @@ async function main(argv: readonly string[]): Promise<number> {
     // listen before the import, which takes a moment
     const interrupted = new Promise<void>(done => process.on('SIGINT', done).on('SIGTERM', done))
     const { serving } = await import('./serve/serving.ts')
-    await serving({ ...options, path }, screen, interrupted)
-    return process.exit(0) // a node that was interrupted while it started may still hold threads
+    // the page's loops never end, so exit once the exit code is set and any error is printed
+    await serving({ ...options, path }, screen, interrupted).finally(() => setImmediate(() => process.exit()))
+    return 0
   }
   const progress = options.json ? silent : withHeading(progressOn(screen, now), screen, heading(options, path))
   const isDurable = options.killNode || options.store !== undefined
