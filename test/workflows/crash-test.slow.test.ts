@@ -119,6 +119,23 @@ describe('passes', () => {
     expect(points.join('\n')).toMatch(/during step 'add' of pay '.*', at its wait 1/)
   })
 
+  test('steps side by side, with a limit and with attempts that fail', async () => {
+    const group = groupOf(async ctx => {
+      const pay = (price: number) =>
+        ctx.step(
+          'pay',
+          step => {
+            if (step.attempt === 1 && price === 1) throw new Error('busy')
+            charges.set(step.idempotencyKey, price)
+          },
+          { limit: { concurrency: 1 } },
+        )
+      await Promise.all([pay(1), pay(2)])
+    })
+    const { effects } = await crashTest(group, { ...bank, observe: () => new Set(charges.values()) })
+    expect(effects).toEqual(new Set([1, 2]))
+  })
+
   test('an outcome with a time, if `compare` leaves it out', async () => {
     const group = groupOf(async ctx => ({ sum: await ctx.step('add', () => 3), at: ctx.now() }))
     expect((await failureOf(crashTest(group))).message).toMatch(/result\.at is \d+ without the crash/)
@@ -187,7 +204,7 @@ describe('fails', () => {
     })
     const { message, point } = await failureOf(crashTest(group))
     const lines = readFileSync(import.meta.filename, 'utf8').split('\n')
-    const named = [...message.matchAll(/^ {2}(.+) at .*crash-test\.test\.ts:(\d+):\d+$/gm)]
+    const named = [...message.matchAll(/^ {2}(.+) at .*crash-test\.slow\.test\.ts:(\d+):\d+$/gm)]
     expect(named.map(([, , line]) => lines[Number(line) - 1]!.split('// ')[1])).toEqual(named.map(([, name]) => name))
     expect(named, message).toHaveLength(7)
     expect(point).toBeUndefined()
