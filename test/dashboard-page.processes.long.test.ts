@@ -162,6 +162,16 @@ describe('the page says', () => {
     await page.close()
   })
 
+  test('that the log is not live while a proxy refuses its stream', async () => {
+    const page = await open(cluster.url, DESKTOP, /502/)
+    await page.route('**/api/logs', route => route.fulfill({ status: 502 }))
+    await show(page, VIEWS.log)
+    expect(await page.getByRole('alert').textContent()).toMatch(/^Not live/)
+    await page.unrouteAll()
+    await table(page, 'Log').getByText('the card has expired').first().waitFor()
+    await page.getByRole('alert').waitFor({ state: 'detached' })
+  })
+
   test('which thread did not answer', async () => {
     const system = await createSystem({ threads: 2 })
     onTestFinished(() => system.close({ deadline: 100 }))
@@ -254,8 +264,10 @@ describe('actions', () => {
     expect(await act(page, 'Declare down', { 'to confirm': 'c' })).toMatch(SUCCESS)
     await page
       .getByRole('definition')
-      .filter({ hasText: /^(down|left)$/ })
+      .filter({ hasText: /^down$/ })
       .waitFor()
+    await show(page, '')
+    await page.getByText('2 of 3 nodes up').waitFor()
   })
 
   test('recover from the disk of the last node', async () => {

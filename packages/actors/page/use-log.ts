@@ -18,14 +18,20 @@ class Tail {
   /** In order of arrival. */
   lines: NumberedLine[] = []
   received = 0
+  /** Why the last stream has ended. It is cleared once the next one has lasted. */
+  failure: Error | undefined
+  #connectedAt = 0
   #stream: AbortController | undefined
   #retryAt = 0
 
   follow(inspector: Inspector): void {
-    if (this.#stream !== undefined || performance.now() < this.#retryAt) return
+    const now = performance.now()
+    if (this.#stream !== undefined && now > this.#connectedAt + RECONNECT_MS) this.failure = undefined
+    if (this.#stream !== undefined || now < this.#retryAt) return
+    this.#connectedAt = now
     const stream = (this.#stream = new AbortController())
-    // the poller reports a lost connection, and the next call tries again
-    void this.#read(inspector, stream.signal).catch(() => {
+    void this.#read(inspector, stream.signal).catch((error: unknown) => {
+      this.failure = error as Error
       this.#retryAt = performance.now() + RECONNECT_MS
       if (this.#stream === stream) this.#stream = undefined
     })
@@ -47,16 +53,18 @@ class Tail {
   }
 }
 
-/** The newest line first. Undefined until the recent lines have had time to come. */
-export function useLog(): readonly NumberedLine[] | undefined {
+/** `lines` has the newest first. It is undefined until the recent lines have had time to come. */
+export function useLog(): { lines: readonly NumberedLine[] | undefined; failure: Error | undefined } {
   const poller = usePoller()
   const [lines, setLines] = useState<readonly NumberedLine[]>()
+  const [failure, setFailure] = useState<Error>()
   useEffect(() => {
     const tail = new Tail()
     let drawn: number | undefined
     const timer = setInterval(() => {
       if (document.hidden) return tail.stop()
       tail.follow(poller.inspector)
+      setFailure(tail.failure)
       if (drawn === tail.received || (poller.isPaused && drawn !== undefined && drawn > 0)) return
       drawn = tail.received
       setLines(tail.lines.slice(-MAX_LINES).toSorted((a, b) => b.at - a.at || b.id - a.id))
@@ -67,5 +75,5 @@ export function useLog(): readonly NumberedLine[] | undefined {
       tail.stop()
     }
   }, [poller])
-  return lines
+  return { lines, failure }
 }

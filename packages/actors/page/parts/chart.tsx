@@ -110,7 +110,7 @@ function optionsOf<Sample>(
       y: { range: (_, __, highest) => [0, max ?? uPlot.rangeNum(0, Math.max(1, highest), 0.1, true)[1]] },
     },
     axes: [
-      { ...axis, size: 24, space: 84, grid: { show: false }, values: (_, times) => times.map(clock) },
+      { ...axis, size: 26, gap: 10, space: 84, grid: { show: false }, values: (_, times) => times.map(clock) },
       {
         ...axis,
         size: 50,

@@ -84,8 +84,10 @@ export function Group({ name }: { name: string }): VNode {
       <Header title={<Text of={name} maxLength={200} />} parent={{ title: 'Replicas', href: hrefOf(['groups']) }} />
       <ProblemsHere hrefs={[hrefOf(['groups', name])]} />
       <Loaded of={useView('groups', { search: name, limit: 1_000 })}>
-        {({ groups }) => {
+        {({ groups, total }) => {
           const group = groups.find(row => row.group === name)
+          if (!group && total > groups.length)
+            return <Missing>Too many groups have this in their names, and it is not among the first.</Missing>
           return group ? (
             <Details group={group} />
           ) : (

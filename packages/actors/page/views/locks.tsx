@@ -69,9 +69,11 @@ export function Lock({ server, name }: { server: string; name: string }): VNode 
       <Header title={<Text of={name} maxLength={200} />} parent={{ title: 'Locks', href: hrefOf(['locks']) }} />
       <ProblemsHere hrefs={[lockHref(server, name)]} />
       <Loaded of={useView('locks', { search: name, limit: 1_000 })}>
-        {({ locks, unanswered }) => {
+        {({ locks, total, unanswered }) => {
           const lock = locks.find(row => row.server === server && row.lock === name)
           if (lock !== undefined) return <Details lock={lock} />
+          if (total > locks.length)
+            return <Missing>Too many locks have this in their names, and it is not among the first.</Missing>
           return (
             <Missing>
               {unanswered.length > 0 ? 'No node that has answered knows a holder of this lock.' : 'This lock is free.'}

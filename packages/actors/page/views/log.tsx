@@ -50,9 +50,17 @@ const COLUMNS: readonly Column<NumberedLine>[] = [
   { title: 'Message', kind: 'wide', cell: line => <Message line={line} /> },
 ]
 
+const Interruption = ({ failure }: { failure: Error }): VNode => (
+  <span role="alert">
+    <Status tone="warning">
+      <Text of={`Not live, trying again: ${failure.message}`} />
+    </Status>
+  </span>
+)
+
 export function Log({ route }: { route: Route }): VNode {
   const { kind, search = '' } = route.query
-  const lines = useLog()
+  const { lines, failure } = useLog()
   // a gap concerns every kind, and every search
   const matches = (line: LogLine): boolean =>
     line.kind === 'gap' ||
@@ -66,7 +74,10 @@ export function Log({ route }: { route: Route }): VNode {
         <Search label="Find in the log" route={route} />
       </Header>
       <Tabs label="Kind" route={route} name="kind" tabs={TABS} />
-      <Panel title="Newest first" aside={`the page keeps ${count(MAX_LINES)} lines`}>
+      <Panel
+        title="Newest first"
+        aside={failure ? <Interruption failure={failure} /> : `the page keeps ${count(MAX_LINES)} lines`}
+      >
         <Loaded of={{ ...(lines && { result: lines }), query: `${kind} ${search}` }}>
           {all => (
             <Table
@@ -74,7 +85,7 @@ export function Log({ route }: { route: Route }): VNode {
               rows={all.filter(matches)}
               keyOf={line => String(line.id)}
               columns={COLUMNS}
-              empty={empty}
+              empty={failure ? 'No line has come.' : empty}
             />
           )}
         </Loaded>

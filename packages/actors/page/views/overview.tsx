@@ -63,8 +63,10 @@ export function Overview(): VNode {
 
 function summaryOf({ nodes }: NodesView): string {
   const members = nodes.filter(isMember)
+  // a node that is down counts, until it has started again
+  const names = new Set(nodes.filter(({ state }) => state !== 'left').map(({ node }) => node))
   return [
-    `${count(members.filter(({ state }) => state === 'up').length)} of ${plural(members.length, 'node')} up`,
+    `${count(members.filter(({ state }) => state === 'up').length)} of ${plural(names.size, 'node')} up`,
     plural(
       sum(members, node => node.threads.length),
       'thread',

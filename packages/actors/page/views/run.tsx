@@ -10,6 +10,7 @@ import type { KeyTarget, RunDetail, StepRow } from '../inspector.ts'
 import { Link } from '../links.tsx'
 import { hrefOf } from '../location.ts'
 import { type Column, figure, text } from '../parts/columns.tsx'
+import { useHeldRows } from '../parts/held-rows.ts'
 import { Facts, Header, Missing, Panel, shownOf } from '../parts/panel.tsx'
 import { Status, type Tone } from '../parts/status.tsx'
 import { Table } from '../parts/table.tsx'
@@ -63,13 +64,15 @@ function Details({ run, now }: { run: RunDetail; now: number }): VNode {
     Ended: dateAndTime(run.endedAt),
     Duration: duration(run.startedAt === null ? null : until - run.startedAt),
   }
+  // held like a row, as its panel would push the time line away
+  const [reason] = useHeldRows(run.reason === null ? [] : [run], row => row.reason!).rows
   const rows = run.steps.map((step, index) => ({ ...step, index }))
   return (
     <>
       <Facts of={facts} />
-      {run.reason !== null && (
-        <Panel title={run.status === 'stuck' ? 'Why it is stuck' : 'Reason'}>
-          <TextBlock of={run.reason} label="Reason" />
+      {reason && (
+        <Panel title={reason.row.status === 'stuck' ? 'Why it is stuck' : 'Reason'}>
+          <TextBlock of={reason.row.reason!} label="Reason" />
         </Panel>
       )}
       <Panel title="Time line" aside={`${shownOf(rows.length, run.stepCount, 'step')} in ${duration(to - from)}`}>
