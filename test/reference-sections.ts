@@ -447,6 +447,27 @@ const metrics: Package = {
   ],
 }
 
+const inspection: Package = {
+  of: 'actors/dashboard',
+  sections: [
+    {
+      title: 'Dashboard and inspector',
+      text: 'From `@troupe/actors/dashboard`. The guides are [dashboard.md](dashboard.md) and [inspect.md](inspect.md), which lists the views and actions.',
+      whole: [
+        'dashboard',
+        'DashboardOptions',
+        'Dashboard',
+        'inspect',
+        'InspectOptions',
+        'Inspector',
+        'connect',
+        'ConnectOptions',
+      ],
+      rows: ['InspectError', 'runningDashboards', 'RunningDashboard', 'markForRecovery'],
+    },
+  ],
+}
+
 const testing: Package = {
   of: 'actors/testing',
   sections: [
@@ -582,6 +603,7 @@ export const packages: readonly Package[] = [
   client,
   react,
   metrics,
+  inspection,
   testing,
   ring,
   mergeable,

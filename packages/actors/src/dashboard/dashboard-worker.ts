@@ -73,7 +73,9 @@ async function serve({ shared, settings }: ServerTask): Promise<void> {
   }
   const server = createServer(timeouts, (request, response) => {
     if (request.url!.startsWith('/api/actions/')) {
-      const answered: Promise<unknown> = new Promise(done => response.once('close', done)).then(() => actions.delete(answered))
+      const answered: Promise<unknown> = new Promise(done => response.once('close', done)).then(() =>
+        actions.delete(answered),
+      )
       actions.add(answered)
     }
     respond(routes, request, response).catch(() => response.destroy()) // the client has gone, or the system has closed

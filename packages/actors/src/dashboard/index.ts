@@ -1,5 +1,6 @@
 // @troupe/actors/dashboard: see and mend a running cluster. Public names only.
-export * from '../inspect/api.ts'
+export type * from '../inspect/api.ts'
+export { InspectError, type Inspector } from '../inspect/api.ts'
 export { connect, type ConnectOptions } from '../inspect/client.ts'
 export { type RunningDashboard, runningDashboards } from '../inspect/running.ts'
 export { markForRecovery } from '../system/recovery.ts'
