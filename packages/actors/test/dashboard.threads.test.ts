@@ -125,8 +125,16 @@ test("an action is in the program's log, without its values, and its error has n
     )
     .toEqual(['info', 'warn'])
   const lines = await Array.fromAsync(inspector.logs({ follow: false }))
-  expect(lines.map(({ kind }) => kind)).toEqual(['action', 'fault', 'action'])
+  expect(lines.slice(-3).map(({ kind }) => kind)).toEqual(['action', 'fault', 'action'])
   expect(JSON.stringify([lines, logged.filter(({ actor }) => actor === 'dashboard')])).not.toMatch(/4242|hunter2/)
+})
+
+test('a name in an action cannot send control codes to the log', async () => {
+  const inspector = await inspect(system, { actions: true })
+  await expect(inspector.act('end', { target: { actor: 'x\u001b[2J\ny' } })).rejects.toMatchObject({
+    code: 'not-found',
+  })
+  await expect.poll(() => logged.at(-1)!.text).toContain("no actor 'x\\u{1b}[2J\\u{a}y' runs")
 })
 
 test('options that cannot work are refused, without showing the token', async () => {

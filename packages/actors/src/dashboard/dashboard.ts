@@ -8,7 +8,7 @@ import { Worker } from 'node:worker_threads'
 import { InvalidCall, messageOf, SystemClosed } from '../core/errors.ts'
 import { nameOf } from '../core/peers/thread-ids.ts'
 import type { Inspector } from '../inspect/api.ts'
-import { ClusterInspector } from '../inspect/inspector.ts'
+import { ClusterInspector, type Permissions } from '../inspect/inspector.ts'
 import { publishDashboard } from '../inspect/running.ts'
 import { compileCache } from '../runtime/modules/compile-cache.ts'
 import { archiveOptions } from '../runtime/modules/plug-and-play.ts'
@@ -39,8 +39,7 @@ export interface Dashboard extends AsyncDisposable {
  */
 export async function inspect(system: System, options: InspectOptions = {}): Promise<Inspector> {
   const permissions = permissionsOf('inspect', options)
-  const inspector = new ClusterInspector(sharedOf('inspect', system), permissions)
-  gatewaysOf(system).endpoints.add({ close: async () => inspector.close() })
+  const inspector = inspectorOf(system, permissions)
   await inspector.attach()
   return {
     // Watchers share a view, so each gets a copy.
@@ -83,6 +82,20 @@ export async function dashboard(system: System, options: DashboardOptions = {}):
     await close()
     throw error
   }
+}
+
+/** The inspectors of each system, by their permissions. They last as long as it does, so calls of `inspect` share them. */
+const inspectors = new WeakMap<System, Map<string, ClusterInspector>>()
+
+function inspectorOf(system: System, permissions: Permissions): ClusterInspector {
+  const shared = sharedOf('inspect', system)
+  const all = inspectors.get(system) ?? new Map<string, ClusterInspector>()
+  const known = all.get(JSON.stringify(permissions))
+  if (known !== undefined) return known
+  const inspector = new ClusterInspector(shared, permissions)
+  inspectors.set(system, all.set(JSON.stringify(permissions), inspector))
+  gatewaysOf(system).endpoints.add({ close: async () => inspector.close() })
+  return inspector
 }
 
 function sharedOf(call: string, system: System): SharedSystem {

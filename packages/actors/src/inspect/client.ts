@@ -15,6 +15,7 @@ import {
   STATUS_OF_ERROR,
 } from './api.ts'
 
+/** The argument of `connect`: where a dashboard is. */
 export interface ConnectOptions {
   /** The dashboard's URL, such as `http://127.0.0.1:4300/`. */
   readonly url: string | URL

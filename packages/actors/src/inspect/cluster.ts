@@ -29,7 +29,7 @@ const SUSPECT_TIMEOUT_MS = 500
 const MAX_MEMBERS_AGE_MS = 100
 
 export type ProbeQuestion = keyof ProbeQuestions
-export type ArgsOf<Q extends ProbeQuestion> = Parameters<ProbeQuestions[Q]>[0]
+export type ArgsOf<Q extends ProbeQuestion> = Parameters<ProbeQuestions[Q]> extends [infer Args] ? Args : null
 export type AnswerTo<Q extends ProbeQuestion> = Awaited<ReturnType<ProbeQuestions[Q]>>
 
 /** A thread of the cluster: its node's name, and its logical number. */

@@ -4,6 +4,7 @@
 // - Without `actions`, nothing changes. Without `state`, no thread is asked for a user's value.
 // - An action is logged before it starts, and again if it fails. The line has none of the action's values.
 // - Equal queries within MAX_VIEW_AGE_MS share one view, except across an action.
+import { escapeControls } from '../core/actors/keys.ts'
 import { messageOf } from '../core/errors.ts'
 import { LOG_ENDPOINT } from '../runtime/inspection/endpoint.ts'
 import type { SharedSystem } from '../runtime/threads/shared-system.ts'
@@ -32,7 +33,7 @@ import type { LogLineWire } from './probe/event-log.ts'
 import { MAX_PROBLEMS_OF_KIND, problemsOf } from './problems.ts'
 import { SharedResults } from './shared-results.ts'
 import { StoreViews } from './store-views.ts'
-import { clip } from './value-text.ts'
+import { shownText } from './value-text.ts'
 import type { ActorView, ProblemsView, Target } from './views.ts'
 
 const MAX_VIEW_AGE_MS = 900
@@ -119,7 +120,7 @@ export class ClusterInspector implements Inspector {
     checkQuery(name, query ?? {})
     if (this.#cluster.isClosed) throw new InspectError('unreachable', 'the system is closed')
     const make = async (): Promise<unknown> => ({
-      ...(await this.#views[name]((query ?? {}) as never)),
+      ...(await this.#views[name](query ?? {})),
       at: Date.now(),
     })
     return (await this.#results.get(`${name} ${JSON.stringify(query ?? {})}`, make)) as ViewResult<N>
@@ -161,7 +162,7 @@ export class ClusterInspector implements Inspector {
     this.#store.refresh()
   }
   #log(level: 'info' | 'warn', whole: string): void {
-    const text = clip(whole, MAX_LOGGED_CHARS)
+    const text = escapeControls(shownText(whole, MAX_LOGGED_CHARS))
     const line: LogLineWire = {
       at: Date.now(),
       kind: 'action',

@@ -1,5 +1,5 @@
 import { describe, expect, test } from 'vitest'
-import { clip, valueText, withoutLogins } from './value-text.ts'
+import { clip, shownText, valueText, withoutLogins } from './value-text.ts'
 
 describe('valueText', () => {
   test('writes values as JavaScript', () => {
@@ -45,6 +45,10 @@ describe('valueText', () => {
     const value = Object.defineProperty({ toJSON: trap, toString: trap }, 'total', { get: trap, enumerable: true })
     expect(valueText(value, 100).text).toBe('{ toJSON: [function], toString: [function], total: [getter] }')
   })
+})
+
+test('shownText shows no part of a password where it cuts', () => {
+  expect(shownText('at postgres://ann:hunter2@db', 22)).toBe('at postgres://…@db')
 })
 
 test('withoutLogins removes passwords, and keeps the rest of a message', () => {

@@ -32,6 +32,11 @@ export function withoutLogins(text: string): string {
   return text.replaceAll(/:\/\/[^\s/]{1,500}@/g, '://…@').replaceAll(/\b(password|token|secret)=[^\s&]+/gi, '$1=…')
 }
 
+/** Prepares a log text or an error for operators. It removes logins first, as a cut could hide the end of one. */
+export function shownText(text: string, maxChars: number): string {
+  return clip(withoutLogins(text.slice(0, 2 * maxChars)), maxChars)
+}
+
 class ValueWriter {
   #left: number
   readonly #parents = new Set<object>()
@@ -68,7 +73,7 @@ class ValueWriter {
       case 'Date':
         return this.#spend(`Date(${(value as Date).toJSON()})`)
       case 'RegExp':
-        return this.#spend(String(value as RegExp))
+        return this.#spend(`/${(value as RegExp).source}/`)
       case 'Error':
         return `${this.#spend((value as Error).name)}(${item((value as Error).message)})`
       case 'Set':

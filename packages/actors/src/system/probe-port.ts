@@ -9,7 +9,6 @@ import { nameOf } from '../core/peers/thread-ids.ts'
 import type * as probeModule from '../inspect/probe/probe.ts'
 import type { Probe, SystemControl } from '../inspect/probe/probe.ts'
 import { Endpoint } from '../runtime/inspection/endpoint.ts'
-import { isRequired } from '../runtime/offload/own-files.ts'
 import type { SharedSystem } from '../runtime/threads/shared-system.ts'
 
 /** The name under which a thread passes on an event that it has recorded. Its data is `[event, data]`. */
@@ -57,9 +56,10 @@ export class ProbePort {
   }
 }
 
-/** In a program that has required this package, `import` would load a second instance, with other classes. */
+/** In a program that has required this package, `import` loads a second instance, with other classes. */
 async function loadProbeModule(): Promise<typeof probeModule> {
-  return isRequired ? createRequire(import.meta.url)('./start-probe.js') : await import('../inspect/probe/probe.ts')
+  const imported = await import('../inspect/probe/probe.ts')
+  return imported.Endpoint === Endpoint ? imported : createRequire(import.meta.url)('./start-probe.js')
 }
 
 function controlOf({ node }: SharedSystem, { system }: Owner): SystemControl {

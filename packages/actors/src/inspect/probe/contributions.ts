@@ -66,7 +66,7 @@ function inspectedActor(by: Sends, outer: Cell, cell: Cell): InspectedActor<unkn
     by,
     state: cell.state,
     options: options?.[0],
-    ref: refOf(outer) as never,
+    ref: refOf(outer),
     elapsed:
       startedAt === undefined ? platform.now() - (cell.extra?.origin ?? platform.now()) : platform.wall() - startedAt,
     inner: async () => (await platform.load(inner!)) as never,

@@ -8,7 +8,7 @@ import { messageOf } from '../../core/errors.ts'
 import type { Core } from '../../core/thread/core.ts'
 import type { Events } from '../../api/events.ts'
 import type { LogLine } from '../api.ts'
-import { clip, valueText, withoutLogins } from '../value-text.ts'
+import { clip, shownText, valueText } from '../value-text.ts'
 import type { HandlerWire } from './actors.ts'
 import { cellWithId, isInternal, labelOf } from './labels.ts'
 
@@ -122,8 +122,8 @@ export class EventLog {
       level,
       actor: actor ? this.#actorOf(actor, key) : null,
       handler: handler || null,
-      text: withoutLogins(clip(text, MAX_TEXT_CHARS)),
-      detail: typeof stack === 'string' ? withoutLogins(clip(stack, MAX_DETAIL_CHARS)) : null,
+      text: shownText(text, MAX_TEXT_CHARS),
+      detail: typeof stack === 'string' ? shownText(stack, MAX_DETAIL_CHARS) : null,
       data: data === undefined ? null : valueText(data, MAX_DETAIL_CHARS).text,
     }
   }

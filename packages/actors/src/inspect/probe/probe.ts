@@ -12,7 +12,7 @@ import type { Core } from '../../core/thread/core.ts'
 import type { Cell } from '../../core/turns/cell.ts'
 import type { Sends } from '../../hosting/host.ts'
 import type { InspectedReader, InspectedReplica } from '../../hosting/inspectable.ts'
-import { type Endpoint, failure, LOG_ENDPOINT, type Question } from '../../runtime/inspection/endpoint.ts'
+import { Endpoint, failure, LOG_ENDPOINT, type Question } from '../../runtime/inspection/endpoint.ts'
 import { storeOf } from '../../persistent/store-of.ts'
 import { discardMessage, retryMessage } from '../../persistent/stored-messages.ts'
 import type { KeyCount, KeyQuery, ListedKey, MessageId, MessageQuery, Page } from '../../store/contract.ts'
@@ -41,6 +41,9 @@ import { Profile } from './profile.ts'
 import { RUN_STATUSES, runDetail } from './runs.ts'
 import { storedKey, storedMessages, StoreLink, storeRank, storeStatistics, type StoreStatisticsWire } from './store.ts'
 import { type ActorFilter, type Scan, scanActors, USERS_ACTORS, visitActors } from './scan.ts'
+
+/** Tells whoever loads this module whether it belongs to the same instance of the package. */
+export { Endpoint }
 
 const WATCH_MS = 5_000
 const RECORD_MS = 60_000
@@ -82,7 +85,7 @@ class ProbeScope extends SystemScope {
   }
 }
 
-/** The questions of a probe, each a method with one argument. `id` is that of an actor on the thread. */
+/** The questions of a probe, each a method with one argument at most. `id` is that of an actor on the thread. */
 export class ProbeQuestions {
   readonly #core: Core
   readonly #by: Sends
@@ -104,18 +107,18 @@ export class ProbeQuestions {
   }
 
   /** Only makes the thread record its events. */
-  attach(_: null): void {}
+  attach(): void {}
 
   /** Only makes the thread sample its turns. */
-  async watch(_: null): Promise<void> {
+  async watch(): Promise<void> {
     await this.#watch()
   }
 
-  async load(_: null): Promise<LoadWire> {
+  async load(): Promise<LoadWire> {
     const [{ busy, turnsPerSecond }, store] = await Promise.all([this.#watch(), this.#storeLink.describe()])
     return { store, busy, turnsPerSecond, heap: this.#core.platform.heap(), actors: this.#core.directory.size }
   }
-  async behaviors(_: null): Promise<{ behaviors: BehaviorWire[]; handlers: HandlerWire[] }> {
+  async behaviors(): Promise<{ behaviors: BehaviorWire[]; handlers: HandlerWire[] }> {
     const [profile, scan] = await Promise.all([this.#watch(), this.#scan()])
     return { behaviors: countBehaviors(scan), handlers: [...measureHandlers(this.#core, profile), ...this.#log.faults] }
   }
@@ -157,21 +160,21 @@ export class ProbeQuestions {
       wanted.has(group),
     )
   }
-  shards(_: null): Promise<ShardsWire> {
+  shards(): Promise<ShardsWire> {
     return this.#report('shards', cells => shardsOn(this.#by, cells))
   }
   locks({ search, limit }: { search: string; limit: number }): Promise<LockServerWire[]> {
     return this.#report(`locks ${limit} ${search}`, cells => locksOn(this.#by, cells, search, limit))
   }
-  async readers(_: null): Promise<InspectedReader[]> {
+  async readers(): Promise<InspectedReader[]> {
     const all = contributors(this.#by, (await this.#scan()).inspectable, 'readers')
     return (await Promise.all(Array.from(all, ({ hooks, actor }) => hooks.readers(actor)))).flat()
   }
 
-  storeRank(_: null): number {
+  storeRank(): number {
     return storeRank(this.#core)
   }
-  storedCounts(_: null): Promise<KeyCount[]> {
+  storedCounts(): Promise<KeyCount[]> {
     return storeOf(this.#by).counts()
   }
   storeStatistics({ groups }: { groups: readonly string[] }): Promise<StoreStatisticsWire> {
@@ -218,17 +221,17 @@ export class ProbeQuestions {
   replaceReplica({ id, from, to }: { id: string; from: string; to: string }): Promise<void> {
     return replaceReplica(this.#by, this.#cell(id), from, to)
   }
-  drain(_: null): Promise<Drained> {
+  drain(): Promise<Drained> {
     return this.#system!.drain()
   }
-  recover(_: null): Promise<void> {
+  recover(): Promise<void> {
     return this.#system!.recover()
   }
   backup({ folder }: { folder: string }): Promise<BackupWire> {
     return backUp(this.#by, folder)
   }
   /** Drops what the thread has kept of earlier answers, after an action. */
-  refresh(_: null): void {
+  refresh(): void {
     this.#scans.clear()
   }
   /** Writes an action into the program's own log. */

@@ -42,7 +42,10 @@ export class StoreLink {
     if (store === undefined || (store.isInDataDir && storeClient === undefined)) return null
     const { promise, resolve } = Promise.withResolvers<void>()
     const cancel = this.#core.later(HEALTH_TIMEOUT_MS, resolve)
-    store.call('health', []).then(health => resolve(this.#update(health as StoreHealth)), resolve as () => void)
+    store.call('health', []).then(
+      health => resolve(this.#update(health as StoreHealth)),
+      () => resolve(),
+    )
     await promise.finally(cancel)
     return this.#row
   }

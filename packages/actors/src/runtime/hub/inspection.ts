@@ -93,8 +93,8 @@ export class HubInspection {
       case 'carrier':
         return this.#deps.carrier?.status()
       case 'down':
-        // Later, so that the answer leaves before this node may end its links.
-        return void setImmediate(() => members.declareDown((question.args as HubQuestions['down']['args']).id))
+        // A node that expels itself has given up its lease before it answers.
+        return members.declareDown((question.args as HubQuestions['down']['args']).id)
       default:
         return this.#agent.answer(question)
     }

@@ -62,7 +62,7 @@ export class OpenQuestions {
 export class Endpoint {
   readonly #prefix: string
   readonly #name: string
-  readonly #channel: BroadcastChannel
+  readonly #channel: BroadcastChannel | undefined
   readonly #questions = new OpenQuestions()
   readonly #answer: (question: Question) => unknown
 
@@ -72,6 +72,7 @@ export class Endpoint {
     this.#prefix = `troupe ${origin.at.join('.')} `
     this.#name = name
     this.#answer = answer
+    if (typeof BroadcastChannel !== 'function') return // Deno may lack it, and a system must run there too
     this.#channel = new BroadcastChannel(this.#prefix + name)
     this.#channel.onmessage = event => void this.#receive((event as { data: Message }).data)
     this.#channel.unref?.() // Deno lacks it
@@ -85,7 +86,7 @@ export class Endpoint {
     this.#post(to, { question: { name, args, timeoutMs: 0 }, id: 0, from: undefined, until: Infinity })
   }
   close(): void {
-    this.#channel.close()
+    this.#channel?.close()
     this.#questions.close()
   }
 
@@ -103,7 +104,12 @@ export class Endpoint {
     const { question, id, from, until } = message
     if (monotonicMs() > until) return
     const answer = await answerOf(() => this.#answer(question))
-    if (from !== undefined) this.#post(from, { answer, id })
+    if (from === undefined) return
+    try {
+      this.#post(from, { answer, id })
+    } catch (error) {
+      this.#post(from, { answer: failureOf(error), id }) // a package's hook has returned what cannot be copied
+    }
   }
 }
 
