@@ -177,7 +177,7 @@ export const hasEnded = ({ state }: Pick<MemberWire, 'state'>): boolean => state
 
 const SILENCES: readonly string[] = ['blocked', 'unreachable', 'timeout', 'old-release'] satisfies Unanswered['why'][]
 
-export function unansweredOf(node: string, thread: number | null, { code, message }: Failure): Unanswered {
+function unansweredOf(node: string, thread: number | null, { code, message }: Failure): Unanswered {
   const why = SILENCES.includes(code) ? (code as Unanswered['why']) : 'failed'
   return { node, thread, why, detail: withoutLogins(message) }
 }

@@ -15,7 +15,7 @@ import { isInternal, mentions } from './labels.ts'
 const SLICE_MS = 4
 const ACTORS_PER_CLOCK_READ = 1_024
 /** The most rows that a view may ask for. */
-export const MAX_ROWS = 1_000
+const MAX_ROWS = 1_000
 
 export interface ActorFilter {
   readonly search: string
