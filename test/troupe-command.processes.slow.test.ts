@@ -69,6 +69,7 @@ test.each([
   ['troupe nods', 2, "there is no command 'nods'; did you mean nodes?"],
   ['troupe inspect', 2, 'ACTOR is missing'],
   ['troupe actors --limit many', 2, '--limit takes a whole number'],
+  ['troupe runs ordr', 1, "the store has nothing of 'ordr'; it has "],
   ['troupe inspect nobody', 1, 'is neither running nor stored'],
   ['troupe nodes --url "${TROUPE_URL%#*}" --token wrong', 4, 'token'],
   ['troupe nodes --pid 1', 3, 'runs no dashboard of yours'],

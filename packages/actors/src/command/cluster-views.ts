@@ -6,7 +6,7 @@ import { runningDashboards } from '../inspect/running.ts'
 import { type Command, EXIT } from './command.ts'
 import { count, duration, megabytes, percent, rate, relative } from './figures.ts'
 import { type Cell, figureColumn, type Screen, styled, textColumn } from './screen.ts'
-import { quoted, targetArguments } from './target.ts'
+import { positionals, quoted, targetArguments } from './target.ts'
 
 export const problems: Command = {
   name: 'problems',
@@ -32,7 +32,7 @@ export function drawProblem(screen: Screen, { severity, text }: Problem): void {
 function commandsFor({ kind, subject }: Problem): [see: string, mend?: string] {
   switch (subject.kind) {
     case 'node':
-      return kind === 'silent-node' ? ['nodes', `down ${quoted(subject.node)}`] : ['nodes']
+      return kind === 'silent-node' ? ['nodes', `down ${positionals(subject.node)}`] : ['nodes']
     case 'actor': {
       const target = targetArguments(subject.target)
       // What mends a hot actor depends on its callers, which `inspect` shows.
@@ -41,11 +41,11 @@ function commandsFor({ kind, subject }: Problem): [see: string, mend?: string] {
     case 'group':
       return [`groups --search=${quoted(subject.group)}`]
     case 'lock':
-      return [`locks --search=${quoted(subject.lock)}`, `break-lock ${quoted(subject.server)} ${quoted(subject.lock)}`]
+      return [`locks --search=${quoted(subject.lock)}`, `break-lock ${positionals(subject.server, subject.lock)}`]
     case 'run':
       return [`runs ${targetArguments(subject)}`, `resume ${targetArguments(subject)}`]
     case 'message':
-      return [`inspect ${targetArguments(subject)}`, `retry ${targetArguments(subject)} ${quoted(subject.name)}`]
+      return [`inspect ${targetArguments(subject)}`, `retry ${targetArguments(subject, subject.name)}`]
     case 'reader':
       return ['readers']
   }
@@ -123,10 +123,18 @@ export const systems: Command = {
     })
     call.output.write(running, screen => {
       if (running.length === 0) screen.line('No system of yours has a dashboard on this machine.')
-      for (const { pid, cluster, node, program, startedAt, url } of running)
+      for (const { pid, cluster, node, program, startedAt, url, allowsActions, allowsState } of running)
         screen
           .gap()
-          .fields({ pid: String(pid), cluster, node, program, started: relative(startedAt, Date.now()), page: url })
+          .fields({
+            pid: String(pid),
+            cluster: cluster || null,
+            node,
+            program,
+            started: relative(startedAt, Date.now()),
+            allows: ['views', ...(allowsState ? ['state'] : []), ...(allowsActions ? ['actions'] : [])].join(', '),
+            page: url,
+          })
     })
     return EXIT.ok
   },

@@ -11,6 +11,9 @@ function running(pid: number, cwd: string, node = 'local'): RunningDashboard {
     cwd,
     node,
     cluster: 'troupe',
+    system: String(pid),
+    allowsActions: false,
+    allowsState: false,
     url: `http://127.0.0.1:${pid}/`,
     token: `token-${pid}`,
     startedAt: 0,
@@ -40,6 +43,17 @@ test('the command does not guess between two systems', () => {
 test('any node of one cluster will do', () => {
   const nodes = [running(4001, SHOP, 'a'), running(4002, SHOP, 'b')]
   expect(locate(wanted({}), nodes)).toBe(nodes[0])
+})
+
+test('of two dashboards of one system, the one that allows more is taken', () => {
+  const forOperators = { ...shop, url: 'http://127.0.0.1:5001/', allowsActions: true }
+  expect(locate(wanted({}), [shop, forOperators])).toBe(forOperators)
+  expect(locate(wanted({ pid: 4001 }), [blog, shop, forOperators])).toBe(forOperators)
+})
+
+test('two systems of one process are told apart by their URLs', () => {
+  const second = { ...shop, url: 'http://127.0.0.1:5001/', system: 'second' }
+  expect(() => locate(wanted({ pid: 4001 }), [shop, second])).toThrow(/--url \S+:4001\/ .*\n--url \S+:5001\/ /)
 })
 
 test('a local token goes only to its own dashboard', () => {

@@ -16,23 +16,29 @@ export interface Wanted {
   readonly cwd: string
 }
 
-export function locate({ url, token, pid, cwd }: Wanted, running: readonly RunningDashboard[]): ConnectOptions {
-  if (pid !== undefined) {
-    const found = running.find(dashboard => dashboard.pid === pid)
-    if (found !== undefined) return found
+export function locate({ url, token, pid, cwd }: Wanted, all: readonly RunningDashboard[]): ConnectOptions {
+  if (url !== undefined && pid === undefined) return atUrl(url, token, all)
+  const running = all.filter(dashboard => pid === undefined || dashboard.pid === pid)
+  if (running.length === 0 && pid !== undefined)
     throw new CommandError(EXIT.unreachable, `process ${pid} runs no dashboard of yours; \`troupe systems\` lists them`)
-  }
-  if (url !== undefined) return atUrl(url, token, running)
   if (running.length === 0) {
     const advice = "Call `await dashboard(system)` from '@troupe/actors/dashboard' in your program, or pass --url."
     throw new CommandError(EXIT.unreachable, `no system of yours has a dashboard on this machine.\n${advice}`)
   }
   const inThisProject = running.filter(dashboard => `${cwd}${sep}`.startsWith(`${dashboard.cwd}${sep}`))
-  const candidates = inThisProject.length > 0 ? inThisProject : running
-  if (isOneCluster(candidates)) return candidates[0]!
-  const choices = candidates.map(one => `--pid ${one.pid}  ${one.program}, node ${one.node}`)
+  const candidates = (inThisProject.length > 0 ? inThisProject : running).toSorted((a, b) => rightsOf(b) - rightsOf(a))
+  const systems = Array.from(Map.groupBy(candidates, ({ system }) => system).values(), ([first]) => first!)
+  if (isOneCluster(systems)) return systems[0]!
+  const pidsDiffer = new Set(systems.map(one => one.pid)).size === systems.length
+  const choices = systems.map(
+    one => `${pidsDiffer ? `--pid ${one.pid}` : `--url ${one.url}`}  ${one.program}, node ${one.node}`,
+  )
   throw new CommandError(EXIT.usage, `several systems are running. Choose one:\n${choices.join('\n')}`)
 }
+
+/** Of several dashboards of one cluster, the command takes the one that allows the most. */
+const rightsOf = ({ allowsActions, allowsState }: RunningDashboard): number =>
+  2 * Number(allowsActions) + Number(allowsState)
 
 function atUrl(text: string, token: string | undefined, running: readonly RunningDashboard[]): ConnectOptions {
   const url = URL.parse(text)

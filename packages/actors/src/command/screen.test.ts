@@ -30,6 +30,15 @@ test('a terminal cuts the text of a wide table and no figure; a pipe gets all of
   expect(tableOf(rows)[1]).toContain(rows[0]![0])
 })
 
+test('in a pipe one long cell widens no other row, and a last space is visible', () => {
+  expect(
+    tableOf([
+      ['x'.repeat(300), '1'],
+      ['pad ', '2'],
+    ])[2],
+  ).toBe(String.raw`pad\u{20}`.padEnd(66) + '2')
+})
+
 test('no text puts a control character on the screen, or starts a line of its own', () => {
   const hostile = fc.string({
     unit: fc.constantFrom('a', '\x1b', '[2J', '\r', '\n', '\x9b', '\u202e', '\u2028', '\ud800', '\x07'),

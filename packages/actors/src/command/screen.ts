@@ -33,6 +33,8 @@ export interface Display {
 const GAP = '  '
 /** A column is not cut below this width. If the table is still too wide, the terminal wraps it. */
 const MIN_CUT_WIDTH = 12
+/** In a pipe, a longer cell shifts its own row, instead of widening all others. */
+const MAX_PADDED_WIDTH = 60
 
 /** Control characters, line separators, halves of surrogate pairs, and the marks that reorder text. */
 export const UNPRINTABLE: RegExp = /[\p{Cc}\p{Cs}\p{Zl}\p{Zp}\p{Bidi_Control}]/gu
@@ -84,15 +86,16 @@ export class Screen {
       columns.map(({ title }) => styled('dim', title.toUpperCase())),
       ...rows.map(row => columns.map(({ cell }) => cell(row))),
     ]
-    const texts = cells.map(row => row.map(cell => printable(textOf(cell))))
+    const texts = cells.map(row => row.map(cell => printable(textOf(cell)).replace(/ $/, String.raw`\u{20}`)))
+    const isPipe = this.#display.columns === Infinity
     const widths = this.#fit(
       columns.map((_, at) => Math.max(...texts.map(row => stringWidth(row[at]!)))),
       columns,
     )
     for (const [index, row] of texts.entries()) {
       const parts = row.map((whole, at) => {
-        const text = cut(whole, widths[at]!)
-        const padding = ' '.repeat(widths[at]! - stringWidth(text))
+        const text = isPipe ? whole : cut(whole, widths[at]!)
+        const padding = ' '.repeat(Math.max(0, widths[at]! - stringWidth(text)))
         const painted = this.#paint(cells[index]![at]!, text)
         return columns[at]!.isFigure === true ? padding + painted : painted + padding
       })
@@ -106,7 +109,7 @@ export class Screen {
     const room = this.#display.columns - GAP.length * (widths.length - 1)
     const capped = (cap: number): number[] =>
       widths.map((width, at) => (columns[at]!.isFigure === true ? width : Math.min(width, cap)))
-    let cap = Math.min(Math.max(...widths), this.#display.columns)
+    let cap = Math.min(Math.max(...widths), room === Infinity ? MAX_PADDED_WIDTH : this.#display.columns)
     while (cap > MIN_CUT_WIDTH && capped(cap).reduce((sum, width) => sum + width) > room) cap--
     return capped(cap)
   }

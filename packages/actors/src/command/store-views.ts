@@ -24,6 +24,16 @@ function scopeOf(call: Invocation): Partial<KeyTarget> {
   return 'actor' in target ? { group: target.actor } : target
 }
 
+/** Throws if the store knows no such group, so that a typo does not pass for an empty list. */
+async function checkGroup(call: Invocation, group: string | undefined): Promise<void> {
+  if (group === undefined) return
+  const { groups, unanswered } = await call.inspector().view('stored')
+  const names = groups.map(row => row.group)
+  if (names.includes(group) || unanswered.length > 0) return
+  const others = names.length === 0 ? '' : `; it has ${names.join(', ')}`
+  throw new CommandError(EXIT.failed, `the store has nothing of '${group}'${others}`)
+}
+
 export const keys: Command = {
   name: 'keys',
   takes: ['[GROUP]'],
@@ -38,6 +48,7 @@ export const keys: Command = {
     const view = await call
       .inspector()
       .view('keys', { group, ...defined({ status: call.text('status') }), ...pageQuery(call) })
+    if (view.keys.length === 0) await checkGroup(call, group)
     return call.output.view(view, screen => {
       screen.table(
         view.keys,
@@ -81,7 +92,9 @@ export const messages: Command = {
   async run(call) {
     const [only, ...others] = (['failing', 'reminders'] as const).filter(option => call.flag(option))
     if (others.length > 0) throw new CommandError(EXIT.usage, 'pass --failing or --reminders, and not both')
-    const view = await call.inspector().view('messages', { ...scopeOf(call), ...defined({ only }), ...pageQuery(call) })
+    const scope = scopeOf(call)
+    const view = await call.inspector().view('messages', { ...scope, ...defined({ only }), ...pageQuery(call) })
+    if (view.messages.length === 0) await checkGroup(call, scope.group)
     return call.output.view(view, screen => {
       drawMessages(screen, view.messages, view.at, true)
       drawNext(screen, view)
@@ -116,6 +129,7 @@ export const runs: Command = {
     const view = await call
       .inspector()
       .view('runs', { ...defined({ group, status: call.text('status') }), ...pageQuery(call) })
+    if (view.runs.length === 0) await checkGroup(call, group)
     return call.output.view(view, screen => drawRuns(screen, view))
   },
 }

@@ -25,11 +25,14 @@ export function keyOf(call: Invocation): KeyTarget {
 }
 export const labelOf = (target: Target): string => ('actor' in target ? target.actor : `${target.group}/${target.key}`)
 
-/** Writes the arguments that name a target, for a command that the user may copy. */
-export function targetArguments(target: Target): string {
-  if ('actor' in target || !/[#/]/.test(target.group)) return quoted(labelOf(target))
-  return `${quoted(target.group)} --key=${quoted(target.key)}`
+/** Writes the arguments that name a target, and further ones, for a command that the user may copy. */
+export function targetArguments(target: Target, ...more: string[]): string {
+  if ('actor' in target || !/[#/]/.test(target.group)) return positionals(labelOf(target), ...more)
+  return `--key=${quoted(target.key)} ${positionals(target.group, ...more)}`
 }
+/** Writes arguments so that none is read as an option. */
+export const positionals = (...words: string[]): string =>
+  `${words.some(word => word.startsWith('-')) ? '-- ' : ''}${words.map(quoted).join(' ')}`
 
 /** Quotes a word for sh. One with control characters needs the `$'…'` of bash and zsh. */
 export function quoted(word: string): string {

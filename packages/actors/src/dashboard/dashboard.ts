@@ -76,7 +76,7 @@ export async function dashboard(system: System, options: DashboardOptions = {}):
     const { token } = settings
     const url = `http://${hostOf(address)}:${port}/`
     if (mountPoint !== undefined) cleanups.push(mount(mountPoint, shared, settings))
-    cleanups.push(publish(shared, url, token))
+    cleanups.push(publish(shared, url, settings))
     return { url: `${url}#token=${encodeURIComponent(token)}`, token, port, close, [Symbol.asyncDispose]: close }
   } catch (error) {
     await close()
@@ -112,11 +112,14 @@ function hostOf(address: string): string {
 }
 
 /** Lets the command line find the dashboard. A failure is only a warning, as its URL still works. */
-function publish({ node }: SharedSystem, url: string, token: string): () => void {
+function publish({ node, origin }: SharedSystem, url: string, settings: ServerTask['settings']): () => void {
   try {
+    const { token, permissions } = settings
+    const access = { url, token, allowsActions: permissions.actions, allowsState: permissions.state }
+    const system = [process.pid, ...origin.at].join('-')
     const names = { cluster: node?.cluster ?? '', node: node === undefined ? 'local' : nameOf(node.id) }
     const program = { pid: process.pid, cwd: process.cwd(), program: process.argv[1] ?? '' }
-    return publishDashboard({ url, token, ...names, ...program, startedAt: Date.now() })
+    return publishDashboard({ ...access, system, ...names, ...program, startedAt: Date.now() })
   } catch (error) {
     process.emitWarning(`npx troupe will need the dashboard's URL and token: ${messageOf(error)}`, 'TroupeWarning')
     return () => {}

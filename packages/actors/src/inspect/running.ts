@@ -16,6 +16,10 @@ export interface RunningDashboard {
   readonly cluster: string
   readonly node: string
   readonly pid: number
+  /** The same for all dashboards of one system. */
+  readonly system: string
+  readonly allowsActions: boolean
+  readonly allowsState: boolean
   readonly startedAt: number
   /** The program's working directory, and its main file. */
   readonly cwd: string
