@@ -211,10 +211,11 @@ export function persistentName(behavior: AnyBehavior): string | undefined {
 }
 /**
  * If the behavior is persistent, opens this node's store. A host awaits it before it runs keys on a node. Waits while
- * the database is down. Rejects if the system has no store, or another one than the other nodes.
+ * the database is down. Rejects if the system has no store, or another one than the other nodes, or if no store
+ * can hold the group's name.
  */
-export async function openStoreFor(by: Sends, behavior: AnyBehavior): Promise<void> {
-  await (behavior as unknown as BehaviorValue)[persistence]?.openStore(by as never)
+export async function openStoreFor(by: Sends, behavior: AnyBehavior, group: string): Promise<void> {
+  await (behavior as unknown as BehaviorValue)[persistence]?.openStore(by as never, group)
 }
 
 /**

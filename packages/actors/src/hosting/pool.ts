@@ -21,7 +21,7 @@ import { isHosted } from '../core/context/opening.ts'
 import { ActorStopped, InvalidCall, describeValue } from '../core/errors.ts'
 import { slotOf } from '../core/groups/groups.ts'
 import { receiver } from './host.ts'
-import { composed } from './hosted.ts'
+import { composed, persistentName } from './hosted.ts'
 import { BACKLOG, MEMBER, moduleAt, poolMember, REPORT } from './pool-member.ts'
 
 const STRATEGIES = ['leastBusy', 'roundRobin', 'byKey'] as const
@@ -99,6 +99,11 @@ export function pool<B extends AnyBehavior>(behavior: B, options: PoolOptions = 
   }
   if (typeof behavior === 'object' && behavior !== null && dispatcher in behavior) {
     throw new InvalidCall('pool(…): the first argument is a pool already; give one pool a larger size')
+  }
+  if (persistentName(behavior) !== undefined) {
+    throw new InvalidCall(
+      'pool(…): a persistent actor is stored by its key, and members have none; spawn sharded(persistent(…))',
+    )
   }
   checkOptionKeys('pool', options, ['size', 'strategy'])
   const { size, strategy = 'leastBusy' } = options

@@ -47,6 +47,8 @@ export interface PersistenceHooks<State = never> {
 
 /** The pause between two checks whether this node has its lease again, so that a key may be claimed. */
 const LEASE_POLL_MS = 50
+/** The reason of an ended activation's signal. The default one would capture a stack each time. */
+const ENDED = 'the activation has ended'
 
 /** Returns the activation of the actor whose context this is. Throws InvalidCall if the actor is not persistent. */
 export function activationOf(ctx: AnyContext | Context, call = 'this call'): Activation {
@@ -143,7 +145,7 @@ export class Activation implements ActorTransactions, CommitOwner {
   /** Aborted when the activation has ended. */
   get signal(): AbortSignal {
     this.#abort ??= new AbortController()
-    if (this.isEnded) this.#abort.abort()
+    if (this.isEnded) this.#abort.abort(ENDED)
     return this.#abort.signal
   }
   /** The actor's state. Taking a transaction back replaces the object. */
@@ -199,6 +201,8 @@ export class Activation implements ActorTransactions, CommitOwner {
     this.#phase = 'starting'
     this.#start(() => {
       this.#phase = 'ready'
+      // A hook that forgets a new key has nothing to renew, and would do so for ever.
+      if (answer.state === null) this.isForgotten = false
       if (answer.inbox.messages.length > 0) this.inbox.overtakes = 0
       this.inbox.receive(answer.inbox)
     })
@@ -340,7 +344,7 @@ export class Activation implements ActorTransactions, CommitOwner {
     this.#phase = 'ended'
     this.inbox.close()
     this.#stopWatchingStore()
-    this.#abort?.abort()
+    this.#abort?.abort(ENDED)
   }
   #reincarnateSoon(error: TroupeError): void {
     const { cell } = this

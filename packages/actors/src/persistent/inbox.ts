@@ -83,7 +83,9 @@ export class Inbox {
     if (this.#phase === 'closed') return onRead?.()
     this.#takePrecedence()
     this.#request()
-    if (onRead !== undefined) this.#onRead.push(onRead)
+    // The next read waits for slow handlers, and the sweeper must not.
+    if (this.#phase === 'handling') onRead?.()
+    else if (onRead !== undefined) this.#onRead.push(onRead)
   }
   #takePrecedence(): void {
     this.overtakes = Math.min(this.overtakes, this.#activation.cell.mailbox?.count ?? 0)

@@ -28,6 +28,7 @@ import { isHosted } from '../core/context/opening.ts'
 import { scopeOwner } from '../core/context/scope.ts'
 import { InvalidCall } from '../core/errors.ts'
 import { receiver, type Sends } from '../hosting/host.ts'
+import { checkName, MAX_GROUP_BYTES } from '../store/names.ts'
 import { Activation, activationOf, type PersistenceHooks } from './activation.ts'
 import { runKeyedCall } from './keyed-call.ts'
 import { storeOf } from './store-of.ts'
@@ -130,7 +131,10 @@ function persistentValue(inner: BehaviorValue): BehaviorValue {
     [remake]: remaking(wrap, inner),
     [persistence]: {
       name,
-      openStore: async (by: Sends) => await storeOf(by).ready(),
+      async openStore(by: Sends, group: string) {
+        checkName('the name of a persistent group', group, MAX_GROUP_BYTES)
+        await storeOf(by).ready()
+      },
       register(by: Sends, group: KeyedRefs) {
         const { core, cell } = receiver(by)
         PersistentThread.of(core).register(group, cell === undefined)

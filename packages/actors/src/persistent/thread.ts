@@ -9,7 +9,7 @@ import type { Core } from '../core/thread/core.ts'
 import { receiver, type Sends } from '../hosting/host.ts'
 import type { StoreClient } from '../store/client.ts'
 import type { StoredTell } from '../store/contract.ts'
-import { checkName, idOf, MAX_GROUP_BYTES } from '../store/names.ts'
+import { idOf } from '../store/names.ts'
 import type { RefHooks } from '../store/values.ts'
 import { storeOf } from './store-of.ts'
 import { StoredRefs } from './stored-refs.ts'
@@ -49,7 +49,6 @@ export class PersistentThread {
     const { groups } = this.refs
     const known = groups.get(group.name)
     if (known === undefined || protocol.isNewerThan(known.protocol)) {
-      checkName('the name of a persistent group', group.name, MAX_GROUP_BYTES)
       groups.set(group.name, new KeyedRefs(group, protocol, undefined))
     }
     this.#sweeper.start(isOpener)

@@ -75,7 +75,9 @@ export const shardRegion = composed<GroupSettings, Behavior<[], State, Handlers>
       if (ctx.state.node === '') ctx.state.node = sites(ctx)[0]!.id
       ctx.self.tell.seek!()
       // a node without the group's store must get no shards, even if it has the code
-      return why === 'spawned' && persistentName(inner) !== undefined ? openStoreFor(ctx, inner) : undefined
+      return why === 'spawned' && persistentName(inner) !== undefined
+        ? openStoreFor(ctx, inner, settings.group)
+        : undefined
     },
     handlers: {
       /** Joins the group's coordinator, and spawns it first if there is none. */

@@ -66,8 +66,11 @@ interface State extends Colocation, HostNaming, SingletonStart {
    */
   maker: Ref<ShardCoordinator> | undefined
   seenTells?: SeenTells
-  /** For a persistent group: the timer that looks for idle actors. It runs only while the shard has actors. */
-  idleTimer?: Timer | undefined
+  /**
+   * For a persistent group: the timer of `sweep`. It runs only while there are actors to passivate, or a singleton to
+   * start, so that simulated months cost no steps. Other groups may move to release 8, which would not restart it.
+   */
+  sweepTimer?: Timer | undefined
 }
 type ShardStateWire = Omit<State, 'live'> & {
   live: (Pick<KeyedActor, 'child' | 'isHosted' | 'resting' | 'used' | 'ending'> & { isNamed?: boolean; key: string })[]
@@ -119,8 +122,9 @@ export const shard = composed<GroupSettings, ShardBehavior>(import.meta, 'shard'
       unpipe(ctx)
       return ctx.self.tell.gather!()
     }
-    if (persistentName(inner) === undefined) startIdleTimer(ctx, settings)
-    if (settings.isSingleton) scheduleStarts(ctx)
+    if (settings.isSingleton) ctx.after(0, 'sweep')
+    if (persistentName(inner) === undefined) startSweeps(ctx, settings)
+    else if (settings.isSingleton) ctx.state.sweepTimer = startSweeps(ctx, settings)
     if (why === 'spawned') return ctx.watch(ctx.state.maker!, 'abandoned')
     // the shard restarted without its records: stop its former actors on other threads, so that no key gets two
     await stopOrphans(ctx, [ctx.self])
@@ -271,11 +275,18 @@ function sweep(ctx: Ctx, inner: AnyBehavior, settings: GroupSettings): void | Pr
 }
 async function startSingleton(ctx: Ctx, inner: AnyBehavior, settings: GroupSettings): Promise<void> {
   const { live } = ctx.state
-  if (live.has(SINGLETON_KEY) || !(await isPublished(ctx, settings.group))) return
+  if (live.has(SINGLETON_KEY)) return pauseSweeps(ctx)
+  if (!(await isPublished(ctx, settings.group))) return
   if (!live.has(SINGLETON_KEY)) spawnActor(ctx, inner, settings, SINGLETON_KEY)
 }
 
-function startIdleTimer(ctx: Ctx, { idle }: GroupSettings): Timer | undefined {
+function pauseSweeps(ctx: Ctx): void {
+  if (ctx.state.sweepTimer === undefined) return
+  ctx.cancel(ctx.state.sweepTimer)
+  ctx.state.sweepTimer = undefined
+}
+function startSweeps(ctx: Ctx, { idle, isSingleton }: GroupSettings): Timer | undefined {
+  if (isSingleton) return scheduleStarts(ctx)
   return idle < Infinity ? ctx.every(Math.max(1, idle / 2), 'sweep') : undefined
 }
 /** Handles a `FLUSH`, with which a key's actor may ask to be passivated before its idle time is over. */
@@ -284,10 +295,7 @@ function flushed(ctx: Ctx, { isSingleton }: GroupSettings, key: string, request:
   if (actor?.ending === false && actor.waiting === 0) passivate(ctx, key, actor)
 }
 function passivateIdle(ctx: Ctx, { idle }: GroupSettings): void {
-  if (ctx.state.live.size === 0 && ctx.state.idleTimer !== undefined) {
-    ctx.cancel(ctx.state.idleTimer)
-    ctx.state.idleTimer = undefined
-  }
+  if (ctx.state.live.size === 0) pauseSweeps(ctx)
   const now = ctx.now()
   for (const [key, actor] of ctx.state.live) {
     if (actor.ending) continue
@@ -328,6 +336,7 @@ function ended(ctx: Ctx, inner: AnyBehavior, settings: GroupSettings, key: strin
   // the actor is being passivated: `keepState` handles its termination once its state arrives
   if (actor.resting !== undefined) return void (actor.resting = 'ended')
   live.delete(key)
+  if (settings.isSingleton && persistentName(inner) !== undefined) ctx.state.sweepTimer ??= startSweeps(ctx, settings)
   if (actor.waiting === 0) return
   const { child, used } = spawnActor(ctx, inner, settings, key)
   live.set(key, Object.assign(actor, { child, used }))
@@ -338,7 +347,7 @@ function spawnActor(ctx: Ctx, inner: AnyBehavior, settings: GroupSettings, key: 
     throw new InvalidCall(`singleton '${settings.group}': it has no other keys`)
   const actor = isHosted(inner) ? hostActor(ctx, inner, settings, key) : spawnChild(ctx, inner, settings, key)
   ctx.state.live.set(key, actor)
-  if (persistentName(inner) !== undefined) ctx.state.idleTimer ??= startIdleTimer(ctx, settings)
+  if (persistentName(inner) !== undefined) ctx.state.sweepTimer ??= startSweeps(ctx, settings)
   return actor
 }
 /**

@@ -130,7 +130,7 @@ export async function openGroup(
 ): Promise<Keyed<AnyBehavior>> {
   const { group } = settings
   const [{ id }] = sites(system) as [Site]
-  if (persistentName(inner) !== undefined) await openStoreFor(system, inner)
+  if (persistentName(inner) !== undefined) await openStoreFor(system, inner, group)
   const region = await findOrSpawnRegion(system, inner, settings, id)
   const requested = groupOf(inner, settings)
   const other = await region.with({ deadline: Infinity }).ask.opened(requested)

@@ -2,7 +2,7 @@
 //
 // Invariant: it does so only after the coordinator has published it. A coordinator that is lost earlier leaves a shard
 // that no table names, and its successor spawns another. Messages never reach the first, but a timer would.
-import type { Context } from '@troupe/actors'
+import type { Context, Timer } from '@troupe/actors'
 import { shardCoordinator } from './shard-coordinator.ts'
 
 /** The key of a singleton in its group. With the empty key, the id of its ref is the group's name. */
@@ -16,10 +16,9 @@ export interface SingletonStart {
   isPublished?: true
 }
 
-/** Makes a new shard check at once, and from then on regularly, that its singleton runs. */
-export function scheduleStarts(ctx: Context<SingletonStart, 'sweep'>): void {
-  ctx.after(0, 'sweep')
-  ctx.every(CHECK_INTERVAL_MS, 'sweep')
+/** Makes a shard check regularly that its singleton runs. */
+export function scheduleStarts(ctx: Context<SingletonStart, 'sweep'>): Timer {
+  return ctx.every(CHECK_INTERVAL_MS, 'sweep')
 }
 
 /** Resolves with true if the calling shard is the published shard of its group. With false, the caller tries again. */

@@ -1,7 +1,8 @@
 // Stored tells and reminders: each is a turn of its own, takes effect once, and is kept if it fails.
 import { identity, Refusal } from '@troupe/actors'
-import { forget, remind, type Reminder, type ReminderOptions } from '@troupe/actors/persistent'
-import { groupOf } from '@troupe/ring'
+import { forget, persistent, remind, type Reminder, type ReminderOptions } from '@troupe/actors/persistent'
+import { simulate, type Simulation } from '@troupe/actors/testing'
+import { groupOf, singleton } from '@troupe/ring'
 import { describe, expect, test } from 'vitest'
 import { type AnyKey, type Untyped, type Ctx, run, script } from './script.ts'
 
@@ -152,6 +153,21 @@ describe('reminders', () => {
         expect(times.map(time => time - times[0]!)).toEqual([0, HOUR, 2 * HOUR])
       },
     ))
+
+  test('a month of a singleton takes few steps, and it starts again when it has stopped', async () => {
+    let starts = 0
+    const nightly = script(handlers, {
+      started: (ctx: Ctx) => (starts++, remind(ctx, 'ring', { cron: '0 12 * * *', zone: 'UTC' }, 'x')),
+    })
+    const month = async (sim: Simulation): Promise<void> => {
+      const clock = (await sim.spawn(singleton(persistent(nightly)))) as AnyKey
+      await sim.sleep(30 * 24 * HOUR)
+      await clock.stop()
+      await sim.sleep(3 * SECOND)
+      expect([starts, (await calls(clock)).length]).toEqual([2, 30])
+    }
+    await simulate(1, month, { steps: 10_000 })
+  })
 
   test('missed times come in one call', () =>
     run(b, async world => {

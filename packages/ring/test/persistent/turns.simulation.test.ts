@@ -333,6 +333,9 @@ describe('the life of a key', () => {
     })
   })
 
+  test('a started hook may forget its key', () =>
+    run(script({}, { started: forget }), async ({ a }) => expect(await a.ask.add(1)).toBe(1)))
+
   test('upgrade runs when an older key wakes, and older code refuses the result', () =>
     run(script(), async first => {
       await first.a.ask.add(2)
@@ -460,6 +463,8 @@ describe('with other features', () => {
       sim.on('spawnFailed', () => {})
       expect(() => persistent(script({}, { options: { add: { interleave: true } } }))).toThrow("'add' interleaves")
       expect(() => persistent(persistent(script()))).toThrow('is persistent already')
+      expect(() => pool(persistent(script()))).toThrow('stored by its key')
+      await expect(sim.spawn(sharded(persistent(script()), { name: 'x'.repeat(251) }))).rejects.toThrow('250 bytes')
       expect(() => persistent(pool(script()) as never)).toThrow('has a host already')
       expect(() => persistent(sharded(script()) as never)).toThrow('has a host already')
       await expect(sim.spawn(persistent(script()), undefined, { name: 'one' })).rejects.toThrow(

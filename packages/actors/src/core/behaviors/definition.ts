@@ -95,8 +95,8 @@ export const persistence: unique symbol = Symbol('persistence')
 export interface Persistence {
   /** The name of the behavior inside `persistent(…)`. */
   readonly name: string
-  /** Opens the store of the caller's system. `by` is a context or a system. */
-  openStore(by: never): Promise<unknown>
+  /** Opens the store of the caller's system for a group. `by` is a context or a system. */
+  openStore(by: never, group: string): Promise<void>
   /** Tells the caller's thread of a group of this behavior, so that it wakes the keys that have due messages. */
   register(by: never, group: never): void
 }

@@ -190,7 +190,8 @@ export abstract class Messaging implements RefReceiver {
       const sent = ask.via === undefined ? name : this.platform.methods.text(method)
       ask.fail(unsendableArgument(this.failures, error, { to, method: sent, shape, argument }))
     }
-    if (!ask.settled) this.timers.set(ask, ask.until)
+    // A timer that never fires would still wake the thread at each revolution of the wheel.
+    if (!ask.settled && ask.until < Infinity) this.timers.set(ask, ask.until)
     return promise
   }
 
