@@ -467,6 +467,12 @@ export class Activation implements ActorTransactions, CommitOwner {
       : 'its turn has ended; await all work inside the handler'
     throw new InvalidCall(`${this.id}: ${call}: ${why}`, { actor: this.id })
   }
+  /** Throws InvalidCall if the open transaction forgets the key, as what it writes from now on would be dropped. */
+  refuseIfForgetting(call: string): void {
+    if (this.transactions.open?.forgets !== true) return
+    const why = 'forget deletes all that this turn writes; to begin again, tell the actor itself'
+    throw new InvalidCall(`${this.id}: ${call}: ${why}`, { actor: this.id })
+  }
   /** Runs synchronous work as a transaction, or as part of the open one. An error takes its own transaction back. */
   transact<T>(work: () => T): T {
     const { transactions } = this

@@ -17,12 +17,15 @@ export interface Reminder {
 }
 
 /** The third argument of `remind`. An `id` tells several reminders of one handler apart. */
-export type ReminderOptions = (When & { readonly id?: string }) | { readonly id: string; readonly cancel: true } | null
+export type ReminderOptions =
+  | (When & { readonly id?: string | number })
+  | { readonly id: string | number; readonly cancel: true }
+  | null
 
 /**
  * In a handler of a persistent actor: calls the handler `then` later, with `args` and a `Reminder`, also after a
  * restart. It replaces the reminder of the same handler and `id`; the same `every` or `cron` keeps its time. `null`
- * ends the reminder, and `{ id, cancel: true }` one with an id. Throws InvalidCall, or a `not-storable` error.
+ * ends the one without an id, and `{ id, cancel: true }` one with an id. Throws InvalidCall, or a `not-storable` error.
  */
 export function remind<State, Names extends string>(
   ctx: Context<State, Names>,
@@ -33,7 +36,11 @@ export function remind<State, Names extends string>(
   const activation = activationOf(ctx, 'remind')
   const changes = activation.changesFor('remind', ctx)
   // A reminder may outlive its handler, so any name can be cancelled.
-  if (!isCancellation(when)) activation.cell.methodNamed(then)
+  if (!isCancellation(when)) {
+    activation.refuseIfForgetting('remind')
+    if (activation.handlerNamed(then) === undefined)
+      throw new InvalidCall(`${activation.id}: remind: there is no handler '${then}'`, { actor: activation.id })
+  }
   changes.changeMessage(reminderChange(then, when, args, ctx.now(), activation.refs))
 }
 
@@ -53,13 +60,13 @@ export function reminderChange(
   return { kind: 'remind', name, body, due, ...(rule !== undefined && { rule, keepTime: true }) }
 }
 
-function isCancellation(when: ReminderOptions): when is { readonly id: string; readonly cancel: true } | null {
+function isCancellation(when: ReminderOptions): when is { readonly id: string | number; readonly cancel: true } | null {
   return when === null || (when as { readonly cancel?: unknown } | undefined)?.cancel === true
 }
 
-function reminderName(method: string, id: unknown): string {
-  if (id !== undefined && typeof id !== 'string')
-    throw new InvalidCall(`remind: id is ${describeValue(id)}; it must be a string`)
+function reminderName(method: string, id: string | number | undefined): string {
+  if (id !== undefined && typeof id !== 'string' && !Number.isFinite(id))
+    throw new InvalidCall(`remind: id is ${describeValue(id)}; it must be a string or a number`)
   // Escaped, so that no two reminders share a name, and none looks like a stored tell.
   const handler = String(method).replaceAll(/[%/~]/g, char => `%${char.charCodeAt(0).toString(16)}`)
   return checkName("remind: the handler's name with the id", id === undefined ? handler : `${handler}/${id}`)

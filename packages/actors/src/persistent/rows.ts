@@ -53,6 +53,7 @@ export function rows<T, Id extends RowId = RowId>(ctx: AnyContext, table: string
   const nameOf = (id: RowId): string => checkName("rows: the table's name with the id", prefix + encodeId(id))
   return {
     set(id, value) {
+      activation.refuseIfForgetting('rows.set')
       activation.changesFor('rows.set', ctx).setRow(nameOf(id), activation.encode(value, 'the row'))
     },
     delete(id) {

@@ -29,8 +29,8 @@ describe('cron', () => {
       }
     }
   })
-  test('a pattern without a next time is never due', () => {
-    expect(firstTime({ cron: '0 0 31 2 *', zone: 'UTC' }, 0).due).toBe(NEVER)
+  test('a pattern whose years are over is never due', () => {
+    expect(firstTime({ cron: '0 0 0 1 1 * 2020', zone: 'UTC' }, Date.UTC(2026)).due).toBe(NEVER)
   })
 })
 
@@ -52,5 +52,6 @@ test.each([
   [{ every: 0 }, 'above 0'],
   [{ cron: '* * * * *' }, 'needs a zone'],
   [{ cron: '* * * * *', zone: 'Mars/Olympus' }, "in the zone 'Mars/Olympus'"],
+  [{ cron: '0 0 30 2 *', zone: 'UTC' }, 'no date fits'],
   [{ cron: 'daily', zone: 'UTC' }, "cron 'daily'"],
 ])('%j is refused', (when, reason) => expect(() => firstTime(when as When, 0)).toThrow(reason))

@@ -40,7 +40,11 @@ export function firstTime(when: When, now: number): { readonly due: number; read
     'cron' in when
       ? { cron: when.cron, zone: when.zone }
       : { every: Math.ceil(checked('every', when.every, 0, 'a number of ms above 0')) }
-  return { due: nextTime(rule, now), rule: JSON.stringify(rule) }
+  const due = nextTime(rule, now)
+  // A pattern whose years are over is no mistake: `started` may go on setting it.
+  if (due === NEVER && 'cron' in rule && nextTime(rule, 0) === NEVER)
+    throw new InvalidCall(`remind: no date fits the cron pattern '${rule.cron}'`)
+  return { due, rule: JSON.stringify(rule) }
 }
 
 /**

@@ -134,8 +134,8 @@ describe('reminders', () => {
         a.ask.set({ in: HOUR }, 'replaced'),
         a.ask.set({ in: 2 * HOUR }, 'kept'),
         a.ask.set({ in: HOUR, id: 'one' }, 'one'),
-        a.ask.set({ in: HOUR, id: 'two' }, 'cancelled'),
-        a.ask.set({ id: 'two', cancel: true }),
+        a.ask.set({ in: HOUR, id: 2 }, 'cancelled'),
+        a.ask.set({ id: 2, cancel: true }),
       ])
       const next = await world.restart()
       await next.sim.sleep(5 * HOUR)
@@ -168,6 +168,18 @@ describe('reminders', () => {
     }
     await simulate(1, month, { steps: 10_000 })
   })
+
+  test('one for an unknown handler, or after forget, is refused', () =>
+    run(
+      script({
+        typo: ctx => remind(ctx, 'rnig', { in: 1 }),
+        late: ctx => (forget(ctx), remind(ctx, 'add', { in: 1 })),
+      }),
+      async ({ a }) => {
+        await expect(a.ask.typo()).rejects.toThrow("remind: there is no handler 'rnig'")
+        await expect(a.ask.late()).rejects.toThrow('forget deletes all that this turn writes')
+      },
+    ))
 
   test('missed times come in one call', () =>
     run(b, async world => {

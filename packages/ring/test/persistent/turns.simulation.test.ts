@@ -333,6 +333,18 @@ describe('the life of a key', () => {
     })
   })
 
+  test('a key at rest costs a simulation few steps', () =>
+    simulate(
+      1,
+      async sim => {
+        const a = (await open(sim, script())).at('a')
+        await a.ask.add(1)
+        await sim.sleep(7 * 86_400_000)
+        expect(await a.ask.add(1)).toBe(2)
+      },
+      { steps: 5_000 },
+    ))
+
   test('a started hook may forget its key', () =>
     run(script({}, { started: forget }), async ({ a }) => expect(await a.ask.add(1)).toBe(1)))
 
