@@ -1,4 +1,5 @@
 // Each of Troupe's own behaviors has a name that a user can read, in core/actors/display-names.ts.
+import '@troupe/actors/persistent'
 import { expect, test } from 'vitest'
 import {
   allWrapperNames,
