@@ -139,6 +139,7 @@ export function wrapped(url: string, definition: AnyWrapper, inner: BehaviorValu
       if (around === undefined) return handler(inside(ctx), ...args)
       const context = ctx as CoreContext
       const call: Call = { method, args, kind: context.asked ? 'ask' : 'tell' }
+      setIntercepted(context, true)
       return around(outside(ctx), call, next => callInner(inner, context, next))
     })
   }
@@ -273,5 +274,9 @@ function callInner(inner: BehaviorValue, ctx: CoreContext, call: Call): Promise<
 function run(inner: BehaviorValue, ctx: CoreContext, { method, args }: Call): unknown {
   const handler = Object.hasOwn(inner.handlers, method) ? inner.handlers[method] : undefined
   if (handler === undefined) throw new UnknownMethod(`'${inner.name}' has no method '${method}'`, { method })
+  setIntercepted(ctx, false)
   return handler(inside(ctx), ...args)
+}
+function setIntercepted({ turn }: CoreContext, isIntercepted: boolean): void {
+  if (turn !== undefined) turn.isIntercepted = isIntercepted
 }

@@ -112,4 +112,4 @@ export class Changes {
 }
 
 /** The store names tells and events with a leading `~`. */
-export const isReminder = (name: string): boolean => !name.startsWith('~')
+const isReminder = (name: string): boolean => !name.startsWith('~')

@@ -14,7 +14,7 @@ import type { Changes, Effect } from './changes.ts'
 import { NotStored } from './errors.ts'
 
 /** How many turns of a key may wait for the store. */
-export const MAX_TURNS_AHEAD = 1_000
+const MAX_TURNS_AHEAD = 1_000
 /** No turn starts while the pending changes are larger, so that a commit stays below the store's limit. */
 const MAX_PENDING_CHARS = 4 * 2 ** 20
 

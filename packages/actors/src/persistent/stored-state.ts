@@ -3,7 +3,7 @@
 // Invariants:
 // - `#text` is the state after the last ended transaction, whether that is stored yet or not.
 // - A key whose state is still that of a new actor is not stored, unless it has rows or reminders.
-import { type BehaviorValue, stateOf } from '../core/behaviors/definition.ts'
+import { type BehaviorValue, INNER, OWN, stateOf, wraps } from '../core/behaviors/definition.ts'
 import { InvalidCall, messageOf } from '../core/errors.ts'
 import type { Cell } from '../core/turns/cell.ts'
 import { isPromise } from '../core/turns/turns.ts'
@@ -44,11 +44,33 @@ export class StoredState {
       const why = `its state has version ${version}, and this node runs version ${own} of '${name}'; update the node`
       throw new NotStored(this.#cell.extra!.as!.id, why)
     }
+    this.#text = this.#withWrappers(state)
     this.#version = version
-    this.#text = state
     if (version === own) return this.rollBack()
-    this.#cell.state = this.#upgraded(version, decode(state, this.#refs))
+    this.#cell.state = this.#upgraded(version, decode(this.#text, this.#refs))
     this.#text = this.#encode()
+  }
+  /** Puts a state that was stored without wrappers into those that the behavior has now, each with a new state. */
+  #withWrappers(text: JsonText): JsonText {
+    let wrappers = 0
+    for (let layer = this.#behavior[wraps]; layer !== undefined; layer = layer.inner[wraps]) wrappers++
+    if (wrappers === 0) return text
+    const old = decode(text, this.#refs)
+    let stored = 0
+    for (let part = old; stored < wrappers && isLayer(part); part = part[INNER]) stored++
+    if (stored === wrappers) return text
+    if (stored > 0) {
+      const { name } = this.#behavior
+      throw new InvalidCall(
+        `${this.#cell.extra!.as!.id} was stored with fewer wrappers than '${name}' has; put them back`,
+      )
+    }
+    this.#reset()
+    const fresh = decode(this.#text, this.#refs) as Record<string, unknown>
+    let innermost = fresh
+    for (let depth = 1; depth < wrappers; depth++) innermost = innermost[INNER] as Record<string, unknown>
+    innermost[INNER] = old
+    return encode(fresh, this.#refs, 'state')
   }
   #upgraded(from: number, old: unknown): unknown {
     const { name, version, upgrade } = this.#behavior
@@ -105,4 +127,9 @@ export class StoredState {
     const plain = decode(this.#text, this.#refs)
     this.#cell.state = restore === undefined ? plain : restore(plain)
   }
+}
+
+/** True if the value has the form in which a wrapper combines its own state with the inner one. */
+function isLayer(value: unknown): value is Record<string, unknown> {
+  return typeof value === 'object' && value !== null && Object.keys(value).join() === `${OWN},${INNER}`
 }

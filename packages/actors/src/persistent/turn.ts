@@ -9,7 +9,7 @@ import type { Asker } from '../core/actors/ask.ts'
 import { DeferredReply } from '../core/actors/deferred-reply.ts'
 import type { Handler } from '../core/behaviors/definition.ts'
 import type { Context } from '../core/context/context.ts'
-import { Refusal, type TroupeError, TurnExpired } from '../core/errors.ts'
+import { messageOf, Refusal, type TroupeError, TurnExpired } from '../core/errors.ts'
 import { ASKED } from '../core/frames/message.ts'
 import { MESSAGES } from '../core/turns/extra.ts'
 import type { Turn } from '../core/turns/turn.ts'
@@ -75,6 +75,7 @@ class HandlerCall {
     if (turn.method.readonly && delivery === undefined) return
     this.#transaction = transactions.begin(turn)
     if (delivery === undefined) return
+    turn.isIntercepted = false
     this.#transaction.delivery = delivery
     this.#transaction.changes.changeMessage(delivery.handled)
   }
@@ -101,6 +102,7 @@ class HandlerCall {
       if (transaction !== undefined) this.#abort(transaction, outcome.error)
       return
     }
+    if ('error' in outcome && transaction?.delivery !== undefined && this.#putsOff(transaction, outcome.error)) return
     if (transaction === undefined) transactions.endImplicit()
     else {
       try {
@@ -113,6 +115,20 @@ class HandlerCall {
       }
     }
     if (!commits.isStored) this.#holdReply(outcome, isDeferred)
+  }
+
+  /**
+   * Logs the refusal of a stored message, as no caller hears it. If a wrapper, such as a rate limit, has kept it from
+   * its handler, takes the turn back so that the message is tried again, and returns true.
+   */
+  #putsOff(transaction: Transaction, refusal: unknown): boolean {
+    const { core, cell } = this.#activation
+    const { isIntercepted, method } = this.#turn
+    const fate = isIntercepted ? 'by a wrapper, and is tried again later' : 'and is deleted'
+    const text = `a stored ${transaction.delivery!.message.kind} for '${method.name}' was refused ${fate}: ${messageOf(refusal)}`
+    core.log(cell, 'warn', text, undefined)
+    if (isIntercepted) this.#abort(transaction, refusal)
+    return isIntercepted
   }
 
   #abort(transaction: Transaction, error: unknown): void {

@@ -1,10 +1,10 @@
 // Stored tells and reminders: each is a turn of its own, takes effect once, and is kept if it fails.
-import { identity, Refusal } from '@troupe/actors'
+import { identity, Refusal, wrapper } from '@troupe/actors'
 import { forget, persistent, remind, type Reminder, type ReminderOptions } from '@troupe/actors/persistent'
 import { simulate, type Simulation } from '@troupe/actors/testing'
 import { groupOf, singleton } from '@troupe/ring'
 import { describe, expect, test } from 'vitest'
-import { type AnyKey, type Untyped, type Ctx, run, script } from './script.ts'
+import { type AnyKey, type Ctx, forward, run, script } from './script.ts'
 
 const user = identity<{ name: string }>('user')
 const [SECOND, HOUR] = [1_000, 3_600_000]
@@ -33,7 +33,7 @@ describe('stored tells', () => {
     run(
       script({
         pass: ctx => keyOf(ctx, 'b').with({ caller: ctx.caller }).tell.who(),
-        forward: ctx => ctx.forward(keyOf(ctx, 'b') as Untyped, 'who'),
+        forward: ctx => forward(ctx, keyOf(ctx, 'b'), 'who'),
         send,
         who: ctx => void ctx.state.log.push(ctx.caller?.who ?? 'nobody'),
       }),
@@ -75,6 +75,28 @@ describe('stored tells', () => {
       ])
     })
   })
+
+  test('one that a wrapper refuses is kept, and a group that gets a wrapper keeps its state', () =>
+    run(script({ send }), async first => {
+      const limited = wrapper(import.meta, {
+        name: 'limited',
+        state: () => ({ next: 0 }),
+        around(ctx, call, next) {
+          if (call.method !== 'note') return next(call)
+          if (ctx.now() < ctx.state.next) throw new Refusal('too-often')
+          ctx.state.next = ctx.now() + 5 * SECOND
+          return next(call)
+        },
+      })
+      await first.group.at('b').ask.note('bare')
+      const { sim, a, group } = await first.restart(limited(script({ send })))
+      const warnings: string[] = []
+      sim.on('log', ({ text }) => warnings.push(text))
+      await Promise.all([a.ask.send('note', 1), a.ask.send('note', 2)])
+      await sim.sleep(20 * SECOND)
+      expect(await logOf(group.at('b'))).toEqual(['bare', 1, 2])
+      expect(warnings[0]).toContain("tell for 'note' was refused by a wrapper")
+    }))
 
   test('one for a handler that is missing waits for code that has it', () =>
     run(script({ send }), async world => {

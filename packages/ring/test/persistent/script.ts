@@ -2,7 +2,7 @@
 import { type AskOptions, type Behavior, behavior, type Context, type Keyed, type Ref } from '@troupe/actors'
 import { persistent } from '@troupe/actors/persistent'
 import { simulate, type Simulation } from '@troupe/actors/testing'
-import { sharded } from '@troupe/ring'
+import { sharded, type ShardOptions } from '@troupe/ring'
 
 export interface State {
   count: number
@@ -38,12 +38,10 @@ export function script(handlers: Handlers = {}, rest: Record<string, unknown> = 
   })
 }
 
-export async function open(
-  sim: Simulation,
-  b: Script,
-  options: { idle?: number } = {},
-): Promise<Group & Keyed<Script>> {
-  return (await sim.spawn(sharded(persistent(b), { shards: 2, ...options }))) as never
+export async function open(sim: Simulation, b: Script, options: ShardOptions = {}): Promise<Group & Keyed<Script>> {
+  return (await sim.spawn(
+    sharded(persistent(b), { shards: 2, name: b.name.replace(/^\w+\((.*)\)$/, '$1'), ...options }),
+  )) as never
 }
 
 export interface World {
@@ -57,7 +55,7 @@ export interface World {
   restart(b?: Script): Promise<World>
 }
 
-export async function worldOf(sim: Simulation, b: Script, options?: { idle?: number }): Promise<World> {
+async function worldOf(sim: Simulation, b: Script, options?: { idle?: number }): Promise<World> {
   const faults: string[] = []
   sim.on('fault', ({ method, error }) => faults.push(`${method}: ${(error as Error).message}`))
   sim.on('log', () => {}).on('storeChanged', () => {})
@@ -85,4 +83,8 @@ export function witnessOf(heard: unknown[]): Behavior<[], undefined, { hear(ctx:
     handlers: { hear: (_ctx, what: unknown) => (heard.push(what), what) },
   }) as never
 }
-export type Untyped = Ref<Record<string, (...args: unknown[]) => unknown>>
+
+export function forward(ctx: Ctx, to: AnyKey, method: string, ...args: unknown[]): void {
+  const ref: Ref<Record<string, (...args: unknown[]) => unknown>> = to
+  ctx.forward(ref, method, ...args)
+}

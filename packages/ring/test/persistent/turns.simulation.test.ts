@@ -5,7 +5,7 @@ import { simulate } from '@troupe/actors/testing'
 import { groupOf, sharded, singleton } from '@troupe/ring'
 import { describe, expect, test } from 'vitest'
 import { visits } from '../fixtures/upgrade/visits-1.ts'
-import { type AnyKey, type Untyped, type Ctx, open, outcome, run, script, witnessOf } from './script.ts'
+import { type AnyKey, type Ctx, forward, open, outcome, run, script, witnessOf } from './script.ts'
 
 const changed = event<number>('changed')
 const user = identity<{ name: string }>('user')
@@ -36,7 +36,7 @@ describe('commits', () => {
         throw new Refusal('no')
       },
       ask: (_ctx, witness: AnyKey) => void witness.ask.hear('ask'),
-      forward: (ctx, witness: AnyKey) => ctx.forward(witness as Untyped, 'hear', 'forward'),
+      forward: (ctx, witness: AnyKey) => forward(ctx, witness, 'hear', 'forward'),
       defer(ctx) {
         const reply = ctx.later()
         reply.resolve('deferred')
@@ -161,7 +161,7 @@ describe('faults', () => {
   test('an asker gets the fault of a turn that has forwarded or deferred its reply', () =>
     run(
       script({
-        forward: ctx => (ctx.forward(keyOf(ctx, 'b') as Untyped, 'add', 1), fail()),
+        forward: ctx => (forward(ctx, keyOf(ctx, 'b'), 'add', 1), fail()),
         defer: ctx => (ctx.later().resolve(1), fail()),
       }),
       async ({ a, group }) => {
@@ -366,7 +366,8 @@ describe('the life of a key', () => {
       await group.at('resting').ask.add()
       await sim.sleep(3_000)
       await group.at('awake').ask.add()
-      await sim.upgrade(new URL('../fixtures/upgrade/visits-2.ts', import.meta.url))
+      const { behaviors } = await sim.upgrade(new URL('../fixtures/upgrade/visits-2.ts', import.meta.url))
+      expect(behaviors).toContainEqual({ name: 'visits', from: 1, to: 2 })
       expect([await group.at('awake').ask.add(), await group.at('resting').ask.add()]).toEqual([2, 2])
       expect((await Array.fromAsync(keysOf(group))).map(({ version }) => version)).toEqual([2, 2])
     }))

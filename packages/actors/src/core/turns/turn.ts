@@ -43,6 +43,8 @@ export class Turn extends TimerNode implements TakenMessage {
   fate: 'forwarded' | 'later' | undefined = undefined
   /** A separate `ctx` for this handler call, if it may run concurrently with others (interleaving or readonly). */
   context: TurnContext | undefined = undefined
+  /** True while a wrapper has the call, and has not passed it on. A persistent actor resets it for each turn. */
+  isIntercepted = false
   #chain: Chain | undefined = undefined
 
   get asker(): Asker | undefined {

@@ -164,6 +164,9 @@ function previousVersion({ platform: { protocols } }: UpgradeThread, behavior: B
   for (let number = 0; number < protocols.length; number++) {
     const known = protocols.text(number)
     const data = JSON.parse(known) as ProtocolData
+    // A behavior may have run only inside wrappers, as in `persistent(cart)`, which have its version.
+    const isAround = data.name.replace(/\)+$/, '').endsWith(`(${name}`)
+    if (isAround && data.version < version && data.version > (highest ?? 0)) highest = data.version
     if (data.name !== name || known === text) continue
     if (data.version > version) {
       throw new InvalidCall(
