@@ -166,7 +166,7 @@ async function runRounds(subject: Subject, options: RunOptions, env: Prepared['e
   }
   const told = [...failures].map(([why, works]) => `${works.join(', ')}, ${why}`)
   const { notes = [], gives = {} } = subject
-  const { rounds } = options
+  const rounds = Math.min(options.rounds, Math.max(1, ...subject.works.map(work => work.rounds ?? Infinity)))
   const fewest = Math.min(rounds, ...subject.works.map(work => work.rounds ?? rounds))
   return { subject: subject.name, rounds, fewest, rows, verdicts, notes, gives, failures: told }
 }
