@@ -4,7 +4,7 @@ import { behavior, type Context, type Ref, refusal } from '@troupe/actors'
 import { fencingToken, forget, remind, type Reminder, rows } from '@troupe/actors/persistent'
 import { World } from './world.ts'
 
-export const Refused = refusal<unknown>('refused')
+const Refused = refusal<unknown>('refused')
 export const TICK_MS = 1_000
 
 interface BoxState {

@@ -254,6 +254,20 @@ begin
 end $$;
 `
 
+/** The last part of `apply_batch`: it answers the claims and reads, after all writes. */
+const collectAnswers = (s: string): string => `  for i in 0 .. jsonb_array_length(ops) - 1 loop
+    answer := null;
+    if ops->i->>'kind' <> 'commit' then
+      answer := ${s}.read_answer(ops->i, results[i + 1], now_ms);
+      bytes := bytes + octet_length(answer::text);
+      -- This gets the batch halved. One that is stored must never be rejected, as its halves would be stored again.
+      if bytes > 134217728 and i > 0 and not is_repeat then
+        raise 'the answer to this batch is too large' using errcode = 'program_limit_exceeded';
+      end if;
+    end if;
+    answers := array_append(answers, answer);
+  end loop;`
+
 const applyBatch = (s: string): string => `
 -- Returns [verdicts, answers]. The answer to a commit is null or missing, as its verdict says all.
 create function ${s}.apply_batch(writer_id text, batch_number bigint, after_number bigint, now_ms bigint, ops jsonb)
@@ -306,18 +320,7 @@ begin
   end if;
 
   if not has_reads and not is_repeat then return json_build_array(results, answers); end if;
-  for i in 0 .. jsonb_array_length(ops) - 1 loop
-    answer := null;
-    if ops->i->>'kind' <> 'commit' then
-      answer := ${s}.read_answer(ops->i, results[i + 1], now_ms);
-      bytes := bytes + octet_length(answer::text);
-      -- This gets the batch halved. One that is stored must never be rejected, as its halves would be stored again.
-      if bytes > 134217728 and i > 0 and not is_repeat then
-        raise 'the answer to this batch is too large' using errcode = 'program_limit_exceeded';
-      end if;
-    end if;
-    answers := array_append(answers, answer);
-  end loop;
+${collectAnswers(s)}
   return json_build_array(results, answers);
 end $$;
 `
