@@ -1,6 +1,6 @@
 // Who looks after a group: that its replicas run, without asking for it all the time.
 import { simulateNodes } from '@troupe/actors/testing'
-import { replicated } from '@troupe/paxos'
+import { replicas, replicated } from '@troupe/paxos'
 import { expect, test, vi } from 'vitest'
 import { nodeReplicas } from '../src/hosting/node-replicas.ts'
 import { account } from './fixtures/replicated-actors.ts'
@@ -36,5 +36,19 @@ test('a group goes on while the program that has opened it computes', async () =
     await a.sleep(10_000)
     cluster.kill('a')
     expect(await ref.with({ deadline: 10_000 }).ask.deposit(1)).toBe(1)
+  })
+})
+
+test('a node that has long been too busy to answer does not delay the replacement of a replica elsewhere', async () => {
+  await simulateNodes(3, async cluster => {
+    const a = cluster.system('a')
+    await cluster.join('busy', { threads: 0 })
+    const ref = await a.spawn(replicated(account, { nodes: ['a', 'b', 'c'], durable: false }), 0)
+    cluster.block('busy')
+    await a.sleep(120_000)
+    const replaced = replicas(ref)
+      .replace('c', 'c')
+      .then(() => 'replaced', String)
+    expect(await Promise.race([replaced, a.sleep(10_000)])).toBe('replaced')
   })
 })

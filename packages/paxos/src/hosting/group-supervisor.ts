@@ -150,10 +150,11 @@ const groupSupervisor = composed<GroupSpec, GroupSupervisor>(import.meta, 'warde
       },
       /**
        * Receives the result of starting the replica registry on a node that did not answer. On success, schedules a
-       * health check of the group.
+       * health check of the group, unless one is due sooner.
        */
       heard(ctx, isThere) {
-        if (isThere) scheduleCheck(ctx, retryDelay(ctx.state))
+        const delay = retryDelay(ctx.state)
+        if (isThere && clock(ctx) + delay < ctx.state.due) scheduleCheck(ctx, delay)
       },
       async inspect(ctx) {
         return (await groupStatus(ctx, kind, spec.group)).report
@@ -255,8 +256,10 @@ async function supervise(ctx: SupervisorContext, kind: ReplicaKind, group: strin
   const running = status.running.filter(member => !foreign.includes(member))
   const growsOn = leader.isGrowing ? await growthCandidates(ctx, leader.spec, voters) : []
   const step = nextStep({ voters, running, lost, growsOn }, pendingChanges(ctx, group, voters))
-  if (!isSure || step !== undefined) scheduleCheck(ctx, BUSY_CHECK_INTERVAL_MS)
-  else if (isComplete(status) && state.wanted.length === 0) {
+  if (!isSure || step !== undefined) {
+    state.unanswered = 0 // a repair takes several checks, and must not wait for the backoff between them
+    scheduleCheck(ctx, BUSY_CHECK_INTERVAL_MS)
+  } else if (isComplete(status) && state.wanted.length === 0) {
     if (canPassivate(ctx, status)) return await passivate(ctx, group, status)
     for (const { ref } of status.report.replicas) ctx.watch(ref, 'look')
     state.isCalm = true
