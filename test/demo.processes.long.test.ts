@@ -93,6 +93,13 @@ describe('the buttons of --serve', () => {
     expect(line).toMatch(/^Set the rate to 50 flights a second\. [1-9]\d* landed each second, .* no flight was lost\.$/)
   })
 
+  test('at the highest rate the checks go on, and the line says how many flights land', async () => {
+    const line = await costOf(() => page.locator('#rate').press('End'))
+    expect(line).toMatch(
+      /^Set the rate to 2,000 flights a second\. [1-9][\d,]* landed each second, .* no flight was lost\.$/,
+    )
+  })
+
   test('a node that is killed from a terminal gets its line, too', async () => {
     const [child] = readFileSync(`/proc/${demo.pid}/task/${demo.pid}/children`, 'utf8').split(' ')
     const line = await costOf(() => process.kill(Number(child), 'SIGKILL'))
@@ -147,6 +154,19 @@ describe('--kill-node', () => {
     await expectAllFigures('--store', server.url)
     const total = `select sum((state->>'landed')::int)::int as landed from troupe.actor`
     expect(await sql(server.url, total)).toEqual([{ landed: 20_000 }])
+  })
+
+  test('Ctrl-C ends it with what has landed', async () => {
+    const child = start([...KILL, '--repeat', '100'])
+    const outcome = ended(child)
+    const children = (): string[] =>
+      readFileSync(`/proc/${child.pid}/task/${child.pid}/children`, 'utf8').split(' ').filter(Boolean)
+    await expect.poll(children, LONG).toHaveLength(2)
+    await sleep(8_000)
+    child.kill('SIGINT')
+    const { code, stdout, stderr } = await outcome
+    expect([code, stderr]).toEqual([130, ''])
+    expect(JSON.parse(stdout).verified).not.toBe(true)
   })
 
   test('finds airports that count a flight twice', async () => {

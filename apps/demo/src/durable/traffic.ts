@@ -39,6 +39,8 @@ export class DurableTraffic {
   readonly #failure = Promise.withResolvers<never>()
   readonly #closing: AbortSignal
   #fed = 0
+  #landed = 0
+  #runningSurvey: Promise<Survey> | undefined
   #lastSurvey: Survey = { airports: new Map(), ms: 0, inAir: 0 }
 
   /** Calls are repeated until `closing` aborts. `onDeparted` gets flights once their departure is stored. */
@@ -55,6 +57,10 @@ export class DurableTraffic {
 
   get fed(): number {
     return this.#fed
+  }
+  /** The flights that the last survey has seen depart and land. */
+  get landed(): number {
+    return this.#landed
   }
   get lastSurvey(): Survey {
     return this.#lastSurvey
@@ -92,8 +98,15 @@ export class DurableTraffic {
     origin.isSending = false
   }
 
-  /** Asks all airports, and waits for those that are moving or have lost their node. The question wakes them. */
-  async survey(): Promise<Survey> {
+  /**
+   * Asks all airports, and waits for those that are moving or have lost their node. The question wakes them. Callers
+   * share a survey that is under way, because on a slow machine the questions take time from the flights.
+   */
+  survey(): Promise<Survey> {
+    return (this.#runningSurvey ??= this.#askAll().finally(() => (this.#runningSurvey = undefined)))
+  }
+
+  async #askAll(): Promise<Survey> {
     const startedAt = performance.now()
     const signal = AbortSignal.any([this.#closing, AbortSignal.timeout(SURVEY_TIMEOUT_MS)])
     const ask = async ({ code }: Origin): Promise<[string, DurableStatus]> => [
@@ -105,10 +118,11 @@ export class DurableTraffic {
       throw signal.aborted ? lossError({ text }) : error
     })
     const sum = (figure: 'departed' | 'landed'): number => answers.reduce((all, [, each]) => all + each[figure], 0)
+    this.#landed = Math.min(sum('departed'), sum('landed'))
     this.#lastSurvey = {
       airports: new Map(answers),
       ms: Math.round(performance.now() - startedAt),
-      inAir: Math.max(0, this.#fed - Math.min(sum('departed'), sum('landed'))),
+      inAir: Math.max(0, this.#fed - this.#landed),
     }
     return this.#lastSurvey
   }

@@ -4,8 +4,8 @@
 // the throttle makes up for afterwards. Invariants:
 // - The reduce has seen exactly the flights that were fed.
 // - No attempt is repeated while an airport is silent, so one node's pause does not become everybody's.
-// - An attempt that runs out of time doubles the time of the next. Flights count as lost only if none lands during
-//   an attempt of the longest time.
+// - An attempt that runs out of time doubles the time of the next, and one that succeeds halves it. Flights count as
+//   lost only if none lands during an attempt of the longest time.
 import { setTimeout as sleep } from 'node:timers/promises'
 import type { Batch } from '../batch.ts'
 import { type DurableTraffic, figuresIn, type Survey } from '../durable/traffic.ts'
@@ -70,7 +70,7 @@ export class Checker {
         await this.#traffic.survey() // waits for airports that are silent
         continue
       }
-      holdMs = minHoldMs
+      holdMs = Math.max(holdMs / 2, minHoldMs)
       for (const resolve of this.#waiting.splice(0)) resolve(check)
       yield check
       if (this.#waiting.length === 0)

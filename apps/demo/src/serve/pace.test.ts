@@ -34,3 +34,22 @@ test('batches go on in parts, no faster than wanted; each airport is met before 
   expect(newcomers).toEqual(['AAA', 'BBB', 'CCC'])
   expect(delays).toEqual([...Array(500).keys(), ...Array(500).keys()])
 })
+
+test('a part has only as many flights as are admitted', async () => {
+  await using system = await createSystem({ threads: 0 })
+  const batches = system.channel<Batch>({ capacity: 1 })
+  const parts = system.channel<Batch>({ capacity: 2 })
+  const batcher = new Batcher()
+  for (let delay = 0; delay < 5; delay++) batcher.add({ origin: 'AAA', destination: 'BBB', hour: 0, delay })
+  await batches.send({ ...batcher.take(), read: 1 })
+  batches.close()
+
+  const requests: number[] = []
+  const admit = async (wanted: number): Promise<number> => (requests.push(wanted), Math.min(wanted, 3))
+  await paced(batches.receiver, parts.sender, { perSecond: 2_000, meet: async () => {}, admit })
+  expect((await Array.fromAsync(parts)).map(({ delays }) => Array.from(delays))).toEqual([
+    [0, 1, 2],
+    [3, 4],
+  ])
+  expect(requests).toEqual([5, 2])
+})

@@ -17,6 +17,8 @@ export interface Pace {
   perSecond: number
   /** Called with the codes of new airports before their first flight. */
   readonly meet: (codes: readonly string[]) => Promise<void>
+  /** Waits until flights may depart, and returns how many of the wanted ones. Without it, all may. */
+  readonly admit?: (wanted: number) => Promise<number>
 }
 
 /** Forwards `batches` to `parts` at the given rate. `now` is a clock in ms. */
@@ -37,7 +39,8 @@ export async function paced(
       owed = Math.min(owed + ((time - last) * perSecond) / 1_000, perSecond)
       last = time
       if (owed < 1) continue
-      const part = partOf(batch, at, Math.floor(owed))
+      const wanted = Math.min(Math.floor(owed), batch.origins.length - at)
+      const part = partOf(batch, at, (await pace.admit?.(wanted)) ?? wanted)
       at += part.origins.length
       owed -= part.origins.length
       await parts.send(part)

@@ -18,6 +18,7 @@ import { namesOf } from '../input/airport-names.ts'
 import { counted } from '../output/report.ts'
 import type { Screen } from '../output/screen.ts'
 import { reader } from '../reader.ts'
+import { Backpressure } from './backpressure.ts'
 import { Checker } from './checker.ts'
 import { display, type Show } from './display.ts'
 import { open } from './doors.ts'
@@ -66,8 +67,10 @@ async function run(options: Settings, cluster: Cluster, running: Running, server
   const operator = new Operator(deps)
   cluster.onLost = (node, how) => operator.lost(node, how)
 
+  const backpressure = new Backpressure(traffic)
   const pace: Pace = {
     perSecond: options.rate,
+    admit: wanted => backpressure.admit(wanted),
     async meet(codes) {
       traffic.meet(codes)
       const [names] = await Promise.all([namesOf(codes), traffic.survey()]) // the survey starts the airports
