@@ -136,7 +136,8 @@ describe('the page says', () => {
     await show(page, VIEWS.key)
     expect(await page.getByRole('banner').textContent()).toMatch(/State hidden.*Read-only/)
     expect(await page.getByRole('main').textContent()).toMatch(/^(?!.*kitchen).*Hidden\. To show values/)
-    await page.getByRole('button', { name: /^End / }).click()
+    await page.getByRole('button', { name: /^End /, disabled: true }).click({ force: true })
+    await page.getByRole('dialog').waitFor()
     expect(await page.getByRole('dialog').getByRole('button').allTextContents()).toEqual(['Close'])
     await page.close()
   })
@@ -268,6 +269,9 @@ describe('actions', () => {
       .waitFor()
     await show(page, '')
     await page.getByText('2 of 3 nodes up').waitFor()
+    await show(page, VIEWS.nodes)
+    await page.getByText('2 of 3 nodes up').waitFor()
+    expect(await table(page, 'Threads').getByRole('link').allTextContents()).toEqual(['a', 'a', 'b', 'b'])
   })
 
   test('recover from the disk of the last node', async () => {

@@ -20,3 +20,11 @@ test('a block keeps its lines, but no carriage return', () => {
 test('a cut never splits a character', () => {
   expect(['abc', 'abcd', 'ab😀'].map(text => shortened(text, 3))).toEqual(['abc', 'abc…', 'ab…'])
 })
+
+test('a joiner stays only within an emoji', () => {
+  expect(visible('👩\u200d👩\u200d👧 a\u200db 👩\u200d')).toBe('👩\u200d👩\u200d👧 a\\u200db 👩\\u200d')
+})
+
+test('a space at either end of a line is marked', () => {
+  expect([' a b ', 'a\u00a0'].map(text => visible(text))).toEqual(['␣a b␣', 'a\\u00a0'])
+})

@@ -10,13 +10,18 @@ export interface Piece {
 }
 
 /** Controls, format characters (bidi, zero width), lone surrogates, line separators, and fillers that draw nothing. */
-const INVISIBLE = /([\p{Cc}\p{Cf}\p{Cs}\p{Zl}\p{Zp}\u115f\u1160\u3164\uffa0])/u
-const SHORT_ESCAPES: Readonly<Record<string, string>> = { '\n': '\\n', '\r': '\\r', '\t': '\\t' }
+const DRAWS_NOTHING = /[\p{Cc}\p{Cf}\p{Cs}\p{Zl}\p{Zp}\u115f\u1160\u3164\uffa0]/u
+/** A joiner between two emoji makes one picture of them, such as a family. */
+const EMOJI_JOINER = /(?<=\p{Extended_Pictographic}(?:\p{Emoji_Modifier}|\ufe0f)?)\u200d\p{Extended_Pictographic}/u
+const INVISIBLE = new RegExp(`(?!${EMOJI_JOINER.source})(${DRAWS_NOTHING.source})`, 'u')
+/** On one line, nobody sees the spaces at its ends. */
+const INVISIBLE_IN_LINE = new RegExp(`(?!${EMOJI_JOINER.source})(${DRAWS_NOTHING.source}|^\\s|\\s$)`, 'u')
+const SHORT_ESCAPES: Readonly<Record<string, string>> = { '\n': '\\n', '\r': '\\r', '\t': '\\t', ' ': '␣' }
 
 /** With `keepsLines`, line feeds and tabs stay as they are. Neighbouring escapes form one piece. */
 export function piecesOf(text: string, keepsLines = false): Piece[] {
   const pieces: Piece[] = []
-  for (const [index, part] of text.split(INVISIBLE).entries()) {
+  for (const [index, part] of text.split(keepsLines ? INVISIBLE : INVISIBLE_IN_LINE).entries()) {
     if (part === '') continue
     const isEscape = index % 2 === 1 && !(keepsLines && (part === '\n' || part === '\t'))
     const before = pieces.at(-1)?.isEscape === isEscape ? pieces.pop()!.text : ''

@@ -4,7 +4,8 @@
 // late never hits the next holder.
 import type { ActorDetail, KeyTarget, LockRow, MessageTarget, Target } from '../inspector.ts'
 import type { Action } from './dialog.tsx'
-import { checkJson, typedName } from './fields.tsx'
+import { checkJson } from './check-json.ts'
+import { typedName } from './fields.tsx'
 
 export const drain = (node: string): Action => ({
   verb: 'Drain',

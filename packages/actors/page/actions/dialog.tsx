@@ -45,6 +45,7 @@ export function ActionButton({ action, isSmall = false }: { action: Action; isSm
         .join(' ')}
       aria-label={`${action.verb} ${visible(action.subject, 80)}`}
       aria-haspopup="dialog"
+      aria-disabled={!allowsActions}
       title={allowsActions ? undefined : 'This dashboard is read-only'}
       onClick={() => ask(action)}
     >

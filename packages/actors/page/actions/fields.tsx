@@ -57,15 +57,6 @@ export function FieldInput({ field, isDisabled }: { field: Field; isDisabled: bo
   )
 }
 
-export function checkJson(text: string): string {
-  try {
-    JSON.parse(text)
-    return ''
-  } catch {
-    return 'Write JSON. Text needs double quotes.'
-  }
-}
-
 /** For actions that cannot be undone and concern a whole node. */
 export const typedName = (node: string): Field => ({
   name: 'confirmation',

@@ -48,10 +48,15 @@ export function Nodes(): VNode {
   )
 }
 
+/** A node that is down counts, until it has started again. */
+export function describeMembers(nodes: readonly NodeRow[]): string {
+  const names = new Set(nodes.filter(({ state }) => state !== 'left').map(({ node }) => node))
+  return `${count(nodes.filter(({ state }) => state === 'up').length)} of ${plural(names.size, 'node')} up`
+}
+
 function majorityOf({ nodes, majority }: NodesView): string | VNode {
   if (!majority) return <Status tone="critical">The node that answers does not reach a majority of the voters.</Status>
-  const members = nodes.filter(isMember)
-  return `${plural(members.length, 'node')} · ${plural(members.filter(node => node.votes).length, 'voter')}`
+  return `${describeMembers(nodes)} · ${plural(nodes.filter(node => isMember(node) && node.votes).length, 'voter')}`
 }
 
 export function NodeState({ node }: { node: NodeRow }): VNode {
@@ -101,7 +106,9 @@ const THREAD_COLUMNS: readonly Column<PlacedThread>[] = [
 ]
 
 export function ThreadTable({ nodes }: { nodes: readonly NodeRow[] }): VNode {
-  const rows = nodes.flatMap(({ node, id, threads }) => threads.map(thread => ({ ...thread, node, id })))
+  const rows = nodes
+    .filter(isMember)
+    .flatMap(({ node, id, threads }) => threads.map(thread => ({ ...thread, node, id })))
   const columns = THREAD_COLUMNS.filter(({ title }) => title !== 'Node' || nodes.length > 1)
   return (
     <Table

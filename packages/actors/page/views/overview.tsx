@@ -13,7 +13,7 @@ import { Status } from '../parts/status.tsx'
 import { Table } from '../parts/table.tsx'
 import { Loaded, useView } from '../use-view.tsx'
 import { ACTOR_NAME, isRanked } from './actors.tsx'
-import { NodeCharts, nodeColumn, NodeTable } from './nodes.tsx'
+import { describeMembers, NodeCharts, nodeColumn, NodeTable } from './nodes.tsx'
 
 /** Two short rankings stand beside a long one. */
 const ROWS_OF: Readonly<Record<LeadersProps['by'], number>> = { calls: 5, mailbox: 3, turn: 3 }
@@ -63,10 +63,8 @@ export function Overview(): VNode {
 
 function summaryOf({ nodes }: NodesView): string {
   const members = nodes.filter(isMember)
-  // a node that is down counts, until it has started again
-  const names = new Set(nodes.filter(({ state }) => state !== 'left').map(({ node }) => node))
   return [
-    `${count(members.filter(({ state }) => state === 'up').length)} of ${plural(names.size, 'node')} up`,
+    describeMembers(nodes),
     plural(
       sum(members, node => node.threads.length),
       'thread',
