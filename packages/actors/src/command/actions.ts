@@ -10,6 +10,7 @@ import { type Command, CommandError, defined, EXIT, type Invocation } from './co
 import { valueOf } from './figures.ts'
 import type { Screen } from './screen.ts'
 import { KEY_OPTION, keyOf, labelOf, targetOf } from './target.ts'
+import { valueIn } from './value-argument.ts'
 
 interface ActionCommand<N extends ActionName> extends Omit<Command, 'run'> {
   input(call: Invocation): ActionInput<N>
@@ -54,16 +55,6 @@ async function ask({ output }: Invocation, question: string): Promise<void> {
       `nothing was done, as there is no terminal to ask. To confirm, pass --yes:\n${question}`,
     )
   if (!(await output.confirm(question))) throw new CommandError(EXIT.failed, 'nothing was done')
-}
-
-/** Reads an argument as JSON. A word that is no JSON is a string, unless it begins like an object, array or string. */
-function valueIn(word: string): unknown {
-  try {
-    return JSON.parse(word)
-  } catch (error) {
-    if (!/^\s*["[{]/.test(word)) return word
-    throw new CommandError(EXIT.usage, `${word} is not valid JSON: ${(error as Error).message}`)
-  }
 }
 
 const RECOVERY_WARNING = 'Confirmed changes may be lost. The other nodes must never return with their data.'

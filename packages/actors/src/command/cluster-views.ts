@@ -29,10 +29,11 @@ export function drawProblem(screen: Screen, { severity, text }: Problem): void {
   screen.line(styled(severity === 'error' ? 'red' : 'yellow', severity.padEnd(9)), text)
 }
 
-function commandsFor({ kind, subject }: Problem): [see: string, mend?: string] {
+function commandsFor({ kind, severity, subject }: Problem): [see: string, mend?: string] {
   switch (subject.kind) {
     case 'node':
-      return kind === 'silent-node' ? ['nodes', `down ${positionals(subject.node)}`] : ['nodes']
+      // A node that is down already is only a warning.
+      return kind === 'silent-node' && severity === 'error' ? ['nodes', `down ${positionals(subject.node)}`] : ['nodes']
     case 'actor': {
       const target = targetArguments(subject.target)
       // What mends a hot actor depends on its callers, which `inspect` shows.
@@ -124,17 +125,15 @@ export const systems: Command = {
     call.output.write(running, screen => {
       if (running.length === 0) screen.line('No system of yours has a dashboard on this machine.')
       for (const { pid, cluster, node, program, startedAt, url, allowsActions, allowsState } of running)
-        screen
-          .gap()
-          .fields({
-            pid: String(pid),
-            cluster: cluster || null,
-            node,
-            program,
-            started: relative(startedAt, Date.now()),
-            allows: ['views', ...(allowsState ? ['state'] : []), ...(allowsActions ? ['actions'] : [])].join(', '),
-            page: url,
-          })
+        screen.gap().fields({
+          pid: String(pid),
+          cluster: cluster || null,
+          node,
+          program,
+          started: relative(startedAt, Date.now()),
+          allows: ['views', ...(allowsState ? ['state'] : []), ...(allowsActions ? ['actions'] : [])].join(', '),
+          page: url,
+        })
     })
     return EXIT.ok
   },
