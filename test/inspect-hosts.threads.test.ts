@@ -5,7 +5,7 @@ import { lockServer, mutex } from '@troupe/lock'
 import { replicated } from '@troupe/paxos'
 import { available, sharded, singleton } from '@troupe/ring'
 import { afterAll, beforeAll, expect, test } from 'vitest'
-import { likes, stock } from './fixtures/shop.ts'
+import { likes, nightWatch, stock } from './fixtures/shop.ts'
 
 let system: System
 let inspector: Inspector
@@ -35,6 +35,15 @@ test('a key may have slashes, and may be too long to list', async () => {
   expect(await stateAfter(long!.target, 'take', 1)).toBe('{ items: 4996 }')
 })
 
+test('an actor with the name of a key is never taken for it', async () => {
+  const named = await system.spawn(stock, undefined, { name: 'bins/a/b' })
+  const target = { group: 'bins', key: 'a/b' }
+  await expect(inspector.act('end', { target: { actor: 'bins/a/b' } })).rejects.toThrow('names both an actor and a key')
+  await inspector.act('end', { target })
+  await expect(inspector.act('end', { target })).rejects.toMatchObject({ code: 'not-found' })
+  expect((await inspector.view('actors', { search: 'a/b' })).actors).toMatchObject([{ target: { actor: named.id } }])
+})
+
 test('a replicated key is a group of its own', async () => {
   await system.spawn(sharded(replicated(stock, { replicas: 1, durable: false }), { name: 'depots', shards: 2 }))
   expect(await stateAfter({ group: 'depots', key: 'north' }, 'take', 5)).toBe('{ items: 4995 }')
@@ -51,6 +60,14 @@ test('the members of a pool are listed, and its router is not', async () => {
   await (await system.spawn(pool(stock, { size: 2 }))).ask.take(1)
   const { actors } = await inspector.view('actors', { search: 'pool' })
   expect(actors.map(({ behavior }) => behavior)).toEqual(['stock (pool member)', 'stock (pool member)'])
+})
+
+test('a goroutine has no old turn, and can be ended', async () => {
+  const ended = Promise.allSettled([system.go(nightWatch)])
+  const { actors } = await inspector.view('actors', { behavior: 'night watch' })
+  expect(actors).toMatchObject([{ status: 'running', turn: null }])
+  await inspector.act('end', { target: actors[0]!.target })
+  expect(await ended).toMatchObject([{ status: 'rejected' }])
 })
 
 test('a plain lock server shows its holder, who learns that the lock is broken', async () => {

@@ -74,6 +74,8 @@ test('a stuck run shows its steps and its reason, and can be resumed or cancelle
       input: { text: '{ item: "copper-pan", price: 8900 }' },
       steps: [{ name: 'charge card', status: 'done', result: { text: '"paid 8900"' } }, { name: 'reserve item' }],
     })
+    const { problems } = await inspector.view('problems')
+    expect(problems.find(({ kind }) => kind === 'stuck-run')!.text).toMatch(/is stuck: .*city/)
     await inspector.act('resume', run)
     await inspector.act('cancel', run)
   })

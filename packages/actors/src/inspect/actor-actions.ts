@@ -86,7 +86,7 @@ export async function replaceReplica(
   { group, from, to }: ActionInput<'replaceReplica'>,
 ): Promise<Done> {
   await cluster.member(to)
-  const found = await find(cluster, { actor: group })
+  const found = await find(cluster, { group, key: '' })
   await cluster.askOne(found, 'replaceReplica', { id: found.id, from, to }, REPLACE_TIMEOUT_MS)
   return { message: `${group} has a new replica on node ${to}, in place of that on node ${from}.` }
 }

@@ -1,6 +1,7 @@
 // The views of behaviors and actors. Each thread ranks its own actors, and this merges their lists.
 //
 // Invariant: no list of all actors is ever made, on any thread.
+import { InspectError } from './api.ts'
 import { allUnanswered, type Cluster, type ThreadPlace } from './cluster.ts'
 import { DEFAULT_LIMIT } from './inputs.ts'
 import { scoreOf } from './probe/actors.ts'
@@ -81,7 +82,14 @@ export interface Located {
 /** Finds a running actor. Of a replicated one, it finds the replica that knows the most. */
 export async function locate(cluster: Cluster, target: Target): Promise<Located> {
   const { answers, unanswered } = await cluster.askAll('find', { name: nameOfTarget(target) })
-  const all = answers.flatMap(({ value, ...place }) => (value === null ? [] : [{ ...place, ...value }]))
+  const all = answers
+    .flatMap(({ value, ...place }) => value.map(one => ({ ...place, ...one })))
+    .filter(({ isOfGroup }) => isOfGroup || 'actor' in target)
+  const named = all.find(({ isOfGroup }) => !isOfGroup)
+  if (named !== undefined && all.some(({ isOfGroup }) => isOfGroup)) {
+    const why = `'${nameOfTarget(target)}' names both an actor and a key: give the actor's id, ${named.id}, or the group and the key`
+    throw new InspectError('bad-request', why)
+  }
   return { found: all.toSorted((a, b) => b.rank - a.rank)[0], unanswered }
 }
 

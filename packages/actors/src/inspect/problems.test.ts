@@ -87,7 +87,7 @@ test('a node of an earlier release is no problem, and one that does not answer i
 
 test('errors come first, and each kind has five problems at most', () => {
   const actors = Array.from({ length: 9 }, (_, i) => cart(String(i), { busy: 0.9 }))
-  expect(found({ actors, stuckRuns: [{ group: 'order', key: '1', version: 1, status: 'stuck' }] })).toEqual([
+  expect(found({ actors, stuckRuns: [{ group: 'order', key: '1', reason: null }] })).toEqual([
     'error stuck-run',
     ...Array.from({ length: 5 }, () => 'warning hot-actor'),
   ])

@@ -9,6 +9,7 @@ import type {
   ActorRow,
   BehaviorRow,
   GroupRow,
+  KeyTarget,
   LockRow,
   MessageRow,
   NodeRow,
@@ -16,7 +17,6 @@ import type {
   Problem,
   ProblemKind,
   ReaderRow,
-  RunRow,
   Subject,
 } from './views.ts'
 
@@ -34,6 +34,9 @@ const LOCK_WAIT_MS = 5_000
 const MAX_REPLICA_LAG = 1_000
 const MAX_READER_LAG = 1_000
 
+export interface StuckRun extends KeyTarget {
+  readonly reason: string | null
+}
 export interface Symptoms {
   readonly nodes: NodesView
   readonly behaviors: readonly BehaviorRow[]
@@ -41,7 +44,7 @@ export interface Symptoms {
   readonly actors: readonly ActorRow[]
   readonly groups: readonly GroupRow[]
   readonly locks: readonly LockRow[]
-  readonly stuckRuns: readonly RunRow[]
+  readonly stuckRuns: readonly StuckRun[]
   readonly failing: readonly MessageRow[]
   readonly readers: readonly ReaderRow[]
 }
@@ -62,9 +65,7 @@ export function problemsOf({
     ...groups.flatMap(group => ofGroup(group) ?? []),
     ...distinct.flatMap(actor => [...ofActor(actor, distinct, behaviors)]),
     ...locks.flatMap(lock => ofLock(lock) ?? []),
-    ...stuckRuns.map(({ group, key }) =>
-      error('stuck-run', `The run ${shown(`${group}/${key}`)} is stuck`, { kind: 'run', group, key }),
-    ),
+    ...stuckRuns.map(ofRun),
     ...failing.map(ofMessage),
     ...readers.flatMap(reader => ofReader(reader) ?? []),
   ]
@@ -153,6 +154,11 @@ function ofLock({ server, lock, holders, waiters, waiterCount }: LockRow): Probl
   const held = holders.length === 0 ? 'is not granted' : `has been held for ${seconds(heldMs)}`
   const waiting = waiterCount === 1 ? '1 request waits' : `${waiterCount} requests wait`
   return warning('held-lock', `The lock ${shown(lock)} ${held}, and ${waiting}`, { kind: 'lock', server, lock })
+}
+
+function ofRun({ group, key, reason }: StuckRun): Problem {
+  const what = `The run ${shown(`${group}/${key}`)} is stuck`
+  return error('stuck-run', reason === null ? what : `${what}: ${shown(reason)}`, { kind: 'run', group, key })
 }
 
 function ofMessage({ group, key, name, kind, handler, tries, error: why }: MessageRow): Problem {

@@ -12,6 +12,7 @@ import { type ActionInput, type Done, InspectError } from './api.ts'
 import type { AnswerTo, ArgsOf, Cluster, ProbeQuestion, ThreadPlace } from './cluster.ts'
 import { DEFAULT_LIMIT } from './inputs.ts'
 import { RUN_STATUSES } from './probe/runs.ts'
+import type { StuckRun } from './problems.ts'
 import { SharedResults } from './shared-results.ts'
 import type {
   KeysQuery,
@@ -146,11 +147,14 @@ export class StoreViews {
   }
 
   /** Returns the first stuck runs and failing messages, without counting any keys. */
-  sick(limit: number): Promise<Answered<{ stuckRuns: RunRow[]; failing: readonly MessageRow[] }>> {
-    return this.#read({ stuckRuns: [] as RunRow[], failing: [] as readonly MessageRow[] }, async ask => {
+  sick(limit: number): Promise<Answered<{ stuckRuns: StuckRun[]; failing: readonly MessageRow[] }>> {
+    return this.#read({ stuckRuns: [] as StuckRun[], failing: [] as readonly MessageRow[] }, async ask => {
       const stuck = (await this.#persistentGroups()).map(async group => {
         const { items } = await ask('storedKeys', { group, status: 'stuck', limit })
-        return items.map(({ key, version }) => ({ group, key, version, status: 'stuck' }))
+        const withReason = async ({ key }: { key: string }): Promise<StuckRun> => {
+          return { group, key, reason: (await ask('runSummary', { group, key }))?.reason ?? null }
+        }
+        return await Promise.all(items.map(withReason))
       })
       const failing = ask('storedMessages', { query: { failing: true, limit }, maxChars: 0 })
       const [{ items }, ...stuckRuns] = await Promise.all([failing, ...stuck])
@@ -198,7 +202,7 @@ export class StoreViews {
     const [target, name] = [{ group, key }, nameOfKey({ group, key })]
     const ask = await this.#askerOrThrow()
     // Any other actor may have a handler of the same name, and a misspelt key would be started.
-    if (!(await ask('isRun', target))) throw new InspectError('not-found', `there is no run ${name}`)
+    if ((await ask('runSummary', target)) === null) throw new InspectError('not-found', `there is no run ${name}`)
     const { text } = await callHandler(this.#cluster, target, handler, args, BOOLEAN_CHARS)
     if (text !== 'true') throw new InspectError('failed', `${handler} does nothing to the run ${name}: ${whyNot}`)
     return { message: `The run ${name} ${done}.` }

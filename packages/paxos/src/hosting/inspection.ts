@@ -15,8 +15,9 @@ inspectable<{ readonly spec: ReplicaSpec; readonly driver: ReplicaDriver | undef
   replica({ state: { spec, driver } }) {
     if (driver === undefined) return undefined
     const { role, leader, epoch, decided, voters, acked } = driver.replica.status
+    // A new leader knows nothing of a voter that has not answered it.
     const lagOf = (member: string): number | null =>
-      role === 'leader' && acked.has(member) ? Math.max(0, decided - acked.get(member)!) : null
+      role === 'leader' && (acked.get(member) ?? 0) > 0 ? Math.max(0, decided - acked.get(member)!) : null
     return {
       ...{ group: spec.group, member: spec.member, role, knowsLeader: leader !== undefined, epoch, decided },
       voters: voters.map(member => ({ member, node: nodeOf(member), lag: lagOf(member) })),

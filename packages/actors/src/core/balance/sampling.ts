@@ -122,11 +122,8 @@ export class Sampler implements TurnSampler {
     this.#taken = 0
   }
   stopObserving(): void {
-    const { scheduler } = this.#core
     this.observer = undefined
-    if (this.#isReporting) return
-    scheduler.sampler = undefined
-    scheduler.sampling = false
+    if (!this.#isReporting) this.#core.scheduler.setSampler(undefined)
   }
   #setStep(step: number): void {
     this.#step = step
@@ -211,7 +208,8 @@ export function sample(core: BalanceThread): Sample {
 /** Returns this thread's sampler, and starts it if there is none. */
 export function samplerOf(core: BalanceThread): Sampler {
   const { scheduler } = core
-  const sampler = scheduler.sampler instanceof Sampler ? scheduler.sampler : new Sampler(core)
-  scheduler.sampler = sampler
+  if (scheduler.sampler instanceof Sampler) return scheduler.sampler
+  const sampler = new Sampler(core)
+  scheduler.setSampler(sampler)
   return sampler
 }

@@ -228,6 +228,13 @@ export class Scheduler {
     return now >= this.#until
   }
 
+  /** Starts or ends the sampling. Without a sampler nothing counts the turns since the last clock read, so that restarts. */
+  setSampler(sampler: TurnSampler | undefined): void {
+    this.sampler = sampler
+    this.sampling = false
+    this.#span = this.#untilRead
+  }
+
   /** Makes the scheduler read the clock right after the next turn, which may be long. */
   expectLongTurn(): void {
     this.#span -= this.#untilRead - 1

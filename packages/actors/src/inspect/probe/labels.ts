@@ -45,7 +45,9 @@ export function labelOf(cell: Cell): ActorLabel {
       label: isInternal(protocol.name) ? `${behavior} #${serial}` : displayActor(id),
       behavior,
     }
-  if (name.length > MAX_NAME_CHARS) return { target: { actor: id }, label: clip(name, MAX_NAME_CHARS), behavior }
+  // A name with a slash could be that of a key too.
+  if (name.length > MAX_NAME_CHARS || (routed === undefined && name.includes('/')))
+    return { target: { actor: id }, label: clip(name, MAX_NAME_CHARS), behavior }
   return {
     target: routed?.key ? { group: routed.group.name, key: routed.key } : { actor: name },
     label: name,

@@ -36,9 +36,9 @@ import { countBehaviors, describeActor, measureHandlers, topActors } from './act
 import { contributors, locksOn, rankOf, refOf, replicasOn, shardsOn, sickGroups } from './contributions.ts'
 import type { LockServerWire, ShardsWire, SickGroupsWire } from './contributions.ts'
 import { EventLog } from './event-log.ts'
-import { cellWithId, hasName, isHere, labelOf } from './labels.ts'
+import { cellWithId, groupRefOf, hasName, isHere, labelOf } from './labels.ts'
 import { Profile } from './profile.ts'
-import { RUN_STATUSES, runDetail } from './runs.ts'
+import { runDetail, type RunSummary, runSummary } from './runs.ts'
 import { storedKey, storedMessages, StoreLink, storeRank, storeStatistics, type StoreStatisticsWire } from './store.ts'
 import { type ActorFilter, type Scan, scanActors, USERS_ACTORS, visitActors } from './scan.ts'
 
@@ -128,10 +128,12 @@ export class ProbeQuestions {
     const [profile, scan] = await Promise.all([this.#watch(), this.#scan(query)])
     return { total: scan.total, actors: topActors(scan, profile, query) }
   }
-  /** Finds an actor by its id, its name, or `group/key`. Among replicas, the one with the highest `rank` is best. */
-  async find({ name }: { name: string }): Promise<{ id: string; rank: number } | null> {
-    const cell = cellWithId(this.#core, name) ?? (await this.#findByName(name))
-    return cell === undefined ? null : { id: cell.address.id, rank: rankOf(this.#by, cell) }
+  /** Finds the actors with this id, name, or `group/key`. Among replicas, the one with the highest `rank` is best. */
+  async find({ name }: { name: string }): Promise<{ id: string; isOfGroup: boolean; rank: number }[]> {
+    const known = cellWithId(this.#core, name)
+    return (known === undefined ? await this.#findByName(name) : [known]).map(cell => {
+      return { id: cell.address.id, isOfGroup: groupRefOf(cell) !== undefined, rank: rankOf(this.#by, cell) }
+    })
   }
   async actor({ id, maxStateChars }: { id: string; maxStateChars: number }): Promise<ActorDetailWire> {
     const profile = await this.#watch()
@@ -192,8 +194,8 @@ export class ProbeQuestions {
   run({ maxChars, ...key }: KeyTarget & { maxChars: number }): Promise<RunDetail | null> {
     return runDetail(storeOf(this.#by), key, maxChars)
   }
-  async isRun(key: KeyTarget): Promise<boolean> {
-    return RUN_STATUSES.includes((await storeOf(this.#by).peek(key))?.status ?? '')
+  runSummary(key: KeyTarget): Promise<RunSummary | null> {
+    return runSummary(storeOf(this.#by), key)
   }
   retryMessage(message: MessageId): Promise<boolean> {
     return retryMessage(this.#by, message)
@@ -272,16 +274,16 @@ export class ProbeQuestions {
     })
     return shared.report
   }
-  async #findByName(name: string): Promise<Cell | undefined> {
-    const search = async (): Promise<{ cell: Cell | undefined; costMs: number }> => {
-      let cell: Cell | undefined
-      const costMs = await visitActors(this.#core, one => hasName(one, name) && (cell = one) !== undefined)
-      return { cell, costMs }
+  async #findByName(name: string): Promise<readonly Cell[]> {
+    const search = async (): Promise<{ cells: Cell[]; costMs: number }> => {
+      const cells: Cell[] = []
+      const costMs = await visitActors(this.#core, cell => void (hasName(cell, name) && cells.push(cell)))
+      return { cells, costMs }
     }
-    const { cell } = await this.#shared(`find ${name}`, search)
-    if (cell === undefined || isHere(cell)) return cell
+    const { cells } = await this.#shared(`find ${name}`, search)
+    if (cells.every(isHere)) return cells
     this.#scans.clear()
-    return (await search()).cell
+    return (await search()).cells
   }
   #cell(id: string): Cell {
     const cell = cellWithId(this.#core, id)

@@ -25,25 +25,41 @@ const STEP_STATUSES: Readonly<Record<StepStatus, StepRow['status']>> = {
   ...{ refused: 'failed', failed: 'failed', cancelled: 'failed', abandoned: 'failed' },
 }
 
+/** What a run's stored state says, without its rows. */
+export type RunSummary = Pick<RunDetail, 'version' | 'status' | 'startedAt' | 'endedAt' | 'reason' | 'result'>
+
+/** Returns null if the key is no run. */
+export async function runSummary(
+  store: StoreClient,
+  { group, key }: KeyTarget,
+  maxChars = 0,
+): Promise<RunSummary | null> {
+  const stored = await store.peek({ group, key })
+  if (stored?.status == null || !RUN_STATUSES.includes(stored.status)) return null
+  const { startedAt = null, endedAt = null, why, outcome } = JSON.parse(stored.state) as RunState
+  const reason = why ?? (outcome !== undefined && 'error' in outcome ? outcome.error.message : null)
+  return {
+    ...{ version: stored.version, status: stored.status, startedAt, endedAt },
+    reason: reason && withoutLogins(reason),
+    result: outcome === undefined || 'error' in outcome ? null : valueText(outcome.value, maxChars),
+  }
+}
+
 export async function runDetail(
   store: StoreClient,
   { group, key }: KeyTarget,
   maxChars: number,
 ): Promise<RunDetail | null> {
-  const stored = await store.peek({ group, key })
-  if (stored?.status == null || !RUN_STATUSES.includes(stored.status)) return null
-  const { startedAt = null, endedAt = null, why, outcome } = JSON.parse(stored.state) as RunState
+  const summary = await runSummary(store, { group, key }, maxChars)
+  if (summary === null) return null
   const [inputs, entries] = await Promise.all([
     store.rows({ group, key, prefix: INPUT_ROW, limit: 1 }),
     store.rows({ group, key, prefix: timelineQuery().prefix, reverse: true, limit: MAX_TIMELINE_ENTRIES }),
   ])
   const journal = entries.items.map(([, text]) => JSON.parse(text) as JournalEntry).toReversed()
-  const reason = why ?? (outcome !== undefined && 'error' in outcome ? outcome.error.message : null)
   return {
-    ...{ group, key, version: stored.version, status: stored.status, startedAt, endedAt },
-    reason: reason && withoutLogins(reason),
+    ...{ group, key, ...summary },
     input: storedText(inputs.items[0]?.[1] ?? 'null', maxChars),
-    result: outcome === undefined || 'error' in outcome ? null : valueText(outcome.value, maxChars),
     steps: journal.map(entry => stepRow(entry, Math.min(maxChars, MAX_LISTED_VALUE_CHARS))),
     stepCount: journal.at(-1)?.index ?? 0,
   }

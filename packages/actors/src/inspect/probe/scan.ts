@@ -42,11 +42,11 @@ interface BehaviorCount {
   readonly isInspectable: boolean
 }
 
-/** Calls `visit` for each actor until it returns true. Resolves with the ms that this has kept the thread busy. */
-export async function visitActors({ directory, platform }: Core, visit: (cell: Cell) => boolean): Promise<number> {
+/** Calls `visit` for each actor. Resolves with the ms that this has kept the thread busy. */
+export async function visitActors({ directory, platform }: Core, visit: (cell: Cell) => void): Promise<number> {
   let [costMs, since, count] = [0, platform.now(), 0]
   for (const cell of directory) {
-    if (visit(cell)) break
+    visit(cell)
     if (++count % ACTORS_PER_CLOCK_READ !== 0 || platform.now() - since < SLICE_MS) continue
     costMs += platform.now() - since
     await platform.yieldToEventLoop()
@@ -71,11 +71,11 @@ export async function scanActors(core: Core, filter: ActorFilter): Promise<Scan>
     count!.actors++
     count!.queued += queued
     if (count!.isInspectable) inspectable.push(cell)
-    if (count!.takes === 'none' || (count!.takes === 'some' && !mentions(cell, filter.search))) return false
+    if (count!.takes === 'none' || (count!.takes === 'some' && !mentions(cell, filter.search))) return
     if (total++ < MAX_ROWS) first.push(cell)
     if (queued > 0) fullest.add(queued, cell)
-    if (cell.turn !== undefined || cell.extra?.concurrentTurns?.size) oldest.add(oldestTurnOf(cell)!.ms, cell)
-    return false
+    const turn = cell.turn !== undefined || cell.extra?.concurrentTurns?.size ? oldestTurnOf(cell) : null
+    if (turn !== null) oldest.add(turn.ms, cell)
   })
   return { total, notable: new Set([...fullest.items, ...oldest.items, ...first]), behaviors, inspectable, costMs }
 }
@@ -99,6 +99,7 @@ export function queuedAt({ mailbox, extra }: Cell): number {
 }
 
 export function oldestTurnOf({ turn, extra }: Cell): { handler: string; ms: number } | null {
+  if (extra?.run !== undefined) return null // a goroutine's body is one turn, as long as its life
   const open = [...(turn === undefined ? [] : [turn]), ...(extra?.concurrentTurns ?? [])]
   // Concurrent turns are in the order of their start.
   const [oldest] = open.slice(0, 2).toSorted((a, b) => ageOf(b) - ageOf(a))
