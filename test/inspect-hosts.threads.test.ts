@@ -63,11 +63,13 @@ test('the members of a pool are listed, and its router is not', async () => {
 })
 
 test('a goroutine has no old turn, and can be ended', async () => {
-  const ended = Promise.allSettled([system.go(nightWatch)])
+  system.go(nightWatch)
   const { actors } = await inspector.view('actors', { behavior: 'night watch' })
   expect(actors).toMatchObject([{ status: 'running', turn: null }])
   await inspector.act('end', { target: actors[0]!.target })
-  expect(await ended).toMatchObject([{ status: 'rejected' }])
+  await expect
+    .poll(async () => (await inspector.view('actors', { behavior: 'night watch' })).actors, { timeout: 10_000 })
+    .toEqual([])
 })
 
 test('a plain lock server shows its holder, who learns that the lock is broken', async () => {
