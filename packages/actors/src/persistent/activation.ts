@@ -239,6 +239,8 @@ export class Activation implements ActorTransactions, CommitOwner {
     const commit = (): void => {
       if (turn.ended) return
       if (this.isEnded) return transactions.abort(transaction, 'the actor has lost its key')
+      // Its tells are dropped, so its state must be, too.
+      if (this.hasRunawayTurn) return transactions.abort(transaction, 'a turn was cut off')
       // A forgotten key must not be stored again by its last hook.
       transaction.forgets ||= this.isForgotten
       transactions.commit(transaction)

@@ -194,6 +194,21 @@ describe('faults', () => {
     })
   })
 
+  test('after a turn that was cut off, stopping stores no state without its tells', async () => {
+    let sleep: (ms: number) => Promise<void>
+    const stopping = (ctx: Ctx): void => keyOf(ctx, 'b').tell.note(ctx.state.log.splice(0))
+    await run(
+      script({ hang: () => sleep(1_000) }, { stopping, options: { hang: { deadline: 100 } } }),
+      async ({ sim, a }) => {
+        sleep = ms => sim.sleep(ms)
+        await a.ask.note('kept')
+        await outcome(a.ask.hang())
+        await sim.sleep(2_000)
+        expect((await a.ask.state()).log).toEqual(['kept'])
+      },
+    )
+  })
+
   test("with onFault: 'restart', the next incarnation has all earlier turns", () =>
     run(script({ fail }, { supervision: { onFault: 'restart' } }), async ({ a }) => {
       await Promise.all([a.ask.add(1), outcome(a.ask.fail())])
