@@ -1,6 +1,7 @@
 // `crashTest`: workflows that must pass it, and one for each fault that it must find.
 import { randomBytes, randomInt, randomUUID } from 'node:crypto'
 import { readFileSync } from 'node:fs'
+import { setTimeout as delay } from 'node:timers/promises'
 import { behavior, type Ref, refusal } from '@troupe/actors'
 import { persistent, workflow, type WorkflowContext } from '@troupe/actors/persistent'
 import { crashTest, CrashTestFailed, type Simulation } from '@troupe/actors/testing'
@@ -188,6 +189,53 @@ describe('fails', () => {
       return total
     })
     await expect(crashTest(group)).rejects.toThrow('result is 3 without the crash, and 0 with it')
+    const { message } = await failureOf(crashTest(group))
+    expect(message).toContain('Look for a variable that a step sets')
+    expect(message).not.toContain('outside any step')
+  })
+
+  test('for an effect outside any step, before a step or after one', async () => {
+    const before = groupOf(async ctx => {
+      charges.set(`${charges.size}`, 40)
+      await ctx.step('other', () => {})
+    })
+    const first = await failureOf(crashTest(before, bank))
+    expect(first.message).toContain('Look for an effect outside any step')
+    expect(first.message).not.toContain('Look for a variable')
+    const after = groupOf(async ctx => {
+      await ctx.step('other', () => {})
+      charges.set(`${charges.size}`, 40)
+    })
+    const second = await failureOf(crashTest(after, bank))
+    expect(second.message).toContain('Look for an effect outside any step')
+    expect(second.message).not.toContain('idempotencyKey')
+  })
+
+  test('for a misspelt signal, and names it', async () => {
+    const waiting = groupOf(ctx => ctx.receive('go'))
+    await expect(crashTest(waiting, { signals: [{ name: 'og' as 'go', value: 1 }] })).rejects.toThrow(
+      "within 400 days: it waits for receive 'go'. Nothing has received the signal 'og'",
+    )
+  })
+
+  test('for a real timer, however short, unless it only guards simulated work', async () => {
+    for (const wait of [() => new Promise(done => setTimeout(done, 0)), () => delay(1)]) {
+      await expect(crashTest(groupOf(ctx => ctx.step('wait', wait)))).rejects.toThrow(
+        /step 'wait' waits for something that is not simulated: setTimeout\(\) at .*crash-test\.slow/,
+      )
+      await expect(crashTest(groupOf(ctx => Promise.race([ctx.step('quick', () => {}), wait()])))).rejects.toThrow(
+        /the function sets a real timer\n {2}setTimeout\(\) at .*crash-test\.slow/,
+      )
+    }
+    let sim: Simulation
+    const guarded = groupOf(ctx =>
+      ctx.step('call', async () => {
+        const guard = setTimeout(() => {}, 1_000)
+        await sim.sleep(10)
+        clearTimeout(guard)
+      }),
+    )
+    expect((await crashTest(guarded, { setup: started => void (sim = started) })).status).toBe('done')
   })
 
   test('for each clock and random number outside a step, with its line', async () => {
@@ -222,7 +270,7 @@ describe('fails', () => {
   test('for a fake that is not reset, and for wrong arguments', async () => {
     let calls = 0
     await expect(crashTest(groupOf(ctx => ctx.step('count', () => ++calls)))).rejects.toThrow('two runs differ')
-    await expect(crashTest(order as never)).rejects.toThrow('sharded(order)')
+    await expect(crashTest(order as never)).rejects.toThrow('sharded(order), not the workflow itself')
     await expect(crashTest(orders, { input: 1, cancelAt: 0, only: 99 })).rejects.toThrow('has the points 1 to')
     // @ts-expect-error -- the signal's value is a string
     await expect(crashTest(orders, { signals: [{ name: 'shipped', value: 1, at: -1 }] })).rejects.toThrow('a signal')

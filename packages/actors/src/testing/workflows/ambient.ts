@@ -1,5 +1,5 @@
-// Intercepts what any code can read without being given it: clocks and random numbers. The function of a workflow is
-// reported for such a read, and a step of the crash test gets values that can be repeated.
+// Intercepts what any code can read without being given it: clocks, timers and random numbers. The function of a
+// workflow is reported for such a read, and a step of the crash test gets values that can be repeated.
 //
 // Invariants:
 // - A read belongs to the `Reader` of its async context. Without one, it gets the real value, so other tests of the
@@ -8,6 +8,8 @@
 import { AsyncLocalStorage } from 'node:async_hooks'
 import nodeCrypto from 'node:crypto'
 import { syncBuiltinESMExports } from 'node:module'
+import timers from 'node:timers'
+import timerPromises from 'node:timers/promises'
 import { fileURLToPath } from 'node:url'
 import type { WorkflowFunction } from '../../workflow/definition.ts'
 
@@ -30,10 +32,14 @@ type Source = readonly [owner: object | undefined, member: string, name: string,
 /** How many frames are searched for the user's own code, below a library that has made the call. */
 const MAX_STACK_FRAMES = 40
 const TEMPORAL_CLOCKS = ['instant', 'zonedDateTimeISO', 'plainDateTimeISO', 'plainDateISO', 'plainTimeISO']
+const TIMERS = ['setTimeout', 'setInterval']
 
 const readers = new AsyncLocalStorage<Reader | undefined>()
 let users = 0
 let restore: (() => void)[] = []
+
+/** True if the name of a read, or a line that starts with it, is that of a real timer. */
+export const isTimer = (name: string): boolean => TIMERS.some(timer => name.startsWith(timer))
 
 /** Calls `work` with a reader, which stays with it across awaits. */
 export function withReader<T>(reader: Reader | undefined, work: () => T): T {
@@ -95,6 +101,9 @@ function sources(): Source[] {
     [process, 'hrtime', 'process.hrtime()'],
     [process, 'uptime', 'process.uptime()'],
     ...TEMPORAL_CLOCKS.map((member): Source => [temporal, member, `Temporal.Now.${member}()`]),
+    ...[globalThis, timers, timerPromises].flatMap(owner =>
+      TIMERS.map((timer): Source => [owner, timer, `${timer}()`]),
+    ),
   ]
 }
 

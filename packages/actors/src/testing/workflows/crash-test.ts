@@ -9,8 +9,9 @@ import type { Behavior } from '../../api/behavior.ts'
 import { describeValue, InvalidCall, messageOf } from '../../core/errors.ts'
 import { isHosted } from '../../core/context/opening.ts'
 import type { Hosted, Keyed } from '../../hosting/hosted.ts'
+import { definitionOf } from '../../workflow/definition.ts'
 import { SimulationFailed } from '../simulation/simulation.ts'
-import { intercepting } from './ambient.ts'
+import { intercepting, isTimer } from './ambient.ts'
 import { differences, structuredCopy } from './difference.ts'
 import type { CrashPoint, Readings } from './recorder.ts'
 import { type AnyOptions, type CrashTestOptions, type Scenario, scenarioOf, type TestOutcome } from './scenario.ts'
@@ -56,8 +57,11 @@ export async function crashTest<Handlers extends RunHandlers, Actors = undefined
     Effects
   > = {},
 ): Promise<CrashTestReport<ReturnType<Handlers['run']>, Effects>> {
-  if (typeof group !== 'object' || group === null || !isHosted(group) || 'handlers' in group)
-    throw new InvalidCall(`crashTest takes the group of a workflow, sharded(order), not ${describeValue(group)}`)
+  if (typeof group !== 'object' || group === null || !isHosted(group) || 'handlers' in group) {
+    const name = definitionOf(group)?.name
+    const given = name === undefined ? describeValue(group) : 'the workflow itself'
+    throw new InvalidCall(`crashTest takes the group of a workflow, sharded(${name ?? 'order'}), not ${given}`)
+  }
   const test = new CrashTest(group, options as unknown as AnyOptions)
   return (await intercepting(() => test.run())) as never
 }
@@ -68,16 +72,23 @@ interface NumberedPoint {
   readonly point: CrashPoint
 }
 
+const numbered = (points: readonly CrashPoint[]): NumberedPoint[] =>
+  points.map((point, index) => ({ point, number: index + 1, total: points.length }))
+
 interface Played {
   readonly trial: Trial
   readonly outcome: TestOutcome<unknown, unknown>
   /** The part of the outcome that must be equal, without the random ids of runs. */
   readonly compared: unknown
+  /** What `observe` has returned, without those ids. */
+  readonly effects: unknown
 }
 
 /** Matches a time in ms since 1970, or a date. */
 const TIME = /\b\d{12,13}\b|\d{4}-\d\d-\d\dT/
 const CRASH_SIDES = ['without the crash', 'with it'] as const
+const EFFECT_OUTSIDE = 'Look for an effect outside any step: each replay repeats it. Move it into a step.'
+const VARIABLE_UNSET = 'Look for a variable that a step sets: a replay leaves it unset.'
 
 class CrashTest {
   readonly #group: Hosted<unknown>
@@ -104,7 +115,7 @@ class CrashTest {
 
   #choose(points: readonly CrashPoint[]): NumberedPoint[] {
     const { only } = this.#options
-    const all = points.map((point, index) => ({ point, number: index + 1, total: points.length }))
+    const all = numbered(points)
     if (only === undefined) return all
     const one = all.find(({ number }) => number === only)
     if (one !== undefined) return [one]
@@ -112,20 +123,48 @@ class CrashTest {
   }
 
   async #crashAt(at: NumberedPoint, plain: Played): Promise<void> {
-    const { trial, compared } = await this.#play(at)
-    const { repeated, hasReadings, readings } = trial.recorder
+    const { trial, effects, found } = await this.#compareAt(at, plain)
+    if (found.length === 0) return
+    const { repeated, hasStepBeforeCrash } = trial.recorder
+    const suspects = await this.#harmfulRepeats(repeated, at, plain)
+    const advice: string[] = []
+    if (suspects.length > 0) {
+      const steps = suspects.join(' and ')
+      advice.push(`The crash has repeated ${steps}. Use step.idempotencyKey, or ref.with(step) for an actor.`)
+    } else {
+      const hasOtherEffects = differences(plain.effects, effects, CRASH_SIDES).length > 0
+      advice.push(
+        repeated.length === 0 ? 'The crash has repeated no step.' : 'A repeated step alone does no harm here.',
+      )
+      if (hasOtherEffects || !hasStepBeforeCrash) advice.push(EFFECT_OUTSIDE)
+      if (hasStepBeforeCrash) advice.push(VARIABLE_UNSET)
+    }
+    if (found.some(line => TIME.test(line))) advice.push('A crash takes time. Leave times out with `compare`.')
+    throw this.#failure(at, 'the outcome differs', [...found, ...advice])
+  }
+
+  /** Leaves out each step whose repeat is harmless after a crash within it, because the cause then lies outside. */
+  async #harmfulRepeats(repeated: readonly string[], at: NumberedPoint, plain: Played): Promise<string[]> {
+    const passed = numbered(plain.trial.recorder.points).slice(0, at.number)
+    const harmful: string[] = []
+    for (const step of repeated) {
+      const inside = passed.findLast(({ point }) => 'step' in point && point.step === step)
+      const isHarmless = inside !== undefined && (await this.#compareAt(inside, plain)).found.length === 0
+      if (!isHarmless) harmful.push(step)
+    }
+    return harmful
+  }
+
+  async #compareAt(at: NumberedPoint, plain: Played): Promise<Played & { readonly found: string[] }> {
+    const played = await this.#play(at)
+    const { trial, compared } = played
+    const { hasReadings, readings } = trial.recorder
     if (!trial.hasCrashed)
       throw this.#failure(at, 'the run has not come to this point again', ['Let `reset` empty all that a run leaves.'])
     let found = differences(plain.compared, compared, CRASH_SIDES)
     if (found.length > 0 && hasReadings)
       found = differences((await this.#play(undefined, readings)).compared, compared, CRASH_SIDES)
-    if (found.length === 0) return
-    const advice =
-      repeated.length > 0
-        ? `The crash has repeated ${repeated.join(' and ')}. Use step.idempotencyKey, or ref.with(step) for an actor.`
-        : 'The crash has repeated no step. Look for a variable that a step sets: a replay leaves it unset.'
-    const delay = found.some(line => TIME.test(line)) ? ['A crash takes time. Leave times out with `compare`.'] : []
-    throw this.#failure(at, 'the outcome differs', [...found, advice, ...delay])
+    return { ...played, found }
   }
 
   async #play(at?: NumberedPoint, readings?: Readings): Promise<Played> {
@@ -133,6 +172,11 @@ class CrashTest {
     const { recorder } = trial
     const [ended] = await Promise.allSettled([trial.run()])
     // such a call is the likely cause of whatever else has gone wrong
+    const timers = [...recorder.unsafeCalls].filter(isTimer)
+    if (timers.length > 0) {
+      const advice = 'A crash loses it, and a replay sets it again. Use ctx.sleep(), or `within` of ctx.receive().'
+      throw this.#failure(at, 'the function sets a real timer', [...timers, advice])
+    }
     if (recorder.unsafeCalls.size > 0) {
       const advice =
         "A replay gets other values. Use ctx.now(), or a step: await ctx.step('id', () => crypto.randomUUID())."
@@ -144,8 +188,9 @@ class CrashTest {
       throw this.#failure(at, messageOf(cause), [], cause)
     }
     const { compare = (all: unknown): unknown => all } = this.#options
-    const compared = structuredCopy(compare(ended.value), text => recorder.normalize(text))
-    return { trial, outcome: ended.value, compared }
+    const outcome = ended.value
+    const withoutIds = (value: unknown): unknown => structuredCopy(value, text => recorder.normalize(text))
+    return { trial, outcome, compared: withoutIds(compare(outcome)), effects: withoutIds(outcome.effects) }
   }
 
   #failure(at: NumberedPoint | undefined, what: string, details: string[], cause?: unknown): CrashTestFailed {

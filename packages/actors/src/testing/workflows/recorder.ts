@@ -6,6 +6,7 @@
 // - A step whose process has crashed gets no further than its next simulated wait.
 // - An attempt that is repeated reads other random numbers, as it would in a real process.
 import { createHash } from 'node:crypto'
+import { afterMicrotasks } from '../../runtime/threads/microtasks.ts'
 import type { Step } from '../../workflow/context.ts'
 import type { WorkflowFunction } from '../../workflow/definition.ts'
 import { type CallId, describeCall } from '../../workflow/journal.ts'
@@ -14,13 +15,13 @@ import type { RunKey } from '../../workflow/status.ts'
 import { Random } from '../simulation/random.ts'
 import type { SimThread } from '../simulation/thread.ts'
 import { currentScope, WaitScope, within } from '../simulation/waiting.ts'
-import { type Reader, reportingReads, withReader } from './ambient.ts'
+import { isTimer, type Reader, reportingReads, withReader } from './ambient.ts'
 
 /** A moment at which the process can crash. */
 export type CrashPoint = { readonly description: string } & (
   | { readonly commit: number; readonly when: 'before' | 'after' }
-  /** The position among the points within steps, from 1. */
-  | { readonly inStep: number }
+  /** The position among the points within steps, from 1, and the description of the step. */
+  | { readonly inStep: number; readonly step: string }
 )
 
 /** What one attempt has read: the seed of its random numbers, and the times. */
@@ -84,6 +85,8 @@ export class Recorder {
   readonly #steps = new Map<string, StepRecord>()
   /** For the random id of each run, a name that is the same in each simulation. */
   readonly #aliases = new Map<string, string>()
+  /** The thread of the first attempt of any step. */
+  #firstThread: SimThread | undefined
   #commits = 0
   #pointsInSteps = 0
   #lastEvent = 'before any step'
@@ -94,6 +97,10 @@ export class Recorder {
 
   get readings(): Readings {
     return new Map(Array.from(this.#steps, ([key, { readings }]) => [key, readings]))
+  }
+
+  get hasStepBeforeCrash(): boolean {
+    return hasCrashed(this.#firstThread)
   }
 
   observerOf(thread: SimThread): WorkflowObserver {
@@ -137,13 +144,11 @@ export class Recorder {
     const scope = new AttemptScope(thread)
     const reader = this.#readerOf(key, record, step.attempt, scope)
     let waits = 0
-    scope.onWait = () => this.#pass(`during ${description}, at its wait ${++waits}`)
+    scope.onWait = () => this.#pass(description, `during ${description}, at its wait ${++waits}`)
     this.#note(`while ${description} runs`)
     const onAbort = (): void => {
       if (scope.waits.size > 0 || (step.signal.reason as { code?: string }).code !== 'step-expired') return
-      this.#deps.fail(
-        `${description} waits for something that is not simulated, such as a real timer or a request. Replace that service with a fake, which may call sim.sleep()`,
-      )
+      this.#failUnsimulated(description, ', such as a real timer or a request')
     }
     step.signal.addEventListener('abort', onAbort)
     try {
@@ -153,13 +158,14 @@ export class Recorder {
       throw error
     } finally {
       scope.onWait = undefined
-      if (!hasCrashed(thread)) this.#pass(`at the end of ${description}`)
+      if (!hasCrashed(thread)) this.#pass(description, `at the end of ${description}`)
       this.#note(`after ${description}`)
       if (hasCrashed(thread)) await never()
     }
   }
 
   #recordOf(key: string, description: string, thread: SimThread): StepRecord {
+    this.#firstThread ??= thread
     const record = this.#steps.get(key) ?? { description, readings: [], thread }
     this.#steps.set(key, record)
     if (hasCrashed(record.thread)) {
@@ -180,12 +186,27 @@ export class Recorder {
       times.push(given?.times[times.length] ?? scope.thread.wall())
       return times.at(-1)!
     }
-    return () => {
+    return (name, caller) => {
       // the handler of an actor that the step has called inherits its async context
       if (currentScope() !== scope) return undefined
+      if (isTimer(name)) return void this.#checkTimer(record.description, scope, name, caller())
       this.hasReadings = true
       return { now, random: () => random.unit() }
     }
+  }
+
+  /** Fails an attempt that waits for a real timer, before that can fire. One that only guards other work is fine. */
+  async #checkTimer(step: string, scope: AttemptScope, name: string, location: string | undefined): Promise<void> {
+    if (location === undefined) return
+    await afterMicrotasks()
+    const isBlocked = scope.onWait !== undefined && scope.waits.size === 0 && !hasCrashed(scope.thread)
+    if (isBlocked) this.#failUnsimulated(step, `: ${name} at ${location}`)
+  }
+
+  #failUnsimulated(step: string, detail: string): void {
+    this.#deps.fail(
+      `${step} waits for something that is not simulated${detail}. Replace that service with a fake, which may call sim.sleep()`,
+    )
   }
 
   #note(event: string): void {
@@ -193,10 +214,10 @@ export class Recorder {
     this.#lastEvent = event
   }
 
-  #pass(description: string): void {
+  #pass(step: string, description: string): void {
     this.noteCommits()
     const inStep = ++this.#pointsInSteps
-    this.points.push({ inStep, description })
+    this.points.push({ inStep, step, description })
     const { point } = this.#deps
     if (point !== undefined && 'inStep' in point && point.inStep === inStep) this.#deps.crash()
   }

@@ -51,7 +51,7 @@ export interface ReplayReport {
   readonly stuckCount: number
   /** The first 100 of those, by key. */
   readonly stuck: readonly StuckRun[]
-  /** Each place where the function has read a clock or a random number outside a step, with file and line. */
+  /** Each place where the function has used a clock, a timer or a random number outside a step, with file and line. */
   readonly unsafeCalls: readonly string[]
 }
 
@@ -71,7 +71,9 @@ export async function replayRuns<Input>(
 ): Promise<ReplayReport> {
   const definition = definitionOf(workflow)
   if (definition === undefined)
-    throw new InvalidCall(`replayRuns: ${describeValue(workflow)} is not a workflow; pass what workflow() returned`)
+    throw new InvalidCall(
+      `replayRuns: ${describeValue(workflow)} is not a workflow; pass what workflow() returned, without sharded()`,
+    )
   const kind: unknown = options?.store?.kind
   if (kind !== 'sqlite' && kind !== 'postgres')
     throw new InvalidCall('replayRuns needs the option store: sqlite(path) or postgres(url)')
@@ -156,7 +158,7 @@ class Replayer {
   }
 }
 
-async function allRows(store: StoreReads, id: ActorKey): Promise<Row[]> {
+export async function allRows(store: Pick<StoreReads, 'rows'>, id: ActorKey): Promise<Row[]> {
   const rows: Row[] = []
   for (;;) {
     const { items, more } = await store.rows({ ...id, after: rows.at(-1)?.[0], limit: ROWS_PER_PAGE })

@@ -9,7 +9,7 @@ import { InvalidCall } from '../../core/errors.ts'
 import type { Ref } from '../../api/ref.ts'
 import type { Hosted } from '../../hosting/hosted.ts'
 import { type StateStore, WAKE_AGAIN_MS, WAKE_GRACE_MS } from '../../store/contract.ts'
-import { describeCall } from '../../workflow/journal.ts'
+import { describeCall, readJournal } from '../../workflow/journal.ts'
 import { observers } from '../../workflow/observer.ts'
 import type { RunState } from '../../workflow/run-state.ts'
 import type { RunKey } from '../../workflow/status.ts'
@@ -19,6 +19,7 @@ import type { World } from '../simulation/world.ts'
 import { structuredCopy } from './difference.ts'
 import { inertDecoder } from './inert-refs.ts'
 import { type CrashPoint, type Readings, Recorder } from './recorder.ts'
+import { allRows } from './replay-runs.ts'
 import type { Scenario, TestOutcome, TimedCall } from './scenario.ts'
 
 /** After the run's end, stored tells and other runs go on until nothing has been committed for this long. */
@@ -28,6 +29,7 @@ const MAX_SETTLE_MS = 60_000
 /** After this long without a commit the clock leaps, each time by this fraction of the time that has been idle. */
 const IDLE_BEFORE_LEAP_MS = 60_000
 const LEAP_FRACTION = 0.25
+const MS_PER_UNIT = { day: 86_400_000, hour: 3_600_000, minute: 60_000, second: 1_000 }
 
 type RunRef = Ref<Record<string, (...args: unknown[]) => unknown>>
 
@@ -118,8 +120,20 @@ export class Trial {
       const call = calls[next]
       if (call !== undefined && call.at <= this.#elapsed) next += Number(await this.#send(call, next))
       else if (this.#elapsed < within) await this.#pause(Math.min(call?.at ?? Infinity, within))
-      else throw new Error(`the run has not ended within ${within} ms: ${describeWaits(state)}`)
+      else {
+        const unreceived = await this.#describeUnreceived()
+        throw new Error(`the run has not ended within ${describeTime(within)}: ${describeWaits(state)}${unreceived}`)
+      }
     }
+  }
+
+  async #describeUnreceived(): Promise<string> {
+    const rows = await allRows(this.#store, { group: this.#runs.group.name, key: this.#scenario.key })
+    const { notices } = readJournal(rows, this.#decode)
+    const names = new Set(notices.flatMap(([, notice]) => (notice.kind === 'signal' ? [`'${notice.name}'`] : [])))
+    return names.size === 0
+      ? ''
+      : `. Nothing has received the signal${names.size > 1 ? 's' : ''} ${[...names].join(', ')}`
   }
 
   async #settle(): Promise<void> {
@@ -188,6 +202,12 @@ export class Trial {
     const stored = await this.#store.peek(run)
     return stored === null ? undefined : (this.#decode(stored.state) as RunState)
   }
+}
+
+/** Describes a time in the largest unit that divides it: `400 days`, `90 seconds`. */
+function describeTime(ms: number): string {
+  const [unit, size] = Object.entries(MS_PER_UNIT).find(([, length]) => ms % length === 0) ?? []
+  return size === undefined ? `${ms} ms` : `${ms / size} ${unit}${ms === size ? '' : 's'}`
 }
 
 function describeWaits(state: RunState | undefined): string {
