@@ -9,14 +9,14 @@ import { available } from '@troupe/ring'
 import { counter, mergeable } from '@troupe/ring/mergeable'
 import { replicasOn } from './member.ts'
 
-export const replicatedCounter = behavior(import.meta, {
+const replicatedCounter = behavior(import.meta, {
   name: 'replicated-counter',
   state: () => ({ count: 0 }),
   handlers: { add: ctx => void ctx.state.count++, read: ctx => ctx.state.count },
   options: { read: { readonly: true } },
 })
 
-export const availableCounter = behavior(import.meta, {
+const availableCounter = behavior(import.meta, {
   name: 'available-counter',
   state: () => mergeable({ count: counter() }),
   handlers: { add: ctx => void ctx.state.count.add(1), read: ctx => ctx.state.count.value },
