@@ -315,10 +315,6 @@ export class Activation implements ActorTransactions, CommitOwner {
     try {
       if (this.#hasStarted && !this.isEnded) await this.#hooks?.beforeStop?.(this, reason)
       if (this.#hasStarted && stopping !== undefined && !ctx.isEnded) await this.#runHook(() => stopping(ctx, reason))
-    } catch (error) {
-      // After a failed move the actor stays, and may resume.
-      this.#reincarnateSoon(new NotStored(this.id, 'its stopping hook has failed'))
-      throw error
     } finally {
       // A claim that arrives late would fence the next owner.
       if (!this.core.closeStages.isActive) await this.#claimAnswered()

@@ -290,6 +290,8 @@ export class Departures {
         const request = cell.extra!.moves?.[0]
         if (request !== undefined) this.#finishRequest(cell, request, failure)
         cell.fault(thrown, 'stopping', undefined)
+        // A persistent actor cannot resume, as its hook has ended its activation.
+        if (cell.extra!.transactions !== undefined) lifecycle.reincarnate(cell, failure)
       },
     )
   }

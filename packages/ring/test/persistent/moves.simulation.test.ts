@@ -1,0 +1,29 @@
+// A key whose move fails in its `stopping` hook stays where it is, and must serve again.
+import { thread } from '@troupe/actors'
+import { environmentOf } from '@troupe/actors/hosting'
+import { expect, test } from 'vitest'
+import { shardCoordinator } from '../../src/sharding/shard-coordinator.ts'
+import { type Ctx, outcome, run, script } from './script.ts'
+
+function failToMove(_ctx: Ctx, why: string): void {
+  if (why === 'moved') throw new Error('broken')
+}
+
+test.each([
+  ['waits for the store beyond the limit of a turn', {}, 32_000],
+  ['throws while a commit waits', { stopping: failToMove }, 2_000],
+])('a key serves again after a move whose last hook %s', async (_how, hooks, outageMs) => {
+  await run(script({ thread: ctx => environmentOf(ctx).thread }, hooks), async ({ sim, a }) => {
+    await a.ask.add(1)
+    const elsewhere = thread((await a.ask.thread()) === 1 ? 2 : 1)
+    const { routers } = await (await sim.lookup(shardCoordinator, 'script'))!.ask.table(0)
+    sim.store.isDown = true
+    a.tell.add(1)
+    await sim.sleep(100)
+    await Promise.all(routers.map(shard => shard.move(elsewhere)))
+    await sim.sleep(outageMs)
+    sim.store.isDown = false
+    await sim.sleep(2_000)
+    expect(await outcome(a.ask.add(1))).toBe(3)
+  })
+})
