@@ -120,6 +120,7 @@ export const shard = composed<GroupSettings, ShardBehavior>(import.meta, 'shard'
     if (isHosted(inner)) watchNodes(ctx)
     if (why === 'moved') {
       unpipe(ctx)
+      if (settings.isSingleton && !ctx.state.isScheduled) scheduleStarts(ctx)
       return ctx.self.tell.gather!()
     }
     if (settings.isSingleton) ctx.after(0, 'sweep')

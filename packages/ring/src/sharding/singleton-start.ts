@@ -10,14 +10,17 @@ export const SINGLETON_KEY = ''
 /** The interval at which the shard checks that its singleton runs. It also paces the restarts of one that fails. */
 const CHECK_INTERVAL_MS = 1_000
 
-/** The part of a shard's state for running a singleton. Sent between nodes: the field name is fixed. */
+/** The part of a shard's state for running a singleton. Sent between nodes: the field names are fixed. */
 export interface SingletonStart {
   /** True once the shard has found itself in a published table. It then stays the group's shard until it ends. */
   isPublished?: true
+  /** True once the shard has set its timer. One that a node of release 8 has spawned has none. */
+  isScheduled?: true
 }
 
 /** Makes a shard check regularly that its singleton runs. */
 export function scheduleStarts(ctx: Context<SingletonStart, 'sweep'>): Timer {
+  ctx.state.isScheduled = true
   return ctx.every(CHECK_INTERVAL_MS, 'sweep')
 }
 
