@@ -180,7 +180,7 @@ export class HubMembers {
   declareDown(id: string): void {
     const reason = 'an operator has declared it down'
     if (id === this.#membership.id) return this.step({ kind: 'failed', why: 'expelled', reason })
-    this.step({ kind: 'failed', id: id, why: 'declared', reason })
+    this.step({ kind: 'failed', id, why: 'declared', reason })
   }
 
   // ── links ─────────────────────────────────────────────────────────────────────────────────────────────────────
