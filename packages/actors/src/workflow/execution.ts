@@ -41,7 +41,7 @@ export interface Call extends CallId {
   /** The number of outcomes that the function had got when it made the call. */
   readonly round: number
   /** True if the call runs to its end whatever happens to the run, as do those that clean up after Cancelled. */
-  isProtected: boolean
+  readonly isProtected: boolean
   readonly promise: PromiseWithResolvers<unknown> | undefined
 }
 
@@ -58,7 +58,7 @@ export interface RunFacts {
   progress(value: unknown): void
   /** Is called when the function has used `ctx` at a moment that no replay can reproduce. `fault` is then set. */
   onFault(): void
-  /** Copies a result for its undo, because the function may change the original. Needed only if undos are run. */
+  /** Copies a value that the function may change later. Needed only if undos and children are run. */
   copy?(value: unknown): unknown
 }
 
@@ -121,7 +121,7 @@ export class Execution {
     this.unseen.delete(call)
     this.#rememberUndo(call, entry)
     if (this.#isClosing) {
-      if (call.isProtected && entry.error !== undefined)
+      if ((call.isProtected || this.#isUnawaited(call)) && entry.error !== undefined && entry.status !== 'cancelled')
         this.#facts.log.warn(`${describeCall(call)} was not awaited, and has failed: ${entry.error.message}`)
       return false
     }
@@ -152,7 +152,7 @@ export class Execution {
     if (this.#isClosing && (call.kind === 'sleep' || call.kind === 'receive')) return 'abandon'
     if (call.isProtected) return 'continue'
     if (this.#facts.isCancelled()) return 'cancel'
-    if (!this.#isClosing) return 'continue'
+    if (!this.#isClosing || this.#isUnawaited(call)) return 'continue'
     return 'error' in this.#end! ? 'cancel' : 'abandon'
   }
 
@@ -171,9 +171,11 @@ export class Execution {
     if ('error' in this.#end && !(this.#end.error instanceof Refusal) && !isCancelled)
       return this.#fail(`its code has thrown ${describeError(this.#end.error)} (to make a run fail, throw a refusal)`)
     this.#isClosing = true
-    if ('error' in this.#end) return
-    // A call made just before the return has lost no race. Its `await` was left out, so it still has to run.
-    for (const call of this.open.values()) call.isProtected ||= call.round === this.#round
+  }
+
+  /** True for a call made just before the return. It has lost no race: its `await` was left out, so it has to run. */
+  #isUnawaited(call: Call): boolean {
+    return 'value' in this.#end! && call.round === this.#round
   }
 
   #failure(): Refusal | undefined {
@@ -247,7 +249,7 @@ export class Execution {
           throw new InvalidCall('ctx.sleep: the Date is invalid')
         if (!(time instanceof Date) && (typeof time !== 'number' || Number.isNaN(time)))
           throw new InvalidCall(`ctx.sleep: the time is ${describeValue(time)}; it must be a number of ms, or a Date`)
-        return this.#call('', { kind: 'sleep', time })
+        return this.#call('', { kind: 'sleep', time: time instanceof Date ? new Date(time) : time })
       },
       receive: (name: string | readonly string[], options?: ReceiveOptions) => {
         const names = [name].flat().map(one => checkLabel('the name of a signal', one))
@@ -275,7 +277,16 @@ export class Execution {
     if (key !== undefined) checkLabel(`ctx.${kind}: key`, key, MAX_NAME_BYTES)
     if (group !== undefined) checkLabel(`ctx.${kind}: group`, group, MAX_GROUP_BYTES)
     if (undo !== undefined) checkFunction(`ctx.${kind}: undo`, undo)
-    return this.#call(definition.name, { kind, input, options })
+    return this.#call(definition.name, { kind, input: this.#snapshot(input), options })
+  }
+
+  /** Copies a child's input, because the function may change it before the driver takes the call up. */
+  #snapshot(input: unknown): unknown {
+    try {
+      return typeof input === 'object' ? (this.#facts.copy?.(input) ?? input) : input
+    } catch {
+      return input // the start of the child reports why it cannot be stored
+    }
   }
 }
 

@@ -45,12 +45,15 @@ export class Resident extends RunStore implements RunListener {
   /** Loads the run, or wakes it. A run that has just been started has `fresh` input, and nothing to read. */
   goOn(fresh?: { readonly input: unknown }): void {
     const { state } = this
+    // a start that was taken back may have left its run
+    if (fresh !== undefined) this.#run?.leave()
     this.setAlarm(state.dueAt ?? Infinity, true)
     state.beganAt ??= this.now()
     this.#stayAwake()
     if (this.#run !== undefined) return this.#run.wake()
-    this.#run = new Run(this, this)
-    void this.#run.open(fresh)
+    const run = (this.#run = new Run(this, this))
+    if (fresh !== undefined) this.activation.afterCommit(error => error !== undefined && run.leave())
+    void run.open(fresh)
   }
 
   /** Resolves when the loaded run has written its first steps, so that a handler can store them with its own turn. */

@@ -29,6 +29,8 @@ export const CHILD_ENDED = '~childEnded'
 export const ALARM = 'alarm'
 /** How long a stuck run waits before it tries its code again. */
 const STUCK_RETRY_MS = 60_000
+/** How long signals wait for the start of their run, at least. */
+const MIN_KEEP_UNSTARTED_MS = 86_400_000
 
 export class RunStore {
   readonly activation: Activation
@@ -71,7 +73,8 @@ export class RunStore {
 
   /** Sets the time at which a key that is not, or no longer, under way is deleted. */
   expireAfterKeep(): void {
-    this.setAlarm(this.now() + (this.definition.keep ?? DEFAULT_KEEP_MS), false)
+    const { keep = DEFAULT_KEEP_MS } = this.definition
+    this.setAlarm(this.now() + (this.state.status === 'new' ? Math.max(keep, MIN_KEEP_UNSTARTED_MS) : keep), false)
   }
 
   // ── permits ───────────────────────────────────────────────────────────────────────────────────────────────────
