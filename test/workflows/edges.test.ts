@@ -1,4 +1,4 @@
-// Runs at the edges of their promises, in simulated time: early signals, forgotten awaits, reused values, large commits.
+// Runs at the edges of their promises, in simulated time: early signals, missing awaits, reused values, large commits.
 import { workflow, type WorkflowContext } from '@troupe/actors/persistent'
 import { sharded } from '@troupe/ring'
 import { expect, test } from 'vitest'
@@ -66,4 +66,19 @@ test('a start that is taken back leaves nothing that hinders the next one', () =
     await sleep(10_000)
     expect((await run().ask.status()).status).toBe('done')
     expect(await run().ask.result()).toBe('short')
+  }))
+
+test('large results that come one by one during a slow commit are stored in parts', () =>
+  inWorld(async ({ sim, run, sleep }) => {
+    const text = 'x'.repeat(2 * MIB)
+    const work = async (n: number): Promise<string> => {
+      done.push('work')
+      sim.store.delay = 500
+      await sleep(n + 1)
+      return text
+    }
+    deployed.job = async ctx =>
+      (await Promise.all(Array.from({ length: 40 }, (_, n) => ctx.step('get', () => work(n))))).length
+    expect(await run().ask.run()).toBe(40)
+    expect(done).toHaveLength(40)
   }))

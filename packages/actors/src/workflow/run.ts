@@ -211,6 +211,11 @@ export class Run implements StepOwner {
       if (this.#stuck !== undefined) return await this.#markStuck(this.#stuck)
       if (execution.outcome !== undefined) return await this.#finish(execution.outcome)
       if (this.#needsPermit()) return this.#commitLast(() => store.enqueue(store.state.limit!))
+      // changes that wait for the store are merged into one commit, which must stay below the store's limit
+      if (store.activation.commits.isFull) {
+        await this.#stored()
+        continue
+      }
       this.#decide()
       if (this.#stuck !== undefined) continue
       if (this.ledger.isFull) {
