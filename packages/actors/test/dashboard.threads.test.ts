@@ -1,6 +1,8 @@
 // The dashboard's server is safe by default: who may ask, what they see, and what they may do.
+import { once } from 'node:events'
 import { readdirSync, readFileSync, statSync, writeFileSync } from 'node:fs'
-import { request } from 'node:http'
+import { createServer, request } from 'node:http'
+import type { AddressInfo } from 'node:net'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { createSystem, type Events, InvalidCall, type System, SystemClosed } from '@troupe/actors'
@@ -166,6 +168,26 @@ test('a gateway serves the dashboard beside its doors, with the same checks', as
   expect((await api.fetch(new Request('http://localhost/api/ops'))).headers.get('location')).toBe('ops/')
   await mounted.close()
   expect((await about('localhost', mounted.token)).status).toBe(404)
+})
+
+test('a followed log ends when its gateway or server closes, so that it cannot hold the close up', async () => {
+  const api = gateway(system, {})
+  await using mounted = await dashboard(system, { gateway: api })
+  const init = { headers: { authorization: `Bearer ${mounted.token}` } }
+  const server = createServer(api.node).listen(0, '127.0.0.1')
+  await once(server, 'listening')
+  const url = `http://127.0.0.1:${(server.address() as AddressInfo).port}/dashboard/api/logs`
+
+  const ofServer = await fetch(url, init)
+  server.close()
+  expect(await ofServer.text()).toMatch(/^:\n\n/)
+  server.closeAllConnections()
+
+  const beforeClose = await api.fetch(new Request(url, init))
+  await api.close()
+  const afterClose = await api.fetch(new Request(url, init))
+  expect(await beforeClose.text()).toMatch(/^:\n\n/)
+  expect(await afterClose.text()).toBe(':\n\n')
 })
 
 describe('the command line', () => {

@@ -3,7 +3,6 @@
 // Invariant: the dashboard's own checks of Host, Origin and token apply. The gateway's `identify` and `origins` do not.
 import { InvalidCall } from '../core/errors.ts'
 import type { HttpAnswer } from '../http/answer.ts'
-import type { Incoming } from '../http/incoming.ts'
 import { type Guests, guests } from '../http/guests.ts'
 import { ClusterInspector } from '../inspect/inspector.ts'
 import type { SharedSystem } from '../runtime/threads/shared-system.ts'
@@ -29,7 +28,7 @@ export function mountPointOf(gateway: object, path: string): MountPoint {
 export function mount({ guests: all, path }: MountPoint, shared: SharedSystem, settings: ServerSettings): () => void {
   const inspector = new ClusterInspector(shared, settings.permissions)
   const routes = new Routes(inspector, settings)
-  const remove = all.add(path, async (incoming: Incoming, below: string | undefined, query): Promise<HttpAnswer> => {
+  const remove = all.add(path, async (incoming, below, query, closing): Promise<HttpAnswer> => {
     // The page's links are relative, so its address must end in a slash.
     if (below === undefined) return { status: 308, headers: { location: `${path.split('/').at(-1)}/` } }
     return await routes.answer({
@@ -37,7 +36,7 @@ export function mount({ guests: all, path }: MountPoint, shared: SharedSystem, s
       path: below,
       query: new URLSearchParams(query),
       address: incoming.address ?? 'a caller of the gateway',
-      signal: incoming.signal(),
+      signal: AbortSignal.any([incoming.signal(), closing]),
       header: name => incoming.header(name) ?? (name === 'host' ? new URL(incoming.request().url).host : undefined),
       text: maxBytes => incoming.read(maxBytes).then(String, () => undefined),
     })

@@ -36,7 +36,7 @@ export interface DashboardRequest {
   readonly query: URLSearchParams
   /** The caller's address, for the log. */
   readonly address: string
-  /** Aborts when the caller has gone. */
+  /** Aborts when the caller has gone, or its server closes. */
   readonly signal: AbortSignal
   header(name: string): string | undefined
   /** Reads the body. Resolves with undefined if it has more than `maxBytes`. */

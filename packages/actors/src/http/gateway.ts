@@ -101,7 +101,7 @@ export class OpenGateway implements ObservedGateway {
   readonly #limiter: Limiter
   readonly #feeds: FeedRoutes
   readonly #calls: Calls
-  readonly #mounts = new MountedServers(() => this.#feeds.close())
+  readonly #mounts = new MountedServers(() => this.#endStreams())
   /** The number of requests that have no response yet. */
   #running = 0
   #upgrades: SocketUpgrades | undefined
@@ -214,7 +214,7 @@ export class OpenGateway implements ObservedGateway {
     this.#running++
     try {
       const [path, query] = this.#admission.pathOf(incoming)
-      const ofGuest = this[guests].answer(incoming, path, query)
+      const ofGuest = this[guests].answer(incoming, path, query, isServerClosing || this.#admission.isClosing)
       if (ofGuest !== undefined) return await ofGuest
       cors = this.#admission.checkOrigin(incoming)
       if (isServerClosing && incoming.method !== 'OPTIONS') throw closingDown()
@@ -343,7 +343,11 @@ export class OpenGateway implements ObservedGateway {
   }
   #stopAdmitting(): void {
     this.#admission.isClosing = true
+    this.#endStreams()
+  }
+  #endStreams(): void {
     this.#feeds.close()
+    this[guests].endStreams()
   }
   #isClosing(request: IncomingMessage): boolean {
     return this.#mounts.isClosing(request) || this.#admission.isClosing
