@@ -51,6 +51,7 @@ export class Profile implements TurnObserver {
   /** The older window, if there is one, and the current one. */
   #windows: readonly Window[]
   #current: Window
+  #isStopped = false
 
   constructor(core: Core) {
     this.#core = core
@@ -85,12 +86,14 @@ export class Profile implements TurnObserver {
   /** Resolves when there are figures to read. Call it before each reading. */
   async update(): Promise<void> {
     await this.#warm
-    if (this.#core.platform.now() - this.#current.startedAt < WINDOW_MS) return
+    // A thread that was blocked runs the timers of the first window and of the stop together, before it gets here.
+    if (this.#isStopped || this.#core.platform.now() - this.#current.startedAt < WINDOW_MS) return
     const ended = this.#current
     this.#windows = [ended, (this.#current = this.#newWindow())]
     this.#sampler.observe(this, Math.max(1, Math.round(this.turnsPerSecond / SAMPLES_PER_SECOND)))
   }
   stop(): void {
+    this.#isStopped = true
     this.#sampler.stopObserving()
   }
 
