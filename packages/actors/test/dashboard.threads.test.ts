@@ -139,6 +139,25 @@ test('a name in an action cannot send control codes to the log', async () => {
   await expect.poll(() => logged.at(-1)!.text).toContain("no actor 'x\\u{1b}[2J\\u{a}y' runs")
 })
 
+test("an action's line keeps its handler, fencing token and caller, however long a name is", async () => {
+  const inspector = await inspect(system, { actions: true })
+  const long = 'x'.repeat(2_000)
+  await expect(inspector.act('call', { target: { actor: long }, handler: 'close' })).rejects.toThrow('no actor')
+  await expect(inspector.act('breakLock', { server: 'locks', lock: long, token: '7' })).rejects.toThrow('no actor')
+  await expect
+    .poll(() => logged.flatMap(({ text }) => /x… (.*), asked by the program$/.exec(text)?.[1] ?? []))
+    .toEqual(['handler="close"', 'fencingToken="7"'])
+})
+
+test('the data of a log line has no password, also where state is shown', async () => {
+  const inspector = await inspect(system, { state: true })
+  const bob = await system.spawn(account, 'postgres://bob:swordfish@db/shop')
+  await bob.ask.report('connecting', 1)
+  const line = async (): Promise<unknown> =>
+    (await Array.fromAsync(inspector.logs({ follow: false }))).find(({ text }) => text === 'connecting')
+  await expect.poll(line).toMatchObject({ detail: '{ note: "postgres://…@db/shop" }' })
+})
+
 test('options that cannot work are refused, without showing the token', async () => {
   await expect(dashboard(system, { actions: 'yes' as never })).rejects.toThrow('actions is the string')
   await expect(dashboard(system, { action: true } as never)).rejects.toThrow(InvalidCall)

@@ -40,6 +40,8 @@ const MAX_VIEW_AGE_MS = 900
 /** How often new threads and nodes are asked to record their events. */
 const ATTACH_INTERVAL_MS = 5_000
 const MAX_LOGGED_CHARS = 1_000
+/** Each field of an action is cut by itself, so that a long key cannot push the caller out of the line. */
+const MAX_LOGGED_FIELD_CHARS = 200
 
 export interface Permissions {
   readonly actions: boolean
@@ -209,7 +211,11 @@ export class ClusterInspector implements Inspector {
 
 /** Describes an action for the log. The values that it passes to an actor may be secret, and are left out. */
 function describeAction(name: string, input: object): string {
-  const { args: _args, value: _value, target, ...names } = input as { args?: unknown; value?: unknown; target?: Target }
-  const fields = Object.entries({ ...(target && { target: nameOfTarget(target) }), ...names })
-  return [name, ...fields.map(([field, value]) => `${field}=${JSON.stringify(value)}`)].join(' ')
+  const { args: _args, value: _value, target, token, ...names } = input as Readonly<Record<string, unknown>>
+  // A field named `token` would be taken for a password, and removed from the line.
+  const fields = { target: target && nameOfTarget(target as Target), ...names, fencingToken: token }
+  const texts = Object.entries(fields).flatMap(([field, value]) =>
+    value === undefined ? [] : `${field}=${shownText(JSON.stringify(value), MAX_LOGGED_FIELD_CHARS)}`,
+  )
+  return [name, ...texts].join(' ')
 }

@@ -124,7 +124,7 @@ export class EventLog {
       handler: handler || null,
       text: shownText(text, MAX_TEXT_CHARS),
       detail: typeof stack === 'string' ? shownText(stack, MAX_DETAIL_CHARS) : null,
-      data: data === undefined ? null : valueText(data, MAX_DETAIL_CHARS).text,
+      data: data === undefined ? null : shownText(valueText(data, 2 * MAX_DETAIL_CHARS).text!, MAX_DETAIL_CHARS),
     }
   }
   #actorOf(id: string, key: string | undefined): LogLine['actor'] {
