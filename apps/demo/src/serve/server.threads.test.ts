@@ -20,6 +20,12 @@ test('the page says that the nodes are starting, and cannot be framed', async ()
     expect(await statusOf(`${server.url}/${path}`)).toBe(404)
 })
 
+test("the page's script is also served as page.js", async () => {
+  using server = await PageServer.listen({ port: 0, host: undefined })
+  const script = await fetch(`${server.url}/page.js`)
+  expect([script.status, script.headers.get('content-type')]).toEqual([200, 'text/javascript'])
+})
+
 test('each airport of the bundled flights is on the map', async () => {
   using server = await PageServer.listen({ port: 0, host: undefined })
   const { positions, width, height } = (await (await fetch(`${server.url}/chart.json`)).json()) as Chart

@@ -19,6 +19,11 @@ import { chart } from './chart.ts'
 const DEFAULT_HOST = '127.0.0.1'
 const PAGE_FOLDER = new URL('../../page/', import.meta.url)
 const FONT = import.meta.resolve('@fontsource-variable/inter/files/inter-latin-wght-normal.woff2')
+/** The paths that are not the names of their files. */
+const ALIASES: ReadonlyMap<string, string> = new Map([
+  ['/', 'index.html'],
+  ['/page.js', 'page.ts'],
+])
 const TYPES: Readonly<Record<string, string>> = {
   '.html': 'text/html; charset=utf-8',
   '.css': 'text/css',
@@ -91,7 +96,7 @@ export class PageServer implements Disposable {
         return response.writeHead(403, plain).end('The dashboard opens only on the machine that runs the demo.\n')
       return response.writeHead(303, { ...HEADERS, location: await this.#dashboardUrl.promise }).end()
     }
-    const name = path === '/' ? 'index.html' : path.slice(1)
+    const name = ALIASES.get(path) ?? path.slice(1)
     const body = await this.#file(name)
     if (body === undefined) return response.writeHead(404, plain).end('Nothing is here\n')
     return response.writeHead(200, { ...HEADERS, 'content-type': TYPES[extname(name)]! }).end(body)
