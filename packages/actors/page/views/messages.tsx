@@ -45,9 +45,13 @@ export function Messages({ route }: { route: Route }): VNode {
       />
       <Panel title={LISTS[list].title}>
         <Loaded of={useView('messages', { group, after, only: list === 'all' ? undefined : list })}>
-          {({ messages, next, at }) => (
+          {({ messages, next, at, unanswered }) => (
             <>
-              <MessageTable messages={messages} now={at} empty={LISTS[list].empty} />
+              <MessageTable
+                messages={messages}
+                now={at}
+                empty={unanswered.length > 0 ? 'No store has answered.' : LISTS[list].empty}
+              />
               <Pages route={route} next={next} />
             </>
           )}

@@ -42,7 +42,10 @@ export function Run({ target }: { target: KeyTarget }): VNode {
         {isOpen && <ActionButton action={cancel(target)} />}
       </Header>
       <Loaded of={answer}>
-        {({ run, at }) => (run ? <Details run={run} now={at} /> : <Missing>The store has no such run.</Missing>)}
+        {({ run, at, unanswered }) => {
+          if (run) return <Details run={run} now={at} />
+          return <Missing>{unanswered.length > 0 ? 'No store has answered.' : 'The store has no such run.'}</Missing>
+        }}
       </Loaded>
     </>
   )

@@ -46,9 +46,10 @@ export function Runs({ route }: { route: Route }): VNode {
         {group !== undefined && <OpenKey group={group} hrefOf={runHref} />}
       </Header>
       <Loaded of={useView('runs', { group, status, after })}>
-        {view =>
-          view.counts.length === 0 ? <Missing>No workflow has a run.</Missing> : <Lists view={view} route={route} />
-        }
+        {view => {
+          if (view.counts.length > 0) return <Lists view={view} route={route} />
+          return <Missing>{view.unanswered.length > 0 ? 'No store has answered.' : 'No workflow has a run.'}</Missing>
+        }}
       </Loaded>
     </>
   )

@@ -63,8 +63,9 @@ export const keys: Command = {
     })
   },
 }
-function drawStore(screen: Screen, { store, groups }: StoredView): void {
-  if (store === null) return void screen.line('The system has no store.')
+function drawStore(screen: Screen, { store, groups, unanswered }: StoredView): void {
+  if (store === null)
+    return void screen.line(unanswered.length === 0 ? 'The system has no store.' : 'No store has answered.')
   screen.line(`${store.kind}: ${store.location}`).gap()
   screen.table(
     groups,
