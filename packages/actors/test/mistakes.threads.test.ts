@@ -157,7 +157,7 @@ describe('createSystem', () => {
     [{ threads: 0, askDeadline: NaN }, 'createSystem: askDeadline is NaN; it must be a number above 0'],
     [
       { thread: 2 },
-      "createSystem: there is no 'thread'; there are threads, askDeadline, turnLimit, mailbox, snapshot, vault, balance, tracing, node, dataDir, resourceLimits, endWhileInspected, replaceThreads, blockedAfter, endBlockedAfter",
+      "createSystem: there is no 'thread'; there are threads, askDeadline, turnLimit, mailbox, snapshot, vault, balance, tracing, node, dataDir, store, resourceLimits, endWhileInspected, replaceThreads, blockedAfter, endBlockedAfter",
     ],
     [{ threads: 0, mailbox: { size: 1 } }, "createSystem: mailbox: there is no 'size'; there are capacity, bytes"],
     [{ threads: 0, mailbox: { capacity: -1 } }, 'createSystem: capacity is -1; it must be a number above 0'],
@@ -206,7 +206,7 @@ onBoth((the, threads) => {
   })
 
   test.each<[string, (ref: any) => unknown, string]>([
-    ['with nothing', ref => ref.with(), 'with(): pass an object with deadline, signal or caller'],
+    ['with nothing', ref => ref.with(), 'with(): pass an object with deadline, signal, caller or idempotencyKey'],
     [
       'with a deadline of nothing',
       ref => ref.with({ deadline: 0 }),
