@@ -72,6 +72,7 @@ test.each([
   ['troupe runs ordr', 1, "the store has nothing of 'ordr'; it has "],
   ['troupe inspect nobody', 1, 'is neither running nor stored'],
   ['troupe nodes --url "${TROUPE_URL%#*}" --token wrong', 4, 'token'],
+  ['troupe nodes --pid 1 --url "$TROUPE_URL"', 2, 'and not both'],
   ['troupe nodes --pid 1', 3, 'runs no dashboard of yours'],
   ['troupe end mailer', 2, 'nothing was done'],
 ])('%s ends with %i', async (line, code, reason) => {

@@ -17,7 +17,7 @@ export interface Wanted {
 }
 
 export function locate({ url, token, pid, cwd }: Wanted, all: readonly RunningDashboard[]): ConnectOptions {
-  if (url !== undefined && pid === undefined) return atUrl(url, token, all)
+  if (url !== undefined) return atUrl(url, token, all)
   const running = all.filter(dashboard => pid === undefined || dashboard.pid === pid)
   if (running.length === 0 && pid !== undefined)
     throw new CommandError(EXIT.unreachable, `process ${pid} runs no dashboard of yours; \`troupe systems\` lists them`)

@@ -26,15 +26,16 @@ export const logs: Command = {
     const [level, node] = [call.text('level') ?? 'info', call.text('node')]
     const lowest = LEVELS.indexOf(level)
     if (lowest < 0) throw new CommandError(EXIT.usage, `--level takes ${LEVELS.join(', ')}, and not '${level}'`)
-    let shown = 0
+    let [shown, hasGap] = [0, false]
     for await (const line of call.inspector().logs({ follow: call.flag('follow') })) {
       const isWanted = line.kind === 'gap' || LEVELS.indexOf(line.level) >= lowest
       if (!isWanted || (node !== undefined && line.node !== node)) continue
       call.output.write(line, screen => drawLine(screen, line, call.flag('details')))
       shown++
+      hasGap ||= line.kind === 'gap'
     }
     if (shown === 0) call.output.remark('no recent line matches; --follow waits for new ones')
-    return EXIT.ok
+    return hasGap ? EXIT.incomplete : EXIT.ok
   },
 }
 

@@ -93,7 +93,8 @@ function commandNamed(name: string): Command {
 function invocationOf(command: Command, argv: readonly string[], terminal: Terminal): Invocation {
   const { values, positionals } = parse(argv, { ...COMMON_OPTIONS, ...command.options }, `${command.name} `)
   const { env, cwd } = terminal
-  const url = (values['url'] as string | undefined) ?? (env['TROUPE_URL'] || undefined)
+  if ('url' in values && 'pid' in values) throw new CommandError(EXIT.usage, 'pass --url or --pid, and not both')
+  const url = 'pid' in values ? undefined : ((values['url'] as string | undefined) ?? (env['TROUPE_URL'] || undefined))
   let inspector: Inspector | undefined
   const call: Invocation = {
     args: positionals,

@@ -40,7 +40,10 @@ export function connect({ url, token }: ConnectOptions): Inspector {
     const headers = { authorization: `Bearer ${secret}`, 'content-type': 'application/json' }
     const init = { method: body === null ? 'GET' : 'POST', headers, body, signal, redirect: 'error' } as const
     const response = await fetch(new URL(`api/${path}`, base), init).catch((cause: unknown) => {
-      throw unreachable(cause)
+      // Node.js's fetch waits five minutes for an answer, and a backup may take longer.
+      if ((cause as { cause?: { code?: unknown } } | null)?.cause?.code !== 'UND_ERR_HEADERS_TIMEOUT')
+        throw unreachable(cause)
+      throw new InspectError('unanswered', 'the action has not ended yet; it goes on without this request', { cause })
     })
     if (response.ok) return response
     const { code, message } = ((await response.json().catch(() => null)) ?? {}) as { code?: string; message?: string }

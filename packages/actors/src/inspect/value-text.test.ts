@@ -55,6 +55,7 @@ test('withoutLogins removes passwords, and keeps the rest of a message', () => {
   expect(withoutLogins('cannot reach postgres://ann:p@ss@db:5432/shop?password=x1&ssl=true')).toBe(
     'cannot reach postgres://…@db:5432/shop?password=…&ssl=true',
   )
+  expect(withoutLogins('?sslpassword=x1&access_token=x2')).toBe('?sslpassword=…&access_token=…')
   expect(withoutLogins('mail to ann@example.com via https://example.com/a@b')).toBe(
     'mail to ann@example.com via https://example.com/a@b',
   )
