@@ -160,6 +160,14 @@ export interface Platform {
   emptyVault(thread: number): void
   /** The connection to the store of persistent actors, if the system has one. */
   readonly store?: StoreConnection | undefined
+  /** Tells a persistent actor which of its turns the running code belongs to. */
+  readonly asyncContext?: AsyncContext
+}
+
+/** A value that follows code across awaits and callbacks, as in an `AsyncLocalStorage`. */
+export interface AsyncContext {
+  run<T>(value: unknown, run: () => T): T
+  getStore(): unknown
 }
 
 /** One thread's connection to its node's store (store/service.ts). The first call opens the store. */

@@ -28,14 +28,16 @@ import { decode, encode, type RefHooks } from '../store/values.ts'
 import { Admission } from './admission.ts'
 import type { Changes, Effect } from './changes.ts'
 import { type CommitOwner, CommitQueue } from './commit-queue.ts'
+import { refuseEarlyReply } from './early-reply.ts'
 import { NotStored } from './errors.ts'
 import { Inbox } from './inbox.ts'
+import { follow, lateOrigin } from './late-work.ts'
 import { bodyOf, type CallBody, type EventBody } from './message-body.ts'
 import { Receipts } from './receipts.ts'
 import { changesWithin, readRows, type RowRangeQuery } from './row-reader.ts'
 import { type Describe, StoredState } from './stored-state.ts'
 import { PersistentThread } from './thread.ts'
-import { TransactionOutbox, Transactions } from './transaction.ts'
+import { type Transaction, TransactionOutbox, Transactions } from './transaction.ts'
 
 /** What a behavior of Troupe's own, such as a workflow, may add to `persistent`. */
 export interface PersistenceHooks<State = never> {
@@ -251,11 +253,15 @@ export class Activation implements ActorTransactions, CommitOwner {
     }
     let result: unknown
     try {
-      result = run()
+      result = this.follow(transaction, run)
     } catch (error) {
       abort(error)
     }
     return turns.isPromise(result) ? Promise.resolve(result).then(commit, abort) : commit()
+  }
+  /** Runs the user's code of a transaction. A behavior of Troupe's own is not followed: its work outlives its turns. */
+  follow(transaction: Transaction, run: () => unknown): unknown {
+    return this.#hooks === undefined ? follow(this.cell, transaction, run) : run()
   }
   /** Stops an actor that cannot start, and fails the asks that wait for it. The next message tries again. */
   #failStart(cause: unknown): void {
@@ -370,6 +376,21 @@ export class Activation implements ActorTransactions, CommitOwner {
   get isStored(): boolean {
     return this.commits.isStored
   }
+  get isLateWork(): boolean {
+    return lateOrigin(this.cell) !== undefined
+  }
+  /** Returns true if what the running code sends must be dropped. Logs that once for each turn. */
+  dropsLateWork(): boolean {
+    const origin = lateOrigin(this.cell)
+    if (origin === undefined) return false
+    const text = 'a turn that was taken back has left work running, whose messages are dropped'
+    if (!origin.isReported) this.core.log(this.cell, 'warn', text, undefined)
+    return (origin.isReported = true)
+  }
+  refuseEarlyReply(call: string, value: unknown): void {
+    const turn = this.transactions.open?.turn
+    if (turn?.fate === 'later') refuseEarlyReply(this.id, turn, call, value)
+  }
   admits(queue: Mailbox): boolean {
     return this.admission.admits(queue)
   }
@@ -392,7 +413,7 @@ export class Activation implements ActorTransactions, CommitOwner {
   }
   storeTell({ group, key, id }: RoutedRef, method: string, args: readonly unknown[]): boolean {
     if (isRetriedMethod(method)) return false
-    if (this.hasRunawayTurn) return true
+    if (this.hasRunawayTurn || this.dropsLateWork()) return true
     if (!this.#hasStarted || (this.isEnded && this.transactions.open === undefined)) return false
     this.#addTell(group.name, key, encode(bodyOf(method, args), this.refs, `the tell to ${id}: the call`))
     return true

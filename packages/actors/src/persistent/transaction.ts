@@ -3,7 +3,7 @@
 // Invariants:
 // - The state, rows, messages, tells and receipt of a transaction reach the store together, or not at all.
 // - Its events, plain tells and deferred replies leave after its commit, in order.
-// - Taking it back restores the state, and cancels the timers that it has set.
+// - Taking it back restores the state, and cancels the timers that it has set. Its work can send nothing more.
 // - Code outside turns that tells or emits gets an implicit transaction, which ends with the running microtask.
 import { messageOf, type TroupeError } from '../core/errors.ts'
 import type { Cell } from '../core/turns/cell.ts'
@@ -14,6 +14,7 @@ import type { Activation } from './activation.ts'
 import { Changes, type Effect } from './changes.ts'
 import { NotStored } from './errors.ts'
 import type { Delivery } from './inbox.ts'
+import { disown, type Origin } from './late-work.ts'
 
 /** The size limit of a transaction without its state. With the state and pending turns, it fits the store's limit. */
 const MAX_TRANSACTION_CHARS = 24 * 2 ** 20
@@ -26,6 +27,8 @@ export class Transaction {
   lastTimer: number
   /** The stored message that the turn handles. */
   delivery: Delivery | undefined = undefined
+  /** Set if the work that the turn starts is followed. */
+  origin: Origin | undefined = undefined
   forgets = false
   isImplicit = false
 
@@ -100,6 +103,7 @@ export class Transactions {
     this.open = undefined
     cell.extra!.feed?.detach(turn)
     cancelTimers(cell, lastTimer)
+    disown(cell, transaction)
     if (delivery !== undefined) activation.inbox.failed(delivery.message, cause)
     if (changes.effects.length > 0) {
       const error = new NotStored(activation.id, `its turn was taken back: ${messageOf(cause)}`)
@@ -120,6 +124,7 @@ export class Transactions {
     if (transaction === undefined) return () => {}
     const reopen = (): void => {
       const lastTimer = this.#activation.cell.extra!.timerCount
+      if (transaction.origin !== undefined) transaction.origin.takenBackBy = undefined // The turn goes on.
       this.open = Object.assign(transaction, { changes: new Changes(), lastTimer, forgets: false, delivery: undefined })
     }
     this.commit(transaction)
@@ -159,12 +164,15 @@ export class TransactionOutbox extends Outbox {
     this.#activation = activation
   }
   override get open(): boolean {
-    const { transactions, commits, hasRunawayTurn } = this.#activation
-    return !this.isBypassed && (transactions.open !== undefined || !commits.isStored || hasRunawayTurn)
+    const activation = this.#activation
+    if (this.isBypassed) return false
+    const { transactions, commits, hasRunawayTurn } = activation
+    return transactions.open !== undefined || !commits.isStored || hasRunawayTurn || activation.isLateWork
   }
   override add(_bytes: number, send: () => void, drop?: (error: TroupeError) => void): void {
     const { id, transactions, hasRunawayTurn } = this.#activation
     if (hasRunawayTurn) drop?.(new NotStored(id, 'a turn was cut off'))
+    else if (this.#activation.dropsLateWork()) drop?.(new NotStored(id, 'its turn was taken back'))
     else transactions.hold(error => (error === undefined ? send() : drop?.(error)))
   }
   /** Nothing leaves before its commit, even if the turn waits for an answer. */

@@ -31,15 +31,18 @@ export function runTurn(
   addReceipt?: AddReceipt,
 ): unknown {
   const call = new HandlerCall(activation, ctx.turn!, addReceipt)
+  const { transaction } = call
+  const { awaits } = activation.thread
+  const mayAwait = awaits.get(handler)
   let value: unknown
   try {
-    value = handler(ctx, ...args)
+    if (mayAwait === false || transaction === undefined) value = handler(ctx, ...args)
+    else value = activation.follow(transaction, () => handler(ctx, ...args))
   } catch (error) {
     return call.end({ error }, false)
   }
-  const { awaits } = activation.thread
   if (!isPromise(value)) {
-    if (!awaits.has(handler)) awaits.set(handler, false)
+    if (mayAwait === undefined) awaits.set(handler, false)
     return call.end({ value }, false)
   }
   awaits.set(handler, true)
@@ -56,7 +59,7 @@ class HandlerCall {
   readonly #asker: Asker | undefined
   readonly #isMail: boolean
   /** Undefined for a readonly handler. */
-  readonly #transaction: Transaction | undefined
+  readonly transaction: Transaction | undefined
   readonly #addReceipt: AddReceipt | undefined
   /** When the turn began, if its handler has a deadline. */
   readonly #startedAt: number
@@ -73,15 +76,15 @@ class HandlerCall {
     if (this.#isMail) activation.admission.started()
     transactions.endImplicit()
     if (turn.method.readonly && delivery === undefined) return
-    this.#transaction = transactions.begin(turn)
+    this.transaction = transactions.begin(turn)
     if (delivery === undefined) return
     turn.isIntercepted = false
-    this.#transaction.delivery = delivery
-    this.#transaction.changes.changeMessage(delivery.handled)
+    this.transaction.delivery = delivery
+    this.transaction.changes.changeMessage(delivery.handled)
   }
 
   end(outcome: Outcome, hasAwaited: boolean): unknown {
-    const transaction = this.#transaction
+    const transaction = this.transaction
     // A turn that was cut off has lost its transaction, and its asker has an error.
     if (!this.#turn.ended) {
       try {
@@ -96,10 +99,13 @@ class HandlerCall {
 
   #finish(outcome: Outcome, hasAwaited: boolean): void {
     const { transactions, commits } = this.#activation
-    const transaction = this.#transaction
+    const transaction = this.transaction
     const isDeferred = this.#turn.fate === 'forwarded' || ('value' in outcome && outcome.value instanceof DeferredReply)
     if ('error' in outcome && !(outcome.error instanceof Refusal && outcome.error.ran === 'yes')) {
       if (transaction !== undefined) this.#abort(transaction, outcome.error)
+      // The data of a refusal may show what earlier turns have done.
+      if (outcome.error instanceof Refusal && this.#turn.asker !== undefined && !commits.isStored)
+        this.#holdReply(outcome, false, 1)
       return
     }
     if ('error' in outcome && transaction?.delivery !== undefined && this.#putsOff(transaction, outcome.error)) return
@@ -114,7 +120,7 @@ class HandlerCall {
         throw error
       }
     }
-    if (!commits.isStored) this.#holdReply(outcome, isDeferred)
+    if (!commits.isStored) this.#holdReply(outcome, isDeferred, transaction === undefined ? 1 : 0)
   }
 
   /**
@@ -150,12 +156,12 @@ class HandlerCall {
     })
   }
 
-  #holdReply(outcome: Outcome, isDeferred: boolean): void {
+  /** `reads` is 1 for a turn that commits nothing, so that it counts among those that wait for the store. */
+  #holdReply(outcome: Outcome, isDeferred: boolean, reads: 0 | 1): void {
     const { commits, core, cell } = this.#activation
     const { address } = cell
     const [turn, asker] = [this.#turn, this.#asker]
     const { name } = turn.method
-    const reads = this.#transaction === undefined ? 1 : 0
     if (asker === undefined) {
       if (this.#isMail && reads === 0)
         commits.after(error => error !== undefined && core.deadLetter(address, name, 'lost'))

@@ -3,6 +3,7 @@
 // Invariants:
 // - A context belongs to one incarnation of its actor. After a restart, a stop or an expired turn, any use throws
 //   TurnEnded, so a handler that keeps running changes nothing.
+// - In a persistent actor, it also throws for the work of a turn that was taken back.
 // - All exclusive turns share one context. Each interleaved or readonly turn has its own, with its own `sender`.
 // - Timers, watches and pipes name a handler and hold data. They never hold a closure.
 import { noteSelfStop } from '../channels/kept-senders.ts'
@@ -27,6 +28,8 @@ interface LazyFields {
   self: ActorRef | undefined
   abort: AbortController | undefined
   layers: Map<string, Context> | undefined
+  /** The actor, after `guard`. It takes the place of `#cell`, so that other contexts pay for no check. */
+  guarded: Cell | undefined
 }
 
 /** The remaining time reported for an ask without a deadline. It is the longest delay that a timer accepts. */
@@ -44,11 +47,14 @@ export class Context extends ActorScope {
   }
 
   get #lazyFields(): LazyFields {
-    return (this.#lazy ??= { self: undefined, abort: undefined, layers: undefined })
+    return (this.#lazy ??= { self: undefined, abort: undefined, layers: undefined, guarded: undefined })
   }
   [scopeOwner](): Cell {
-    const cell = this.#cell
-    if (cell === undefined) {
+    return this.#cell ?? this.#guardedOwner()
+  }
+  #guardedOwner(): Cell {
+    const cell = this.#lazy?.guarded
+    if (cell === undefined || cell.extra!.transactions!.isLateWork) {
       throw new TurnEnded(
         'this context is no longer valid: its turn or its actor has ended; await all work inside the handler',
       )
@@ -56,12 +62,20 @@ export class Context extends ActorScope {
     return cell
   }
   get isEnded(): boolean {
-    return this.#cell === undefined
+    return this.#cell === undefined && this.#lazy?.guarded === undefined
+  }
+  /** For a persistent actor that has taken a turn back: makes each use check that it is not late work of that turn. */
+  guard(): void {
+    this.#lazyFields.guarded ??= this.#cell
+    this.#cell = undefined
+    this.#lazy!.layers?.forEach(layer => layer.guard())
   }
   /** Invalidates the context, because its turn or its actor's incarnation has ended. */
   end(): void {
     this.#cell = undefined
-    this.#lazy?.layers?.forEach(layer => layer.end())
+    if (this.#lazy === undefined) return
+    this.#lazy.guarded = undefined
+    this.#lazy.layers?.forEach(layer => layer.end())
   }
   /** Invalidates the context and aborts its signal, to notify a handler that may still be running. */
   revoke(): void {

@@ -106,6 +106,7 @@ export abstract class ActorScope extends Scope {
       const text = `${cell.address.id}: spawn: a behavior with a host, such as sharded or available, cannot be a child: open it with system.spawn, and pass its ref or handle to this actor`
       throw new InvalidCall(text, { actor: cell.address.id })
     }
+    cell.extra?.transactions?.refuseEarlyReply('spawn', init)
     if (options === undefined)
       return new ActorRef(threadOf(cell).spawning.child(cell, behavior, init, NO_OPTIONS), cell)
     const { as, ...rest } = options

@@ -169,6 +169,8 @@ export abstract class Messaging implements RefReceiver {
   ask(ref: ActorRef, method: number, name: string, shape: number, argument: unknown): Promise<unknown> {
     const { owner, limits } = ref
     refuseToWait(owner, 'ask')
+    const transactions = owner?.extra?.transactions
+    transactions?.refuseEarlyReply('ask', argument)
     const to = ref.address.cell === undefined ? this.routes.of(ref.address) : ref.address
     const turn = owner?.current
     const ask = new Ask(this.core, to, name, owner?.address, turn?.chain)
@@ -184,7 +186,7 @@ export abstract class Messaging implements RefReceiver {
     if (limits?.signal !== undefined) ask.follow(limits.signal)
     if (ask.settled) return promise
     try {
-      if (owner?.extra?.transactions?.isStored === false) this.#sendWhenStored(ask, owner, method, shape, argument)
+      if (transactions?.isStored === false) this.#sendWhenStored(ask, owner!, method, shape, argument)
       else this.#send(ask, owner, method, shape, argument)
     } catch (error) {
       const sent = ask.via === undefined ? name : this.platform.methods.text(method)

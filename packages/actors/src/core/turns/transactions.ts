@@ -8,6 +8,8 @@ import type { Mailbox } from './mailbox.ts'
 export interface ActorTransactions extends TransactionGate {
   /** True if the actor must not be passivated, because it waits for the store or has stored messages to handle. */
   readonly hasWork: boolean
+  /** True if the running code was started by a turn that has been taken back. */
+  readonly isLateWork: boolean
   /** True if the oldest message of the queue may start. Otherwise the actor is scheduled again when it may. */
   admits(queue: Mailbox): boolean
   /** For a turn that handles a batch: keeps what it has done so far. The result takes back what it does from now on. */

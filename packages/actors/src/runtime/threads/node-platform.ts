@@ -22,6 +22,7 @@ import {
 import './bare-clock.ts'
 import { Clock } from './clock.ts'
 import { Codec } from '../codec/codec.ts'
+import { asyncContext } from './async-context.ts'
 import { EventLoop } from './event-loop.ts'
 import { RemoteLanes, type PostToHub, receiveRemote } from '../lanes/remote-lanes.ts'
 import { afterMicrotasks } from './microtasks.ts'
@@ -75,6 +76,7 @@ export class NodePlatform implements ThreadPlatform {
   readonly #vaults: readonly (SharedArrayBuffer | undefined)[]
   codec!: Codec
   store: StoreConnection | undefined
+  readonly asyncContext = asyncContext
   readonly offloading: PoolOffloading
   readonly lanes: Lanes | undefined
   readonly past: ReadonlySet<number>

@@ -1,0 +1,35 @@
+// Recognizes the work that a turn has left running when it was taken back, such as the other half of a `Promise.all`.
+// Refs and contexts know only their actor, so the turn travels with its work, in the async context.
+//
+// Invariants:
+// - Only hooks, and handlers that may await, are followed. A handler that is known to be synchronous pays nothing.
+// - Turns and the store's callbacks start in the system's async context, so they never count as late work.
+import type { Context } from '../core/context/context.ts'
+import type { Cell } from '../core/turns/cell.ts'
+import type { Transaction } from './transaction.ts'
+
+/** What the work of one turn carries. It is small, as a socket that the turn opens keeps it alive. */
+export class Origin {
+  /** The actor, once the turn is taken back. */
+  takenBackBy: Cell | undefined = undefined
+  isReported = false
+}
+
+/** Runs a handler or a hook, so that all work that it starts belongs to the transaction. */
+export function follow(cell: Cell, transaction: Transaction, run: () => unknown): unknown {
+  const { asyncContext } = cell.core.platform
+  return asyncContext === undefined ? run() : asyncContext.run((transaction.origin = new Origin()), run)
+}
+
+/** Makes all that the transaction's work does from now on late. */
+export function disown(cell: Cell, { origin }: Transaction): void {
+  if (origin === undefined) return
+  origin.takenBackBy = cell
+  ;(cell.context as Context | undefined)?.guard()
+}
+
+/** Returns the origin of the running code, if that is a turn which this actor has taken back. */
+export function lateOrigin(cell: Cell): Origin | undefined {
+  const origin = cell.core.platform.asyncContext?.getStore() as Origin | undefined
+  return origin?.takenBackBy === cell ? origin : undefined
+}
