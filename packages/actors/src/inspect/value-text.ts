@@ -29,7 +29,9 @@ export function clip(text: string, maxChars: number): string {
 
 /** Removes the logins from the URLs in a text. Drivers put them into their errors. */
 export function withoutLogins(text: string): string {
-  return text.replaceAll(/:\/\/[^\s/]{1,500}@/g, '://…@').replaceAll(/(password|token|secret)=[^\s&]+/gi, '$1=…')
+  return text
+    .replaceAll(/:\/\/[^\s/]{1,500}@/g, '://…@')
+    .replaceAll(/(password|(?<!fencing)token|secret)=[^\s&]+/gi, '$1=…')
 }
 
 /** Prepares a log text or an error for operators. It removes logins first, as a cut could hide the end of one. */

@@ -109,12 +109,7 @@ export const shard = composed<GroupSettings, ShardBehavior>(import.meta, 'shard'
   state: maker => ({ live: new Map(), kept: new Map(), passed: 0, isNaming: false, maker, ...initialColocation() }),
   snapshot: toWire,
   restore: fromWire,
-  upgrade(from, old: ShardStateWire) {
-    const kept = [...old.kept].map(
-      ([key, { state }]) => [key, { state: upgradeSavedState(inner, from, state) }] as const,
-    )
-    return fromWire({ ...old, kept: new Map(kept) })
-  },
+  upgrade: (from, old: ShardStateWire) => upgradeShard(inner, from, old),
   async started(ctx, why) {
     registerRouter(ctx, keyed(ctx, inner, shardProxy, settings.group))
     if (isHosted(inner)) watchNodes(ctx)
@@ -257,6 +252,11 @@ function toWire({ live, ...rest }: State): ShardStateWire {
       return { key, child, isHosted, isNamed, resting, used, ending }
     }),
   }
+}
+/** Upgrades the states that the shard keeps for its passivated keys. */
+function upgradeShard(inner: AnyBehavior, from: number, old: ShardStateWire): State {
+  const kept = [...old.kept].map(([key, { state }]) => [key, { state: upgradeSavedState(inner, from, state) }] as const)
+  return fromWire({ ...old, kept: new Map(kept) })
 }
 function fromWire({ live, ...rest }: ShardStateWire): State {
   const all = live.map(({ key, ...fields }): [string, KeyedActor] => [
