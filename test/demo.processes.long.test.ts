@@ -3,7 +3,7 @@
 import { readFileSync } from 'node:fs'
 import { setTimeout as sleep } from 'node:timers/promises'
 import type { Browser, Page } from 'playwright-core'
-import { afterAll, beforeAll, describe, expect, onTestFinished, test } from 'vitest'
+import { afterAll, afterEach, beforeAll, describe, expect, onTestFinished, test } from 'vitest'
 import { ended, fixture, realFlights, reduced, rowsOf, run, start } from '../apps/demo/test/fixtures/demo-process.ts'
 import { hasPostgres, PostgresServer, sql } from '../packages/actors/test/fixtures/postgres-server.ts'
 import { openBrowser } from './browser.ts'
@@ -25,6 +25,10 @@ describe('the buttons of --serve', () => {
     page.on('request', request => request.url().startsWith(demo.url) || problems.push(request.url()))
     demo = await serveDemo('--threads', '1', '--rate', '25')
     await page.goto(demo.url)
+  })
+  // a demo that has ended says why, while a test would only run out of time
+  afterEach(() => {
+    if (demo.output.stderr !== '') throw new Error(`the demo has reported:\n${demo.output.stderr}`)
   })
   afterAll(() => Promise.all([browser.close(), demo[Symbol.asyncDispose]()]))
 

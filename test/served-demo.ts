@@ -12,6 +12,8 @@ export interface ServedDemo extends AsyncDisposable {
   readonly url: string
   /** The process id of the first node, which is also that of the group. */
   readonly pid: number
+  /** What it has printed so far. */
+  readonly output: { readonly stdout: string; readonly stderr: string }
   /** Presses Ctrl-C. Resolves with the exit code, all that the demo has printed, and the folders that it has left. */
   interrupt(): Promise<{ code: number | null; stdout: string; stderr: string; left: string[] }>
 }
@@ -37,5 +39,5 @@ export async function serveDemo(...args: string[]): Promise<ServedDemo> {
     return { code, ...output, left: readdirSync(folder).filter(name => name.startsWith('troupe-demo-')) }
   }
   const dispose = (): Promise<void> => interrupt().then(() => rmSync(folder, { recursive: true }))
-  return { url, pid: child.pid!, interrupt, [Symbol.asyncDispose]: dispose }
+  return { url, pid: child.pid!, output, interrupt, [Symbol.asyncDispose]: dispose }
 }

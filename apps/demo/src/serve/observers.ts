@@ -19,9 +19,10 @@ const MAX_DRAWN_FLIGHTS = 30
 export async function observeShards({ shards }: Running, show: Show): Promise<void> {
   let shownEpoch = 0
   for await (const _ of every(SHARDS_INTERVAL_MS)) {
-    const { epoch, owners } = await shards.ask.read()
-    if (epoch !== shownEpoch) show({ shards: owners })
-    shownEpoch = epoch
+    const table = await shards.ask.read().catch(ignored)
+    if (table === undefined || table.epoch === shownEpoch) continue
+    show({ shards: table.owners })
+    shownEpoch = table.epoch
   }
 }
 
