@@ -163,6 +163,25 @@ describe('the page says', () => {
     await page.close()
   })
 
+  test('that a list it could not ask for is not there, and that its server is back with another token', async () => {
+    const board = await dashboard(cluster.systems.c)
+    const page = await open(board.url, DESKTOP, /net::ERR_|401/)
+    await show(page, VIEWS.failing)
+    await table(page, 'Messages').waitFor()
+    await board.close()
+    await status(page).getByText('Connection lost').waitFor()
+    await page.getByRole('link', { name: 'Reminders' }).click()
+    await page.getByText('This view comes when the connection is back.').waitFor()
+
+    await using again = await dashboard(cluster.systems.c, { port: board.port })
+    await page.getByRole('alert').getByText('has started again, with another token').waitFor()
+    expect(await page.getByRole('navigation').count()).toBe(0)
+    await page.getByLabel('Token').fill(again.token)
+    await page.keyboard.press('Enter')
+    await table(page, 'Messages').waitFor()
+    await page.close()
+  })
+
   test('that the log is not live while a proxy refuses its stream', async () => {
     const page = await open(cluster.url, DESKTOP, /502/)
     await page.route('**/api/logs', route => route.fulfill({ status: 502 }))
@@ -187,6 +206,11 @@ describe('the page says', () => {
     await table(page, 'Threads')
       .getByText(/blocked for .* crunch/)
       .waitFor()
+    const { mailboxes, behaviors, actor, groups, ring, locks, lock, store, failing, runs, run, readers } = VIEWS
+    for (const view of [mailboxes, behaviors, actor, groups, ring, locks, lock, store, failing, runs, run, readers]) {
+      await show(page, view)
+      expect(await page.locator('main .empty').first().textContent(), view).toMatch(/^Not known.*thread 1 of node/)
+    }
   })
 })
 

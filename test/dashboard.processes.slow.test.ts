@@ -74,7 +74,7 @@ test('a held lock is found in one click, and mended by breaking it', async () =>
 test('a key, its state and its fault stay text', async () => {
   const markup = '<img src=x onerror=alert(1)><a href="javascript:alert(2)">'
   const key = `${markup}\u202egnp.exe\x1b[2J\n#?/%${'W'.repeat(150)}`
-  const escaped = String.raw`${markup}\u202egnp.exe\u001b[2J\n#?/%WWW`
+  const escaped = String.raw`${markup}\u{202e}gnp.exe\u{1b}[2J\u{a}#?/%WWW`
   await cluster.subscriptions.at(key).ask.subscribe(`${key}${'x'.repeat(100_000)}` as 'valid')
   await expect(cluster.products.at(key).ask.fail(key)).rejects.toThrow('gnp.exe')
   const expectOnlyText = async (): Promise<void> => {

@@ -48,7 +48,7 @@ test('the manual and the help list the same commands', async () => {
 })
 
 test.each([
-  ['nodes', /^b +up +yes +eu-b/m],
+  ['nodes', /^b +up +yes +eu-b .* [MG]iB$/m],
   ['top', /^3 of 3 nodes up/],
   // 199, if the mailer took its first message only after the mailbox had filled
   ['behaviors', /^mailer +1 +(199|200)/m],
@@ -74,6 +74,7 @@ test.each([
   ['troupe nodes --url "${TROUPE_URL%#*}" --token wrong', 4, 'token'],
   ['troupe nodes --pid 1 --url "$TROUPE_URL"', 2, 'and not both'],
   ['troupe nodes --pid 1', 3, 'runs no dashboard of yours'],
+  ['troupe move mailer --node a --thread main', 2, 'Move mailer to node a, main?'],
   ['troupe end mailer', 2, 'nothing was done'],
 ])('%s ends with %i', async (line, code, reason) => {
   expect(await shell(line)).toEqual({ code, stdout: '', stderr: expect.stringContaining(reason) as string })
@@ -112,6 +113,7 @@ test.runIf(process.platform === 'linux')(
     const top = await shell(`script -qec 'troupe top' /dev/null`, 'q')
     expect(top.code).toBe(0)
     expect(top.stdout).toContain('3 of 3 nodes up')
+    expect(top.stdout).not.toMatch(/(?<!\n|\[H)\p{Cc}\[K/u) // behind a full line, it would erase the last character
     expect(top.stdout.endsWith('\x1b[?25h\x1b[?1049l')).toBe(true)
   },
 )

@@ -12,6 +12,9 @@ import { Logo, Shell } from './shell.tsx'
 import { storedToken, storeToken, takeTokenFromAddress } from './token.ts'
 import { PollerContext, useConnection, useView } from './use-view.tsx'
 
+const WRONG_TOKEN = 'The token is wrong.'
+const NEW_TOKEN = 'The dashboard has started again, with another token.'
+
 export function App(): VNode {
   // an object, so that the same token entered again is tried again
   const [login, setLogin] = useState(() => ({ token: takeTokenFromAddress() ?? storedToken() }))
@@ -31,11 +34,11 @@ export function App(): VNode {
     storeToken(token)
     setLogin({ token })
   }
-  const form = <TokenForm isRefused={login.token !== undefined} onEnter={enter} />
-  if (poller === undefined) return form
+  if (poller === undefined)
+    return <TokenForm refusal={login.token === undefined ? undefined : WRONG_TOKEN} onEnter={enter} />
   return (
     <PollerContext.Provider key={poller} value={poller}>
-      <Connected route={route} whenRefused={form} />
+      <Connected route={route} onEnter={enter} />
     </PollerContext.Provider>
   )
 }
@@ -48,11 +51,11 @@ function pollerOf(token: string | undefined): Poller | undefined {
   }
 }
 
-function Connected({ route, whenRefused }: { route: Route; whenRefused: VNode }): VNode {
-  const { connection, failure } = useConnection()
+function Connected({ route, onEnter }: { route: Route; onEnter: (token: string) => void }): VNode {
+  const { connection, failure, wasAccepted } = useConnection()
   const { result: about } = useView('about')
   const shell = useMemo(() => about && <Shell about={about} route={route} />, [about, route])
-  if (connection === 'refused') return whenRefused
+  if (connection === 'refused') return <TokenForm refusal={wasAccepted ? NEW_TOKEN : WRONG_TOKEN} onEnter={onEnter} />
   if (shell !== undefined) return shell
   if (connection === 'live')
     return (
@@ -72,7 +75,7 @@ function Connected({ route, whenRefused }: { route: Route; whenRefused: VNode })
   )
 }
 
-function TokenForm({ isRefused, onEnter }: { isRefused: boolean; onEnter: (token: string) => void }): VNode {
+function TokenForm({ refusal, onEnter }: { refusal: string | undefined; onEnter: (token: string) => void }): VNode {
   const [token, setToken] = useState('')
   const submit = (event: Event): void => {
     event.preventDefault()
@@ -80,11 +83,9 @@ function TokenForm({ isRefused, onEnter }: { isRefused: boolean; onEnter: (token
   }
   return (
     <Card title="This dashboard needs its token">
-      {isRefused && (
+      {refusal !== undefined && (
         <p role="alert">
-          <Status tone="critical">
-            The token is wrong. A program makes a new one at each start, unless it sets one.
-          </Status>
+          <Status tone="critical">{refusal} A program makes a new one at each start, unless it sets one.</Status>
         </p>
       )}
       <p>

@@ -3,7 +3,7 @@
 // Invariants:
 // - A view has one request under way at most, so a slow cluster is asked less often.
 // - A page that is hidden or paused takes each view once, and then costs the cluster nothing.
-// - A refused token ends all requests.
+// - A refused token ends all requests, and no late answer changes that.
 import { InspectError, type Inspector, type Unanswered, type View } from './inspector.ts'
 
 export type Connection = 'live' | 'lost' | 'refused'
@@ -16,6 +16,7 @@ export interface Poll<Result extends View> {
   onResult(result: Result): void
   /** Errors of this view alone. Those of the connection change `Poller.connection`. */
   onError(error: Error): void
+  onLost(): void
 }
 
 /** A view that takes longer makes the page say that its figures are old. */
@@ -27,9 +28,10 @@ export class Poller {
   /** The latest error of any view. */
   failure: Error | undefined
   isPaused = false
-  /** When the cluster took the latest view. */
-  answeredAt: number | undefined
-  readonly #unanswered = new Map<object, readonly Unanswered[]>()
+  /** Whether the server has ever accepted the token. */
+  wasAccepted = false
+  /** The latest answer of each open view. */
+  readonly #answers = new Map<object, View>()
   readonly #overdue = new Set<object>()
   readonly #events = new EventTarget()
 
@@ -39,8 +41,13 @@ export class Poller {
 
   /** The nodes and threads that any of the open views lacks. */
   get unanswered(): Unanswered[] {
-    const all = [...this.#unanswered.values()].flat()
+    const all = [...this.#answers.values()].flatMap(view => view.unanswered)
     return [...new Map(all.map(one => [`${one.thread} ${one.node}`, one])).values()]
+  }
+
+  /** When the cluster took the oldest of the open views. */
+  get answeredAt(): number | undefined {
+    return this.#answers.size === 0 ? undefined : Math.min(...Array.from(this.#answers.values(), ({ at }) => at))
   }
 
   get isOverdue(): boolean {
@@ -69,7 +76,7 @@ export class Poller {
       this.#record(poll, outcome)
       await this.#untilDue(poll.everyMs, signal)
     }
-    this.#unanswered.delete(poll)
+    this.#answers.delete(poll)
   }
 
   async #take<Result extends View>(poll: Poll<Result>): Promise<Result | Error> {
@@ -84,16 +91,19 @@ export class Poller {
   }
 
   #record<Result extends View>(poll: Poll<Result>, outcome: Result | Error): void {
+    if (this.connection === 'refused') return
     if (outcome instanceof Error) {
       const code = outcome instanceof InspectError ? outcome.code : undefined
       if (code === 'unauthorized') this.connection = 'refused'
       else if (code === 'unreachable' || poll.provesConnection) this.connection = 'lost'
       this.failure = outcome
       if (this.connection === 'live') poll.onError(outcome)
+      else poll.onLost()
     } else {
+      if (this.connection === 'lost') this.refresh() // the other views are as old as the loss
       this.connection = 'live'
-      this.answeredAt = outcome.at
-      this.#unanswered.set(poll, outcome.unanswered)
+      this.wasAccepted = true
+      this.#answers.set(poll, outcome)
       poll.onResult(outcome)
     }
     this.#events.dispatchEvent(new Event('change'))

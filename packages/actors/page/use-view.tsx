@@ -4,8 +4,9 @@
 // server has refused this view.
 import { type ComponentChildren, createContext, type VNode } from 'preact'
 import { useContext, useEffect, useState } from 'preact/hooks'
-import type { QueryArguments, ViewName, ViewQuery, ViewResult } from './inspector.ts'
+import type { QueryArguments, View, ViewName, ViewQuery, ViewResult } from './inspector.ts'
 import { AnsweredQuery } from './parts/held-rows.ts'
+import { Lacking } from './parts/none.tsx'
 import { Status } from './parts/status.tsx'
 import { Text } from './parts/text.tsx'
 import type { Poller } from './poller.ts'
@@ -39,6 +40,8 @@ export function useView<N extends ViewName>(name: N, fields?: Query<ViewQuery<N>
       provesConnection: name === 'about',
       onResult: (result: ViewResult<N>) => setAnswer({ result, query }),
       onError: (error: Error) => setAnswer({ error, query }),
+      // the answer to another query must not pass for this one's
+      onLost: () => setAnswer(last => (last.query === query ? last : {})),
     }
     void poller.run(poll, closed.signal)
     return () => closed.abort()
@@ -60,10 +63,17 @@ export function useConnection(): Poller {
 }
 
 /** Shows an answer, or says why there is none. */
-export function Loaded<Result>(props: { of: Answer<Result>; children: (result: Result) => ComponentChildren }): VNode {
+export function Loaded<Result extends Pick<View, 'unanswered'>>(props: {
+  of: Answer<Result>
+  children: (result: Result) => ComponentChildren
+}): VNode {
   const { result, error, query } = props.of
   if (result !== undefined)
-    return <AnsweredQuery.Provider value={query}>{props.children(result)}</AnsweredQuery.Provider>
+    return (
+      <AnsweredQuery.Provider value={query}>
+        <Lacking.Provider value={result.unanswered}>{props.children(result)}</Lacking.Provider>
+      </AnsweredQuery.Provider>
+    )
   if (error === undefined) return <Waiting />
   return (
     <p class="empty" role="alert">

@@ -5,7 +5,7 @@
 
 export interface Piece {
   readonly text: string
-  /** The text is the escape of a character, such as `\u202e`. */
+  /** The text is the escape of a character, such as `\u{202e}`. */
   readonly isEscape: boolean
 }
 
@@ -16,7 +16,6 @@ const EMOJI_JOINER = /(?<=\p{Extended_Pictographic}(?:\p{Emoji_Modifier}|\ufe0f)
 const INVISIBLE = new RegExp(`(?!${EMOJI_JOINER.source})(${DRAWS_NOTHING.source})`, 'u')
 /** On one line, nobody sees the spaces at its ends. */
 const INVISIBLE_IN_LINE = new RegExp(`(?!${EMOJI_JOINER.source})(${DRAWS_NOTHING.source}|^\\s|\\s$)`, 'u')
-const SHORT_ESCAPES: Readonly<Record<string, string>> = { '\n': '\\n', '\r': '\\r', '\t': '\\t', ' ': '␣' }
 
 /** With `keepsLines`, line feeds and tabs stay as they are. Neighbouring escapes form one piece. */
 export function piecesOf(text: string, keepsLines = false): Piece[] {
@@ -30,10 +29,8 @@ export function piecesOf(text: string, keepsLines = false): Piece[] {
   return pieces
 }
 
-function escapeOf(character: string): string {
-  const hex = character.codePointAt(0)!.toString(16).padStart(4, '0')
-  return SHORT_ESCAPES[character] ?? (hex.length === 4 ? `\\u${hex}` : `\\u{${hex}}`)
-}
+/** The same form as in Troupe's errors and in `npx troupe`. */
+const escapeOf = (character: string): string => `\\u{${character.codePointAt(0)!.toString(16)}}`
 
 /** Cuts the text behind `maxLength` code units, but not within a surrogate pair, and marks the cut. */
 export function shortened(text: string, maxLength: number): string {

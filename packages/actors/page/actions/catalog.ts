@@ -48,11 +48,11 @@ export const move = (actor: ActorDetail, nodes: readonly string[]): Action => ({
       name: 'thread',
       label: 'Thread',
       isOptional: true,
-      check: value => (/^\d+$/.test(value) ? '' : 'Write the number of a thread.'),
+      check: value => (/^(\d+|main)$/.test(value) ? '' : 'Write the number of a thread, or main.'),
     },
   ],
   run(inspector, valueOf) {
-    const thread = valueOf('thread') === '' ? {} : { thread: Number(valueOf('thread')) }
+    const thread = valueOf('thread') === '' ? {} : { thread: Number(valueOf('thread').replace('main', '0')) }
     return inspector.act('move', { target: actor.target, node: valueOf('node'), ...thread })
   },
 })

@@ -3,6 +3,7 @@
 // Invariant: a view has one `h1`, and each panel one `h2`, so a screen reader can jump between them.
 import type { ComponentChildren, VNode } from 'preact'
 import { count, plural } from '../format.ts'
+import { None } from './none.tsx'
 
 interface HeaderProps {
   readonly title: ComponentChildren
@@ -67,7 +68,7 @@ export function Facts({ of }: { of: Readonly<Record<string, ComponentChildren>> 
 /** Stands for a whole view whose subject does not exist. */
 export const Missing = ({ children }: { children: ComponentChildren }): VNode => (
   <div class="panel">
-    <p class="empty">{children}</p>
+    <None>{children}</None>
   </div>
 )
 

@@ -6,6 +6,7 @@ import { useState } from 'preact/hooks'
 import { count, plural } from '../format.ts'
 import type { Column } from './columns.tsx'
 import { useHeldRows } from './held-rows.ts'
+import { None } from './none.tsx'
 
 /** A table with more columns becomes cards on a phone. */
 const MAX_NARROW_COLUMNS = 4
@@ -34,7 +35,7 @@ export function Table<Row>({ label, rows, keyOf, columns, empty, pageSize = 100 
     <div class={needsRoom ? 'table many-columns' : 'table few-columns'}>
       <Waiting count={held.waiting} />
       {held.rows.length === 0 ? (
-        <p class="empty">{empty}</p>
+        <None>{empty}</None>
       ) : (
         <table aria-label={label}>
           <thead>
@@ -72,7 +73,7 @@ export function Table<Row>({ label, rows, keyOf, columns, empty, pageSize = 100 
 
 /** Says that rows wait for their place. It lies over the panel's title, and so moves nothing. */
 export const Waiting = (props: { count: number }): VNode | null =>
-  props.count === 0 ? null : <p class="waiting">{plural(props.count, 'new row')} held back while you aim</p>
+  props.count === 0 ? null : <p class="waiting">{plural(props.count, 'new row')} held back while you point</p>
 
 function Heading<Row>(props: { column: Column<Row>; order: Order | undefined; onSort: (order: Order) => void }): VNode {
   const { title, kind, width, sortBy } = props.column

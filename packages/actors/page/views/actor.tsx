@@ -10,6 +10,7 @@ import type { ActorDetail, ActorView, StoredKey, Target, Traffic } from '../insp
 import { ActorLink, BehaviorLink, NodeLink, targetHref } from '../links.tsx'
 import { hrefOf } from '../location.ts'
 import { type Column, figure, text } from '../parts/columns.tsx'
+import { Whole } from '../parts/none.tsx'
 import { Facts, Header, Missing, Panel } from '../parts/panel.tsx'
 import { ProblemsHere } from '../parts/problems.tsx'
 import { Status } from '../parts/status.tsx'
@@ -42,10 +43,8 @@ export function Actor({ target }: { target: Target }): VNode {
   )
 }
 
-function Details({ view: { actor, stored, at, unanswered }, isKey }: { view: ActorView; isKey: boolean }): VNode {
+function Details({ view: { actor, stored, at }, isKey }: { view: ActorView; isKey: boolean }): VNode {
   if (actor === null && stored === null) {
-    if (unanswered.length > 0)
-      return <Missing>No node that has answered runs it. It may be on one that has not.</Missing>
     return (
       <Missing>
         {isKey
@@ -55,7 +54,7 @@ function Details({ view: { actor, stored, at, unanswered }, isKey }: { view: Act
     )
   }
   return (
-    <>
+    <Whole>
       <Facts
         of={{
           ...(actor ? factsOf(actor) : { Status: <Status tone="idle">not running</Status> }),
@@ -78,7 +77,7 @@ function Details({ view: { actor, stored, at, unanswered }, isKey }: { view: Act
           <Value of={(actor ?? stored!).state} label="State" />
         </Panel>
       </div>
-    </>
+    </Whole>
   )
 }
 

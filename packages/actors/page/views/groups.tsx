@@ -88,11 +88,7 @@ export function Group({ name }: { name: string }): VNode {
           const group = groups.find(row => row.group === name)
           if (!group && total > groups.length)
             return <Missing>Too many groups have this in their names, and it is not among the first.</Missing>
-          return group ? (
-            <Details group={group} />
-          ) : (
-            <Missing>No node that has answered has a replica of this group.</Missing>
-          )
+          return group ? <Details group={group} /> : <Missing>No node has a replica of this group.</Missing>
         }}
       </Loaded>
     </>

@@ -11,6 +11,7 @@ import { NodeLink } from '../links.tsx'
 import { hrefOf, type Route } from '../location.ts'
 import { type Column, figure, text } from '../parts/columns.tsx'
 import { Search } from '../parts/filters.tsx'
+import { Whole } from '../parts/none.tsx'
 import { Facts, Header, Missing, Panel, shownOf } from '../parts/panel.tsx'
 import { ProblemsHere } from '../parts/problems.tsx'
 import { Table } from '../parts/table.tsx'
@@ -69,16 +70,17 @@ export function Lock({ server, name }: { server: string; name: string }): VNode 
       <Header title={<Text of={name} maxLength={200} />} parent={{ title: 'Locks', href: hrefOf(['locks']) }} />
       <ProblemsHere hrefs={[lockHref(server, name)]} />
       <Loaded of={useView('locks', { search: name, limit: 1_000 })}>
-        {({ locks, total, unanswered }) => {
+        {({ locks, total }) => {
           const lock = locks.find(row => row.server === server && row.lock === name)
-          if (lock !== undefined) return <Details lock={lock} />
+          if (lock !== undefined)
+            return (
+              <Whole>
+                <Details lock={lock} />
+              </Whole>
+            )
           if (total > locks.length)
             return <Missing>Too many locks have this in their names, and it is not among the first.</Missing>
-          return (
-            <Missing>
-              {unanswered.length > 0 ? 'No node that has answered knows a holder of this lock.' : 'This lock is free.'}
-            </Missing>
-          )
+          return <Missing>This lock is free.</Missing>
         }}
       </Loaded>
     </>

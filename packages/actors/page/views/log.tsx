@@ -78,11 +78,11 @@ export function Log({ route }: { route: Route }): VNode {
         title="Newest first"
         aside={failure ? <Interruption failure={failure} /> : `the page keeps ${count(MAX_LINES)} lines`}
       >
-        <Loaded of={{ ...(lines && { result: lines }), query: `${kind} ${search}` }}>
-          {all => (
+        <Loaded of={{ ...(lines && { result: { lines, unanswered: [] } }), query: `${kind} ${search}` }}>
+          {view => (
             <Table
               label="Log"
-              rows={all.filter(matches)}
+              rows={view.lines.filter(matches)}
               keyOf={line => String(line.id)}
               columns={COLUMNS}
               empty={failure ? 'No line has come.' : empty}

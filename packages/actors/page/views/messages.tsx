@@ -45,13 +45,9 @@ export function Messages({ route }: { route: Route }): VNode {
       />
       <Panel title={LISTS[list].title}>
         <Loaded of={useView('messages', { group, after, only: list === 'all' ? undefined : list })}>
-          {({ messages, next, at, unanswered }) => (
+          {({ messages, next, at }) => (
             <>
-              <MessageTable
-                messages={messages}
-                now={at}
-                empty={unanswered.length > 0 ? 'No store has answered.' : LISTS[list].empty}
-              />
+              <MessageTable messages={messages} now={at} empty={LISTS[list].empty} />
               <Pages route={route} next={next} />
             </>
           )}

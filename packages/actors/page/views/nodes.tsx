@@ -3,7 +3,7 @@
 // Invariant: a node that has not answered has dashes for its figures, and a gap in the charts.
 import type { VNode } from 'preact'
 import { isMember, sum, totalsOf, useCluster } from '../cluster.ts'
-import { amount, brief, bytes, count, duration, percent, plural, threadName } from '../format.ts'
+import { amount, brief, bytes, count, describeMembers, duration, percent, plural, threadName } from '../format.ts'
 import type { NodeRow, NodesView, ThreadRow } from '../inspector.ts'
 import { hrefOf } from '../location.ts'
 import { Chart, type Line, MAX_LINES } from '../parts/chart.tsx'
@@ -46,12 +46,6 @@ export function Nodes(): VNode {
       </Loaded>
     </>
   )
-}
-
-/** A node that is down counts, until it has started again. */
-export function describeMembers(nodes: readonly NodeRow[]): string {
-  const names = new Set(nodes.filter(({ state }) => state !== 'left').map(({ node }) => node))
-  return `${count(nodes.filter(({ state }) => state === 'up').length)} of ${plural(names.size, 'node')} up`
 }
 
 function majorityOf({ nodes, majority }: NodesView): string | VNode {

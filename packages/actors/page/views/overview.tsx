@@ -3,7 +3,7 @@
 // Invariant: "nothing needs attention" is claimed only for the nodes that have answered.
 import type { VNode } from 'preact'
 import { isMember, sum, totalsOf, useCluster } from '../cluster.ts'
-import { amount, count, duration, plural } from '../format.ts'
+import { amount, count, describeMembers, duration, plural } from '../format.ts'
 import type { ActorRow, NodesView } from '../inspector.ts'
 import { hrefOf } from '../location.ts'
 import { type Column, figure, meter } from '../parts/columns.tsx'
@@ -13,7 +13,7 @@ import { Status } from '../parts/status.tsx'
 import { Table } from '../parts/table.tsx'
 import { Loaded, useView } from '../use-view.tsx'
 import { ACTOR_NAME, isRanked } from './actors.tsx'
-import { describeMembers, NodeCharts, nodeColumn, NodeTable } from './nodes.tsx'
+import { NodeCharts, nodeColumn, NodeTable } from './nodes.tsx'
 
 /** Two short rankings stand beside a long one. */
 const ROWS_OF: Readonly<Record<LeadersProps['by'], number>> = { calls: 5, mailbox: 3, turn: 3 }

@@ -3,12 +3,12 @@
 // Invariant: each node has a circle of its own in the picture, so its shards can be told apart without colour.
 import type { VNode } from 'preact'
 import { sum, useCluster } from '../cluster.ts'
-import { amount, count, percent, plural } from '../format.ts'
+import { amount, count, percent, plural, threadName } from '../format.ts'
 import type { ShardedGroupRow, ShardRow } from '../inspector.ts'
 import { BehaviorLink, NodeLink } from '../links.tsx'
 import type { Route } from '../location.ts'
 import { seriesColor } from '../parts/chart.tsx'
-import { type Column, figure, meter } from '../parts/columns.tsx'
+import { type Column, figure, meter, text } from '../parts/columns.tsx'
 import { Tabs } from '../parts/filters.tsx'
 import { Header, Missing, Panel } from '../parts/panel.tsx'
 import { Table } from '../parts/table.tsx'
@@ -38,7 +38,8 @@ export function Ring({ route }: { route: Route }): VNode {
                 <Spread key={group.group} group={group} />
               ) : (
                 <Missing>
-                  No such group runs. <code>sharded(behavior)</code> makes one.
+                  {groups.length > 0 ? 'No such group runs.' : 'No sharded group runs.'} <code>sharded(behavior)</code>{' '}
+                  makes one.
                 </Missing>
               )}
             </>
@@ -75,7 +76,7 @@ function Spread({ group }: { group: ShardedGroupRow }): VNode {
   const shardColumns: Column<ShardRow>[] = [
     { title: 'Shard', width: 80, sortBy: row => row.shard, cell: row => row.shard },
     nodeColumn(row => row.node),
-    { title: 'Thread', kind: 'figure', width: 80, cell: row => row.thread },
+    text('Thread', row => threadName(row.thread), { width: 96 }),
     meter('Keys', row => row.keys, count, { full: () => Math.max(...group.shards.map(({ keys }) => keys)) }),
   ]
   const fullest = group.shards.toSorted((a, b) => b.keys - a.keys)

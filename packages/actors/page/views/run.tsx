@@ -42,9 +42,9 @@ export function Run({ target }: { target: KeyTarget }): VNode {
         {isOpen && <ActionButton action={cancel(target)} />}
       </Header>
       <Loaded of={answer}>
-        {({ run, at, unanswered }) => {
+        {({ run, at }) => {
           if (run) return <Details run={run} now={at} />
-          return <Missing>{unanswered.length > 0 ? 'No store has answered.' : 'The store has no such run.'}</Missing>
+          return <Missing>The store has no such run.</Missing>
         }}
       </Loaded>
     </>

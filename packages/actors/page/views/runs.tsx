@@ -48,7 +48,7 @@ export function Runs({ route }: { route: Route }): VNode {
       <Loaded of={useView('runs', { group, status, after })}>
         {view => {
           if (view.counts.length > 0) return <Lists view={view} route={route} />
-          return <Missing>{view.unanswered.length > 0 ? 'No store has answered.' : 'No workflow has a run.'}</Missing>
+          return <Missing>No workflow has a run.</Missing>
         }}
       </Loaded>
     </>

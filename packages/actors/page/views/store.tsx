@@ -66,13 +66,13 @@ export function Store(): VNode {
       </Header>
       <Panel title="Groups">
         <Loaded of={answer}>
-          {({ groups, unanswered }) => (
+          {({ groups }) => (
             <Table
               label="Groups"
               rows={groups}
               keyOf={row => row.group}
               columns={GROUP_COLUMNS}
-              empty={store ? 'Nothing is stored yet.' : unanswered.length > 0 ? 'No store has answered.' : none}
+              empty={store ? 'Nothing is stored yet.' : none}
             />
           )}
         </Loaded>
@@ -96,14 +96,14 @@ export function Keys({ group, route }: { group: string; route: Route }): VNode {
       </Header>
       <Panel title="Stored keys" aside={<a href={hrefOf(['messages'], { group })}>Their reminders and messages</a>}>
         <Loaded of={useView('keys', { group, status, after })}>
-          {({ keys, next, unanswered }) => (
+          {({ keys, next }) => (
             <>
               <Table
                 label="Keys"
                 rows={keys}
                 keyOf={row => row.key}
                 columns={KEY_COLUMNS}
-                empty={unanswered.length > 0 ? 'No store has answered.' : 'The store has no key of this group.'}
+                empty="The store has no key of this group."
               />
               <Pages route={route} next={next} />
             </>

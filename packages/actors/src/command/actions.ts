@@ -5,12 +5,13 @@
 // - A dashboard that allows no actions is found out before the question.
 import { resolve } from 'node:path'
 import type { ActionInput, ActionName, ActionResult } from '../inspect/api.ts'
+import { threadName } from '../inspect/format.ts'
 import { markForRecovery } from '../system/recovery.ts'
 import { type Command, CommandError, defined, EXIT, type Invocation } from './command.ts'
-import { valueOf } from './figures.ts'
 import type { Screen } from './screen.ts'
 import { KEY_OPTION, keyOf, labelOf, targetOf } from './target.ts'
 import { valueIn } from './value-argument.ts'
+import { valueOf } from './value-text.ts'
 
 interface ActionCommand<N extends ActionName> extends Omit<Command, 'run'> {
   input(call: Invocation): ActionInput<N>
@@ -109,19 +110,20 @@ export const ACTIONS: readonly Command[] = [
     summary: 'move an actor to another node or thread',
     options: {
       node: { value: 'NODE', help: 'the node to move it to' },
-      thread: { value: 'N', help: 'the thread to move it to' },
+      thread: { value: 'N', help: 'the thread to move it to: its number, or main' },
       ...KEY_OPTION,
     },
     input(call) {
-      const place = defined({ node: call.text('node'), thread: call.integer('thread') })
+      const thread = call.text('thread') === 'main' ? 0 : call.integer('thread')
+      const place = defined({ node: call.text('node'), thread })
       if (Object.keys(place).length === 0)
         throw new CommandError(EXIT.usage, 'say where to: pass --node, --thread or both')
       return { target: targetOf(call), ...place }
     },
-    question: ({ target, ...place }) =>
-      `Move ${labelOf(target)} to ${Object.entries(place)
-        .map(([what, which]) => `${what} ${which}`)
-        .join(', ')}?`,
+    question: ({ target, node, thread }) => {
+      const place = [node && `node ${node}`, thread !== undefined && threadName(thread)]
+      return `Move ${labelOf(target)} to ${place.filter(Boolean).join(', ')}?`
+    },
   }),
   commandFor('end', {
     name: 'end',

@@ -2,12 +2,13 @@
 //
 // Invariant: the first column of `actors` is what `inspect` and the actions take.
 import type { ActorDetail, ActorRow, ActorsQuery, ActorView, StoredKey, Traffic } from '../inspect/api.ts'
+import { amount, count, duration, percent, threadName } from '../inspect/format.ts'
 import { type Command, CommandError, defined, EXIT, type Invocation, type Option } from './command.ts'
-import { count, duration, percent, rate, valueOf } from './figures.ts'
 import { drawRest, LIST_OPTIONS, listQuery } from './lists.ts'
 import { type Cell, figureColumn, type Screen, styled, textColumn } from './screen.ts'
 import { drawMessages } from './store-views.ts'
 import { KEY_OPTION, labelOf, targetOf } from './target.ts'
+import { valueOf } from './value-text.ts'
 
 const internal: Option = { help: "also Troupe's own, such as shards and replicas" }
 
@@ -28,10 +29,10 @@ export const behaviors: Command = {
         [
           textColumn('behavior, handler', row => row.name),
           figureColumn('actors', row => row.actors),
-          figureColumn('queued', row => row.queued),
-          figureColumn('calls/s', row => rate(row.callsPerSecond)),
+          figureColumn('waiting', row => row.queued),
+          figureColumn('calls/s', row => amount(row.callsPerSecond)),
           figureColumn('busy', row => percent(row.busy)),
-          figureColumn('a call', row => (row.meanMs === null ? '' : duration(row.meanMs))),
+          figureColumn('mean time', row => (row.meanMs === null ? '' : duration(row.meanMs))),
           figureColumn('faults', row => styled(row.faults > 0 ? 'red' : undefined, count(row.faults))),
         ],
         'No actors are running.',
@@ -77,16 +78,16 @@ export function drawActors(screen: Screen, rows: readonly ActorRow[]): void {
     [
       textColumn('actor', row => row.label),
       textColumn('behavior', row => row.behavior),
-      textColumn('node', row => row.node),
-      figureColumn('thread', row => (row.thread === 0 ? 'main' : String(row.thread))),
-      figureColumn('calls/s', row => rate(row.callsPerSecond)),
+      textColumn('place', placeOf),
+      figureColumn('calls/s', row => amount(row.callsPerSecond)),
       figureColumn('busy', row => percent(row.busy)),
-      figureColumn('queued', queuedOf),
+      figureColumn('waiting', queuedOf),
       textColumn('turn', turnOf),
     ],
     'No running actor matches.',
   )
 }
+const placeOf = ({ node, thread }: ActorRow): string => `${node}, ${threadName(thread)}`
 const queuedOf = ({ queued, capacity }: ActorRow): Cell =>
   queued >= capacity ? styled('red', `${count(queued)} (full)`) : count(queued)
 const turnOf = ({ turn }: ActorRow): string => (turn === null ? '' : `${turn.handler}, ${duration(turn.ms)}`)
@@ -117,9 +118,9 @@ function drawActor(screen: Screen, actor: ActorDetail): void {
   screen.heading(actor.label).fields({
     behavior: `${actor.behavior}, version ${actor.version}`,
     id: actor.id === actor.label ? null : actor.id,
-    place: `node ${actor.node}, ${actor.thread === 0 ? 'main thread' : `thread ${actor.thread}`}${actor.pinned ? ', pinned' : ''}`,
+    place: `${placeOf(actor)}${actor.pinned ? ', pinned' : ''}`,
     status: `${actor.status}${actor.restarts > 0 ? `, restarts: ${count(actor.restarts)}` : ''}`,
-    load: `${rate(actor.callsPerSecond)} calls/s, ${percent(actor.busy)} of a thread`,
+    load: `${amount(actor.callsPerSecond)} calls/s, ${percent(actor.busy)} of a thread`,
     turn: turnOf(actor) || null,
     mailbox: `${count(actor.queued)} of ${count(actor.capacity)}`,
     handlers: actor.handlers.join(', ') || null,
@@ -157,7 +158,7 @@ function drawTraffic(screen: Screen, title: string, rows: readonly Traffic[]): v
     .gap()
     .table(rows, [
       textColumn(title, ({ peer }) => peer?.label ?? styled('dim', 'code outside of actors')),
-      figureColumn('calls/s', row => rate(row.callsPerSecond)),
+      figureColumn('calls/s', row => amount(row.callsPerSecond)),
     ])
 }
 function drawStored(screen: Screen, stored: StoredKey, { actor, at }: ActorView): void {

@@ -2,9 +2,9 @@
 //
 // Invariant: each problem names the command that shows it in full, and the one that mends it if there is a usual one.
 import type { NodeRow, NodesView, Problem, ThreadRow } from '../inspect/api.ts'
+import { amount, bytes, count, duration, percent, relative, threadName } from '../inspect/format.ts'
 import { runningDashboards } from '../inspect/running.ts'
 import { type Command, EXIT } from './command.ts'
-import { count, duration, megabytes, percent, rate, relative } from './figures.ts'
 import { type Cell, figureColumn, type Screen, styled, textColumn } from './screen.ts'
 import { positionals, quoted, targetArguments } from './target.ts'
 
@@ -14,7 +14,7 @@ export const problems: Command = {
   async run(call) {
     const view = await call.inspector().view('problems')
     const code = call.output.view(view, screen => {
-      if (view.problems.length === 0) screen.line('No problems.')
+      if (view.problems.length === 0) screen.none('No problems.')
       for (const problem of view.problems) {
         drawProblem(screen.gap(), problem)
         const [see, mend] = commandsFor(problem)
@@ -68,7 +68,7 @@ export const nodes: Command = {
         textColumn('host', ({ process }) => process?.host ?? ''),
         figureColumn('pid', ({ process }) => (process === null ? '' : String(process.pid))),
         figureColumn('uptime', ({ process }) => (process === null ? '' : duration(view.at - process.startedAt))),
-        figureColumn('memory', ({ process }) => (process === null ? '' : megabytes(process.rss))),
+        figureColumn('memory', ({ process }) => (process === null ? '' : bytes(process.rss))),
         textColumn('why', row => (row.state === 'up' ? '' : row.why)),
       ])
       drawThreads(screen.gap(), view)
@@ -83,11 +83,11 @@ export function drawThreads(screen: Screen, view: NodesView): void {
   const threads = view.nodes.flatMap(({ node, threads: ofNode }) => ofNode.map(thread => ({ node, ...thread })))
   screen.table(threads, [
     textColumn('node', row => row.node),
-    textColumn('thread', row => (row.thread === 0 ? 'main' : String(row.thread))),
-    figureColumn('busy', row => percent(row.busy)),
+    textColumn('thread', row => threadName(row.thread)),
+    figureColumn('load', row => percent(row.busy)),
     figureColumn('heap', row => percent(row.heap)),
     figureColumn('actors', row => count(row.actors)),
-    figureColumn('turns/s', row => rate(row.turnsPerSecond)),
+    figureColumn('turns/s', row => amount(row.turnsPerSecond)),
     textColumn('blocked', row => styled('red', blockageOf(row))),
   ])
 }

@@ -2,8 +2,8 @@
 //
 // Invariant: each table has the names that its action takes: a group and a node, or a server, a lock and a token.
 import type { LockRow, ShardedGroupRow, ShardRow } from '../inspect/api.ts'
+import { count, duration } from '../inspect/format.ts'
 import type { Command } from './command.ts'
-import { count, duration } from './figures.ts'
 import { drawRest, LIST_OPTIONS, listQuery } from './lists.ts'
 import { figureColumn, type Screen, styled, textColumn } from './screen.ts'
 
@@ -80,7 +80,7 @@ export const locks: Command = {
   async run(call) {
     const view = await call.inspector().view('locks', listQuery(call))
     return call.output.view(view, screen => {
-      if (view.locks.length === 0) screen.line('No lock that is held or waited for matches.')
+      if (view.locks.length === 0) screen.none('No lock that is held or waited for matches.')
       for (const lock of view.locks) drawLock(screen, lock)
       drawRest(screen, view.locks.length, view.total)
     })

@@ -2,8 +2,8 @@
 //
 // Invariant: a list that is not whole says so, and says how to get the rest.
 import type { ListQuery, PagedView, PageQuery } from '../inspect/api.ts'
+import { count } from '../inspect/format.ts'
 import { defined, type Invocation, type Option } from './command.ts'
-import { count } from './figures.ts'
 import { type Screen, styled } from './screen.ts'
 import { quoted } from './target.ts'
 

@@ -4,9 +4,10 @@
 // - With `--json`, standard output has nothing but JSON, one value a line.
 // - A view that lacks a node says so on standard error, and in the exit code.
 import { createInterface } from 'node:readline/promises'
+import { CONTROLS, escapeControls } from '../core/actors/keys.ts'
 import { describeUnanswered, type View } from '../inspect/api.ts'
 import { EXIT, type ExitCode } from './command.ts'
-import { type Display, printable, Screen, UNPRINTABLE } from './screen.ts'
+import { type Display, Screen } from './screen.ts'
 
 /** What the command needs of its process. */
 export interface Terminal {
@@ -38,27 +39,28 @@ export class Output {
   }
 
   /** Writes `value` as JSON, or what `draw` makes of it. */
-  write(value: unknown, draw: (screen: Screen) => void): void {
+  write(value: unknown, draw: (screen: Screen) => void, isComplete = true): void {
     if (this.isJson) return void this.terminal.stdout.write(`${jsonOf(value)}\n`)
-    const screen = new Screen(this.display)
+    const screen = new Screen(this.display, isComplete)
     draw(screen)
     this.terminal.stdout.write(`${screen.lines.join('\n')}\n`)
   }
   /** Writes a view, and names the nodes that did not answer. */
   view(view: View, draw: (screen: Screen) => void): ExitCode {
-    this.write(view, draw)
+    const isComplete = view.unanswered.length === 0
+    this.write(view, draw, isComplete)
     for (const silent of view.unanswered) this.remark(describeUnanswered(silent))
-    return view.unanswered.length === 0 ? EXIT.ok : EXIT.incomplete
+    return isComplete ? EXIT.ok : EXIT.incomplete
   }
   /** Writes to standard error. Further lines are indented, so that a user's text cannot pass for another remark. */
   remark(text: string): void {
-    this.terminal.stderr.write(`troupe: ${text.split('\n').map(printable).join('\n  ')}\n`)
+    this.terminal.stderr.write(`troupe: ${text.split('\n').map(escapeControls).join('\n  ')}\n`)
   }
   /** Asks a question that only "y" or "yes" confirms. Ctrl-C and Ctrl-D decline. */
   async confirm(question: string): Promise<boolean> {
     const prompt = createInterface({ input: this.terminal.stdin, output: this.terminal.stderr })
     const closed = new Promise<string>(resolve => prompt.once('close', () => resolve('')))
-    const answer = await Promise.race([prompt.question(`${printable(question)} [y/N] `).catch(() => ''), closed])
+    const answer = await Promise.race([prompt.question(`${escapeControls(question)} [y/N] `).catch(() => ''), closed])
     prompt.close()
     return /^y(es)?$/i.test(answer.trim())
   }
@@ -66,4 +68,4 @@ export class Output {
 
 /** `JSON.stringify` leaves some control characters and the bidirectional marks as they are. */
 const jsonOf = (value: unknown): string =>
-  JSON.stringify(value).replaceAll(UNPRINTABLE, char => `\\u${char.charCodeAt(0).toString(16).padStart(4, '0')}`)
+  JSON.stringify(value).replaceAll(CONTROLS, char => `\\u${char.charCodeAt(0).toString(16).padStart(4, '0')}`)

@@ -57,3 +57,11 @@ test('no text puts a control character on the screen, or starts a line of its ow
     }),
   )
 })
+
+test('a screen that cannot wrap marks where it cuts a line', () => {
+  const screen = new Screen({ columns: 12, hasColor: false, cutsLines: true })
+  expect(screen.line('error  ', 'a long text', '!').line('just fits in').lines).toEqual([
+    'error  a lo…',
+    'just fits in',
+  ])
+})

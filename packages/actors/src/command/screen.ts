@@ -1,11 +1,14 @@
 // Lays out lines, tables and lists of fields for a terminal. Pure.
 //
 // Invariants:
-// - All text passes `printable`, so a key or a log line can neither move the cursor nor fake a line.
+// - All text passes `escapeControls`, so a key or a log line can neither move the cursor nor fake a line.
 // - Colour only repeats what the text says.
 // - Only a terminal's width cuts a cell. A pipe gets whole cells.
+// - An incomplete view never says that there is nothing.
 import { styleText } from 'node:util'
 import stringWidth from 'string-width'
+import { escapeControls } from '../core/actors/keys.ts'
+import { NOT_KNOWN } from '../inspect/format.ts'
 
 export type Style = 'bold' | 'dim' | 'red' | 'yellow' | 'green'
 export type Cell = string | { readonly text: string; readonly style: Style | undefined }
@@ -28,6 +31,8 @@ export interface Display {
   /** The terminal's width, or Infinity for a pipe. */
   readonly columns: number
   readonly hasColor: boolean
+  /** Cuts long lines too, for a screen on which they cannot wrap. */
+  readonly cutsLines?: boolean
 }
 
 const GAP = '  '
@@ -36,27 +41,30 @@ const MIN_CUT_WIDTH = 12
 /** In a pipe, a longer cell shifts its own row, instead of widening all others. */
 const MAX_PADDED_WIDTH = 60
 
-/** Control characters, line separators, halves of surrogate pairs, and the marks that reorder text. */
-export const UNPRINTABLE: RegExp = /[\p{Cc}\p{Cs}\p{Zl}\p{Zp}\p{Bidi_Control}]/gu
-export const printable = (text: string): string =>
-  text.replaceAll(UNPRINTABLE, char => `\\u{${char.codePointAt(0)!.toString(16)}}`)
-
 export class Screen {
   readonly lines: string[] = []
   readonly #display: Display
+  readonly #isComplete: boolean
 
-  constructor(display: Display) {
+  /** `isComplete` is false for a view that lacks the answer of a node, or of the store. */
+  constructor(display: Display, isComplete = true) {
     this.#display = display
+    this.#isComplete = isComplete
   }
 
   line(...cells: Cell[]): this {
-    this.lines.push(
-      cells
-        .map(cell => this.#paint(cell, printable(textOf(cell))))
-        .join('')
-        .trimEnd(),
-    )
+    let room = this.#display.cutsLines === true ? this.#display.columns : Infinity
+    const parts = cells.map(cell => {
+      const text = room > 0 ? cut(escapeControls(textOf(cell)), room) : ''
+      room -= stringWidth(text)
+      return this.#paint(cell, text)
+    })
+    this.lines.push(parts.join('').trimEnd())
     return this
+  }
+  /** Writes the sentence that stands for an empty list. */
+  none(sentence: string): this {
+    return this.line(this.#isComplete ? sentence : styled('yellow', NOT_KNOWN))
   }
   /** Starts a section. An empty line parts it from the one before. */
   heading(title: string): this {
@@ -80,13 +88,13 @@ export class Screen {
   }
   /** Writes a table, or the sentence `none` if there are no rows. A column that is empty in all rows is left out. */
   table<Row>(rows: readonly Row[], allColumns: readonly Column<Row>[], none = 'None.'): this {
-    if (rows.length === 0) return this.line(none)
+    if (rows.length === 0) return this.none(none)
     const columns = allColumns.filter(({ cell }) => rows.some(row => textOf(cell(row)) !== ''))
     const cells = [
       columns.map(({ title }) => styled('dim', title.toUpperCase())),
       ...rows.map(row => columns.map(({ cell }) => cell(row))),
     ]
-    const texts = cells.map(row => row.map(cell => printable(textOf(cell)).replace(/ $/, String.raw`\u{20}`)))
+    const texts = cells.map(row => row.map(cell => escapeControls(textOf(cell)).replace(/ $/, String.raw`\u{20}`)))
     const isPipe = this.#display.columns === Infinity
     const widths = this.#fit(
       columns.map((_, at) => Math.max(...texts.map(row => stringWidth(row[at]!)))),

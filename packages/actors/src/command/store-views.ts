@@ -2,11 +2,12 @@
 //
 // Invariant: none of them wakes a key.
 import type { KeyTarget, MessageRow, RunDetail, RunsView, StepRow, StoredView } from '../inspect/api.ts'
+import { count, duration, relative } from '../inspect/format.ts'
 import { type Command, CommandError, defined, EXIT, type ExitCode, type Invocation, type Option } from './command.ts'
-import { count, duration, relative, valueOf } from './figures.ts'
 import { drawNext, PAGE_OPTIONS, pageQuery } from './lists.ts'
 import { type Cell, figureColumn, type Screen, type Style, styled, textColumn } from './screen.ts'
 import { KEY_OPTION, labelOf, targetOf } from './target.ts'
+import { valueOf } from './value-text.ts'
 
 const status: Option = { value: 'STATUS', help: 'only those with this status' }
 
@@ -71,10 +72,10 @@ function drawStore(screen: Screen, { store, groups, unanswered }: StoredView): v
     groups,
     [
       textColumn('group', row => row.group),
-      textColumn('kind', row => (row.workflow ? 'workflow' : 'actors')),
+      textColumn('kind', row => (row.workflow ? 'workflow' : 'persistent')),
       figureColumn('keys', row => count(row.keys)),
       figureColumn('failing messages', row => styled(row.failing > 0 ? 'red' : undefined, count(row.failing))),
-      figureColumn('oldest due', row => (row.backlogMs === null ? '' : duration(row.backlogMs))),
+      figureColumn('overdue by', row => (row.backlogMs === null ? '' : duration(row.backlogMs))),
     ],
     'Nothing is stored yet.',
   )
@@ -183,7 +184,7 @@ function drawRun(screen: Screen, run: RunDetail, now: number): void {
         textColumn('kind', step => step.kind),
         textColumn('status', step => statusCell(step.status)),
         figureColumn('took', step => (step.startedAt === null ? '' : duration((step.endedAt ?? now) - step.startedAt))),
-        figureColumn('attempts', step => (step.attempts > 1 ? count(step.attempts) : '')),
+        figureColumn('tries', step => (step.attempts > 1 ? count(step.attempts) : '')),
         textColumn('last error', step => styled('red', step.error ?? '')),
       ],
       'The run has no steps yet.',

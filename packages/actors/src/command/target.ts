@@ -2,9 +2,9 @@
 //
 // `GROUP/KEY` is split at its first slash. An actor's id may have slashes too, but only after its `#`. A group with a
 // slash or a `#` in its name needs `--key`. Pure.
+import { CONTROLS } from '../core/actors/keys.ts'
 import type { KeyTarget, Target } from '../inspect/api.ts'
 import { CommandError, EXIT, type Invocation, type Option } from './command.ts'
-import { UNPRINTABLE } from './screen.ts'
 
 export const KEY_OPTION: Readonly<Record<string, Option>> = {
   key: { value: 'KEY', help: 'the key, if the first argument is only the name of its group' },
@@ -37,10 +37,10 @@ export const positionals = (...words: string[]): string =>
 /** Quotes a word for sh. One with control characters needs the `$'…'` of bash and zsh. */
 export function quoted(word: string): string {
   if (/^\w[\w./:@+#-]*$/.test(word)) return word
-  if (word.search(UNPRINTABLE) < 0) return `'${word.replaceAll("'", String.raw`'\''`)}'`
+  if (word.search(CONTROLS) < 0) return `'${word.replaceAll("'", String.raw`'\''`)}'`
   const bytesOf = (char: string): string =>
     Buffer.from(char)
       .toString('hex')
       .replaceAll(/../g, String.raw`\x$&`)
-  return `$'${word.replaceAll(/['\\]/g, String.raw`\$&`).replaceAll(UNPRINTABLE, bytesOf)}'`
+  return `$'${word.replaceAll(/['\\]/g, String.raw`\$&`).replaceAll(CONTROLS, bytesOf)}'`
 }

@@ -12,6 +12,7 @@ import {
   type ProblemsView,
   type View,
 } from '../inspect/api.ts'
+import { describeMembers } from '../inspect/format.ts'
 import { BY_OPTION, drawActors, type Ranking, rankingOf, RANKINGS } from './actor-views.ts'
 import { drawProblem, drawThreads } from './cluster-views.ts'
 import { type Command, EXIT } from './command.ts'
@@ -61,12 +62,9 @@ async function overviewOf(inspector: Inspector, by: Ranking, limit: number): Pro
 }
 
 function drawOverview(screen: Screen, overview: Overview): void {
-  const { problems, nodes } = overview
-  const up = nodes.filter(({ state }) => state === 'up').length
-  screen.line(
-    styled('bold', `${up} of ${nodes.length} ${nodes.length === 1 ? 'node' : 'nodes'} up`),
-    problems.length === 0 ? ', no problems' : '',
-  )
+  const { problems, nodes, unanswered } = overview
+  const isHealthy = problems.length === 0 && unanswered.length === 0
+  screen.line(styled('bold', describeMembers(nodes)), isHealthy ? ', no problems' : '')
   for (const problem of problems.slice(0, MAX_SHOWN_PROBLEMS)) drawProblem(screen, problem)
   if (problems.length > MAX_SHOWN_PROBLEMS)
     screen.line(styled('dim', `\`troupe problems\` lists all ${problems.length}.`))
@@ -121,12 +119,14 @@ async function showLive(output: Output, inspector: Inspector, first: Overview, f
 
 function drawLive(output: Output, overview: Overview, by: Ranking, failure: string): void {
   const { stdout } = output.terminal
-  const screen = new Screen(output.display)
+  const screen = new Screen({ ...output.display, cutsLines: true }, overview.unanswered.length === 0)
   const choices = RANKINGS.map(one => (one === by ? styled('bold', `[${one}] `) : styled('dim', `${one} `)))
   screen.line(styled('dim', 'Rank by '), ...choices, styled('dim', '(b, c, m, t). Quit with q.'))
   if (failure !== '') screen.line(styled('red', `These figures are old: ${failure}`))
   for (const silent of overview.unanswered) screen.line(styled('yellow', describeUnanswered(silent)))
   drawOverview(screen.gap(), overview)
-  // Overwrite each line and erase its rest: clearing the screen first would flicker.
-  stdout.write(`\x1b[H${screen.lines.slice(0, stdout.rows || undefined).join('\x1b[K\r\n')}\x1b[J`)
+  // Clearing the screen would flicker, so each line is erased by itself. That comes before its text: after a full line
+  // the cursor stays on the last character, and would erase it.
+  const rows = Array.from({ length: stdout.rows || screen.lines.length }, (_, at) => `\x1b[K${screen.lines[at] ?? ''}`)
+  stdout.write(`\x1b[H${rows.join('\r\n')}`)
 }

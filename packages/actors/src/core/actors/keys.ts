@@ -64,10 +64,9 @@ export function quoteKey(key: string): string {
   const shown = key.length > MAX_QUOTED_KEY_LENGTH ? `${key.slice(0, MAX_QUOTED_KEY_LENGTH)}…` : key
   return `'${escapeControls(shown.replaceAll(/['\\]/g, '\\$&'))}'`
 }
+/** Control characters, line separators, halves of surrogate pairs, and the marks that reorder text. */
+export const CONTROLS: RegExp = /[\p{Cc}\p{Cs}\p{Zl}\p{Zp}\p{Bidi_Control}]/gu
 /** Escapes line breaks, terminal escape sequences and bidirectional marks as `\u{…}`. */
 export function escapeControls(text: string): string {
-  return text.replaceAll(
-    /[\p{Cc}\p{Cs}\p{Zl}\p{Zp}\p{Bidi_Control}]/gu,
-    char => `\\u{${char.codePointAt(0)!.toString(16)}}`,
-  )
+  return text.replaceAll(CONTROLS, char => `\\u{${char.codePointAt(0)!.toString(16)}}`)
 }

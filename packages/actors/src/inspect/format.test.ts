@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest'
-import { amount, bytes, count, duration, percent, relative } from './format.ts'
+import { amount, bytes, count, describeMembers, duration, percent, relative } from './format.ts'
 
 test('a figure that is not known is a dash, and a small one is not zero', () => {
   for (const format of [amount, bytes, count, duration, percent]) expect(format(null)).toBe('–')
@@ -14,4 +14,14 @@ test('a duration that rounds up takes the next unit', () => {
 
 test('a time is told from the clock of the cluster', () => {
   expect([5_000, 10_200, 130_000].map(time => relative(time, 10_000))).toEqual(['5 s ago', 'now', 'in 2 min'])
+})
+
+test('a node that has left is not missing, and one that has started again counts once', () => {
+  const nodes = [
+    { node: 'a', state: 'down' },
+    { node: 'a', state: 'up' },
+    { node: 'b', state: 'left' },
+    { node: 'c', state: 'down' },
+  ] as const
+  expect(describeMembers(nodes)).toBe('1 of 2 nodes up')
 })

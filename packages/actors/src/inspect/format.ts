@@ -1,0 +1,82 @@
+// Writes figures for people who scan a column: at most three significant digits, and always the unit. The page and
+// `npx troupe` both use it, so they write the same.
+//
+// Invariant: a figure that is not known is a dash, never a zero.
+import type { NodeRow } from './views.ts'
+
+const UNKNOWN = '–'
+const integers = new Intl.NumberFormat('en-US')
+const compact = new Intl.NumberFormat('en-US', { notation: 'compact', maximumSignificantDigits: 3 })
+const rounded = new Intl.NumberFormat('en-US', {
+  maximumSignificantDigits: 3,
+  maximumFractionDigits: 2,
+  roundingPriority: 'lessPrecision',
+})
+
+type Figure = number | null | undefined
+
+/** An exact count: `12,345`. */
+export const count = (value: Figure): string => (value == null ? UNKNOWN : integers.format(Math.round(value)))
+
+/** A rate, or a count that need not be exact: `0.25`, `4,210`, `12.3K`. */
+export function amount(value: Figure): string {
+  if (value == null) return UNKNOWN
+  if (value > 0 && value < 0.01) return '<0.01'
+  if (value < 100) return rounded.format(value)
+  return value < 10_000 ? count(value) : compact.format(value)
+}
+
+/** For the ticks of an axis: `500`, `5K`. */
+export const brief = (value: number): string => compact.format(value)
+
+export function percent(share: Figure): string {
+  if (share == null) return UNKNOWN
+  if (share > 0 && share < 0.001) return '<0.1 %'
+  return `${Number((share * 100).toFixed(share < 0.01 ? 1 : 0))} %`
+}
+
+export function bytes(value: Figure): string {
+  if (value == null) return UNKNOWN
+  const units = ['B', 'KiB', 'MiB', 'GiB', 'TiB']
+  const power = Math.min(units.length - 1, Math.floor(Math.log2(Math.max(1, value)) / 10))
+  return `${rounded.format(value / 1024 ** power)} ${units[power]}`
+}
+
+/** `40 µs`, `1.5 ms`, `12.3 s`, `4 min 5 s`, `2 h 10 min`, `3 d 4 h`. */
+export function duration(ms: Figure): string {
+  if (ms == null) return UNKNOWN
+  if (ms <= 0) return '0 ms'
+  if (ms < 0.9995) return `${rounded.format(ms * 1000)} µs`
+  if (ms < 999.5) return `${rounded.format(ms)} ms`
+  if (ms < 59_950) return `${Number((ms / 1000).toFixed(1))} s`
+  const seconds = Math.round(ms / 1000)
+  if (seconds < 3600) return inTwoUnits(seconds, 60, 'min', 's')
+  if (seconds < 86_400) return inTwoUnits(Math.floor(seconds / 60), 60, 'h', 'min')
+  return inTwoUnits(Math.floor(seconds / 3600), 24, 'd', 'h')
+}
+
+function inTwoUnits(small: number, perLarge: number, largeUnit: string, smallUnit: string): string {
+  const large = `${count(Math.floor(small / perLarge))} ${largeUnit}`
+  return small % perLarge === 0 ? large : `${large} ${small % perLarge} ${smallUnit}`
+}
+
+/** `5 s ago` or `in 2 min`. Both times come from the cluster, so the reader's clock may be wrong. */
+export function relative(time: Figure, now: number): string {
+  if (time == null) return UNKNOWN
+  const ms = Math.round((time - now) / 1000) * 1000
+  if (ms === 0) return 'now'
+  return ms < 0 ? `${duration(-ms)} ago` : `in ${duration(ms)}`
+}
+
+export const plural = (value: number, noun: string): string => `${count(value)} ${noun}${value === 1 ? '' : 's'}`
+
+export const threadName = (thread: number): string => (thread === 0 ? 'main' : `thread ${thread}`)
+
+/** `2 of 3 nodes up`. A node that is down counts until it has started again, and one that has left does not. */
+export function describeMembers(nodes: readonly Pick<NodeRow, 'node' | 'state'>[]): string {
+  const names = new Set(nodes.filter(({ state }) => state !== 'left').map(({ node }) => node))
+  return `${count(nodes.filter(({ state }) => state === 'up').length)} of ${plural(names.size, 'node')} up`
+}
+
+/** Stands for an empty list if a node or the store did not answer, as that part may have what was asked for. */
+export const NOT_KNOWN = 'Not known: the answer is incomplete.'
