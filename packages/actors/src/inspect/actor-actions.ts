@@ -2,7 +2,14 @@
 //
 // Invariant: an action is sent once, and never repeated. After a timeout nobody knows whether it has taken effect.
 import { locate, type Located, nameOfTarget } from './actor-views.ts'
-import { type ActionInput, type ActionResult, describeUnanswered, type Done, InspectError } from './api.ts'
+import {
+  type ActionInput,
+  type ActionResult,
+  describePlace,
+  describeUnanswered,
+  type Done,
+  InspectError,
+} from './api.ts'
 import type { Cluster } from './cluster.ts'
 import type { KeyTarget, Target, ValueText } from './views.ts'
 
@@ -33,7 +40,7 @@ export async function move(cluster: Cluster, { target, node, thread }: ActionInp
   if (node !== undefined) await cluster.member(node)
   const found = await find(cluster, target)
   const to = { ...(node !== undefined && node !== found.node && { node }), ...(thread !== undefined && { thread }) }
-  const place = `${thread === undefined ? '' : `thread ${thread} of `}node ${node ?? found.node}`
+  const place = describePlace(node ?? found.node, thread ?? null)
   if (Object.keys(to).length === 0) return { message: `${nameOfTarget(target)} is on ${place} already.` }
   await cluster.askOne(found, 'move', { id: found.id, ...to }, ACTION_TIMEOUT_MS)
   return { message: `${nameOfTarget(target)} has moved to ${place}.` }

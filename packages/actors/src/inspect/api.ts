@@ -115,7 +115,12 @@ export class InspectError extends Error {
   }
 }
 
-/** Describes a silent node or thread in a few words, the same on the page and in the terminal. */
-export function describeUnanswered({ node, thread, detail }: Unanswered): string {
-  return `${thread === null ? '' : `thread ${thread} of `}node ${node} did not answer: ${detail}`
+/** Describes a silent node, thread or store in a few words, the same on the page and in the terminal. */
+export function describeUnanswered({ node, thread, why, detail }: Unanswered): string {
+  if (why === 'store') return `node ${node} could not read the store: ${detail}`
+  return `${describePlace(node, thread)} did not answer: ${detail}`
+}
+/** Names a node, or one of its threads. */
+export function describePlace(node: string, thread: number | null): string {
+  return thread === null ? `node ${node}` : `${thread === 0 ? 'the main thread' : `thread ${thread}`} of node ${node}`
 }

@@ -12,7 +12,7 @@ import type { HubQuestions, MembersWire, MemberWire } from '../runtime/hub/inspe
 import { type Answer, answerOf, Endpoint, type Failure, HUB_ENDPOINT } from '../runtime/inspection/endpoint.ts'
 import { NodeAgent, type ThreadAnswerWire } from '../runtime/inspection/node-agent.ts'
 import type { SharedSystem } from '../runtime/threads/shared-system.ts'
-import { InspectError, type InspectErrorCode } from './api.ts'
+import { describePlace, InspectError, type InspectErrorCode } from './api.ts'
 import type { ProbeQuestions } from './probe/probe.ts'
 import { SharedResults } from './shared-results.ts'
 import { withoutLogins } from './value-text.ts'
@@ -159,7 +159,7 @@ export class Cluster {
     const [one] = await this.askNode(await this.member(node), 'threads', asked, timeoutMs + NODE_TIMEOUT_MS)
     if (one === undefined) throw new InspectError('unanswered', `thread ${thread} of node ${node} does not run`)
     if ('value' in one.answer) return one.answer.value as AnswerTo<Q>
-    throw errorOf(one.answer, `thread ${one.thread} of node ${node}`)
+    throw errorOf(one.answer, describePlace(node, one.thread))
   }
 
   /** Forgets what is known of the members, after an action. */
@@ -181,10 +181,10 @@ function unansweredOf(node: string, thread: number | null, { code, message }: Fa
   const why = SILENCES.includes(code) ? (code as Unanswered['why']) : 'failed'
   return { node, thread, why, detail: withoutLogins(message) }
 }
-/** Joins the lists of several questions, and names each node or thread once. */
+/** Joins the lists of several questions, and names each node, thread or store once. */
 export function allUnanswered(...lists: readonly { readonly unanswered: readonly Unanswered[] }[]): Unanswered[] {
   const all = lists.flatMap(({ unanswered }) => unanswered)
-  return [...new Map(all.map(one => [`${one.node} ${one.thread}`, one])).values()]
+  return [...new Map(all.map(one => [one.why === 'store' ? one.why : `${one.node} ${one.thread}`, one])).values()]
 }
 
 export function errorOf({ code, message }: Failure, who: string): InspectError {

@@ -36,8 +36,8 @@ export interface Unanswered {
   readonly node: string
   /** The silent thread, or null if the whole node is silent. */
   readonly thread: number | null
-  /** `'old-release'`: the node runs a release that cannot be inspected. */
-  readonly why: 'blocked' | 'unreachable' | 'timeout' | 'old-release' | 'failed'
+  /** `'old-release'`: the node runs a release that cannot be inspected. `'store'`: the thread could not read the store. */
+  readonly why: 'blocked' | 'unreachable' | 'timeout' | 'old-release' | 'store' | 'failed'
   readonly detail: string
 }
 
@@ -318,7 +318,7 @@ export interface LockRequestRow {
 
 // ── the store ───────────────────────────────────────────────────────────────────────────────────────────────
 export interface StoredView extends View {
-  /** Null if the system has no store. */
+  /** Null if the system has no store, or that has not answered. */
   readonly store: { readonly kind: string; readonly location: string } | null
   readonly groups: readonly StoredGroupRow[]
 }

@@ -61,6 +61,8 @@ const SAME_REWIND_WITHIN_MS = 10_000
 
 export class HealthMonitor {
   health: StoreHealth
+  /** When a call has last failed, in ms since 1970. */
+  failedAt: number | undefined
   readonly #clock: StoreClock
   readonly #onChange: (health: StoreHealth) => void
   readonly #probe: () => void
@@ -110,6 +112,7 @@ export class HealthMonitor {
     this.#inFlight.delete(call)
     const since = isLasting ? -Infinity : (this.#failing.get(call.writer)?.since ?? call.startedAt)
     this.#failing.set(call.writer, { since, lastAt: now })
+    this.failedAt = this.#clock.wall()
     if (error !== this.health.lastError) this.#update({ lastError: error })
     this.#evaluate(now)
     this.#scheduleCheck()

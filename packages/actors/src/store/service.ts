@@ -18,15 +18,32 @@ const EXPIRE_LIMIT = 1_000
 const LONG_QUERIES: ReadonlySet<string> = new Set(['keys', 'counts', 'statistics', 'messages', 'expire'])
 /** How long a measurement waits for the backlog. After that it has the last known one. */
 const BACKLOG_TIMEOUT_MS = 500
+/** The key that is read to find out whether the store answers. */
+export const PROBE_KEY = { group: 'troupe', key: 'probe' } as const
 
 export type StoreQuery = 'rows' | 'keys' | 'peek' | 'counts' | 'statistics' | 'messages' | 'retry' | 'discard'
 /** The names of the calls that `StoreService.call` takes. */
-export type ServiceCall = StoreQuery | 'exchange' | 'sweep' | 'open' | 'use' | 'identify' | 'health' | 'measure'
+export type ServiceCall =
+  | StoreQuery
+  | 'exchange'
+  | 'sweep'
+  | 'open'
+  | 'use'
+  | 'identify'
+  | 'health'
+  | 'diagnose'
+  | 'measure'
 
 export interface OpenedStore {
   readonly info: StoreInfo
   /** True once a thread of this node has found that the other nodes have the same store. */
   readonly isInUse: boolean
+}
+
+export interface StoreDiagnosis {
+  readonly health: StoreHealth
+  /** When a call has last failed, in ms since 1970. */
+  readonly failedAt: number | undefined
 }
 
 /** The totals of one node since its service started. */
@@ -75,7 +92,7 @@ export class StoreService {
 
   constructor(deps: StoreServiceDeps) {
     this.#deps = deps
-    const probe = (): void => void this.call('peek', [{ group: 'troupe', key: 'probe' }]).catch(() => {})
+    const probe = (): void => void this.call('peek', [PROBE_KEY]).catch(() => {})
     this.#monitor = new HealthMonitor(deps.health, deps.clock, health => deps.onHealth(health), probe)
     // The service that this one replaces has left the store down, and no actor may call it for a while.
     if (deps.health.state === 'down') probe()
@@ -98,6 +115,8 @@ export class StoreService {
       }
       case 'health':
         return this.#monitor.health
+      case 'diagnose':
+        return { health: this.#monitor.health, failedAt: this.#monitor.failedAt } satisfies StoreDiagnosis
       case 'measure':
         return await this.#measure()
       case 'rows':

@@ -28,7 +28,7 @@ interface Contributor<H extends keyof Hooks> {
 }
 
 export interface ShardsWire {
-  readonly tables: readonly (InspectedShardTable & { readonly behavior: string; readonly isPersistent: boolean })[]
+  readonly tables: readonly (InspectedShardTable & { readonly behavior: string })[]
   /** The id of each shard on the thread, with its number of keys. */
   readonly shards: readonly (readonly [id: string, keys: number])[]
 }
@@ -109,11 +109,7 @@ export function shardsOn(by: Sends, cells: readonly Cell[]): ShardsWire {
     tables: Array.from(contributors(by, cells, 'shardTable'), ({ cell, hooks, actor }) => {
       const { name } = cell.address.protocol
       const inner = name.slice(name.indexOf('(') + 1, -1)
-      return {
-        ...hooks.shardTable(actor),
-        behavior: displayBehavior(inner),
-        isPersistent: inner.startsWith('persistent('),
-      }
+      return { ...hooks.shardTable(actor), behavior: displayBehavior(inner) }
     }),
     shards: Array.from(contributors(by, cells, 'shardKeys'), ({ cell, hooks, actor }) => {
       return [cell.address.id, hooks.shardKeys(actor)] as const

@@ -39,7 +39,9 @@ import { EventLog } from './event-log.ts'
 import { cellWithId, groupRefOf, hasName, isHere, labelOf } from './labels.ts'
 import { Profile } from './profile.ts'
 import { runDetail, type RunSummary, runSummary } from './runs.ts'
-import { storedKey, storedMessages, StoreLink, storeRank, storeStatistics, type StoreStatisticsWire } from './store.ts'
+import { storeAccess, storedKey, storedMessages, storeStatistics } from './store.ts'
+import type { StoreAccessWire, StoreStatisticsWire } from './store.ts'
+import { StoreLink } from './store-link.ts'
 import { type ActorFilter, type Scan, scanActors, USERS_ACTORS, visitActors } from './scan.ts'
 
 /** Tells whoever loads this module whether it belongs to the same instance of the package. */
@@ -47,8 +49,9 @@ export { Endpoint }
 
 const WATCH_MS = 5_000
 const RECORD_MS = 60_000
-/** The longest time for which a scan of all actors is reused. */
+/** The longest time for which a scan of all actors, or a count of all keys, is reused. */
 const MAX_SCAN_AGE_MS = 30_000
+const MIN_COUNTS_AGE_MS = 900
 const MAX_CALLEES = 100
 
 /** What the main thread's probe can do to its system. */
@@ -93,6 +96,8 @@ export class ProbeQuestions {
   readonly #announce: (event: string, data: unknown) => void
   readonly #system: SystemControl | undefined
   readonly #scans = new SharedResults(0, MAX_SCAN_AGE_MS)
+  /** A count that outlasts its question is not started again by the next one, which gets its result. */
+  readonly #counts = new SharedResults(MIN_COUNTS_AGE_MS, MAX_SCAN_AGE_MS)
   readonly #storeLink: StoreLink
   #profile: Profile | undefined
   #cancelIdle: () => void = () => {}
@@ -115,7 +120,8 @@ export class ProbeQuestions {
   }
 
   async load(): Promise<LoadWire> {
-    const [{ busy, turnsPerSecond }, store] = await Promise.all([this.#watch(), this.#storeLink.describe()])
+    const [{ busy, turnsPerSecond }, status] = await Promise.all([this.#watch(), this.#storeLink.check()])
+    const store = status?.link ?? null
     return { store, busy, turnsPerSecond, heap: this.#core.platform.heap(), actors: this.#core.directory.size }
   }
   async behaviors(): Promise<{ behaviors: BehaviorWire[]; handlers: HandlerWire[] }> {
@@ -173,11 +179,11 @@ export class ProbeQuestions {
     return (await Promise.all(Array.from(all, ({ hooks, actor }) => hooks.readers(actor)))).flat()
   }
 
-  storeRank(): number {
-    return storeRank(this.#core)
+  storeAccess(): Promise<StoreAccessWire> {
+    return storeAccess(this.#by, this.#storeLink)
   }
   storedCounts(): Promise<KeyCount[]> {
-    return storeOf(this.#by).counts()
+    return this.#counts.get('', () => storeOf(this.#by).counts())
   }
   storeStatistics({ groups }: { groups: readonly string[] }): Promise<StoreStatisticsWire> {
     return storeStatistics(this.#by, groups)
@@ -235,6 +241,7 @@ export class ProbeQuestions {
   /** Drops what the thread has kept of earlier answers, after an action. */
   refresh(): void {
     this.#scans.clear()
+    this.#counts.clear()
   }
   /** Writes an action into the program's own log. */
   announce({ level, text }: Pick<Events['log'], 'level' | 'text'>): void {

@@ -8,53 +8,34 @@ import type { Core } from '../../core/thread/core.ts'
 import { receiver, type Sends } from '../../hosting/host.ts'
 import { storeOf } from '../../persistent/store-of.ts'
 import { listMessages, type MessageInfo } from '../../persistent/stored-messages.ts'
+import { persistentGroups } from '../../persistent/thread.ts'
 import type { JsonText, MessageQuery, Page } from '../../store/contract.ts'
-import type { StoreHealth } from '../../store/health.ts'
 import { HIDDEN, valueText, withoutLogins } from '../value-text.ts'
-import type { KeyTarget, LinkRow, MessageRow, StoredGroupRow, StoredKey, ValueText } from '../views.ts'
+import type { KeyTarget, MessageRow, StoredGroupRow, StoredKey, ValueText } from '../views.ts'
+import type { StoreLink } from './store-link.ts'
 
 const MAX_MESSAGES_OF_KEY = 100
 /** The bodies in a list are cut shorter than a state, as there may be a thousand. */
 export const MAX_LISTED_VALUE_CHARS = 1_000
-/** How long a report of the store's health may take. A busy store's thread is then taken for as healthy as before. */
-const HEALTH_TIMEOUT_MS = 300
 const UNITS = Object.entries({ d: 86_400_000, h: 3_600_000, min: 60_000, s: 1_000 })
 
-/** How well a thread can read the store: 2 if it uses it, 1 if it can open it, 0 if there is none. */
-export function storeRank({ platform: { store }, storeClient }: Core): number {
-  if (store === undefined) return 0
-  if (storeClient !== undefined) return 2
-  return !store.isInDataDir || (store.file !== undefined && existsSync(store.file)) ? 1 : 0
+/** What a thread can tell of the store before anything is read. */
+export interface StoreAccessWire {
+  /** 2 for a store that is named or in use, 1 for a file in `dataDir` that may be left from other times, 0 for none. */
+  readonly rank: number
+  /** Why the thread cannot read the store now. */
+  readonly error: string | null
+  /** The persistent groups that the thread has spawned, or hosts. */
+  readonly groups: readonly string[]
 }
-
-/** Reports a thread's connection to the store. It remembers when it first saw an error, which the store does not. */
-export class StoreLink {
-  readonly #core: Core
-  #row: LinkRow | null = null
-
-  constructor(core: Core) {
-    this.#core = core
-  }
-  /** Returns null unless the store is open, or the program has named it. */
-  async describe(): Promise<LinkRow | null> {
-    const { platform, storeClient } = this.#core
-    const { store } = platform
-    if (store === undefined || (store.isInDataDir && storeClient === undefined)) return null
-    const { promise, resolve } = Promise.withResolvers<void>()
-    const cancel = this.#core.later(HEALTH_TIMEOUT_MS, resolve)
-    store.call('health', []).then(
-      health => resolve(this.#update(health as StoreHealth)),
-      () => resolve(),
-    )
-    await promise.finally(cancel)
-    return this.#row
-  }
-  #update({ location, state, lastError: message }: StoreHealth): void {
-    const before = this.#row?.lastError ?? null
-    const error = message === undefined ? null : { at: this.#core.platform.wall(), message: withoutLogins(message) }
-    const lastError = before?.message === error?.message && state !== 'down' ? before : error
-    this.#row = { kind: 'store', location, up: state !== 'down', lastError }
-  }
+export async function storeAccess(by: Sends, link: StoreLink): Promise<StoreAccessWire> {
+  const error = (await link.check())?.readError ?? null
+  return { rank: storeRank(receiver(by).core), error, groups: persistentGroups(by) }
+}
+function storeRank({ platform: { store }, storeClient }: Core): number {
+  if (store === undefined) return 0
+  if (storeClient !== undefined || !store.isInDataDir) return 2
+  return store.file !== undefined && existsSync(store.file) ? 1 : 0
 }
 
 export interface StoreStatisticsWire {
