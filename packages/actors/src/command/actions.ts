@@ -32,7 +32,7 @@ function commandFor<N extends ActionName>(action: N, command: ActionCommand<N>):
       if (!call.flag('yes')) await confirm(call, command.question(input))
       const result = await call.inspector().act(action, input)
       call.output.write(result, screen => {
-        screen.line(result.message)
+        screen.paragraph([result.message], 0)
         command.draw?.(screen, result)
       })
       return EXIT.ok
@@ -81,7 +81,7 @@ const recover: Command = {
       throw new CommandError(EXIT.failed, (error as Error).message)
     })
     const message = `Node ${node} will found a new cluster from its disk. Start it, and then the other nodes with empty folders.`
-    call.output.write({ message }, screen => screen.line(message))
+    call.output.write({ message }, screen => screen.paragraph([message], 0))
     return EXIT.ok
   },
 }

@@ -3,9 +3,11 @@
 // Invariant: the first column of `actors` is what `inspect` and the actions take.
 import type { ActorDetail, ActorRow, ActorsQuery, ActorView, StoredKey, Traffic } from '../inspect/api.ts'
 import { amount, count, duration, percent, threadName } from '../inspect/format.ts'
+import { type Cell, styled } from './cell.ts'
+import { type Column, figureColumn, optional, textColumn } from './columns.ts'
 import { type Command, CommandError, defined, EXIT, type Invocation, type Option } from './command.ts'
 import { drawRest, LIST_OPTIONS, listQuery } from './lists.ts'
-import { type Cell, figureColumn, type Screen, styled, textColumn } from './screen.ts'
+import type { Screen } from './screen.ts'
 import { drawMessages } from './store-views.ts'
 import { KEY_OPTION, labelOf, targetOf } from './target.ts'
 import { valueOf } from './value-text.ts'
@@ -28,11 +30,11 @@ export const behaviors: Command = {
         rows,
         [
           textColumn('behavior, handler', row => row.name),
-          figureColumn('actors', row => row.actors),
-          figureColumn('waiting', row => row.queued),
+          optional(figureColumn('actors', row => row.actors)),
+          optional(figureColumn('waiting', row => row.queued)),
           figureColumn('calls/s', row => amount(row.callsPerSecond)),
           figureColumn('busy', row => percent(row.busy)),
-          figureColumn('mean time', row => (row.meanMs === null ? '' : duration(row.meanMs))),
+          optional(figureColumn('mean time', row => (row.meanMs === null ? '' : duration(row.meanMs)))),
           figureColumn('faults', row => styled(row.faults > 0 ? 'red' : undefined, count(row.faults))),
         ],
         'No actors are running.',
@@ -67,22 +69,30 @@ export const actors: Command = {
     const query = { ...listQuery(call), ...filter, by: rankingOf(call), internal: call.flag('internal') }
     const view = await call.inspector().view('actors', query)
     return call.output.view(view, screen => {
-      drawActors(screen, view.actors)
+      drawActors(screen, view.actors, query.by)
       drawRest(screen, view.actors.length, view.total)
     })
   },
 }
-export function drawActors(screen: Screen, rows: readonly ActorRow[]): void {
+export function drawActors(screen: Screen, rows: readonly ActorRow[], by: Ranking): void {
+  const of = (ranking: Ranking, column: Column<ActorRow>): Column<ActorRow> =>
+    ranking === by ? column : optional(column)
   screen.table(
     rows,
     [
       textColumn('actor', row => row.label),
-      textColumn('behavior', row => row.behavior),
-      textColumn('place', placeOf),
-      figureColumn('calls/s', row => amount(row.callsPerSecond)),
-      figureColumn('busy', row => percent(row.busy)),
-      figureColumn('waiting', queuedOf),
-      textColumn('turn', turnOf),
+      optional(textColumn('behavior', row => row.behavior)),
+      optional(textColumn('place', placeOf)),
+      of(
+        'calls',
+        figureColumn('calls/s', row => amount(row.callsPerSecond)),
+      ),
+      of(
+        'busy',
+        figureColumn('busy', row => percent(row.busy)),
+      ),
+      of('mailbox', figureColumn('waiting', queuedOf)),
+      of('turn', textColumn('turn', turnOf)),
     ],
     'No running actor matches.',
   )
@@ -90,7 +100,7 @@ export function drawActors(screen: Screen, rows: readonly ActorRow[]): void {
 const placeOf = ({ node, thread }: ActorRow): string => `${node}, ${threadName(thread)}`
 const queuedOf = ({ queued, capacity }: ActorRow): Cell =>
   queued >= capacity ? styled('red', `${count(queued)} (full)`) : count(queued)
-const turnOf = ({ turn }: ActorRow): string => (turn === null ? '' : `${turn.handler}, ${duration(turn.ms)}`)
+const turnOf = ({ turn }: ActorRow): string => (turn === null ? '' : `${duration(turn.ms)} in ${turn.handler}`)
 
 export const inspect: Command = {
   name: 'inspect',

@@ -4,9 +4,14 @@
 import type { NodeRow, NodesView, Problem, ThreadRow } from '../inspect/api.ts'
 import { amount, bytes, count, duration, percent, relative, threadName } from '../inspect/format.ts'
 import { runningDashboards } from '../inspect/running.ts'
+import { type Cell, styled } from './cell.ts'
+import { figureColumn, noteColumn, optional, textColumn } from './columns.ts'
 import { type Command, EXIT } from './command.ts'
-import { type Cell, figureColumn, type Screen, styled, textColumn } from './screen.ts'
+import type { Screen } from './screen.ts'
 import { positionals, quoted, targetArguments } from './target.ts'
+
+/** The room of a problem's severity. */
+const MARGIN = ' '.repeat(9)
 
 export const problems: Command = {
   name: 'problems',
@@ -18,15 +23,18 @@ export const problems: Command = {
       for (const problem of view.problems) {
         drawProblem(screen.gap(), problem)
         const [see, mend] = commandsFor(problem)
-        screen.line(styled('dim', '         see   '), `troupe ${see}`)
-        if (mend !== undefined) screen.line(styled('dim', '         mend  '), `troupe ${mend}`)
+        screen.line(MARGIN, styled('dim', 'see   '), `troupe ${see}`)
+        if (mend !== undefined) screen.line(MARGIN, styled('dim', 'mend  '), `troupe ${mend}`)
       }
     })
     return view.problems.length > 0 ? EXIT.failed : code
   },
 }
 export function drawProblem(screen: Screen, { severity, text }: Problem): void {
-  screen.line(styled(severity === 'error' ? 'red' : 'yellow', severity.padEnd(9)), text)
+  screen.paragraph(
+    [styled(severity === 'error' ? 'red' : 'yellow', severity.padEnd(MARGIN.length)), text],
+    MARGIN.length,
+  )
 }
 
 function commandsFor({ kind, severity, subject }: Problem): [see: string, mend?: string] {
@@ -63,15 +71,15 @@ export const nodes: Command = {
         textColumn('node', row => row.node),
         textColumn('state', stateOf),
         textColumn('votes', row => (row.votes ? 'yes' : 'no')),
-        textColumn('zone', row => row.zone),
-        figureColumn('release', row => (row.release === 0 ? '' : String(row.release))),
-        textColumn('host', ({ process }) => process?.host ?? ''),
-        figureColumn('pid', ({ process }) => (process === null ? '' : String(process.pid))),
+        optional(textColumn('zone', row => row.zone)),
+        optional(figureColumn('release', row => (row.release === 0 ? '' : String(row.release)))),
+        optional(textColumn('host', ({ process }) => process?.host ?? '')),
+        optional(figureColumn('pid', ({ process }) => (process === null ? '' : String(process.pid)))),
         figureColumn('uptime', ({ process }) => (process === null ? '' : duration(view.at - process.startedAt))),
         figureColumn('memory', ({ process }) => (process === null ? '' : bytes(process.rss))),
-        textColumn('why', row => (row.state === 'up' ? '' : row.why)),
+        noteColumn('why', row => (row.state === 'up' ? '' : row.why)),
       ])
-      drawThreads(screen.gap(), view)
+      drawThreads(screen.gap(), threadsOf(view))
       drawLinks(screen, view)
     })
   },
@@ -79,16 +87,19 @@ export const nodes: Command = {
 const stateOf = ({ state }: NodeRow): Cell =>
   styled(state === 'up' ? 'green' : state === 'down' || state === 'suspect' ? 'red' : 'yellow', state)
 
-export function drawThreads(screen: Screen, view: NodesView): void {
-  const threads = view.nodes.flatMap(({ node, threads: ofNode }) => ofNode.map(thread => ({ node, ...thread })))
+export type PlacedThread = ThreadRow & Pick<NodeRow, 'node'>
+export const threadsOf = (view: NodesView): PlacedThread[] =>
+  view.nodes.flatMap(({ node, threads }) => threads.map(thread => ({ node, ...thread })))
+
+export function drawThreads(screen: Screen, threads: readonly PlacedThread[]): void {
   screen.table(threads, [
     textColumn('node', row => row.node),
     textColumn('thread', row => threadName(row.thread)),
     figureColumn('load', row => percent(row.busy)),
     figureColumn('heap', row => percent(row.heap)),
-    figureColumn('actors', row => count(row.actors)),
+    optional(figureColumn('actors', row => count(row.actors))),
     figureColumn('turns/s', row => amount(row.turnsPerSecond)),
-    textColumn('blocked', row => styled('red', blockageOf(row))),
+    noteColumn('blocked', row => styled('red', blockageOf(row))),
   ])
 }
 function blockageOf({ blocked }: ThreadRow): string {
@@ -107,7 +118,7 @@ function drawLinks(screen: Screen, view: NodesView): void {
       textColumn('link', row => row.kind),
       textColumn('state', row => (row.up ? styled('green', 'up') : styled('red', 'down'))),
       textColumn('location', row => row.location),
-      textColumn('last error', ({ lastError }) =>
+      noteColumn('last error', ({ lastError }) =>
         lastError === null ? '' : `${relative(lastError.at, view.at)}: ${lastError.message}`,
       ),
     ])

@@ -3,9 +3,11 @@
 // Invariant: each table has the names that its action takes: a group and a node, or a server, a lock and a token.
 import type { LockRow, ShardedGroupRow, ShardRow } from '../inspect/api.ts'
 import { count, duration } from '../inspect/format.ts'
+import { styled } from './cell.ts'
+import { figureColumn, optional, textColumn } from './columns.ts'
 import type { Command } from './command.ts'
 import { drawRest, LIST_OPTIONS, listQuery } from './lists.ts'
-import { figureColumn, type Screen, styled, textColumn } from './screen.ts'
+import type { Screen } from './screen.ts'
 
 /** How many waiters of a lock are listed. `--json` has more. */
 const MAX_SHOWN_WAITERS = 5
@@ -25,7 +27,7 @@ export const groups: Command = {
         [
           textColumn('group', ({ of }) => of?.group ?? ''),
           textColumn('leader', ({ of }) => (of === null ? '' : (of.leader ?? styled('red', 'none')))),
-          figureColumn('decided', ({ of }) => (of === null ? '' : count(of.decided))),
+          optional(figureColumn('decided', ({ of }) => (of === null ? '' : count(of.decided)))),
           textColumn('replica', row => row.node),
           textColumn('role', row => styled(row.role === 'silent' ? 'red' : undefined, row.role)),
           figureColumn('lag', row => (row.lag === null ? '?' : count(row.lag))),
@@ -98,7 +100,7 @@ function drawLock(screen: Screen, { server, lock, permits, holders, waiters, wai
     figureColumn('for', row => duration(row.ageMs)),
     textColumn('owner', row => row.owner ?? ''),
     textColumn('node', row => row.node ?? ''),
-    figureColumn('permits', row => (permits > 1 ? count(row.permits) : '')),
+    optional(figureColumn('permits', row => (permits > 1 ? count(row.permits) : ''))),
     figureColumn('token', row => row.token),
     figureColumn('lease left', row => row.lease),
   ])

@@ -28,7 +28,7 @@ export function generalHelp(sections: Readonly<Record<string, readonly Command[]
     ...lists,
     "An ACTOR is an actor's name or id, or GROUP/KEY. A RUN is WORKFLOW/KEY.",
     optionList('Options', COMMON_OPTIONS),
-    'Exit codes: 0 done, 1 failed, 2 wrong usage, 3 no dashboard, 4 not allowed,\n5 some nodes did not answer.',
+    'Exit codes: 0 done, 1 failed, 2 wrong usage, 3 no dashboard, 4 not allowed,\n5 a node or the store did not answer.',
   ].join('\n\n')
 }
 

@@ -3,8 +3,9 @@
 // Invariant: a list that is not whole says so, and says how to get the rest.
 import type { ListQuery, PagedView, PageQuery } from '../inspect/api.ts'
 import { count } from '../inspect/format.ts'
+import { styled } from './cell.ts'
 import { defined, type Invocation, type Option } from './command.ts'
-import { type Screen, styled } from './screen.ts'
+import type { Screen } from './screen.ts'
 import { quoted } from './target.ts'
 
 const limit: Option = { value: 'N', short: 'n', help: 'the most rows: 50 by default, 1000 at most' }

@@ -3,8 +3,9 @@
 // Invariant: an entry starts with its time in the first column. All its further lines are indented, so that a user's
 // text cannot pass for another entry.
 import type { LogLine } from '../inspect/api.ts'
+import { type Style, styled } from './cell.ts'
 import { type Command, CommandError, EXIT } from './command.ts'
-import { type Screen, type Style, styled } from './screen.ts'
+import type { Screen } from './screen.ts'
 
 const LEVELS: readonly string[] = ['info', 'warn', 'error'] satisfies LogLine['level'][]
 const STYLE_OF_LEVEL: Readonly<Record<LogLine['level'], Style | undefined>> = {
@@ -49,13 +50,13 @@ function drawLine(screen: Screen, line: LogLine, showsDetail: boolean): void {
   const kind = line.kind === 'log' ? line.level : line.kind === 'deadLetter' ? 'dead letter' : line.kind
   const about = line.actor === null ? '' : `${line.actor.label}${line.handler === null ? '' : ` ${line.handler}`}: `
   const [first, ...rest] = line.text.split('\n')
-  screen.line(
+  screen.paragraph([
     styled('dim', `${time}  ${line.node}  `),
     styled(STYLE_OF_LEVEL[line.level], kind.padEnd(11)),
     '  ',
     styled('bold', about),
     first!,
-  )
+  ])
   if (rest.length > 0) screen.block(rest.join('\n'))
   if (showsDetail && line.detail !== null) screen.block(line.detail, 'dim')
 }

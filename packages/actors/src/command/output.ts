@@ -20,7 +20,7 @@ export interface Terminal {
     readonly rows?: number
     hasColors?(): boolean
   }
-  readonly stderr: NodeJS.WritableStream
+  readonly stderr: NodeJS.WritableStream & { readonly columns?: number }
 }
 
 export class Output {
@@ -58,11 +58,17 @@ export class Output {
   }
   /** Asks a question that only "y" or "yes" confirms. Ctrl-C and Ctrl-D decline. */
   async confirm(question: string): Promise<boolean> {
-    const prompt = createInterface({ input: this.terminal.stdin, output: this.terminal.stderr })
-    const closed = new Promise<string>(resolve => prompt.once('close', () => resolve('')))
-    const answer = await Promise.race([prompt.question(`${escapeControls(question)} [y/N] `).catch(() => ''), closed])
+    const { stdin, stderr } = this.terminal
+    const { lines } = new Screen({ columns: stderr.columns || Infinity, hasColor: false }).paragraph(
+      [`${question} [y/N]`],
+      0,
+    )
+    const prompt = createInterface({ input: stdin, output: stderr })
+    const closed = new Promise<undefined>(resolve => prompt.once('close', () => resolve(undefined)))
+    const answer = await Promise.race([prompt.question(`${lines.join('\n')} `).catch(() => undefined), closed])
     prompt.close()
-    return /^y(es)?$/i.test(answer.trim())
+    if (answer === undefined) stderr.write('\n') // no Enter has ended the question's line
+    return /^y(es)?$/i.test(answer?.trim() ?? '')
   }
 }
 

@@ -2,7 +2,9 @@
 import fc from 'fast-check'
 import stringWidth from 'string-width'
 import { expect, test } from 'vitest'
-import { figureColumn, Screen, styled, textColumn } from './screen.ts'
+import { styled } from './cell.ts'
+import { figureColumn, noteColumn, optional, textColumn } from './columns.ts'
+import { Screen } from './screen.ts'
 
 type Row = readonly [name: string, calls: string]
 const COLUMNS = [
@@ -64,4 +66,46 @@ test('a screen that cannot wrap marks where it cuts a line', () => {
     'error  a lo…',
     'just fits in',
   ])
+})
+
+const WIDE = [
+  textColumn<string>('key', key => key),
+  optional(textColumn<string>('behavior', () => 'subscription')),
+  figureColumn<string>('calls', () => '1,234'),
+  noteColumn<string>('error', key => (key.endsWith('bob') ? 'the card has expired, and so has the other one' : '')),
+]
+
+test('a narrow terminal keeps names and errors whole, and says which columns it leaves out', () => {
+  const screen = new Screen({ columns: 32, hasColor: false }).table(['subscription/ann', 'subscription/bob'], WIDE)
+  expect(screen.lines).toEqual([
+    'KEY               CALLS',
+    'subscription/ann  1,234',
+    'subscription/bob  1,234',
+    '    error: the card has expired,',
+    '    and so has the other one',
+    'No room for BEHAVIOR. To see',
+    'all, add `| cat`.',
+  ])
+})
+
+test('no line of a table is wider than the terminal, and no figure is cut', () => {
+  const keys = fc.array(fc.string({ unit: fc.constantFrom('a', '東', ' ', 'bob'), minLength: 1, maxLength: 60 }), {
+    minLength: 1,
+  })
+  fc.assert(
+    fc.property(keys, fc.integer({ min: 2, max: 140 }), (rows, columns) => {
+      const { lines } = new Screen({ columns, hasColor: false, cutsLines: true }).table(rows, WIDE)
+      expect(lines.filter(line => stringWidth(line) > columns || /1(?!,234)/.test(line))).toEqual([])
+    }),
+  )
+})
+
+test('a terminal wraps a field between words and keeps a link whole; a pipe does not wrap', () => {
+  const fields = { why: 'its code has thrown an error', page: 'http://127.0.0.1:4300/#token=secret' }
+  expect(new Screen({ columns: 22, hasColor: false }).fields(fields).lines).toEqual([
+    'why   its code has',
+    '      thrown an error',
+    `page  ${fields.page}`,
+  ])
+  expect(new Screen({ columns: Infinity, hasColor: false }).fields(fields).lines).toHaveLength(2)
 })

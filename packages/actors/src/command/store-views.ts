@@ -3,9 +3,11 @@
 // Invariant: none of them wakes a key.
 import type { KeyTarget, MessageRow, RunDetail, RunsView, StepRow, StoredView } from '../inspect/api.ts'
 import { count, duration, relative } from '../inspect/format.ts'
+import { type Cell, type Style, styled } from './cell.ts'
+import { figureColumn, noteColumn, optional, textColumn } from './columns.ts'
 import { type Command, CommandError, defined, EXIT, type ExitCode, type Invocation, type Option } from './command.ts'
 import { drawNext, PAGE_OPTIONS, pageQuery } from './lists.ts'
-import { type Cell, figureColumn, type Screen, type Style, styled, textColumn } from './screen.ts'
+import type { Screen } from './screen.ts'
 import { KEY_OPTION, labelOf, targetOf } from './target.ts'
 import { valueOf } from './value-text.ts'
 
@@ -72,7 +74,7 @@ function drawStore(screen: Screen, { store, groups, unanswered }: StoredView): v
     groups,
     [
       textColumn('group', row => row.group),
-      textColumn('kind', row => (row.workflow ? 'workflow' : 'persistent')),
+      optional(textColumn('kind', row => (row.workflow ? 'workflow' : 'persistent'))),
       figureColumn('keys', row => count(row.keys)),
       figureColumn('failing messages', row => styled(row.failing > 0 ? 'red' : undefined, count(row.failing))),
       figureColumn('overdue by', row => (row.backlogMs === null ? '' : duration(row.backlogMs))),
@@ -109,12 +111,12 @@ export function drawMessages(screen: Screen, rows: readonly MessageRow[], now: n
     [
       textColumn('key', row => (showsKey ? labelOf(row) : '')),
       textColumn('name', row => row.name),
-      textColumn('kind', row => row.kind),
-      textColumn('handler', row => row.handler ?? ''),
+      optional(textColumn('kind', row => row.kind)),
+      optional(textColumn('handler', row => row.handler ?? '')),
       figureColumn('next', row => relative(row.retryAt ?? row.due, now)),
-      textColumn('repeats', row => row.rule ?? ''),
+      optional(textColumn('repeats', row => row.rule ?? '')),
       figureColumn('tries', row => (row.tries === 0 ? '' : count(row.tries))),
-      textColumn('last error', row => styled('red', row.error ?? '')),
+      noteColumn('last error', row => styled('red', row.error ?? '')),
     ],
     'No stored message matches.',
   )
@@ -181,11 +183,11 @@ function drawRun(screen: Screen, run: RunDetail, now: number): void {
       [
         figureColumn('at', offsetOf),
         textColumn('step', step => step.name),
-        textColumn('kind', step => step.kind),
+        optional(textColumn('kind', step => step.kind)),
         textColumn('status', step => statusCell(step.status)),
         figureColumn('took', step => (step.startedAt === null ? '' : duration((step.endedAt ?? now) - step.startedAt))),
         figureColumn('tries', step => (step.attempts > 1 ? count(step.attempts) : '')),
-        textColumn('last error', step => styled('red', step.error ?? '')),
+        noteColumn('last error', step => styled('red', step.error ?? '')),
       ],
       'The run has no steps yet.',
     )
@@ -206,7 +208,7 @@ export const readers: Command = {
           textColumn('event', row => row.event),
           textColumn('node', row => row.node),
           figureColumn('lag', row => (row.lag === null ? '?' : count(row.lag))),
-          textColumn('last error', row => styled('red', row.error ?? '')),
+          noteColumn('last error', row => styled('red', row.error ?? '')),
         ],
         'There is no reader of durable events.',
       ),
