@@ -44,8 +44,9 @@ function commandsFor({ kind, severity, subject }: Problem): [see: string, mend?:
       return kind === 'silent-node' && severity === 'error' ? ['nodes', `down ${positionals(subject.node)}`] : ['nodes']
     case 'actor': {
       const target = targetArguments(subject.target)
-      // What mends a hot actor depends on its callers, which `inspect` shows.
-      return kind === 'hot-actor' ? [`inspect ${target}`] : [`inspect ${target}`, `end ${target}`]
+      // What mends a hot actor depends on its callers, which `inspect` shows. A backlog may clear by itself.
+      const mayBeWorking = kind === 'hot-actor' || (kind === 'full-mailbox' && severity === 'warning')
+      return mayBeWorking ? [`inspect ${target}`] : [`inspect ${target}`, `end ${target}`]
     }
     case 'group':
       return [`groups --search=${quoted(subject.group)}`]
