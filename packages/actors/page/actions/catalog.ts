@@ -2,7 +2,7 @@
 //
 // Invariant: an action names its subject exactly. A lock is broken by its holder's token, so a confirmation that comes
 // late never hits the next holder.
-import type { ActorDetail, KeyTarget, LockRow, MessageTarget, Target } from '../inspector.ts'
+import type { ActorDetail, KeyTarget, LockRow, MessageRow, MessageTarget, Target } from '../inspector.ts'
 import type { Action } from './dialog.tsx'
 import { checkJson } from './check-json.ts'
 import { typedName } from './fields.tsx'
@@ -10,11 +10,16 @@ import { typedName } from './fields.tsx'
 export const drain = (node: string): Action => ({
   verb: 'Drain',
   subject: `node ${node}`,
-  consequence: 'Its actors move to other nodes, with their state and their messages. It then takes no new ones.',
+  consequence:
+    'Its actors move to other nodes, with their state and their messages. It then takes no new ones until it restarts.',
   async run(inspector) {
     const { message, left } = await inspector.act('drain', { node })
     if (left.length === 0) return { message }
-    return { message, reply: { text: left.map(({ actor, why }) => `${actor}: ${why}`).join('\n'), truncated: false } }
+    return {
+      message,
+      isPartial: true,
+      reply: { text: left.map(({ actor, why }) => `${actor}: ${why}`).join('\n'), truncated: false },
+    }
   },
 })
 
@@ -148,10 +153,13 @@ export const retry = ({ group, key, name }: MessageTarget): Action => ({
   run: inspector => inspector.act('retry', { group, key, name }),
 })
 
-export const discard = ({ group, key, name }: MessageTarget): Action => ({
+export const discard = ({ group, key, name, rule }: MessageRow): Action => ({
   verb: 'Discard',
   subject: `message ${name} of ${group}/${key}`,
-  consequence: 'The message is deleted from the store, and is never handled.',
+  consequence:
+    rule === null
+      ? 'The message is deleted from the store, and is never handled.'
+      : 'This reminder repeats. Its whole schedule is deleted, so it never fires again.',
   isDestructive: true,
   run: inspector => inspector.act('discard', { group, key, name }),
 })

@@ -30,6 +30,8 @@ export interface Action {
 export interface Outcome {
   readonly message: string
   readonly reply?: ValueText
+  /** The action has done only a part of its work. */
+  readonly isPartial?: boolean
 }
 
 const Ask = createContext<(action: Action) => void>(() => {})
@@ -140,9 +142,9 @@ function Confirmation({ action, onClose }: { action: Action; onClose: () => void
   )
 }
 
-const Success = ({ outcome: { message, reply } }: { outcome: Outcome }): VNode => (
+const Success = ({ outcome: { message, reply, isPartial } }: { outcome: Outcome }): VNode => (
   <>
-    <Status tone="good">
+    <Status tone={isPartial === true ? 'warning' : 'good'}>
       <Text of={message} maxLength={2_000} />
     </Status>
     {reply && <Value of={reply} label="Reply" />}

@@ -7,6 +7,7 @@ import { resolve } from 'node:path'
 import type { ActionInput, ActionName, ActionResult } from '../inspect/api.ts'
 import { threadName } from '../inspect/format.ts'
 import { markForRecovery } from '../system/recovery.ts'
+import { styled } from './cell.ts'
 import { type Command, CommandError, defined, EXIT, type Invocation } from './command.ts'
 import type { Screen } from './screen.ts'
 import { KEY_OPTION, keyOf, labelOf, targetOf } from './target.ts'
@@ -18,14 +19,19 @@ interface ActionCommand<N extends ActionName> extends Omit<Command, 'run'> {
   question(input: ActionInput<N>): string
   /** Writes what the result has beside its message. */
   draw?(screen: Screen, result: ActionResult<N>): void
+  /** True if the action has done only a part of its work. A script must not go on then. */
+  isPartial?(result: ActionResult<N>): boolean
 }
 
+const MAX_SHOWN_ACTORS = 10
+
 function commandFor<N extends ActionName>(action: N, command: ActionCommand<N>): Command {
-  const { name, takes = [], summary } = command
+  const { name, takes = [], summary, worksOn } = command
   return {
     name,
     takes,
     summary,
+    ...defined({ worksOn }),
     options: { ...command.options, yes: { short: 'y', help: 'do not ask first' } },
     async run(call) {
       const input = command.input(call)
@@ -35,7 +41,7 @@ function commandFor<N extends ActionName>(action: N, command: ActionCommand<N>):
         screen.paragraph([result.message], 0)
         command.draw?.(screen, result)
       })
-      return EXIT.ok
+      return command.isPartial?.(result) === true ? EXIT.failed : EXIT.ok
     },
   }
 }
@@ -64,6 +70,7 @@ const recoverRunningNode = commandFor('recover', {
   takes: ['NODE'],
   summary: "found the cluster again from one node's disk",
   options: { 'data-dir': { value: 'FOLDER', help: "the node's dataDir, if the node does not run" } },
+  worksOn: (node, [target]) => node === target,
   input: ({ args }) => ({ node: args[0]! }),
   question: ({ node }) =>
     `Close node ${node}, so that its next start founds a new cluster from its disk alone? ${RECOVERY_WARNING}`,
@@ -92,15 +99,19 @@ export const ACTIONS: readonly Command[] = [
     takes: ['NODE'],
     summary: 'move all actors off a node',
     input: ({ args }) => ({ node: args[0]! }),
-    question: ({ node }) => `Move all actors off node ${node}? It takes no new ones afterwards.`,
+    question: ({ node }) => `Move all actors off node ${node}? It takes no new ones until it restarts.`,
     draw(screen, { left }) {
-      for (const { actor, why } of left) screen.line(`  ${actor} stays: ${why}`)
+      for (const { actor, why } of left.slice(0, MAX_SHOWN_ACTORS)) screen.paragraph([`  ${actor} stays: ${why}`])
+      if (left.length > MAX_SHOWN_ACTORS)
+        screen.line(styled('dim', '  More stay. `troupe actors --node NODE` lists them.'))
     },
+    isPartial: ({ left }) => left.length > 0,
   }),
   commandFor('down', {
     name: 'down',
     takes: ['NODE'],
     summary: 'declare a node down, so that the others go on',
+    worksOn: (node, [target]) => node !== target,
     input: ({ args }) => ({ node: args[0]! }),
     question: ({ node }) => `Declare node ${node} down? What it has only in memory is lost.`,
   }),
@@ -204,7 +215,8 @@ export const ACTIONS: readonly Command[] = [
     summary: 'delete a failing message',
     options: KEY_OPTION,
     input: call => ({ ...keyOf(call), name: call.args[1]! }),
-    question: input => `Delete the message ${input.name} of ${labelOf(input)} for good?`,
+    question: input =>
+      `Delete the message ${input.name} of ${labelOf(input)} for good? If it is a reminder that repeats, it never fires again.`,
   }),
   commandFor('backup', {
     name: 'backup',

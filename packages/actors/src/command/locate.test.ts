@@ -25,6 +25,7 @@ const wanted = (fields: Partial<Wanted>): Wanted => ({
   token: undefined,
   pid: undefined,
   cwd: '/',
+  worksOn: () => true,
   ...fields,
 })
 const [shop, blog] = [running(4001, SHOP), running(4002, BLOG)]
@@ -43,6 +44,13 @@ test('the command does not guess between two systems', () => {
 test('any node of one cluster will do', () => {
   const nodes = [running(4001, SHOP, 'a'), running(4002, SHOP, 'b')]
   expect(locate(wanted({}), nodes)).toBe(nodes[0])
+})
+
+test('a command that only some nodes can carry out goes to one of them, unless the user has chosen', () => {
+  const nodes = [running(4001, SHOP, 'a'), running(4002, SHOP, 'b')]
+  const worksOn = (node: string): boolean => node !== 'a'
+  expect(locate(wanted({ worksOn }), nodes)).toBe(nodes[1])
+  expect(locate(wanted({ worksOn, pid: 4001 }), nodes)).toBe(nodes[0])
 })
 
 test('of two dashboards of one system, the one that allows more is taken', () => {

@@ -14,9 +14,11 @@ export interface Wanted {
   readonly token: string | undefined
   readonly pid: number | undefined
   readonly cwd: string
+  /** Whether this node can carry out the command. */
+  readonly worksOn: (node: string) => boolean
 }
 
-export function locate({ url, token, pid, cwd }: Wanted, all: readonly RunningDashboard[]): ConnectOptions {
+export function locate({ url, token, pid, cwd, worksOn }: Wanted, all: readonly RunningDashboard[]): ConnectOptions {
   if (url !== undefined) return atUrl(url, token, all)
   const running = all.filter(dashboard => pid === undefined || dashboard.pid === pid)
   if (running.length === 0 && pid !== undefined)
@@ -26,7 +28,9 @@ export function locate({ url, token, pid, cwd }: Wanted, all: readonly RunningDa
     throw new CommandError(EXIT.unreachable, `no system of yours has a dashboard on this machine.\n${advice}`)
   }
   const inThisProject = running.filter(dashboard => `${cwd}${sep}`.startsWith(`${dashboard.cwd}${sep}`))
-  const candidates = (inThisProject.length > 0 ? inThisProject : running).toSorted((a, b) => rightsOf(b) - rightsOf(a))
+  const candidates = (inThisProject.length > 0 ? inThisProject : running).toSorted(
+    (a, b) => meritOf(b, worksOn) - meritOf(a, worksOn),
+  )
   const systems = Array.from(Map.groupBy(candidates, ({ system }) => system).values(), ([first]) => first!)
   if (isOneCluster(systems)) return systems[0]!
   const pidsDiffer = new Set(systems.map(one => one.pid)).size === systems.length
@@ -36,9 +40,9 @@ export function locate({ url, token, pid, cwd }: Wanted, all: readonly RunningDa
   throw new CommandError(EXIT.usage, `several systems are running. Choose one:\n${choices.join('\n')}`)
 }
 
-/** Of several dashboards of one cluster, the command takes the one that allows the most. */
-const rightsOf = ({ allowsActions, allowsState }: RunningDashboard): number =>
-  2 * Number(allowsActions) + Number(allowsState)
+/** Of several dashboards of one cluster, the command takes one that can carry it out, and allows the most. */
+const meritOf = ({ node, allowsActions, allowsState }: RunningDashboard, worksOn: Wanted['worksOn']): number =>
+  4 * Number(worksOn(node)) + 2 * Number(allowsActions) + Number(allowsState)
 
 function atUrl(text: string, token: string | undefined, running: readonly RunningDashboard[]): ConnectOptions {
   const url = URL.parse(text)

@@ -110,7 +110,10 @@ function invocationOf(command: Command, argv: readonly string[], terminal: Termi
     },
     inspector() {
       const token = call.text('token') ?? (env['TROUPE_TOKEN']?.trim() || undefined)
-      return (inspector ??= connect(locate({ url, token, pid: call.integer('pid'), cwd }, runningDashboards())))
+      const worksOn = (node: string): boolean => command.worksOn?.(node, positionals) ?? true
+      return (inspector ??= connect(
+        locate({ url, token, pid: call.integer('pid'), cwd, worksOn }, runningDashboards()),
+      ))
     },
   }
   return call

@@ -1,0 +1,19 @@
+// A script may stop a node after `troupe drain` only if no actor has stayed on it.
+import { expect, test } from 'vitest'
+import { ACTIONS } from './actions.ts'
+import { EXIT, type Invocation } from './command.ts'
+import { Output, type Terminal } from './output.ts'
+
+test.each([
+  [0, EXIT.ok, 1],
+  [1, EXIT.failed, 2],
+  [100, EXIT.failed, 12],
+])('a drain that leaves %i actors ends with %i, in %i lines', async (length, code, lines) => {
+  let written = ''
+  const output = new Output({ stdout: { write: (text: string) => (written += text) } } as unknown as Terminal, false)
+  const left = Array.from({ length }, () => ({ actor: 'cart', why: 'no other node is up' }))
+  const act = async (): Promise<object> => ({ message: 'Node b is drained.', moved: 0, left })
+  const call = { args: ['b'], output, flag: () => true, inspector: () => ({ act }) } as unknown as Invocation
+  expect(await ACTIONS.find(({ name }) => name === 'drain')!.run(call)).toBe(code)
+  expect(written.trimEnd().split('\n')).toHaveLength(lines)
+})
