@@ -46,6 +46,33 @@ describe('views', () => {
     }
   })
 
+  test('a phone shows the whole name of the hot key, and the ring opens with its fullest group', async () => {
+    const page = await open(cluster.url, PHONE)
+    await table(page, 'Most calls').getByRole('link', { name: 'product/espresso-machine' }).waitFor()
+    const isCut = 'link => link.scrollWidth > link.clientWidth || link.scrollHeight > link.clientHeight'
+    expect(await page.evaluate(`[...document.querySelectorAll('[aria-label="Most calls"] a')].some(${isCut})`)).toBe(
+      false,
+    )
+    await show(page, VIEWS.ring)
+    expect(await page.getByRole('navigation', { name: 'Groups' }).locator('[aria-current]').textContent()).toBe(
+      'product',
+    )
+  })
+
+  test('the charts of a paused page follow a change to the dark theme', async () => {
+    const page = await open(cluster.url, DESKTOP, /willReadFrequently/) // about this test's own reading
+    await show(page, VIEWS.nodes)
+    await page.getByRole('button', { name: 'Pause' }).click()
+    await status(page).getByText('Paused').waitFor()
+    await page.emulateMedia({ colorScheme: 'dark' })
+    // the grid has the colour --line of the theme
+    const hasDarkGrid = `(canvas => {
+      const { data } = canvas.getContext('2d').getImageData(0, 0, canvas.width, canvas.height)
+      return data.join().includes('42,47,58,255')
+    })(document.querySelector('canvas'))`
+    await expect.poll(() => page.evaluate(hasDarkGrid)).toBe(true)
+  })
+
   test('the check of the layout finds each kind of defect', async () => {
     const page = await browser.newPage(PHONE)
     await page.setContent(`<main style="width: 2000px"><p style="font-size: 9px">small</p>

@@ -52,7 +52,7 @@ test.each([
   ['top', /^3 of 3 nodes up/],
   // 199, if the mailer took its first message only after the mailbox had filled
   ['behaviors', /^mailer +1 +(199|200)/m],
-  ['actors --by mailbox', /^ACTOR.*\nmailer .* (199|200 \(full\)) +send/],
+  ['actors --by mailbox', /^ACTOR.*\nmailer .* (199|200 \(full\)) +\d.* in send/],
   ['inspect subscription/bob', /card: .expired[^]*^renew +reminder .*the card has expired/m],
   ['groups', /^stock +[abc] +\d+ +a/m],
   ['shards', /^product +[abc] +\d+ of 12/m],

@@ -44,7 +44,12 @@ export function Chart<Sample extends { at: number }>(props: ChartProps<Sample>):
     const chart = (plot.current = new uPlot(optionsOf(props, element.clientWidth, setPointedAt), data, element))
     const resizes = new ResizeObserver(() => chart.setSize({ width: element.clientWidth, height: HEIGHT_PX }))
     resizes.observe(element)
+    // styles do not reach a canvas, and a paused page does not draw it again
+    const theme = matchMedia('(prefers-color-scheme: dark)')
+    const repaint = (): void => chart.redraw(false)
+    theme.addEventListener('change', repaint)
     return () => {
+      theme.removeEventListener('change', repaint)
       resizes.disconnect()
       chart.destroy()
     }
@@ -64,7 +69,9 @@ export function Chart<Sample extends { at: number }>(props: ChartProps<Sample>):
                 stroke-dasharray={DASHES[index]!.join(' ')}
               />
             </svg>
-            <Text of={name} maxLength={24} />
+            <span>
+              <Text of={name} maxLength={24} />:
+            </span>
             <b>{format(data[index + 1]![pointedAt ?? data[0].length - 1])}</b>
           </span>
         ))}

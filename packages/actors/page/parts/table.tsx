@@ -19,6 +19,8 @@ interface TableProps<Row> {
   readonly empty: ComponentChildren
   /** The rows to draw before the user asks for more. */
   readonly pageSize?: number
+  /** Its cells need no titles, so on a card they share one line. */
+  readonly isTerse?: boolean
 }
 
 interface Order {
@@ -26,7 +28,8 @@ interface Order {
   readonly isDescending: boolean
 }
 
-export function Table<Row>({ label, rows, keyOf, columns, empty, pageSize = 100 }: TableProps<Row>): VNode {
+export function Table<Row>(props: TableProps<Row>): VNode {
+  const { label, rows, keyOf, columns, empty, pageSize = 100, isTerse = false } = props
   const [order, setOrder] = useState<Order>()
   const [limit, setLimit] = useState(pageSize)
   const held = useHeldRows(sorted(rows, columns, order).slice(0, limit), keyOf, JSON.stringify([order, limit]))
@@ -37,7 +40,7 @@ export function Table<Row>({ label, rows, keyOf, columns, empty, pageSize = 100 
       {held.rows.length === 0 ? (
         <None>{empty}</None>
       ) : (
-        <table aria-label={label}>
+        <table aria-label={label} class={isTerse ? 'terse' : undefined}>
           <thead>
             <tr>
               {columns.map(column => (

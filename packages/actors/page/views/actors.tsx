@@ -36,7 +36,7 @@ export const behaviorColumn = (width?: number): Column<{ behavior: string }> =>
 
 const COLUMNS: readonly Column<ActorRow>[] = [
   ACTOR_NAME,
-  behaviorColumn(130),
+  behaviorColumn(150),
   text('Place', row => `${row.node}, ${threadName(row.thread)}`, {
     hrefOf: row => hrefOf(['nodes', row.node]),
     width: 130,
@@ -45,7 +45,7 @@ const COLUMNS: readonly Column<ActorRow>[] = [
   meter('Thread time', row => row.busy, percent),
   meter('Waiting', row => row.queued, count, { full: row => row.capacity, warns: true }),
   {
-    ...text('Open turn', ({ turn }) => turn && `${duration(turn.ms)} in ${turn.handler}`, { width: 184 }),
+    ...text('Open turn', ({ turn }) => turn && `${duration(turn.ms)} in ${turn.handler}`, { width: 164 }),
     sortBy: row => -(row.turn?.ms ?? 0),
   },
 ]

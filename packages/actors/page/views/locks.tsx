@@ -129,7 +129,7 @@ function Details({ lock }: { lock: LockRow }): VNode {
           label="Waiters"
           rows={waiters}
           keyOf={row => String(row.index)}
-          columns={[...REQUEST_COLUMNS, figure('Waiting for', row => row.ageMs, duration, 120)]}
+          columns={[...REQUEST_COLUMNS, figure('Waited', row => row.ageMs, duration, 120)]}
           empty="Nobody waits."
         />
       </Panel>

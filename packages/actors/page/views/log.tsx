@@ -82,6 +82,7 @@ export function Log({ route }: { route: Route }): VNode {
           {view => (
             <Table
               label="Log"
+              isTerse
               rows={view.lines.filter(matches)}
               keyOf={line => String(line.id)}
               columns={COLUMNS}

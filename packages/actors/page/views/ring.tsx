@@ -2,6 +2,7 @@
 //
 // Invariant: each node has a circle of its own in the picture, so its shards can be told apart without colour.
 import type { VNode } from 'preact'
+import { useState } from 'preact/hooks'
 import { sum, useCluster } from '../cluster.ts'
 import { amount, count, percent, plural, threadName } from '../format.ts'
 import type { ShardedGroupRow, ShardRow } from '../inspector.ts'
@@ -22,30 +23,34 @@ export function Ring({ route }: { route: Route }): VNode {
     <>
       <Header title="Ring" summary="Each key belongs to a shard, and consistent hashing gives each shard a node." />
       <Loaded of={useView('shards')}>
-        {({ groups }) => {
-          const group = groups.find(row => row.group === (route.query['group'] ?? row.group))
-          return (
-            <>
-              {groups.length > 0 && (
-                <Tabs
-                  label="Groups"
-                  route={route}
-                  name="group"
-                  tabs={groups.map(row => [row.group, <Text of={row.group} maxLength={40} />])}
-                />
-              )}
-              {group ? (
-                <Spread key={group.group} group={group} />
-              ) : (
-                <Missing>
-                  {groups.length > 0 ? 'No such group runs.' : 'No sharded group runs.'} <code>sharded(behavior)</code>{' '}
-                  makes one.
-                </Missing>
-              )}
-            </>
+        {({ groups }) =>
+          groups.length > 0 ? (
+            <Groups groups={groups} route={route} />
+          ) : (
+            <Missing>
+              No sharded group runs. <code>sharded(behavior)</code> makes one.
+            </Missing>
           )
-        }}
+        }
       </Loaded>
+    </>
+  )
+}
+
+function Groups({ groups, route }: { groups: readonly ShardedGroupRow[]; route: Route }): VNode {
+  // chosen once, so that the view does not jump to another group while the user reads
+  const [fullest] = useState(() => groups.toSorted((a, b) => keysOf(b) - keysOf(a))[0]!.group)
+  const name = route.query['group'] ?? fullest
+  const group = groups.find(row => row.group === name)
+  return (
+    <>
+      <Tabs
+        label="Groups"
+        route={{ ...route, query: { group: name } }}
+        name="group"
+        tabs={groups.map(row => [row.group, <Text of={row.group} maxLength={40} />])}
+      />
+      {group ? <Spread key={name} group={group} /> : <Missing>No such group runs.</Missing>}
     </>
   )
 }
@@ -151,7 +156,7 @@ function Circles({ group, owners }: { group: ShardedGroupRow; owners: readonly O
         {amount(keysOf(group))} {keysOf(group) === 1 ? 'key' : 'keys'}
       </text>
       <text y="16">
-        {group.shards.length < group.shardCount ? `${count(group.shards.length)} of ` : 'in '}
+        running in {group.shards.length < group.shardCount && `${count(group.shards.length)} of `}
         {plural(group.shardCount, 'shard')}
       </text>
     </svg>
