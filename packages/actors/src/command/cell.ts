@@ -31,6 +31,8 @@ export function wrap(cells: readonly Cell[], width: number, indent: number): Cel
     for (const word of textOf(cell).match(/[^ ]+ *| +/g) ?? []) {
       const needed = stringWidth(word.trimEnd())
       if (needed > 0 && used > indent && used + needed > width) {
+        const last = lines.at(-1)!.pop()!
+        lines.at(-1)!.push(withText(last, textOf(last).trimEnd())) // a space behind a full line would wrap by itself
         lines.push([' '.repeat(indent)])
         used = indent
       }

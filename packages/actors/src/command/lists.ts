@@ -19,7 +19,7 @@ export const listQuery = (call: Invocation): ListQuery =>
 
 export function drawRest(screen: Screen, shown: number, total: number): void {
   if (shown < total)
-    screen.line(styled('dim', `${count(shown)} of ${count(total)}. For others, use --search or --limit.`))
+    screen.paragraph([styled('dim', `${count(shown)} of ${count(total)}. For others, use --search or --limit.`)], 0)
 }
 
 export const PAGE_OPTIONS: Readonly<Record<string, Option>> = {

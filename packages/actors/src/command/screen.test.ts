@@ -109,3 +109,8 @@ test('a terminal wraps a field between words and keeps a link whole; a pipe does
   ])
   expect(new Screen({ columns: Infinity, hasColor: false }).fields(fields).lines).toHaveLength(2)
 })
+
+test('a coloured line that is just full has no space behind it', () => {
+  const { lines } = new Screen({ columns: 7, hasColor: true }).paragraph([styled('dim', 'one two three')], 0)
+  expect(lines.map(line => stringWidth(line))).toEqual([7, 5])
+})
