@@ -30,6 +30,11 @@ export function namesOf(from: Source): NamedSource {
   const { name } = from
   return 'inner' in from ? { name, options: from.options, inner: namesOf(from.inner) } : { name }
 }
+/** Returns `local`, a source of the same behavior on this node, with the options that each layer has in `from`. */
+export function withOptionsOf(from: NamedSource, local: Source): Source {
+  if (!('inner' in from && 'inner' in local)) return local
+  return { url: local.url, name: local.name, options: from.options, inner: withOptionsOf(from.inner, local.inner) }
+}
 
 /**
  * Returns the Protocol (a behavior's name, version and handler names) for its JSON text from another node. Throws

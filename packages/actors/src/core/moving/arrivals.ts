@@ -42,7 +42,10 @@ interface Arrival {
 export class Arrivals {
   readonly #core: MovingThread
   readonly #arrivals = new Map<LiveRoute, Arrival>()
-  /** The source modules of behaviors whose actors may move here. Other threads announce them before the first move. */
+  /**
+   * The source modules of behaviors whose actors may move here. Other threads announce them before the first move. The
+   * options in a source are those of one actor, and do not hold for the others.
+   */
   readonly sources = new Map<Protocol, Source>()
 
   constructor(core: MovingThread) {

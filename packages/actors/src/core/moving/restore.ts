@@ -2,6 +2,7 @@
 //
 // Invariants:
 // - A restored actor is not live before its commit.
+// - It has the options of its own wrappers and hosts, whatever those of other actors of its behavior are.
 // - An error thrown by the behavior's code refuses the offer, and leaves no state on this thread.
 // - A newer version must have every handler that the actor's timers and watches will call.
 import type { ActorRef } from '../actors/ref.ts'
@@ -19,7 +20,7 @@ import type { Source } from '../behaviors/definition.ts'
 import { Cell } from '../turns/cell.ts'
 import { type ActorId, type TroupeError, messageOf } from '../errors.ts'
 import { UserTimer, Watch } from '../turns/self-calls.ts'
-import { isRemoteBehavior, protocolOf } from '../behaviors/by-name.ts'
+import { isRemoteBehavior, protocolOf, withOptionsOf } from '../behaviors/by-name.ts'
 import { queueEnd } from '../turns/end-notices.ts'
 import { pipesOf } from '../turns/pipes.ts'
 import type { Packed } from '../platform.ts'
@@ -40,11 +41,19 @@ export function unpack(core: MovingThread, address: Address, { rest, state }: Re
   const plain = from === undefined || (isRemoteBehavior(from) && !('inner' in from[0]))
   if (loaded !== undefined && plain) return populateCell(cell, loaded, sourceProtocol, list, state)
   const stateCopy = { bytes: copyBytes(state), start: 0, end: state.end - state.start }
-  const behaviorSource =
-    from === undefined || isRemoteBehavior(from) ? core.handoffs.arrivals.sources.get(sourceProtocol)! : from
+  const behaviorSource = sourceOf(core, from, sourceProtocol)
   return load(core, address, behaviorSource, sourceProtocol, isRemoteBehavior(from)).then(loadedBehavior =>
     populateCell(cell, loadedBehavior, sourceProtocol, list, stateCopy),
   )
+}
+/**
+ * Returns the source of an arriving actor's behavior. Only the modules may come from the announcement of its protocol,
+ * because actors of one protocol may differ in their options.
+ */
+function sourceOf(core: MovingThread, from: SnapshotMetadata[0], protocol: Protocol): Source {
+  if (from !== undefined && !isRemoteBehavior(from)) return from
+  const announced = core.handoffs.arrivals.sources.get(protocol)!
+  return from === undefined ? announced : withOptionsOf(from[0], announced)
 }
 
 function populateCell(
