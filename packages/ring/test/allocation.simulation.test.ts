@@ -1,11 +1,12 @@
 // Shards leave a node whose keys have too much to do: the rule by itself, and in a simulated cluster.
 import { simulateNodes } from '@troupe/actors/testing'
-import { slotOf } from '@troupe/actors/hosting'
+import { type Site, slotOf } from '@troupe/actors/hosting'
 import { sharded } from '@troupe/ring'
 import fc from 'fast-check'
 import { expect, test } from 'vitest'
-import { ownersByLoad } from '../src/sharding/allocation.ts'
+import { measureLoads, ownersByLoad } from '../src/sharding/allocation.ts'
 import { shardCoordinator } from '../src/sharding/shard-coordinator.ts'
+import type { Table } from '../src/sharding/shard-table.ts'
 import { witness } from './fixtures/witness.ts'
 
 const SHARDS = 24
@@ -29,6 +30,18 @@ test('nobody is ever worse off than the worst was', () => {
       expect(worst(next)).toBeLessThanOrEqual(worst(owners))
     }),
   )
+})
+
+test.for([
+  { what: 'was idle gets more', report: async () => ({ passed: 5_000 }), moves: true },
+  { what: 'does not report gets no more', report: () => Promise.reject(new Error('lost')), moves: false },
+  { what: 'counts from zero again gets no more', report: async () => ({ passed: 10 }), moves: false },
+])('a node that $what shards', async ({ report, moves }) => {
+  const owners = ['a', 'b', 'c'].flatMap(name => Array.from({ length: 8 }, () => name))
+  const busy = async () => ({ passed: 6_000 })
+  const routers = owners.map(owner => ({ ask: { report: owner === 'c' ? report : busy } }))
+  const stats = { passed: owners.map(() => 5_000), relief: undefined, rests: 0, left: 0 }
+  expect(await measureLoads(stats, { routers, owners } as unknown as Table, nodes as unknown as Site[])).toBe(moves)
 })
 
 test('hot keys of one node are spread over the others, live', async () => {

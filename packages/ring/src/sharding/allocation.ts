@@ -5,6 +5,7 @@
 // - The ring gives the same owners for the same nodes, on every caller.
 // - An allocation by load lasts until a node joins or leaves. Then the ring decides again.
 // - A small load causes no move, and most measurements are skipped while the group is idle.
+// - A measurement that misses a shard's count causes no move: that shard's node would seem idle, and get more.
 // - Within a node, shards are spread evenly, and stay on their threads while the spread is even.
 import type { Ref } from '@troupe/actors'
 import type { Site } from '@troupe/actors/hosting'
@@ -115,7 +116,9 @@ export async function measureLoads(
   const hasSkipped = stats.rests > 0 // after skipped measurements, the counts span too long a time to compare
   stats.rests = totalLoad === 0 && before.length > 0 ? Math.min(MAX_SKIPPED_MEASUREMENTS, 2 * stats.rests + 1) : 0
   stats.left = stats.rests
-  if (hasSkipped || next === owners || totalLoad < MIN_MESSAGES_TO_MOVE) return false
+  // a shard that was replaced, as after its thread hung, counts from zero again
+  const hasGaps = reports.some((one, shard) => one.status === 'rejected' || passed[shard]! < (before[shard] ?? 0))
+  if (hasSkipped || hasGaps || next === owners || totalLoad < MIN_MESSAGES_TO_MOVE) return false
   stats.relief = { homes: fingerprintOf(nodes), owners: next }
   return true
 }
