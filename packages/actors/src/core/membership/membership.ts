@@ -369,7 +369,7 @@ export class Membership {
     // A node without seeds founds its own cluster at every start.
     const isFounder = by !== this.id && this.#seeds.isAlone && this.#consensus.view?.cluster === this.id
     const hint = isFounder
-      ? '; this node started without join, and so started a cluster of its own: give it join, or a dataDir, where it remembers the other nodes'
+      ? '; this node started without join, so each start founds a cluster of its own: give it join, or a dataDir, where it remembers the other nodes'
       : ''
     this.#effects.push({ kind: 'expelled', by, why: `${why}${hint}` })
   }
