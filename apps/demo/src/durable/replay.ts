@@ -40,7 +40,10 @@ export async function runDurableReplay(
   const startedAt = performance.now()
   const batches = system.channel<Batch>({ capacity: BUFFERED_BATCHES })
   const reading = system.go(reader(options.path, options.repeat, batches, options), { on: thread(0) })
-  void interrupted.then(() => reading.stop())
+  void interrupted.then(() => {
+    progress.interrupted()
+    return reading.stop()
+  })
   const traffic = new DurableTraffic(airports, cluster.closing)
 
   const feed = async (): Promise<{ last: Survey; killed: KilledNode | undefined }> => {

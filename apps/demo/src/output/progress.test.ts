@@ -23,6 +23,16 @@ test('a bar is drawn over itself, at most every 80 ms, and wiped away at the end
   expect(written.at(-1)).toBe('\r\x1b[K')
 })
 
+test('the word after Ctrl-C takes the place of the bar', () => {
+  const { screen, written } = recorded(true)
+  let time = 0
+  const progress = progressOn(screen, () => time)
+  time = 100
+  progress.update({ landed: 1, fraction: 0.5 })
+  progress.interrupted()
+  expect(written.slice(1)).toEqual(['\r\x1b[K', expect.stringMatching(/Ctrl-C again ends it at once\.\n$/)])
+})
+
 test('elsewhere plain lines, at most two a second', () => {
   const { screen, written } = recorded(false)
   let time = 0

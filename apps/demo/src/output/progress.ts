@@ -14,18 +14,21 @@ export interface ProgressReport {
 
 export interface Progress {
   update(standing: ProgressReport): void
+  /** Says that Ctrl-C was heard, where it takes some seconds to end. */
+  interrupted(): void
   /** Erases the progress display. */
   end(): void
 }
 
 /** Shows no progress, for output that a program reads. */
-export const silent: Progress = { update() {}, end() {} }
+export const silent: Progress = { update() {}, interrupted() {}, end() {} }
 
 /** The interval between two drawings of the bar. */
 const BAR_INTERVAL_MS = 80
 const LINE_INTERVAL_MS = 500
 const WIDEST_BAR = 28 // leaves room for any figures in 80 columns, so the bar keeps its width as they grow
 const NARROWEST_BAR = 8
+const INTERRUPTED = 'Waiting for the flights in the air. Ctrl-C again ends it at once.\n'
 
 /** Returns the progress display that suits the screen. `now` is a clock in ms, and the rate counts from this call. */
 export function progressOn(screen: Screen, now: () => number): Progress {
@@ -43,6 +46,7 @@ export function withHeading(progress: Progress, screen: Screen, heading: string)
       begun = true
       progress.update(standing)
     },
+    interrupted: () => progress.interrupted(),
     end: () => progress.end(),
   }
 }
@@ -61,6 +65,11 @@ class Bar implements Progress {
     if (!this.#pace.due(standing)) return
     this.#drawn = true
     this.#screen.write(`\r${this.#picture(standing)}\x1b[K`)
+  }
+
+  interrupted(): void {
+    this.end()
+    this.#screen.write(INTERRUPTED)
   }
 
   end(): void {
@@ -95,6 +104,10 @@ class Lines implements Progress {
     const figures = figuresOf(standing, this.#pace.rate(standing.landed))
     if (figures !== this.#last) this.#screen.write(`${figures}\n`)
     this.#last = figures
+  }
+
+  interrupted(): void {
+    this.#screen.write(INTERRUPTED)
   }
 
   end(): void {}
