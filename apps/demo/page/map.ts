@@ -50,6 +50,7 @@ export class AirportMap {
       this.#showMark(airport, x, y, radius)
       boxes.set(airport.code, { x: x - radius, y: y - radius, width: 2 * radius, height: 2 * radius })
     }
+    for (const [code, mark] of this.#marks) if (!boxes.has(code) && this.#marks.delete(code)) mark.remove()
     this.#showLabels([...boxes], Math.round(clientWidth / PIXELS_PER_LABEL))
   }
 

@@ -2,7 +2,7 @@
 //
 // Invariants:
 // - The page keeps no state of the cluster but the last answers, so it is right after any reconnection.
-// - The airports are ranked only now and then, because rows and labels that jump with each answer cannot be read.
+// - The airports are ranked only now and then, because labels and locks that jump with each answer cannot be read.
 import type * as Client from '@troupe/actors/client'
 import type { Chart } from '../src/serve/chart.ts'
 import type { View } from '../src/serve/display.ts'

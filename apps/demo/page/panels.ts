@@ -13,6 +13,7 @@ const landings: { readonly at: number; readonly landed: number }[] = []
 
 export function showTotals(airports: readonly ObservedAirport[]): void {
   const now = { at: performance.now(), landed: airports.reduce((sum, { landed }) => sum + landed, 0) }
+  if (now.landed < (landings.at(-1)?.landed ?? 0)) landings.length = 0 // a new cluster counts from zero
   landings.push(now)
   while (landings.length > 2 && now.at - landings[0]!.at > RATE_WINDOW_MS) landings.shift()
   const seconds = (now.at - landings[0]!.at) / 1_000
@@ -20,11 +21,18 @@ export function showTotals(airports: readonly ObservedAirport[]): void {
   setText('per-second', seconds < 3 ? '–' : grouped(Math.round((now.landed - landings[0]!.landed) / seconds)))
 }
 
+/** False while the cluster warms up: until then, slow answers are no news. */
+const isChecked = (check: Check | null): check is Check => check !== null && check.flights > 0
+
 export function showCheck(check: Check | null): void {
-  if (check === null || check.flights === 0) return
+  if (!isChecked(check)) {
+    delete byId('check').dataset['result']
+    setText('checked', 'Warming up')
+    return setText('verdict', '–')
+  }
   const { flights, figures, differing } = check
   byId('check').dataset['result'] = differing === 0 ? 'equal' : 'different'
-  setText('checked', `Checked against a plain reduce at flight ${grouped(flights)}`)
+  setText('checked', `Five figures per airport, recounted up to flight ${grouped(flights)}`)
   setText(
     'verdict',
     differing === 0
@@ -51,12 +59,12 @@ export function showNodes({ nodes, cutOff }: View, airports: readonly ObservedAi
   byId('nodes').replaceChildren(...items, ...waiting)
 }
 
-export function showCounters({ nodes, cutOff, counters }: View): void {
+export function showCounters({ nodes, cutOff, counters, check }: View): void {
   const rows = nodes.map(node => {
     const cell = (value: number | null | undefined): HTMLElement =>
-      value === null
+      value === null && isChecked(check)
         ? html('td.refused', node === cutOff ? 'refused' : 'no answer')
-        : html('td', value === undefined ? '–' : grouped(value))
+        : html('td', typeof value === 'number' ? grouped(value) : '–')
     const name = html('th', tagOf(node, node === cutOff ? `${node}, cut off` : node))
     return html(
       node === cutOff ? 'tr.cut-off' : 'tr',
@@ -123,7 +131,8 @@ export function showRunways(runways: RunwaysView | null, busiest: readonly Obser
 
 const AIRPORT_ROWS = 8
 
-export function showBusiest(busiest: readonly ObservedAirport[]): void {
+export function showBusiest(airports: readonly ObservedAirport[]): void {
+  const busiest = airports.toSorted((a, b) => b.landed - a.landed)
   const rows = busiest.slice(0, AIRPORT_ROWS).map(({ code, city, landed, node, thread }) => {
     const name = html('th', code, html('span.note.city', city))
     return html('tr', name, html('td', grouped(landed)), html('td', tagOf(node, `${node} · ${thread}`)))

@@ -78,7 +78,7 @@ test('what makes no sense is told in one line', () => {
     [['--port', '65536'], "--port must be a whole number from 0 to 65535, not '65536'"],
     [
       ['--serve', '--moves', '5'],
-      '--serve replays without end; combine it only with --input, --threads, --nodes, --store, --rate, --port and --host',
+      '--serve replays without end; combine it only with --input, --threads, --nodes, --over, --store, --rate, --port and --host',
     ],
     [['--rate', '9'], "--rate must be a whole number from 10 to 2000, not '9'"],
     [['--nodes', '2', '--kill-node'], '--kill-node needs --nodes 3 or more, so that a majority remains'],
@@ -102,6 +102,7 @@ test('what makes no sense is told in one line', () => {
       '--kill-thread cannot be combined with --nodes: it counts the losses of one process',
     ],
     [['--over', 'nats'], '--over needs a cluster: --nodes 2 or more'],
+    [['serve'], "unexpected argument 'serve'; did you mean --serve?"],
     [['--over', 'tcp'], '--over needs nats, or the address of a server, such as nats://host:4222'],
     [['--join'], '--join and --leave need a cluster: --nodes 2 or more'],
     [

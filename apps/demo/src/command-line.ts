@@ -176,8 +176,7 @@ function parseOptions(args: string[]): typeof defaults {
   const parsed = { ...defaults }
   for (const token of tokens) {
     if (token.kind === 'option-terminator') continue
-    if (token.kind === 'positional')
-      throw new UsageError(`unexpected argument '${token.value}'; name a file with --input FILE`)
+    if (token.kind === 'positional') throw unexpectedArgument(token.value)
     const { name, rawName, value } = token
     if (Object.hasOwn(FLAGS, name)) {
       if (value !== undefined) throw new UsageError(`${rawName} takes no value`)
@@ -228,6 +227,11 @@ function parseOptions(args: string[]): typeof defaults {
   return parsed
 }
 
+function unexpectedArgument(word: string): UsageError {
+  const hint = Object.hasOwn(options, word) ? `did you mean --${word}?` : 'name a file with --input FILE'
+  return new UsageError(`unexpected argument '${word}'; ${hint}`)
+}
+
 /** Returns the default number of threads per node: the cores divided among the nodes, and at least one. */
 function defaultThreads(nodes: number): number {
   return Math.min(Math.max(1, Math.floor(availableParallelism() / nodes)), MAX_THREADS)
@@ -250,7 +254,7 @@ function checkCombinations({
 }: Options): void {
   if (serve && (moves > 0 || killThread || killNode || join || leave || json || repeat > 1))
     throw new UsageError(
-      '--serve replays without end; combine it only with --input, --threads, --nodes, --store, --rate, --port and --host',
+      '--serve replays without end; combine it only with --input, --threads, --nodes, --over, --store, --rate, --port and --host',
     )
   if ((killNode || store !== undefined) && (moves > 0 || killThread || join || leave))
     throw new UsageError('--kill-node and --store cannot be combined with --moves, --kill-thread, --join or --leave')

@@ -29,6 +29,7 @@ export function whyNot(order: Order, { nodes, cutOff, isBusy, threads, isOverNat
   if (order === 'shrink') return nodes.length === 1 ? 'the last node stays' : null
   if (order === 'hang' && threads === 0) return 'with --threads 0 there is no thread that could be replaced'
   if (order === 'cut' && isOverNats) return 'the demo cannot cut the connections to a NATS server'
-  if (nodes.length < MIN_NODES_TO_LOSE_ONE) return 'a majority must remain, which takes three nodes, so add one first'
-  return null
+  if (nodes.length >= MIN_NODES_TO_LOSE_ONE) return null
+  const reason = 'a majority must remain, which takes three nodes, so add one first'
+  return order === 'hang' ? `the thread runs replicas, of which ${reason}` : reason
 }
