@@ -10,6 +10,11 @@ import { openBrowser } from './browser.ts'
 import { type ServedDemo, serveDemo } from './served-demo.ts'
 
 const LONG = { timeout: 120_000 }
+const NO_LOSS = String.raw`none paused longer than [\d.]+\sm?s, and no flight was lost\.`
+
+/** Returns the ids of the processes that this one has started. */
+const childrenOf = (pid: number): number[] =>
+  readFileSync(`/proc/${pid}/task/${pid}/children`, 'utf8').split(' ').filter(Boolean).map(Number)
 
 describe('the buttons of --serve', () => {
   let browser: Browser
@@ -43,7 +48,6 @@ describe('the buttons of --serve', () => {
   }
   const press = (button: string): Promise<string> =>
     costOf(() => page.locator(`${button}[aria-disabled=false]`).press('Enter'))
-  const NO_LOSS = String.raw`none paused longer than [\d.]+\sm?s, and no flight was lost\.`
 
   test('the page says that it is starting, and then shows three nodes whose totals match', async () => {
     expect(await page.textContent('#notice')).toMatch(/^Starting the nodes/)
@@ -105,9 +109,8 @@ describe('the buttons of --serve', () => {
   })
 
   test('a node that is killed from a terminal gets its line, too', async () => {
-    const [child] = readFileSync(`/proc/${demo.pid}/task/${demo.pid}/children`, 'utf8').split(' ')
-    const line = await costOf(() => process.kill(Number(child), 'SIGKILL'))
-    expect(line).toMatch(new RegExp(`has ended by itself \\(SIGKILL\\)\\. \\d+ airports moved, ${NO_LOSS}`))
+    const line = await costOf(() => process.kill(childrenOf(demo.pid)[0]!, 'SIGKILL'))
+    expect(line).toMatch(new RegExp(`got SIGKILL from outside\\. \\d+ airports moved, ${NO_LOSS}`))
   })
 
   test('the link opens the dashboard of this cluster', async () => {
@@ -123,6 +126,58 @@ describe('the buttons of --serve', () => {
     const goodbye = expect.stringMatching(/All nodes have ended\.\n$/) as string
     expect(await demo.interrupt()).toEqual({ code: 0, stdout: goodbye, stderr: '', left: [] })
     await expect.poll(() => page.textContent('#state')).toBe('Not connected')
+  })
+})
+
+describe('what no button does to --serve', () => {
+  let browser: Browser
+  let demo: ServedDemo
+  let page: Page
+  const errors: string[] = []
+  beforeAll(async () => {
+    browser = await openBrowser()
+    page = await browser.newPage({ reducedMotion: 'reduce' })
+    page.setDefaultTimeout(LONG.timeout)
+    page.on('pageerror', error => errors.push(String(error)))
+    demo = await serveDemo('--threads', '1', '--rate', '25')
+    await page.goto(demo.url)
+    await page.waitForSelector('#check[data-result=equal]')
+  })
+  afterAll(() => Promise.all([browser.close(), demo[Symbol.asyncDispose]()]))
+
+  const lastLine = () => page.textContent('#log li:first-child')
+  /** Waits until the page, which nobody has reloaded, shows a new cluster at work. */
+  async function expectNewCluster(loss: string): Promise<void> {
+    await expect
+      .poll(lastLine, LONG)
+      .toBe(`Started a new cluster, which counts from zero. The last one was lost: ${loss}.`)
+    expect(demo.output.stdout).toContain(`The cluster was lost: ${loss}.`)
+    await page.waitForSelector('#check[data-result=equal]')
+    await page.waitForSelector('#kill[aria-disabled=false]')
+    expect(childrenOf(demo.pid)).toHaveLength(2)
+    expect(errors).toEqual([])
+  }
+
+  test('a node that stalls is ended, and its silence counts in the pause', async () => {
+    process.kill(childrenOf(demo.pid).at(-1)!, 'SIGSTOP')
+    const line =
+      /^node-3 stalled, and was declared down\. [1-9]\d+ airports moved, none paused longer than [\d.]+\ss, and no/
+    await expect.poll(lastLine, LONG).toMatch(line)
+    expect(childrenOf(demo.pid)).toHaveLength(1)
+  })
+
+  test('a cluster that has lost its majority is replaced', async () => {
+    process.kill(childrenOf(demo.pid)[0]!, 'SIGKILL')
+    await expectNewCluster("without node-2, the runways' replicas have no majority")
+  })
+
+  test('a cluster whose first node has stalled is replaced', async () => {
+    process.kill(demo.pid, 'SIGSTOP')
+    await sleep(8_000)
+    process.kill(demo.pid, 'SIGCONT')
+    await expectNewCluster('node-1, which feeds the flights, stalled and was declared down')
+    expect((await fetch(`${demo.url}/dashboard`)).status).toBe(200)
+    expect(await demo.interrupt()).toMatchObject({ code: 0, left: [] })
   })
 })
 
@@ -163,9 +218,7 @@ describe('--kill-node', () => {
   test('Ctrl-C ends it with what has landed', async () => {
     const child = start([...KILL, '--repeat', '100'])
     const outcome = ended(child)
-    const children = (): string[] =>
-      readFileSync(`/proc/${child.pid}/task/${child.pid}/children`, 'utf8').split(' ').filter(Boolean)
-    await expect.poll(children, LONG).toHaveLength(2)
+    await expect.poll(() => childrenOf(child.pid!), LONG).toHaveLength(2)
     await sleep(8_000)
     child.kill('SIGINT')
     const { code, stdout, stderr } = await outcome

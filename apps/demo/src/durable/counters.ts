@@ -41,7 +41,7 @@ const ADD_TIMEOUT_MS = 30_000
 
 /**
  * Spawns both counters or finds them, the replicated one on these nodes. Then adds to them and reads them once a
- * second, for as long as the process runs.
+ * second, for as long as the node is a member.
  */
 export async function startCounting(
   system: System,
@@ -54,6 +54,7 @@ export async function startCounting(
   }
   let acknowledged = 0
   const tick = async (): Promise<void> => {
+    if (!system.health().member) return
     // rounding finds the next full second, even if this timer has fired a little early
     setTimeout(() => void tick(), (Math.round(Date.now() / TICK_MS) + 1) * TICK_MS - Date.now()).unref()
     add(counters.replicated).catch(unanswered)

@@ -23,6 +23,7 @@ process.on('SIGINT', () => {})
 process.once('disconnect', end)
 if (!process.connected) end() // the parent exited while this module was loading
 
+let counting: Promise<unknown> | undefined
 const system = await startMember(task, process.env[STORE_VARIABLE])
 system.on('expelled', () => process.exit())
 process.on('message', request => void carryOut(request as Request).then(() => report({ kind: 'done' })))
@@ -31,7 +32,9 @@ report({ kind: 'done' })
 async function carryOut(request: Request): Promise<unknown> {
   switch (request.do) {
     case 'count':
-      return await startCounting(system, request.replicas, readings => report({ kind: 'counted', readings }))
+      return await (counting ??= startCounting(system, request.replicas, readings =>
+        report({ kind: 'counted', readings }),
+      ))
     case 'hang':
       // the goroutine never returns, and ends when the watchdog has ended its thread
       return await Promise.allSettled([system.go(endlessLoop(), { on: thread(request.thread) }).done])

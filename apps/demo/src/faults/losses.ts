@@ -70,10 +70,13 @@ export function replacedThread(system: System, now: () => number): () => Replace
   return () => replaced
 }
 
+const FLIGHTS_LOST = 'flights-lost'
+
 /**
  * Returns the user-facing error for flights lost with an actor, thread or node, as opposed to an error in the input
  * file.
  */
 export function lossError({ text, cause }: Loss): Refusal {
-  return new Refusal('flights-lost', undefined, { message: text, cause })
+  return new Refusal(FLIGHTS_LOST, undefined, { message: text, cause })
 }
+export const isLossError = (error: unknown): error is Refusal => error instanceof Refusal && error.code === FLIGHTS_LOST

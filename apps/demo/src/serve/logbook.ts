@@ -33,6 +33,12 @@ export class Logbook {
       this.#set(this.#entries.flatMap(entry => (entry.id !== id ? entry : outcome === null ? [] : { id, ...outcome })))
   }
 
+  /** Adds the line that says why this cluster has replaced another. */
+  addReplaced(loss: string): void {
+    const what = 'Started a new cluster, which counts from zero'
+    this.start(what)({ what, cost: `The last one was lost: ${loss}.`, hasFailed: true })
+  }
+
   #set(entries: readonly Entry[]): void {
     this.#entries = entries
     this.#show(entries)

@@ -1,6 +1,7 @@
 // Keeps the display up to date: the shards, the runways, and the flights that are drawn.
 //
-// Invariant: observers only read. One that gets no answer, as during an election, tries again in its next round.
+// Invariant: observers only read. One that gets no answer, as during an election, tries again in its next round. All
+// end with their signal.
 import { setInterval as every, setTimeout as sleep } from 'node:timers/promises'
 import type { Ref } from '@troupe/actors'
 import { replicas } from '@troupe/paxos'
@@ -16,9 +17,9 @@ const FLIGHTS_INTERVAL_MS = 250
 /** The most flights that are drawn for one interval. More would hide the map. */
 const MAX_DRAWN_FLIGHTS = 30
 
-export async function observeShards({ shards }: Running, show: Show): Promise<void> {
+export async function observeShards({ shards }: Running, show: Show, signal: AbortSignal): Promise<void> {
   let shownEpoch = 0
-  for await (const _ of every(SHARDS_INTERVAL_MS)) {
+  for await (const _ of every(SHARDS_INTERVAL_MS, undefined, { signal })) {
     const table = await shards.ask.read().catch(ignored)
     if (table === undefined || table.epoch === shownEpoch) continue
     show({ shards: table.owners })
@@ -26,8 +27,13 @@ export async function observeShards({ shards }: Running, show: Show): Promise<vo
   }
 }
 
-export async function observeRunways({ runways }: Running, replicaSet: ReplicaSet, show: Show): Promise<never> {
-  for (; ; await sleep(RUNWAYS_INTERVAL_MS)) {
+export async function observeRunways(
+  { runways }: Running,
+  replicaSet: ReplicaSet,
+  show: Show,
+  signal: AbortSignal,
+): Promise<never> {
+  for (; ; await sleep(RUNWAYS_INTERVAL_MS, undefined, { signal })) {
     const [group, locks] = await Promise.all([
       replicas(runways).inspect().catch(ignored),
       runways.with({ deadline: RUNWAYS_INTERVAL_MS }).ask.inspect().catch(ignored),
@@ -51,13 +57,17 @@ export async function observeRunways({ runways }: Running, replicaSet: ReplicaSe
 const ignored = (): undefined => undefined
 
 /** Returns a listener for departures, which sends an even sample of them to the pages. */
-export function sampleFlights(to: Ref<typeof display>): (origin: string, flights: readonly Departure[]) => void {
+export function sampleFlights(
+  to: Ref<typeof display>,
+  signal: AbortSignal,
+): (origin: string, flights: readonly Departure[]) => void {
   const departed: [origin: string, destination: string][] = []
-  setInterval(() => {
+  const timer = setInterval(() => {
     const all = departed.splice(0)
     const step = Math.ceil(all.length / MAX_DRAWN_FLIGHTS)
     if (all.length > 0) to.tell.showFlights(all.filter((_, at) => at % step === 0))
   }, FLIGHTS_INTERVAL_MS).unref()
+  signal.addEventListener('abort', () => clearInterval(timer))
   return (origin, flights) => {
     for (const [destination] of flights) departed.push([origin, destination])
   }

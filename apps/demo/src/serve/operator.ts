@@ -1,15 +1,17 @@
 // Carries out the page's orders on the cluster, and measures what each of them costs.
 //
 // Invariants:
-// - Changes run one after the other. A node that ends by itself counts as a change, too.
+// - Changes run one after the other. A node that is lost without an order counts as a change, too.
 // - Every number of a line is measured. The pause is the longest time that an airport took to answer during the change,
 //   and the losses come from a comparison with the plain reduce after it.
-// - A change that fails, or does not settle in time, says so in its line. The next one can then start.
+// - A change that fails, or does not settle in time, says so in its line. The next one can then start, and first
+//   completes the nodes, so that it cannot cost the replicas their majority.
 import { setTimeout as sleep } from 'node:timers/promises'
 import type { Ref } from '@troupe/actors'
-import type { Cluster, Running } from '../durable/cluster.ts'
+import type { Cluster, LostNode, Running } from '../durable/cluster.ts'
 import type { Counters } from '../durable/counters.ts'
 import { type DurableTraffic, movedBetween, type Survey } from '../durable/traffic.ts'
+import { lossError } from '../faults/losses.ts'
 import { FIRST_NODE, nodeName } from '../faults/processes.ts'
 import { counted } from '../output/report.ts'
 import type { Checker } from './checker.ts'
@@ -36,10 +38,12 @@ export interface OperatorDeps {
 interface Change {
   /** The change's line while it runs, and afterwards. */
   readonly doing: string
-  readonly done: string
+  readonly done: string | Promise<string>
   readonly act: (signal: AbortSignal) => Promise<void>
   /** Where the airports were, if the change has already happened. */
   readonly before?: Survey
+  /** For how long they were silent before the change was noticed, and until they had all answered again. */
+  readonly firstPauseMs?: Promise<number>
   /** Says what has become of the airports. By default it counts those that moved. */
   readonly effect?: (before: Survey) => string
   /** One more sentence for the line. */
@@ -57,36 +61,47 @@ const CHANGE_TIMEOUT_MS = 90_000
 
 export class Operator {
   readonly #deps: OperatorDeps
+  readonly #failure = Promise.withResolvers<never>()
   #queue: Promise<void> = Promise.resolve()
   #queued = 0
-  #cutOff: string | null = null
-  /** How many additions the available counter had acknowledged to that node when it was cut off. */
+  /** What the running change waits for, in words for its line. */
+  #awaited = ''
+  /** How many additions the available counter had acknowledged to a node when it was cut off. */
   #addedBeforeCut = 0
 
   constructor(deps: OperatorDeps) {
     this.#deps = deps
   }
 
+  /** Rejects if the cluster has lost so many nodes that it cannot be repaired. */
+  get failed(): Promise<never> {
+    return this.#failure.promise
+  }
+
   order(order: Order): void {
     this.#enqueue(() => this.#changeFor(order))
   }
 
-  /** Repairs the cluster after a node has ended by itself, as when somebody kills it from a terminal. */
-  lost(node: string, how: string): void {
-    if (node === this.#cutOff) this.#cutOff = null
-    this.#deps.tower.tell.changing()
-    const what = `${node} has ended by itself (${how})`
-    const before = this.#deps.traffic.lastSurvey
+  /** Repairs the cluster after the loss of a node, as when somebody kills or stops it from a terminal. */
+  lost({ node, since, fate }: LostNode): void {
+    const { cluster, replicaSet, traffic, tower } = this.#deps
+    if (!replicaSet.hasMajorityOn(cluster.connected))
+      return this.#failure.reject(lossError({ text: `without ${node}, the runways' replicas have no majority` }))
+    tower.tell.changing()
+    const before = traffic.lastSurvey
+    const firstPauseMs = Promise.allSettled([traffic.survey()]).then(() => performance.now() - since)
+    const act = (signal: AbortSignal): Promise<void> => this.#fitReplicas(signal)
     this.#showNodes()
-    this.#enqueue(async () => ({ doing: what, done: what, before, act: signal => this.#fitReplicas(signal) }))
+    this.#enqueue(async () => ({ doing: `${node} does not answer`, done: fate, before, firstPauseMs, act }))
   }
 
   #enqueue(plan: () => Promise<Change>): void {
+    const { cluster, tower } = this.#deps
     this.#queued++
     this.#queue = this.#queue.then(async () => {
       await this.#run(await plan())
       this.#showNodes()
-      if (--this.#queued === 0) this.#deps.tower.tell.changed(this.#deps.cluster.names, this.#cutOff)
+      if (--this.#queued === 0) tower.tell.changed(cluster.names, cluster.cutOff)
     })
     this.#queue.catch(() => {}) // only a system that has closed makes it reject
   }
@@ -105,7 +120,7 @@ export class Operator {
       case 'cut':
         return this.#cut(await this.#victim())
       case 'heal':
-        return this.#heal(this.#cutOff!)
+        return this.#heal(cluster.cutOff!)
     }
   }
 
@@ -122,19 +137,23 @@ export class Operator {
     return { doing: `Starting ${node}`, done: `Added ${node}`, act: signal => this.#add(node, signal) }
   }
   async #add(node: string, signal: AbortSignal): Promise<void> {
-    const { cluster, replicaSet } = this.#deps
-    await cluster.add(node)
+    await this.#waitFor(`${node} to start`, this.#deps.cluster.add(node))
     this.#showNodes()
+    await this.#equipNodes(signal)
+  }
+  /** Gives the nodes their replicas and counters, as far as they lack them. */
+  async #equipNodes(signal: AbortSignal): Promise<void> {
+    const { cluster, replicaSet } = this.#deps
     await this.#fitReplicas(signal)
-    await cluster.request(node, { do: 'count', replicas: replicaSet.nodes })
+    await this.#waitFor('the counters', cluster.startCounting(replicaSet.nodes))
   }
 
   #shrink(node: string): Change {
-    const { cluster, replicaSet } = this.#deps
+    const { cluster } = this.#deps
     const act = async (signal: AbortSignal): Promise<void> => {
       const others = cluster.names.filter(name => name !== node)
-      await replicaSet.fit(others, signal)
-      await cluster.remove(node)
+      await this.#fitReplicas(signal, others)
+      await this.#waitFor(`${node} to leave`, cluster.remove(node))
     }
     return { doing: `Removing ${node}`, done: `Removed ${node}`, act }
   }
@@ -150,7 +169,7 @@ export class Operator {
 
   #hang(node: string): Change {
     const act = async (signal: AbortSignal): Promise<void> => {
-      await this.#deps.cluster.request(node, { do: 'hang', thread: HUNG_THREAD })
+      await this.#waitFor('the watchdog', this.#deps.cluster.request(node, { do: 'hang', thread: HUNG_THREAD }))
       await this.#fitReplicas(signal)
     }
     const effect = ({ airports }: Survey): string => {
@@ -163,9 +182,8 @@ export class Operator {
   #cut(node: string): Change {
     const { cluster, tally } = this.#deps
     const act = async (): Promise<void> => {
-      await cluster.request(node, { do: 'cut' })
+      await cluster.cut(node)
       this.#addedBeforeCut = tally.acknowledgedTo(node)
-      this.#cutOff = node
       this.#showNodes()
     }
     return { doing: `Cutting ${node} off`, done: `Cut ${node} off`, act }
@@ -173,11 +191,10 @@ export class Operator {
 
   /** The others have declared the node down. So its process ends once it reaches them, and is started again. */
   #heal(node: string): Change {
-    const { cluster, tally, counters } = this.#deps
+    const { cluster, tally, counters, show } = this.#deps
     const taken = tally.acknowledgedTo(node) - this.#addedBeforeCut
     const act = async (signal: AbortSignal): Promise<void> => {
-      this.#cutOff = null
-      this.#showNodes()
+      show({ cutOff: null })
       await cluster.reconnect(node)
       await this.#add(node, signal)
     }
@@ -191,39 +208,47 @@ export class Operator {
     return { doing: 'Healing the network', done: `Healed the network, and ${node} rejoined`, act, remark }
   }
 
-  get #connected(): string[] {
-    return this.#deps.cluster.names.filter(name => name !== this.#cutOff)
+  #fitReplicas(signal: AbortSignal, nodes = this.#deps.cluster.connected): Promise<void> {
+    return this.#waitFor('the replicas', this.#deps.replicaSet.fit(nodes, signal))
   }
-  #fitReplicas(signal: AbortSignal): Promise<void> {
-    return this.#deps.replicaSet.fit(this.#connected, signal)
+  async #waitFor<T>(what: string, promise: Promise<T>): Promise<T> {
+    this.#awaited = what
+    const result = await promise
+    this.#awaited = 'the airports'
+    return result
   }
   #showNodes(): void {
-    this.#deps.show({ nodes: this.#deps.cluster.names, cutOff: this.#cutOff })
+    const { names, cutOff } = this.#deps.cluster
+    this.#deps.show({ nodes: names, cutOff })
   }
 
   async #run(change: Change): Promise<void> {
     const complete = this.#deps.logbook.start(change.doing)
-    const signal = AbortSignal.timeout(CHANGE_TIMEOUT_MS)
+    const signal = AbortSignal.any([this.#deps.cluster.closing, AbortSignal.timeout(CHANGE_TIMEOUT_MS)])
     const timedOut = new Promise<never>((_, fail) => {
-      signal.onabort = () => fail(new Error(`the cluster has not settled within ${CHANGE_TIMEOUT_MS / 1_000} s`))
+      signal.onabort = () =>
+        fail(new Error(`after ${CHANGE_TIMEOUT_MS / 1_000} s it still waited for ${this.#awaited}`))
     })
     try {
-      complete({ what: change.done, ...(await Promise.race([this.#measure(change, signal), timedOut])) })
+      const outcome = await Promise.race([this.#measure(change, signal), timedOut])
+      complete({ what: await change.done, ...outcome })
     } catch (error) {
       complete({ what: change.doing, cost: `It failed: ${(error as Error).message}.`, hasFailed: true })
     }
   }
 
   async #measure(change: Change, signal: AbortSignal): Promise<{ cost: string; hasFailed: boolean }> {
-    const { traffic, checker } = this.#deps
+    const { cluster, traffic, checker } = this.#deps
     const { act, effect, remark } = change
+    if (change.before === undefined && cluster.cutOff === null) await this.#equipNodes(signal)
     const formerLeader = change.before === undefined ? await this.#leader() : undefined
     const before = change.before ?? (await traffic.survey())
     const acting = act(signal)
     const [{ after, pauseMs }] = await Promise.all([this.#watchUntilSettled(acting, signal), acting])
-    const [check, leader] = await Promise.all([checker.next(), this.#leader()])
+    const [check, leader] = await Promise.all([this.#waitFor('the flights in the air', checker.next()), this.#leader()])
     const airports = effect?.(before) ?? `${counted(movedBetween(before, after), 'airport')} moved`
-    const sentences = [`${airports}, none paused longer than ${duration(pauseMs)}, and ${describeLosses(check)}.`]
+    const pause = duration(Math.max(pauseMs, (await change.firstPauseMs) ?? 0))
+    const sentences = [`${airports}, none paused longer than ${pause}, and ${describeLosses(check)}.`]
     if (remark !== undefined) sentences.push(await remark())
     else if (leader !== undefined && formerLeader !== undefined && leader !== formerLeader)
       sentences.push(`The runways elected ${leader}.`)
@@ -232,7 +257,7 @@ export class Operator {
 
   /** Surveys the airports until the change is made, each connected node has shards, and nothing moves any more. */
   async #watchUntilSettled(acting: Promise<void>, signal: AbortSignal): Promise<{ after: Survey; pauseMs: number }> {
-    const { traffic, running } = this.#deps
+    const { traffic, running, cluster } = this.#deps
     let hasActed = false
     acting.finally(() => (hasActed = true)).catch(() => {}) // the caller gets the error
     let [pauseMs, placement, placedAt] = [0, '', 0]
@@ -243,7 +268,7 @@ export class Operator {
       const places = [...after.airports.values()].map(({ node }) => node)
       const now = [...owners, ...places].join()
       if (now !== placement) [placement, placedAt] = [now, performance.now()]
-      const isSpread = new Set([...owners, ...places]).symmetricDifference(new Set(this.#connected)).size === 0
+      const isSpread = new Set([...owners, ...places]).symmetricDifference(new Set(cluster.connected)).size === 0
       if (hasActed && isSpread && performance.now() - placedAt >= SETTLED_AFTER_MS) return { after, pauseMs }
       await sleep(SURVEY_PAUSE_MS, undefined, { signal })
     }

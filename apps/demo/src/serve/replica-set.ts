@@ -24,6 +24,11 @@ export class ReplicaSet {
     return this.#nodes
   }
 
+  /** False if too few replicas are on these nodes to decide anything. They are in memory, so none comes back. */
+  hasMajorityOn(running: readonly string[]): boolean {
+    return this.#nodes.filter(node => running.includes(node)).length > this.#nodes.length / 2
+  }
+
   /** Moves, adds and removes replicas until they fit these nodes. */
   async fit(running: readonly string[], signal: AbortSignal): Promise<void> {
     for (;;) {

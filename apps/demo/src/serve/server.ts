@@ -1,7 +1,8 @@
 // The demo's HTTP server: the page's files, the gateway below /api, and a redirect to the dashboard.
 //
 // Invariants:
-// - The files are served from the start. Requests that need the cluster wait until it is up.
+// - The files are served from the start. Requests that need the cluster wait until it is up, also while a new
+//   one starts.
 // - The page needs no build step: its scripts are TypeScript, whose types are stripped when they are served.
 // - The page loads nothing from other hosts, and no other site can show it in a frame.
 // - A site that points its own name at this machine (DNS rebinding) cannot press a button.
@@ -41,8 +42,8 @@ const HEADERS = {
 export class PageServer implements Disposable {
   readonly #server: Server = createServer()
   readonly #host: string | undefined
-  readonly #api = Promise.withResolvers<Api>()
-  readonly #dashboardUrl = Promise.withResolvers<string>()
+  #api = Promise.withResolvers<Api>()
+  #dashboardUrl = Promise.withResolvers<string>()
   #chart: Promise<string> | undefined
 
   /** Throws UsageError if the port or the address cannot be had. */
@@ -63,6 +64,11 @@ export class PageServer implements Disposable {
     this.#server.on('request', (request, response) => {
       this.#answer(request, response).catch((error: Error) => response.destroy(error))
     })
+    this.#server.on('upgrade', (request, socket, head) => {
+      if (this.#isMisdirected(request)) return void socket.destroy()
+      socket.on('error', () => socket.destroy()) // the page may be closed while it waits
+      void this.#api.promise.then(api => socket.destroyed || api.upgrade(request, socket, head))
+    })
   }
 
   get url(): string {
@@ -72,12 +78,16 @@ export class PageServer implements Disposable {
 
   /** Starts to answer the requests for the gateway. */
   open(api: Api): void {
-    const { upgrade } = api
-    this.#server.on('upgrade', (request, socket, head) => {
-      if (this.#isMisdirected(request)) socket.destroy()
-      else upgrade(request, socket, head)
-    })
     this.#api.resolve(api)
+  }
+
+  /** Makes requests wait for the next gateway and dashboard. Those that wait already go on waiting for them. */
+  suspend(): void {
+    const [api, dashboardUrl] = [this.#api, this.#dashboardUrl]
+    this.#api = Promise.withResolvers()
+    this.#dashboardUrl = Promise.withResolvers()
+    api.resolve(this.#api.promise)
+    dashboardUrl.resolve(this.#dashboardUrl.promise)
   }
 
   linkDashboard(url: string): void {
