@@ -54,7 +54,8 @@ test('a node that has lost its majority says so, gets it back by `down`, and its
   expect((await inspector.view('actors')).unanswered.map(({ node }) => node).toSorted()).toEqual(['b', 'c'])
   expect((await inspector.view('actor', take.target)).actor!.state.text).toBe('{ items: 4900 }')
 
-  for (const node of ['b', 'c']) await inspector.act('down', { node })
+  expect((await inspector.act('down', { node: 'b' })).message).toContain('not back while other nodes are silent: c.')
+  expect((await inspector.act('down', { node: 'c' })).message).toContain('The majority is back')
   await expect.poll(async () => (await inspector.view('nodes')).majority, patient).toBe(true)
 
   expect((await inspector.act('recover', { node: 'a' })).message).toContain('Node a has closed')

@@ -45,6 +45,11 @@ export interface Platform {
   /** True if this node holds leases from a majority, so no other node can consider it down. Always true if absent. */
   readonly leased?: (() => boolean) | undefined
   /**
+   * Counts the nodes that an operator has declared down while this one had no majority. They may have gone on without
+   * it, so the lease that follows does not prove that its keys have had no other owner.
+   */
+  readonly quorumOverrides?: (() => number) | undefined
+  /**
    * On thread 0: true if another node has taken over the name registry. It turns true before this thread or any other
    * node is notified, so that two registries never answer at once.
    */

@@ -4,19 +4,20 @@
 // answers expels itself, and a silent one is removed by the voters once its leases have run out.
 import { randomUUID } from 'node:crypto'
 import { setTimeout as sleep } from 'node:timers/promises'
-import type { MemberWire } from '../runtime/hub/inspection.ts'
+import type { MembersWire } from '../runtime/hub/inspection.ts'
 import { Endpoint } from '../runtime/inspection/endpoint.ts'
 import { type ActionResult, type Done, InspectError } from './api.ts'
-import { type Cluster, errorOf } from './cluster.ts'
+import { type Cluster, errorOf, hasEnded } from './cluster.ts'
 
 /** A drain has 30 s, and then reports what is left. */
 const DRAIN_TIMEOUT_MS = 40_000
-/** How long `down` waits for the voters to remove a node. */
+/** How long `down` waits for the voters to remove a node, and for a lost majority to come back. */
 const DOWN_TIMEOUT_MS = 20_000
 const DOWN_POLL_INTERVAL_MS = 100
 const RECOVER_TIMEOUT_MS = 120_000
 const BACKUP_TIMEOUT_MS = 3_600_000
 const MAX_LISTED_ACTORS = 100
+const MAX_LISTED_NODES = 20
 
 export async function drain(cluster: Cluster, node: string): Promise<ActionResult<'drain'>> {
   const { moved, left } = await cluster.askOne({ node, thread: 0 }, 'drain', null, DRAIN_TIMEOUT_MS)
@@ -26,34 +27,51 @@ export async function drain(cluster: Cluster, node: string): Promise<ActionResul
 }
 
 export async function down(cluster: Cluster, node: string): Promise<Done> {
-  const member = await cluster.member(node)
-  const { id } = member
   if (node === cluster.node)
     throw new InspectError('failed', `node ${node} serves this dashboard: declare it down from another`)
-  const answer = await cluster.tryNode(member, 'down', { id })
-  const hasAnswered = 'value' in answer
-  const { majority } = await cluster.members()
-  if (!hasAnswered && answer.code === 'old-release' && member.state !== 'suspect')
-    throw new InspectError(
-      'failed',
-      `node ${node} runs a release that cannot be declared down while it answers: end its process`,
-    )
-  if (hasAnswered || !majority) await tellOthers(cluster, member, hasAnswered)
-  for (
-    const until = performance.now() + DOWN_TIMEOUT_MS;
-    performance.now() < until;
-    await sleep(DOWN_POLL_INTERVAL_MS)
-  ) {
-    if ((await cluster.living()).every(one => one.id !== id)) return { message: `Node ${node} is down.` }
+  const { majority, members } = await cluster.members()
+  // A voter that has ended still counts while there is no majority.
+  const member = members.find(one => one.node === node && one.votes) ?? (await cluster.member(node))
+  const { id, state } = member
+  const answer = hasEnded(member) ? undefined : await cluster.tryNode(member, 'down', { id })
+  const isConfirmed = answer === undefined || 'value' in answer
+  if (!isConfirmed && state !== 'suspect') {
+    if (answer.code === 'old-release')
+      throw new InspectError(
+        'failed',
+        `node ${node} runs a release that cannot be declared down while it answers: end its process`,
+      )
+    if (!majority) throw new InspectError('unanswered', `node ${node} did not answer, but is still heard`)
   }
-  throw new InspectError('unanswered', `node ${node} did not answer, and the other nodes still hear it`)
+  if (isConfirmed || !majority) {
+    const others = (await cluster.living()).filter(one => one.id !== id)
+    await Promise.all(others.map(one => cluster.tryNode(one, 'down', { id })))
+  }
+  const after = await membersWhen(cluster, view => view.members.every(one => one.id !== id || hasEnded(one)))
+  if (after === undefined)
+    throw new InspectError('unanswered', `node ${node} did not answer, and the other nodes still hear it`)
+  return { message: majority ? `Node ${node} is down.` : `Node ${node} is down. ${await describeMajority(cluster)}` }
 }
-/** Tells all other nodes that a member has ended. If it has not said so itself, this node must at least suspect it. */
-async function tellOthers(cluster: Cluster, { id, node, state }: MemberWire, hasConfirmed: boolean): Promise<void> {
-  if (!hasConfirmed && state !== 'suspect')
-    throw new InspectError('unanswered', `node ${node} did not answer, but is still heard`)
-  const others = (await cluster.living()).filter(one => one.id !== id)
-  await Promise.all(others.map(one => cluster.tryNode(one, 'down', { id })))
+/** Waits until the majority is back, or it is clear why not. */
+async function describeMajority(cluster: Cluster): Promise<string> {
+  const silentIn = ({ members }: MembersWire): string[] =>
+    members.filter(({ state }) => state === 'suspect').map(({ node }) => node)
+  const hasVoter = ({ members }: MembersWire): boolean => members.some(one => one.votes && !hasEnded(one))
+  const view = await membersWhen(cluster, one => one.majority || silentIn(one).length > 0 || !hasVoter(one))
+  if (view?.majority === true) return 'The majority is back.'
+  if (view === undefined || !hasVoter(view))
+    return 'The majority is not back, as no voter is left that can restore it: restart the remaining nodes.'
+  const silent = silentIn(view).slice(0, MAX_LISTED_NODES).join(', ')
+  return `The majority is not back while other nodes are silent: ${silent}. Declare each one down once it has ended.`
+}
+/** Returns undefined if the members do not pass the test within DOWN_TIMEOUT_MS. */
+async function membersWhen(cluster: Cluster, test: (view: MembersWire) => boolean): Promise<MembersWire | undefined> {
+  const until = performance.now() + DOWN_TIMEOUT_MS
+  for (cluster.refresh(); performance.now() < until; await sleep(DOWN_POLL_INTERVAL_MS)) {
+    const view = await cluster.members()
+    if (test(view)) return view
+  }
+  return undefined
 }
 
 export async function recover(cluster: Cluster, node: string): Promise<Done> {

@@ -129,7 +129,7 @@ export interface NodeRow {
   readonly zone: string
   /** The protocol release; 0 if it is not known. */
   readonly release: number
-  /** Whether the node votes on membership. */
+  /** Whether the node votes on membership. Without a majority, one that is down still counts, and takes `down`. */
   readonly votes: boolean
   /** True for the node that answers. */
   readonly self: boolean

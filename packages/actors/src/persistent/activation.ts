@@ -93,6 +93,8 @@ export class Activation implements ActorTransactions, CommitOwner {
   /** Settles when the claim in flight has its answer. */
   #claim: PromiseWithResolvers<void> | undefined = undefined
   #holds = 0
+  /** The platform's `quorumOverrides` when the key was claimed. */
+  #quorumOverrides: number | undefined = undefined
   #abort: AbortController | undefined = undefined
 
   /** Starts to claim the key of the cell. */
@@ -199,6 +201,7 @@ export class Activation implements ActorTransactions, CommitOwner {
       return this.#failStart(error)
     }
     this.commits.epoch = answer.epoch
+    this.#quorumOverrides = this.core.platform.quorumOverrides?.()
     this.receipts = new Receipts({ read: (...args) => this.#readReceipt(...args), now: () => this.now() }, answer)
     this.#phase = 'starting'
     this.#start(() => {
@@ -300,6 +303,12 @@ export class Activation implements ActorTransactions, CommitOwner {
     if (epoch !== 0) return this.lose('another owner has stored the key')
     this.#phase = 'ready'
     this.inbox.receive(inbox)
+  }
+  /** Restarts an actor whose key may have had another owner, as only a write would notice. Returns true if it does. */
+  renewIfOverridden(): boolean {
+    if (this.#quorumOverrides === this.core.platform.quorumOverrides?.()) return false
+    this.lose('nodes were declared down while this one had no majority')
+    return true
   }
   /** Restarts an actor whose key is forgotten, so that its `started` hook runs again. Returns true if it does. */
   renewIfForgotten(): boolean {

@@ -41,7 +41,7 @@ export class Admission {
     const handler = activation.handlerNamed(call === undefined ? name : handlerIn(call[1]))
     // The built-in handlers of feeds touch no state, and the core reports unknown methods.
     if (handler === undefined) return true
-    if (activation.renewIfForgotten()) return false
+    if (activation.renewIfOverridden() || activation.renewIfForgotten()) return false
     if (commits.isStored) {
       this.#isDraining = false
       if (isMail && commits.epoch === 0 && this.covered <= 0) return activation.claimAgain()

@@ -63,6 +63,8 @@ export class World {
   settings: Partial<MembershipSettings> = {}
   /** Of which release the next node is. */
   release = (): Release => CURRENT
+  /** Whether a dialer treats a node that it knows to have ended as the hub does, instead of obeying any refusal. */
+  distrustsEnded = false
   doubles = 0
   delay = 5
   /** Until when nothing gets through anywhere. */
@@ -277,6 +279,11 @@ export class World {
       }
       if (target.pausedUntil > this.now) return fail('unreachable', 100)
       if (id !== undefined && target.id !== id) return fail('replaced', this.#latency())
+      if (this.distrustsEnded && objectionOf(node, target)?.kind === 'expelled') {
+        const refusal = objectionOf(target, node)
+        if (refusal === undefined) this.step(target, { kind: 'failed', id: node.id, why: 'expelled' })
+        if (refusal?.kind !== 'expelled' || !node.membership.isDeclared(target.id)) return fail('unreachable', 1)
+      }
       const objection = objectionOf(target, node) ?? objectionOf(node, target)
       if (objection !== undefined) {
         const why = objection.kind === 'expelled' ? 'expelled' : 'rejected'

@@ -59,7 +59,7 @@ export interface MembershipSettings {
   readonly times?: Partial<MembershipTimes>
 }
 
-export type NotConnected = 'refused' | 'replaced' | 'self' | 'unreachable' | 'rejected' | 'expelled' | 'declared'
+export type NotConnected = 'refused' | 'replaced' | 'self' | 'unreachable' | 'rejected' | 'expelled'
 export type MembershipEvent =
   /** A clock tick, at least every `MembershipTimes.tick` ms. The first one starts the protocol. */
   | { readonly kind: 'tick' }
@@ -71,7 +71,6 @@ export type MembershipEvent =
    * A `connect` has failed. `refused`: no process listens at any of the addresses. `replaced`: another node answers
    * there. Both prove that a node which was there has ended. `self`: this node has dialed itself. `unreachable`:
    * nothing is known. `rejected` and `expelled`: the other node refused the handshake (`Membership.objection` there).
-   * `declared`, without a `connect`: an operator vouches that the node has ended, so it stops counting as a voter.
    */
   | {
       readonly kind: 'failed'
@@ -80,6 +79,8 @@ export type MembershipEvent =
       readonly why: NotConnected
       readonly reason?: string
     }
+  /** An operator vouches that the node has ended (declarations.ts). If it is this one, it expels itself. */
+  | { readonly kind: 'declared'; readonly id: NodeId }
   /** A message from a connected peer, validated by `membershipMessage`. */
   | { readonly kind: 'received'; readonly from: NodeId; readonly message: MembershipMessage }
   /** This node could not receive for `ms`, so that time does not count as silence of its peers. */

@@ -9,7 +9,9 @@
 // - After `expelled`, this node does nothing more.
 // - Time comes only from the caller. A late step counts as a pause of this process, and excuses the peers' silence.
 import { MembershipConsensus } from './consensus.ts'
+import { DECLARED_DOWN, Declarations, isDeclared } from './declarations.ts'
 import type { MemberStatus, MembershipEffect, MembershipEvent, MembershipSettings } from './events.ts'
+import { Gossip } from './gossip.ts'
 import { type MemberRecordWire, hasEnded, Members } from './members.ts'
 import type { HeartbeatWire, MembershipMessage } from './messages.ts'
 import { type Objection, objectionTo, objectionToHeartbeat } from './objections.ts'
@@ -50,9 +52,11 @@ export class Membership {
   readonly #members = new Members()
   readonly #peers = new Map<NodeId, MemberPeer>()
   readonly #consensus: MembershipConsensus
+  readonly #gossip: Gossip
   readonly #seeds: Seeds
   readonly #reporter: MemberReporter
   readonly #stranding: Stranding
+  readonly #declarations: Declarations
   /**
    * The vote records that this node's earlier incarnations stored. They can give a peer without a quorum its quorum
    * back.
@@ -78,10 +82,12 @@ export class Membership {
     this.id = nodeIdOf(name, incarnation)
     this.#times = { ...MEMBERSHIP_TIMES, ...settings.times }
     this.#consensus = new MembershipConsensus(this.id, this.#members, this.#peers, this.#times, settings)
+    this.#gossip = new Gossip(this.#consensus, this.#members, this.#peers)
     this.#sponsors = new Sponsors(this.id, 3 * this.#times.every)
     this.#reporter = new MemberReporter(this.#members, this.#peers, this.#consensus, this.#times)
     this.#seeds = new Seeds(this.id, settings, this.#times, now)
     this.#stranding = new Stranding(this.#consensus, this.#members, this.#peers, this.#times, settings.expect)
+    this.#declarations = new Declarations(this.#consensus, this.#members, this.#peers, this.#times)
     this.#records = records
     this.#members.merge({ id: this.id, state: 'joining', why: 'it starts', addresses, about, version: 1 }, true)
     this.#now = now
@@ -116,6 +122,13 @@ export class Membership {
       this.quorumUntil(now) <= now ||
       !this.#consensus.canHandOverVote
     )
+  }
+  isSilent(id: NodeId): boolean {
+    return this.#declarations.isSilent(id)
+  }
+  /** True if an operator has declared the node down. If it then expels this one, the operator was wrong: obey it. */
+  isDeclared(id: NodeId): boolean {
+    return isDeclared(this.#members.get(id))
   }
   get roster(): MembershipView | undefined {
     return this.#consensus.view
@@ -161,14 +174,21 @@ export class Membership {
   #handle(event: MembershipEvent): void {
     switch (event.kind) {
       case 'tick':
+        this.#declarations.restoreQuorum(this.#now)
+        this.#effects.push(...this.#declarations.dial(this.#now))
         return this.#checkStranded()
       case 'connected':
         if (event.address !== undefined) this.#seeds.connected(event.address, event.id)
+        if (event.address !== undefined) this.#declarations.dialed(event.address, 'connected', this.#now)
         return this.#connected(event.id)
       case 'closed':
         return this.#peers.get(event.id)?.close(this.#now)
       case 'failed':
         return this.#failed(event)
+      case 'declared':
+        if (event.id === this.id) return this.#expel(this.id, DECLARED_DOWN)
+        this.#declarations.add(event.id, this.#now)
+        return this.#members.raise(event.id, 'down', DECLARED_DOWN, true) && this.#spread()
       case 'received':
         return this.#receive(event.from, event.message)
       case 'deaf':
@@ -244,13 +264,13 @@ export class Membership {
   }
   #failed({ id, address, why, reason }: Extract<MembershipEvent, { kind: 'failed' }>): void {
     if (address !== undefined) this.#seeds.failed(address, why, reason ?? why, this.#now)
+    if (address !== undefined) this.#declarations.dialed(address, why, this.#now)
     if (why === 'expelled') return this.#expel(id ?? this.id, reason ?? 'the other node gave no reason')
     if (why === 'rejected') this.#refused(undefined, reason ?? 'the other node gave no reason')
     const peer = id === undefined ? undefined : this.#peers.get(id)
     if (peer === undefined) return
-    if (why === 'declared') this.#consensus.quorum.exclude(peer.id, this.#now)
-    else peer.failed(this.#now)
-    const cause = why === 'declared' ? reason : evidenceOfEnd(peer, why)
+    peer.failed(this.#now)
+    const cause = evidenceOfEnd(peer, why)
     if (cause !== undefined && this.#members.raise(peer.id, 'down', cause, true)) this.#spread()
   }
   #refused(by: NodeId | undefined, why: string): void {
@@ -355,6 +375,7 @@ export class Membership {
     } else if (known !== undefined || this.#members.living < MAX_MEMBERS) {
       const { isLed } = this.#consensus
       const isVoter = this.#consensus.isVoter(this.id)
+      if (isDeclared(member)) this.#declarations.add(member.id, this.#now)
       // If only some members vote, only voters gossip a member's metadata on.
       const change = this.#members.merge(member, isLed ? !isVoter : member.id === from)
       if (change === undefined || hasEnded(member.state)) return
@@ -518,40 +539,6 @@ export class Membership {
     const { view, views, quorum } = this.#consensus
     return view !== undefined && quorum.votes(views) ? this.quorumUntil(this.#now) : 0
   }
-  /**
-   * True if this node sends the peer the records of other members too, not only its own. Members get those from voters,
-   * and a joiner from its seeds. Otherwise every node would send every record to every other node.
-   */
-  #relaysTo(peer: MemberPeer): boolean {
-    return peer.at >= 0 && (peer.lists || !peer.canBeLed || this.#isRelay)
-  }
-  #changesFor(peer: MemberPeer): { facts: MemberRecordWire[]; version: number } {
-    if (this.#relaysTo(peer)) {
-      const { facts, version } = this.#members.since(peer.ackedVersion)
-      if (!this.#consensus.isMember(this.id))
-        return { facts: facts.flatMap(member => this.#vouchedFor(member)), version }
-      return { facts: [...facts, ...this.#relayedTo(peer, facts)], version }
-    }
-    const areMembers = this.#consensus.isMember(this.id) && this.#consensus.isMember(peer.id)
-    return this.#members.firstHandSince(this.id, peer.ackedVersion, areMembers && peer.at >= 0)
-  }
-  /**
-   * Relays the records of members that the peer cannot reach, since otherwise each member reports only on itself. This
-   * applies only if all members vote. `sent`: the records that the peer gets anyway.
-   */
-  #relayedTo(peer: MemberPeer, sent: readonly MemberRecordWire[]): MemberRecordWire[] {
-    if (this.#consensus.isLed || peer.ages.size === 0) return []
-    const heard = [...peer.ages.keys()].filter(id => this.#peers.get(id)?.connected === true)
-    return heard.flatMap(id => (sent.some(member => member.id === id) ? [] : (this.#members.get(id) ?? [])))
-  }
-  /**
-   * Filters the member records that a joining node relays: only ended members, and the addresses of connected nodes.
-   * Anything more could outlive its cluster, and keep a node name taken in the next one.
-   */
-  #vouchedFor(member: MemberRecordWire): MemberRecordWire[] {
-    if (member.id === this.id || hasEnded(member.state)) return [member]
-    return this.#peers.get(member.id)?.connected === true ? [{ ...member, state: 'joining' }] : []
-  }
   /** The votes of this node's earlier incarnations, if they may give that peer its quorum back. */
   #recordsFor(peer: MemberPeer): VoteRecord[] {
     if (!peer.isStalled || this.#consensus.isMember(this.id)) return []
@@ -579,11 +566,11 @@ export class Membership {
       quorum,
       since: peer.ackedVersion,
       seen: peer.mergedVersion,
-      ...(isNameTaken ? { facts: [], version: peer.ackedVersion } : this.#changesFor(peer)),
+      ...(isNameTaken ? { facts: [], version: peer.ackedVersion } : this.#gossip.changesFor(peer)),
       ages: this.#consensus.ages(peer, this.#now),
       silences: isLed && areVoters ? packSilences(view!.members, this.#peers, this.#now) : NO_SILENCES,
       // Send the view to another cluster too, so that it can compare the sizes.
-      roster: view !== undefined && (isOther || (this.#relaysTo(peer) && peer.number < number)) ? view : null,
+      roster: view !== undefined && (isOther || (this.#gossip.relaysTo(peer) && peer.number < number)) ? view : null,
       motion: isLed && !areVoters ? null : (votes.round ?? null),
       ...(view === undefined && { supports: favorite === peer.id }),
       ...(isStalled && { isStalled }),

@@ -94,7 +94,7 @@ export class HubInspection {
         return this.#deps.carrier?.status()
       case 'down':
         // A node that expels itself has given up its lease before it answers.
-        return members.declareDown((question.args as HubQuestions['down']['args']).id)
+        return members.step({ kind: 'declared', id: (question.args as HubQuestions['down']['args']).id })
       default:
         return this.#agent.answer(question)
     }

@@ -22,6 +22,7 @@ import { nameOf } from '../../core/peers/thread-ids.ts'
 import { RELEASE, RELEASE_9 } from '../../core/peers/release.ts'
 import type { MemberNotification } from '../../core/peers/node-settings.ts'
 import type { NodeInfo } from '../../core/peers/node-settings.ts'
+import { DECLARED_DOWN } from '../../core/membership/declarations.ts'
 import { assertNever } from '../../core/platform.ts'
 import { systemSerializers } from '../../core/thread/serializers.ts'
 import type { Codec } from '../codec/codec.ts'
@@ -109,7 +110,10 @@ export class HubMembers {
   step(event: MembershipEvent): void {
     const now = this.#deps.now()
     const effects = this.#membership.step(event, now)
-    this.#deps.lease.renew(this.#membership.quorumUntil(now), now)
+    const { lease } = this.#deps
+    // Before the renewal, so that no thread sees the new lease without the override.
+    if ((event.kind === 'declared' || effects.some(isDeclaration)) && !lease.isValid(now)) lease.noteOverride()
+    lease.renew(this.#membership.quorumUntil(now), now)
     for (const effect of effects) this.#execute(effect)
   }
   /** True if this node has a quorum, but has had no link to some member for several seconds. */
@@ -168,19 +172,16 @@ export class HubMembers {
   describe(): MembersWire {
     const membership = this.#membership
     const now = this.#deps.now()
+    const majority = membership.quorumUntil(now) > now
     const members = membership.members().map(member => {
-      const { id, name: node, state, why } = member
+      const { id, name: node, why } = member
+      const state = membership.isSilent(id) ? 'suspect' : member.state // also if it was leaving
       const release = id === membership.id ? RELEASE.number : this.#releaseOf(id)
-      const votes = !hasEnded(state) && membership.roster?.voters.includes(id) === true
+      // Without a majority, a voter that has ended still counts.
+      const votes = !(majority && hasEnded(state)) && membership.roster?.voters.includes(id) === true
       return { id, node, state, why, zone: metadataOf(member).zone, release, votes }
     })
-    return { majority: membership.quorumUntil(now) > now, members }
-  }
-  /** Takes an operator's word that a member has ended. If that is this node, it is expelled. */
-  declareDown(id: string): void {
-    const reason = 'an operator has declared it down'
-    if (id === this.#membership.id) return this.step({ kind: 'failed', why: 'expelled', reason })
-    this.step({ kind: 'failed', id, why: 'declared', reason })
+    return { majority, members }
   }
 
   // ── links ─────────────────────────────────────────────────────────────────────────────────────────────────────
@@ -279,13 +280,16 @@ export class HubMembers {
   }
   /**
    * Downgrades a refused handshake to a plain connection error, so that membership does not act on it, if this node has
-   * itself ended the session with the peer, or an unauthenticated peer claims that this node is down.
+   * itself ended the session with the peer, or an unauthenticated peer claims that this node is down. The exception is
+   * a peer that an operator has wrongly declared down: if neither gave way, both sides would go on for ever.
    */
   #classifyFailure(failure: HandshakeFailure): HandshakeFailure {
     const { peer, refusal, trusted } = failure
-    const isOwnRefusal = peer !== undefined && this.#deps.hub.peer(nodeIdOf(peer.name, peer.incarnation)).isEnded
-    const doubtful = refusal?.reason === 'declared-down' && trusted !== true
-    return isOwnRefusal || doubtful ? { reason: 'error', message: failure.message } : failure
+    const id = peer && nodeIdOf(peer.name, peer.incarnation)
+    const isExpulsion = refusal?.reason === 'declared-down'
+    const isEnded = id !== undefined && this.#deps.hub.peer(id).isEnded
+    const isOwnRefusal = isEnded && !(isExpulsion && this.#membership.isDeclared(id))
+    return isOwnRefusal || (isExpulsion && trusted !== true) ? { reason: 'error', message: failure.message } : failure
   }
   #disconnect({ id, why, mayReturn }: Extract<MembershipEffect, { kind: 'disconnect' }>): void {
     const { hub, links } = this.#deps
@@ -371,6 +375,7 @@ export function seniorOf(members: readonly MemberStatus[]): MemberStatus | undef
   const allReport = byAge.every(member => metadataOf(member).isCutOff !== undefined)
   return answering.find(member => allReport && metadataOf(member).isCutOff === false) ?? answering[0] ?? byAge[0]
 }
+const isDeclaration = (effect: MembershipEffect): boolean => effect.kind === 'changed' && effect.why === DECLARED_DOWN
 const hasEnded = (state: string): boolean => state === 'down' || state === 'left'
 
 function expected(id: NodeId): { name: string; incarnation: number } {

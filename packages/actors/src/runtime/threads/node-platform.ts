@@ -29,7 +29,7 @@ import { afterMicrotasks } from './microtasks.ts'
 import { heapUse } from './heap.ts'
 import type { Receive } from '../lanes/lane.ts'
 import { Lanes } from '../lanes/lanes.ts'
-import { leaseOf } from '../lanes/lease.ts'
+import { leaseOf, overridesOf } from '../lanes/lease.ts'
 import { ModuleLoader } from '../modules/module-loader.ts'
 import { isInspected, nativeId } from './native.ts'
 import type { Paths } from '../paths/paths.ts'
@@ -69,6 +69,7 @@ export class NodePlatform implements ThreadPlatform {
   readonly #sharedNode: SharedNode | undefined
   #paths: Paths | undefined
   readonly leased: (() => boolean) | undefined
+  readonly quorumOverrides: (() => number) | undefined
   readonly isReplaced: (() => boolean) | undefined
   #remoteLanes: RemoteLanes | undefined
   readonly turnWords: Int32Array | undefined
@@ -136,6 +137,7 @@ export class NodePlatform implements ThreadPlatform {
     this.node = shared.node && { ...shared.node, places: new SharedTable(shared.node.places) }
     this.#sharedNode = shared.node
     this.leased = shared.node && leaseOf(shared.node.lease, () => this.awake())
+    this.quorumOverrides = shared.node && overridesOf(shared.node.lease)
     const replaced = shared.node && new Int32Array(shared.node.replaced)
     this.isReplaced = replaced && (() => Atomics.load(replaced, 0) === 1)
     this.claims = new Int32Array(shared.claims)

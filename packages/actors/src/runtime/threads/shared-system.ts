@@ -12,6 +12,7 @@ import { MAX_SHAPES } from '../codec/record-shapes.ts'
 import { SharedMemory, type SharedBuffers } from '../lanes/shared-memory.ts'
 import { SharedTable } from '../codec/shared-table.ts'
 import { PathMemory, pathSize } from '../paths/memory.ts'
+import { LEASE_BYTES } from '../lanes/lease.ts'
 import { reserveVault } from '../lanes/vault.ts'
 
 /** The shared state of a system, as plain data for workerData or a task. */
@@ -47,7 +48,7 @@ export interface SharedNode {
   readonly places: SharedArrayBuffer
   /** One word for each remote thread: 1 while backpressure forbids sending it user frames. */
   readonly stops: SharedArrayBuffer
-  /** One word: the time until which this node holds leases from a majority (runtime/lanes/lease.ts). */
+  /** The time until which this node holds leases from a majority (runtime/lanes/lease.ts). */
   readonly lease: SharedArrayBuffer
   /** One word: 1 while another node hosts the name registry. */
   readonly replaced: SharedArrayBuffer
@@ -99,7 +100,7 @@ function createNode(node: NodeDescription, slots: number): SharedNode {
     remoteFlags: new SharedArrayBuffer(MAX_REMOTE_THREADS),
     places: SharedTable.create({ entries: MAX_REMOTE_THREADS, units: 2 ** 22 }).memory,
     stops: new SharedArrayBuffer(4 * MAX_REMOTE_THREADS),
-    lease: new SharedArrayBuffer(4),
+    lease: new SharedArrayBuffer(LEASE_BYTES),
     replaced: new SharedArrayBuffer(4),
   }
 }
