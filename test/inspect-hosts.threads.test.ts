@@ -5,7 +5,7 @@ import { lockServer, mutex } from '@troupe/lock'
 import { replicated } from '@troupe/paxos'
 import { available, sharded, singleton } from '@troupe/ring'
 import { afterAll, beforeAll, expect, test } from 'vitest'
-import { likes, nightWatch, stock } from './fixtures/shop.ts'
+import { likes, nightWatch, product, stock, visitor } from './fixtures/shop.ts'
 
 let system: System
 let inspector: Inspector
@@ -35,6 +35,13 @@ test('a key may have slashes, and may be too long to list', async () => {
   expect(await stateAfter(long!.target, 'take', 1)).toBe('{ items: 4996 }')
 })
 
+test('the empty key has a label, which a singleton does not get', async () => {
+  expect(await stateAfter({ actor: 'bins/' }, 'take', 7)).toBe('{ items: 4993 }')
+  const { actors } = await inspector.view('actors', { behavior: 'stock' })
+  expect(actors.find(({ label }) => label === 'bins/""')).toMatchObject({ target: { group: 'bins', key: '' } })
+  expect(actors.find(({ label }) => label === 'shelf')).toMatchObject({ target: { actor: 'shelf' } })
+})
+
 test('an actor with the name of a key is never taken for it', async () => {
   const named = await system.spawn(stock, undefined, { name: 'bins/a/b' })
   const target = { group: 'bins', key: 'a/b' }
@@ -48,6 +55,17 @@ test('a replicated key is a group of its own', async () => {
   await system.spawn(sharded(replicated(stock, { replicas: 1, durable: false }), { name: 'depots', shards: 2 }))
   expect(await stateAfter({ group: 'depots', key: 'north' }, 'take', 5)).toBe('{ items: 4995 }')
   expect((await inspector.view('groups')).groups).toMatchObject([{ group: 'depots/north', leader: 'local' }])
+})
+
+test('a replicated actor shows its callers, and they show it once', async () => {
+  const products = await system.spawn(sharded(replicated(product, { durable: false }), { name: 'product', shards: 2 }))
+  const caller = await system.spawn(visitor, { products, keys: ['mug'], batch: 1 }, { name: 'shopper' })
+  const detailOf = async (actor: string) => (await inspector.view('actor', { actor })).actor
+  await expect
+    .poll(() => detailOf('product/mug'), { timeout: 10_000 })
+    .toMatchObject({ callers: [{ peer: { label: 'shopper' } }] })
+  expect(await detailOf('shopper')).toMatchObject({ callees: [{ peer: { label: 'product/mug' } }] })
+  await caller.stop()
 })
 
 test('an available actor shows the values of its fields', async () => {

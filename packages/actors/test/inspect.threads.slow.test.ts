@@ -15,7 +15,7 @@ import {
   type NodesView,
 } from '@troupe/actors/dashboard'
 import { afterAll, beforeAll, describe, expect, test } from 'vitest'
-import { account, payer } from './fixtures/inspected.ts'
+import { account, payer, watchman } from './fixtures/inspected.ts'
 
 const patient = { timeout: 30_000, interval: 200 }
 const folder = mkdtempSync(join(tmpdir(), 'troupe-inspect-'))
@@ -173,7 +173,14 @@ describe('a blocked thread', () => {
 
 test('a node that is drained gives up its actors, and one that is declared down closes', async () => {
   await a.spawn(account, undefined, { name: 'last', on: node('b') })
-  expect((await inspector.act('drain', { node: 'b' })).moved).toBeGreaterThan(0)
+  const goroutine = b.go(watchman)
+  expect(await inspector.act('drain', { node: 'b' })).toMatchObject({
+    message: expect.stringMatching(/^Node b is not drained: \d+ actors have moved, and 1 could not/),
+    left: [{ actor: expect.stringMatching(/^watchman #\d+ \(from node b/) }],
+  })
+  await goroutine.stop()
+  expect((await inspector.view('problems')).problems).toMatchObject([{ kind: 'leaving-node', subject: { node: 'b' } }])
+  await expect(inspector.act('drain', { node: 'a' })).rejects.toThrow('no other node is up')
   expect(await detailOf('last')).toMatchObject({ node: 'a' })
   await expect(inspector.act('down', { node: 'a' })).rejects.toThrow('serves this dashboard')
   const expelled = new Promise(resolve => b.on('expelled', resolve))

@@ -13,6 +13,7 @@ import { Text } from './text.tsx'
 const TITLES: Readonly<Record<ProblemKind, string>> = {
   'no-majority': 'No majority',
   'silent-node': 'Silent node',
+  'leaving-node': 'Drained node',
   'blocked-thread': 'Blocked thread',
   'full-heap': 'Full heap',
   'link-down': 'Link down',

@@ -34,6 +34,8 @@ export interface Inspection<State, Options = undefined> {
   shardTable?(actor: InspectedActor<State, Options>): InspectedShardTable
   /** Returns the number of running keys of a shard. */
   shardKeys?(actor: InspectedActor<State, Options>): number
+  /** For a shard: true if its only key is a singleton, which is shown under the name of its group. */
+  isSingleton?(options: Options): boolean
   /** Returns the ref of a key, for an actor that has a `shardTable`. */
   keyRef?(actor: InspectedActor<State, Options>, key: string): Promise<AnyRef>
   /** Counts the locks with `search` in their names, and lists the `limit` ones with the most waiters. */

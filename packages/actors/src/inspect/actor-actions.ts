@@ -1,6 +1,8 @@
 // The actions on actors, replicas and locks. Each finds the actor's thread, and has its probe act.
 //
 // Invariant: an action is sent once, and never repeated. After a timeout nobody knows whether it has taken effect.
+import { messageOf } from '../core/errors.ts'
+import type { Discarded } from '../persistent/discard.ts'
 import { locate, type Located, nameOfTarget } from './actor-views.ts'
 import {
   type ActionInput,
@@ -10,13 +12,14 @@ import {
   type Done,
   InspectError,
 } from './api.ts'
-import type { Cluster } from './cluster.ts'
-import type { KeyTarget, Target, ValueText } from './views.ts'
+import type { Cluster, ThreadPlace } from './cluster.ts'
+import type { KeyTarget, MessageTarget, Target, ValueText } from './views.ts'
 
 /** Calls and moves have their own deadlines, which are shorter unless the program has raised them. */
 const ACTION_TIMEOUT_MS = 30_000
 /** A new replica has 60 s to catch up. */
 const REPLACE_TIMEOUT_MS = 70_000
+const WAKE_TIMEOUT_MS = 5_000
 
 export const nameOfKey = ({ group, key }: KeyTarget): string => nameOfTarget({ group, key })
 
@@ -72,13 +75,7 @@ export async function callHandler(
 ): Promise<ValueText> {
   const what = { handler, args: JSON.stringify(args), maxStateChars }
   const name = nameOfTarget(target)
-  const { answers } = await cluster.askAll('shards', null)
-  const owners = answers.flatMap(({ value, ...place }) => value.tables.map(({ group }) => ({ ...place, group })))
-  const owner = owners
-    .filter(({ group }) =>
-      'group' in target ? group === target.group : name === group || name.startsWith(`${group}/`),
-    )
-    .toSorted((a, b) => b.group.length - a.group.length)[0]
+  const owner = await ownerOf(cluster, target)
   // A name such as `carts/ann` may also be that of a plain actor.
   const located = owner !== undefined && 'group' in target ? undefined : await locate(cluster, target)
   const found = located?.found
@@ -88,11 +85,41 @@ export async function callHandler(
   return await cluster.askOne(owner, 'callKey', { group: owner.group, key, ...what }, ACTION_TIMEOUT_MS)
 }
 
+/** Finds a thread that has the table of the target's group. */
+async function ownerOf(cluster: Cluster, target: Target): Promise<(ThreadPlace & { group: string }) | undefined> {
+  const name = nameOfTarget(target)
+  const { answers } = await cluster.askAll('shards', null)
+  const owners = answers.flatMap(({ value, ...place }) => value.tables.map(({ group }) => ({ ...place, group })))
+  return owners
+    .filter(({ group }) =>
+      'group' in target ? group === target.group : name === group || name.startsWith(`${group}/`),
+    )
+    .toSorted((a, b) => b.group.length - a.group.length)[0]
+}
+
+/** Starts the actor of a message's key, and has it discard the message. */
+export async function discardThroughActor(cluster: Cluster, { group, key, name }: MessageTarget): Promise<Discarded> {
+  const target = { group, key }
+  const wake = async (): ReturnType<typeof find> => {
+    const owner = await ownerOf(cluster, target)
+    if (owner === undefined) throw new Error('no node has opened its group')
+    await cluster.askOne(owner, 'wakeKey', target, WAKE_TIMEOUT_MS)
+    await cluster.askAll('refresh', null) // an earlier search may have found that it does not run
+    return await find(cluster, target)
+  }
+  const found = await wake().catch((cause: unknown) => {
+    const why = `${nameOfKey(target)} cannot discard the message: ${messageOf(cause)}. With force, it is deleted anyway`
+    throw new InspectError('failed', why, { cause })
+  })
+  return await cluster.askOne(found, 'discardFailing', { id: found.id, name }, ACTION_TIMEOUT_MS)
+}
+
 export async function replaceReplica(
   cluster: Cluster,
   { group, from, to }: ActionInput<'replaceReplica'>,
 ): Promise<Done> {
-  await cluster.member(to)
+  if ((await cluster.member(to)).state === 'leaving')
+    throw new InspectError('failed', `node ${to} is drained or leaving, and takes no replica until it restarts`)
   const found = await find(cluster, { group, key: '' })
   await cluster.askOne(found, 'replaceReplica', { id: found.id, from, to }, REPLACE_TIMEOUT_MS)
   return { message: `${group} has a new replica on node ${to}, in place of that on node ${from}.` }

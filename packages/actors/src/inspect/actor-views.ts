@@ -2,7 +2,7 @@
 //
 // Invariant: no list of all actors is ever made, on any thread.
 import { InspectError } from './api.ts'
-import { allUnanswered, type Cluster, type ThreadPlace } from './cluster.ts'
+import { allUnanswered, type Cluster, type ThreadPlace, unansweredOf } from './cluster.ts'
 import { DEFAULT_LIMIT } from './inputs.ts'
 import { scoreOf } from './probe/actors.ts'
 import { labelOfId } from './probe/labels.ts'
@@ -93,22 +93,36 @@ export async function locate(cluster: Cluster, target: Target): Promise<Located>
   return { found: all.toSorted((a, b) => b.rank - a.rank)[0], unanswered }
 }
 
+/** `retries`: how often it looks again for an actor that moves or ends between two questions. */
 export async function actorDetail(
   cluster: Cluster,
   target: Target,
   maxStateChars: number,
+  retries = 2,
 ): Promise<{ actor: ActorDetail | null; unanswered: readonly Unanswered[] }> {
   // All threads start to sample now, so that their first figures are ready together.
   const [located] = await Promise.all([locate(cluster, target), cluster.askAll('watch', null)])
   const { found } = located
   if (found === undefined) return { actor: null, unanswered: located.unanswered }
   const { id, node, thread } = found
-  const { parent, children, callers, ...detail } = await cluster.askOne(found, 'actor', { id, maxStateChars })
+  const answer = await cluster.tryOne(found, 'actor', { id, maxStateChars })
+  if (!('value' in answer)) {
+    if (answer.code === 'not-found' && retries > 0)
+      return await actorDetail(cluster, target, maxStateChars, retries - 1)
+    return { actor: null, unanswered: allUnanswered(located, { unanswered: [unansweredOf(node, thread, answer)] }) }
+  }
+  const { parent, children, callers, ...detail } = answer.value
   const ids = [...(parent === null ? [] : [parent]), ...children, ...callers.map(([caller]) => caller)]
-  const related = await cluster.askAll('related', { caller: id, ids })
+  // A replicated actor calls another one under its name.
+  const callerIds = [...new Set([id, nameOfTarget(detail.target)])]
+  const related = await cluster.askAll('related', { callerIds, ids })
   const labels = new Map(related.answers.flatMap(({ value }) => value.labels))
   const labelOf = (other: string): ActorLabel => labels.get(other) ?? labelOfId(other)
   const busiestFirst = (all: Traffic[]): Traffic[] => all.toSorted((a, b) => b.callsPerSecond - a.callsPerSecond)
+  // Each replica of a callee reports it. The one with the most calls has the reads too.
+  const callees = Map.groupBy(busiestFirst(related.answers.flatMap(({ value }) => value.callees)), ({ peer }) =>
+    JSON.stringify(peer?.target),
+  )
   const actor = {
     ...detail,
     node,
@@ -118,7 +132,7 @@ export async function actorDetail(
     callers: busiestFirst(
       callers.map(([caller, callsPerSecond]) => ({ peer: caller ? labelOf(caller) : null, callsPerSecond })),
     ),
-    callees: busiestFirst(related.answers.flatMap(({ value }) => value.callees)),
+    callees: Array.from(callees.values(), ([busiest]) => busiest!),
   }
   return { actor, unanswered: allUnanswered(located, related) }
 }

@@ -27,7 +27,7 @@ export type QueryArguments<N extends ViewName> =
 
 /** Each action by its name, with its input and its result. Nodes are given by their names. */
 export interface Actions {
-  /** Moves all actors off a node, which then takes no new ones. */
+  /** Moves all actors off a node, which takes no new ones until it restarts. It is drained only if `left` is empty. */
   drain: { input: { node: string }; result: Done & { moved: number; left: readonly { actor: string; why: string }[] } }
   /** Declares a node down, so that the others go on without it. If it still runs, its system closes. */
   down: { input: { node: string }; result: Done }
@@ -54,8 +54,11 @@ export interface Actions {
   signal: { input: KeyTarget & { name: string; value?: unknown }; result: Done }
   /** Tries a failing message again at once. */
   retry: { input: MessageTarget; result: Done }
-  /** Deletes a failing message. */
-  discard: { input: MessageTarget; result: Done }
+  /**
+   * Deletes a failing message between two attempts. A recurring reminder skips to its next time. With `force`, deletes
+   * any stored message without its actor: a recurring reminder then ends, and a running attempt may still take effect.
+   */
+  discard: { input: MessageTarget & { force?: boolean }; result: Done }
   /** Writes a backup into a new folder, on the machine of the node that answers. */
   backup: { input: { folder: string }; result: Done }
 }

@@ -4,7 +4,8 @@
 //
 // Invariants:
 // - It needs only the hub, or in a process that is no node an agent of its own. So it works on any thread.
-// - Each question has a timeout. A question for all threads never rejects: it lists those that have not answered.
+// - Each question has a timeout. A question for all threads lists those that have not answered, and rejects only if
+//   this node has closed or was expelled.
 import { threadId } from 'node:worker_threads'
 import { nameOf } from '../core/peers/thread-ids.ts'
 import { RELEASE } from '../core/peers/release.ts'
@@ -53,6 +54,8 @@ export class Cluster {
   readonly endpoint: Endpoint
   readonly #agent: NodeAgent | undefined
   readonly #members = new SharedResults(MAX_MEMBERS_AGE_MS)
+  /** By id: when this inspector has first seen that a node has ended. */
+  #endedAt = new Map<string, number>()
   isClosed = false
 
   constructor(shared: SharedSystem) {
@@ -62,7 +65,7 @@ export class Cluster {
     this.#agent = shared.node === undefined ? new NodeAgent(shared) : undefined
   }
 
-  /** The nodes as this one knows them, itself first. Of those that have ended, only the last of each name. */
+  /** The nodes as this one knows them, itself first. Of those that have ended, only the last of each name. Rejects with InspectError once this node is expelled. */
   members(): Promise<MembersWire> {
     const id = this.shared.node?.id ?? ''
     const self: MemberWire = {
@@ -74,16 +77,25 @@ export class Cluster {
       release: RELEASE.number,
       votes: true,
     }
-    if (this.#agent !== undefined) return Promise.resolve({ majority: true, members: [self] })
+    if (this.#agent !== undefined) return Promise.resolve({ majority: true, members: [self], expelled: null })
     return this.#members.get('', async () => {
-      const { majority, members } = await this.askNode(self, 'members', null, THREAD_TIMEOUT_MS)
+      const { majority, members, expelled } = await this.askNode(self, 'members', null, THREAD_TIMEOUT_MS)
+      if (expelled !== null)
+        throw new InspectError('unreachable', `node ${this.node} was expelled (${expelled}): ask another node`)
+      this.#endedAt = new Map(
+        members.filter(hasEnded).map(one => [one.id, this.#endedAt.get(one.id) ?? performance.now()]),
+      )
       const newestFirst = members.toSorted(
         (a, b) => Number(hasEnded(a)) - Number(hasEnded(b)) || (a.id < b.id ? 1 : -1),
       )
       const named = [...Map.groupBy(newestFirst, ({ node }) => node).values()].map(([first]) => first!)
       const rank = (member: MemberWire): number => (member.id === id ? 0 : hasEnded(member) ? 2 : 1)
-      return { majority, members: named.toSorted((a, b) => rank(a) - rank(b) || (a.node < b.node ? -1 : 1)) }
+      return { majority, expelled, members: named.toSorted((a, b) => rank(a) - rank(b) || (a.node < b.node ? -1 : 1)) }
     })
+  }
+  /** Returns the ids of the nodes whose end was first seen before a time of `performance.now()`. */
+  endedBefore(time: number): Set<string> {
+    return new Set(this.#endedAt.keys().filter(id => this.#endedAt.get(id)! < time))
   }
   async living(): Promise<MemberWire[]> {
     return (await this.members()).members.filter(member => !hasEnded(member))
@@ -148,18 +160,30 @@ export class Cluster {
     return { answers, unanswered, threads }
   }
 
-  /** Asks one thread, or any of a node that is not blocked. Rejects with InspectError. */
+  /** Asks one thread. Rejects with InspectError. */
   async askOne<Q extends ProbeQuestion>(
-    { node, thread }: { readonly node: string; readonly thread: number | 'any' },
+    place: ThreadPlace,
     name: Q,
     args: ArgsOf<Q>,
     timeoutMs = THREAD_TIMEOUT_MS,
   ): Promise<AnswerTo<Q>> {
+    await this.member(place.node)
+    const answer = await this.tryOne(place, name, args, timeoutMs)
+    if ('value' in answer) return answer.value
+    throw errorOf(answer, describePlace(place.node, place.thread))
+  }
+  async tryOne<Q extends ProbeQuestion>(
+    { node, thread }: ThreadPlace,
+    name: Q,
+    args: ArgsOf<Q>,
+    timeoutMs = THREAD_TIMEOUT_MS,
+  ): Promise<Failure | { readonly value: AnswerTo<Q> }> {
+    const member = (await this.living()).find(one => one.node === node)
+    if (member === undefined) return { code: 'unreachable', message: 'its node has gone' }
     const asked = { question: { name, args, timeoutMs }, only: thread }
-    const [one] = await this.askNode(await this.member(node), 'threads', asked, timeoutMs + NODE_TIMEOUT_MS)
-    if (one === undefined) throw new InspectError('unanswered', `thread ${thread} of node ${node} does not run`)
-    if ('value' in one.answer) return one.answer.value as AnswerTo<Q>
-    throw errorOf(one.answer, describePlace(node, one.thread))
+    const answer = await this.tryNode(member, 'threads', asked, timeoutMs + NODE_TIMEOUT_MS)
+    if (!('value' in answer)) return answer
+    return (answer.value[0]?.answer ?? { code: 'unreachable', message: 'it does not run' }) as never
   }
 
   /** Forgets what is known of the members, after an action. */
@@ -177,7 +201,7 @@ export const hasEnded = ({ state }: Pick<MemberWire, 'state'>): boolean => state
 
 const SILENCES: readonly string[] = ['blocked', 'unreachable', 'timeout', 'old-release'] satisfies Unanswered['why'][]
 
-function unansweredOf(node: string, thread: number | null, { code, message }: Failure): Unanswered {
+export function unansweredOf(node: string, thread: number | null, { code, message }: Failure): Unanswered {
   const why = SILENCES.includes(code) ? (code as Unanswered['why']) : 'failed'
   return { node, thread, why, detail: withoutLogins(message) }
 }

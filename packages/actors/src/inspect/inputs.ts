@@ -82,7 +82,7 @@ const INPUTS: { readonly [N in ActionName]: Fields<ActionInput<N>> } = {
   cancel: { ...key, force: optional(flag) },
   signal: { ...key, name, value: () => undefined },
   retry: { ...key, name },
-  discard: { ...key, name },
+  discard: { ...key, name, force: optional(flag) },
   backup: { folder: name },
 }
 

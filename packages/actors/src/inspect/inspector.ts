@@ -39,6 +39,8 @@ import type { ActorView, ProblemsView, Target } from './views.ts'
 const MAX_VIEW_AGE_MS = 900
 /** How often new threads and nodes are asked to record their events. */
 const ATTACH_INTERVAL_MS = 5_000
+/** A node that is replaced under another name never comes back, and must not be a problem for ever. */
+const DOWN_IS_PROBLEM_FOR_MS = 600_000
 const MAX_LOGGED_CHARS = 1_000
 /** Each field of an action is cut by itself, so that a long key cannot push the caller out of the line. */
 const MAX_LOGGED_FIELD_CHARS = 200
@@ -197,6 +199,7 @@ export class ClusterInspector implements Inspector {
     ])
     const problems = problemsOf({
       nodes,
+      longDown: this.#cluster.endedBefore(performance.now() - DOWN_IS_PROBLEM_FOR_MS),
       behaviors: behaviors.behaviors,
       actors: lists.flatMap(({ actors }) => actors),
       groups: groups.groups,

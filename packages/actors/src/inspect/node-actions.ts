@@ -4,10 +4,13 @@
 // answers expels itself, and a silent one is removed by the voters once its leases have run out.
 import { randomUUID } from 'node:crypto'
 import { setTimeout as sleep } from 'node:timers/promises'
+import type { Left } from '../core/cluster/drain.ts'
 import type { MembersWire } from '../runtime/hub/inspection.ts'
 import { Endpoint } from '../runtime/inspection/endpoint.ts'
 import { type ActionResult, type Done, InspectError } from './api.ts'
 import { type Cluster, errorOf, hasEnded } from './cluster.ts'
+import { plural } from './format.ts'
+import { isInternal, labelOfId } from './probe/labels.ts'
 
 /** A drain has 30 s, and then reports what is left. */
 const DRAIN_TIMEOUT_MS = 40_000
@@ -20,10 +23,23 @@ const MAX_LISTED_ACTORS = 100
 const MAX_LISTED_NODES = 20
 
 export async function drain(cluster: Cluster, node: string): Promise<ActionResult<'drain'>> {
+  await cluster.member(node)
+  // Only a restart ends a drain, so one that cannot work must not begin.
+  if ((await cluster.living()).every(one => one.node === node || one.state !== 'up'))
+    throw new InspectError('failed', `no other node is up that could take the actors of node ${node}`)
   const { moved, left } = await cluster.askOne({ node, thread: 0 }, 'drain', null, DRAIN_TIMEOUT_MS)
-  const rest = left.length === 0 ? '' : `, and ${left.length} could not`
-  const message = `Node ${node} is drained: ${moved} ${moved === 1 ? 'actor has' : 'actors have'} moved${rest}.`
-  return { message, moved, left: left.slice(0, MAX_LISTED_ACTORS).map(({ actor, why }) => ({ actor, why })) }
+  const haveMoved = `${plural(moved, 'actor')} ${moved === 1 ? 'has' : 'have'} moved`
+  if (left.length === 0)
+    return { message: `Node ${node} is drained: ${haveMoved}. It takes none until it restarts.`, moved, left: [] }
+  const isOwn = ({ actor }: Left): number => Number(isInternal(actor.slice(0, actor.lastIndexOf('#'))))
+  const listed = left.toSorted((a, b) => isOwn(a) - isOwn(b)).slice(0, MAX_LISTED_ACTORS)
+  const { answers } = await cluster.askAll('related', { callerIds: [], ids: listed.map(({ actor }) => actor) }, node)
+  const labels = new Map(answers.flatMap(({ value }) => value.labels))
+  return {
+    message: `Node ${node} is not drained: ${haveMoved}, and ${left.length} could not. Those end with the node.`,
+    moved,
+    left: listed.map(({ actor, why }) => ({ actor: (labels.get(actor) ?? labelOfId(actor)).label, why })),
+  }
 }
 
 export async function down(cluster: Cluster, node: string): Promise<Done> {

@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest'
 import { problemsOf, type Symptoms } from './problems.ts'
-import type { ActorRow, BehaviorRow, GroupRow, NodeRow, ReplicaRow } from './views.ts'
+import type { ActorRow, BehaviorRow, GroupRow, NodeRow, Problem, ReplicaRow } from './views.ts'
 
 const node: NodeRow = {
   ...{
@@ -32,10 +32,11 @@ const group = (leader: string | null, ...roles: ReplicaRow['role'][]): GroupRow 
     replicas: roles.map((role, i) => ({ node: 'abc'[i]!, role, votes: true, lag: 0 })),
   }
 }
-function found(symptoms: Partial<Symptoms>): string[] {
-  const nodes = { at: 0, unanswered: [], majority: true, nodes: [node] }
+const nodes = { at: 0, unanswered: [], majority: true, nodes: [node] }
+function problems(symptoms: Partial<Symptoms>): Problem[] {
   const none = {
     nodes,
+    longDown: new Set<string>(),
     behaviors: carts(10_000),
     actors: [],
     groups: [],
@@ -44,8 +45,10 @@ function found(symptoms: Partial<Symptoms>): string[] {
     failing: [],
     readers: [],
   }
-  return problemsOf({ ...none, ...symptoms }).map(({ severity, kind }) => `${severity} ${kind}`)
+  return problemsOf({ ...none, ...symptoms })
 }
+const found = (symptoms: Partial<Symptoms>): string[] =>
+  problems(symptoms).map(({ severity, kind }) => `${severity} ${kind}`)
 
 test('even load, a short queue and a long turn that nobody waits for are no problems', () => {
   const actors = [cart('ann'), cart('bob', { queued: 500 }), cart('cleo', { turn: { handler: 'pay', ms: 20_000 } })]
@@ -91,4 +94,26 @@ test('errors come first, and each kind has five problems at most', () => {
     'error stuck-run',
     ...Array.from({ length: 5 }, () => 'warning hot-actor'),
   ])
+})
+
+test('a sick group and a lost majority say what to do, and on which nodes', () => {
+  const adviceFor = (symptoms: Partial<Symptoms>): string | null => problems(symptoms)[0]!.advice
+  expect(adviceFor({ groups: [group('a', 'leader', 'follower', 'silent')] })).toMatch(/^If c will come back.*replace/)
+  expect(adviceFor({ groups: [group(null, 'candidate', 'silent', 'silent')] })).toMatch(/^Start b, c again.*recover/)
+  expect(adviceFor({ groups: [group(null, 'candidate', 'follower', 'follower')] })).toContain(
+    'a, b, c reach each other',
+  )
+  const others = (['suspect', 'down'] as const).map((state, i) => ({ ...node, node: 'bc'[i]!, state, self: false }))
+  expect(adviceFor({ nodes: { ...nodes, majority: false, nodes: [node, ...others] } })).toContain('start b, c again')
+})
+
+test('replicas on nodes of the previous release are not taken for silent', () => {
+  const unanswered = ['b', 'c'].map(name => ({ node: name, thread: null, why: 'old-release', detail: '' }) as const)
+  expect(found({ nodes: { ...nodes, unanswered }, groups: [group(null, 'follower', 'silent', 'silent')] })).toEqual([])
+})
+
+test('a node that is down stops being a problem', () => {
+  const withLoss = { ...nodes, nodes: [node, { ...node, node: 'b', id: 'b~1', state: 'down', self: false } as const] }
+  expect(found({ nodes: withLoss })).toEqual(['warning silent-node'])
+  expect(found({ nodes: withLoss, longDown: new Set(['b~1']) })).toEqual([])
 })

@@ -3,6 +3,7 @@
 // Invariants:
 // - A healthy system has no problems, also under even load.
 // - Each problem names a subject that a view shows and an action takes.
+import { duration, percent } from './format.ts'
 import { describeBlock } from './node-views.ts'
 import { clip } from './value-text.ts'
 import type {
@@ -17,6 +18,7 @@ import type {
   Problem,
   ProblemKind,
   ReaderRow,
+  ReplicaRow,
   Subject,
 } from './views.ts'
 
@@ -39,6 +41,8 @@ export interface StuckRun extends KeyTarget {
 }
 export interface Symptoms {
   readonly nodes: NodesView
+  /** The ids of the nodes that have been down for so long that this is no news. */
+  readonly longDown: ReadonlySet<string>
   readonly behaviors: readonly BehaviorRow[]
   /** The busiest actors, the fullest mailboxes and the oldest turns. An actor may come several times. */
   readonly actors: readonly ActorRow[]
@@ -51,6 +55,7 @@ export interface Symptoms {
 
 export function problemsOf({
   nodes,
+  longDown,
   behaviors,
   actors,
   groups,
@@ -61,8 +66,8 @@ export function problemsOf({
 }: Symptoms): Problem[] {
   const distinct = [...new Map(actors.map(actor => [actor.id, actor])).values()]
   const all = [
-    ...nodes.nodes.flatMap(node => [...ofNode(node, nodes)]),
-    ...groups.flatMap(group => ofGroup(group) ?? []),
+    ...nodes.nodes.filter(({ id }) => !longDown.has(id)).flatMap(node => [...ofNode(node, nodes)]),
+    ...groups.flatMap(group => ofGroup(group, nodes) ?? []),
     ...distinct.flatMap(actor => [...ofActor(actor, distinct, behaviors)]),
     ...locks.flatMap(lock => ofLock(lock) ?? []),
     ...stuckRuns.map(ofRun),
@@ -78,22 +83,31 @@ export function problemsOf({
   return listed.toSorted((a, b) => Number(b.severity === 'error') - Number(a.severity === 'error'))
 }
 
-function* ofNode(
-  { node, self, state, why, threads, links }: NodeRow,
-  { majority, unanswered }: NodesView,
-): Iterable<Problem> {
+function* ofNode({ node, self, state, why, threads, links }: NodeRow, view: NodesView): Iterable<Problem> {
+  const { majority, unanswered } = view
   const subject = (thread: number | null = null): Subject => ({ kind: 'node', node, thread })
-  if (self && !majority) yield error('no-majority', `Node ${node} does not reach a majority of the voters`, subject())
+  if (self && !majority)
+    yield error(
+      'no-majority',
+      `Node ${node} does not reach a majority of the voters`,
+      subject(),
+      toRegainMajority(view),
+    )
   const silence = unanswered.find(one => one.node === node && one.thread === null && one.why !== 'old-release')
   if (state === 'down') yield warning('silent-node', `Node ${node} is down: ${why}`, subject())
   else if (silence !== undefined)
     yield error('silent-node', `Node ${node} does not answer: ${silence.detail}`, subject())
+  if (state === 'leaving') {
+    const report = view.nodes.some(one => one.state === 'up') ? warning : error
+    const advice = 'Restart it when its maintenance is done. Nothing else ends a drain.'
+    yield report('leaving-node', `Node ${node} is drained or leaving, and takes no actors`, subject(), advice)
+  }
   for (const { thread, blocked, heap } of threads) {
     const name = `${thread === 0 ? 'The main thread' : `Thread ${thread}`} of node ${node}`
     if (blocked !== null)
       yield error(
         'blocked-thread',
-        `${name} has been blocked for ${seconds(blocked.ms)}, ${describeBlock(blocked)}`,
+        `${name} has been blocked for ${duration(blocked.ms)}, ${describeBlock(blocked)}`,
         subject(thread),
       )
     if (heap > FULL_HEAP) yield warning('full-heap', `${name} uses ${percent(heap)} of its heap`, subject(thread))
@@ -103,18 +117,35 @@ function* ofNode(
     if (!up) yield error('link-down', lastError === null ? what : `${what}: ${shown(lastError.message)}`, subject())
   }
 }
+function toRegainMajority({ nodes }: NodesView): string {
+  const missing = nodes.filter(({ state, votes }) => state === 'suspect' || (state === 'down' && votes))
+  const names = shown(missing.map(({ node }) => node).join(', ')) || 'the missing nodes'
+  return `Repair the network, or start ${names} again. If their processes have ended for good, declare each one down.`
+}
 
-function ofGroup({ group, leader, replicas }: GroupRow): Problem | undefined {
+function ofGroup({ group, leader, replicas }: GroupRow, { unanswered }: NodesView): Problem | undefined {
   const [name, subject] = [`The group ${shown(group)}`, { kind: 'group', group } as const]
   const voters = replicas.filter(({ votes }) => votes)
-  const silent = voters.filter(({ role }) => role === 'silent').map(({ node }) => node)
-  const lagging = replicas.find(({ lag }) => (lag ?? 0) > MAX_REPLICA_LAG)
-  if (silent.length > 0 && 2 * silent.length >= voters.length)
-    return error('sick-group', `${name} has no majority: its replicas on ${silent.join(', ')} do not answer`, subject)
-  if (leader === null) return error('sick-group', `${name} has no leader`, subject)
-  if (silent.length > 0)
-    return warning('sick-group', `${name} has no answer from its replica on ${silent.join(', ')}`, subject)
-  return lagging && warning('sick-group', `${name} is ${lagging.lag} entries behind on ${lagging.node}`, subject)
+  // A replica on a node that cannot be inspected may well work, and lead.
+  const isHidden = ({ node }: ReplicaRow): boolean =>
+    unanswered.some(one => one.node === node && one.why === 'old-release')
+  const silent = voters.filter(one => one.role === 'silent' && !isHidden(one)).map(({ node }) => node)
+  const [where, lagging] = [silent.join(', '), replicas.find(({ lag }) => (lag ?? 0) > MAX_REPLICA_LAG)]
+  if (silent.length > 0 && 2 * silent.length >= voters.length) {
+    const advice = `Start ${where} again with the same dataDir. If those disks are lost for good, recover from one that is left.`
+    return error('sick-group', `${name} has no majority: its replicas on ${where} do not answer`, subject, advice)
+  }
+  if (leader === null && !voters.some(isHidden)) {
+    const advice = `If that lasts, check that ${voters.map(({ node }) => node).join(', ')} reach each other, and look in the log for failing disks.`
+    return error('sick-group', `${name} has no leader`, subject, advice)
+  }
+  if (silent.length > 0) {
+    const advice = `If ${where} will come back, wait. Otherwise replace that replica with one on another node.`
+    return warning('sick-group', `${name} has no answer from its replica on ${where}`, subject, advice)
+  }
+  if (lagging === undefined) return undefined
+  const advice = `Check the load and the disk of ${lagging.node}. If its replica does not catch up, replace it.`
+  return warning('sick-group', `${name} is ${lagging.lag} entries behind on ${lagging.node}`, subject, advice)
 }
 
 function* ofActor(actor: ActorRow, actors: readonly ActorRow[], behaviors: readonly BehaviorRow[]): Iterable<Problem> {
@@ -143,7 +174,7 @@ function* ofActor(actor: ActorRow, actors: readonly ActorRow[], behaviors: reado
   else if (turn !== null && turn.ms >= LONG_TURN_MS && queued > 0)
     yield warning(
       'long-turn',
-      `${name} has been in ${turn.handler} for ${seconds(turn.ms)}, while ${queued} wait`,
+      `${name} has been in ${turn.handler} for ${duration(turn.ms)}, while ${queued} wait`,
       subject,
     )
 }
@@ -151,7 +182,7 @@ function* ofActor(actor: ActorRow, actors: readonly ActorRow[], behaviors: reado
 function ofLock({ server, lock, holders, waiters, waiterCount }: LockRow): Problem | undefined {
   const heldMs = Math.max(0, ...holders.map(({ ageMs }) => ageMs))
   if (waiterCount === 0 || Math.max(heldMs, waiters[0]!.ageMs) < LOCK_WAIT_MS) return undefined
-  const held = holders.length === 0 ? 'is not granted' : `has been held for ${seconds(heldMs)}`
+  const held = holders.length === 0 ? 'is not granted' : `has been held for ${duration(heldMs)}`
   const waiting = waiterCount === 1 ? '1 request waits' : `${waiterCount} requests wait`
   return warning('held-lock', `The lock ${shown(lock)} ${held}, and ${waiting}`, { kind: 'lock', server, lock })
 }
@@ -173,21 +204,13 @@ function ofReader({ reader, event, lag, error: why }: ReaderRow): Problem | unde
   return (lag ?? 0) > MAX_READER_LAG ? warning('lagging-reader', `${name} is ${lag} behind`, subject) : undefined
 }
 
-const error = (kind: ProblemKind, text: string, subject: Subject): Problem => ({
-  kind,
-  severity: 'error',
-  text,
-  subject,
-})
-const warning = (kind: ProblemKind, text: string, subject: Subject): Problem => ({
-  kind,
-  severity: 'warning',
-  text,
-  subject,
-})
+const problem =
+  (severity: Problem['severity']) =>
+  (kind: ProblemKind, text: string, subject: Subject, advice: string | null = null): Problem => {
+    return { kind, severity, text, advice, subject }
+  }
+const [error, warning] = [problem('error'), problem('warning')]
 /** The key of a replicated actor is part of its group's name. */
 const isKey = ({ target, label }: ActorRow): boolean =>
   'key' in target || (target.actor === label && label.includes('/'))
 const shown = (text: string): string => clip(text, 200)
-const seconds = (ms: number): string => `${(ms / 1_000).toFixed(ms < 10_000 ? 1 : 0)} s`
-const percent = (share: number): string => `${Math.round(share * 100)} %`

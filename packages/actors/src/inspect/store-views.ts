@@ -4,7 +4,7 @@
 // - Lists are pages by key. Only the counts read all keys, and they are shared for longer the longer they take.
 // - A store that is down makes a view incomplete, and an action fail.
 import type { MessageId } from '../store/contract.ts'
-import { callHandler, nameOfKey } from './actor-actions.ts'
+import { callHandler, discardThroughActor, nameOfKey } from './actor-actions.ts'
 import { type ActionInput, type Done, InspectError } from './api.ts'
 import type { Cluster } from './cluster.ts'
 import { DEFAULT_LIMIT } from './inputs.ts'
@@ -97,9 +97,7 @@ export class StoreViews {
         const query = { group, key, failing: only === 'failing', after: last, limit: limit - messages.length }
         const { items, more } = await ask('storedMessages', { query, maxChars: this.#maxChars })
         // A workflow's hidden reminders only wake its runs.
-        messages.push(
-          ...items.filter(one => only !== 'reminders' || (one.kind === 'reminder' && !one.handler?.startsWith('~'))),
-        )
+        messages.push(...items.filter(one => only !== 'reminders' || (one.kind === 'reminder' && one.handler !== null)))
         if (!more || items.length === 0) return { messages, next: null }
         last = idOf(items.at(-1)!)
       }
@@ -160,12 +158,29 @@ export class StoreViews {
   }
 
   async retry(message: MessageTarget): Promise<Done> {
-    await this.#changeMessage('retryMessage', message)
+    const ask = await this.#reader.asker()
+    if (!(await ask('retryMessage', idOf(message)))) throw notFailing(message)
     return { message: `The message to ${nameOfKey(message)} is tried again.` }
   }
-  async discard(message: MessageTarget): Promise<Done> {
-    await this.#changeMessage('discardMessage', message)
-    return { message: `The message to ${nameOfKey(message)} is discarded.` }
+  async discard({ force, ...message }: ActionInput<'discard'>): Promise<Done> {
+    const [ask, name] = [await this.#reader.asker(), nameOfKey(message)]
+    if (force === true) {
+      if (!(await ask('deleteMessage', message)))
+        throw new InspectError('not-found', `${name} has no stored message of that name`)
+      return { message: `The message to ${name} is deleted. An attempt that has started may still take effect.` }
+    }
+    // A misspelt key must not be started.
+    const { items } = await ask('storedMessages', {
+      query: { ...keyOf(message), failing: true, limit: 1 },
+      maxChars: 0,
+    })
+    const outcome = items.length === 0 ? 'not-failing' : await discardThroughActor(this.#cluster, message)
+    if (outcome === 'not-failing') throw notFailing(message)
+    if (outcome === 'busy')
+      throw new InspectError('failed', `${name} is handling the message now, or is restarting: nothing is discarded`)
+    if (outcome.nextAt === null) return { message: `The message to ${name} is discarded.` }
+    const next = new Date(outcome.nextAt).toISOString()
+    return { message: `The reminder of ${name} skips its missed times, and is due again at ${next}.` }
   }
   resume(run: KeyTarget): Promise<Done> {
     return this.#callRun(run, 'resume', [], 'tries again', 'it is not stuck')
@@ -184,11 +199,6 @@ export class StoreViews {
     )
   }
 
-  async #changeMessage(question: 'retryMessage' | 'discardMessage', message: MessageTarget): Promise<void> {
-    const ask = await this.#reader.asker()
-    if (!(await ask(question, idOf(message))))
-      throw new InspectError('not-found', `${nameOfKey(message)} has no failing message of that name`)
-  }
   async #callRun(
     { group, key }: KeyTarget,
     handler: string,
@@ -207,6 +217,12 @@ export class StoreViews {
 }
 
 const isRun = ({ status }: { readonly status: string | null }): boolean => RUN_STATUSES.includes(status ?? '')
+const keyOf = ({ group, key }: KeyTarget): KeyTarget => ({ group, key })
+const notFailing = (message: MessageTarget): InspectError =>
+  new InspectError(
+    'not-found',
+    `${nameOfKey(message)} has no failing message of that name; an attempt may have succeeded`,
+  )
 const idOf = ({ group, key, name }: MessageId): MessageId => ({ group, key, name })
 
 /** Splits `group/key`. Both may have slashes, so the longest group counts. */

@@ -87,11 +87,14 @@ export interface Problem {
   readonly severity: 'error' | 'warning'
   /** What is wrong, in one sentence. */
   readonly text: string
+  /** What to do, if that is more than one action on the subject. */
+  readonly advice: string | null
   readonly subject: Subject
 }
 export type ProblemKind =
   | 'no-majority'
   | 'silent-node'
+  | 'leaving-node'
   | 'blocked-thread'
   | 'full-heap'
   | 'link-down'
@@ -378,6 +381,7 @@ export interface MessageTarget extends KeyTarget {
 }
 export interface MessageRow extends MessageTarget {
   readonly kind: 'reminder' | 'tell' | 'event'
+  /** Null for Troupe's own messages, such as the alarm of a workflow's run. */
   readonly handler: string | null
   readonly body: ValueText
   readonly due: number
@@ -421,7 +425,7 @@ export interface RunDetail extends RunRow {
 }
 export interface StepRow {
   readonly name: string
-  /** `'step'`, `'sleep'`, `'receive'`, `'undo'`, and the like. */
+  /** `'step'`, `'sleep'`, `'receive'`, `'undo'`, and the like. `'signal'` is a signal that the run has not received. */
   readonly kind: string
   readonly status: 'running' | 'waiting' | 'done' | 'failed'
   readonly startedAt: number | null

@@ -49,6 +49,8 @@ export class Inbox {
    * seldom overtakes it, and neither kind starves the other.
    */
   overtakes = Infinity
+  /** Counts the attempts at messages that have failed before. */
+  retries = 0
   readonly #activation: Activation
   /** `queued`: a read waits for its batch. `sent`: the store has it. `handling`: its page is being worked off. */
   #phase: 'idle' | 'queued' | 'sent' | 'handling' | 'closed' = 'idle'
@@ -74,6 +76,9 @@ export class Inbox {
   /** True if no read is in flight and no page is open, so that a claim may read the inbox. */
   get isIdle(): boolean {
     return this.#phase === 'idle'
+  }
+  isHandling(name: string): boolean {
+    return this.#activation.transactions.open?.delivery?.message.name === name || this.#publishing?.has(name) === true
   }
 
   // ── reading ───────────────────────────────────────────────────────────────────────────────────────────────────
@@ -185,6 +190,7 @@ export class Inbox {
     if (delivery?.hasStarted !== true) return undefined
     this.#delivery = undefined
     this.#page?.delete(delivery.message.name)
+    if (delivery.message.tries > 0) this.retries++
     return delivery
   }
   /** Continues after the turn of a stored message. After a turn that has awaited, one other message may go first. */
@@ -255,6 +261,7 @@ export class Inbox {
     this.#page!.delete(name)
     if (publishing.has(name)) return
     publishing.add(name)
+    if (message.tries > 0) this.retries++
     const end = (record: () => void): void => {
       publishing.delete(name)
       if (this.#phase === 'closed') return

@@ -1,4 +1,4 @@
-// Lists, retries and discards stored messages, for operators.
+// Lists, retries and deletes stored messages, for operators.
 //
 // Invariant: these functions wake no key, and need none of the user's code. They reject at once if the store is down.
 import { receiver, type Sends } from '../hosting/host.ts'
@@ -31,9 +31,9 @@ export function retryMessage(by: Sends, { group, key, name }: MessageId): Promis
   return storeOf(by).retry({ group, key, name }, Math.floor(receiver(by).core.platform.wall()))
 }
 
-/** Deletes a message that has failed. Resolves with false if there is no such message. */
-export function discardMessage(by: Sends, { group, key, name }: MessageId): Promise<boolean> {
-  return storeOf(by).discard({ group, key, name })
+/** Deletes any message. An attempt that runs may still take effect. Resolves with false if there is no such message. */
+export function deleteMessage(by: Sends, { group, key, name }: MessageId): Promise<boolean> {
+  return storeOf(by).discard({ group, key, name }, true)
 }
 
 function infoOf({ group, key, name, kind, body, due, ready, rule, tries, error }: ListedMessage): MessageInfo {

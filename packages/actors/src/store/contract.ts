@@ -392,8 +392,11 @@ export interface StateStore {
   /** Makes a message whose handler has failed ready at `now`, so that `sweep` wakes its key. False if there is none. */
   retry(message: MessageId, now: number): Promise<boolean>
 
-  /** Deletes a message whose handler has failed. False if there is none. A running attempt may still take effect. */
-  discard(message: MessageId): Promise<boolean>
+  /**
+   * Deletes a message whose handler has failed, or with `isForced` any message. False if there is none. A running
+   * attempt may still take effect.
+   */
+  discard(message: MessageId, isForced?: boolean): Promise<boolean>
 
   /** Closes the store. Calls in flight may throw, and all later calls do. */
   close(): Promise<void>

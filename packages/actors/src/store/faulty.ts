@@ -61,7 +61,7 @@ export class FaultyStore implements StateStore {
   readonly sweep: StateStore['sweep'] = (...args) => this.#call(true, () => this.#store.sweep(...args))
   readonly expire: StateStore['expire'] = (...args) => this.#call(true, () => this.#store.expire(...args))
   readonly retry: StateStore['retry'] = (...args) => this.#call(true, () => this.#store.retry(...args))
-  readonly discard: StateStore['discard'] = id => this.#call(true, () => this.#store.discard(id))
+  readonly discard: StateStore['discard'] = (...args) => this.#call(true, () => this.#store.discard(...args))
   readonly rows: StateStore['rows'] = query => this.#call(false, () => this.#store.rows(query))
   readonly keys: StateStore['keys'] = query => this.#call(false, () => this.#store.keys(query))
   readonly peek: StateStore['peek'] = key => this.#call(false, () => this.#store.peek(key))

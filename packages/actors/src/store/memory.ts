@@ -175,9 +175,10 @@ export class MemoryStore implements StateStore {
     return true
   }
 
-  async discard(id: MessageId): Promise<boolean> {
+  async discard(id: MessageId, isForced = false): Promise<boolean> {
     const records = this.#find(id)
-    if (!records?.messages.get(id.name)?.tries) return false
+    const message = records?.messages.get(id.name)
+    if (records === undefined || message === undefined || (message.tries === 0 && !isForced)) return false
     records.messages.delete(id.name)
     this.#tables.dropIfEmpty(records)
     return true

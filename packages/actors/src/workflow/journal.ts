@@ -12,7 +12,7 @@ import type { FailedAttempt, RunKey, StepKind, StepStatus, TimelineEntry, Timeli
 
 export const INPUT_ROW = 'input'
 const ENTRY_PREFIX = 'step/'
-const NOTICE_PREFIX = 'notice/'
+export const NOTICE_PREFIX = 'notice/'
 /** Numbers in row names are padded to this many digits, so that the names sort as the numbers do. */
 const ROW_NUMBER_DIGITS = 12
 const DEFAULT_TIMELINE_ENTRIES = 100

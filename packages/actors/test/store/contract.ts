@@ -452,6 +452,7 @@ export function storeContract(storeOf: () => StateStore): void {
       expect([await store.retry(bad, T0), await swept(T0), await writer.bodies(a)]).toEqual([true, ['a'], ['"bad"']])
       expect([await store.discard(bad), await store.discard(bad)]).toEqual([true, false])
       expect((await store.messages({ ...a, limit: 9 })).items).toMatchObject([good])
+      expect([await store.discard(good, true), await store.discard(good, true)]).toEqual([true, false])
     })
 
     test('messages are listed in pages', async () => {

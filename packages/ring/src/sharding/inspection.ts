@@ -11,4 +11,7 @@ inspectable<TableState, GroupSettings>('shard keeper', {
   },
   keyRef: async (region, key) => keyed(region.by, await region.inner(), shardProxy, region.options.group).at(key),
 })
-inspectable<{ readonly live: ReadonlyMap<string, unknown> }>('shard', { shardKeys: ({ state }) => state.live.size })
+inspectable<{ readonly live: ReadonlyMap<string, unknown> }, GroupSettings>('shard', {
+  shardKeys: ({ state }) => state.live.size,
+  isSingleton: ({ isSingleton }) => isSingleton === true,
+})

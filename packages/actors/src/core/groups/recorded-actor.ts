@@ -205,7 +205,7 @@ export class RecordedActor {
     const outcome = this.#call(call)
     if (method === undefined) return outcome
     cell.turns = (cell.turns + 1) | 0
-    observer.sampled(cell, method, undefined, core.platform.now() - startedAt, 1)
+    observer.sampled(cell, method, call.sender, core.platform.now() - startedAt, 1)
     return outcome
   }
   #call(call: RecordedCall): RecordedOutcome {

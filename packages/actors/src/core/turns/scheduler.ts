@@ -34,7 +34,7 @@ const QUEUED_ACTORS_PER_START = 4
 
 /** Is told of each sampled turn, which has taken `ms` and stands for `weight` turns. */
 export interface TurnObserver {
-  sampled(cell: Cell, method: number, from: Address | undefined, ms: number, weight: number): void
+  sampled(cell: Cell, method: number, from: Pick<Address, 'id'> | undefined, ms: number, weight: number): void
 }
 
 /** Measures the cost of a sample of turns (core/balance/sampling.ts). */

@@ -5,12 +5,16 @@
 // - An action that fails throws, and its message goes to the operator.
 import { ActorRef } from '../../core/actors/ref.ts'
 import { fromJson } from '../../client/value.ts'
+import type { BehaviorValue } from '../../core/behaviors/definition.ts'
 import { beginStopping, requestStop } from '../../core/supervision/lifecycle.ts'
 import type { Cell } from '../../core/turns/cell.ts'
 import type { Sends } from '../../hosting/host.ts'
+import { Activation } from '../../persistent/activation.ts'
+import { type Discarded, discardFailing } from '../../persistent/discard.ts'
 import { InspectError } from '../api.ts'
 import { valueText } from '../value-text.ts'
 import type { ValueText } from '../views.ts'
+import { validArguments } from './arguments.ts'
 import { contributors } from './contributions.ts'
 import { insideOf } from './labels.ts'
 
@@ -21,10 +25,20 @@ export interface CallWire {
   readonly maxStateChars: number
 }
 
-export async function call(ref: ActorRef, { handler, args, maxStateChars }: CallWire): Promise<ValueText> {
+export async function call(
+  ref: ActorRef,
+  behavior: BehaviorValue,
+  { handler, args, maxStateChars }: CallWire,
+): Promise<ValueText> {
   // The hidden handlers take a caller's identity, or skip the checks of a layer.
   if (handler.startsWith('~')) throw new InspectError('bad-request', `'${handler}' is no handler of the behavior`)
-  return valueText(await ref.askUnknown(handler, fromJson(args) as unknown[]), maxStateChars)
+  const values = await validArguments(behavior, handler, fromJson(args) as unknown[])
+  return valueText(await ref.askUnknown(handler, values), maxStateChars)
+}
+
+export async function discard(cell: Cell, name: string): Promise<Discarded> {
+  const activation = cell.extra?.transactions
+  return activation instanceof Activation ? await discardFailing(activation, name) : 'busy'
 }
 
 export async function move(cell: Cell, to: { node?: string; thread?: number }): Promise<void> {

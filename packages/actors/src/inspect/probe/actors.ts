@@ -91,7 +91,8 @@ export function describeActor(cell: Cell, profile: Profile, maxStateChars: numbe
     version: address.protocol.version,
     handlers: [...address.protocol.methods.keys()].filter(name => !name.startsWith('~')),
     restarts: extra?.endedIncarnations ?? 0,
-    pinned: cell.pinned === true,
+    // A key is pinned only against the balancer: it moves with its shard.
+    pinned: cell.pinned === true && extra?.as === undefined,
     state: valueText(maxStateChars === 0 || state === NO_STATE ? undefined : shown(state), maxStateChars),
     mailbox: waitingByHandler(cell),
     timers: timersOf(cell).toSorted((a, b) => a.dueInMs - b.dueInMs),

@@ -5,6 +5,7 @@
 // - Looking for an actor never starts one, and adds nothing to the thread's tables.
 import { BEHAVIOR_NAMES, displayActor, displayBehavior } from '../../core/actors/display-names.ts'
 import type { RoutedRef } from '../../core/actors/keyed-ref.ts'
+import { source } from '../../core/behaviors/definition.ts'
 import type { Core } from '../../core/thread/core.ts'
 import { type Cell, NO_STATE } from '../../core/turns/cell.ts'
 import type { RecordedActor } from '../../core/groups/recorded-actor.ts'
@@ -42,9 +43,11 @@ export function labelOf(cell: Cell): ActorLabel {
   if (name === undefined)
     return {
       target: { actor: id },
-      label: isInternal(protocol.name) ? `${behavior} #${serial}` : displayActor(id),
+      label: isInternal(protocol.name) ? `${behavior}, actor #${serial}` : displayActor(id),
       behavior,
     }
+  if (routed?.key === '' && hasOtherKeys(cell))
+    return { target: { group: name, key: '' }, label: `${name}/""`, behavior }
   // A name with a slash could be that of a key too.
   if (name.length > MAX_NAME_CHARS || (routed === undefined && name.includes('/')))
     return { target: { actor: id }, label: clip(name, MAX_NAME_CHARS), behavior }
@@ -53,6 +56,11 @@ export function labelOf(cell: Cell): ActorLabel {
     label: name,
     behavior,
   }
+}
+/** True for a key of a sharded group. A singleton and a replicated actor have the empty key too, and no other. */
+function hasOtherKeys({ parent }: Cell): boolean {
+  const shard = parent?.cell?.loaded?.behavior[source] as { options?: readonly unknown[] } | undefined
+  return shard !== undefined && inspectionOf(parent!.protocol.name)?.isSingleton?.(shard.options?.[0]) === false
 }
 /** Returns the name that a user has given an actor. Troupe's own may be those of groups, as that of a coordinator is. */
 function nameOf({ address, extra }: Cell): string | undefined {
@@ -69,7 +77,7 @@ export function hasName(cell: Cell, name: string): boolean {
   const routed = groupRefOf(cell)
   if (routed === undefined) return nameOf(cell) === name
   const { group, key } = routed
-  if (key === '') return group.name === name
+  if (key === '' && group.name === name) return true
   const at = group.name.length
   return name.length === at + 1 + key.length && name.endsWith(key) && name[at] === '/' && name.startsWith(group.name)
 }

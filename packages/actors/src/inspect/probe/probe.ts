@@ -6,6 +6,8 @@
 // - Questions and answers are JSON that crosses nodes, so their names and fields are fixed.
 import type { Events } from '../../api/events.ts'
 import type { ActorRef } from '../../core/actors/ref.ts'
+import { WAKE } from '../../core/behaviors/built-in.ts'
+import type { BehaviorValue } from '../../core/behaviors/definition.ts'
 import type { Drained } from '../../core/cluster/leave.ts'
 import { scopeOwner, SystemScope } from '../../core/context/scope.ts'
 import type { Core } from '../../core/thread/core.ts'
@@ -13,8 +15,9 @@ import type { Cell } from '../../core/turns/cell.ts'
 import type { Sends } from '../../hosting/host.ts'
 import type { InspectedReader, InspectedReplica } from '../../hosting/inspectable.ts'
 import { Endpoint, failure, LOG_ENDPOINT, type Question } from '../../runtime/inspection/endpoint.ts'
+import type { Discarded } from '../../persistent/discard.ts'
 import { storeOf } from '../../persistent/store-of.ts'
-import { discardMessage, retryMessage } from '../../persistent/stored-messages.ts'
+import { deleteMessage, retryMessage } from '../../persistent/stored-messages.ts'
 import type { KeyCount, KeyQuery, ListedKey, MessageId, MessageQuery, Page } from '../../store/contract.ts'
 import { InspectError } from '../api.ts'
 import { SharedResults } from '../shared-results.ts'
@@ -29,14 +32,14 @@ import type {
   Traffic,
   ValueText,
 } from '../views.ts'
-import { breakLock, call, type CallWire, end, move, replaceReplica } from './actions.ts'
+import { breakLock, call, type CallWire, discard, end, move, replaceReplica } from './actions.ts'
 import { backUp, type BackupWire } from './backup.ts'
 import type { ActorDetailWire, ActorRowWire, BehaviorWire, HandlerWire } from './actors.ts'
 import { countBehaviors, describeActor, measureHandlers, topActors } from './actors.ts'
 import { contributors, locksOn, rankOf, refOf, replicasOn, shardsOn, sickGroups } from './contributions.ts'
 import type { LockServerWire, ShardsWire, SickGroupsWire } from './contributions.ts'
 import { EventLog } from './event-log.ts'
-import { cellWithId, groupRefOf, hasName, isHere, labelOf } from './labels.ts'
+import { cellWithId, groupRefOf, hasName, insideOf, isHere, isInternal, labelOf } from './labels.ts'
 import { Profile } from './profile.ts'
 import { runDetail, type RunSummary, runSummary } from './runs.ts'
 import { storeAccess, storedKey, storedMessages, storeStatistics } from './store.ts'
@@ -145,16 +148,20 @@ export class ProbeQuestions {
     const profile = await this.#watch()
     return describeActor(this.#cell(id), profile, maxStateChars)
   }
-  /** Labels those of `ids` that run here, and lists the actors here that `caller` has called lately. */
-  async related({ caller, ids }: { caller: string; ids: readonly string[] }): Promise<RelatedWire> {
+  /** Labels those of `ids` that run here, and lists the actors here that an actor has called lately, by its `callerIds`. */
+  async related({ callerIds, ids }: { callerIds: readonly string[]; ids: readonly string[] }): Promise<RelatedWire> {
     const profile = await this.#watch()
     const labels = ids.flatMap((id): (readonly [string, ActorLabel])[] => {
       const cell = cellWithId(this.#core, id)
       return cell === undefined ? [] : [[id, labelOf(cell)]]
     })
-    const callees = [...profile.actors].flatMap((cell): Traffic[] => {
-      const callsPerSecond = cell.address.id === caller ? undefined : profile.callersOf(cell).get(caller)
-      return callsPerSecond === undefined ? [] : [{ peer: labelOf(cell), callsPerSecond }]
+    const callees = [...profile.callees].flatMap((cell): Traffic[] => {
+      const callers = profile.callersOf(cell)
+      const callsPerSecond = callerIds.reduce((sum, id) => sum + (callers.get(id) ?? 0), 0)
+      // A proxy or a shard only passes the call on.
+      return callsPerSecond === 0 || callerIds.includes(cell.address.id) || isInternal(cell.address.protocol.name)
+        ? []
+        : [{ peer: labelOf(cell), callsPerSecond }]
     })
     return { labels, callees: callees.toSorted((a, b) => b.callsPerSecond - a.callsPerSecond).slice(0, MAX_CALLEES) }
   }
@@ -206,16 +213,25 @@ export class ProbeQuestions {
   retryMessage(message: MessageId): Promise<boolean> {
     return retryMessage(this.#by, message)
   }
-  discardMessage(message: MessageId): Promise<boolean> {
-    return discardMessage(this.#by, message)
+  deleteMessage(message: MessageId): Promise<boolean> {
+    return deleteMessage(this.#by, message)
   }
 
   call({ id, ...what }: CallWire & { id: string }): Promise<ValueText> {
-    return call(refOf(this.#cell(id)), what)
+    const cell = this.#cell(id)
+    return call(refOf(cell), (insideOf(cell)?.cell ?? cell).loaded!.behavior, what)
   }
   /** Calls a key of a group whose table is on this thread. That starts the key's actor, if it does not run. */
   async callKey({ group, key, ...what }: CallWire & { group: string; key: string }): Promise<ValueText> {
-    return await call(await this.#keyRef(group, key), what)
+    const { ref, behavior } = await this.#key(group, key)
+    return await call(ref, behavior, what)
+  }
+  /** Starts the actor of a persistent key, like `callKey`, and resolves when it has read its messages. */
+  async wakeKey({ group, key }: KeyTarget): Promise<void> {
+    await (await this.#key(group, key)).ref.askUnknown(WAKE, [])
+  }
+  discardFailing({ id, name }: { id: string; name: string }): Promise<Discarded> {
+    return discard(this.#cell(id), name)
   }
   move({ id, ...to }: { id: string; node?: string; thread?: number }): Promise<void> {
     return move(this.#cell(id), to)
@@ -297,10 +313,12 @@ export class ProbeQuestions {
     if (cell === undefined) throw new InspectError('not-found', 'the actor has just moved or ended')
     return cell
   }
-  async #keyRef(group: string, key: string): Promise<ActorRef> {
+  async #key(group: string, key: string): Promise<{ ref: ActorRef; behavior: BehaviorValue }> {
     for (const { cell, hooks, actor } of contributors(this.#by, (await this.#scan()).inspectable, 'shardTable')) {
       const [owner] = hooks.shardTable(actor).group === group ? contributors(this.#by, [cell], 'keyRef') : []
-      if (owner !== undefined) return (await owner.hooks.keyRef(actor, key)) as unknown as ActorRef
+      if (owner === undefined) continue
+      const [ref, behavior] = await Promise.all([owner.hooks.keyRef(actor, key), actor.inner()])
+      return { ref: ref as unknown as ActorRef, behavior: behavior as unknown as BehaviorValue }
     }
     throw new InspectError('not-found', 'the group has just left that thread')
   }

@@ -61,7 +61,7 @@ export class Profile implements TurnObserver {
     this.#warm = core.sleep(FIRST_WINDOW_MS)
   }
 
-  sampled(cell: Cell, method: number, from: Address | undefined, ms: number, weight: number): void {
+  sampled(cell: Cell, method: number, from: Pick<Address, 'id'> | undefined, ms: number, weight: number): void {
     if (insideOf(cell) !== undefined) return
     const { actors, handlers } = this.#current
     let actor = actors.get(cell)
@@ -106,9 +106,11 @@ export class Profile implements TurnObserver {
   }
   /** The actors that were sampled, without those inside replicas. Some may have ended. */
   get actors(): Set<Cell> {
-    return new Set(
-      this.#windows.flatMap(({ actors }) => [...actors.keys().filter(cell => cell.extra?.recorded === undefined)]),
-    )
+    return new Set(this.callees.values().filter(cell => cell.extra?.recorded === undefined))
+  }
+  /** The actors that were sampled, with those inside replicas in place of their replicas. */
+  get callees(): Set<Cell> {
+    return new Set(this.#windows.flatMap(({ actors }) => [...actors.keys()]))
   }
   loadOf(actor: Cell): Load {
     const cell = insideOf(actor)?.cell ?? actor
@@ -119,7 +121,8 @@ export class Profile implements TurnObserver {
     return { callsPerSecond: this.perSecond(calls), busy: Math.min(1, (calls * meanMs) / this.#ms) }
   }
   /** Returns the calls a second that an actor gets, by the id of their sender. */
-  callersOf(cell: Cell): Map<string, number> {
+  callersOf(actor: Cell): Map<string, number> {
+    const cell = insideOf(actor)?.cell ?? actor
     const rates = new Map<string, number>()
     for (const { actors } of this.#windows)
       for (const [id, calls] of actors.get(cell)?.callers ?? [])

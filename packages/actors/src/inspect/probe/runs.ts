@@ -2,7 +2,14 @@
 //
 // Invariant: the run is not woken, so a stuck one, or one whose code is gone, shows like any other.
 import type { StoreClient } from '../../store/client.ts'
-import { INPUT_ROW, type JournalEntry, MAX_TIMELINE_ENTRIES, timelineQuery } from '../../workflow/journal.ts'
+import {
+  INPUT_ROW,
+  type JournalEntry,
+  MAX_TIMELINE_ENTRIES,
+  type Notice,
+  NOTICE_PREFIX,
+  timelineQuery,
+} from '../../workflow/journal.ts'
 import type { RunState } from '../../workflow/run-state.ts'
 import type { RunStatus, StepStatus } from '../../workflow/status.ts'
 import { valueText, withoutLogins } from '../value-text.ts'
@@ -19,6 +26,8 @@ export const RUN_STATUSES: readonly string[] = [
   'cancelled',
   'done',
 ] satisfies RunStatus[]
+
+const MAX_LISTED_SIGNALS = 100
 
 const STEP_STATUSES: Readonly<Record<StepStatus, StepRow['status']>> = {
   ...{ running: 'running', retrying: 'running', queued: 'waiting', waiting: 'waiting', done: 'done' },
@@ -52,17 +61,28 @@ export async function runDetail(
 ): Promise<RunDetail | null> {
   const summary = await runSummary(store, { group, key }, maxChars)
   if (summary === null) return null
-  const [inputs, entries] = await Promise.all([
+  const [inputs, entries, notices] = await Promise.all([
     store.rows({ group, key, prefix: INPUT_ROW, limit: 1 }),
     store.rows({ group, key, prefix: timelineQuery().prefix, reverse: true, limit: MAX_TIMELINE_ENTRIES }),
+    store.rows({ group, key, prefix: NOTICE_PREFIX, limit: MAX_LISTED_SIGNALS }),
   ])
   const journal = entries.items.map(([, text]) => JSON.parse(text) as JournalEntry).toReversed()
+  const maxListedChars = Math.min(maxChars, MAX_LISTED_VALUE_CHARS)
+  const signals = notices.items.flatMap(([, text]) => signalRow(JSON.parse(text) as Notice, maxListedChars) ?? [])
   return {
     ...{ group, key, ...summary },
     input: storedText(inputs.items[0]?.[1] ?? 'null', maxChars),
-    steps: journal.map(entry => stepRow(entry, Math.min(maxChars, MAX_LISTED_VALUE_CHARS))),
-    stepCount: journal.at(-1)?.index ?? 0,
+    steps: [...journal.map(entry => stepRow(entry, maxListedChars)), ...signals],
+    stepCount: (journal.at(-1)?.index ?? 0) + signals.length,
   }
+}
+
+/** Shows a signal that the run has not received, such as one with a misspelt name. */
+function signalRow(notice: Notice, maxChars: number): StepRow | undefined {
+  if (notice.kind !== 'signal') return undefined
+  const { name, at: startedAt, value } = notice
+  const result = value === undefined ? null : valueText(value, maxChars)
+  return { name, kind: 'signal', status: 'waiting', startedAt, endedAt: null, attempts: 0, error: null, result }
 }
 
 function stepRow(entry: JournalEntry, maxChars: number): StepRow {

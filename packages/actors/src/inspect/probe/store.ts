@@ -74,7 +74,7 @@ export async function storedMessages(by: Sends, query: MessageQuery, maxChars: n
 function messageRow({ method, args, rule, error, retryAt, ...message }: MessageInfo, maxChars: number): MessageRow {
   return {
     ...message,
-    handler: method,
+    handler: method.startsWith('~') ? null : method,
     body: storedText(args, maxChars),
     rule: rule === undefined ? null : describeRule(rule),
     error: error && withoutLogins(error),

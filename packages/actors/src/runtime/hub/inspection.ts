@@ -25,6 +25,8 @@ export interface HubQuestions extends AgentQuestions {
 export interface MembersWire {
   readonly majority: boolean
   readonly members: readonly MemberWire[]
+  /** Why the node that answers is not a member any more. What it knows of the others is then out of date. */
+  readonly expelled: string | null
 }
 export interface MemberWire {
   readonly id: string

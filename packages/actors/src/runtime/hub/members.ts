@@ -88,6 +88,8 @@ export class HubMembers {
   /** The nodes that have not acknowledged all data sent to them, as last reported to the membership protocol. */
   #needed: ReadonlySet<NodeId> = new Set()
   #senior: string | undefined
+  /** Why this node was expelled. Its hub runs on for as long as the main thread is blocked. */
+  #expelled: string | null = null
   /** The last reported reason why this node is still joining. */
   #waits: string | undefined
 
@@ -181,7 +183,7 @@ export class HubMembers {
       const votes = !(majority && hasEnded(state)) && membership.roster?.voters.includes(id) === true
       return { id, node, state, why, zone: metadataOf(member).zone, release, votes }
     })
-    return { majority, members }
+    return { majority, members, expelled: this.#expelled }
   }
 
   // ── links ─────────────────────────────────────────────────────────────────────────────────────────────────────
@@ -228,6 +230,7 @@ export class HubMembers {
       case 'minority':
         return news({ kind: 'minority', heard: effect.heard, of: effect.of, why: effect.why })
       case 'expelled':
+        this.#expelled = effect.why
         return news({ kind: 'expelled', by: effect.by, why: effect.why, others: this.#others })
       case 'refused':
         return news({ kind: 'refused', why: effect.why })

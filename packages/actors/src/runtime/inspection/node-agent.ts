@@ -18,8 +18,8 @@ const MAX_SURVEY_AGE_MS = 200
 /** What an agent answers, by the name of the question. These cross nodes, so the field names are fixed. */
 export interface AgentQuestions {
   process: { args: null; value: ProcessWire }
-  /** Asks all threads, or one: by its number, or with `'any'` the last one that is not blocked. */
-  threads: { args: { question: Question; only?: number | 'any' }; value: readonly ThreadAnswerWire[] }
+  /** Asks all threads, or the one with that number. */
+  threads: { args: { question: Question; only?: number }; value: readonly ThreadAnswerWire[] }
   /** Returns the log lines after the first `after`, as far as they are kept. `next` counts all lines so far. */
   log: { args: { after: number }; value: { lines: readonly unknown[]; next: number } }
 }
@@ -77,8 +77,7 @@ export class NodeAgent {
 
   async #askThreads({ question, only }: AgentQuestions['threads']['args']): Promise<ThreadAnswerWire[]> {
     const all = await this.#surveyed()
-    const chosen = only === 'any' ? (all.findLast(({ blocked }) => blocked === null)?.thread ?? 0) : only
-    const asked = all.filter(({ thread }) => chosen === undefined || thread === chosen)
+    const asked = all.filter(({ thread }) => only === undefined || thread === only)
     return await Promise.all(
       asked.map(async one => {
         if (one.blocked !== null) return { ...one, answer: { code: 'blocked', message: 'it is blocked' } }

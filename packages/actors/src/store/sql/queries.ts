@@ -162,8 +162,8 @@ export abstract class SqlQueries {
     return await this.#database.change({ text, values: [...where.values, Math.floor(now)] })
   }
 
-  async discard(id: MessageId): Promise<boolean> {
-    const { text, values } = ofFailing(id)
+  async discard(id: MessageId, isForced = false): Promise<boolean> {
+    const { text, values } = isForced ? ofKey(id).and('name = ?', id.name) : ofFailing(id)
     return await this.#database.change({ text: `delete from ${this.#database.prefix}message ${text}`, values })
   }
 
