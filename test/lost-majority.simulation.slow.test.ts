@@ -40,7 +40,12 @@ function withLostMajority(
     const system = cluster.system(kept![0]!)
     await use(system, lost!, async () => {
       await system.sleep(system.random() * 500)
-      for (const far of lost!) for (const near of kept!) (cluster.cut(far, near), cluster.cut(near, far))
+      for (const far of lost!) {
+        for (const near of kept!) {
+          cluster.cut(far, near)
+          cluster.cut(near, far)
+        }
+      }
       await system.sleep(system.random() * 2_000)
       for (const name of lost!) cluster.kill(name)
       await system.sleep(4_000)

@@ -6,7 +6,7 @@ import { Declarations } from '../../src/core/membership/declarations.ts'
 import { Membership } from '../../src/core/membership/membership.ts'
 import { Random } from '../../src/testing/simulation/random.ts'
 import { breaks } from '../breaking.ts'
-import { Audit, describe } from './membership-audit.ts'
+import { Audit, expectAgreement } from './membership-audit.ts'
 import { FEW } from './membership-faults.ts'
 import { type SimNode, World } from './membership-world.ts'
 
@@ -27,7 +27,7 @@ class Split {
     // The first node has no seeds, so it dials nobody that has ended.
     for (let i = 0; i < count; i++) world.start(`n${i}`, i === 0 ? [] : ['at-n0'])
     const audit = new Audit(world)
-    expect(world.until(() => audit.agreed(), 20_000)).toBeDefined()
+    expectAgreement(world, audit, 20_000)
     world.watch = () => {}
     world.run(500)
 
@@ -39,7 +39,7 @@ class Split {
     for (const far of this.far) for (const near of this.near) world.cutBoth(near, far)
     if (how === 'paused') for (const far of this.far) world.pause(far, 20_000)
     world.run(3_000 + random.below(3_000))
-    expect(this.working(this.near)).toEqual([])
+    if (this.working(this.near).length > 0) throw new Error('the near side has kept its majority')
   }
 
   shuffled<T>(all: readonly T[]): T[] {
@@ -88,7 +88,7 @@ function declareRightly(seed: number): void {
   const newcomer = world.start('new', join)
   const audit = new Audit(world)
   world.watch = () => {}
-  if (world.until(() => audit.agreed(), 20_000) === undefined) throw new Error(describe(world))
+  expectAgreement(world, audit, 20_000)
   expect(split.working(world.nodes)).toEqual([...near, newcomer])
 }
 
