@@ -54,6 +54,7 @@ test('a node that has lost its majority says so, gets it back by `down`, and its
   expect((await inspector.view('actors')).unanswered.map(({ node }) => node).toSorted()).toEqual(['b', 'c'])
   expect((await inspector.view('actor', take.target)).actor!.state.text).toBe('{ items: 4900 }')
 
+  await expect(inspector.act('recover', { node: 'a' })).rejects.toThrow('declare b, c down first')
   expect((await inspector.act('down', { node: 'b' })).message).toContain('not back while other nodes are silent: c.')
   expect((await inspector.act('down', { node: 'c' })).message).toContain('The majority is back')
   await expect.poll(async () => (await inspector.view('nodes')).majority, patient).toBe(true)
@@ -62,6 +63,18 @@ test('a node that has lost its majority says so, gets it back by `down`, and its
   await Promise.all([child, ...others.map(other => other.child)].map(kill))
   const recovered = await start('a', names)
   expect((await recovered.inspector.act('call', take)).reply.text).toBe('4800')
+})
+
+test('nodes that hang and are then killed can be declared down', async () => {
+  const names = ['a', 'b', 'c']
+  const [{ inspector }, ...others] = (await Promise.all(names.map(name => start(name, names)))) as [Node, Node, Node]
+  const states = async () => (await inspector.view('nodes')).nodes.map(({ state }) => state)
+  for (const { child } of others) child.kill('SIGSTOP')
+  await expect.poll(async () => (await inspector.view('nodes')).majority, patient).toBe(false)
+  for (const { child } of others) await kill(child)
+  await expect.poll(states, patient).toEqual(['up', 'down', 'down'])
+  expect((await inspector.view('problems')).problems[0]!.advice).toContain('start b, c again')
+  expect((await inspector.act('down', { node: 'b' })).message).toContain('The majority is back')
 })
 type Node = Awaited<ReturnType<typeof start>>
 

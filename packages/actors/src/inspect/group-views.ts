@@ -2,9 +2,11 @@
 //
 // Invariant: all of it is read from the actors' states, without a message to them. So it is there when a group has no
 // majority, and a view adds nothing to a replicated log.
+import { RELEASE_9 } from '../core/peers/release.ts'
 import type { InspectedReplica } from '../hosting/inspectable.ts'
 import { allUnanswered, type Cluster } from './cluster.ts'
 import { DEFAULT_LIMIT } from './inputs.ts'
+import { GROUP_BUCKETS, type SickGroupsWire } from './probe/contributions.ts'
 import { withoutLogins } from './value-text.ts'
 import type {
   GroupRow,
@@ -17,25 +19,36 @@ import type {
   ShardsView,
 } from './views.ts'
 
+/** About how many groups are read in search of those that lack a replica. */
+const MAX_SUSPECTED_GROUPS = 500
+
 export async function groupsView(cluster: Cluster, query: ListQuery): Promise<Omit<GroupsView, 'at'>> {
   const { search = '', limit = DEFAULT_LIMIT } = query
-  const nodes = (await cluster.living()).filter(({ state }) => state !== 'suspect').map(({ node }) => node)
+  const inspected = (await cluster.living()).filter(({ state, release }) => state !== 'suspect' && release >= RELEASE_9)
+  const nodes = inspected.map(({ node }) => node)
   const sick = await cluster.askAll('sickGroups', { search, limit, nodes })
   const named = sick.answers.flatMap(({ value }) => value.groups).toSorted((a, b) => b[1] - a[1] || compare(a[0], b[0]))
   const groups = [...new Set(named.map(([group]) => group))].slice(0, limit)
   if (groups.length === 0) return { total: 0, groups: [], unanswered: sick.unanswered }
-  const found = await cluster.askAll('replicas', { groups })
+  const total = sick.answers.reduce((count, { value }) => count + value.total, 0)
+  const maxBuckets = Math.ceil((MAX_SUSPECTED_GROUPS * GROUP_BUCKETS) / Math.max(1, total))
+  const buckets = incompleteBuckets(sick.answers.map(({ value }) => value)).slice(0, maxBuckets)
+  const found = await cluster.askAll('replicas', { groups, buckets, search })
   const replicas = found.answers.flatMap(({ node, value }) => value.map(replica => ({ ...replica, node })))
   const rows = Array.from(
     Map.groupBy(replicas, ({ group }) => group),
     ([group, all]) => groupRow(group, all, cluster.node),
   )
-  const total = sick.answers.reduce((count, { value }) => count + value.total, 0)
   return {
     total: Math.max(total, rows.length),
-    groups: rows.toSorted((a, b) => sicknessOf(b) - sicknessOf(a) || compare(a.group, b.group)),
+    groups: rows.toSorted((a, b) => sicknessOf(b) - sicknessOf(a) || compare(a.group, b.group)).slice(0, limit),
     unanswered: allUnanswered(sick, found),
   }
+}
+function incompleteBuckets(answers: readonly SickGroupsWire[]): number[] {
+  const sums = new Int32Array(GROUP_BUCKETS)
+  for (const { checksums } of answers) for (const [bucket, sum] of checksums) sums[bucket]! += sum
+  return [...sums.keys()].filter(bucket => sums[bucket] !== 0)
 }
 
 function groupRow(group: string, all: readonly (InspectedReplica & { node: string })[], local: string): GroupRow {

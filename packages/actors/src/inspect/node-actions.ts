@@ -95,18 +95,25 @@ export async function recover(cluster: Cluster, node: string): Promise<Done> {
     throw new InspectError('failed', `recover works on the node that serves this dashboard, ${cluster.node}`)
   if (cluster.shared.node?.dataDir === undefined)
     throw new InspectError('failed', `node ${node} has no dataDir to recover from`)
-  const others = (await cluster.living()).filter(one => one.node !== node && one.state !== 'suspect')
+  const others = (await cluster.living()).filter(one => one.node !== node)
+  const running = others.filter(({ state }) => state !== 'suspect').map(one => one.node)
+  if (running.length > 0)
+    throw new InspectError(
+      'failed',
+      `stop all other nodes first: ${running.join(', ')} still ${running.length === 1 ? 'runs' : 'run'}`,
+    )
+  // A stall of a few seconds looks the same as a loss, and a recovery cannot be taken back.
   if (others.length > 0)
     throw new InspectError(
       'failed',
-      `stop all other nodes first: ${others.map(one => one.node).join(', ')} still ${others.length === 1 ? 'runs' : 'run'}`,
+      `silent nodes may still run: make sure that they have ended, and declare ${others.map(one => one.node).join(', ')} down first`,
     )
   // The system closes meanwhile, with its hub and the inspector's endpoint. So this asks the main thread directly.
   const endpoint = new Endpoint(cluster.shared, `recovery ${randomUUID()}`, () => undefined)
   const answer = await endpoint.ask('0', { name: 'recover', args: null, timeoutMs: RECOVER_TIMEOUT_MS })
   endpoint.close()
   if (!('value' in answer)) throw errorOf(answer, 'the main thread')
-  const next = 'Start it again, and then the other nodes with empty folders.'
+  const next = 'Restart its process, and then start the other nodes with empty folders.'
   return { message: `Node ${node} has closed, and will start a new cluster from its disk alone. ${next}` }
 }
 

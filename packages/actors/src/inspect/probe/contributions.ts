@@ -2,10 +2,12 @@
 //
 // Invariants:
 // - An actor inside a replica reports like any other. So a replicated lock server shows its locks.
-// - Of thousands of replicated groups, a thread names only the sickest. Their replicas are then asked for by name.
+// - Of thousands of replicated groups, a thread names only the sickest. Their replicas are then asked for by name. No
+//   thread can see that another lacks a replica, so checksums show which buckets of groups must be asked for too.
 import { displayBehavior } from '../../core/actors/display-names.ts'
 import { ActorRef } from '../../core/actors/ref.ts'
 import { type Source, source } from '../../core/behaviors/definition.ts'
+import { slotOf } from '../../core/groups/groups.ts'
 import { type Cell, NO_STATE } from '../../core/turns/cell.ts'
 import type { Sends } from '../../hosting/host.ts'
 import {
@@ -41,7 +43,10 @@ export interface SickGroupsWire {
   /** The number of groups whose first voter on a living node is on this thread. So each group counts once. */
   readonly total: number
   readonly groups: readonly (readonly [group: string, sickness: number])[]
+  /** By bucket of groups: a sum that adds up to zero over all threads, unless a voter on a living node does not run. */
+  readonly checksums: readonly (readonly [bucket: number, sum: number])[]
 }
+export const GROUP_BUCKETS = 256
 
 /** Yields those of `cells` that have a hook. */
 export function* contributors<H extends keyof Hooks>(
@@ -92,16 +97,37 @@ export function sickGroups(
   { search, limit, nodes }: { search: string; limit: number; nodes: readonly string[] },
 ): SickGroupsWire {
   const ranking = new Ranking<readonly [string, number]>(limit)
+  const checksums = new Map<number, number>()
   let total = 0
   for (const { group, member, knowsLeader, voters } of replicas.toSorted((a, b) => (a.group < b.group ? -1 : 1))) {
     if (!group.includes(search)) continue
     const living = voters.filter(({ node }) => node === '' || nodes.includes(node))
     if (living[0]?.member === member) total++
+    // Each voter adds its own hash, and takes away that of the next one. So a complete circle adds nothing.
+    const at = living.findIndex(one => one.member === member)
+    if (at >= 0) {
+      const [bucket, next] = [slotOf(group, GROUP_BUCKETS), living[(at + 1) % living.length]!.member]
+      checksums.set(bucket, ((checksums.get(bucket) ?? 0) + hashOf(group, member) - hashOf(group, next)) | 0)
+    }
     const maxLag = Math.max(0, ...voters.map(({ lag }) => lag ?? 0))
     const sickness = (knowsLeader ? 0 : 100) + (voters.length - living.length) + maxLag / (maxLag + 100)
     ranking.add(sickness, [group, sickness])
   }
-  return { total, groups: ranking.items }
+  return { total, groups: ranking.items, checksums: [...checksums] }
+}
+const hashOf = (group: string, member: string): number => slotOf(`${group} ${member}`, 2 ** 32)
+
+/** Returns the replicas of the named groups, and of those in the buckets that match the search. */
+export function chosenReplicas(
+  replicas: readonly InspectedReplica[],
+  query: { groups: readonly string[]; buckets: readonly number[]; search: string },
+): InspectedReplica[] {
+  const [groups, buckets] = [new Set(query.groups), new Set(query.buckets)]
+  return replicas.filter(
+    ({ group }) =>
+      groups.has(group) ||
+      (buckets.size > 0 && group.includes(query.search) && buckets.has(slotOf(group, GROUP_BUCKETS))),
+  )
 }
 
 export function shardsOn(by: Sends, cells: readonly Cell[]): ShardsWire {

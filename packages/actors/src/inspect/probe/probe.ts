@@ -36,7 +36,16 @@ import { breakLock, call, type CallWire, discard, end, move, replaceReplica } fr
 import { backUp, type BackupWire } from './backup.ts'
 import type { ActorDetailWire, ActorRowWire, BehaviorWire, HandlerWire } from './actors.ts'
 import { countBehaviors, describeActor, measureHandlers, topActors } from './actors.ts'
-import { contributors, locksOn, rankOf, refOf, replicasOn, shardsOn, sickGroups } from './contributions.ts'
+import {
+  chosenReplicas,
+  contributors,
+  locksOn,
+  rankOf,
+  refOf,
+  replicasOn,
+  shardsOn,
+  sickGroups,
+} from './contributions.ts'
 import type { LockServerWire, ShardsWire, SickGroupsWire } from './contributions.ts'
 import { EventLog } from './event-log.ts'
 import { cellWithId, groupRefOf, hasName, insideOf, isHere, isInternal, labelOf } from './labels.ts'
@@ -169,11 +178,8 @@ export class ProbeQuestions {
   async sickGroups(query: Parameters<typeof sickGroups>[1]): Promise<SickGroupsWire> {
     return sickGroups(await this.#report('replicas', cells => replicasOn(this.#by, cells)), query)
   }
-  async replicas({ groups }: { groups: readonly string[] }): Promise<InspectedReplica[]> {
-    const wanted = new Set(groups)
-    return (await this.#report('replicas', cells => replicasOn(this.#by, cells))).filter(({ group }) =>
-      wanted.has(group),
-    )
+  async replicas(query: Parameters<typeof chosenReplicas>[1]): Promise<InspectedReplica[]> {
+    return chosenReplicas(await this.#report('replicas', cells => replicasOn(this.#by, cells)), query)
   }
   shards(): Promise<ShardsWire> {
     return this.#report('shards', cells => shardsOn(this.#by, cells))
