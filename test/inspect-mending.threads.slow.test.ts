@@ -114,6 +114,7 @@ test("a signal passes the workflow's schemas, and shows until it is received", a
   const signal = (name: string, value: unknown) => inspector.act('signal', { ...run, name, value })
   await expect(signal('aproved', { by: 'ann' })).rejects.toThrow('must be one of approved, noted')
   await expect(signal('approved', { by: 5 })).rejects.toThrow('argument 2.by')
+  expect(JSON.stringify(await Array.fromAsync(inspector.logs({ follow: false })))).not.toContain('argument 2.by')
   await signal('noted', 'urgent')
   expect((await inspector.view('run', run)).run!.steps).toMatchObject([
     { kind: 'receive', name: 'approved' },

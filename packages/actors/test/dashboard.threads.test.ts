@@ -189,6 +189,14 @@ test('a gateway serves the dashboard beside its doors, with the same checks', as
   expect((await about('localhost', mounted.token)).status).toBe(404)
 })
 
+test("a gateway's own refusal is not taken for a dashboard's", async () => {
+  const server = createServer(gateway(system, {}).node).listen(0, '127.0.0.1')
+  await once(server, 'listening')
+  const wrong = connect({ url: `http://127.0.0.1:${(server.address() as AddressInfo).port}/`, token: board.token })
+  await expect(wrong.view('about')).rejects.toMatchObject({ code: 'unreachable' })
+  server.close().closeAllConnections()
+})
+
 test('a followed log ends when its gateway or server closes, so that it cannot hold the close up', async () => {
   const api = gateway(system, {})
   await using mounted = await dashboard(system, { gateway: api })

@@ -47,9 +47,10 @@ export function connect({ url, token }: ConnectOptions): Inspector {
     })
     if (response.ok) return response
     const { code, message } = ((await response.json().catch(() => null)) ?? {}) as { code?: string; message?: string }
-    if (typeof code !== 'string' || !Object.hasOwn(STATUS_OF_ERROR, code))
+    // A gateway's own 404 has a code too, but no message.
+    if (typeof code !== 'string' || typeof message !== 'string' || !Object.hasOwn(STATUS_OF_ERROR, code))
       throw unreachable(new Error(`the status is ${response.status}`))
-    throw new InspectError(code as InspectErrorCode, String(message))
+    throw new InspectError(code as InspectErrorCode, message)
   }
   async function post(path: string, input: unknown, signal: AbortSignal | null): Promise<never> {
     const response = await request(path, JSON.stringify(input ?? {}), signal)

@@ -143,7 +143,9 @@ export class ClusterInspector implements Inspector {
     try {
       return await this.#actions[name](input)
     } catch (error) {
-      this.#log('warn', `${what} has failed: ${messageOf(error)}`)
+      // A schema may quote the value that it refuses.
+      const isInvalid = error instanceof InspectError && error.code === 'bad-request'
+      this.#log('warn', `${what} has failed: ${isInvalid ? 'its input is invalid' : messageOf(error)}`)
       throw error instanceof InspectError ? error : new InspectError('failed', messageOf(error), { cause: error })
     } finally {
       await this.#refresh()
