@@ -209,6 +209,20 @@ describe('the page says', () => {
     await page.close()
   })
 
+  test('why its node answers no more, though its server still answers', async () => {
+    const page = await open(cluster.url, DESKTOP, /503/)
+    await page.clock.install()
+    await show(page, VIEWS.locks)
+    const refusal = { code: 'unreachable', message: 'node a was expelled' }
+    await page.route(/views\/(?!about)/, route => route.fulfill({ status: 503, json: refusal }))
+    await status(page).getByText('Connection lost: node a was expelled').waitFor()
+    await Promise.all([page.waitForResponse(/views\/about/), page.clock.runFor(5_000)])
+    await page.evaluate('new Promise(requestAnimationFrame)')
+    expect(await status(page).textContent()).toContain('node a was expelled')
+    await page.unrouteAll()
+    await status(page).getByText(/^Live/).waitFor()
+  })
+
   test('that the log is not live while a proxy refuses its stream', async () => {
     const page = await open(cluster.url, DESKTOP, /502/)
     await page.route('**/api/logs', route => route.fulfill({ status: 502 }))

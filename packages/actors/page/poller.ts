@@ -33,6 +33,8 @@ export class Poller {
   /** The latest answer of each open view. */
   readonly #answers = new Map<object, View>()
   readonly #overdue = new Set<object>()
+  /** The open views whose latest request was lost. A node that was expelled still answers some of the others. */
+  readonly #lost = new Set<object>()
   readonly #events = new EventTarget()
 
   constructor(inspector: Inspector) {
@@ -77,6 +79,7 @@ export class Poller {
       await this.#untilDue(poll.everyMs, signal)
     }
     this.#answers.delete(poll)
+    this.#lost.delete(poll)
   }
 
   async #take<Result extends View>(poll: Poll<Result>): Promise<Result | Error> {
@@ -92,16 +95,16 @@ export class Poller {
 
   #record<Result extends View>(poll: Poll<Result>, outcome: Result | Error): void {
     if (this.connection === 'refused') return
+    const code = outcome instanceof InspectError ? outcome.code : undefined
+    const isLost = outcome instanceof Error && (code === 'unreachable' || poll.provesConnection)
+    if (isLost) this.#lost.add(poll)
+    else if (this.#lost.delete(poll) && this.#lost.size > 0) this.refresh() // the other views are as old as the loss
+    this.connection = code === 'unauthorized' ? 'refused' : this.#lost.size > 0 ? 'lost' : 'live'
     if (outcome instanceof Error) {
-      const code = outcome instanceof InspectError ? outcome.code : undefined
-      if (code === 'unauthorized') this.connection = 'refused'
-      else if (code === 'unreachable' || poll.provesConnection) this.connection = 'lost'
       this.failure = outcome
       if (this.connection === 'live') poll.onError(outcome)
       else poll.onLost()
     } else {
-      if (this.connection === 'lost') this.refresh() // the other views are as old as the loss
-      this.connection = 'live'
       this.wasAccepted = true
       this.#answers.set(poll, outcome)
       poll.onResult(outcome)

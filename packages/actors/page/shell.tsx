@@ -8,7 +8,7 @@ import { useEffect, useLayoutEffect, useRef } from 'preact/hooks'
 import { ActionDialog } from './actions/dialog.tsx'
 import { ClusterContext, useCluster, usePolledCluster } from './cluster.ts'
 import { clock } from './format.ts'
-import { type About, describeUnanswered } from './inspector.ts'
+import { type About, describeUnanswered, InspectError } from './inspector.ts'
 import { hrefOf, type Route } from './location.ts'
 import { Status, type Tone, ToneIcon } from './parts/status.tsx'
 import { Text } from './parts/text.tsx'
@@ -102,9 +102,11 @@ function Navigation({ current }: { current: Section | undefined }): VNode {
 }
 
 function describeConnection(poller: Poller, { cluster, node }: About): [Tone, string] {
-  const { connection, isPaused, isOverdue, answeredAt, unanswered } = poller
+  const { connection, failure, isPaused, isOverdue, answeredAt, unanswered } = poller
   const age = answeredAt === undefined ? '' : ` Figures are from ${clock(answeredAt)}.`
-  if (connection === 'lost') return ['critical', `Connection lost.${age}${isPaused ? '' : ' Trying again…'}`]
+  // an error without a cause is the server's own word, such as that its node was expelled
+  const isExplained = failure instanceof InspectError && failure.code === 'unreachable' && failure.cause === undefined
+  if (connection === 'lost') return ['critical', `Connection lost${isExplained ? `: ${failure.message}` : ''}.${age}${isPaused ? '' : ' Trying again…'}`]
   if (isPaused) return ['idle', `Paused.${age}`]
   if (isOverdue) return ['warning', `Node ${node} is slow to answer.${age}`]
   if (unanswered.length > 0)

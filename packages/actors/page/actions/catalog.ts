@@ -2,6 +2,7 @@
 //
 // Invariant: an action names its subject exactly. A lock is broken by its holder's token, so a confirmation that comes
 // late never hits the next holder.
+import { DOWN_WITHOUT_MAJORITY } from '../format.ts'
 import type { ActorDetail, KeyTarget, LockRow, MessageRow, MessageTarget, Target } from '../inspector.ts'
 import type { Action } from './dialog.tsx'
 import { checkJson } from './check-json.ts'
@@ -23,11 +24,12 @@ export const drain = (node: string): Action => ({
   },
 })
 
-export const declareDown = (node: string): Action => ({
+export const declareDown = (node: string, hasMajority: boolean): Action => ({
   verb: 'Declare down',
   subject: `node ${node}`,
-  consequence:
-    'The others go on without it. If it still runs, its system closes. State that only this node has is lost.',
+  consequence: hasMajority
+    ? 'The others go on without it. If it still runs, its system closes. State that only this node has is lost.'
+    : `${DOWN_WITHOUT_MAJORITY} State that only this node has is lost.`,
   isDestructive: true,
   fields: [typedName(node)],
   run: inspector => inspector.act('down', { node }),
@@ -156,12 +158,16 @@ export const retry = ({ group, key, name }: MessageTarget): Action => ({
 export const discard = ({ group, key, name, rule }: MessageRow): Action => ({
   verb: 'Discard',
   subject: `message ${name} of ${group}/${key}`,
-  consequence:
-    rule === null
-      ? 'The message is deleted from the store, and is never handled.'
-      : 'This reminder repeats. Its whole schedule is deleted, so it never fires again.',
+  consequence: rule === null ? 'The message is deleted from the store, and is never handled.' : 'This reminder repeats. It skips this time, and goes on at its next.',
   isDestructive: true,
-  run: inspector => inspector.act('discard', { group, key, name }),
+  fields: [
+    {
+      name: 'force',
+      label: `Delete it without its actor${rule === null ? '' : ', and end its schedule'}. An attempt that is running may still take effect.`,
+      isSwitch: true,
+    },
+  ],
+  run: (inspector, valueOf) => inspector.act('discard', { group, key, name, force: valueOf('force') !== '' }),
 })
 
 export const backup = (node: string): Action => ({

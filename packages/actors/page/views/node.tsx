@@ -40,7 +40,8 @@ export function Node({ name }: { name: string }): VNode {
           <ActionButton action={recover(name)} />
         )}
         {node && isMember(node) && about.cluster !== '' && <ActionButton action={drain(name)} />}
-        {node && isMember(node) && !node.self && <ActionButton action={declareDown(name)} />}
+        {/* a node that is down and still votes counts against the majority */}
+{node && (isMember(node) || node.votes) && !node.self && <ActionButton action={declareDown(name, nodes.result!.majority)} />}
       </Header>
       <ProblemsHere hrefs={[hrefOf(['nodes', name])]} />
       <Loaded of={nodes}>

@@ -5,7 +5,7 @@
 // - A dashboard that allows no actions is found out before the question.
 import { resolve } from 'node:path'
 import type { ActionInput, ActionName, ActionResult } from '../inspect/api.ts'
-import { threadName } from '../inspect/format.ts'
+import { DOWN_WITHOUT_MAJORITY, threadName } from '../inspect/format.ts'
 import { markForRecovery } from '../system/recovery.ts'
 import { styled } from './cell.ts'
 import { type Command, CommandError, defined, EXIT, type Invocation } from './command.ts'
@@ -16,7 +16,7 @@ import { valueOf } from './value-text.ts'
 
 interface ActionCommand<N extends ActionName> extends Omit<Command, 'run'> {
   input(call: Invocation): ActionInput<N>
-  question(input: ActionInput<N>): string
+  question(input: ActionInput<N>, call: Invocation): string | Promise<string>
   /** Writes what the result has beside its message. */
   draw?(screen: Screen, result: ActionResult<N>): void
   /** True if the action has done only a part of its work. A script must not go on then. */
@@ -35,7 +35,7 @@ function commandFor<N extends ActionName>(action: N, command: ActionCommand<N>):
     options: { ...command.options, yes: { short: 'y', help: 'do not ask first' } },
     async run(call) {
       const input = command.input(call)
-      if (!call.flag('yes')) await confirm(call, command.question(input))
+      if (!call.flag('yes')) await confirm(call, await command.question(input, call))
       const result = await call.inspector().act(action, input)
       call.output.write(result, screen => {
         screen.paragraph([result.message], 0)
@@ -113,7 +113,10 @@ export const ACTIONS: readonly Command[] = [
     summary: 'declare a node down, so that the others go on',
     worksOn: (node, [target]) => node !== target,
     input: ({ args }) => ({ node: args[0]! }),
-    question: ({ node }) => `Declare node ${node} down? What it has only in memory is lost.`,
+    async question({ node }, call) {
+      const { majority } = await call.inspector().view('nodes')
+      return `Declare node ${node} down? What it has only in memory is lost.${majority ? '' : ` ${DOWN_WITHOUT_MAJORITY}`}`
+    },
   }),
   commandFor('move', {
     name: 'move',
@@ -213,10 +216,14 @@ export const ACTIONS: readonly Command[] = [
     name: 'discard',
     takes: ['GROUP/KEY', 'NAME'],
     summary: 'delete a failing message',
-    options: KEY_OPTION,
-    input: call => ({ ...keyOf(call), name: call.args[1]! }),
-    question: input =>
-      `Delete the message ${input.name} of ${labelOf(input)} for good? If it is a reminder that repeats, it never fires again.`,
+    options: { force: { help: 'delete any stored message, and end a reminder that repeats' }, ...KEY_OPTION },
+    input: call => ({ ...keyOf(call), name: call.args[1]!, force: call.flag('force') }),
+    question: input => {
+      const caveat = input.force === true
+          ? 'A reminder that repeats never fires again. An attempt that is running may still take effect.'
+          : 'A reminder that repeats goes on at its next time.'
+      return `Delete the message ${input.name} of ${labelOf(input)} for good? ${caveat}`
+    },
   }),
   commandFor('backup', {
     name: 'backup',

@@ -22,6 +22,7 @@ export const problems: Command = {
       if (view.problems.length === 0) screen.none('No problems.')
       for (const problem of view.problems) {
         drawProblem(screen.gap(), problem)
+        if (problem.advice !== null) screen.paragraph([MARGIN, problem.advice], MARGIN.length)
         const [see, mend] = commandsFor(problem)
         screen.line(MARGIN, styled('dim', 'see   '), `troupe ${see}`)
         if (mend !== undefined) screen.line(MARGIN, styled('dim', 'mend  '), `troupe ${mend}`)

@@ -62,7 +62,11 @@ export async function run(argv: readonly string[], terminal: Terminal): Promise<
     const call = invocationOf(command, rest, terminal)
     if (call.flag('help')) return showHelp(helpOf(command), terminal)
     checkCount(command, call.args.length)
-    return await command.run(call)
+    return await command.run(call).catch((error: unknown) => {
+      const isLost = error instanceof InspectError && error.code === 'unreachable'
+      if (!isLost || !call.isLocal || runningDashboards().length < 2) throw error
+      throw new CommandError(EXIT.unreachable, `${error.message}\n\`troupe systems\` lists other dashboards: choose one with --pid.`)
+    })
   } catch (error) {
     if (!(error instanceof CommandError || error instanceof InspectError)) throw error
     new Output(terminal, false).remark(error.message)

@@ -80,3 +80,7 @@ export function describeMembers(nodes: readonly Pick<NodeRow, 'node' | 'state'>[
 
 /** Stands for an empty list if a node or the store did not answer, as that part may have what was asked for. */
 export const NOT_KNOWN = 'Not known: the answer is incomplete.'
+
+/** The warning before a node is declared down, if the node that answers has no majority. */
+export const DOWN_WITHOUT_MAJORITY =
+  'There is no majority, so the cluster takes your word that this process has ended. If it still runs, singletons and keys run twice until the sides meet.'
