@@ -106,7 +106,11 @@ function describeConnection(poller: Poller, { cluster, node }: About): [Tone, st
   const age = answeredAt === undefined ? '' : ` Figures are from ${clock(answeredAt)}.`
   // an error without a cause is the server's own word, such as that its node was expelled
   const isExplained = failure instanceof InspectError && failure.code === 'unreachable' && failure.cause === undefined
-  if (connection === 'lost') return ['critical', `Connection lost${isExplained ? `: ${failure.message}` : ''}.${age}${isPaused ? '' : ' Trying again…'}`]
+  if (connection === 'lost')
+    return [
+      'critical',
+      `Connection lost${isExplained ? `: ${failure.message}` : ''}.${age}${isPaused ? '' : ' Trying again…'}`,
+    ]
   if (isPaused) return ['idle', `Paused.${age}`]
   if (isOverdue) return ['warning', `Node ${node} is slow to answer.${age}`]
   if (unanswered.length > 0)

@@ -158,7 +158,10 @@ export const retry = ({ group, key, name }: MessageTarget): Action => ({
 export const discard = ({ group, key, name, rule }: MessageRow): Action => ({
   verb: 'Discard',
   subject: `message ${name} of ${group}/${key}`,
-  consequence: rule === null ? 'The message is deleted from the store, and is never handled.' : 'This reminder repeats. It skips this time, and goes on at its next.',
+  consequence:
+    rule === null
+      ? 'The message is deleted from the store, and is never handled.'
+      : 'This reminder repeats. It skips this time, and goes on at its next.',
   isDestructive: true,
   fields: [
     {

@@ -41,7 +41,9 @@ export function Node({ name }: { name: string }): VNode {
         )}
         {node && isMember(node) && about.cluster !== '' && <ActionButton action={drain(name)} />}
         {/* a node that is down and still votes counts against the majority */}
-{node && (isMember(node) || node.votes) && !node.self && <ActionButton action={declareDown(name, nodes.result!.majority)} />}
+        {node && (isMember(node) || node.votes) && !node.self && (
+          <ActionButton action={declareDown(name, nodes.result.majority)} />
+        )}
       </Header>
       <ProblemsHere hrefs={[hrefOf(['nodes', name])]} />
       <Loaded of={nodes}>

@@ -32,5 +32,7 @@ test.each([
     flag: (option: string) => (facts as Record<string, boolean>)[option] === true,
     inspector: () => ({ view }),
   }
-  await expect(ACTIONS.find(({ name }) => name === command)!.run(call as unknown as Invocation)).rejects.toThrow(question)
+  await expect(ACTIONS.find(({ name }) => name === command)!.run(call as unknown as Invocation)).rejects.toThrow(
+    question,
+  )
 })

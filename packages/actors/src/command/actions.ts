@@ -219,7 +219,8 @@ export const ACTIONS: readonly Command[] = [
     options: { force: { help: 'delete any stored message, and end a reminder that repeats' }, ...KEY_OPTION },
     input: call => ({ ...keyOf(call), name: call.args[1]!, force: call.flag('force') }),
     question: input => {
-      const caveat = input.force === true
+      const caveat =
+        input.force === true
           ? 'A reminder that repeats never fires again. An attempt that is running may still take effect.'
           : 'A reminder that repeats goes on at its next time.'
       return `Delete the message ${input.name} of ${labelOf(input)} for good? ${caveat}`

@@ -12,7 +12,13 @@ test.each([
 ])('%s as %s: %s', async (kind, severity, suggestsEnd) => {
   let written = ''
   const output = new Output({ stdout: { write: (text: string) => (written += text) } } as unknown as Terminal, false)
-  const problem = { kind, severity, text: '', advice: 'Wait for it.', subject: { kind: 'actor', target: { actor: 'mailer' } } }
+  const problem = {
+    kind,
+    severity,
+    text: '',
+    advice: 'Wait for it.',
+    subject: { kind: 'actor', target: { actor: 'mailer' } },
+  }
   const view = async (): Promise<object> => ({ problems: [problem], unanswered: [] })
   await problems.run({ output, inspector: () => ({ view }) } as unknown as Invocation)
   expect(written).toMatch(/^ +Wait for it\.$/m)

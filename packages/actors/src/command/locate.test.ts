@@ -2,7 +2,7 @@
 import { join } from 'node:path'
 import { expect, test } from 'vitest'
 import type { RunningDashboard } from '../inspect/running.ts'
-import { locate, type Wanted } from './locate.ts'
+import { locate, peersOf, type Wanted } from './locate.ts'
 
 const [SHOP, BLOG] = [join('/', 'shop'), join('/', 'blog')]
 function running(pid: number, cwd: string, node = 'local'): RunningDashboard {
@@ -51,6 +51,13 @@ test('a command that only some nodes can carry out goes to one of them, unless t
   const worksOn = (node: string): boolean => node !== 'a'
   expect(locate(wanted({ worksOn }), nodes)).toBe(nodes[1])
   expect(locate(wanted({ worksOn, pid: 4001 }), nodes)).toBe(nodes[0])
+})
+
+test('only a node of the same cluster can stand for a dashboard', () => {
+  const [a, b] = [running(4001, SHOP, 'a'), running(4002, SHOP, 'b')]
+  const others = [running(4003, BLOG, 'c'), { ...running(4004, SHOP, 'd'), cluster: 'staging' }, running(4005, SHOP)]
+  expect(peersOf(a, wanted({}), [b, ...others])).toEqual([b])
+  expect(peersOf(shop, wanted({}), [b, ...others])).toEqual([])
 })
 
 test('of two dashboards of one system, the one that allows more is taken', () => {

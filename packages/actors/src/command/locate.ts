@@ -40,6 +40,17 @@ export function locate({ url, token, pid, cwd, worksOn }: Wanted, all: readonly 
   throw new CommandError(EXIT.usage, `several systems are running. Choose one:\n${choices.join('\n')}`)
 }
 
+/** Lists the dashboards of the same cluster that can carry out the command, the best first. */
+export function peersOf(
+  first: RunningDashboard,
+  { worksOn }: Wanted,
+  all: readonly RunningDashboard[],
+): RunningDashboard[] {
+  const isPeer = ({ node, cluster, cwd }: RunningDashboard): boolean =>
+    node !== 'local' && first.node !== 'local' && cluster === first.cluster && cwd === first.cwd && worksOn(node)
+  return all.filter(isPeer).toSorted((a, b) => meritOf(b, worksOn) - meritOf(a, worksOn))
+}
+
 /** Of several dashboards of one cluster, the command takes one that can carry it out, and allows the most. */
 const meritOf = ({ node, allowsActions, allowsState }: RunningDashboard, worksOn: Wanted['worksOn']): number =>
   4 * Number(worksOn(node)) + 2 * Number(allowsActions) + Number(allowsState)

@@ -9,9 +9,10 @@ import { ACTIONS } from './actions.ts'
 import { actors, behaviors, inspect } from './actor-views.ts'
 import { nodes, problems, systems } from './cluster-views.ts'
 import { type Command, CommandError, EXIT, type ExitCode, type Invocation, type Option } from './command.ts'
+import { withFailover } from './failover.ts'
 import { groups, locks, shards } from './group-views.ts'
 import { COMMON_OPTIONS, generalHelp, helpOf, usageOf } from './help.ts'
-import { locate } from './locate.ts'
+import { locate, peersOf, type Wanted } from './locate.ts'
 import { logs } from './logs.ts'
 import { Output, type Terminal } from './output.ts'
 import { keys, messages, readers, runs } from './store-views.ts'
@@ -62,11 +63,7 @@ export async function run(argv: readonly string[], terminal: Terminal): Promise<
     const call = invocationOf(command, rest, terminal)
     if (call.flag('help')) return showHelp(helpOf(command), terminal)
     checkCount(command, call.args.length)
-    return await command.run(call).catch((error: unknown) => {
-      const isLost = error instanceof InspectError && error.code === 'unreachable'
-      if (!isLost || !call.isLocal || runningDashboards().length < 2) throw error
-      throw new CommandError(EXIT.unreachable, `${error.message}\n\`troupe systems\` lists other dashboards: choose one with --pid.`)
-    })
+    return await command.run(call)
   } catch (error) {
     if (!(error instanceof CommandError || error instanceof InspectError)) throw error
     new Output(terminal, false).remark(error.message)
@@ -115,12 +112,20 @@ function invocationOf(command: Command, argv: readonly string[], terminal: Termi
     inspector() {
       const token = call.text('token') ?? (env['TROUPE_TOKEN']?.trim() || undefined)
       const worksOn = (node: string): boolean => command.worksOn?.(node, positionals) ?? true
-      return (inspector ??= connect(
-        locate({ url, token, pid: call.integer('pid'), cwd, worksOn }, runningDashboards()),
-      ))
+      return (inspector ??= inspectorFor({ url, token, pid: call.integer('pid'), cwd, worksOn }))
     },
   }
   return call
+}
+
+/** A user who has named no dashboard means the cluster, and so any of its nodes. */
+function inspectorFor(wanted: Wanted): Inspector {
+  const running = runningDashboards()
+  const chosen = locate(wanted, running)
+  const local = wanted.pid === undefined ? running.find(dashboard => dashboard === chosen) : undefined
+  return local === undefined
+    ? connect(chosen)
+    : withFailover(local, () => peersOf(local, wanted, runningDashboards()), connect)
 }
 
 type Parsed = { values: Readonly<Record<string, unknown>>; positionals: string[] }

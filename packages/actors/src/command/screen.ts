@@ -25,13 +25,13 @@ const INDENT = '    '
 
 export class Screen {
   readonly lines: string[] = []
+  /** False for a view that is old, or lacks the answer of a node or of the store. */
+  readonly isComplete: boolean
   readonly #display: Display
-  readonly #isComplete: boolean
 
-  /** `isComplete` is false for a view that lacks the answer of a node, or of the store. */
   constructor(display: Display, isComplete = true) {
     this.#display = display
-    this.#isComplete = isComplete
+    this.isComplete = isComplete
   }
 
   /** Writes a line that the terminal itself may wrap, so that a command in it can be copied. */
@@ -55,7 +55,7 @@ export class Screen {
   }
   /** Writes the sentence that stands for an empty list. */
   none(sentence: string): this {
-    return this.line(this.#isComplete ? sentence : styled('yellow', NOT_KNOWN))
+    return this.line(this.isComplete ? sentence : styled('yellow', NOT_KNOWN))
   }
   /** Starts a section. An empty line parts it from the one before. */
   heading(title: string): this {

@@ -32,6 +32,7 @@ const FRAME_LINES = 4
 const ENTER = '\x1b[?1049h\x1b[?25l\x1b[?7l'
 const LEAVE = '\x1b[?7h\x1b[?25h\x1b[?1049l'
 const CTRL_C = '\x03'
+const CTRL_Z = '\x1a'
 
 interface Overview
   extends View, Pick<ProblemsView, 'problems'>, Pick<NodesView, 'majority' | 'nodes'>, Pick<ActorsView, 'actors'> {}
@@ -67,8 +68,8 @@ async function overviewOf(inspector: Inspector, by: Ranking, limit: number): Pro
 
 /** On a screen of `height` lines, the threads leave the actors half of what the problems leave. */
 function drawOverview(screen: Screen, overview: Overview, by: Ranking, height = Infinity): void {
-  const { problems, nodes, unanswered } = overview
-  const isHealthy = problems.length === 0 && unanswered.length === 0
+  const { problems, nodes } = overview
+  const isHealthy = problems.length === 0 && screen.isComplete
   screen.line(styled('bold', describeMembers(nodes)), isHealthy ? ', no problems' : '')
   for (const problem of problems.slice(0, MAX_SHOWN_PROBLEMS)) drawProblem(screen, problem)
   if (problems.length > MAX_SHOWN_PROBLEMS)
@@ -115,9 +116,19 @@ async function showLive(output: Output, inspector: Inspector, first: Overview, f
     draw()
     timer = setTimeout(() => void refresh(), by === wantedBy ? REFRESH_MS : 0)
   }
+  /** In raw mode the terminal sends no signal, so this stops the job as it would. The call returns after `fg`. */
+  function suspend(): void {
+    stdout.write(LEAVE)
+    stdin.setRawMode?.(false)
+    process.kill(0, 'SIGTSTP')
+    stdin.setRawMode?.(true)
+    stdout.write(ENTER)
+    draw()
+  }
   function onKeys(data: Buffer | string): void {
     const keys = String(data)
     if (keys.includes('q') || keys.includes(CTRL_C)) return quit()
+    if (keys.includes(CTRL_Z) && process.platform !== 'win32') return suspend()
     wantedBy = RANKINGS.find(ranking => ranking[0] === keys) ?? wantedBy
     if (wantedBy !== shownBy && timer !== undefined) void refresh()
   }
@@ -141,7 +152,8 @@ async function showLive(output: Output, inspector: Inspector, first: Overview, f
 
 function drawLive(output: Output, overview: Overview, by: Ranking, failure: string): void {
   const { stdout } = output.terminal
-  const screen = new Screen({ ...output.display, cutsLines: true }, overview.unanswered.length === 0)
+  const isCurrent = failure === '' && overview.unanswered.length === 0
+  const screen = new Screen({ ...output.display, cutsLines: true }, isCurrent)
   const choices = RANKINGS.map(one => (one === by ? styled('bold', ` [${one}]`) : styled('dim', ` ${one}`)))
   screen.line(styled('dim', 'Quit: q. Rank:'), ...choices, styled('dim', ' (press b, c, m or t)'))
   if (failure !== '') screen.line(styled('red', `These figures are old: ${failure}`))
