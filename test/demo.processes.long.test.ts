@@ -80,7 +80,7 @@ describe('the buttons of --serve', () => {
     await page.waitForSelector('#grow[aria-disabled=false]')
     await page.locator('#kill').press('Enter')
     expect(await page.textContent('#refusal')).toContain('a majority must remain')
-    expect(await press('#grow')).toMatch(new RegExp(`^Added node-[23]\\. \\d+ airports moved, ${NO_LOSS}`))
+    expect(await press('#grow')).toMatch(new RegExp(`^Added node-[23]\\. [1-9]\\d airports moved, ${NO_LOSS}`))
   })
 
   test('a thread that hangs is replaced', async () => {
@@ -186,6 +186,14 @@ test.for([0, 300, 1_500])('Ctrl-C %i ms into the start ends all processes, with 
   await sleep(ms)
   const goodbye = expect.stringMatching(/All nodes have ended\.\n$/) as string
   expect(await demo.interrupt()).toEqual({ code: 0, stdout: goodbye, stderr: '', left: [] })
+})
+
+test('a terminal that is closed leaves no process and no folder', async () => {
+  await using demo = await serveDemo()
+  await expect.poll(() => demo.output.stdout, LONG).toContain('The nodes are up.')
+  process.kill(-demo.pid, 'SIGHUP')
+  await expect.poll(() => demo.output.stdout, LONG).toContain('All nodes have ended.')
+  expect(await demo.interrupt()).toMatchObject({ left: [] })
 })
 
 test('--serve with a file that is not there says so, and ends', async () => {

@@ -50,7 +50,7 @@ async function main(argv: readonly string[]): Promise<number> {
   const screen = screenOn(process.stdout)
   if (options.serve) {
     // listen before the import, which takes a moment
-    const interrupted = new Promise<void>(done => process.on('SIGINT', done).on('SIGTERM', done))
+    const interrupted = new Promise<void>(done => process.on('SIGINT', done).on('SIGTERM', done).on('SIGHUP', done))
     const { serving } = await import('./serve/serving.ts')
     // the page's loops never end, so exit once the exit code is set and any error is printed
     await serving({ ...options, path }, screen, interrupted).finally(() => setImmediate(() => process.exit()))

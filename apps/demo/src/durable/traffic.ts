@@ -6,6 +6,7 @@
 // - An airport's counts only grow. So if a survey's sums equal the flights fed, every figure in it is final, whatever
 //   the order of the answers.
 import type { Keyed } from '@troupe/actors'
+import { slotOf } from '@troupe/actors/hosting'
 import type { Batch } from '../batch.ts'
 import { lossError } from '../faults/losses.ts'
 import type { AllFigures } from '../reference.ts'
@@ -142,4 +143,13 @@ export function figuresIn({ airports }: Survey): AllFigures {
 /** Counts the airports that are on another node in the second survey. */
 export function movedBetween(before: Survey, after: Survey): number {
   return [...before.airports].filter(([code, { node }]) => after.airports.get(code)?.node !== node).length
+}
+
+/**
+ * True if exactly these nodes own shards, and each airport is on the node of its shard. The table of owners changes
+ * first, and the airports follow.
+ */
+export function isPlaced({ airports }: Survey, owners: readonly string[], nodes: readonly string[]): boolean {
+  if (new Set(owners).symmetricDifference(new Set(nodes)).size > 0) return false
+  return airports.entries().every(([code, { node }]) => node === owners[slotOf(code, owners.length)])
 }

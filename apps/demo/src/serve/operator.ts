@@ -10,7 +10,7 @@ import { setTimeout as sleep } from 'node:timers/promises'
 import type { Ref } from '@troupe/actors'
 import type { Cluster, LostNode, Running } from '../durable/cluster.ts'
 import type { Counters } from '../durable/counters.ts'
-import { type DurableTraffic, movedBetween, type Survey } from '../durable/traffic.ts'
+import { type DurableTraffic, isPlaced, movedBetween, type Survey } from '../durable/traffic.ts'
 import { lossError } from '../faults/losses.ts'
 import { FIRST_NODE, nodeName } from '../faults/processes.ts'
 import { counted } from '../output/report.ts'
@@ -53,7 +53,7 @@ interface Change {
 /** The worker thread that hangs. */
 const HUNG_THREAD = 1
 const SURVEY_PAUSE_MS = 200
-/** A change has settled when no shard has moved for this long. */
+/** A change has settled when no shard has got a new owner for this long. */
 const SETTLED_AFTER_MS = 800
 /** How long the last acknowledged addition may take to reach this node's copy of the available counter. */
 const MERGE_DELAY_MS = 500
@@ -255,7 +255,7 @@ export class Operator {
     return { cost: sentences.join(' '), hasFailed: check.differing > 0 }
   }
 
-  /** Surveys the airports until the change is made, each connected node has shards, and nothing moves any more. */
+  /** Surveys the airports until the change is made, and all of them are where they will stay. */
   async #watchUntilSettled(acting: Promise<void>, signal: AbortSignal): Promise<{ after: Survey; pauseMs: number }> {
     const { traffic, running, cluster } = this.#deps
     let hasActed = false
@@ -265,11 +265,9 @@ export class Operator {
       const after = await traffic.survey()
       pauseMs = Math.max(pauseMs, after.ms)
       const { owners } = await running.shards.ask.read()
-      const places = [...after.airports.values()].map(({ node }) => node)
-      const now = [...owners, ...places].join()
-      if (now !== placement) [placement, placedAt] = [now, performance.now()]
-      const isSpread = new Set([...owners, ...places]).symmetricDifference(new Set(cluster.connected)).size === 0
-      if (hasActed && isSpread && performance.now() - placedAt >= SETTLED_AFTER_MS) return { after, pauseMs }
+      if (owners.join() !== placement) [placement, placedAt] = [owners.join(), performance.now()]
+      const isQuiet = hasActed && performance.now() - placedAt >= SETTLED_AFTER_MS
+      if (isQuiet && isPlaced(after, owners, cluster.connected)) return { after, pauseMs }
       await sleep(SURVEY_PAUSE_MS, undefined, { signal })
     }
   }
