@@ -327,6 +327,7 @@ describe('actions', () => {
     expect(await cluster.warehouse.ask.left()).toBe(4_988)
     await show(page, 'nodes/c')
     expect(await act(page, 'Drain')).toMatch(SUCCESS)
+    await page.getByRole('list', { name: 'Problems' }).getByText('Restart it').waitFor()
     expect(await act(page, 'Declare down', { 'to confirm': 'c' })).toMatch(SUCCESS)
     await page
       .getByRole('definition')

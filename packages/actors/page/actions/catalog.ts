@@ -166,7 +166,7 @@ export const discard = ({ group, key, name, rule }: MessageRow): Action => ({
   fields: [
     {
       name: 'force',
-      label: `Delete it without its actor${rule === null ? '' : ', and end its schedule'}. An attempt that is running may still take effect.`,
+      label: `Do not wait for its actor${rule === null ? '' : ', and end its schedule'}. An attempt that is running may still take effect.`,
       isSwitch: true,
     },
   ],

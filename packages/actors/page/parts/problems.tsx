@@ -64,7 +64,7 @@ export function ProblemList({ problems, whenNone }: { problems: readonly Problem
   )
 }
 
-/** The problems that link to one of these addresses, for the top of their view. */
+/** The problems that link to one of these addresses, for the top of their view. Here each has its advice. */
 export function ProblemsHere({ hrefs }: { hrefs: readonly string[] }): VNode | null {
   const all = useCluster().problems.result?.problems ?? []
   const here = all.filter(({ subject }) => hrefs.includes(subjectHref(subject)))
@@ -75,6 +75,11 @@ export function ProblemsHere({ hrefs }: { hrefs: readonly string[] }): VNode | n
       {rows.map(({ key, row, isGone }) => (
         <li key={key} class={isGone ? 'gone' : undefined}>
           <Description problem={row} />
+          {row.advice !== null && (
+            <p class="advice">
+              <Text of={row.advice} maxLength={1_000} />
+            </p>
+          )}
         </li>
       ))}
     </ul>
