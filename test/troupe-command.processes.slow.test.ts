@@ -6,7 +6,8 @@ import { readFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { text } from 'node:stream/consumers'
 import { dashboard, type ProblemsView } from '@troupe/actors/dashboard'
-import { afterAll, beforeAll, expect, test } from 'vitest'
+import { gateway, serve } from '@troupe/actors/http'
+import { afterAll, beforeAll, expect, onTestFinished, test } from 'vitest'
 import { type SickCluster, startSickCluster } from './fixtures/sick-cluster.ts'
 import { root } from './run.ts'
 
@@ -86,6 +87,15 @@ test('it finds a system of this user without a token, and a read-only one refuse
   expect((await shell(`troupe end mailer --yes --url '${readOnly.url}'`)).code).toBe(4)
   expect(await stdoutOf(`troupe inspect mailer --url '${readOnly.url}'`)).toMatch(/^State\n +hidden/m)
   await readOnly.close()
+})
+
+test('the URL of a gateway that has no dashboard there ends with 3', async () => {
+  const server = await serve(gateway(cluster.systems.b, {}, { base: '/api' }), 0)
+  onTestFinished(() => server.close())
+  expect(await shell(`troupe problems --url '${new URL('/api', server.url).href}' --token any`)).toMatchObject({
+    code: 3,
+    stderr: expect.stringContaining('no dashboard answers') as string,
+  })
 })
 
 test('a hostile key stays text, in tables and in JSON', async () => {
