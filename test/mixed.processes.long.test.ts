@@ -6,6 +6,7 @@ import { join } from 'node:path'
 import { afterAll, beforeAll, describe, expect, test as basic } from 'vitest'
 import type { Findings } from './mixed/clients.ts'
 import { MixedCluster } from './mixed/cluster.ts'
+import { KEYS } from './mixed/options.ts'
 import { checkOut, missing, PREVIOUS, programs } from './mixed/releases.ts'
 
 const folder = mkdtempSync(join(tmpdir(), 'troupe-mixed-'))
@@ -70,6 +71,48 @@ describe.for([
     await check(found, 'account', cluster)
     for (const { done } of found) expect(done.lock).toBeGreaterThan(0)
   })
+})
+
+test('wrapped actors keep their options as they move from several threads to a node of release 8', async ({
+  cluster,
+}) => {
+  const names = Array.from({ length: 100 }, (_, at) => `label ${at}`)
+  const source = await cluster.start('a', releases.this, undefined, 3)
+  const target = await cluster.start('b', releases.previous)
+  await target.do('labels', [])
+  await source.do('spawnLabelled', names)
+  await cluster.stop('a', 'leave')
+  expect(await target.do('labels', names)).toEqual(names)
+})
+
+// An update in which nodes of this release restart again leaves the supervisors on a node of release 8 for longer.
+test.for([
+  { from: 'this', to: 'this', order: 'cba' },
+  { from: 'previous', to: 'this', order: 'cbcba' },
+  { from: 'this', to: 'previous', order: 'cba' },
+] as const)('replicated keys go on while nodes of $from leave, and start as $to', async (update, { cluster }) => {
+  const { from, to, order } = update
+  let writes = 0
+  const write = async (name: string): Promise<void> => {
+    expect(new Set(await cluster.member(name).do('addToKeys'))).toEqual(new Set([++writes]))
+  }
+  for (const name of NAMES) await cluster.start(name, releases[from])
+  await Promise.all(cluster.members.map(member => member.do('labels', [])))
+  await write('a')
+  for (const name of order) {
+    await cluster.stop(name, 'leave')
+    // with one node gone, a key answers only if its replica on the node before has started again
+    await write(name === 'b' ? 'c' : 'b')
+    await (await cluster.start(name, releases[to])).do('labels', [])
+    await write(name)
+  }
+  // release 8 cannot inspect the replicas of a key
+  if (to === 'this')
+    await expect
+      .poll(async () => new Set(await cluster.member('a').do('replicasOfKeys')).size, patient)
+      .toBe(NAMES.length * KEYS.length)
+  await cluster.stop('b', 'kill')
+  await write('a')
 })
 
 test('names stay known after the node that keeps them has computed for a while', async ({ cluster }) => {

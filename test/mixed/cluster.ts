@@ -102,7 +102,7 @@ export class MixedCluster {
     return [...this.#members.values()]
   }
   /** `programs`: the folder of those of its release. The first one founds the cluster. */
-  async start(name: string, programs: string, within = PATIENCE): Promise<Member> {
+  async start(name: string, programs: string, within = PATIENCE, threads = 1): Promise<Member> {
     const address = (of: string): string => `unix:${join(this.#folder, `${of}.sock`)}`
     const node = {
       name,
@@ -111,7 +111,7 @@ export class MixedCluster {
       join: [...this.#members.keys()].map(address),
       within,
     }
-    const options = { threads: 1, dataDir: join(this.#folder, name), node }
+    const options = { threads, dataDir: join(this.#folder, name), node }
     const member = new Member(join(programs, 'node.ts'), options, () => this.#members.values())
     this.#members.set(name, member)
     await member.begun()

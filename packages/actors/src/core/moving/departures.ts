@@ -35,6 +35,7 @@ import type { HandoffFrame } from './moves.ts'
 import * as lifecycle from '../supervision/lifecycle.ts'
 import { isAlive } from '../supervision/lifecycle.ts'
 import * as turns from '../turns/turns.ts'
+import { ProtocolAliases } from './protocol-aliases.ts'
 import { upgradeInPlace } from './restore.ts'
 import { FIRST_REMOTE_THREAD } from '../platform.ts'
 import { toRemoteBehavior } from '../behaviors/by-name.ts'
@@ -161,11 +162,13 @@ function describeDelay({ core, extra }: Cell): string {
 export class Departures {
   readonly #core: MovingThread
   readonly #departures = new Map<LiveRoute, Departure>()
+  readonly #aliases: ProtocolAliases
   readonly loadable: LoadableBehaviors
   #tickets = 0
 
   constructor(core: MovingThread) {
     this.#core = core
+    this.#aliases = new ProtocolAliases(core)
     this.loadable = new LoadableBehaviors(core)
   }
   /** The actors that have been offered to another thread and are not yet confirmed as live there. */
@@ -193,6 +196,7 @@ export class Departures {
     return new Promise((resolve, reject) => {
       const done = (error: TroupeError | undefined): void => {
         clear()
+        this.#aliases.ended(request)
         if (error === undefined) resolve()
         else reject(error)
       }
@@ -235,10 +239,14 @@ export class Departures {
    */
   #isLoadable(cell: Cell, request: MoveRequest): boolean {
     const { to } = request
-    return this.loadable.has(cell.loaded!, to, error => {
+    const loaded = cell.loaded!
+    const onResult = (error: unknown): void => {
       if (error === undefined) this.tryStartMove(cell)
       else this.#finishRequest(cell, request, notLoadable(cell, to, error))
-    })
+    }
+    return this.#aliases.isNeeded(loaded, to)
+      ? this.#aliases.isAnnounced(loaded, request, onResult)
+      : this.loadable.has(loaded, to, onResult)
   }
 
   /** Completes one move request, and starts the next. */
@@ -311,7 +319,7 @@ export class Departures {
     }
     let snapshot: moveFrame.PackedActor
     try {
-      snapshot = pack(cell, request)
+      snapshot = pack(cell, request, this.#aliases.describe(cell.loaded!, request))
     } catch (error) {
       this.#finishRequest(cell, request, core.failures.toTroupeError(error))
       return this.#resume(cell)
@@ -476,6 +484,7 @@ export class Departures {
       else route.updateLocation(thread, route.epoch)
     }
     this.loadable.lost(thread)
+    this.#aliases.lost(thread)
   }
 }
 

@@ -73,12 +73,15 @@ const nonEmpty = <T extends readonly unknown[]>(list: T): T | undefined => (list
 
 // ── packing ───────────────────────────────────────────────────────────────────────────────────────────────────
 
-/** Serializes an actor without changing it. Throws a MoveFailed that names the value that is not sendable. */
-export function pack(cell: Cell, { to, isAutomatic }: MoveRequest): PackedActor {
+/**
+ * Serializes an actor without changing it. `aliased` replaces the description of its behavior (protocol-aliases.ts).
+ * Throws a MoveFailed that names the value that is not sendable.
+ */
+export function pack(cell: Cell, { to, isAutomatic }: MoveRequest, aliased: RemoteBehavior | undefined): PackedActor {
   const { entries } = threadOf(cell).channels
   entries.begin()
   try {
-    const snapshot = packed(cell, to)
+    const snapshot = packed(cell, to, aliased)
     if (isAutomatic) refuseLoss(cell)
     return snapshot
   } catch (error) {
@@ -104,8 +107,8 @@ function copiedParts(behavior: BehaviorValue, state: unknown): unknown[] {
   const layers = state as Record<string, unknown>
   return [layers[OWN], ...copiedParts(inner, layers[INNER])]
 }
-function packed(cell: Cell, to: number): PackedActor {
-  const rest = metadataOf(cell, to)
+function packed(cell: Cell, to: number, aliased: RemoteBehavior | undefined): PackedActor {
+  const rest = metadataOf(cell, to, aliased)
   // For another node, encode in the wire format directly. Encoding twice would double the time for which the actor is
   // suspended.
   const write = to < FIRST_REMOTE_THREAD ? packPlain : packForRemoteNode
@@ -119,7 +122,7 @@ function packed(cell: Cell, to: number): PackedActor {
     `it has ${bytes} bytes; another node takes at most ${MAX_REMOTE_FRAME_BYTES}, so keep the state in several smaller actors`,
   )
 }
-function metadataOf(cell: Cell, to: number): unknown[] {
+function metadataOf(cell: Cell, to: number, aliased: RemoteBehavior | undefined): unknown[] {
   const { extra, loaded, turns, pinned, init, parent } = cell
   const from = loaded!.behavior[source]
   // The target has already loaded the behavior. Its protocol number identifies it only within this process, and only if
@@ -127,7 +130,7 @@ function metadataOf(cell: Cell, to: number): unknown[] {
   const isSameNode = to < FIRST_REMOTE_THREAD
   const composed = 'inner' in from ? from : undefined
   const rest: SnapshotMetadata = [
-    isSameNode ? composed : toRemoteBehavior(from, loaded!.protocol),
+    isSameNode ? composed : (aliased ?? toRemoteBehavior(from, loaded!.protocol)),
     isSameNode ? loaded!.protocol.number : undefined,
     turns >>> 0, // other nodes reject a negative number here
     extra?.endedIncarnations ?? 0,
