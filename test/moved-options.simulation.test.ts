@@ -121,3 +121,23 @@ test('replicated actors of one behavior report their own replicas after the node
     { nodes: 2 },
   )
 })
+
+test('a change of replicas acts on the key that it names after the node of its supervisor has left', async () => {
+  await simulateNodes(
+    1,
+    async cluster => {
+      const group = sharded(replicated(note, { replicas: 1, nodes: ['b'], durable: false }), { init: '', shards: 4 })
+      const b = await cluster.system('b').spawn(group)
+      for (const key of KEYS) await b.at(key).ask.write(key)
+      await cluster.leave('a')
+      await cluster.join('c')
+      const nodesOf = async (key: string) => (await replicas(b.at(key)).inspect()).replicas.map(replica => replica.node)
+      for (const key of KEYS) {
+        expect(await nodesOf(key), key).toEqual(['b'])
+        await replicas(b.at(key)).add('c')
+        expect(await b.at(key).ask.read()).toBe(key)
+      }
+    },
+    { nodes: 2 },
+  )
+})

@@ -1,8 +1,10 @@
 // Who looks after a group: that its replicas run, without asking for it all the time.
+import { behaviorNamed, namesIn } from '@troupe/actors/hosting'
 import { simulateNodes } from '@troupe/actors/testing'
 import { replicas, replicated } from '@troupe/paxos'
 import { expect, test, vi } from 'vitest'
 import { nodeReplicas } from '../src/hosting/node-replicas.ts'
+import { replica } from '../src/hosting/replica-actor.ts'
 import { account } from './fixtures/replicated-actors.ts'
 
 // All nodes and replicas were asked each second, for each group, for ever
@@ -50,5 +52,21 @@ test('a node that has long been too busy to answer does not delay the replacemen
       .replace('c', 'c')
       .then(() => 'replaced', String)
     expect(await Promise.race([replaced, a.sleep(10_000)])).toBe('replaced')
+  })
+})
+
+// Nodes of release 8 hand over such supervisors
+test('a supervisor with the options of another group looks after the group whose name it has', async () => {
+  await simulateNodes(1, async cluster => {
+    const a = cluster.system('a')
+    const open = (name: string) => a.spawn(replicated(account, { name, durable: false }), 0)
+    const other = await replicas(await open('other')).inspect()
+    const options = [{ group: 'other', replicas: 3, isDurable: false, options: {} }]
+    const kind = await behaviorNamed(a, { name: 'warden', options, inner: namesIn(replica(account, undefined)) })
+    await a.spawn(kind, undefined, { name: 'mine' })
+    const mine = replicas(await open('mine'))
+    await mine.remove('c')
+    expect((await mine.inspect()).voters).toHaveLength(2)
+    expect((await replicas(await open('other')).inspect()).voters).toEqual(other.voters)
   })
 })

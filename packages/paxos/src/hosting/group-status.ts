@@ -19,11 +19,12 @@ import {
   SpawnFailed,
   thread,
 } from '@troupe/actors'
-import { behaviorNamed, spawnRoot } from '@troupe/actors/hosting'
+import { behaviorNamed, sites, spawnRoot } from '@troupe/actors/hosting'
 import { GroupRefused } from './group-errors.ts'
 import { findNodeReplicas, type NodeReplicas, nodeReplicasOf, nodesOf, type RunningReplica } from './node-replicas.ts'
 import type { ReplicaBehavior, ReplicaReport } from './replica-actor.ts'
 import { nodeOf, type ReplicaSpec } from './replica-spec.ts'
+import { nodesWithQueries } from './store-queries.ts'
 import { namesFrom } from './stored-values.ts'
 
 type By = Pick<Context, 'lookup'>
@@ -129,15 +130,20 @@ export async function findReplicas(
   const all = nodes.map(async (name, at) => {
     const onNode = await findNodeReplicas(by, name)
     found[at] = (await onNode?.with({ deadline: deadlineFor(by) }).ask.running(group)) ?? []
-    const some = found.flat()
+    const some = distinct(found.flat())
     if (wanted !== 'all' && some.length * 2 > (some[0]?.seat.founders.length ?? 0)) enough.resolve()
   })
   await Promise.race([enough.promise, Promise.allSettled(all)])
-  return found.flat()
+  return distinct(found.flat())
+}
+/** Removes repeated entries: a replica without a disk stays registered on the nodes that it has moved away from. */
+function distinct(replicas: readonly RunningReplica[]): RunningReplica[] {
+  return [...new Map(replicas.map(replica => [(replica.ref as AnyRef).id, replica])).values()]
 }
 /**
  * Like `findReplicas`, but if no replica runs, starts those that are stored on the nodes' disks. After a power failure
- * of all nodes, nothing else may start them.
+ * of all nodes, nothing else may start them. Beside nodes of release 8, it does so unless a majority runs: a supervisor
+ * that has moved between two of them may look after another group.
  */
 export async function findOrStartReplicas(
   by: By,
@@ -145,15 +151,19 @@ export async function findOrStartReplicas(
   wanted?: 'all' | 'a majority',
 ): Promise<readonly RunningReplica[]> {
   const running = await findReplicas(by, group, wanted)
-  if (running.length > 0) return running
+  const hasMajority = running.length * 2 > (running[0]?.seat.founders.length ?? 0)
+  if (hasMajority || (running.length > 0 && nodesWithQueries(by).length === sites(by).length)) return running
+  const isStopped = ({ member }: ReplicaSpec): boolean => running.every(({ seat }) => seat.member !== member)
   const all = nodesOf(by).map(async name => {
     const onNode = await findNodeReplicas(by, name)
-    const stored = (await onNode?.with({ deadline: deadlineFor(by) }).ask.seats(group)) ?? []
+    const stored = (await onNode?.with({ deadline: deadlineFor(by) }).ask.seats(group))?.filter(isStopped) ?? []
     await Promise.allSettled(stored.map(spec => startStored(by, spec)))
     return stored.length
   })
   const found = await Promise.allSettled(all)
-  return found.some(one => one.status === 'fulfilled' && one.value > 0) ? await findReplicas(by, group, wanted) : []
+  return found.some(one => one.status === 'fulfilled' && one.value > 0)
+    ? await findReplicas(by, group, wanted)
+    : running
 }
 /** Returns the specs of a group's running and stored replicas on one node. Undefined if the node does not answer. */
 async function specsOf(

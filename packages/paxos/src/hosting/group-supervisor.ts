@@ -17,7 +17,15 @@ import {
   type Timer,
   TroupeError,
 } from '@troupe/actors'
-import { clock, composed, findOrSpawn, remainingTime, sites, spawnOnWorker } from '@troupe/actors/hosting'
+import {
+  clock,
+  composed,
+  findOrSpawn,
+  registeredName,
+  remainingTime,
+  sites,
+  spawnOnWorker,
+} from '@troupe/actors/hosting'
 import { foundGroup, noteDataNode, resumeFounding } from './founding.ts'
 import { GroupRefused, isTransient } from './group-errors.ts'
 import { nodeReplicasOf, nodesOf } from './node-replicas.ts'
@@ -112,8 +120,11 @@ const KEY_CHECK_INTERVAL_MS = 300_000
  */
 const FOUNDING_DEADLINE_MS = 10_000
 
-/** The supervisor's behavior, called 'warden' on the wire. `inner` is the behavior of the group's replicas. */
-const groupSupervisor = composed<GroupSpec, GroupSupervisor>(import.meta, 'warden', (inner, spec) => {
+/**
+ * The supervisor's behavior, called 'warden' on the wire. `inner` is the behavior of the group's replicas. Only release
+ * 8 reads the options: a move between two of its nodes may have replaced them with those of another group.
+ */
+const groupSupervisor = composed<GroupSpec, GroupSupervisor>(import.meta, 'warden', inner => {
   const kind = inner as ReplicaKind
   return {
     state: () => ({ wanted: [], hasRun: false, missed: [], due: 0, nodes: '', next: undefined }),
@@ -123,8 +134,8 @@ const groupSupervisor = composed<GroupSpec, GroupSupervisor>(import.meta, 'warde
     },
     handlers: {
       /**
-       * Finds or creates the group, and resolves once its replicas run. Uses the caller's spec, not the supervisor's,
-       * which may be the invalid spec of an earlier, failed attempt.
+       * Finds or creates the group, and resolves once its replicas run. Uses the caller's spec, as that of an earlier,
+       * failed attempt may be invalid.
        */
       async open(ctx, requested) {
         const reply = ctx.later<void>()
@@ -140,13 +151,13 @@ const groupSupervisor = composed<GroupSpec, GroupSupervisor>(import.meta, 'warde
         }
         return reply
       },
-      look: ctx => checkGroup(ctx, kind, spec.group),
+      look: ctx => checkGroup(ctx, kind),
       /**
        * Runs a check only if it is due or the nodes have changed: a check queries all nodes, for each of many groups.
        */
       glance(ctx) {
         const { due, nodes } = ctx.state
-        if (clock(ctx) >= due || nodes !== nodesOf(ctx).join()) return checkGroup(ctx, kind, spec.group)
+        if (clock(ctx) >= due || nodes !== nodesOf(ctx).join()) return checkGroup(ctx, kind)
       },
       /**
        * Receives the result of starting the replica registry on a node that did not answer. On success, schedules a
@@ -157,7 +168,7 @@ const groupSupervisor = composed<GroupSpec, GroupSupervisor>(import.meta, 'warde
         if (isThere && clock(ctx) + delay < ctx.state.due) scheduleCheck(ctx, delay)
       },
       async inspect(ctx) {
-        return (await groupStatus(ctx, kind, spec.group)).report
+        return (await groupStatus(ctx, kind, groupNameOf(ctx))).report
       },
       /** Removes the replica on node `from`, and adds one on node `to`. Either may be undefined. */
       exchange(ctx, from, to) {
@@ -172,6 +183,8 @@ const groupSupervisor = composed<GroupSpec, GroupSupervisor>(import.meta, 'warde
     supervision: { onFault: 'resume' },
   }
 })
+
+const groupNameOf = (ctx: SupervisorContext): string => registeredName(ctx)!
 
 async function open(ctx: SupervisorContext, kind: ReplicaKind, requested: GroupSpec): Promise<void> {
   const { group } = requested
@@ -222,14 +235,14 @@ function scheduleCheck(ctx: SupervisorContext, ms: number): void {
   ctx.cancel(ctx.state.next)
   ctx.state.next = ctx.after(ms, 'glance')
 }
-async function checkGroup(ctx: SupervisorContext, kind: ReplicaKind, group: string): Promise<void> {
+async function checkGroup(ctx: SupervisorContext, kind: ReplicaKind): Promise<void> {
   const nodes = nodesOf(ctx).join()
   if (nodes !== ctx.state.nodes) ctx.state.unanswered = 0
   ctx.state.nodes = nodes
   ctx.state.isCalm = false
   scheduleCheck(ctx, DEGRADED_CHECK_INTERVAL_MS)
   try {
-    await supervise(ctx, kind, group)
+    await supervise(ctx, kind, groupNameOf(ctx))
   } catch (error) {
     if (!(error instanceof TroupeError)) throw error // a node is lost or busy; the next check finds out which
   }
