@@ -27,6 +27,15 @@ async function open(url = cluster.url, form: BrowserContextOptions = DESKTOP, ex
   })
   return page
 }
+/**
+ * Answers requests in the server's place, until the returned function is called. The route stays: a request that is
+ * intercepted while its route is removed may never be answered.
+ */
+async function refuse(page: Page, url: RegExp, response: { status: number; json?: object }): Promise<() => void> {
+  let isRefusing = true
+  await page.route(url, route => (isRefusing ? route.fulfill(response) : route.continue()))
+  return () => void (isRefusing = false)
+}
 const heading = (page: Page): Promise<string | null> => page.getByRole('heading', { level: 1 }).textContent()
 const status = (page: Page): Locator => page.getByRole('banner').getByRole('status')
 const focused = (page: Page): Promise<string> =>
@@ -211,24 +220,23 @@ describe('the page says', () => {
 
   test('why its node answers no more, though its server still answers', async () => {
     const page = await open(cluster.url, DESKTOP, /503/)
-    await page.clock.install()
     await show(page, VIEWS.locks)
     const refusal = { code: 'unreachable', message: 'node a was expelled' }
-    await page.route(/views\/(?!about)/, route => route.fulfill({ status: 503, json: refusal }))
+    const endRefusals = await refuse(page, /views\/(?!about)/, { status: 503, json: refusal })
     await status(page).getByText('Connection lost: node a was expelled').waitFor()
-    await Promise.all([page.waitForResponse(/views\/about/), page.clock.runFor(5_000)])
+    await page.waitForResponse(/views\/about/)
     await page.evaluate('new Promise(requestAnimationFrame)')
     expect(await status(page).textContent()).toContain('node a was expelled')
-    await page.unrouteAll()
+    endRefusals()
     await status(page).getByText(/^Live/).waitFor()
   })
 
   test('that the log is not live while a proxy refuses its stream', async () => {
     const page = await open(cluster.url, DESKTOP, /502/)
-    await page.route('**/api/logs', route => route.fulfill({ status: 502 }))
+    const endRefusals = await refuse(page, /api\/logs$/, { status: 502 })
     await show(page, VIEWS.log)
     expect(await page.getByRole('alert').textContent()).toMatch(/^Not live/)
-    await page.unrouteAll()
+    endRefusals()
     await table(page, 'Log').getByText('the card has expired').first().waitFor()
     await page.getByRole('alert').waitFor({ state: 'detached' })
   })
@@ -278,6 +286,21 @@ describe('actions', () => {
     await page.keyboard.press('Enter')
     await page.getByText('This actor has ended').waitFor()
     await expect(ref.ask.view()).rejects.toThrow('the actor has stopped')
+  })
+
+  test('a dialog that opens before the browser has reported the end of the last one stays open', async () => {
+    const page = await open()
+    await show(page, VIEWS.key)
+    const button = page.getByRole('button', { name: /^End / })
+    await button.click()
+    await page.getByRole('dialog').waitFor()
+    await page.evaluate(`new Promise(resolve => {
+      const dialog = document.querySelector('dialog')
+      dialog.addEventListener('close', () => requestAnimationFrame(resolve))
+      dialog.close()
+      document.querySelector('button[aria-label^="End "]').click()
+    })`)
+    expect(await page.getByRole('dialog').count()).toBe(1)
   })
 
   test('call and move an actor', async () => {

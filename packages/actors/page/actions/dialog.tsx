@@ -5,7 +5,7 @@
 // - The dialog keeps the action as it was when the user chose it. A refresh behind it changes nothing.
 // - On a read-only dashboard the buttons stay, and say why they do nothing.
 import { type ComponentChildren, createContext, type VNode } from 'preact'
-import { useContext, useLayoutEffect, useRef, useState } from 'preact/hooks'
+import { useCallback, useContext, useLayoutEffect, useRef, useState } from 'preact/hooks'
 import { useCluster } from '../cluster.ts'
 import { InspectError, type Inspector, type ValueText } from '../inspector.ts'
 import { Status } from '../parts/status.tsx'
@@ -62,11 +62,14 @@ export function ActionDialog({ children }: { children: ComponentChildren }): VNo
   const { allowsActions } = useCluster().about
   useLayoutEffect(() => action && dialog.current!.showModal(), [action])
   const close = (): void => dialog.current!.close()
+  // The browser may report a close after the next click. So each click shows a copy, and a close ends only its own.
+  const ask = useCallback((chosen: Action) => setAction({ ...chosen }), [])
+  const onClosed = (): void => setAction(shown => (shown === action ? undefined : shown))
   return (
-    <Ask.Provider value={setAction}>
+    <Ask.Provider value={ask}>
       {children}
       {action && (
-        <dialog key={action} ref={dialog} aria-labelledby="question" onClose={() => setAction(undefined)}>
+        <dialog key={action} ref={dialog} aria-labelledby="question" onClose={onClosed}>
           {allowsActions ? <Confirmation action={action} onClose={close} /> : <ReadOnly onClose={close} />}
         </dialog>
       )}
