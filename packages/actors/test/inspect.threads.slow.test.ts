@@ -150,6 +150,7 @@ describe('a blocked thread', () => {
       writeFileSync(file, '')
     }
     expect(await ref.ask.deposit(1n)).toBe(1n)
+    await inspector.act('end', { target: { actor: 'blocking' } }) // at once, as the thread is free again
   })
 
   test('may be the main thread of all nodes, also of the one that serves', async () => {

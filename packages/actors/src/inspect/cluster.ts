@@ -65,7 +65,10 @@ export class Cluster {
     this.#agent = shared.node === undefined ? new NodeAgent(shared) : undefined
   }
 
-  /** The nodes as this one knows them, itself first. Of those that have ended, only the last of each name. Rejects with InspectError once this node is expelled. */
+  /**
+   * The nodes as this one knows them, itself first. Of those that have ended, only the last of each name. Rejects with
+   * InspectError once this node is expelled.
+   */
   members(): Promise<MembersWire> {
     const id = this.shared.node?.id ?? ''
     const self: MemberWire = {

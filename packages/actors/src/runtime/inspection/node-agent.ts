@@ -85,12 +85,15 @@ export class NodeAgent {
       }),
     )
   }
-  #surveyed(): Promise<SurveyedThread[]> {
+  /** Reuses no survey that has found a blocked thread: it would refuse the questions for a thread that is free again. */
+  async #surveyed(): Promise<SurveyedThread[]> {
     if (this.#threads !== undefined && performance.now() - this.#threads.at < MAX_SURVEY_AGE_MS)
-      return this.#threads.all
+      return await this.#threads.all
     const threads = { at: Infinity, all: this.#survey?.take() ?? this.#pingOnlyThread() }
     this.#threads = threads
-    return threads.all.finally(() => (threads.at = performance.now()))
+    const all = await threads.all.finally(() => (threads.at = -Infinity))
+    if (all.every(({ blocked }) => blocked === null)) threads.at = performance.now()
+    return all
   }
 
   /** Surveys a system without shared memory, where only a missing answer shows that its thread is blocked. */
