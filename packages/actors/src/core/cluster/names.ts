@@ -13,7 +13,7 @@ import { type BehaviorValue, notABehavior } from '../behaviors/definition.ts'
 import { InvalidCall, NameTaken, NodeRefused, SystemClosed } from '../errors.ts'
 import { keyOf, NameRegistry, nameTaken } from './name-registry.ts'
 import { forgetNameAtHub, keepNameAtHub } from './names-at-hub.ts'
-import { NOT_HERE, RegistryClient, type RegistryCall } from './registry-client.ts'
+import { NOT_HERE, RegistryClient, type RegistryCall, TAKEN_OVER } from './registry-client.ts'
 import { ThreadNumber } from '../values/local-numbers.ts'
 import { FIRST_REMOTE_THREAD } from '../platform.ts'
 import type { ClusterThread } from './thread.ts'
@@ -314,7 +314,7 @@ export class Names {
     if (this.#core.threadIds.self === '' || this.#hostsRegistry) return this.#registry
     if (!this.#client.isKnown)
       throw new NodeRefused('it is not known yet which node keeps the names of the cluster; try again')
-    throw new NodeRefused('another node has taken over the names of the cluster; try again')
+    throw new NodeRefused(TAKEN_OVER)
   }
 
   // ── threads that are lost ─────────────────────────────────────────────────────────────────────────────────────

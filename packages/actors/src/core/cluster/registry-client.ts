@@ -9,6 +9,7 @@ import type { RegistryOperation, ClusterThread } from './thread.ts'
 
 /** The delay before a call to the name registry is retried, after its node was lost or refused the call. */
 const RETRY_DELAY_MS = 20
+export const TAKEN_OVER = 'another node has taken over the names of the cluster; try again'
 
 /**
  * The reply of a node that does not host the name registry to a release or transfer of a name. The caller retries. An
@@ -53,29 +54,36 @@ export class RegistryClient {
   /** Calls the registry, with retries. Resolves with undefined once `call.isWanted` returns false. */
   async call(call: RegistryCall): Promise<unknown> {
     const core = this.#core
-    const until = call.label === undefined ? Infinity : core.platform.now() + core.limits.askDeadline
+    const { askDeadline } = core.limits
+    const until = call.label === undefined ? Infinity : core.platform.now() + askDeadline
+    let setback: unknown
     while (call.isWanted?.() !== false) {
       const { registryThread } = this
+      const timeLeft = until - core.platform.now()
       try {
         const value =
-          registryThread === core.platform.thread ? call.here() : await this.#ask(registryThread, call, until)
+          registryThread === core.platform.thread ? call.here() : await this.#ask(registryThread, call, timeLeft)
+        setback = undefined
         if (registryThread !== this.registryThread || value === MOVED) continue
         if (value !== NOT_HERE) return value
       } catch (error) {
+        // Earlier tries have used up most of the time, so the thread that was asked last is not to blame.
+        if (error instanceof Expired && timeLeft < askDeadline / 2) throw setback ?? new NodeRefused(TAKEN_OVER)
         if (!(isLoss(error) || error instanceof NodeRefused) || core.platform.now() > until) throw error
+        setback = error
       }
       await core.sleep(RETRY_DELAY_MS)
     }
     return undefined
   }
-  async #ask(keeper: number, call: RegistryCall, until: number): Promise<unknown> {
-    const { calls, platform } = this.#core
+  async #ask(keeper: number, call: RegistryCall, ms: number): Promise<unknown> {
+    const { calls } = this.#core
     const { promise: moved, resolve } = Promise.withResolvers<typeof MOVED>()
     const wake = (): void => resolve(MOVED)
     this.#onChange.add(wake)
     try {
       const first = Promise.race([calls.ask(keeper, call.operation, call.args), moved])
-      return await (call.label === undefined ? first : this.within(first, call, until - platform.now(), keeper))
+      return await (call.label === undefined ? first : this.within(first, call, ms, keeper))
     } finally {
       this.#onChange.delete(wake)
     }
