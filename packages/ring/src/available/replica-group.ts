@@ -124,7 +124,9 @@ export class ReplicaGroup implements ReplicaActorHost {
   readonly #peers = new Map<string, PeerHost>()
   readonly #summarySender: SummarySender
   readonly #summaryReceivers = new Map<string, SummaryReceiver>()
-  #sites: readonly Site[] = []
+  /** The nodes of the cluster by name, this node first. */
+  #sites: ReadonlyMap<string, Site>
+  readonly #self: Site
   /** When each member was first seen to be out of the cluster, in ms by `clock`. It is removed after a timeout. */
   readonly #absentSince = new Map<string, number>()
   /** The flow-controlled sender of catch-up answers to each node. `to` is the id of the receiving actor there. */
@@ -164,8 +166,10 @@ export class ReplicaGroup implements ReplicaActorHost {
     this.#incarnation = Math.floor(ctx.random() * 2 ** 40).toString(36)
     this.#summarySender = new SummarySender(this.#incarnation)
     this.#startedAt = clock(ctx)
-    this.#sites = sites(ctx, 'changed')
-    const { name, zone } = this.#sites[0]!
+    const all = sites(ctx, 'changed')
+    this.#sites = byName(all)
+    this.#self = all[0]!
+    const { name, zone } = this.#self
     this.node = nameOf(name)
     this.actors = new KeyActors(ctx, this.#scope, inner, settings)
     this.#values = valueRules(this.#scope, settings.group, key => this.actors.refOf(key))
@@ -177,7 +181,7 @@ export class ReplicaGroup implements ReplicaActorHost {
       reach: shard => this.#reach(shard),
       copyOf: shard => this.#replicas.get(shard),
       hostAt: node => this.#peerAt(node)?.ref,
-      isLeaving: node => this.#sites.some(({ name, state }) => state === 'leaving' && nameOf(name) === node),
+      isLeaving: node => this.#sites.get(node)?.state === 'leaving',
     }
     this.router = new Router(this.#scope, host, inner, this.actors)
     this.#members.set(this.node, true, zone)
@@ -208,15 +212,12 @@ export class ReplicaGroup implements ReplicaActorHost {
     })
   }
   async #handOver(): Promise<void> {
-    const recipients = new Set(this.#sites.map(({ name }) => nameOf(name)))
-    const given = this.#collectHandoffs(name => recipients.has(name) && this.#peerAt(name) !== undefined).flatMap(
-      handoff => {
-        const replica = this.#replicas.get(handoff.shard)!
-        return handoff.owners.map(owner =>
-          sendHandoff(this.#peerAt(owner)!.ref, this.#incarnation, handoff, seen => replica.handoffFor(seen)),
-        )
-      },
-    )
+    const given = this.#collectHandoffs(name => this.#peerAt(name) !== undefined).flatMap(handoff => {
+      const replica = this.#replicas.get(handoff.shard)!
+      return handoff.owners.map(owner =>
+        sendHandoff(this.#peerAt(owner)!.ref, this.#incarnation, handoff, seen => replica.handoffFor(seen)),
+      )
+    })
     await select({ given: settled(Promise.allSettled(given)), later: after(HANDOFF_TIMEOUT_MS) })
   }
   /**
@@ -378,29 +379,25 @@ export class ReplicaGroup implements ReplicaActorHost {
   /** Returns the host on the named node, or undefined if it is unreachable. */
   #peerAt(name: string): PeerHost | undefined {
     const peer = this.#peers.get(name)
-    const site = this.#sites.find(one => nameOf(one.name) === name)
+    const site = this.#sites.get(name)
     const isReachable =
       peer !== undefined && site?.id === peer.id && site.state !== 'suspect' && !isGone(this.#scope, peer.ref)
     return isReachable ? peer : undefined
   }
   /** Returns the protocol release of a node, or 0 if it is unknown. */
   #releaseOf(name: string): number {
-    return this.#sites.find(one => nameOf(one.name) === name)?.release ?? 0
+    return this.#sites.get(name)?.release ?? 0
   }
   #reach(shard: number): Reach {
     const isReachable = (name: string): boolean => name === this.node || this.#peerAt(name) !== undefined
-    const owners = this.#members.ownersOf(shard)
-    const reachableOwners = owners.filter(isReachable)
-    const others = this.#members.listOf(shard).slice(owners.length).filter(isReachable)
-    return {
-      nodes: [...reachableOwners, ...others],
-      owners: reachableOwners.length,
-      isWhole: this.#members.names.every(isReachable),
-    }
+    const members = this.#members.listOf(shard)
+    const nodes = members.filter(isReachable)
+    const owners = this.#members.ownersOf(shard).filter(isReachable).length
+    return { nodes, owners, isWhole: nodes.length === members.length }
   }
   /** Updates replicas and routes after nodes have joined, left or become unreachable. */
   changed(): void {
-    this.#sites = sites(this.#scope)
+    this.#sites = byName(sites(this.#scope))
     for (const [shard, replica] of this.#replicas) replica.reaches(this.#members.ownersOf(shard), this.#reach(shard))
     for (let shard = 0; shard < this.settings.shards; shard++) if (this.#owns(shard)) this.#ensureReplica(shard)
     this.router.changed()
@@ -420,7 +417,7 @@ export class ReplicaGroup implements ReplicaActorHost {
    * Looks up the actor that holds this group's replicas on each node where none is known yet, and starts the handshake.
    */
   async seek(): Promise<void> {
-    const unknown = this.#sites.filter(
+    const unknown = [...this.#sites.values()].filter(
       ({ self, state, id, name }) => !self && state !== 'suspect' && this.#peers.get(nameOf(name))?.id !== id,
     )
     await Promise.all(
@@ -436,7 +433,7 @@ export class ReplicaGroup implements ReplicaActorHost {
     )
   }
   #sendHandshake(ref: Ref<HostCalls>, isAnswer: boolean): void {
-    ref.tell.meet(this.#sites[0]!.id, this.node, this.#members.table, isAnswer, true)
+    ref.tell.meet(this.#self.id, this.node, this.#members.table, isAnswer, true)
   }
   meet(ref: Ref<HostCalls>, id: string, name: string, members: MemberTable, isAnswer: boolean, hearsAll = false): void {
     const known = this.#peers.get(name)
@@ -451,14 +448,14 @@ export class ReplicaGroup implements ReplicaActorHost {
   /** True once all reachable nodes have answered the handshake, or the wait for them has timed out. */
   get isReady(): boolean {
     if (clock(this.#scope) - this.#startedAt > HANDSHAKE_TIMEOUT_MS) return true
-    return this.#sites.every(
-      ({ self, state, name }) => self || state === 'suspect' || this.#peers.get(nameOf(name))?.hasAnswered === true,
+    return [...this.#sites].every(
+      ([name, { self, state }]) => self || state === 'suspect' || this.#peers.get(name)?.hasAnswered === true,
     )
   }
   #mergeMembers(members: MemberTable): void {
     let isNew = this.#members.merge(members)
     // a running node is a member, even if the others have removed it meanwhile
-    isNew = this.#members.set(this.node, true, this.#sites[0]!.zone) || isNew
+    isNew = this.#members.set(this.node, true, this.#self.zone) || isNew
     if (isNew) this.#saveMembers()
   }
   hear(from: string, shard: number, message: Message): void {
@@ -519,9 +516,8 @@ export class ReplicaGroup implements ReplicaActorHost {
   }
   #removeAbsentMembers(): void {
     const now = clock(this.#scope)
-    const here = new Set(this.#sites.map(({ name }) => nameOf(name)))
     for (const name of this.#members.names) {
-      if (here.has(name)) this.#absentSince.delete(name)
+      if (this.#sites.has(name)) this.#absentSince.delete(name)
       else if (!this.#absentSince.has(name)) this.#absentSince.set(name, now)
       else if (now - this.#absentSince.get(name)! > MEMBER_TIMEOUT_MS) this.#removeMember(name)
     }
@@ -584,3 +580,9 @@ export class ReplicaGroup implements ReplicaActorHost {
 }
 
 const nameOf = (name: string): string => (name === '' ? STANDALONE_NODE : name)
+/** A restarted node may be listed beside its earlier incarnation for a moment. The first of the two counts. */
+function byName(all: readonly Site[]): ReadonlyMap<string, Site> {
+  const found = new Map<string, Site>()
+  for (const site of all) if (!found.has(nameOf(site.name))) found.set(nameOf(site.name), site)
+  return found
+}
