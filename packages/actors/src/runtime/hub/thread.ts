@@ -37,7 +37,7 @@ export class HubThread {
   addresses: readonly string[] = []
   /** Why another node last refused this node's join. `#waits`: what the join waits for. Both explain a join timeout. */
   #refused: string | undefined
-  #waits = 'it took too long to start'
+  #waits: string | undefined
   #settleJoin: ((end: boolean | Error) => void) | undefined
 
   /** `source`: where the task's certificates came from. It is polled for renewed ones. */
@@ -83,8 +83,10 @@ export class HubThread {
   }
 
   get #obstacle(): string {
-    const refusal = this.#refused
-    return refusal === undefined || this.#waits.includes(refusal) ? this.#waits : refusal
+    const [refusal, waits] = [this.#refused, this.#waits]
+    if (refusal === undefined || waits?.includes(refusal) === true) return waits ?? 'it took too long to start'
+    // The refusal may be old, or about another node, so it must not hide what the join waits for now.
+    return waits === undefined ? refusal : `${refusal}; ${waits}`
   }
 
   #onNotification(news: HubNotification): void {
