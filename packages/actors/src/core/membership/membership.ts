@@ -28,7 +28,7 @@ import { assertNever } from '../platform.ts'
 
 const MAX_MEMBERS = 1_024
 /** A joiner that has been silent for this long is forgotten. */
-const JOINER_TIMEOUT_MS = 10_000
+export const JOINER_TIMEOUT_MS = 10_000
 /** The longest time that a leaving voter waits for another member to take over its vote. */
 const VOTE_HANDOVER_TIMEOUT_MS = 2_000
 /** The minimum step between heartbeat timestamps, which must increase strictly because peers ignore older ones. */
@@ -97,6 +97,10 @@ export class Membership {
   // ── queries ─────────────────────────────────────────────────────────────────────────────────────────────────
   members(): MemberStatus[] {
     return this.#reporter.members()
+  }
+  /** True if this node has a record of node `id`, in whatever state. */
+  knows(id: NodeId): boolean {
+    return this.#members.get(id) !== undefined
   }
   /** When this node's lease from node `id` expires. Until then, that node decides nothing without this one. */
   leaseUntil(id: NodeId): number {

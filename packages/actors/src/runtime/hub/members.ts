@@ -27,6 +27,7 @@ import { assertNever } from '../../core/platform.ts'
 import { systemSerializers } from '../../core/thread/serializers.ts'
 import type { Codec } from '../codec/codec.ts'
 import { CutDetector } from './cut-detector.ts'
+import { ForgottenJoiners } from './forgotten-joiners.ts'
 import type { MembersWire } from './inspection.ts'
 import type { KnownNodes } from './known-nodes.ts'
 import type { VoteFile } from './vote-file.ts'
@@ -81,6 +82,7 @@ export class HubMembers {
   readonly #membership: Membership
   readonly #scan = new WireScan(systemSerializers)
   readonly #cuts = new CutDetector()
+  readonly #joiners = new ForgottenJoiners()
   /** By node id: the info that was last sent to the local threads, and the inputs from which it was built. */
   readonly #reported = new Map<string, ReportedNode>()
   /** Caches the failure domains of members, by their metadata. */
@@ -134,6 +136,7 @@ export class HubMembers {
     this.#reportUnacknowledged()
     this.step({ kind: 'tick' })
     this.#reportChanges()
+    this.#endForgottenJoiners()
     const { hub, now, news } = this.#deps
     const why = this.#membership.obstacles()
     if (why !== undefined && why !== this.#waits) news({ kind: 'waits', why })
@@ -142,12 +145,21 @@ export class HubMembers {
       if (peer.isEnded || !peer.waits) continue
       peer.since ??= now()
       if (this.#isEarlierIncarnation(peer.id)) hub.end(peer.id, 'it was an earlier life of this node')
-      else if (
-        now() - peer.since >= UNKNOWN_NODE_TIMEOUT_MS &&
-        !this.#membership.members().some(({ id }) => id === peer.id)
-      )
+      else if (now() - peer.since >= UNKNOWN_NODE_TIMEOUT_MS && !this.#membership.knows(peer.id))
         hub.end(peer.id, 'it is not a member of this cluster')
     }
+  }
+  /** Reports silent joiners as down. One that comes back is refused, and tries again as a new incarnation. */
+  #endForgottenJoiners(): void {
+    const now = this.#deps.now()
+    const hasQuorum = this.#membership.quorumUntil(now) > now
+    const isKnown = (id: string): boolean => this.#membership.knows(id)
+    const detached = [...this.#deps.links.all()].flatMap(({ id, attached }) => (attached ? [] : [id]))
+    const { reported, unreported } = this.#joiners.check({ isKnown, detached, hasQuorum }, now)
+    const why = 'it never finished joining'
+    for (const id of unreported) this.#disconnect({ kind: 'disconnect', id, why })
+    for (const joiner of reported)
+      this.#changed({ kind: 'changed', member: { ...joiner, state: 'down', why }, from: 'joining', to: 'down', why })
   }
   /**
    * Tells membership which nodes have not acknowledged all data sent to them. Membership then monitors them with
@@ -313,6 +325,7 @@ export class HubMembers {
   #changed({ member, from, to, why }: Extract<MembershipEffect, { kind: 'changed' }>): void {
     const { hub, links, news } = this.#deps
     const self = member.id === this.#membership.id
+    this.#joiners.changed(member)
     if (!self && to === 'up') this.#deps.known?.isUp(member.name, member.addresses)
     if (!self && to === 'left') this.#deps.known?.hasLeft(member.name)
     if (!self && hasEnded(to)) {
