@@ -70,7 +70,7 @@ export class RegistryClient {
         // Earlier tries have used up most of the time, so the thread that was asked last is not to blame.
         if (error instanceof Expired && timeLeft < askDeadline / 2) throw setback ?? new NodeRefused(TAKEN_OVER)
         if (!(isLoss(error) || error instanceof NodeRefused) || core.platform.now() > until) throw error
-        setback = error as Error
+        setback = error
       }
       await core.sleep(RETRY_DELAY_MS)
     }
