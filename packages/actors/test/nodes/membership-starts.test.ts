@@ -1,5 +1,6 @@
 // How a cluster begins, in the simulation: nodes that end just after another one has come, and come back themselves.
 import { expect, test } from 'vitest'
+import type { HeartbeatWire } from '../../src/core/membership/messages.ts'
 import { MemberPeer } from '../../src/core/membership/peer.ts'
 import { nameOf } from '../../src/core/membership/membership-view.ts'
 import { Random } from '../../src/testing/simulation/random.ts'
@@ -66,6 +67,26 @@ test('a member that never finds a majority says so, and who comes to it hears wh
   expect(joiner.membership.obstacles()).toBe(
     'at-n1: node n1 is not in touch with a majority of its cluster, and admits no node until it is; at-nobody: refused',
   )
+})
+test('a member that has forgotten a silent joiner does not learn of it again from a late heartbeat', () => {
+  const world = new World(new Random(1))
+  const [first, second] = [world.start('n0', []), world.start('n1', ['at-n0'])]
+  world.run(2_000)
+  let last: HeartbeatWire | undefined
+  world.watch = (node, effects) => {
+    for (const effect of effects)
+      if (node === second && effect.kind === 'send' && effect.message.kind === 'beat') last = effect.message
+  }
+  const joiner = { id: 'n2~1', why: '', addresses: ['at-n2'], about: new Uint8Array(), version: 1 }
+  const knowsAfter = (state: 'joining' | 'up'): boolean => {
+    world.run(250)
+    const message = { ...last!, at: last!.at + 1, facts: [{ ...joiner, state }] }
+    world.step(first, { kind: 'received', from: second.id, message })
+    return first.membership.knows(joiner.id)
+  }
+  expect(knowsAfter('joining')).toBe(true)
+  world.run(11_000)
+  expect([knowsAfter('joining'), knowsAfter('up')]).toEqual([false, true])
 })
 test('nodes of which none may found a cluster hear what is missing', () => {
   const world = new World(new Random(1))

@@ -66,6 +66,8 @@ export class Members {
   readonly #witnessed = new Set<NodeId>()
   /** The members that have ended, in the order of their last change. */
   readonly #ended = new Set<NodeId>()
+  /** The silent joiners that this node has given up, the latest last. */
+  readonly #givenUp = new Set<NodeId>()
   /** The changes in order, so that `since` need not scan the table. Some are superseded by later ones. */
   #log: { readonly entry: Entry; readonly changed: number }[] = []
   #remembered = MIN_REMEMBERED_MEMBERS
@@ -177,6 +179,18 @@ export class Members {
     this.#logChange(entry)
   }
 
+  /**
+   * Marks a silent joiner as given up. Nodes forget it at different times, and would otherwise teach each other its
+   * record again and again, which keeps its name taken.
+   */
+  giveUp(id: NodeId): void {
+    this.#givenUp.add(id)
+    if (this.#givenUp.size > MIN_REMEMBERED_MEMBERS) this.#givenUp.delete(this.#givenUp.values().next().value!)
+  }
+  /** True if the record only says of a joiner that was given up that it is joining. */
+  isOutdated({ id, state }: MemberRecordWire): boolean {
+    return state === 'joining' && this.#givenUp.has(id) && !this.#entries.has(id)
+  }
   /** Forgets a member without declaring it ended, such as a joiner that has gone silent. */
   drop(id: NodeId): void {
     const entry = this.#entries.get(id)

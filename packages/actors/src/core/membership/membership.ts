@@ -373,6 +373,7 @@ export class Membership {
       if (peer !== voter && this.#consensus.isMember(peer.id)) peer.correct(this.#now - (silent.get(peer.id) ?? 0))
   }
   #mergeRecord(member: MemberRecordWire, from: NodeId): void {
+    if (member.id !== from && this.#members.isOutdated(member)) return
     const known = this.#members.get(member.id)
     if (member.id === this.id) {
       if (hasEnded(member.state) && !this.#left) this.#expel(from, member.why)
@@ -485,6 +486,7 @@ export class Membership {
    */
   #giveUp({ id, connected }: MemberPeer): void {
     if (connected) this.#effects.push({ kind: 'disconnect', id, why: `${id} never finished joining` })
+    if (this.#consensus.isMember(this.id)) this.#members.giveUp(id)
     this.#members.drop(id)
     this.#peers.delete(id)
   }
