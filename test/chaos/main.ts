@@ -72,7 +72,7 @@ subjects: ${Object.keys(subjects).join(', ')}
   --seed S       decides what happens when (a random one, which is printed)
   --only FAULTS  for all and persistent: only these faults, separated by commas
   --clients N    for lock, paxos, leaders, all and persistent: how many clients at a time (100, 10, 4, 12, 12);
-                 for rolling: how many nodes (30), each of which is restarted once, however long that takes
+                 for rolling: how many nodes (8 a core, at most 30); each restarts once, however long that takes
   --history FILE for lock, paxos, all and available: write all operations to this file, one a line, for other checkers
   --host HOW     for lock: whether its server is one actor or replicated on three processes (${Object.keys(hostings).join(', ')}; plain)
   --store STORE  for persistent: ${STORES.join(', ')} (postgres)

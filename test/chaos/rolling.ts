@@ -2,6 +2,7 @@
 // same counters.
 //
 // What must hold: whatever was answered is there in the end, once.
+import { availableParallelism } from 'node:os'
 import { setTimeout as sleep } from 'node:timers/promises'
 import type { Shown } from './available-actors.ts'
 import type { Options, Outcome } from './main.ts'
@@ -13,8 +14,10 @@ const [TOGETHER, SEEDS] = [3, 4]
 const LATE = /this node has left the cluster/
 /** ms in which a node must have left or be back, and in which all must be there in the end. */
 const WITHIN = 120_000
+/** More nodes than eight a core starve the voters, and the run shows only that. */
+const NODES = Math.min(30, 8 * availableParallelism())
 
-export async function rolling({ signal, clients: count = 30 }: Options): Promise<Outcome> {
+export async function rolling({ signal, clients: count = NODES }: Options): Promise<Outcome> {
   const run = new Rolling(count)
   try {
     await run.begin()
