@@ -205,7 +205,8 @@ async function open(
     const handoff = await localHost.with({ deadline: LEAVE_TIMEOUT_MS }).ask.leave()
     if (handoff === undefined) return
     const task = await (await rejoin()).spawn(handoffTask, { group, ...handoff })
-    await task.with({ deadline: LEAVE_TIMEOUT_MS }).ask.give()
+    const kept = await task.with({ deadline: LEAVE_TIMEOUT_MS }).ask.give()
+    if (kept > 0) throw new Error(`no other node has taken the changes of ${kept} of its shards`)
   })
   return keyed(system, inner, availableProxy, group)
 }

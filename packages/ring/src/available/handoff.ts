@@ -68,17 +68,22 @@ export const handoffTask = behavior(import.meta, {
   name: 'executor of copies',
   state: (task: HandoffTaskWire): HandoffTaskWire => task,
   handlers: {
-    async give(ctx): Promise<void> {
+    /** Replies with the number of shards whose data has reached no owner. */
+    async give(ctx): Promise<number> {
       const { group, from, legacies } = ctx.state
       const hosts = await hostsOf(ctx, group)
       const all = unseal(ctx, legacies) as readonly ShardHandoffWire[]
-      const transfers = all.flatMap(handoff =>
-        handoff.owners.flatMap(owner => {
-          const host = hosts.get(owner)
-          return host === undefined ? [] : [sendHandoff(host, from, handoff, seen => dataToResend(handoff, seen))]
-        }),
-      )
+      const undelivered = new Set(all)
+      const transfers = all.flatMap(handoff => {
+        const remaining = (seen: VersionVector): HandoffWire | undefined => {
+          if (covers(seen, handoff.left.seen)) undelivered.delete(handoff)
+          return dataToResend(handoff, seen)
+        }
+        const receivers = handoff.owners.flatMap(owner => hosts.get(owner) ?? [])
+        return receivers.map(host => sendHandoff(host, from, handoff, remaining))
+      })
       await Promise.allSettled(transfers)
+      return undelivered.size
     },
   },
   options: { give: { deadline: Infinity } },

@@ -4,6 +4,7 @@
 // Invariants:
 // - The process rejoins only if a handoff asks for it, and all handoffs share that one node.
 // - The application is notified after `LAST_HANDOFF_TIMEOUT_MS` at the latest.
+// - A handoff that fails, or has not ended by then, is logged.
 import type { SystemScope } from '../context/scope.ts'
 import type { ClusterThread } from './thread.ts'
 
@@ -21,9 +22,21 @@ export type LastHandoff = (rejoin: () => Promise<SystemScope>) => Promise<void>
 export async function runLastHandoffs(core: ClusterThread, startNode: () => Promise<RejoinedNode>): Promise<void> {
   let next: Promise<RejoinedNode> | undefined
   const rejoin = async (): Promise<SystemScope> => (await (next ??= startNode())).system
-  const all = Promise.allSettled([...core.lastHandoffs.values()].map(handoff => handoff(rejoin)))
+  const unfinished = new Map(
+    [...core.lastHandoffs.keys()].map(id => [id, `it took over ${LAST_HANDOFF_TIMEOUT_MS} ms`]),
+  )
+  const all = [...core.lastHandoffs].map(([id, handoff]) =>
+    handoff(rejoin).then(
+      () => unfinished.delete(id),
+      (error: unknown) => unfinished.set(id, error instanceof Error ? error.message : String(error)),
+    ),
+  )
   const timeout = core.sleep(LAST_HANDOFF_TIMEOUT_MS)
-  await Promise.race([all, timeout])
+  await Promise.race([Promise.all(all), timeout])
+  for (const [actor, why] of unfinished) {
+    const text = `this node was expelled, and could not give the others all that only it has: ${why}`
+    core.emit('log', { actor, level: 'warn', text, data: undefined })
+  }
   // If rejoining the cluster failed, the task that asked for it has already received the error.
   const left = next?.then(node => node.leave()).catch(() => {})
   await Promise.race([left, timeout])
