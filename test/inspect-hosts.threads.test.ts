@@ -82,12 +82,13 @@ test('the members of a pool are listed, and its router is not', async () => {
 
 test('a goroutine has no old turn, and can be ended', async () => {
   system.go(nightWatch)
-  const { actors } = await inspector.view('actors', { behavior: 'night watch' })
-  expect(actors).toMatchObject([{ status: 'running', turn: null }])
-  await inspector.act('end', { target: actors[0]!.target })
-  await expect
-    .poll(async () => (await inspector.view('actors', { behavior: 'night watch' })).actors, { timeout: 10_000 })
-    .toEqual([])
+  const listed = async () => (await inspector.view('actors', { behavior: 'night watch' })).actors
+  // `go` returns before the goroutine has started.
+  await expect.poll(listed, { timeout: 10_000 }).toMatchObject([{ status: 'running' }])
+  const [goroutine] = await listed()
+  expect(goroutine!.turn).toBeNull()
+  await inspector.act('end', { target: goroutine!.target })
+  await expect.poll(listed, { timeout: 10_000 }).toEqual([])
 })
 
 test('a plain lock server shows its holder, who learns that the lock is broken', async () => {

@@ -175,6 +175,10 @@ describe('a blocked thread', () => {
 test('a node that is drained gives up its actors, and one that is declared down closes', async () => {
   await a.spawn(account, undefined, { name: 'last', on: node('b') })
   const goroutine = b.go(watchman)
+  // `go` returns before the goroutine has started, and until then it could move.
+  await expect
+    .poll(() => inspector.view('actors', { behavior: 'watchman' }), patient)
+    .toMatchObject({ actors: [{ status: 'running' }] })
   expect(await inspector.act('drain', { node: 'b' })).toMatchObject({
     message: expect.stringMatching(/^Node b is not drained: \d+ actors have moved, and 1 could not/),
     left: [{ actor: expect.stringMatching(/^watchman #\d+ \(from node b/) }],

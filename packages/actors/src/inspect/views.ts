@@ -219,6 +219,10 @@ export interface ActorRow extends ActorLabel, Load {
   readonly id: string
   readonly node: string
   readonly thread: number
+  /**
+   * Mostly `'running'`. Before that: `'expected'` (messages have come before its spawn), `'placed'` (spawned, not
+   * started) and `'starting'`. `'waiting'` for its restart. In a move: `'leaving'`, `'arriving'`. Last: `'stopping'`.
+   */
   readonly status: string
   /** The messages in its mailbox, and how many fit. */
   readonly queued: number
