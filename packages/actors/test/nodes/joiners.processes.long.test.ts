@@ -20,7 +20,7 @@ async function silence(address: string): Promise<void> {
   })
 }
 
-test('a joiner that has vanished is reported as down, and holds up no later loss', { timeout: 90_000 }, async () => {
+test('a joiner that has vanished is reported as down, and later losses become final', { timeout: 90_000 }, async () => {
   const cluster = await TestCluster.start('joiners', ['b', 'c'])
   onTestFinished(() => cluster.end())
   const { a } = cluster
