@@ -4,17 +4,7 @@
 // - The owners of a shard follow from the member table, which all nodes exchange.
 // - A node that has left the cluster stays a member for MEMBER_TIMEOUT_MS, as it may return with its disk.
 // - A message that cannot be sent counts as lost. It never fails a save, which all keys of a shard share.
-import {
-  after,
-  type AnyBehavior,
-  type Context,
-  InvalidCall,
-  NotSendable,
-  type Ref,
-  select,
-  settled,
-  TurnEnded,
-} from '@troupe/actors'
+import { type AnyBehavior, type Context, InvalidCall, NotSendable, type Ref, TurnEnded } from '@troupe/actors'
 import {
   behaviorNamed,
   clock,
@@ -47,7 +37,8 @@ import type { ReplicaActorHost } from './replica-actor.ts'
 import { ReplicaStore } from './replica-store.ts'
 import { Envelopes, type HandlerRules } from './envelope.ts'
 import { KeyActors } from './key-actors.ts'
-import { sendHandoff, type HandoffReceiver, type ShardHandoffWire } from './handoff.ts'
+import { handOffAtClose } from './closing-handoff.ts'
+import type { HandoffReceiver, ShardHandoffWire } from './handoff.ts'
 import { LayeredState } from './layered-state.ts'
 import { type RoutedCalls, Router, type RouterHost } from './router.ts'
 import { type AvailableSettings, HOST, hostName } from './settings.ts'
@@ -95,8 +86,6 @@ const MEMBER_TIMEOUT_MS = 600_000
 const HANDSHAKE_TIMEOUT_MS = 3_000
 /** The time within which a message normally arrives. A replica waits this long before it requests a missing change. */
 const MESSAGE_DELAY_MS = 200
-/** How long a stopping node waits for the other nodes to store the changes that only it has. */
-const HANDOFF_TIMEOUT_MS = 3_000
 const KEYS_PER_MESSAGE = 50
 /** The default of the option `standIn`: how much a node stores for shards that it does not own. */
 const DEFAULT_STAND_IN_BYTES = 2 ** 30
@@ -212,13 +201,20 @@ export class ReplicaGroup implements ReplicaActorHost {
     })
   }
   async #handOver(): Promise<void> {
-    const given = this.#collectHandoffs(name => this.#peerAt(name) !== undefined).flatMap(handoff => {
-      const replica = this.#replicas.get(handoff.shard)!
-      return handoff.owners.map(owner =>
-        sendHandoff(this.#peerAt(owner)!.ref, this.#incarnation, handoff, seen => replica.handoffFor(seen)),
-      )
-    })
-    await select({ given: settled(Promise.allSettled(given)), later: after(HANDOFF_TIMEOUT_MS) })
+    const members = this.#members.names
+    const hostAt = (node: string): Ref<HostCalls> => this.#peerAt(node)!.ref
+    const { unconfirmed, stopping } = await handOffAtClose(
+      { incarnation: this.#incarnation, replicas: this.#replicas, members, hostAt },
+      this.#collectHandoffs(name => this.#peerAt(name) !== undefined),
+    )
+    // when the whole cluster closes, no node is left that could miss the changes
+    const stays = ({ name, state }: Site): boolean =>
+      state === 'suspect' ? members.includes(name) : state === 'up' && !stopping.has(name) && !!this.#peerAt(name)
+    if (unconfirmed === 0 || !sites(this.#scope).some(stays)) return
+    const { group, isDurable } = this.settings
+    const outcome = isDurable ? 'start it again with its folder to deliver them' : 'they may be lost'
+    const what = `no other node has confirmed its last changes in ${unconfirmed} of ${this.#replicas.size} shards`
+    this.#scope.log.warn(`${group}: this node stops, and ${what}: ${outcome}`)
   }
   /**
    * Stops all turns after the cluster has declared this node down. Returns the handoff data that other nodes lack, if
