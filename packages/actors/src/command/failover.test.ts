@@ -22,7 +22,15 @@ function clusterWith(alive: string, code: InspectError['code'] = 'unreachable'):
     }
     return { view: answer, act: answer, logs }
   }
-  return [withFailover(DASHBOARDS[0]!, () => DASHBOARDS, connect as () => Inspector), asked]
+  return [
+    withFailover(
+      DASHBOARDS[0]!,
+      () => DASHBOARDS,
+      connect as () => Inspector,
+      async () => true,
+    ),
+    asked,
+  ]
 }
 
 test('a view finds a node that answers, and later requests stay with it', async () => {
@@ -39,6 +47,14 @@ test('a view fails once it has tried all nodes, or at once if a node refuses it'
 
 test('an action is not sent again', async () => {
   await expect(clusterWith('c')[0].act('drain', { node: 'b' })).rejects.toThrow('a has failed')
+})
+
+test('a frozen node is passed over for the next one that allows as much, also by an action', async () => {
+  const all = DASHBOARDS.map(one => ({ ...one, allowsActions: one.system !== 'b' }))
+  const connect = ({ system }: RunningDashboard): unknown => ({ act: async () => system })
+  const answers = async ({ system }: RunningDashboard): Promise<boolean> => system !== 'a'
+  const inspector = withFailover(all[0]!, () => all, connect as () => Inspector, answers)
+  expect(await inspector.act('drain', { node: 'b' })).toBe('c')
 })
 
 test('the log repeats no line', async () => {

@@ -2,20 +2,32 @@
 //
 // Invariants:
 // - An action is sent once. It may have taken effect although no answer came.
+// - The first request goes to a dashboard that has just answered, if there is a choice. A frozen process still accepts
+//   connections, and would hold the request until its timeout.
 // - A request tries each dashboard once at most, and a followed log repeats no line.
 import { InspectError, type Inspector, type LogLine, type LogOptions } from '../inspect/api.ts'
 import type { RunningDashboard } from '../inspect/running.ts'
 
 /** More than a dashboard sends as its recent lines. */
 const MAX_REMEMBERED_LINES = 1_000
+const PING_TIMEOUT_MS = 1_500
 
 /** `peers` lists the dashboards that run now and can stand for `first`, the best first. */
 export function withFailover(
   first: RunningDashboard,
   peers: () => readonly RunningDashboard[],
   connect: (dashboard: RunningDashboard) => Inspector,
+  answers: (dashboard: RunningDashboard) => Promise<boolean> = answersPing,
 ): Inspector {
   let current = first
+  let choice: Promise<void> | undefined
+
+  async function choose(): Promise<void> {
+    const others = peers().filter(peer => peer.system !== first.system && allowsAsMuch(peer, first))
+    if (others.length === 0) return
+    for (const dashboard of [first, ...others]) if (await answers(dashboard)) return void (current = dashboard)
+  }
+  const chosen = (): Promise<void> => (choice ??= choose())
 
   /** Chooses a dashboard that this request has not tried, or throws the error. */
   function failOver(error: unknown, tried: ReadonlySet<string>): void {
@@ -26,6 +38,7 @@ export function withFailover(
   }
 
   const view: Inspector['view'] = async (name, ...query) => {
+    await chosen()
     for (const tried = new Set<string>(); ;)
       try {
         tried.add(current.system)
@@ -36,6 +49,7 @@ export function withFailover(
   }
 
   async function* logs(options?: LogOptions): AsyncGenerator<LogLine, void, undefined> {
+    await chosen()
     const shown: LogLine[] = []
     for (const tried = new Set<string>(); ;)
       try {
@@ -52,7 +66,17 @@ export function withFailover(
       }
   }
 
-  return { view, logs, act: (name, input) => connect(current).act(name, input) }
+  return { view, logs, act: (name, input) => chosen().then(() => connect(current).act(name, input)) }
 }
+
+/** Any response counts, so the request needs no token. */
+function answersPing({ url }: RunningDashboard): Promise<boolean> {
+  return fetch(url, { method: 'HEAD', redirect: 'manual', signal: AbortSignal.timeout(PING_TIMEOUT_MS) }).then(
+    () => true,
+    () => false,
+  )
+}
+const allowsAsMuch = (one: RunningDashboard, other: RunningDashboard): boolean =>
+  (one.allowsActions || !other.allowsActions) && (one.allowsState || !other.allowsState)
 
 const keyOf = ({ at, node, actor, text }: LogLine): string => JSON.stringify([at, node, actor?.label, text])
