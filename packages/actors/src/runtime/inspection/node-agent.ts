@@ -14,6 +14,7 @@ import { BLOCKED_AFTER_MS, type SurveyedThread, ThreadSurvey } from './thread-su
 const MAX_LOG_LINES = 1_000
 /** How long a survey of the threads is reused. */
 const MAX_SURVEY_AGE_MS = 200
+const END_CHECK_INTERVAL_MS = 250
 
 /** What an agent answers, by the name of the question. These cross nodes, so the field names are fixed. */
 export interface AgentQuestions {
@@ -81,9 +82,22 @@ export class NodeAgent {
     return await Promise.all(
       asked.map(async one => {
         if (one.blocked !== null) return { ...one, answer: { code: 'blocked', message: 'it is blocked' } }
-        return { ...one, answer: await this.#endpoint.ask(String(one.id), question) }
+        return { ...one, answer: await this.#askThread(one.id, question) }
       }),
     )
+  }
+  /** A thread that ends answers nothing, and an action would wait for that until its long timeout. */
+  async #askThread(id: number, question: Question): Promise<Answer> {
+    const ended = Promise.withResolvers<Answer>()
+    const check = (): void => {
+      if (this.#survey?.isGone(id) === true) ended.resolve({ code: 'unreachable', message: 'it has ended meanwhile' })
+    }
+    const timer = setInterval(check, END_CHECK_INTERVAL_MS)
+    try {
+      return await Promise.race([this.#endpoint.ask(String(id), question), ended.promise])
+    } finally {
+      clearInterval(timer)
+    }
   }
   /** Reuses no survey that has found a blocked thread: it would refuse the questions for a thread that is free again. */
   async #surveyed(): Promise<SurveyedThread[]> {

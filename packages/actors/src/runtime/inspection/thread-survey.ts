@@ -56,6 +56,10 @@ export class ThreadSurvey {
     return all.filter(one => one !== undefined)
   }
 
+  isGone(id: number): boolean {
+    return this.#table.gone(id)
+  }
+
   async #survey(thread: number, id: number): Promise<SurveyedThread | undefined> {
     const table = this.#table
     if (!table.entered(id) || table.gone(id)) return undefined
