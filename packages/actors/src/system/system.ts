@@ -323,7 +323,13 @@ class LocalSystem extends SystemScope implements Methods<System> {
    */
   async #rejoin(Hub: typeof HubThread, join: readonly string[]): Promise<RejoinedNode> {
     if (join.length === 0 && this.#settings.node!.over === undefined) throw new NodeRefused('no other node is known')
-    const overrides = { incarnation: Date.now(), listen: [], advertise: [], paths: undefined }
+    const overrides = {
+      incarnation: Date.now(),
+      listen: [],
+      advertise: [],
+      paths: undefined,
+      isLastHandoff: true as const,
+    }
     const node = { ...this.#settings.node!, ...overrides, join }
     const settings = { ...this.#settings, threads: 0, dataDir: undefined, store: undefined, node }
     const system = new LocalSystem(settings, this.#makeCore, undefined, undefined)

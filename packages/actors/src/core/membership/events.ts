@@ -99,7 +99,7 @@ export type MembershipEvent =
   | { readonly kind: 'about'; readonly about: Uint8Array }
   /** `leave`: this node starts to leave. `left`: it has handed over everything that others need. */
   | { readonly kind: 'leave' }
-  | { readonly kind: 'left' }
+  | { readonly kind: 'left'; readonly why?: string }
 
 export type MembershipEffect =
   /** Sends a message. It may be lost, and only the newest one to each node matters. */

@@ -213,7 +213,7 @@ export class Membership {
         this.#leavesSince = Math.min(this.#leavesSince, this.#now)
         return this.#announce('leaving', 'it leaves')
       case 'left':
-        this.#announce('left', 'it has left')
+        this.#announce('left', event.why ?? 'it has left')
         this.#left = true
         return
       default:

@@ -86,7 +86,11 @@ export interface NodeSettings {
    * Set if the cluster was recovered from this node's disk. The node then founds a cluster regardless of other nodes.
    */
   readonly foundsAlone?: true
+  /** Set if this is the temporary node as which an expelled process hands over its data (cluster/last-handoff.ts). */
+  readonly isLastHandoff?: true
 }
+/** Why such a temporary node has left. Other nodes recognize it by this, so the text is fixed. */
+export const AFTER_LAST_HANDOFF = 'it was expelled, and came back only to hand over its changes'
 
 /** A node's id, and the number of bytes queued or in flight to that node that it has not acknowledged. */
 export type Unconfirmed = readonly [id: string, bytes: number]

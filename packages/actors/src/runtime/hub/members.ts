@@ -20,8 +20,7 @@ import { type NodeId, nodeIdOf } from '../../core/membership/membership-view.ts'
 import type { VoteRecord } from '../../core/membership/vote-records.ts'
 import { nameOf } from '../../core/peers/thread-ids.ts'
 import { RELEASE, RELEASE_9 } from '../../core/peers/release.ts'
-import type { MemberNotification } from '../../core/peers/node-settings.ts'
-import type { NodeInfo } from '../../core/peers/node-settings.ts'
+import { AFTER_LAST_HANDOFF, type MemberNotification, type NodeInfo } from '../../core/peers/node-settings.ts'
 import { DECLARED_DOWN } from '../../core/membership/declarations.ts'
 import { assertNever } from '../../core/platform.ts'
 import { systemSerializers } from '../../core/thread/serializers.ts'
@@ -189,7 +188,9 @@ export class HubMembers {
     const majority = membership.quorumUntil(now) > now
     const members = membership.members().map(member => {
       const { id, name: node, why } = member
-      const state = membership.isSilent(id) ? 'suspect' : member.state // also if it was leaving
+      // The orderly leave after a last handoff must not hide that the node has failed.
+      const known = why === AFTER_LAST_HANDOFF ? 'down' : member.state
+      const state = membership.isSilent(id) ? 'suspect' : known // also if it was leaving
       const release = id === membership.id ? RELEASE.number : this.#releaseOf(id)
       // Without a majority, a voter that has ended still counts.
       const votes = !(majority && hasEnded(state)) && membership.roster?.voters.includes(id) === true
