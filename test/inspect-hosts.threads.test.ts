@@ -74,6 +74,21 @@ test('an available actor shows the values of its fields', async () => {
   expect(await stateAfter({ group: 'posts', key: 'hello' }, 'like')).toBe('{ count: 2 }')
 })
 
+test('an available group has shards, and a call starts a key of it that does not run', async () => {
+  await system.spawn(sharded(available(likes, { durable: false }), { name: 'photos', shards: 4 }))
+  const target = { group: 'photos', key: 'dawn' }
+  const running = async (): Promise<number[]> => {
+    const { groups } = await inspector.view('shards')
+    return groups.find(({ group }) => group === 'photos')?.shards.map(({ keys }) => keys) ?? []
+  }
+  await expect.poll(running, { timeout: 10_000 }).toEqual([0, 0, 0, 0])
+  expect(await stateAfter({ actor: 'photos/dawn' }, 'like')).toBe('{ count: 1 }')
+  expect((await running()).toSorted((a, b) => a - b)).toEqual([0, 0, 0, 1])
+  await inspector.act('end', { target })
+  await expect.poll(running, { timeout: 10_000 }).toEqual([0, 0, 0, 0])
+  expect(await stateAfter(target, 'like')).toBe('{ count: 2 }')
+})
+
 test('the members of a pool are listed, and its router is not', async () => {
   await (await system.spawn(pool(stock, { size: 2 }))).ask.take(1)
   const { actors } = await inspector.view('actors', { search: 'pool' })

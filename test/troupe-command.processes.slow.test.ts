@@ -71,7 +71,7 @@ test.each([
   ['troupe inspect', 2, 'ACTOR is missing'],
   ['troupe actors --limit many', 2, '--limit takes a whole number'],
   ['troupe runs ordr', 1, "the store has nothing of 'ordr'; it has "],
-  ['troupe inspect nobody', 1, 'is neither running nor stored'],
+  ['troupe inspect nobody', 1, 'is neither running nor a persistent key'],
   ['troupe nodes --url "${TROUPE_URL%#*}" --token wrong', 4, 'token'],
   ['troupe nodes --pid 1 --url "$TROUPE_URL"', 2, 'and not both'],
   ['troupe nodes --pid 1', 3, 'runs no dashboard of yours'],

@@ -121,6 +121,30 @@ test('a call that may be made again does not wait for a node that is out of reac
   )
 })
 
+test('a call that may be made again goes on to the next node when its own closes', async () => {
+  for (const seed of [1, 2, 3, 4, 5])
+    await simulateNodes(
+      seed,
+      async cluster => {
+        const posts = await onEach<Keyed<Post>>(cluster, name =>
+          cluster.system(name).spawn(sharded(available(post, options), { shards: 8 })),
+        )
+        const keys = Array.from({ length: 12 }, (_, n) => `p${n}`)
+        const like = (who: string) => Promise.all(keys.map(key => posts['a']!.at(key).ask.like(who)))
+        await like('ann')
+        const closed = cluster
+          .system('c')
+          .close()
+          .then(() => cluster.kill('c'))
+        for (let round = 0; round < 5; round++) await like(`fan ${round}`)
+        await closed
+        await cluster.system('a').sleep(2_000)
+        for (const key of keys) expect((await posts['b']!.at(key).ask.read()).likedBy).toHaveLength(6)
+      },
+      simulated,
+    )
+})
+
 test('with read: 2 a call sees what was answered before it, at whatever node', async () => {
   await simulateNodes(
     5,

@@ -114,7 +114,7 @@ export const inspect: Command = {
     if (isUnknown && view.unanswered.length === 0)
       throw new CommandError(
         EXIT.failed,
-        `'${labelOf(target)}' is neither running nor stored; \`troupe actors\` lists what runs`,
+        `'${labelOf(target)}' is neither running nor a persistent key; \`troupe actors\` lists what runs, and \`troupe call\` starts a key`,
       )
     return call.output.view(view, screen => {
       if (isUnknown) screen.line(`'${labelOf(target)}' is not running on the threads that answered.`)

@@ -114,7 +114,13 @@ export { interceptReply, type Reply, type ReplyInterceptor } from './intercept-r
 export { holdMessage, isEnding, type LastingScope, lastingScope } from './local-actor.ts'
 export { copyValue, isEqualValue } from './values.ts'
 export { backsUpWith, inspectable, type InspectedActor, type Inspection } from './inspectable.ts'
-export type { InspectedLocks, InspectedReader, InspectedReplica, InspectedShardTable } from './inspectable.ts'
+export type {
+  InspectedCopies,
+  InspectedLocks,
+  InspectedReader,
+  InspectedReplica,
+  InspectedShardTable,
+} from './inspectable.ts'
 export { findOrSpawn } from './find-or-spawn.ts'
 export { retry, type RetryOptions } from './retry.ts'
 export { describeUnknownOption } from './unknown-option.ts'

@@ -36,8 +36,12 @@ export interface Inspection<State, Options = undefined> {
   shardKeys?(actor: InspectedActor<State, Options>): number
   /** For a shard: true if its only key is a singleton, which is shown under the name of its group. */
   isSingleton?(options: Options): boolean
-  /** Returns the ref of a key, for an actor that has a `shardTable`. */
+  /** For a group without a table, whose shards have copies on several nodes: returns this node's part. */
+  copies?(actor: InspectedActor<State, Options>): InspectedCopies | undefined
+  /** Returns the ref of a key, for an actor that has a `shardTable` or `copies`. */
   keyRef?(actor: InspectedActor<State, Options>, key: string): Promise<AnyRef>
+  /** Returns the behavior of those keys, if it is not the one inside the actor's own. */
+  keyBehavior?(actor: InspectedActor<State, Options>): AnyBehavior
   /** Counts the locks with `search` in their names, and lists the `limit` ones with the most waiters. */
   locks?(actor: InspectedActor<State, Options>, search: string, limit: number): InspectedLocks
   /** Reports the readers of durable events that an actor feeds. */
@@ -53,6 +57,7 @@ export interface InspectedReplica {
   readonly member: string
   readonly role: 'leader' | 'candidate' | 'follower' | 'learner'
   readonly knowsLeader: boolean
+  readonly durable: boolean
   /** How often the voters have changed. */
   readonly epoch: number
   readonly decided: number
@@ -64,6 +69,13 @@ export interface InspectedShardTable {
   readonly shardCount: number
   readonly epoch: number
   readonly shards: readonly string[]
+}
+export interface InspectedCopies {
+  readonly group: string
+  readonly behavior: string
+  readonly shardCount: number
+  /** The shards whose calls go to this node first, each with its number of running keys. */
+  readonly shards: readonly { readonly shard: number; readonly keys: number }[]
 }
 export interface InspectedLocks {
   readonly total: number

@@ -31,10 +31,10 @@ async function find(cluster: Cluster, target: Target): Promise<NonNullable<Locat
 function notFound(target: Target, { unanswered }: Located): InspectError {
   const name = nameOfTarget(target)
   if (unanswered.length === 0) return new InspectError('not-found', `no actor '${name}' runs`)
-  return new InspectError(
-    'unanswered',
-    `no actor '${name}' was found, but ${unanswered.map(describeUnanswered).join('; ')}`,
-  )
+  const silences = unanswered.map(describeUnanswered).join('; ')
+  const willEnd = unanswered.some(({ why, thread }) => why === 'blocked' && thread !== 0)
+  const advice = willEnd ? '. A thread that stays blocked is ended after endBlockedAfter, 10 s by default' : ''
+  return new InspectError('unanswered', `no actor '${name}' was found, but ${silences}${advice}`)
 }
 
 export async function move(cluster: Cluster, { target, node, thread }: ActionInput<'move'>): Promise<Done> {
@@ -85,11 +85,13 @@ export async function callHandler(
   return await cluster.askOne(owner, 'callKey', { group: owner.group, key, ...what }, ACTION_TIMEOUT_MS)
 }
 
-/** Finds a thread that has the table of the target's group. */
+/** Finds a thread that has the table of the target's group, or copies of its shards. */
 async function ownerOf(cluster: Cluster, target: Target): Promise<(ThreadPlace & { group: string }) | undefined> {
   const name = nameOfTarget(target)
   const { answers } = await cluster.askAll('shards', null)
-  const owners = answers.flatMap(({ value, ...place }) => value.tables.map(({ group }) => ({ ...place, group })))
+  const owners = answers.flatMap(({ value, ...place }) =>
+    [...value.tables, ...value.copies].map(({ group }) => ({ ...place, group })),
+  )
   return owners
     .filter(({ group }) =>
       'group' in target ? group === target.group : name === group || name.startsWith(`${group}/`),

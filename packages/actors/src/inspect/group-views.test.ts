@@ -13,7 +13,7 @@ function clusterWithout(isMissing: (group: string, node: string) => boolean): Cl
   const replicasOn = (node: string): InspectedReplica[] =>
     GROUPS.filter(group => !isMissing(group, node)).map(group => {
       const role = node === 'b' ? 'leader' : 'follower'
-      return { group, member: node, role, knowsLeader: true, epoch: 0, decided: 1, voters }
+      return { group, member: node, role, knowsLeader: true, durable: true, epoch: 0, decided: 1, voters }
     })
   const askAll = async (name: string, query: never): Promise<unknown> => {
     const answer = name === 'sickGroups' ? sickGroups : chosenReplicas

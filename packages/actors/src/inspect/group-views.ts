@@ -3,8 +3,8 @@
 // Invariant: all of it is read from the actors' states, without a message to them. So it is there when a group has no
 // majority, and a view adds nothing to a replicated log.
 import { RELEASE_9 } from '../core/peers/release.ts'
-import type { InspectedReplica } from '../hosting/inspectable.ts'
-import { allUnanswered, type Cluster } from './cluster.ts'
+import type { InspectedCopies, InspectedReplica } from '../hosting/inspectable.ts'
+import { allUnanswered, type Cluster, type ThreadPlace } from './cluster.ts'
 import { DEFAULT_LIMIT } from './inputs.ts'
 import { GROUP_BUCKETS, type SickGroupsWire } from './probe/contributions.ts'
 import { withoutLogins } from './value-text.ts'
@@ -70,7 +70,7 @@ function groupRow(group: string, all: readonly (InspectedReplica & { node: strin
     .filter(({ member }) => all.every(one => one.member !== member))
     .map(({ node, lag }): ReplicaRow => ({ node: node || local, role: 'silent', votes: true, lag }))
   const replicas = [...answering, ...silent].toSorted((a, b) => compare(a.node, b.node))
-  return { group, leader: leader?.node ?? null, decided, replicas }
+  return { group, leader: leader?.node ?? null, durable: all[0]!.durable, decided, replicas }
 }
 function sicknessOf({ leader, replicas }: GroupRow): number {
   const maxLag = Math.max(...replicas.map(({ lag }) => lag ?? 0))
@@ -94,7 +94,16 @@ export async function shardsView(cluster: Cluster): Promise<Omit<ShardsView, 'at
       return { group, behavior, shardCount, shards }
     },
   )
-  return { groups: groups.toSorted((a, b) => compare(a.group, b.group)), unanswered }
+  const copies = answers.flatMap(({ value, ...place }) => value.copies.map(part => ({ ...part, place })))
+  const copied = Array.from(Map.groupBy(copies, ({ group }) => group).values(), copiedGroupRow)
+  return { groups: [...groups, ...copied].toSorted((a, b) => compare(a.group, b.group)), unanswered }
+}
+/** Nodes that do not reach each other both claim a shard. It is listed once, as the view has one place for it. */
+function copiedGroupRow(parts: readonly (InspectedCopies & { place: ThreadPlace })[]): ShardedGroupRow {
+  const { group, behavior, shardCount } = parts[0]!
+  const claims = parts.flatMap(({ shards, place }) => shards.map(({ shard, keys }) => ({ shard, ...place, keys })))
+  const shards = new Map(claims.toReversed().map(row => [row.shard, row])).values()
+  return { group, behavior, shardCount, shards: [...shards].toSorted((a, b) => a.shard - b.shard) }
 }
 
 export async function locksView(cluster: Cluster, query: ListQuery): Promise<Omit<LocksView, 'at'>> {

@@ -28,6 +28,7 @@ const group = (leader: string | null, ...roles: ReplicaRow['role'][]): GroupRow 
   return {
     group: 'stock',
     leader,
+    durable: true,
     decided: 1,
     replicas: roles.map((role, i) => ({ node: 'abc'[i]!, role, votes: true, lag: 0 })),
   }
@@ -100,6 +101,9 @@ test('a sick group and a lost majority say what to do, and on which nodes', () =
   const adviceFor = (symptoms: Partial<Symptoms>): string | null => problems(symptoms)[0]!.advice
   expect(adviceFor({ groups: [group('a', 'leader', 'follower', 'silent')] })).toMatch(/^If c will come back.*replace/)
   expect(adviceFor({ groups: [group(null, 'candidate', 'silent', 'silent')] })).toMatch(/^Start b, c again.*recover/)
+  expect(adviceFor({ groups: [{ ...group(null, 'candidate', 'silent', 'silent'), durable: false }] })).toMatch(
+    /^It has no disk.* end a with close\(\)/,
+  )
   expect(adviceFor({ groups: [group(null, 'candidate', 'follower', 'follower')] })).toContain(
     'a, b, c reach each other',
   )

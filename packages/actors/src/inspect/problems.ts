@@ -123,7 +123,7 @@ function toRegainMajority({ nodes }: NodesView): string {
   return `Repair the network, or start ${names} again. If their processes have ended for good, declare each one down.`
 }
 
-function ofGroup({ group, leader, replicas }: GroupRow, { unanswered }: NodesView): Problem | undefined {
+function ofGroup({ group, leader, durable, replicas }: GroupRow, { unanswered }: NodesView): Problem | undefined {
   const [name, subject] = [`The group ${shown(group)}`, { kind: 'group', group } as const]
   const voters = replicas.filter(({ votes }) => votes)
   // A replica on a node that cannot be inspected may well work, and lead.
@@ -132,7 +132,10 @@ function ofGroup({ group, leader, replicas }: GroupRow, { unanswered }: NodesVie
   const silent = voters.filter(one => one.role === 'silent' && !isHidden(one)).map(({ node }) => node)
   const [where, lagging] = [silent.join(', '), replicas.find(({ lag }) => (lag ?? 0) > MAX_REPLICA_LAG)]
   if (silent.length > 0 && 2 * silent.length >= voters.length) {
-    const advice = `Start ${where} again with the same dataDir. If those disks are lost for good, recover from one that is left.`
+    const left = [...new Set(replicas.filter(({ role }) => role !== 'silent').map(({ node }) => node))].join(', ')
+    const advice = durable
+      ? `Start ${where} again with the same dataDir. If those disks are lost for good, recover from one that is left.`
+      : `It has no disk, so if those replicas have ended, its state is lost. For a new group, end ${left} with close(), not leave(), and start again.`
     return error('sick-group', `${name} has no majority: its replicas on ${where} do not answer`, subject, advice)
   }
   if (leader === null && !voters.some(isHidden)) {

@@ -269,6 +269,8 @@ export interface GroupRow {
   readonly group: string
   /** The leader's node, or null while there is none. */
   readonly leader: string | null
+  /** False if its replicas keep nothing on disk. */
+  readonly durable: boolean
   /** The last slot of the log that is decided. */
   readonly decided: number
   readonly replicas: readonly ReplicaRow[]

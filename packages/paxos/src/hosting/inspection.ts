@@ -20,6 +20,7 @@ inspectable<{ readonly spec: ReplicaSpec; readonly driver: ReplicaDriver | undef
       role === 'leader' && (acked.get(member) ?? 0) > 0 ? Math.max(0, decided - acked.get(member)!) : null
     return {
       ...{ group: spec.group, member: spec.member, role, knowsLeader: leader !== undefined, epoch, decided },
+      durable: spec.isDurable,
       voters: voters.map(member => ({ member, node: nodeOf(member), lag: lagOf(member) })),
     }
   },

@@ -1,8 +1,23 @@
-// Lets the dashboard and the command line show the state of an available actor, whose fields keep their values private.
-import { inspectable } from '@troupe/actors/hosting'
+// What the dashboard and the command line show of available groups: their shards, and the state of an actor, whose
+// fields keep their values private.
+import { inspectable, keyed } from '@troupe/actors/hosting'
 import { isMergeable, type Mergeable, plain } from '../mergeable/mergeable.ts'
+import { availableProxy } from './available-proxy.ts'
+import type { ReplicaGroup } from './replica-group.ts'
+import { HOST } from './settings.ts'
 
 inspectable('copied', { state: plainState })
+inspectable<{ readonly group: ReplicaGroup | undefined }>(HOST, {
+  copies({ state: { group } }) {
+    if (group === undefined) return undefined
+    const { settings, actors } = group
+    const shards = group.leadingShards.map(shard => ({ shard, keys: actors.countIn(shard) }))
+    return { group: settings.group, behavior: actors.inner.name, shardCount: settings.shards, shards }
+  },
+  keyRef: async ({ by, state: { group } }, key) =>
+    keyed(by, group!.actors.inner, availableProxy, group!.settings.group).at(key),
+  keyBehavior: ({ state }) => state.group!.actors.inner,
+})
 
 /** The state of a wrapped behavior has one part for the wrapper, and one for what is inside it. */
 function plainState(state: unknown): unknown {

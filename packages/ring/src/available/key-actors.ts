@@ -4,7 +4,16 @@
 // - A key has one actor at a time. While it stops, messages for the key are held in order, and go to the next actor.
 // - The state belongs to the replica, so it survives the actor.
 import type { AnyBehavior, AnyRef, Context } from '@troupe/actors'
-import { clock, holdMessage, isEnding, isWorking, keyed, type LastingScope, stopIfIdle } from '@troupe/actors/hosting'
+import {
+  clock,
+  holdMessage,
+  isEnding,
+  isWorking,
+  keyed,
+  type LastingScope,
+  slotOf,
+  stopIfIdle,
+} from '@troupe/actors/hosting'
 import type { UntypedRef } from '../sharding/keyed-actor.ts'
 import { replicaActor } from './replica-actor.ts'
 import { availableProxy } from './available-proxy.ts'
@@ -29,15 +38,17 @@ const MAX_HELD = 65_536
 export class KeyActors {
   readonly #ctx: HostContext
   readonly #scope: LastingScope
-  readonly #inner: AnyBehavior
+  readonly inner: AnyBehavior
   readonly #settings: AvailableSettings
   readonly #actors = new Map<string, KeyActor>()
+  /** The number of actors, by shard. */
+  readonly #counts = new Map<number, number>()
   #isClosed = false
 
   constructor(ctx: HostContext, scope: LastingScope, inner: AnyBehavior, settings: AvailableSettings) {
     this.#ctx = ctx
     this.#scope = scope
-    this.#inner = inner
+    this.inner = inner
     this.#settings = settings
   }
 
@@ -64,13 +75,14 @@ export class KeyActors {
   }
   #spawn(key: string): KeyActor {
     const ctx = this.#ctx
-    const as = keyed(ctx, this.#inner, availableProxy, this.#settings.group).at(key) as AnyRef
-    const ref = ctx.spawn(replicaActor(this.#inner, undefined), undefined, {
+    const as = keyed(ctx, this.inner, availableProxy, this.#settings.group).at(key) as AnyRef
+    const ref = ctx.spawn(replicaActor(this.inner, undefined), undefined, {
       as,
       pinned: true,
     }) as unknown as UntypedRef
     const actor: KeyActor = { ref, usedAt: clock(ctx), held: undefined }
     this.#actors.set(key, actor)
+    this.#count(key, 1)
     ctx.watch(ref, 'ended', key, ref.id)
     return actor
   }
@@ -78,6 +90,7 @@ export class KeyActors {
     const actor = this.#actors.get(key)
     if (actor?.ref.id !== id) return
     this.#actors.delete(key)
+    this.#count(key, -1)
     if (actor.held === undefined) return
     try {
       if (this.#isClosed) return
@@ -86,6 +99,13 @@ export class KeyActors {
     } finally {
       refuseHeld(actor)
     }
+  }
+  #count(key: string, change: number): void {
+    const shard = slotOf(key, this.#settings.shards)
+    this.#counts.set(shard, this.countIn(shard) + change)
+  }
+  countIn(shard: number): number {
+    return this.#counts.get(shard) ?? 0
   }
   refOf(key: string): UntypedRef | undefined {
     return this.#actors.get(key)?.ref

@@ -8,6 +8,7 @@ import { type AnyBehavior, type Context, InvalidCall, NotSendable, type Ref, Tur
 import {
   behaviorNamed,
   clock,
+  isEnding,
   isGone,
   detached,
   type LastingScope,
@@ -163,6 +164,7 @@ export class ReplicaGroup implements ReplicaActorHost {
     this.actors = new KeyActors(ctx, this.#scope, inner, settings)
     this.#values = valueRules(this.#scope, settings.group, key => this.actors.refOf(key))
     this.envelopes = new Envelopes(`~${ctx.random()}`, (inner as { options?: Record<string, HandlerRules> }).options)
+    const { self } = ctx
     const host: RouterHost = {
       envelopes: this.envelopes,
       node: this.node,
@@ -171,6 +173,7 @@ export class ReplicaGroup implements ReplicaActorHost {
       copyOf: shard => this.#replicas.get(shard),
       hostAt: node => this.#peerAt(node)?.ref,
       isLeaving: node => this.#sites.get(node)?.state === 'leaving',
+      hasStopped: () => this.#isClosed || this.#isExpelled || isEnding(this.#scope, self),
     }
     this.router = new Router(this.#scope, host, inner, this.actors)
     this.#members.set(this.node, true, zone)
@@ -266,6 +269,10 @@ export class ReplicaGroup implements ReplicaActorHost {
   }
   copyOf(key: string): Replica<object> {
     return this.#ensureReplica(this.shardOf(key))
+  }
+  /** The shards for which this node is the first owner in reach. */
+  get leadingShards(): number[] {
+    return [...this.#replicas.keys()].filter(shard => this.#reach(shard).nodes[0] === this.node)
   }
   withinReach(key: string): number {
     return this.#reach(this.shardOf(key)).nodes.length

@@ -4,7 +4,7 @@
 //
 // Invariant: messages for a shard keep going to the same node until the preferred owner has caught up with it. So
 // callers do not see an older state when a node comes back.
-import type { AnyBehavior, Context, Later, Ref } from '@troupe/actors'
+import { ActorStopped, type AnyBehavior, type Context, type Later, type Ref, SystemClosed } from '@troupe/actors'
 import { clock, handlerOf, detached, type LastingScope, remainingTime, slotOf } from '@troupe/actors/hosting'
 import type { Replica } from './protocol/replica.ts'
 import type { Reach } from './protocol/replicator.ts'
@@ -28,8 +28,10 @@ export interface RouterHost {
   hostAt(node: string): Ref<RoutedCalls> | undefined
   /** Whether another node is leaving the cluster, so that its replicas are about to stop. */
   isLeaving(node: string): boolean
+  /** Whether this node's replicas have stopped, so that no call can run here. */
+  hasStopped(): boolean
 }
-/** A readonly or idempotent call in flight to another node, which is retried if that node is lost. */
+/** A readonly or idempotent call in flight to another node, which is retried if that node is lost or closes. */
 interface Call {
   readonly key: string
   readonly method: string
@@ -40,6 +42,8 @@ interface Call {
   readonly until: number
   to: string
   tries: number
+  /** The nodes that have refused the call, as they were closing. */
+  refusedBy?: string[]
 }
 
 /**
@@ -146,11 +150,11 @@ export class Router {
     )
     return reply
   }
-  #retry(call: Call): void {
+  #retry(call: Call, to = this.#choose(slotOf(call.key, this.#host.settings.shards))): void {
     const ms = call.until - clock(this.#scope)
     if (ms <= 0) return void this.#calls.delete(call)
     const { key, method, args } = call
-    call.to = this.#choose(slotOf(key, this.#host.settings.shards))
+    call.to = to
     const peer = call.to === this.#host.node ? undefined : this.#host.hostAt(call.to)
     if (peer !== undefined)
       this.#ask(
@@ -173,7 +177,27 @@ export class Router {
     const tries = ++call.tries
     asked.then(
       value => this.#calls.delete(call) && call.reply.resolve(value),
-      (error: Error) => call.tries === tries && this.#calls.delete(call) && call.reply.reject(error),
+      (error: Error) => call.tries === tries && this.#calls.has(call) && this.#fail(call, error),
     )
+  }
+  /** A node that closes without leaving gives no notice, so its refusal sends the call on to the next node. */
+  #fail(call: Call, error: Error): void {
+    const isRefusal = (error instanceof ActorStopped || error instanceof SystemClosed) && error.ran === 'no'
+    const next = isRefusal && !this.#host.hasStopped() ? this.#nextAfterRefusal(call) : undefined
+    if (next === undefined) return this.#reject(call, error)
+    try {
+      this.#retry(call, next)
+    } catch (refusal) {
+      this.#reject(call, refusal as Error) // outside of a turn, nobody else would answer the caller
+    }
+  }
+  #nextAfterRefusal(call: Call): string | undefined {
+    const refusedBy = (call.refusedBy ??= [])
+    refusedBy.push(call.to)
+    return this.#host.reach(slotOf(call.key, this.#host.settings.shards)).nodes.find(node => !refusedBy.includes(node))
+  }
+  #reject(call: Call, error: Error): void {
+    this.#calls.delete(call)
+    call.reply.reject(error)
   }
 }

@@ -6,12 +6,13 @@
 //   thread can see that another lacks a replica, so checksums show which buckets of groups must be asked for too.
 import { displayBehavior } from '../../core/actors/display-names.ts'
 import { ActorRef } from '../../core/actors/ref.ts'
-import { type Source, source } from '../../core/behaviors/definition.ts'
+import { type BehaviorValue, type Source, source } from '../../core/behaviors/definition.ts'
 import { slotOf } from '../../core/groups/groups.ts'
 import { type Cell, NO_STATE } from '../../core/turns/cell.ts'
 import type { Sends } from '../../hosting/host.ts'
 import {
   type InspectedActor,
+  type InspectedCopies,
   type InspectedLocks,
   type InspectedReplica,
   type InspectedShardTable,
@@ -19,6 +20,7 @@ import {
   inspectionOf,
 } from '../../hosting/inspectable.ts'
 import { Ranking } from '../ranking.ts'
+import type { KeyTarget } from '../views.ts'
 import { groupRefOf, insideOf, isHere } from './labels.ts'
 
 type Hooks = Inspection<unknown, unknown>
@@ -33,6 +35,7 @@ export interface ShardsWire {
   readonly tables: readonly (InspectedShardTable & { readonly behavior: string })[]
   /** The id of each shard on the thread, with its number of keys. */
   readonly shards: readonly (readonly [id: string, keys: number])[]
+  readonly copies: readonly InspectedCopies[]
 }
 export interface LockServerWire extends InspectedLocks {
   readonly server: string
@@ -140,7 +143,26 @@ export function shardsOn(by: Sends, cells: readonly Cell[]): ShardsWire {
     shards: Array.from(contributors(by, cells, 'shardKeys'), ({ cell, hooks, actor }) => {
       return [cell.address.id, hooks.shardKeys(actor)] as const
     }),
+    copies: [...contributors(by, cells, 'copies')].flatMap(({ hooks, actor }) => {
+      const copies = hooks.copies(actor)
+      return copies === undefined ? [] : [{ ...copies, behavior: displayBehavior(copies.behavior) }]
+    }),
   }
+}
+
+/** Returns the ref and the behavior of a key, if one of `cells` can reach its group. */
+export async function keyIn(
+  by: Sends,
+  cells: readonly Cell[],
+  { group, key }: KeyTarget,
+): Promise<{ ref: ActorRef; behavior: BehaviorValue } | undefined> {
+  for (const { hooks: own, actor } of contributors(by, cells, 'keyRef')) {
+    const hooks: Hooks = own
+    if ((hooks.shardTable?.(actor) ?? hooks.copies?.(actor))?.group !== group) continue
+    const [ref, behavior] = await Promise.all([own.keyRef(actor, key), hooks.keyBehavior?.(actor) ?? actor.inner()])
+    return { ref: ref as unknown as ActorRef, behavior: behavior as unknown as BehaviorValue }
+  }
+  return undefined
 }
 
 export function locksOn(by: Sends, cells: readonly Cell[], search: string, limit: number): LockServerWire[] {

@@ -39,6 +39,7 @@ import { countBehaviors, describeActor, measureHandlers, topActors } from './act
 import {
   chosenReplicas,
   contributors,
+  keyIn,
   locksOn,
   rankOf,
   refOf,
@@ -227,7 +228,7 @@ export class ProbeQuestions {
     const cell = this.#cell(id)
     return call(refOf(cell), (insideOf(cell)?.cell ?? cell).loaded!.behavior, what)
   }
-  /** Calls a key of a group whose table is on this thread. That starts the key's actor, if it does not run. */
+  /** Calls a key of a group that this thread has a part of. That starts the key's actor, if it does not run. */
   async callKey({ group, key, ...what }: CallWire & { group: string; key: string }): Promise<ValueText> {
     const { ref, behavior } = await this.#key(group, key)
     return await call(ref, behavior, what)
@@ -320,12 +321,8 @@ export class ProbeQuestions {
     return cell
   }
   async #key(group: string, key: string): Promise<{ ref: ActorRef; behavior: BehaviorValue }> {
-    for (const { cell, hooks, actor } of contributors(this.#by, (await this.#scan()).inspectable, 'shardTable')) {
-      const [owner] = hooks.shardTable(actor).group === group ? contributors(this.#by, [cell], 'keyRef') : []
-      if (owner === undefined) continue
-      const [ref, behavior] = await Promise.all([owner.hooks.keyRef(actor, key), actor.inner()])
-      return { ref: ref as unknown as ActorRef, behavior: behavior as unknown as BehaviorValue }
-    }
+    const found = await keyIn(this.#by, (await this.#scan()).inspectable, { group, key })
+    if (found !== undefined) return found
     throw new InspectError('not-found', 'the group has just left that thread')
   }
 }
