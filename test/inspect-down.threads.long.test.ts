@@ -96,5 +96,5 @@ test('a voter whose end was seen too late still counts, until it is declared dow
     .poll(() => inspector.view('nodes'), patient)
     .toMatchObject({ majority: false, nodes: [{}, { state: 'down', votes: true }] })
   expect((await inspector.act('down', { node: 'senior' })).message).toContain('The majority is back')
-  await expect(inspector.act('down', { node: 'senior' })).rejects.toMatchObject({ code: 'not-found' })
+  expect((await inspector.act('down', { node: 'senior' })).message).toBe('Node senior has ended already.')
 })

@@ -165,6 +165,16 @@ describe('a blocked thread', () => {
     expect(await linesWith('while blocked')).toHaveLength(1)
   })
 
+  test('fails the call that blocks it as soon as it is ended', async () => {
+    await using system = await createSystem({ threads: 1, endBlockedAfter: 1_000 })
+    for (const event of ['log', 'fault', 'deadLetter', 'threadBlocked', 'threadLost'] as const)
+      system.on(event, () => {})
+    const { id } = await system.spawn(account, undefined, { on: thread(1) })
+    const own = connect(await dashboard(system, { actions: true }))
+    const call = own.act('call', { target: { actor: id }, handler: 'block', args: [join(folder, 'never')] })
+    await expect(call).rejects.toThrow('it has ended meanwhile')
+  })
+
   test('may be the only thread of a system', async () => {
     await using alone = await createSystem({ threads: 0 })
     const seen = (await whileBlocked(await dashboard(alone))) as { nodes: NodesView }
@@ -195,6 +205,7 @@ test('a node that is drained gives up its actors, and one that is declared down 
     .poll(() => inspector.view('nodes'), patient)
     .toMatchObject({ majority: true, nodes: [{ state: 'up' }, { state: 'down' }] })
   expect(await inspector.view('actors', { node: 'b' })).toMatchObject({ actors: [], unanswered: [] })
+  await expect(inspector.act('drain', { node: 'b' })).rejects.toThrow('node b is down')
 })
 
 /** Blocks this thread, while another waits until the dashboard reports that, and then has the actor write a log line. */

@@ -108,6 +108,9 @@ export class Cluster {
     const living = await this.living()
     const member = living.find(one => one.node === node)
     if (member !== undefined) return member
+    const ended = (await this.members()).members.find(one => one.node === node)
+    if (ended !== undefined)
+      throw new InspectError('not-found', `node ${node} ${ended.state === 'left' ? 'has left' : 'is down'}`)
     throw new InspectError(
       'not-found',
       `there is no node '${node}'; there are ${living.map(one => one.node).join(', ')}`,

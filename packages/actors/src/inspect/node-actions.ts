@@ -47,7 +47,8 @@ export async function down(cluster: Cluster, node: string): Promise<Done> {
     throw new InspectError('failed', `node ${node} serves this dashboard: declare it down from another`)
   const { majority, members } = await cluster.members()
   // A voter that has ended still counts while there is no majority.
-  const member = members.find(one => one.node === node && one.votes) ?? (await cluster.member(node))
+  const member = members.find(one => one.node === node) ?? (await cluster.member(node))
+  if (hasEnded(member) && !member.votes) return { message: `Node ${node} has ended already.` }
   const { id, state } = member
   const answer = hasEnded(member) ? undefined : await cluster.tryNode(member, 'down', { id })
   const isConfirmed = answer === undefined || 'value' in answer
@@ -57,7 +58,11 @@ export async function down(cluster: Cluster, node: string): Promise<Done> {
         'failed',
         `node ${node} runs a release that cannot be declared down while it answers: end its process`,
       )
-    if (!majority) throw new InspectError('unanswered', `node ${node} did not answer, but is still heard`)
+    if (!majority)
+      throw new InspectError(
+        'unanswered',
+        `node ${node} did not answer, but is still heard: try again in a few seconds`,
+      )
   }
   if (isConfirmed || !majority) {
     const others = (await cluster.living()).filter(one => one.id !== id)

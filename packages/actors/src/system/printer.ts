@@ -140,8 +140,8 @@ function printClusterEvent(event: ClusterEventName, data: unknown): void {
       return
     }
     case 'minority': {
-      const { heard, of, why } = data as Events['minority']
-      return console.error(`this node hears ${heard} of ${of} members: ${why}`)
+      const { why } = data as Events['minority']
+      return console.error(why)
     }
     case 'expelled': {
       const { why } = data as Events['expelled']

@@ -62,7 +62,7 @@ const DRAFTS: { readonly [E in keyof Events]?: (event: Events[E]) => Draft } = {
   threadFull: ({ thread, heap }) => warn(`the heap of thread ${thread} is ${Math.round(heap * 100)} % full`),
   threadStuck: ({ thread }) => ({ level: 'error', text: `thread ${thread} is in a native call and cannot be ended` }),
   nodeChanged: ({ node, to, why }) =>
-    (to === 'suspect' || to === 'down' ? warn : info)(`node ${node} is ${to}: ${why}`),
+    (to === 'suspect' || to === 'down' ? warn : info)(`node ${node} ${to === 'left' ? 'is gone' : `is ${to}`}: ${why}`),
   majority: ({ heard, of }) => info(`this node reaches ${heard} of ${of} voters`),
   minority: ({ why }) => ({ level: 'error', text: why }),
   expelled: ({ why }) => ({ level: 'error', text: `this node no longer belongs to the cluster: ${why}` }),
