@@ -180,7 +180,7 @@ export class Router {
       (error: Error) => call.tries === tries && this.#calls.has(call) && this.#fail(call, error),
     )
   }
-  /** A node that closes without leaving gives no notice, so its refusal sends the call on to the next node. */
+  /** A node that closes without leaving gives no notice, so its refusal sends the call on to the next owner. */
   #fail(call: Call, error: Error): void {
     const isRefusal = (error instanceof ActorStopped || error instanceof SystemClosed) && error.ran === 'no'
     const next = isRefusal && !this.#host.hasStopped() ? this.#nextAfterRefusal(call) : undefined
@@ -194,7 +194,8 @@ export class Router {
   #nextAfterRefusal(call: Call): string | undefined {
     const refusedBy = (call.refusedBy ??= [])
     refusedBy.push(call.to)
-    return this.#host.reach(slotOf(call.key, this.#host.settings.shards)).nodes.find(node => !refusedBy.includes(node))
+    const { nodes, owners } = this.#host.reach(slotOf(call.key, this.#host.settings.shards))
+    return nodes.slice(0, owners).find(node => !refusedBy.includes(node))
   }
   #reject(call: Call, error: Error): void {
     this.#calls.delete(call)
