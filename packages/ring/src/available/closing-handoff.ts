@@ -1,4 +1,8 @@
 // The handoff of a node that closes or leaves: it still has its links, so it sends the owners what they lack itself.
+//
+// Invariants:
+// - It never rejects, and ends after HANDOFF_TIMEOUT_MS at the latest.
+// - A change counts as confirmed once any other node has reported it, before or during the handoff.
 import { ActorStopped, after, type Ref, select, settled } from '@troupe/actors'
 import { covers, seeAll, type VersionVector } from '../mergeable/version-vector.ts'
 import { type HandoffReceiver, sendHandoff, type ShardHandoffWire } from './handoff.ts'
