@@ -63,7 +63,7 @@ test('no view fails while a node leaves, and it is no problem afterwards', async
   const pages = watch(inspector, ['shopper', ...keys.map(key => `product/${key}`)])
   await expect.poll(async () => (await inspector.view('actors', { node: 'b' })).total, patient).toBeGreaterThan(1)
   await b.leave()
-  await expect.poll(() => pages.lines.map(({ text }) => text).join(), patient).toContain('node b is left')
+  await expect.poll(() => pages.lines.map(({ text }) => text).join(), patient).toContain('node b is gone')
   await expect.poll(() => inspector.view('problems'), patient).toMatchObject({ problems: [], unanswered: [] })
   await expect
     .poll(() => inspector.view('actor', { actor: 'shopper' }), patient)
