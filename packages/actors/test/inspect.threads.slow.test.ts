@@ -132,6 +132,16 @@ test('an actor can be called, moved and, in the middle of a turn, ended', async 
   await expect(call()).rejects.toMatchObject({ code: 'not-found' })
 })
 
+test('an action finds an actor on a thread that was still starting when the dashboard opened', async () => {
+  for (let round = 0; round < 8; round++) {
+    await using system = await createSystem({ threads: 1 })
+    system.on('log', () => {})
+    const own = connect(await dashboard(system, { actions: true }))
+    await system.spawn(account, undefined, { name: 'new', on: thread(1) })
+    expect(await own.act('end', { target: { actor: 'new' } })).toEqual({ message: 'new has ended.' })
+  }
+})
+
 describe('a blocked thread', () => {
   test('is reported with what it runs, and the others still answer', async () => {
     const [ref, file] = [await a.spawn(account, undefined, { name: 'blocking', on: node('b') }), join(folder, 'free')]

@@ -23,7 +23,11 @@ const WAKE_TIMEOUT_MS = 5_000
 
 export const nameOfKey = ({ group, key }: KeyTarget): string => nameOfTarget({ group, key })
 
+/** Threads keep what they have found for a while, and an action's target may have started since. */
+const forgetSearches = (cluster: Cluster): Promise<unknown> => cluster.askAll('refresh', null)
+
 async function find(cluster: Cluster, target: Target): Promise<NonNullable<Located['found']>> {
+  await forgetSearches(cluster)
   const located = await locate(cluster, target)
   if (located.found === undefined) throw notFound(target, located)
   return located.found
@@ -75,6 +79,7 @@ export async function callHandler(
 ): Promise<ValueText> {
   const what = { handler, args: JSON.stringify(args), maxStateChars }
   const name = nameOfTarget(target)
+  await forgetSearches(cluster)
   const owner = await ownerOf(cluster, target)
   // A name such as `carts/ann` may also be that of a plain actor.
   const located = owner !== undefined && 'group' in target ? undefined : await locate(cluster, target)
@@ -106,7 +111,6 @@ export async function discardThroughActor(cluster: Cluster, { group, key, name }
     const owner = await ownerOf(cluster, target)
     if (owner === undefined) throw new Error('no node has opened its group')
     await cluster.askOne(owner, 'wakeKey', target, WAKE_TIMEOUT_MS)
-    await cluster.askAll('refresh', null) // an earlier search may have found that it does not run
     return await find(cluster, target)
   }
   const found = await wake().catch((cause: unknown) => {

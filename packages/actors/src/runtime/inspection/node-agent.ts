@@ -40,7 +40,7 @@ export class NodeAgent {
   readonly #endpoint: Endpoint
   readonly #log: Endpoint
   readonly #survey: ThreadSurvey | undefined
-  #threads: { at: number; readonly all: Promise<SurveyedThread[]> } | undefined
+  #threads: { at: number; readonly ids: string | undefined; readonly all: Promise<SurveyedThread[]> } | undefined
   /** In a system without shared memory: the question to its only thread that is still open. */
   #ping: { readonly since: number; readonly answer: Promise<unknown> } | undefined
   #lines: unknown[] = []
@@ -99,11 +99,15 @@ export class NodeAgent {
       clearInterval(timer)
     }
   }
-  /** Reuses no survey that has found a blocked thread: it would refuse the questions for a thread that is free again. */
+  /**
+   * Reuses no survey that has found a blocked thread: it would refuse the questions for a thread that is free again.
+   * Nor one from before a thread started or ended: it would hide that thread's actors.
+   */
   async #surveyed(): Promise<SurveyedThread[]> {
-    if (this.#threads !== undefined && performance.now() - this.#threads.at < MAX_SURVEY_AGE_MS)
-      return await this.#threads.all
-    const threads = { at: Infinity, all: this.#survey?.take() ?? this.#pingOnlyThread() }
+    const ids = this.#survey?.running.join()
+    const last = this.#threads
+    if (last !== undefined && last.ids === ids && performance.now() - last.at < MAX_SURVEY_AGE_MS) return await last.all
+    const threads = { at: Infinity, ids, all: this.#survey?.take() ?? this.#pingOnlyThread() }
     this.#threads = threads
     const all = await threads.all.finally(() => (threads.at = -Infinity))
     if (all.every(({ blocked }) => blocked === null)) threads.at = performance.now()

@@ -47,7 +47,13 @@ export class ThreadSurvey {
     this.#table = new SharedMemory(shared.memory!).threadTable
   }
 
-  /** Lists the threads that run. Those that are lost, or still start, are left out. */
+  /** The ids of the threads that run. Those that are lost, or still start, are left out. */
+  get running(): number[] {
+    const table = this.#table
+    const ids = Array.from({ length: this.#shared.threads }, (_, thread) => table.current(thread))
+    return ids.filter(id => table.entered(id) && !table.gone(id))
+  }
+  /** Surveys the threads that run. */
   async take(): Promise<SurveyedThread[]> {
     const table = this.#table
     const ids = Array.from({ length: this.#shared.threads }, (_, thread) => table.current(thread))
