@@ -230,6 +230,16 @@ describe('several threads', () => {
     expect(a.received).toHaveLength(100)
   })
 
+  test('a probe that comes just before it sleeps is answered', async () => {
+    const memory = SharedMemory.create(2, { cores: 2, total: 0 })
+    const heartbeat = new ThreadHeartbeat(memory.threadTable, 0)
+    const thread = player(memory, 0, { heartbeat })
+    const before = heartbeat.beats
+    memory.threadTable.nudge(0)
+    await until(() => thread.state() === 'asleep')
+    expect(heartbeat.beats).toBeGreaterThan(before)
+  })
+
   test('it spins a while first if something may come soon, but not when the cores are taken', async () => {
     for (const cores of [2, 1]) {
       const memory = SharedMemory.create(2, { cores, total: 0 })

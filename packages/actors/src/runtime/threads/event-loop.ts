@@ -71,7 +71,7 @@ export interface EventLoopDeps {
   readonly receive: Receive
   /** True if a frame from another thread may arrive within microseconds, so that spinning is worthwhile. */
   expecting(): boolean
-  /** The liveness counter that the watchdog reads. The loop increments it on every slice, and when it is probed. */
+  /** The liveness counter that the watchdog reads. The loop increments it on every slice, probe and sleep. */
   readonly heartbeat?: ThreadHeartbeat | undefined
   /** Runs periodic work: about twice a second on a busy thread, less often on an idle thread. */
   housekeeping?: (() => void) | undefined
@@ -340,6 +340,8 @@ export class EventLoop {
     const { threadTable } = lanes.memory
     const at = threadTable.wakeAt(lanes.slot)
     const seen = Atomics.load(threadTable.words, at)
+    // A probe that came while the thread was awake wakes nothing. Without this beat, the idle thread would look blocked.
+    this.#deps.heartbeat?.beat()
     this.#setState(ASLEEP)
     if (this.#closed) return
     if (lanes.hasWork()) {
