@@ -33,3 +33,22 @@ test('each message is taken once and in order, whoever moves meanwhile', async (
     expect(taken, `seed ${seed}`).toEqual(Array.from({ length: 41 }, (_, n) => n))
   }
 })
+
+test('an ask fails with the thread that has it, however late the asker hears that it was forwarded', async () => {
+  for (let seed = 1; seed <= SEEDS; seed++)
+    await simulate(
+      seed,
+      async sim => {
+        const ref = await sim.spawn(forwarder, undefined, { on: thread(1) })
+        const other = await sim.spawn(taker, undefined, { on: thread(2) })
+        const asks = Array.from({ length: 20 }, async (_, n) => {
+          await sim.sleep(n / 10)
+          return await ref.ask.pass(other, n).catch((error: Error) => error.name)
+        })
+        await sim.sleep((seed % 20) / 10)
+        sim.loseThread(2)
+        expect(await Promise.all(asks)).not.toContain('Expired')
+      },
+      { threads: 3 },
+    )
+})

@@ -291,13 +291,15 @@ export abstract class Messaging implements RefReceiver {
   }
   /**
    * Records that an ask made on this thread was forwarded to the actor `to`, so that it fails if that actor's thread is
-   * lost.
+   * lost. `sentTo` is the thread that got the message, if known.
    */
-  forwarded(number: number, to: Address): void {
+  forwarded(number: number, to: Address, sentTo: number | undefined): void {
     const ask = this.asks.find(number)
     if (ask === undefined) return
     ask.retarget(this.routes.of(to))
-    if (this.unreachable(ask.target) === 'lost') {
+    // The notice may come after that thread's loss, when the actor is about to run elsewhere, or already does.
+    const isLostOnTheWay = sentTo !== undefined && this.peers.hasLost(sentTo) && !this.peers.hasEnded(sentTo)
+    if (isLostOnTheWay || this.unreachable(ask.target) === 'lost') {
       ask.fail(this.failures.undelivered(ask.target, ask.method, 'lost', 'unknown'))
     }
   }

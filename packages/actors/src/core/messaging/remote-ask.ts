@@ -6,7 +6,7 @@ import type { Address } from '../actors/address.ts'
 import type { Asker, Chain } from '../actors/ask.ts'
 import { NodeLost, type NotSendable, type TroupeError } from '../errors.ts'
 import * as frame from '../frames/frame.ts'
-import { FORWARDED } from '../frames/move-frame.ts'
+import { FORWARDED, NAMES_DESTINATION } from '../frames/move-frame.ts'
 import { type HeldFrame, isMessage, wordsOf } from '../frames/frame.ts'
 import type { MessagingThread } from './thread.ts'
 
@@ -40,10 +40,13 @@ export class RemoteAsk implements Asker {
    * target on this thread needs no notice.
    */
   retarget(to: Address): void {
-    const { outbound, platform, asks } = this.#core
+    const { outbound, platform, asks, routes, peers } = this.#core
     if (this.settled || to.cell !== undefined) return
-    if (this.#thread === platform.thread) asks.find(this.#number)?.retarget(to)
-    else outbound.handoff(this.#thread, to, FORWARDED, this.#number, 0, platform.thread)
+    if (this.#thread === platform.thread) return asks.find(this.#number)?.retarget(to)
+    // A message for a thread that is known to be lost waits here for its replacement.
+    const next = routes.threadIdOf(to)
+    if (peers.hasLost(next)) outbound.handoff(this.#thread, to, FORWARDED, this.#number, 0, platform.thread)
+    else outbound.handoff(this.#thread, to, FORWARDED, this.#number, NAMES_DESTINATION, next)
   }
   handle(): { thread: number; number: number } {
     return { thread: this.#thread, number: this.#number }

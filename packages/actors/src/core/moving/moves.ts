@@ -119,7 +119,7 @@ export class Handoffs {
       case moveFrame.MARK:
         return routes.sendBarrier(address, about, ticket)
       case moveFrame.FORWARDED:
-        return this.#core.forwarded(ticket, address)
+        return this.#core.forwarded(ticket, address, epoch === moveFrame.NAMES_DESTINATION ? about : undefined)
     }
   }
   /**

@@ -27,7 +27,7 @@ export interface MovingThread extends SupervisionThread {
   /** Returns all other live threads of this node. */
   others(): number[]
   /** Records that another thread has forwarded this thread's pending ask, with id `number`, to the actor `to`. */
-  forwarded(number: number, to: Address): void
+  forwarded(number: number, to: Address, sentTo: number | undefined): void
 
   readonly checkpoints: SupervisionThread['checkpoints'] & {
     /**
