@@ -237,3 +237,9 @@ export class Parcels {
     return new Parcel(chunk, at, at + length)
   }
 }
+
+/**
+ * The epoch word of a FORWARDED notice (move-frame.ts) whose thread word names the thread that got the message. Release
+ * 8 never sets it.
+ */
+export const NAMES_DESTINATION = 1

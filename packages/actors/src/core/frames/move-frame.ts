@@ -71,8 +71,6 @@ export const CONFIRMED = 17
 
 /** To an asking thread: the ask with this number has been forwarded to this actor. */
 export const FORWARDED = 18
-/** The `epoch` of a FORWARDED whose `about` is the thread that the message was sent to. Release 8 never sets it. */
-export const NAMES_DESTINATION = 1
 
 /**
  * A marker sent to a thread of a lost node. Its return shows that all earlier frames for that thread have come back.

@@ -6,7 +6,7 @@ import type { Address } from '../actors/address.ts'
 import type { Asker, Chain } from '../actors/ask.ts'
 import { NodeLost, type NotSendable, type TroupeError } from '../errors.ts'
 import * as frame from '../frames/frame.ts'
-import { FORWARDED, NAMES_DESTINATION } from '../frames/move-frame.ts'
+import { FORWARDED } from '../frames/move-frame.ts'
 import { type HeldFrame, isMessage, wordsOf } from '../frames/frame.ts'
 import type { MessagingThread } from './thread.ts'
 
@@ -46,7 +46,7 @@ export class RemoteAsk implements Asker {
     // A message for a thread that is known to be lost waits here for its replacement.
     const next = routes.threadIdOf(to)
     if (peers.hasLost(next)) outbound.handoff(this.#thread, to, FORWARDED, this.#number, 0, platform.thread)
-    else outbound.handoff(this.#thread, to, FORWARDED, this.#number, NAMES_DESTINATION, next)
+    else outbound.handoff(this.#thread, to, FORWARDED, this.#number, frame.NAMES_DESTINATION, next)
   }
   handle(): { thread: number; number: number } {
     return { thread: this.#thread, number: this.#number }

@@ -8,6 +8,7 @@ import { Arrivals } from './arrivals.ts'
 import type { ReceivedSnapshot } from './snapshot.ts'
 import { Departures } from './departures.ts'
 import { FIRST_SENDER, PACKED, STAMP } from '../frames/frame.ts'
+import { NAMES_DESTINATION } from '../frames/frame.ts'
 import * as moveFrame from '../frames/move-frame.ts'
 import { routeOf } from './live-route.ts'
 import { SenderFences } from './sender-fence.ts'
@@ -119,7 +120,7 @@ export class Handoffs {
       case moveFrame.MARK:
         return routes.sendBarrier(address, about, ticket)
       case moveFrame.FORWARDED:
-        return this.#core.forwarded(ticket, address, epoch === moveFrame.NAMES_DESTINATION ? about : undefined)
+        return this.#core.forwarded(ticket, address, epoch === NAMES_DESTINATION ? about : undefined)
     }
   }
   /**
