@@ -6,7 +6,6 @@
 import { checkOptionKeys } from '../core/behaviors/definition.ts'
 import { scopeOwner } from '../core/context/scope.ts'
 import { describeValue, InvalidCall } from '../core/errors.ts'
-import { RecordedActor } from '../core/groups/recorded-actor.ts'
 import {
   type DeclaredResource,
   offloadedResources,
@@ -73,8 +72,7 @@ function valueOf(declared: DeclaredResource, by: unknown): Promise<unknown> {
       `resource '${name}': pass ctx or the system to of(); only an offloaded function passes nothing`,
     )
   const recorded = cell?.extra?.recorded
-  if (recorded instanceof RecordedActor)
-    throw recorded.refused(`resource '${name}'`, 'it may use nothing outside of its state')
+  if (recorded !== undefined) throw recorded.refused(`resource '${name}'`, 'it may use nothing outside of its state')
   // Once the last stage of a close has begun, only the actors that are still stopping may open anything.
   if (core.closing && cell === undefined) return Promise.reject(resourceClosedError(name))
   return core.noted(resourcesOf(core).get(declared), `the resource '${name}'`)

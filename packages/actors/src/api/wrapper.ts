@@ -30,7 +30,7 @@ import type { Module } from '../core/behaviors/module-url.ts'
 import type { Context as CoreContext } from '../core/context/context.ts'
 import { InvalidCall, UnknownMethod } from '../core/errors.ts'
 import { isHosted, opened } from '../core/context/opening.ts'
-import { Settled } from '../core/groups/recorded-actor.ts'
+import { Settled } from '../core/groups/settled.ts'
 import {
   type AnyBehavior,
   type Behavior,

@@ -9,8 +9,6 @@ export {
   behaviorNamed,
   /** @deprecated Import it from '@troupe/actors/hosting'. */
   clock,
-  /** @deprecated Import RecordedActor from '@troupe/actors/hosting'. */
-  RecordedActor as Enactment,
   /** @deprecated Import it from '@troupe/actors/hosting'. */
   seal,
   /** @deprecated Import it from '@troupe/actors/hosting'. */
@@ -24,6 +22,10 @@ export {
   /** @deprecated Import it from '@troupe/actors/hosting'. */
   unseal,
 } from './recorded.ts'
+export {
+  /** @deprecated Import RecordedActor from '@troupe/actors/hosting'. */
+  RecordedActor as Enactment,
+} from './recorded-actor.ts'
 export {
   /** @deprecated Import it from '@troupe/actors/hosting'. */
   composed,
@@ -66,15 +68,19 @@ export type {
   /** @deprecated Import it from '@troupe/actors/hosting'. */
   Answered,
   /** @deprecated Import it from '@troupe/actors/hosting'. */
+  Wanted,
+} from './recording.ts'
+export type {
+  /** @deprecated Import it from '@troupe/actors/hosting'. */
   Moment,
   /** @deprecated Import it from '@troupe/actors/hosting'. */
   Outcome,
+} from './recorded-actor.ts'
+export type {
   /** @deprecated Import it from '@troupe/actors/hosting'. */
   Sealed,
   /** @deprecated Import it from '@troupe/actors/hosting'. */
   Surroundings,
-  /** @deprecated Import it from '@troupe/actors/hosting'. */
-  Wanted,
 } from './recorded.ts'
 export type {
   /** @deprecated Import it from '@troupe/actors/hosting'. */

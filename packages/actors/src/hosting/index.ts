@@ -39,10 +39,6 @@ export {
   behaviorNamed,
   clock,
   namesIn,
-  RecordedActor,
-  recoveredAt,
-  /** @deprecated Use `RecordedActor`. */
-  RecordedActor as Enactment,
   seal,
   sealedFrom,
   spawnRoot,
@@ -53,7 +49,15 @@ export {
   tellOnce,
   unseal,
 } from './recorded.ts'
-export type { Answered, BehaviorNames, Call, Moment, Outcome, Sealed, Surroundings, Wanted } from './recorded.ts'
+export type { BehaviorNames, Sealed, Surroundings } from './recorded.ts'
+export {
+  RecordedActor,
+  /** @deprecated Use `RecordedActor`. */
+  RecordedActor as Enactment,
+  recoveredAt,
+} from './recorded-actor.ts'
+export type { Call, Moment, Outcome } from './recorded-actor.ts'
+export type { Answered, Wanted } from './recording.ts'
 export {
   stopOrphans,
   /** @deprecated Use `stopOrphans`. */

@@ -5,10 +5,10 @@ import type { AnyBehavior, Behavior } from '../api/behavior.ts'
 import { KeyedRefs } from '../core/actors/keyed-ref.ts'
 import type { BehaviorValue } from '../core/behaviors/definition.ts'
 import type { Protocol, ProtocolData } from '../core/behaviors/protocol.ts'
-import { RecordedActor } from '../core/groups/recorded-actor.ts'
 import { namesWithin } from '../core/groups/spawned-groups.ts'
 import { receiver, type Sends } from './host.ts'
 import type { Keyed } from './hosted.ts'
+import { Recording } from './recording.ts'
 import type { HostingThread } from './thread.ts'
 
 /** Describes a group in which each key has a host of its own, as in `sharded(replicated(…))`. */
@@ -33,7 +33,7 @@ function ownHandle(ctx: Sends, outer: OuterGroup | undefined): KeyedRefs | undef
   const { core, cell } = receiver(ctx)
   const { as: self, recorded } = cell?.extra ?? {}
   if (self === undefined) return undefined
-  if (!(recorded instanceof RecordedActor)) return new KeyedRefs(self.group, self.protocol, cell)
+  if (!(recorded instanceof Recording)) return new KeyedRefs(self.group, self.protocol, cell)
   const suffix = `/${recorded.key}`
   if (outer === undefined || !self.group.name.endsWith(suffix)) return undefined
   const proxies = core.behaviors.protocolOf(outer.gateway as unknown as BehaviorValue)

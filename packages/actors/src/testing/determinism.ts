@@ -6,14 +6,14 @@
 // - The globals are restored after each call, even if it throws.
 // - No message is actually sent.
 import { Core } from '../core/thread/core.ts'
-import type { BehaviorValue } from '../core/behaviors/definition.ts'
-import { RecordedActor, type RecordedOutcome } from '../core/groups/recorded-actor.ts'
+import { scopeOwner } from '../core/context/scope.ts'
 import { TroupeError } from '../core/errors.ts'
 import { defaultLimits } from '../core/platform.ts'
 import { RoutedRef } from '../core/actors/keyed-ref.ts'
 import { formatKey } from '../core/values/sendable.ts'
-import type { Behavior } from '../api/behavior.ts'
+import type { AnyBehavior, Behavior } from '../api/behavior.ts'
 import type { ArgumentsOf, ProtocolOf } from '../api/ref.ts'
+import { type Outcome, RecordedActor, recordingOf } from '../hosting/recorded-actor.ts'
 import { ProbePlatform } from './probe-platform.ts'
 
 /** A call of one of a behavior's methods: `['add', 5]`. */
@@ -42,7 +42,7 @@ export function assertDeterministic<I extends unknown[], S, H>(
   init: I[0],
   calls: readonly CallOf<Behavior<I, S, H>>[],
 ): void {
-  const runs = [new Run(b as unknown as BehaviorValue, 0), new Run(b as unknown as BehaviorValue, 1)] as const
+  const runs = [new Run(b, 0), new Run(b, 1)] as const
   const compare = (what: string, run: (one: Run) => unknown): void => {
     const [one, other] = runs.map(run)
     const where = difference(one, other, '')
@@ -64,35 +64,32 @@ class Run {
    */
   readonly #variant: 0 | 1
 
-  constructor(behavior: BehaviorValue, variant: 0 | 1) {
+  constructor(behavior: AnyBehavior, variant: 0 | 1) {
     const platform = new ProbePlatform()
     const core = new Core(platform, defaultLimits)
     platform.core = core as never
     const { none } = core.behaviors
     const self = new RoutedRef(core.groups.get(none, behavior.name), none, '', undefined)
-    this.#actor = new RecordedActor(core, behavior, self)
+    this.#actor = new RecordedActor({ [scopeOwner]: () => core } as never, behavior, self)
     this.#variant = variant
   }
   begin(init: unknown): unknown {
     return this.#observe(() => [this.#actor.begin(init, { time: START, seed: 1 })])
   }
   call(method: string, args: readonly unknown[], time: number): unknown {
-    const { core, cell } = this.#actor
-    const copiedArgs = core.copyFor(args, cell) as unknown[]
+    const { core, cell } = this.#actor[recordingOf]
+    const call = { method, args: core.copyFor(args, cell) as unknown[], asked: true }
     const at = { time, seed: time }
-    return this.#observe(() => [
-      ...this.#actor.fire(at),
-      this.#actor.call({ ...at, method, args: copiedArgs, asked: true }),
-    ])
+    return this.#observe(() => [...this.#actor.fire(at), this.#actor.call(call, at)])
   }
   /** Runs turns with the fake globals, and returns a copy of their replies, their effects and the actor's state. */
-  #observe(turns: () => RecordedOutcome[]): unknown {
+  #observe(turns: () => Outcome[]): unknown {
     const outcomes = withFakeGlobals(this.#variant, turns)
-    const ended = outcomes.map(({ answer, effects }) => ({ ...plain(answer), sent: effects }))
-    return this.#actor.core.copyFor({ reply: ended, ...this.#actor.snapshot() }, undefined)
+    const ended = outcomes.map(({ answer, wanted }) => ({ ...plain(answer), sent: wanted }))
+    return this.#actor[recordingOf].core.copyFor({ reply: ended, ...(this.#actor.snapshot() as object) }, undefined)
   }
 }
-function plain(answer: RecordedOutcome['answer']): object {
+function plain(answer: Outcome['answer']): object {
   return 'error' in answer ? { error: answer.error.message } : answer
 }
 

@@ -30,6 +30,10 @@ export type TimerData = [
   waiting: boolean,
 ]
 
+/** Returns when a repeating timer that was `due` fires next. It keeps its phase, and skips the periods that it has missed. */
+export const nextPeriod = (due: number, period: number, now: number): number =>
+  due + period * Math.max(1, Math.ceil((now - due) / period))
+
 export class UserTimer extends TimerNode implements SelfCall {
   readonly cell: Cell
   readonly number: number
@@ -69,8 +73,7 @@ export class UserTimer extends TimerNode implements SelfCall {
     const period = this.#period
     cell.extra!.touch()
     if (period !== undefined) {
-      const now = cell.core.platform.now()
-      cell.core.timers.set(this, this.due + period * Math.max(1, Math.ceil((now - this.due) / period)))
+      cell.core.timers.set(this, nextPeriod(this.due, period, cell.core.platform.now()))
       // Missed periods collapse into one call, so that the timers of a slow actor cannot pile up.
       if (this.#waiting) return
     }

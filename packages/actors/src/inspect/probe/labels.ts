@@ -8,9 +8,9 @@ import type { RoutedRef } from '../../core/actors/keyed-ref.ts'
 import { source } from '../../core/behaviors/definition.ts'
 import { type Named, traitsOf } from '../../core/behaviors/traits.ts'
 import { type Cell, NO_STATE } from '../../core/turns/cell.ts'
-import type { RecordedActor } from '../../core/groups/recorded-actor.ts'
 import { inspectionOf } from '../../hosting/inspectable.ts'
-import { recordedActor } from '../../hosting/recorded.ts'
+import { recordingOf } from '../../hosting/recorded-actor.ts'
+import type { Recording } from '../../hosting/recording.ts'
 import { clip } from '../value-text.ts'
 import type { ActorLabel } from '../views.ts'
 import type { ProbedThread } from './thread.ts'
@@ -21,9 +21,9 @@ const MAX_NAME_CHARS = 1_000
 export const isInternal = (behavior: Named): boolean => traitsOf(behavior)?.internal === true
 
 /** Returns the actor that a replica drives. */
-export function insideOf({ address, state }: Cell): RecordedActor | undefined {
+export function insideOf({ address, state }: Cell): Recording | undefined {
   if (state === NO_STATE) return undefined
-  return inspectionOf(address.protocol)?.inside?.(state)?.[recordedActor]
+  return inspectionOf(address.protocol)?.inside?.(state)?.[recordingOf]
 }
 /** Returns the ref of a group by which others reach the actor, if it has one. */
 export function groupRefOf(cell: Cell): RoutedRef | undefined {

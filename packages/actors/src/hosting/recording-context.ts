@@ -1,29 +1,32 @@
-// The `ctx` of a recorded actor (recorded-actor.ts). The host supplies time and randomness, and effects are recorded.
+// The `ctx` of a recorded actor (recorded-actor.ts). The host supplies time and randomness, and effects are recording.
 //
 // Invariant: nothing here touches this thread's clock, randomness, actors or channels.
-import { callerIn } from '../actors/call.ts'
-import { ActorRef } from '../actors/ref.ts'
-import { type Identity, readCaller } from '../actors/caller.ts'
-import type { Channel } from '../channels/ends.ts'
-import { Context } from '../context/context.ts'
-import type { RecordedActor, RecordedCall } from './recorded-actor.ts'
-import { InvalidCall, describeValue } from '../errors.ts'
-import { DeferredReply } from '../actors/deferred-reply.ts'
-import type { Task } from '../context/task.ts'
+import { callerIn } from '../core/actors/call.ts'
+import { ActorRef } from '../core/actors/ref.ts'
+import { type Identity, readCaller } from '../core/actors/caller.ts'
+import type { Channel } from '../core/channels/ends.ts'
+import { Context } from '../core/context/context.ts'
+import { InvalidCall, describeValue } from '../core/errors.ts'
+import { DeferredReply } from '../core/actors/deferred-reply.ts'
+import type { Task } from '../core/context/task.ts'
+import type { Call, Moment } from './recorded-actor.ts'
+import type { Recording } from './recording.ts'
 
 export class RecordingContext extends Context {
-  readonly #recorded: RecordedActor
-  readonly #call: RecordedCall
+  readonly #recording: Recording
+  readonly #call: Call
+  readonly #at: Moment
   /** In a wrapped behavior: the outer context, and the key of this layer's part of its state. */
   readonly #part: { readonly of: Context; readonly key: string } | undefined
   #randomState: number
 
-  constructor(recorded: RecordedActor, call: RecordedCall, part?: { readonly of: Context; readonly key: string }) {
-    super(recorded.cell, undefined)
-    this.#recorded = recorded
+  constructor(recording: Recording, call: Call, at: Moment, part?: { readonly of: Context; readonly key: string }) {
+    super(recording.cell, undefined)
+    this.#recording = recording
     this.#call = call
+    this.#at = at
     this.#part = part
-    this.#randomState = call.seed
+    this.#randomState = at.seed
   }
 
   /**
@@ -40,33 +43,33 @@ export class RecordingContext extends Context {
     else (this.#part.of.state as Record<string, unknown>)[this.#part.key] = state
   }
   override layer(key: string): Context {
-    return new RecordingContext(this.#recorded, this.#call, { of: this, key })
+    return new RecordingContext(this.#recording, this.#call, this.#at, { of: this, key })
   }
   override get key(): string {
-    return this.#recorded.key
+    return this.#recording.key
   }
   override get sender(): ActorRef | undefined {
-    return this.#call.sender?.bound(this.#recorded.cell)
+    return (this.#call.sender as ActorRef | undefined)?.bound(this.#recording.cell)
   }
   override get caller(): Identity | undefined {
     const { method, args } = this.#call
     return readCaller(callerIn(method, args))
   }
   override get isReading(): boolean {
-    return this.#recorded.isReadonly(this.#call.method)
+    return this.#recording.isReadonly(this.#call.method)
   }
   override get asked(): boolean {
     return this.#call.asked
   }
   override now(): number {
-    return this.#call.time
+    return this.#at.time
   }
   /**
    * Returns the ms since the actor's start. It counts from the start, not from the first call of `elapsed`, because
    * only the start is the same on all replicas.
    */
   override elapsed(): number {
-    return this.now() - this.#recorded.origin
+    return this.now() - this.#recording.origin
   }
   /**
    * Returns a deterministic random number (Mulberry32, by Tommy Ettinger), so that all replicas get the same. Each
@@ -79,8 +82,8 @@ export class RecordingContext extends Context {
     return ((t ^ (t >>> 14)) >>> 0) / 2 ** 32
   }
   override get log(): Record<'info' | 'warn' | 'error', (text: string, data?: unknown) => void> {
-    const line = (level: string) => (text: string, data?: unknown) =>
-      void this.#recorded.effects.push({ do: 'log', level, text, data })
+    const line = (level: 'info' | 'warn' | 'error') => (text: string, data?: unknown) =>
+      void this.#recording.effects.push({ do: 'log', level, text, data })
     return { info: line('info'), warn: line('warn'), error: line('error') }
   }
 
@@ -91,37 +94,38 @@ export class RecordingContext extends Context {
     return this.#timer(ms, ms, then, args)
   }
   #timer(ms: number, period: number | undefined, then: string, args: unknown[]): { timer: number } {
-    const recorded = this.#recorded
+    const recording = this.#recording
     if (!Number.isFinite(ms) || ms < 0 || period === 0)
       throw new InvalidCall(`a timer cannot be set to ${describeValue(ms)}; pass a number of ms, for every() above 0`)
-    recorded.checkHandler(then)
-    const timer = ++recorded.made
-    const copiedArgs = recorded.core.copyFor(args, recorded.cell) as unknown[]
-    recorded.timers.set(timer, { method: then, args: copiedArgs, due: this.now() + ms, period })
+    recording.checkHandler(then)
+    const timer = ++recording.made
+    const copiedArgs = recording.core.copyFor(args, recording.cell) as unknown[]
+    recording.timers.set(timer, { method: then, args: copiedArgs, due: this.now() + ms, period })
     return { timer }
   }
   override cancel(timer: { timer: number } | null | undefined): void {
-    if (timer) this.#recorded.timers.delete(timer.timer)
+    if (timer) this.#recording.timers.delete(timer.timer)
   }
   override watch(ref: ActorRef, then: string, ...args: unknown[]): void {
-    const recorded = this.#recorded
+    const recording = this.#recording
     if (!(ref instanceof ActorRef)) throw new InvalidCall('watch: the first argument must be a ref')
-    recorded.checkHandler(then)
-    const copiedArgs = recorded.core.copyFor(args, recorded.cell) as unknown[]
+    recording.checkHandler(then)
+    const copiedArgs = recording.core.copyFor(args, recording.cell) as unknown[]
     const { id } = ref.actor // throws for a ref that cannot be watched
-    if (!recorded.watches.has(id)) recorded.effects.push({ do: 'watch', ref: ref.bound(undefined) })
-    recorded.watches.set(id, { ref, method: then, args: copiedArgs })
+    if (!recording.watches.has(id)) recording.effects.push({ do: 'watch', ref: ref.bound(undefined) })
+    recording.watches.set(id, { ref, method: then, args: copiedArgs })
   }
   override unwatch(ref: ActorRef): void {
-    if (this.#recorded.watches.delete(ref.id)) this.#recorded.effects.push({ do: 'unwatch', ref: ref.bound(undefined) })
+    if (this.#recording.watches.delete(ref.id))
+      this.#recording.effects.push({ do: 'unwatch', ref: ref.bound(undefined) })
   }
   override later(): DeferredReply {
-    const number = this.asked ? ++this.#recorded.made : 0
-    return new DeferredReply(this.#recorded.core, -1, number, this.#recorded.cell)
+    const number = this.asked ? ++this.#recording.made : 0
+    return new DeferredReply(this.#recording.core, -1, number, this.#recording.cell)
   }
 
   #refuse(call: string, why: string): never {
-    throw this.#recorded.refused(`ctx.${call}`, why)
+    throw this.#recording.refused(`ctx.${call}`, why)
   }
   override spawn(): never {
     return this.#refuse(
