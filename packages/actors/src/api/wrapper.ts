@@ -16,7 +16,6 @@ import {
   type HandlerRules,
   INNER,
   OWN,
-  persistence,
   remake,
   remaking,
   source,
@@ -25,11 +24,10 @@ import {
   type Wrap,
   wraps,
 } from '../core/behaviors/definition.ts'
-import { isDispatcher } from '../core/behaviors/dispatcher.ts'
 import type { Module } from '../core/behaviors/module-url.ts'
 import type { Context as CoreContext } from '../core/context/context.ts'
 import { InvalidCall, UnknownMethod } from '../core/errors.ts'
-import { isHosted, opened } from '../core/context/opening.ts'
+import { opened } from '../core/context/opening.ts'
 import { Settled } from '../core/groups/settled.ts'
 import {
   type AnyBehavior,
@@ -40,6 +38,7 @@ import {
   type InitOf,
   type StateOf,
 } from './behavior.ts'
+import { checkInner } from './inner-behavior.ts'
 import { copySchemas } from './takes.ts'
 
 /**
@@ -136,7 +135,13 @@ export const inside = (ctx: unknown): CoreContext => (ctx as CoreContext).layer(
 export const outside = (ctx: unknown): CoreContext => (ctx as CoreContext).layer(OWN)
 
 export function wrapped(url: string, definition: AnyWrapper, inner: BehaviorValue, options: unknown[]): BehaviorValue {
-  checkWrappable(definition.name, inner)
+  const { name } = definition
+  checkInner(name, inner, {
+    hosted: `has a host already, and cannot be wrapped; wrap the behavior first, and host the result: replicated(${name}(…))`,
+    persistent: `is persistent, and cannot be wrapped; wrap the behavior first: persistent(${name}(…))`,
+    // A pool's router forwards each call, so a wrapper around it would never see a result.
+    pool: `is a pool, and cannot be wrapped; wrap the behavior first: pool(${name}(…))`,
+  })
   const handlers: Record<string, Handler> = {}
   const { around } = definition
   for (const [method, handler] of Object.entries(inner.handlers)) {
@@ -164,9 +169,9 @@ export function wrapped(url: string, definition: AnyWrapper, inner: BehaviorValu
     upgrade,
     checkpoint,
   } = inner
-  const from: Source = { url, name: definition.name, options, inner: inner[source] }
+  const from: Source = { url, name, options, inner: inner[source] }
   const value: BehaviorValue = {
-    name: `${definition.name}(${inner.name})`,
+    name: `${name}(${inner.name})`,
     version,
     state: (...init) => ({ [OWN]: definition.state(options[0]), [INNER]: inner.state(...init) }),
     [compose]: (copy, init, before) => {
@@ -188,26 +193,6 @@ export function wrapped(url: string, definition: AnyWrapper, inner: BehaviorValu
     [wraps]: { inner, isPerCopy: definition.perCopy === true },
   }
   return value
-}
-
-/** Throws InvalidCall if the wrapper called `name` cannot wrap `inner`. */
-function checkWrappable(name: string, inner: BehaviorValue): void {
-  if (inner?.[source] === undefined) {
-    throw new InvalidCall(`${name}(…): the first argument must be a behavior, made by behavior() or another wrapper`)
-  }
-  if (isHosted(inner))
-    throw new InvalidCall(
-      `${name}(…): '${inner.name}' has a host already, and cannot be wrapped; wrap the behavior first, and host the result: replicated(${name}(…))`,
-    )
-  if (persistence in inner)
-    throw new InvalidCall(
-      `${name}(…): '${inner.name}' is persistent, and cannot be wrapped; wrap the behavior first: persistent(${name}(…))`,
-    )
-  // A pool's router forwards each call, so a wrapper around it would never see a result.
-  if (isDispatcher(inner))
-    throw new InvalidCall(
-      `${name}(…): '${inner.name}' is a pool, and cannot be wrapped; wrap the behavior first: pool(${name}(…))`,
-    )
 }
 
 /**

@@ -19,13 +19,14 @@ import type { ActorRef } from '../core/actors/ref.ts'
 import type { Context as CoreContext } from '../core/context/context.ts'
 import { InvalidCall, describeValue } from '../core/errors.ts'
 import { receiver, type Sends } from './host.ts'
-import { type HostedValue, isHosted, opening } from '../core/context/opening.ts'
+import { type HostedValue, opening } from '../core/context/opening.ts'
 import type { Protocol } from '../core/behaviors/protocol.ts'
 import { KeyedRefs, ROUTE, RoutedRef } from '../core/actors/keyed-ref.ts'
 import { HostKeyRef } from '../core/actors/host-key-ref.ts'
 import { Intake } from '../core/turns/intake.ts'
 import { groupOf } from '../core/groups/groups.ts'
 import { type AnyBehavior, type Behavior, checkDefinition, type Definition, type InitOf } from '../api/behavior.ts'
+import { checkInner } from '../api/inner-behavior.ts'
 import type { RootSpawnOptions, Scope, SpawnArgs, SpawnOptions } from '../api/scope.ts'
 import type { AnyRef, Keyed, Ref } from '../api/ref.ts'
 import { addTraits, traitsOf } from '../core/behaviors/traits.ts'
@@ -112,18 +113,10 @@ export function hostedAs<Options>(
   open: OpenHosted<Options>,
 ): <B extends AnyBehavior>(inner: B, options: Options) => B {
   const wrap: Wrap = (inner, options) => {
-    if (isHosted(inner)) {
-      const what = inner.name === undefined ? 'this' : `'${inner.name}'`
-      throw new InvalidCall(
-        `${name}(…): ${what} has a host already: pass the behavior itself. For one actor a key write sharded(${name}(…))`,
-      )
-    }
-    if (inner?.[source] === undefined)
-      throw new InvalidCall(`${name}(…): the first argument must be a behavior, made by behavior() or a wrapper`)
-    if (persistence in inner)
-      throw new InvalidCall(
-        `${name}(…): '${inner.name}' keeps its state in a store, so it needs no ${name}(…); spawn sharded(persistent(…)), or singleton(persistent(…))`,
-      )
+    checkInner(name, inner, {
+      hosted: `has a host already: pass the behavior itself. For one actor a key write sharded(${name}(…))`,
+      persistent: `keeps its state in a store, so it needs no ${name}(…); spawn sharded(persistent(…)), or singleton(persistent(…))`,
+    })
     const value: HostedValue & BehaviorValue = {
       ...inner,
       name: `${name}(${inner.name})`,
@@ -275,9 +268,7 @@ export function composed<Options, B extends AnyBehavior>(
   // for each entity key.
   const withoutOptions = new WeakMap<BehaviorValue, BehaviorValue>()
   const wrap: Wrap = (inner, options) => {
-    if (inner?.[source] === undefined) {
-      throw new InvalidCall(`${name}(…): the first argument must be a behavior, made by behavior() or a wrapper`)
-    }
+    checkInner(name, inner)
     if (options !== undefined) return compose(inner, options)
     if (!withoutOptions.has(inner)) withoutOptions.set(inner, compose(inner, undefined))
     return withoutOptions.get(inner)!

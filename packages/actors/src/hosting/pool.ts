@@ -5,23 +5,17 @@
 // Invariants: each slot has one member. A member that ends is replaced in its slot, so a key keeps its slot. The router
 // holds no message back, except while it waits for room in a member's mailbox.
 import type { AnyBehavior, Context, Ended } from '../api/behavior.ts'
+import { checkInner } from '../api/inner-behavior.ts'
 import type { Ref } from '../api/ref.ts'
 import { copySchemas } from '../api/takes.ts'
 import type { BalanceThread } from '../core/balance/thread.ts'
-import {
-  body,
-  type BehaviorValue,
-  checkOptionKeys,
-  type Handler,
-  type HandlerRules,
-} from '../core/behaviors/definition.ts'
+import { type BehaviorValue, checkOptionKeys, type Handler, type HandlerRules } from '../core/behaviors/definition.ts'
 import { dispatcher } from '../core/behaviors/dispatcher.ts'
-import { isHosted } from '../core/context/opening.ts'
 import { ActorStopped, InvalidCall, describeValue } from '../core/errors.ts'
 import { slotOf } from '../core/groups/groups.ts'
 import { declareTraits } from './declare-traits.ts'
 import { receiver } from './host.ts'
-import { composed, persistentName } from './hosted.ts'
+import { composed } from './hosted.ts'
 import { BACKLOG, moduleAt, poolMember, REPORT } from './pool-member.ts'
 
 const STRATEGIES = ['leastBusy', 'roundRobin', 'byKey'] as const
@@ -92,19 +86,11 @@ class PoolFailed extends Error {}
  * in order, for each key (docs/actors/pools.md). Throws InvalidCall.
  */
 export function pool<B extends AnyBehavior>(behavior: B, options: PoolOptions = {}): B {
-  if (isHosted(behavior) || (typeof behavior === 'object' && behavior !== null && body in behavior)) {
-    throw new InvalidCall(
-      'pool(…): the first argument must be a behavior, not a goroutine or a group such as sharded(…)',
-    )
-  }
-  if (typeof behavior === 'object' && behavior !== null && dispatcher in behavior) {
-    throw new InvalidCall('pool(…): the first argument is a pool already; give one pool a larger size')
-  }
-  if (persistentName(behavior) !== undefined) {
-    throw new InvalidCall(
-      'pool(…): a persistent actor is stored by its key, and members have none; spawn sharded(persistent(…))',
-    )
-  }
+  checkInner('pool', behavior as unknown as BehaviorValue, {
+    hosted: 'has a host already; pass the behavior itself',
+    persistent: 'is stored by its key, and members have none; spawn sharded(persistent(…))',
+    pool: 'is a pool already; give one pool a larger size',
+  })
   checkOptionKeys('pool', options, ['size', 'strategy'])
   const { size, strategy = 'leastBusy' } = options
   if (size !== undefined && !(Number.isInteger(size) && size >= 1 && size <= MAX_SIZE)) {

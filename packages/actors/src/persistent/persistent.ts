@@ -6,6 +6,7 @@
 // - The result is plain data like any wrapped behavior, so each thread and node can rebuild it.
 import type { AnyBehavior } from '../api/behavior.ts'
 import type { Turn as AnyContext } from '../api/identity.ts'
+import { checkInner } from '../api/inner-behavior.ts'
 import { copySchemas } from '../api/takes.ts'
 import type { CallKey } from '../core/actors/call.ts'
 import { DeferredReply } from '../core/actors/deferred-reply.ts'
@@ -13,19 +14,15 @@ import type { KeyedRefs } from '../core/actors/keyed-ref.ts'
 import { ONCE, WAKE } from '../core/behaviors/built-in.ts'
 import {
   type BehaviorValue,
-  body,
   define,
   type Handler,
-  notABehavior,
   persistence,
   remake,
   remaking,
   source,
   type Wrap,
 } from '../core/behaviors/definition.ts'
-import { isDispatcher } from '../core/behaviors/dispatcher.ts'
 import type { Context } from '../core/context/context.ts'
-import { isHosted } from '../core/context/opening.ts'
 import { scopeOwner } from '../core/context/scope.ts'
 import { InvalidCall } from '../core/errors.ts'
 import { declareTraits } from '../hosting/declare-traits.ts'
@@ -85,10 +82,8 @@ export function setPersistenceHooks<State>(behavior: AnyBehavior, hooks: Persist
 }
 
 function checked(inner: BehaviorValue): BehaviorValue {
-  if (isHosted(inner) || (inner?.[source] !== undefined && isDispatcher(inner)))
-    throw new InvalidCall('persistent(…): this has a host already; pass the behavior itself: sharded(persistent(…))')
-  if (inner?.[source] === undefined || body in inner) throw new InvalidCall(notABehavior('persistent(…)', inner))
-  if (persistence in inner) throw new InvalidCall(`persistent(…): '${inner.name}' is persistent already`)
+  const hosted = 'has a host already; pass the behavior itself: sharded(persistent(…))'
+  checkInner(NAME, inner, { hosted, pool: hosted, persistent: 'is persistent already' })
   for (const [method, rules] of Object.entries(inner.options ?? {})) {
     if (rules?.interleave !== true) continue
     throw new InvalidCall(
