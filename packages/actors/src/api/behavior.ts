@@ -5,6 +5,7 @@
 import { type BehaviorValue, checkOptionKeys, define, source } from '../core/behaviors/definition.ts'
 import type { HandlerRules, MailboxRules, OnFault, Supervision } from '../core/behaviors/definition.ts'
 import { type Module, urlOfModule } from '../core/behaviors/module-url.ts'
+import { RESERVED_NAMES } from '../core/behaviors/protocol.ts'
 import type { Identity } from '../core/actors/caller.ts'
 import { InvalidCall, describeValue } from '../core/errors.ts'
 import type { Ended } from '../core/turns/self-calls.ts'
@@ -235,8 +236,6 @@ export interface Context<State = any, Names extends string = string> extends Sco
   random(): number
 }
 
-const reserved = new Set(['then', 'constructor', '__proto__', 'toJSON', 'asymmetricMatch', 'nodeType', '$$typeof'])
-
 /**
  * Validates a definition for JavaScript callers, who have no type checks, and returns the URL of its module. Throws
  * InvalidCall.
@@ -256,7 +255,7 @@ function checkHandlers(what: string, handlers: unknown): void {
     throw new InvalidCall(`${what}: handlers must be an object of functions`)
   for (const [name, handler] of Object.entries(handlers)) {
     if (typeof handler !== 'function') throw new InvalidCall(`${what}: handler '${name}' must be a function`)
-    if (reserved.has(name))
+    if (RESERVED_NAMES.has(name))
       throw new InvalidCall(
         `${what}: a handler cannot be named '${name}': JavaScript and its tools look for that name on every object; choose another one`,
       )

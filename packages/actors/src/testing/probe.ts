@@ -10,6 +10,7 @@ import { setImmediate } from 'node:timers'
 import { ActorRef } from '../core/actors/ref.ts'
 import { Address } from '../core/actors/address.ts'
 import type { Asker } from '../core/actors/ask.ts'
+import { argumentList } from '../core/actors/caller.ts'
 import { type BehaviorValue, source } from '../core/behaviors/definition.ts'
 import { Cell } from '../core/turns/cell.ts'
 import { Channel as End } from '../core/channels/ends.ts'
@@ -184,7 +185,7 @@ class ProbeCore extends Core implements Recorder {
 
   #send(to: Address, method: number, shape: number, argument: unknown): void {
     const name = this.platform.methods.text(method)
-    const args = shape === 0 ? [] : shape === MANY_ARGUMENTS ? (argument as unknown[]) : [argument]
+    const args = argumentList(shape, argument)
     const root = `${to.protocol.name}.${name}: arguments`
     this.record(to.id, name, this.copyFor(args, this, root) as unknown[])
   }

@@ -8,6 +8,7 @@
 import { ActorRef, type RefReceiver } from '../core/actors/ref.ts'
 import { Address } from '../core/actors/address.ts'
 import type { Asker, From } from '../core/actors/ask.ts'
+import { anyMethods } from '../core/behaviors/protocol.ts'
 import type { Cell } from '../core/turns/cell.ts'
 import {
   ActorFault,
@@ -59,8 +60,8 @@ class StubAddress extends Address {
 }
 
 class StubRef extends ActorRef {
-  readonly #tells = methods((method, args) => this.#tell(method, args))
-  readonly #asks = methods((method, args) => this.#ask(method, args))
+  readonly #tells = anyMethods((method, args) => this.#tell(method, args))
+  readonly #asks = anyMethods((method, args) => this.#ask(method, args))
   readonly #answers: AnyAnswers
   readonly #holder: (RefReceiver & { core: Partial<Recorder> }) | undefined
 
@@ -159,15 +160,3 @@ const stubSerializer: Serializer<StubRef> = {
   },
 }
 Object.defineProperty(StubRef.prototype, serializerKey, { value: stubSerializer })
-
-// Properties that tools read on any object to detect its kind, and that must not look like methods.
-const notMethods = new Set(['then', 'toJSON', 'asymmetricMatch', '$$typeof', 'nodeType', 'constructor'])
-
-function methods(call: (method: string, args: unknown[]) => unknown): object {
-  return new Proxy(Object.create(null) as object, {
-    get(_target, name) {
-      if (typeof name === 'symbol' || notMethods.has(name)) return undefined
-      return (...args: unknown[]) => call(name, args)
-    },
-  })
-}

@@ -154,11 +154,11 @@ export class RoutedRef extends ActorRef {
   }
   override sendTell(method: number, shape: number, argument: unknown): void {
     const recorded = this.owner?.extra?.recorded
-    if (recorded !== undefined) return recorded.tell(this, this.#nameOf(method), argumentList(shape, argument))
-    if (this.#isKeyedOrStored) return this.tellUnknown(this.#nameOf(method), argumentList(shape, argument))
+    if (recorded !== undefined) return recorded.tell(this, this.nameOf(method), argumentList(shape, argument))
+    if (this.#isKeyedOrStored) return this.tellUnknown(this.nameOf(method), argumentList(shape, argument))
     const direct = this.#directRef
     if (direct !== undefined) direct.sendTell(method, shape, argument)
-    else this.#tell(this.#nameOf(method), argumentList(shape, argument))
+    else this.#tell(this.nameOf(method), argumentList(shape, argument))
   }
   override sendAsk(method: number, name: string, shape: number, argument: unknown): Promise<unknown> {
     if (this.limits?.idempotencyKey !== undefined) return this.askUnknown(name, argumentList(shape, argument))
@@ -277,9 +277,6 @@ export class RoutedRef extends ActorRef {
       return Promise.reject(new SystemClosed(`${this.id}.${name}: the system is closed`, { actor: this.id }))
     const by = new RouterRef(method === STOP_KEY ? this.group.firstHop(this.key) : this.#firstHopOf(args), this, limits)
     return core.ask(by, core.platform.methods.intern(method), name, MANY_ARGUMENTS, args)
-  }
-  #nameOf(method: number): string {
-    return this.group.core.platform.methods.text(method)
   }
 }
 

@@ -54,6 +54,8 @@ export class Protocol {
   readonly idempotent: ReadonlySet<string>
   /** True if the actors are persistent, so that tells from other persistent actors are stored. */
   readonly isPersistent: boolean
+  /** True for a group's proxy or router, whose `route` takes a key and a call to pass on. */
+  readonly routesKeys: boolean
   readonly Tells: View
   readonly Asks: View
 
@@ -66,6 +68,7 @@ export class Protocol {
     this.methods = new Map(methods.map(method => [method, core.platform.methods.intern(method)]))
     this.idempotent = new Set(idempotent)
     this.isPersistent = this.methods.has(WAKE)
+    this.routesKeys = this.methods.has('route') && this.methods.has('stopKey')
     this.Tells = viewClass(this, tellMethod, (ref, method, args) => ref.tellUnknown(method, args))
     this.Asks = viewClass(this, askMethod, (ref, method, args) => ref.askUnknown(method, args))
   }
@@ -200,8 +203,24 @@ function askMethod(method: number, name: string) {
   }
 }
 
-// Names that `ref.tell` and `ref.ask` do not treat as unknown handlers, since libraries probe them to detect types.
-const notMethods = new Set(['then', 'toJSON', 'asymmetricMatch', '$$typeof', 'nodeType', 'constructor'])
+/** JavaScript and its tools read these names on any object to detect its kind, so no handler can have one of them. */
+export const RESERVED_NAMES: ReadonlySet<string> = new Set([
+  'then',
+  'constructor',
+  '__proto__',
+  'toJSON',
+  'asymmetricMatch',
+  'nodeType',
+  '$$typeof',
+])
+
+/** Returns an object on which every name that is not reserved is a method. `call` gets the object that it was read on. */
+export function anyMethods(call: (method: string, args: unknown[], on: unknown) => unknown): object {
+  return new Proxy(Object.create(null) as object, {
+    get: (_target, name, on) =>
+      typeof name === 'symbol' || RESERVED_NAMES.has(name) ? undefined : (...args: unknown[]) => call(name, args, on),
+  })
+}
 
 function viewClass(
   protocol: Protocol,
@@ -211,12 +230,7 @@ function viewClass(
   class ProtocolView extends RefView {}
   const methods = ProtocolView.prototype as unknown as Record<string, unknown>
   for (const [name, id] of protocol.methods) methods[name] = make(id, name)
-  const rest = new Proxy(Object.create(null) as object, {
-    get(_target, name, view) {
-      if (typeof name === 'symbol' || notMethods.has(name)) return undefined
-      return (...args: unknown[]) => unknown(refOf(view as RefView), name, args)
-    },
-  })
+  const rest = anyMethods((name, args, view) => unknown(refOf(view as RefView), name, args))
   Object.setPrototypeOf(methods, rest)
   return ProtocolView
 }

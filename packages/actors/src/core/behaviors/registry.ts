@@ -96,7 +96,7 @@ export class Behaviors {
     const { name, version } = behavior
     const protocol = this.protocolOf(behavior)
     // Refs name their proxy, so all proxies need names of their own.
-    const isOfHost = !('inner' in behavior[source]) && (traitsOf(protocol)?.internal || protocol.methods.has('stopKey'))
+    const isOfHost = !('inner' in behavior[source]) && (traitsOf(protocol)?.internal || protocol.routesKeys)
     const identity = `${version} ${isOfHost} ${name}`
     const known = this.#named.get(identity)
     if (known === undefined) return void this.#named.set(identity, behavior)

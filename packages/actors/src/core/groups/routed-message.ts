@@ -3,7 +3,7 @@
 // Invariant: this never throws, whatever the arguments are.
 import type { Address } from '../actors/address.ts'
 import { routedCall } from '../actors/call.ts'
-import { ROUTE, ROUTE_ONCE, STOP_KEY } from '../actors/keyed-ref.ts'
+import { ROUTE, ROUTE_ONCE } from '../actors/keyed-ref.ts'
 import { keyOf } from '../actors/keys.ts'
 import { Parcel } from '../frames/frame.ts'
 import type { GroupThread } from './thread.ts'
@@ -18,7 +18,7 @@ export function userTargetOf(
   method: string,
   argument: unknown,
 ): { readonly method: string; readonly key: string | undefined } {
-  const isRouted = (method === ROUTE || method === ROUTE_ONCE) && to.protocol.methods.has(STOP_KEY)
+  const isRouted = (method === ROUTE || method === ROUTE_ONCE) && to.protocol.routesKeys
   const args = isRouted ? decoded(core, argument) : undefined
   if (!Array.isArray(args) || typeof args[0] !== 'string') return { method, key: keyOf(to) }
   const meant: unknown = method === ROUTE ? routedCall(args).handler : args[3]

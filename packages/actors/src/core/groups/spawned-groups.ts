@@ -5,7 +5,7 @@
 // an actor, even if its own program has not spawned that group yet.
 //
 // Invariant: the entries keep within a peer's limits for that table, which would otherwise end the link.
-import { KeyedRefs, STOP_KEY } from '../actors/keyed-ref.ts'
+import { KeyedRefs } from '../actors/keyed-ref.ts'
 import type { LiveActor } from '../actors/live-actor.ts'
 import { type BehaviorValue, notABehavior, persistence, source } from '../behaviors/definition.ts'
 import type { Protocol } from '../behaviors/protocol.ts'
@@ -89,7 +89,7 @@ export class SpawnedGroups {
     const scanned = this.#scanned
     while (scanned.protocols < protocols.length) {
       const protocol = this.#core.behaviors.protocol(scanned.protocols++)
-      const key = `${protocol.methods.has(STOP_KEY)} ${protocol.name}`
+      const key = `${protocol.routesKeys} ${protocol.name}`
       const known = this.#protocols.get(key)
       if (known === undefined || protocol.isNewerThan(known)) this.#protocols.set(key, protocol)
     }

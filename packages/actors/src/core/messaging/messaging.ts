@@ -4,6 +4,7 @@
 // - An actor never shares a value with a sender or an asker. Each side has its own copy.
 // - A message ends as a turn, a failed ask or a dead letter.
 // - The messages of a sender that has just moved are held until its earlier ones have arrived.
+import { argumentList } from '../actors/caller.ts'
 import { ActorRef, type RefReceiver } from '../actors/ref.ts'
 import type { Address } from '../actors/address.ts'
 import { Ask, type Asker, type PendingAsks, type From } from '../actors/ask.ts'
@@ -113,7 +114,7 @@ export abstract class Messaging implements RefReceiver {
   #tellIndirect(to: Address, owner: LiveActor | undefined, method: number, shape: number, argument: unknown): void {
     const recorded = owner?.extra?.recorded
     if (recorded !== undefined) {
-      const args = shape === 0 ? [] : shape === MANY_ARGUMENTS ? (argument as unknown[]) : [argument]
+      const args = argumentList(shape, argument)
       return recorded.tell(new ActorRef(to, undefined), this.platform.methods.text(method), args)
     }
     const outbox = outboxOf(owner)

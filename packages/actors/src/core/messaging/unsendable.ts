@@ -5,7 +5,7 @@ import type { Address } from '../actors/address.ts'
 import { routedCall } from '../actors/call.ts'
 import { displayBehavior } from '../actors/display-names.ts'
 import type { Failures } from '../actors/failures.ts'
-import { ROUTE, STOP_KEY } from '../actors/keyed-ref.ts'
+import { ROUTE } from '../actors/keyed-ref.ts'
 import { NotSendable, type TroupeError } from '../errors.ts'
 import { MANY_ARGUMENTS } from '../frames/message.ts'
 
@@ -26,7 +26,7 @@ export function unsendableArgument(failures: Failures, error: unknown, message: 
 
 /** Returns the error for the user's own call, if the message is a router's `route(key, method, ...args)`. */
 function inCallToKey(error: NotSendable, { to, method, shape, argument }: UnsentMessage): NotSendable | undefined {
-  if (method !== ROUTE || shape !== MANY_ARGUMENTS || !to.protocol.methods.has(STOP_KEY)) return undefined
+  if (method !== ROUTE || shape !== MANY_ARGUMENTS || !to.protocol.routesKeys) return undefined
   const routed = argument as readonly unknown[]
   const { handler, args } = routedCall(routed)
   const first = routed.length - args.length
