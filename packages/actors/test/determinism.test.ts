@@ -1,7 +1,17 @@
 // `assertDeterministic`: a behavior that asks anybody but its host for time or chance is found out.
-import { behavior } from '@troupe/actors'
+import { behavior, codec } from '@troupe/actors'
 import { assertDeterministic } from '@troupe/actors/testing'
 import { expect, test } from 'vitest'
+
+class Stamp {
+  readonly #at: number
+  constructor(at: number) {
+    this.#at = at
+  }
+  static {
+    codec(Stamp, { name: 'stamp', pack: stamp => stamp.#at, unpack: (at: number) => new Stamp(at) })
+  }
+}
 
 const notes = behavior(import.meta, {
   name: 'notes',
@@ -11,6 +21,10 @@ const notes = behavior(import.meta, {
     later: (ctx, text: string) => void ctx.after(500, 'add', text),
     dated: (ctx, text: string) => void ctx.state.all.push({ text, at: Date.now() }),
     today: ctx => void ctx.state.all.push(new Date()),
+    shipped: ctx => void ctx.state.all.push({ address: 'Main Street', at: Date.now() }),
+    stamped: ctx => void ctx.state.all.push(new Stamp(Date.now())),
+    matched: ctx => void ctx.state.all.push(new RegExp(String(Date.now()))),
+    linked: (ctx, isDated: boolean) => void ctx.state.all.push({ list: ctx.state.all, at: isDated && Date.now() }),
     luck: () => Math.random(),
     named: ctx => void ctx.state.ids.set(crypto.randomUUID(), 1),
   },
@@ -23,6 +37,7 @@ test('what its host gives is alike', () => {
       ['later', 'b'],
       ['add', 'c'],
       ['add', 'd'],
+      ['linked', false],
     ]),
   ).not.toThrow()
 })
@@ -30,6 +45,10 @@ test('what its host gives is alike', () => {
 test.each([
   [['dated', 'x'], /after call 2, dated, state\.all\[1\]\.at is \d+ in one run and \d+ in another.*ctx\.now/],
   [['today'], /all\[1\]\.time/],
+  [['shipped'], /all\[1\]\.at is \d+/],
+  [['stamped'], /all\[1\] differs between two runs/],
+  [['matched'], /all\[1\] differs between two runs/],
+  [['linked', true], /all\[1\]\.at is \d+/],
   [['luck'], /reply\[0\]\.value is 0\.33/],
   [['named'], /state\.ids\[0\]\[0\]/],
 ] as const)('%j is found', (call, text) => {

@@ -5,12 +5,15 @@
 // - `ctx` gives both runs the same time and random numbers, so any difference comes from another source.
 // - The globals are restored after each call, even if it throws.
 // - No message is actually sent.
+import { typeOf } from '../client/tags.ts'
 import { Core } from '../core/thread/core.ts'
 import { scopeOwner } from '../core/context/scope.ts'
 import { TroupeError } from '../core/errors.ts'
 import { defaultLimits } from '../core/platform.ts'
 import { RoutedRef } from '../core/actors/keyed-ref.ts'
-import { formatKey } from '../core/values/sendable.ts'
+import { ActorRef } from '../core/actors/ref.ts'
+import { ValueHasher } from '../core/actors/value-hash.ts'
+import { formatKey, serializerOf } from '../core/values/sendable.ts'
 import type { AnyBehavior, Behavior } from '../api/behavior.ts'
 import type { ArgumentsOf, ProtocolOf } from '../api/ref.ts'
 import { type Outcome, RecordedActor, recordingOf } from '../hosting/recorded-actor.ts'
@@ -45,7 +48,7 @@ export function assertDeterministic<I extends unknown[], S, H>(
   const runs = [new Run(b, 0), new Run(b, 1)] as const
   const compare = (what: string, run: (one: Run) => unknown): void => {
     const [one, other] = runs.map(run)
-    const where = difference(one, other, '')
+    const where = difference(one, other, '', new Map())
     if (where === undefined) return
     const text = `${b.name}: after ${what}, ${where}: two replicas would not agree. Take time and chance from ctx.now() and ctx.random(), and all else from the arguments`
     throw new NotAlike(text)
@@ -123,30 +126,37 @@ function withFakeGlobals<T>(variant: 0 | 1, run: () => T): T {
 }
 
 /** Describes the first difference between two values, or returns undefined if they are equal. */
-function difference(first: unknown, second: unknown, path: string): string | undefined {
+function difference(
+  first: unknown,
+  second: unknown,
+  path: string,
+  compared: Map<unknown, unknown>,
+): string | undefined {
   if (Object.is(first, second)) return undefined
-  const parts = [first, second].map(partsOf)
-  const [left, right] = parts
-  if (left === undefined || right === undefined)
-    return `${path.replace(/^\./, '')} is ${describe(first)} in one run and ${describe(second)} in another`
+  const where = path.replace(/^\./, '')
+  if (!isObject(first) || !isObject(second))
+    return `${where} is ${describe(first)} in one run and ${describe(second)} in another`
+  if (compared.get(first) === second) return undefined // a cycle, or a shared part
+  compared.set(first, second)
+  const [left, right] = [partsOf(first), partsOf(second)]
+  if (left === undefined || right === undefined) {
+    const [one, other] = [first, second].map(value => new ValueHasher(undefined).hash(value))
+    return one === other ? undefined : `${where} differs between two runs`
+  }
   for (const key of new Set([...left.keys(), ...right.keys()])) {
-    const found = difference(
-      left.get(key),
-      right.get(key),
-      `${path}${typeof key === 'number' ? `[${key}]` : formatKey(key as string)}`,
-    )
+    const step = typeof key === 'number' ? `[${key}]` : formatKey(key)
+    const found = difference(left.get(key), right.get(key), path + step, compared)
     if (found !== undefined) return found
   }
   return undefined
 }
-/** Returns the contents of an object in order, or undefined for a primitive. */
-function partsOf(value: unknown): Map<unknown, unknown> | undefined {
-  if (typeof value !== 'object' || value === null) return undefined
-  if (value instanceof RoutedRef || 'address' in value) return new Map([['id', (value as { id: unknown }).id]])
-  if (value instanceof Map) return new Map([...value].map((entry, at) => [at, entry as unknown]))
-  if (value instanceof Set || Array.isArray(value)) return new Map([...value].map((item, at) => [at, item as unknown]))
+/** Returns the contents of an object in order, or undefined if only the hash that replicas compare shows them. */
+function partsOf(value: object): Map<string | number, unknown> | undefined {
+  if (value instanceof Map || value instanceof Set || Array.isArray(value)) return new Map([...value].entries())
   if (value instanceof Date) return new Map([['time', value.getTime()]])
-  return new Map(Object.entries(value))
+  if (value instanceof ActorRef) return new Map([['id', value.id]])
+  const isRecord = value instanceof Error || (typeOf(value) === 'Object' && serializerOf(value) === undefined)
+  return isRecord ? new Map(Object.entries(value)) : undefined
 }
-const describe = (value: unknown): string =>
-  typeof value === 'object' && value !== null ? 'an object' : (JSON.stringify(value) ?? String(value))
+const isObject = (value: unknown): value is object => typeof value === 'object' && value !== null
+const describe = (value: unknown): string => (isObject(value) ? 'an object' : (JSON.stringify(value) ?? String(value)))
