@@ -1,6 +1,7 @@
 // The options of `gateway`, and the check that they can work.
 //
-// Invariant: an option that is unknown, or can never work, is refused when the gateway is made.
+// Invariant: an option that is unknown, or can never work, is refused when the gateway is made. A wildcard in
+// `origins` is only warned of, because programs of 0.2.0 may have one beside origins that work.
 import type { Identity } from '../api/identity.ts'
 import { InvalidCall, describeValue } from '../core/errors.ts'
 import { describeUnknownOption } from '../hosting/unknown-option.ts'
@@ -69,6 +70,13 @@ export function checkOptions(options: GatewayOptions, doorNames: readonly string
     throw invalidOption(`base is ${describeValue(base)}; it is a path such as '/api', without a slash at its end`)
   for (const origin of origins) {
     if (!isOrigin(origin)) throw invalidOption(`'${origin}' is not an origin; write 'https://app.example'`)
+    if (origin.includes('*')) {
+      const advice = "list each origin in full, such as 'https://app.example'"
+      process.emitWarning(
+        `gateway: '${origin}' in origins matches no page, as there are no wildcards; ${advice}`,
+        'TroupeWarning',
+      )
+    }
   }
   if (!Number.isInteger(proxies) || proxies < 0)
     throw invalidOption(`proxies is ${describeValue(proxies)}; it is the number of proxies in front of the server`)

@@ -1,4 +1,5 @@
 // Calls by plain HTTP, as other programs make them.
+import { once } from 'node:events'
 import { InvalidCall, type Ref } from '@troupe/actors'
 import { anyone, door, gateway } from '@troupe/actors/http'
 import { Packr, unpack } from 'msgpackr'
@@ -155,4 +156,13 @@ test('what can never work is refused when the door is made', async () => {
   expect(() => gateway(system, { one: one as never })).toThrow(InvalidCall)
   expect(() => gateway(system, {}, { base: 'api' })).toThrow(/base/)
   expect(() => gateway(system, {}, { origins: ['app.example'] })).toThrow(/not an origin/)
+})
+
+test('a wildcard in origins is warned of, and the origins beside it work', async () => {
+  const warned = once(process, 'warning')
+  const api = gateway(the().system, {}, { origins: ['https://*.example.com', 'https://app.example'] })
+  expect(String(await warned)).toMatch(/'https:\/\/\*\.example\.com' in origins matches no page.*list each origin/)
+  const statusFor = async (origin: string): Promise<number> =>
+    (await api.fetch(new Request('http://localhost/openapi.json', { headers: { origin } }))).status
+  expect([await statusFor('https://a.example.com'), await statusFor('https://app.example')]).toEqual([403, 200])
 })
