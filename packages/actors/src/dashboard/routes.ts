@@ -7,10 +7,10 @@
 // - Every failure becomes a response. An unexpected one says nothing of its cause.
 import { hash, timingSafeEqual } from 'node:crypto'
 import { isIP } from 'node:net'
-import { setTimeout as sleep } from 'node:timers/promises'
 import { type ActionName, InspectError, STATUS_OF_ERROR, type ViewName } from '../inspect/api.ts'
 import type { ClusterInspector } from '../inspect/inspector.ts'
 import { pageFiles } from '../inspect/page-files.ts'
+import { within } from '../runtime/offload/time-limit.ts'
 import type { ServerSettings } from './options.ts'
 
 const MAX_BODY_BYTES = 2 ** 20
@@ -125,7 +125,7 @@ export class Routes {
     try {
       yield ':\n\n'
       for (let next = lines.next(); ;) {
-        const result = await withHeartbeat(next)
+        const result = await within(HEARTBEAT_INTERVAL_MS, next)
         if (result?.done === true) return
         yield result === undefined ? ':\n\n' : `data: ${JSON.stringify(result.value)}\n\n`
         if (result !== undefined) next = lines.next()
@@ -134,16 +134,6 @@ export class Routes {
       this.#logStreams--
       ending.abort()
     }
-  }
-}
-
-/** Resolves with undefined if `next` takes longer than the interval of heartbeats. */
-async function withHeartbeat<T>(next: Promise<T>): Promise<T | undefined> {
-  const done = new AbortController()
-  try {
-    return await Promise.race([next, sleep(HEARTBEAT_INTERVAL_MS, undefined, { signal: done.signal })])
-  } finally {
-    done.abort()
   }
 }
 

@@ -8,6 +8,7 @@
 import { type Attributes, type BatchObservableResult, metrics, type MeterProvider } from '@opentelemetry/api'
 import { observeEvents, type ObserveEvents } from '../system/announcements.ts'
 import type { Events } from '../api/events.ts'
+import { withDeadline } from '../core/cluster/deadline.ts'
 import { receiver } from '../hosting/host.ts'
 import type { StoreMeasurement } from '../store/service.ts'
 import { type Linked, links } from '../system/cluster.ts'
@@ -73,9 +74,8 @@ export async function observe(
   const instruments = makeInstruments(meter)
   const levels = new ObservationReporter(instruments)
   const withTimeout = async <T>(ask: () => Promise<T>): Promise<T | undefined> => {
-    const timeout = core.sleep(INSPECT_TIMEOUT_MS).then(() => undefined)
     try {
-      return await Promise.race([ask(), timeout])
+      return await withDeadline(core, core.platform.now() + INSPECT_TIMEOUT_MS, ask())
     } catch {
       return undefined
     }

@@ -32,6 +32,7 @@ import type { HeaderOf, StepSpan, TraceHeaders } from '../core/trace.ts'
 import type { Cell } from '../core/turns/cell.ts'
 import { Mailbox, type TakenMessage } from '../core/turns/mailbox.ts'
 import { Turn } from '../core/turns/turn.ts'
+import { within } from '../runtime/offload/time-limit.ts'
 import { spanName } from './behavior-labels.ts'
 import { endWithError, recordError, TracedBehaviors } from './traced-turns.ts'
 import { fromHeaders, fromRequest, toHeaders } from './propagation.ts'
@@ -109,14 +110,10 @@ export class TracedCore extends Core {
   override async flushSpans(): Promise<void> {
     const global = trace.getTracerProvider() as Flushable
     const provider = global.getDelegate?.() ?? global
-    const timedOut = Promise.withResolvers<void>()
-    const timeout = setTimeout(timedOut.resolve, FLUSH_SPANS_WITHIN_MS)
     try {
-      await Promise.race([provider.forceFlush?.(), timedOut.promise])
+      await within(FLUSH_SPANS_WITHIN_MS, Promise.resolve(provider.forceFlush?.()))
     } catch (error) {
       diag.error('@troupe/actors: the last spans of a thread could not be exported', error)
-    } finally {
-      clearTimeout(timeout)
     }
   }
 

@@ -17,6 +17,7 @@ import { tooLarge } from '../http/body.ts'
 import { IdentifyRefusal } from '../http/access-control.ts'
 import type { Gateway, OpenGateway } from '../http/gateway.ts'
 import { type Incoming, requestOf } from '../http/incoming.ts'
+import { within } from '../runtime/offload/time-limit.ts'
 import { gatewaysOf } from '../system/gateways.ts'
 import { ANY_DOOR, type RequestHeadWire, doorSubject, encodeEnvelope, decodeEnvelope } from './envelope.ts'
 import type { NatsSettings } from './options.ts'
@@ -174,12 +175,10 @@ class Doors {
     return (this.#closing ??= this.#close())
   }
   async #close(): Promise<void> {
-    const within = (ms: number, work: Promise<unknown>): Promise<unknown> =>
-      Promise.race([work.catch(() => {}), sleep(ms, undefined, { ref: false })])
     // each step has a timeout, because the server may be down
-    await within(FLUSH_TIMEOUT_MS, Promise.all(this.#subscriptions.map(subscription => subscription.drain())))
-    await within(CLOSE_TIMEOUT_MS, Promise.all(this.#running))
-    await within(FLUSH_TIMEOUT_MS, this.#nc.flush())
+    await within(FLUSH_TIMEOUT_MS, Promise.allSettled(this.#subscriptions.map(subscription => subscription.drain())))
+    await within(CLOSE_TIMEOUT_MS, Promise.allSettled(this.#running))
+    await within(FLUSH_TIMEOUT_MS, this.#nc.flush()).catch(() => {})
     await this.#nc.close()
   }
 }

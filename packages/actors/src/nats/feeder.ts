@@ -11,6 +11,7 @@ import type { InspectedReader } from '../hosting/inspectable.ts'
 import type { AnyRef } from '../api/ref.ts'
 import type { ActorRef } from '../core/actors/ref.ts'
 import { ActorStopped, InvalidCall, SystemClosed, UnknownMethod, messageOf } from '../core/errors.ts'
+import { within } from '../runtime/offload/time-limit.ts'
 import { type StreamResumePoint, findResumePoint, type StreamPosition, type ReaderPositionWire } from './position.ts'
 import { diagnose } from './refusals.ts'
 import { FailureLog, Retries } from './retries.ts'
@@ -149,7 +150,7 @@ export class Feeder {
   async report(): Promise<InspectedReader> {
     const [event, { from }] = [this.#event, this.#request]
     const last = this.#open().then(async streams => (await streams.source(this.#stream)).last)
-    const known = await Promise.race([last.catch(() => undefined), sleep(REPORT_TIMEOUT_MS, undefined, { ref: false })])
+    const known = await within(REPORT_TIMEOUT_MS, last).catch(() => undefined)
     return {
       reader: `${displayActor(this.#reader.id)}, ${handlerOf(this.#request)}`,
       event: from === undefined ? event : `${event}@${from}`,

@@ -12,6 +12,7 @@ import { nodeId, type NodeIdentity } from '../core/links/errors.ts'
 import { NO_EVENTS } from '../runtime/net/socket.ts'
 import type { Accept, Carrier, CarrierEvents, ConnectionEvents, DiscoveredNodes } from '../runtime/net/transport.ts'
 import type { CarrierStatus, Connection, Listener, ListenLimits } from '../runtime/net/transport.ts'
+import { within } from '../runtime/offload/time-limit.ts'
 import { type PacketKind, NatsNodeConnection, type PacketRoute, type Packet } from './connection.ts'
 import { isAboutCredentials, type ServerEvents, watchServer } from './server.ts'
 import { nameOf, token } from './subjects.ts'
@@ -295,8 +296,7 @@ export class NatsTransport implements Carrier {
     this.#isClosed = true
     clearInterval(this.#timer)
     // flush the last messages; without a server that would be pointless
-    if (this.#isConnected)
-      await Promise.race([this.#nc.flush().catch(() => {}), sleep(HELLO_INTERVAL_MS, undefined, { ref: false })])
+    if (this.#isConnected) await within(HELLO_INTERVAL_MS, this.#nc.flush()).catch(() => {})
     await this.#nc.close()
   }
 }

@@ -4,6 +4,7 @@
 // Invariants:
 // - A check takes SILENT_AFTER_MS + SHORT_WAIT_MS at most, and twice SHORT_WAIT_MS once the store is known to fail.
 // - One read is under way at a time, so checks do not pile up before a store that hangs.
+import { withDeadline } from '../../core/cluster/deadline.ts'
 import { messageOf } from '../../core/errors.ts'
 import type { StoreConnection } from '../../core/platform.ts'
 import { PROBE_KEY, type StoreDiagnosis } from '../../store/service.ts'
@@ -89,8 +90,7 @@ export class StoreLink {
   async #diagnose(store: StoreConnection): Promise<void> {
     this.#diagnosis = (await store.call('diagnose', []).catch(() => this.#diagnosis)) as StoreDiagnosis | undefined
   }
-  async #waitFor(work: Promise<void>, ms: number): Promise<void> {
-    const { promise: timedOut, resolve } = Promise.withResolvers<void>()
-    await Promise.race([work, timedOut]).finally(this.#core.later(Math.max(ms, SHORT_WAIT_MS), resolve))
+  #waitFor(work: Promise<void>, ms: number): Promise<void> {
+    return withDeadline(this.#core, this.#core.platform.now() + Math.max(ms, SHORT_WAIT_MS), work)
   }
 }
