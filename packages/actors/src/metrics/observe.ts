@@ -68,7 +68,7 @@ export async function observe(
 ): Promise<AsyncDisposable & { close(): Promise<void> }> {
   const { core } = receiver(system)
   const readings = new Readings(system, core)
-  const runs = new RunCounts(system, core)
+  const runs = new RunCounts(system)
   const gateways = gatewaysOf(system)
   const meter = meterProvider.getMeter('@troupe/actors')
   const instruments = makeInstruments(meter)

@@ -10,6 +10,7 @@ import { isLoss } from '../core/errors.ts'
 import type { System } from '../system/system.ts'
 import { meter, type ThreadFigures } from './meter.ts'
 import type { ProbedThread } from '../inspect/probe/thread.ts'
+import { SharedResults } from '../inspect/shared-results.ts'
 
 /** How long a sample is reused. */
 const MAX_SAMPLE_AGE_MS = 1_000
@@ -30,30 +31,21 @@ export interface AllReadings {
 }
 
 export class Readings {
-  readonly #core: ProbedThread
   readonly #threads: ThreadReader[]
   readonly #known = new Map<number, ThreadFigures>()
-  #latest: Promise<AllReadings> | undefined = undefined
-  #takenAt = 0
+  readonly #latest = new SharedResults(MAX_SAMPLE_AGE_MS)
 
   constructor(system: System, core: ProbedThread) {
-    this.#core = core
     const onSample = (figures: ThreadFigures): void => void this.#known.set(figures.thread, figures)
     const { threads } = core.platform
     this.#threads = Array.from({ length: threads }, (_, number) => new ThreadReader(system, core, number, onSample))
   }
 
   latest(): Promise<AllReadings> {
-    const now = this.#core.platform.now()
-    if (this.#latest === undefined || now - this.#takenAt >= MAX_SAMPLE_AGE_MS) {
-      this.#takenAt = now
-      this.#latest = this.#take()
-    }
-    return this.#latest
-  }
-  async #take(): Promise<AllReadings> {
-    const all = await Promise.all(this.#threads.map(item => item.read()))
-    return { now: all.filter(item => item !== undefined), known: this.#known }
+    return this.#latest.get('', async () => {
+      const all = await Promise.all(this.#threads.map(item => item.read()))
+      return { now: all.filter(item => item !== undefined), known: this.#known }
+    })
   }
   close(): void {
     for (const item of this.#threads) item.close()
