@@ -2,6 +2,7 @@
 import { readFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { behavior, createSystem } from '@troupe/actors'
+import { inspect } from '@troupe/actors/dashboard'
 import { prometheus } from '@troupe/actors/metrics'
 import { lockServer, mutex } from '@troupe/lock'
 import { replicas, replicated } from '@troupe/paxos'
@@ -60,10 +61,12 @@ const failing = behavior(import.meta, {
 test('faults of replicated actors are counted by group, and not by key', async () => {
   await using system = await createSystem({ threads: 0 })
   system.on('fault', () => {})
-  const metrics = await prometheus(system)
+  const [metrics, inspector] = [await prometheus(system), await inspect(system)]
   const group = await system.spawn(sharded(replicated(failing, { durable: false, replicas: 1 }), { name: 'lots' }))
   for (const key of ['a#1', 'b/2']) await expect(group.at(key).ask.fail()).rejects.toThrow('on purpose')
 
   const counts = async (): Promise<string[]> => (await metrics.text()).match(/^troupe_actor_faults.*/gm) ?? []
   await expect.poll(counts, { timeout: 3_000 }).toEqual([expect.stringMatching(/troupe_behavior_display="lots".* 2$/)])
+  const { behaviors } = await inspector.view('behaviors')
+  expect(behaviors.filter(({ faults }) => faults > 0)).toMatchObject([{ behavior: 'lots (replica)', faults: 2 }])
 })

@@ -10,6 +10,7 @@ import { observeEvents, type ObserveEvents } from '../system/announcements.ts'
 import type { Events } from '../api/events.ts'
 import { withDeadline } from '../core/cluster/deadline.ts'
 import { receiver } from '../hosting/host.ts'
+import { parseActorId } from '../inspect/probe/labels.ts'
 import type { StoreMeasurement } from '../store/service.ts'
 import { type Linked, links } from '../system/cluster.ts'
 import { type AnsweredRequest, gatewaysOf } from '../system/gateways.ts'
@@ -140,12 +141,10 @@ function countRequest(instruments: Instruments, { door, ms, problem }: AnsweredR
   instruments.requests.record(ms / 1_000, attributes)
   if (problem !== undefined) instruments.refused.add(1, { ...attributes, 'error.type': problem })
 }
-/** Returns the labels of an actor by its id: `behavior#numbers`, or `group/key` for a hosted one. Keys are left out. */
+/** Returns the labels of an actor by its id. Keys are left out. */
 function actorLabels(id: string, key: string | undefined): Attributes {
-  const name = key !== undefined && id.endsWith(`/${key}`) ? id.slice(0, -key.length - 1) : id
-  const at = name.lastIndexOf('#')
-  if (at >= 0) return behaviorLabels(name.slice(0, at))
-  return { 'troupe.behavior': '', 'troupe.behavior.display': name.split('/')[0]! }
+  const of = parseActorId(id, key)
+  return 'group' in of ? { 'troupe.behavior': '', 'troupe.behavior.display': of.group } : behaviorLabels(of.behavior)
 }
 function typeOf(error: unknown): string {
   if (!(error instanceof Error)) return typeof error

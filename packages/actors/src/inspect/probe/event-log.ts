@@ -10,7 +10,7 @@ import { stackOf, toThrown } from '../../workflow/thrown.ts'
 import type { LogLine } from '../api.ts'
 import { clip, shownText, valueText } from '../value-text.ts'
 import type { HandlerWire } from './actors.ts'
-import { cellWithId, isInternal, labelOf } from './labels.ts'
+import { cellWithId, isInternal, labelOf, parseActorId } from './labels.ts'
 import type { ProbedThread } from './thread.ts'
 
 const MAX_LINES_PER_SECOND = 100
@@ -139,10 +139,10 @@ export class EventLog {
     return { label, target: known?.target ?? { actor: id } }
   }
 
-  #countFault({ actor, method: handler }: Events['fault']): void {
-    const at = actor.lastIndexOf('#')
+  #countFault({ actor, key, method: handler }: Events['fault']): void {
+    const of = parseActorId(actor, key)
     // A replica reports a fault under the name of its group, which by default is that of its behavior.
-    const name = at < 0 ? `replica(${actor.split('/', 1)[0]})` : actor.slice(0, at)
+    const name = 'group' in of ? `replica(${of.group})` : of.behavior
     const count = this.#faults.get(`${name}\n${handler}`)
     if (count !== undefined) count.faults++
     else if (this.#faults.size < MAX_COUNTED_HANDLERS)

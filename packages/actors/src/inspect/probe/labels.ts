@@ -67,6 +67,13 @@ export function labelOfId(id: string, key?: string): ActorLabel {
   return { target: { actor: id }, label: displayActor(id, key), behavior: displayBehavior(id.replace(ACTOR_ID, '')) }
 }
 
+/** Reads the id of an event's actor: `behavior#numbers`, or `group/key` for a hosted one, whose key may have a `#`. */
+export function parseActorId(id: string, key?: string): { readonly behavior: string } | { readonly group: string } {
+  const name = key !== undefined && id.endsWith(`/${key}`) ? id.slice(0, -key.length - 1) : id
+  const at = name.lastIndexOf('#')
+  return at < 0 ? { group: name.split('/', 1)[0]! } : { behavior: name.slice(0, at) }
+}
+
 /** True if `name` is the actor's own name, or that of its key: `group/key`. It builds no string, as it scans millions. */
 export function hasName(cell: Cell, name: string): boolean {
   const routed = groupRefOf(cell)
