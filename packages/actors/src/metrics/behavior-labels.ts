@@ -1,4 +1,4 @@
-// Names a behavior in the labels of metrics and in the names of spans.
+// Names a behavior, and the error of its handler, in the labels of metrics and in spans.
 //
 // Invariant: `troupe.behavior` is the name on the wire, because dashboards and alerts select by it.
 import type { Attributes } from '@opentelemetry/api'
@@ -14,4 +14,10 @@ export function behaviorLabels(name: string): Attributes {
 
 export function spanName(behavior: string, method: string): string {
   return `${displayBehavior(behavior)}/${method}`
+}
+
+/** Returns `error.type`. A DOMException has a number as its code, which says less than its name. */
+export function errorTypeOf(error: unknown): string {
+  if (!(error instanceof Error)) return typeof error
+  return 'code' in error && typeof error.code === 'string' ? error.code : error.name
 }

@@ -15,7 +15,7 @@ import type { StoreMeasurement } from '../store/service.ts'
 import { type Linked, links } from '../system/cluster.ts'
 import { type AnsweredRequest, gatewaysOf } from '../system/gateways.ts'
 import type { System } from '../system/system.ts'
-import { behaviorLabels } from './behavior-labels.ts'
+import { behaviorLabels, errorTypeOf } from './behavior-labels.ts'
 import { type Instruments, makeInstruments } from './instruments.ts'
 import {
   ObservationReporter,
@@ -131,7 +131,7 @@ function count(instruments: Instruments, event: keyof Events, data: unknown): vo
     const attributes: Attributes = {
       ...actorLabels(actor, key),
       'troupe.method': method,
-      'error.type': typeOf(error),
+      'error.type': errorTypeOf(error),
     }
     instruments.faults.add(1, attributes)
   }
@@ -145,8 +145,4 @@ function countRequest(instruments: Instruments, { door, ms, problem }: AnsweredR
 function actorLabels(id: string, key: string | undefined): Attributes {
   const of = parseActorId(id, key)
   return 'group' in of ? { 'troupe.behavior': '', 'troupe.behavior.display': of.group } : behaviorLabels(of.behavior)
-}
-function typeOf(error: unknown): string {
-  if (!(error instanceof Error)) return typeof error
-  return 'code' in error && typeof error.code === 'string' ? error.code : error.name
 }

@@ -12,7 +12,7 @@ import { Behaviors } from '../core/behaviors/registry.ts'
 import type { Context } from '../core/context/context.ts'
 import { scopeOwner } from '../core/context/scope.ts'
 import { Refusal, messageOf } from '../core/errors.ts'
-import { spanName } from './behavior-labels.ts'
+import { errorTypeOf, spanName } from './behavior-labels.ts'
 import { contextOf, type MessageTrace } from './trace-context.ts'
 import type { TracedCore } from './traced-core.ts'
 
@@ -98,7 +98,7 @@ export function endWithError(span: Span, error: unknown, isHandlerSpan = false):
 }
 export function recordError(span: Span, error: unknown): void {
   const exception = error instanceof Error ? error : new Error(messageOf(error))
-  span.setAttribute('error.type', 'code' in exception ? String(exception.code) : exception.name)
+  span.setAttribute('error.type', errorTypeOf(error))
   span.recordException(exception)
   span.setStatus({ code: SpanStatusCode.ERROR, message: exception.message })
 }
