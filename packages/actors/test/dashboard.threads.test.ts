@@ -189,6 +189,22 @@ test('a gateway serves the dashboard beside its doors, with the same checks', as
   expect((await about('localhost', mounted.token)).status).toBe(404)
 })
 
+test('a body that is cut off is not called too large', async () => {
+  const api = gateway(system, {})
+  await using mounted = await dashboard(system, { gateway: api })
+  const body = new ReadableStream({ pull: stream => stream.error(new Error('gone')) })
+  const init = { method: 'POST', headers: { authorization: `Bearer ${mounted.token}` }, body, duplex: 'half' } as const
+  const response = await api.fetch(new Request('http://localhost/dashboard/api/views/about', init))
+  expect(await response.json()).toEqual({ code: 'bad-request', message: 'the request was cut off' })
+})
+
+test('the log forbids compression, which would hold its lines back', async () => {
+  const headers = { authorization: `Bearer ${board.token}` }
+  const response = await fetch(new URL('api/logs?follow=false', board.url), { headers })
+  expect(await response.text()).toContain('hello')
+  expect(response.headers.get('cache-control')).toBe('no-store, no-transform')
+})
+
 test("a gateway's own refusal is not taken for a dashboard's", async () => {
   const server = createServer(gateway(system, {}).node).listen(0, '127.0.0.1')
   await once(server, 'listening')

@@ -5,9 +5,10 @@
 import { once } from 'node:events'
 import { createServer, type IncomingMessage, type ServerResponse } from 'node:http'
 import type { AddressInfo } from 'node:net'
-import { pipeline } from 'node:stream/promises'
 import { parentPort, workerData } from 'node:worker_threads'
 import { messageOf } from '../core/errors.ts'
+import { writeAnswer } from '../http/answer.ts'
+import { NodeIncoming } from '../http/incoming.ts'
 import { ClusterInspector } from '../inspect/inspector.ts'
 import type { SharedSystem } from '../runtime/threads/shared-system.ts'
 import type { ServerSettings } from './options.ts'
@@ -30,34 +31,9 @@ const REQUEST_TIMEOUT_MS = 10_000
 const CLOSE_GRACE_MS = 500
 
 async function respond(routes: Routes, request: IncomingMessage, response: ServerResponse): Promise<void> {
-  const gone = new AbortController()
-  response.once('close', () => gone.abort())
-  const [path = '', query] = request.url!.slice(1).split('?', 2)
-  const { status, headers, body } = await routes.answer({
-    method: request.method!,
-    path,
-    query: new URLSearchParams(query),
-    address: request.socket.remoteAddress ?? '',
-    signal: gone.signal,
-    header: name => request.headers[name] as string | undefined,
-    text: maxBytes => readBody(request, maxBytes),
-  })
-  // The rest of a body that was refused is not worth reading.
-  response.writeHead(status, status < 400 || request.complete ? headers : { ...headers, connection: 'close' })
-  if (typeof body === 'string') response.end(body)
-  else await pipeline(body, response)
-}
-
-function readBody(request: IncomingMessage, maxBytes: number): Promise<string | undefined> {
-  return new Promise(resolve => {
-    const chunks: Buffer[] = []
-    let bytes = 0
-    request.on('data', (chunk: Buffer) =>
-      (bytes += chunk.length) > maxBytes ? resolve(undefined) : chunks.push(chunk),
-    )
-    request.on('end', () => resolve(Buffer.concat(chunks).toString()))
-    request.on('close', () => resolve(undefined))
-  })
+  const incoming = new NodeIncoming(request, response)
+  const [path = '', query] = incoming.target.slice(1).split('?', 2)
+  writeAnswer(await routes.answer(incoming, path, query), response)
 }
 
 async function serve({ shared, settings }: ServerTask): Promise<void> {
@@ -78,7 +54,7 @@ async function serve({ shared, settings }: ServerTask): Promise<void> {
       )
       actions.add(answered)
     }
-    respond(routes, request, response).catch(() => response.destroy()) // the client has gone, or the system has closed
+    void respond(routes, request, response)
   })
   server.maxConnections = MAX_CONNECTIONS
   const closing = once(port, 'message')

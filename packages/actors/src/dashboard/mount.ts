@@ -31,15 +31,7 @@ export function mount({ guests: all, path }: MountPoint, shared: SharedSystem, s
   const remove = all.add(path, async (incoming, below, query, closing): Promise<HttpAnswer> => {
     // The page's links are relative, so its address must end in a slash.
     if (below === undefined) return { status: 308, headers: { location: `${path.split('/').at(-1)}/` } }
-    return await routes.answer({
-      method: incoming.method,
-      path: below,
-      query: new URLSearchParams(query),
-      address: incoming.address ?? 'a caller of the gateway',
-      signal: AbortSignal.any([incoming.signal(), closing]),
-      header: name => incoming.header(name) ?? (name === 'host' ? new URL(incoming.request().url).host : undefined),
-      text: maxBytes => incoming.read(maxBytes).then(String, () => undefined),
-    })
+    return await routes.answer(incoming, below, query, closing)
   })
   return () => {
     remove()

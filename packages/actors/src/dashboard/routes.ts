@@ -7,6 +7,11 @@
 // - Every failure becomes a response. An unexpected one says nothing of its cause.
 import { hash, timingSafeEqual } from 'node:crypto'
 import { isIP } from 'node:net'
+import type { HttpAnswer } from '../http/answer.ts'
+import { eventText, HEARTBEAT, HEARTBEAT_INTERVAL_MS } from '../http/event-sink.ts'
+import type { Incoming } from '../http/incoming.ts'
+import { Denied } from '../http/problem.ts'
+import { STREAM_HEADERS } from '../http/streamed-reply.ts'
 import { type ActionName, InspectError, STATUS_OF_ERROR, type ViewName } from '../inspect/api.ts'
 import type { ClusterInspector } from '../inspect/inspector.ts'
 import { pageFiles } from '../inspect/page-files.ts'
@@ -15,8 +20,6 @@ import type { ServerSettings } from './options.ts'
 
 const MAX_BODY_BYTES = 2 ** 20
 const MAX_LOG_STREAMS = 64
-/** A quiet stream gets a comment this often, so that clients and proxies keep it open. */
-const HEARTBEAT_INTERVAL_MS = 15_000
 
 const SAFETY_HEADERS = {
   'content-security-policy':
@@ -27,25 +30,6 @@ const SAFETY_HEADERS = {
   'cross-origin-resource-policy': 'same-origin',
   'cross-origin-opener-policy': 'same-origin',
   'cache-control': 'no-store',
-}
-
-/** A request, from node:http or from a gateway. `path` is below the dashboard's root, and has no leading slash. */
-export interface DashboardRequest {
-  readonly method: string
-  readonly path: string
-  readonly query: URLSearchParams
-  /** The caller's address, for the log. */
-  readonly address: string
-  /** Aborts when the caller has gone, or its server closes. */
-  readonly signal: AbortSignal
-  header(name: string): string | undefined
-  /** Reads the body. Resolves with undefined if it has more than `maxBytes`. */
-  text(maxBytes: number): Promise<string | undefined>
-}
-export interface DashboardResponse {
-  readonly status: number
-  readonly headers: Record<string, string>
-  readonly body: string | AsyncIterable<string>
 }
 
 export class Routes {
@@ -61,12 +45,14 @@ export class Routes {
     this.#tokenHash = hash('sha256', `Bearer ${token}`, 'buffer')
   }
 
-  async answer(request: DashboardRequest): Promise<DashboardResponse> {
+  /** `path` is below the dashboard's root, and has no leading slash. A followed log ends when `closing` aborts. */
+  async answer(request: Incoming, path: string, query: string | undefined, closing?: AbortSignal): Promise<HttpAnswer> {
     try {
       this.#checkSite(request)
-      if (!request.path.startsWith('api/')) return await this.#file(request)
+      if (!path.startsWith('api/')) return await this.#file(request, path)
       this.#checkToken(request)
-      return await this.#api(request)
+      if (request.method !== 'GET' || path !== 'api/logs') return await this.#api(request, path)
+      return this.#logs(query, closing === undefined ? [request.signal()] : [request.signal(), closing])
     } catch (error) {
       const { code, message } = error instanceof InspectError ? error : unexpected(error)
       const response = json({ code, message }, STATUS_OF_ERROR[code])
@@ -76,7 +62,7 @@ export class Routes {
   }
 
   /** Refuses a page of another site, and a name that an attacker has pointed at this machine (DNS rebinding). */
-  #checkSite(request: DashboardRequest): void {
+  #checkSite(request: Incoming): void {
     const host = URL.parse(`http://${request.header('host') ?? ''}`)
     const name = host?.hostname ?? ''
     if (name !== 'localhost' && isIP(name.replace(/^\[(.*)\]$/, '$1')) === 0 && !this.#allowedHosts.includes(name))
@@ -87,21 +73,20 @@ export class Routes {
     if (from === null || (from.host !== host!.host && !this.#allowedHosts.includes(from.hostname)))
       throw new InspectError('forbidden', 'pages of other sites may not use the dashboard')
   }
-  #checkToken(request: DashboardRequest): void {
+  #checkToken(request: Incoming): void {
     const given = hash('sha256', request.header('authorization') ?? '', 'buffer')
     if (!timingSafeEqual(given, this.#tokenHash))
       throw new InspectError('unauthorized', 'the token is missing or wrong')
   }
 
-  async #file({ method, path }: DashboardRequest): Promise<DashboardResponse> {
+  async #file({ method }: Incoming, path: string): Promise<HttpAnswer> {
     const file = method === 'GET' || method === 'HEAD' ? (await (this.#files ??= pageFiles())).get(path) : undefined
     if (file === undefined) throw new InspectError('not-found', 'there is no such page')
     return { status: 200, headers: { ...SAFETY_HEADERS, 'content-type': file.type }, body: file.body }
   }
 
-  async #api(request: DashboardRequest): Promise<DashboardResponse> {
-    const { method, path, address } = request
-    if (method === 'GET' && path === 'api/logs') return this.#logs(request)
+  async #api(request: Incoming, path: string): Promise<HttpAnswer> {
+    const { method, address = 'a caller of the gateway' } = request
     const [, kind, name] = /^api\/(views|actions)\/(\w+)$/.exec(path) ?? []
     if (method !== 'POST' || kind === undefined)
       throw new InspectError('not-found', 'there are POST api/views/NAME, POST api/actions/NAME and GET api/logs')
@@ -110,24 +95,24 @@ export class Routes {
     return json(await this.#inspector.act(name as ActionName, input, address))
   }
 
-  #logs({ query, signal }: DashboardRequest): DashboardResponse {
+  #logs(query: string | undefined, ends: readonly AbortSignal[]): HttpAnswer {
     if (this.#logStreams >= MAX_LOG_STREAMS)
       throw new InspectError('failed', `${MAX_LOG_STREAMS} clients follow the log already`)
-    const headers = { ...SAFETY_HEADERS, 'content-type': 'text/event-stream', 'x-accel-buffering': 'no' }
-    return { status: 200, headers, body: this.#logEvents(query.get('follow') !== 'false', signal) }
+    const follow = new URLSearchParams(query).get('follow') !== 'false'
+    return { status: 200, headers: { ...SAFETY_HEADERS, ...STREAM_HEADERS }, body: this.#logEvents(follow, ends) }
   }
-  async *#logEvents(follow: boolean, gone: AbortSignal): AsyncGenerator<string, void, undefined> {
+  async *#logEvents(follow: boolean, ends: readonly AbortSignal[]): AsyncGenerator<string, void, undefined> {
     const ending = new AbortController()
     const lines = this.#inspector
-      .logs({ follow, signal: AbortSignal.any([gone, ending.signal]) })
+      .logs({ follow, signal: AbortSignal.any([...ends, ending.signal]) })
       [Symbol.asyncIterator]()
     this.#logStreams++
     try {
-      yield ':\n\n'
+      yield HEARTBEAT
       for (let next = lines.next(); ;) {
         const result = await within(HEARTBEAT_INTERVAL_MS, next)
         if (result?.done === true) return
-        yield result === undefined ? ':\n\n' : `data: ${JSON.stringify(result.value)}\n\n`
+        yield result === undefined ? HEARTBEAT : eventText({ data: JSON.stringify(result.value) })
         if (result !== undefined) next = lines.next()
       }
     } finally {
@@ -137,9 +122,12 @@ export class Routes {
   }
 }
 
-async function inputOf(request: DashboardRequest): Promise<unknown> {
-  const text = await request.text(MAX_BODY_BYTES)
-  if (text === undefined) throw new InspectError('too-large', `a request may have ${MAX_BODY_BYTES} bytes`)
+async function inputOf(request: Incoming): Promise<unknown> {
+  const text = await request.read(MAX_BODY_BYTES).then(String, (error: unknown) => {
+    if (!(error instanceof Denied)) throw error
+    if (error.status !== 413) throw new InspectError('bad-request', error.message)
+    throw new InspectError('too-large', `a request may have ${MAX_BODY_BYTES} bytes`)
+  })
   try {
     return text === '' ? {} : JSON.parse(text)
   } catch {
@@ -147,7 +135,7 @@ async function inputOf(request: DashboardRequest): Promise<unknown> {
   }
 }
 
-function json(value: unknown, status = 200): DashboardResponse {
+function json(value: unknown, status = 200): HttpAnswer {
   return { status, headers: { ...SAFETY_HEADERS, 'content-type': 'application/json' }, body: JSON.stringify(value) }
 }
 
