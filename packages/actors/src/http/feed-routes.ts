@@ -1,23 +1,19 @@
-// The routes that serve feeds: one feed in an event stream, several in one stream, and feeds over a WebSocket.
+// The routes that serve feeds: one feed in an event stream, several in one stream, and those of a WebSocket (sockets.ts).
 //
 // Invariant: each feed passes `admission`, whichever connection carries it.
-import type { WebSocket } from 'ws'
 import type { Problem } from '../client/door-types.ts'
 import { fromJson } from '../client/value.ts'
-import type { Identity } from '../core/actors/caller.ts'
-import type { ThreadFeeds } from '../core/feeds/feeds.ts'
 import type { Admission, IdentifiedCaller } from './admission.ts'
 import type { HttpAnswer } from './answer.ts'
 import { queryArguments } from './arguments.ts'
 import type { AuthorizedRequest } from './access-control.ts'
-import { GatewayFeeds, ReplyIsStream } from './gateway-feeds.ts'
+import { type GatewayFeeds, ReplyIsStream } from './gateway-feeds.ts'
 import { type Incoming, InnerIncoming } from './incoming.ts'
 import type { Limiter } from './limits.ts'
 import { eventText, HEARTBEAT, isLast, type FeedMessage, numberedText, EventSink } from './event-sink.ts'
 import { LOOPBACK } from './origins.ts'
 import { Denied } from './problem.ts'
-import { Sockets } from './sockets.ts'
-import { abandonStream, STREAM_HEADERS, streamedReply, ReplyStream } from './streamed-reply.ts'
+import { abandonStream, STREAM_HEADERS, streamedReply } from './streamed-reply.ts'
 import { type RequestMessageWire, parseSubscriptions } from './request-messages.ts'
 import { jsonOf } from './values.ts'
 
@@ -31,30 +27,26 @@ const LOCAL_IDLE_TIMEOUT_MS = 3_000
 export interface FeedDeps {
   readonly admission: Admission
   readonly limiter: Limiter
-  readonly feeds: ThreadFeeds
+  readonly feeds: GatewayFeeds
   /** The path at which the gateway is mounted. */
   readonly base: string
-  readonly feedLifetimeMs: number | undefined
   /** Returns the hash of the OpenAPI document, by which clients notice that the API has changed. */
   offer(): string
   /** Admits and answers a call, as if it were a request of its own. Rejects only with IdentifyRefusal. */
   answer(incoming: Incoming): Promise<HttpAnswer>
   /** Converts an error into the document that a caller may see, and logs the hidden details. */
   problem(error: unknown): Problem
+  /** The same document as JSON. */
+  readonly problemJson: (error: unknown) => string
   /** Reports a finished request to the metrics. `startedAt` is from `performance.now()`. */
   observe(incoming: Incoming, startedAt: number, problemCode: string | undefined): void
 }
 
 export class FeedRoutes {
   readonly #deps: FeedDeps
-  readonly #feeds: GatewayFeeds
-  readonly #sockets: Sockets
-  readonly #problemJson = (error: unknown): string => jsonOf(this.#deps.problem(error), 'problem')
 
   constructor(deps: FeedDeps) {
     this.#deps = deps
-    this.#feeds = new GatewayFeeds(deps.feeds, deps.limiter, this.#problemJson, deps.feedLifetimeMs)
-    this.#sockets = new Sockets(deps, this, this.#feeds)
   }
 
   /** Serves one subscription as server-sent events. */
@@ -68,10 +60,10 @@ export class FeedRoutes {
       await this.#follow(incoming, request, sink, send)
     } catch (error) {
       sink.cut()
-      if (error instanceof ReplyIsStream) return streamedReply(error.values, this.#problemJson)
+      if (error instanceof ReplyIsStream) return streamedReply(error.values, this.#deps.problemJson)
       throw error
     }
-    this.#feeds.addSink(sink)
+    this.#deps.feeds.addSink(sink)
     return { status: 200, headers: { ...STREAM_HEADERS }, body: sink }
   }
 
@@ -80,7 +72,7 @@ export class FeedRoutes {
     const caller = await this.#identify(incoming)
     const subscriptions = parseSubscriptions(parseBody(await incoming.read(this.#deps.limiter.limits.body)))
     const sink = new EventSink(HEARTBEAT)
-    this.#feeds.addSink(sink, incoming.header('troupe-line'))
+    this.#deps.feeds.addSink(sink, incoming.header('troupe-line'))
     const closed = new AbortController()
     sink.onEnd(() => closed.abort())
     // end the response with its last subscription: limits and lifetimes apply only to subscriptions, so an empty
@@ -95,11 +87,6 @@ export class FeedRoutes {
       void this.subscribe(incoming, subscription, sink, closed.signal, send, caller)
     }
     return { status: 200, headers: { ...STREAM_HEADERS, ...startLocalHeartbeat(incoming, sink) }, body: sink }
-  }
-
-  /** Serves feeds and calls over a WebSocket. `incoming` is its upgrade request. */
-  socket(link: WebSocket, incoming: Incoming): void {
-    this.#sockets.serve(link, incoming)
   }
 
   /**
@@ -153,27 +140,7 @@ export class FeedRoutes {
     send: (message: FeedMessage) => void,
   ): Promise<() => void> {
     const args = request.event === undefined ? await queryArguments(request.query, request.handler?.schemas) : []
-    return await this.#feeds.follow(request, incoming, args, sink, send)
-  }
-
-  /**
-   * If the response is a streamed reply, counts it against the stream limits, and cuts it off if its client stops
-   * reading. Throws Denied over a limit.
-   */
-  track({ body }: HttpAnswer, incoming: Incoming, request: AuthorizedRequest): void {
-    if (body instanceof ReplyStream) this.#feeds.addReply(body, request, incoming.isLocal === true)
-  }
-  /** Ends the feeds and streamed replies of the callers whose identity passes `test`. */
-  dismiss(test: (who: Identity) => boolean): void {
-    this.#feeds.dismiss(test)
-  }
-  /** For each open subscription, the name of the exposed endpoint (door) that it follows. The metrics count these. */
-  get followed(): readonly string[] {
-    return this.#feeds.followed
-  }
-  /** Asks all clients with open feeds to reconnect, because the gateway or its server is closing. */
-  close(): void {
-    this.#feeds.close()
+    return await this.#deps.feeds.follow(request, incoming, args, sink, send)
   }
 }
 

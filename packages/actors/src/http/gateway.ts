@@ -24,7 +24,8 @@ import { Calls } from './calls.ts'
 import { clientScript } from './client-script.ts'
 import { type OpenDoor, openDoor } from './door.ts'
 import { IdentifyRefusal, type AuthorizedRequest } from './access-control.ts'
-import { ALL_FEEDS, FeedRoutes } from './feed-routes.ts'
+import { ALL_FEEDS, type FeedDeps, FeedRoutes } from './feed-routes.ts'
+import { GatewayFeeds } from './gateway-feeds.ts'
 import { checkOptions, type GatewayOptions } from './gateway-options.ts'
 import { Guests, guests } from './guests.ts'
 import { type Incoming, NodeIncoming, nodeRequestIn, WebIncoming } from './incoming.ts'
@@ -33,7 +34,8 @@ import { MountedServers } from './mounted-servers.ts'
 import { openapi } from './openapi.ts'
 import { preflightHeaders } from './origins.ts'
 import { closingDown, Denied, notFound, problemAnswer, problemOf } from './problem.ts'
-import { STREAM_HEADERS } from './streamed-reply.ts'
+import { Sockets } from './sockets.ts'
+import { ReplyStream, STREAM_HEADERS } from './streamed-reply.ts'
 import { closeIfBodyPending, isBodyPending } from './unread-body.ts'
 import { SocketUpgrades } from './upgrades.ts'
 import { jsonOf } from './values.ts'
@@ -102,7 +104,9 @@ export class OpenGateway implements ObservedGateway {
   readonly #doors: ReadonlyMap<string, OpenDoor>
   readonly #admission: Admission
   readonly #limiter: Limiter
-  readonly #feeds: FeedRoutes
+  readonly #feeds: GatewayFeeds
+  readonly #feedRoutes: FeedRoutes
+  readonly #sockets: Sockets
   readonly #calls: Calls
   readonly #mounts = new MountedServers(() => this.#endStreams())
   /** The number of requests that have no response yet. */
@@ -123,17 +127,21 @@ export class OpenGateway implements ObservedGateway {
     this.#limiter = new Limiter(options.limits ?? {})
     this.#admission = new Admission(this.#doors, options, this.#limiter, error => this.#warn(error))
     this.#calls = new Calls(system, this.#limiter, error => this.#problem(error))
-    this.#feeds = new FeedRoutes({
+    const problemJson = (error: unknown): string => jsonOf(this.#problem(error), 'problem')
+    this.#feeds = new GatewayFeeds(this.#core.feeds, this.#limiter, problemJson, options.feedLifetime)
+    const deps: FeedDeps = {
       admission: this.#admission,
       limiter: this.#limiter,
-      feeds: this.#core.feeds,
+      feeds: this.#feeds,
       base,
-      feedLifetimeMs: options.feedLifetime,
       offer: () => this.offer,
       answer: incoming => this.answer(incoming),
       problem: error => this.#problem(error),
+      problemJson,
       observe: (incoming, startedAt, problem) => this.#observe(incoming, startedAt, problem),
-    })
+    }
+    this.#feedRoutes = new FeedRoutes(deps)
+    this.#sockets = new Sockets(deps, this.#feedRoutes)
     this.#currentOpenapi()
     const { all, closers, endpoints, listeners } = gatewaysOf(system)
     all.add(this)
@@ -166,7 +174,7 @@ export class OpenGateway implements ObservedGateway {
   get upgrade(): Gateway<unknown>['upgrade'] {
     const upgrades = (this.#upgrades ??= new SocketUpgrades({
       admission: this.#admission,
-      feeds: this.#feeds,
+      sockets: this.#sockets,
       maxMessageBytes: this.#limiter.limits.body,
       serves: path => [ALL_FEEDS, CLIENT_PATH, OPENAPI_PATH].includes(path) || this.#doors.has(path.split('/', 1)[0]!),
       isClosing: request => this.#isClosing(request),
@@ -287,13 +295,13 @@ export class OpenGateway implements ObservedGateway {
     if (path.includes('.') && !path.includes('/')) return await this.#serveOwnPath(incoming, path, query)
     const request = await this.#admission.admit(incoming, await this.#admission.identify(incoming))
     const answer = await this.#dispatch(incoming, request)
-    this.#feeds.track(answer, incoming, request)
+    if (answer.body instanceof ReplyStream) this.#feeds.addReply(answer.body, request, incoming.isLocal === true)
     return answer
   }
   /** Serves the gateway's own paths: the feeds stream, the OpenAPI document and the client script. */
   async #serveOwnPath(incoming: Incoming, path: string, query: string | undefined): Promise<HttpAnswer> {
     if (path === ALL_FEEDS) {
-      if (incoming.method === 'POST') return await this.#feeds.multiplexed(incoming)
+      if (incoming.method === 'POST') return await this.#feedRoutes.multiplexed(incoming)
       await this.#admission.identify(incoming)
       return { status: 204, headers: { 'cache-control': 'no-store' } }
     }
@@ -318,7 +326,9 @@ export class OpenGateway implements ObservedGateway {
     }
     const isFeed = isGet && (handler === undefined || incoming.header('accept')?.includes('text/event-stream') === true)
     if (!isFeed) return this.#calls.answer(incoming, request)
-    return method === 'HEAD' ? { status: 200, headers: { ...STREAM_HEADERS } } : this.#feeds.single(incoming, request)
+    return method === 'HEAD'
+      ? { status: 200, headers: { ...STREAM_HEADERS } }
+      : this.#feedRoutes.single(incoming, request)
   }
 
   get waiting(): number {

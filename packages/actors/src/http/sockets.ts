@@ -8,14 +8,12 @@
 import type { RawData, WebSocket } from 'ws'
 import { fromJson, toJson } from '../client/value.ts'
 import type { FeedDeps, FeedRoutes } from './feed-routes.ts'
-import type { GatewayFeeds } from './gateway-feeds.ts'
 import { type Incoming, InnerIncoming } from './incoming.ts'
 import { isLast, type FeedMessage, numberedText, EventSink } from './event-sink.ts'
 import type { HttpAnswer } from './answer.ts'
 import { Denied } from './problem.ts'
 import { ReplyStream } from './streamed-reply.ts'
 import { type RequestMessageWire, parseRequestMessage } from './request-messages.ts'
-import { jsonOf } from './values.ts'
 
 /** The WebSocket close code for a server that is going away. */
 const CLOSE_GOING_AWAY = 1001
@@ -28,12 +26,10 @@ const MAX_OPEN = 1_000
 export class Sockets {
   readonly #deps: FeedDeps
   readonly #routes: FeedRoutes
-  readonly #feeds: GatewayFeeds
 
-  constructor(deps: FeedDeps, routes: FeedRoutes, feeds: GatewayFeeds) {
+  constructor(deps: FeedDeps, routes: FeedRoutes) {
     this.#deps = deps
     this.#routes = routes
-    this.#feeds = feeds
   }
 
   /** Serves one WebSocket. `incoming` is the upgrade request, whose host and origin have been checked. */
@@ -47,7 +43,7 @@ export class Sockets {
       socket.ping()
     }, PING_INTERVAL_MS).unref()
     sink.onCut = () => socket.terminate()
-    this.#feeds.addSink(sink)
+    this.#deps.feeds.addSink(sink)
     socket.on('pong', () => (isAlive = true))
     socket.on('error', () => socket.terminate())
     socket.on('close', () => {
@@ -78,8 +74,8 @@ export class Sockets {
     if (before !== undefined) throw new TypeError(`the number ${of} is taken`)
     if (open.size >= MAX_OPEN) {
       const detail = `${MAX_OPEN} feeds and calls on one WebSocket are the limit`
-      const problem = this.#deps.problem(new Denied(429, 'too-many-requests', detail, { retryAfter: 1 }))
-      return sink.push(numberedText(of, { event: 'problem', data: jsonOf(problem, 'problem') }))
+      const data = this.#deps.problemJson(new Denied(429, 'too-many-requests', detail, { retryAfter: 1 }))
+      return sink.push(numberedText(of, { event: 'problem', data }))
     }
     const cancelled = new AbortController()
     open.set(of, () => cancelled.abort())
@@ -118,7 +114,7 @@ export class Sockets {
     try {
       await sendAnswer(await this.#deps.answer(inner), sink, cancelled, send)
     } catch (error) {
-      send({ event: 'problem', data: jsonOf(this.#deps.problem(error), 'problem') })
+      send({ event: 'problem', data: this.#deps.problemJson(error) })
     }
   }
 }

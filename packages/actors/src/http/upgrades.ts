@@ -11,8 +11,9 @@ import type { Socket } from 'node:net'
 import type { Duplex } from 'node:stream'
 import type * as Library from 'ws'
 import type { Admission } from './admission.ts'
-import { ALL_FEEDS, type FeedRoutes } from './feed-routes.ts'
+import { ALL_FEEDS } from './feed-routes.ts'
 import { NodeIncoming } from './incoming.ts'
+import type { Sockets } from './sockets.ts'
 
 const PROTOCOL = 'troupe'
 /** How long the socket stays open after a WebSocket upgrade was refused, so that the caller can read the response. */
@@ -20,7 +21,7 @@ const LINGER_MS = 1_000
 
 export interface UpgradeDeps {
   readonly admission: Admission
-  readonly feeds: FeedRoutes
+  readonly sockets: Sockets
   readonly maxMessageBytes: number
   /** Returns true if this gateway serves the path, which is relative to the base. */
   serves(path: string): boolean
@@ -41,7 +42,7 @@ export class SocketUpgrades {
   }
 
   handle(request: IncomingMessage, socket: Duplex, head: Buffer): void {
-    const { admission, feeds } = this.#deps
+    const { admission, sockets } = this.#deps
     const incoming = new NodeIncoming(request)
     const path = this.#pathOf(incoming)
     const { server } = request.socket as unknown as { server?: Server }
@@ -59,7 +60,7 @@ export class SocketUpgrades {
     if (this.#deps.isClosing(request)) return refuseUpgrade(socket, 503)
     if (this.#server === undefined) return refuseUpgrade(socket, 501)
     socket.on('error', () => socket.destroy())
-    this.#server.handleUpgrade(request, socket, head, link => feeds.socket(link, incoming))
+    this.#server.handleUpgrade(request, socket, head, link => sockets.serve(link, incoming))
   }
 
   /** Returns the path relative to the base, or undefined if the request is outside the base. */
