@@ -1,10 +1,11 @@
 // Enforces the limits of a gateway: rates for each caller, and totals for all callers.
 //
 // Invariants:
-// - A caller without feeds is forgotten after a minute without calls.
+// - A caller's calls are forgotten after a minute without one. Its feeds and streams count until they end.
 // - A caller is counted by its identity, or else by its address.
 // - Callers with neither share one allowance of new keys. Otherwise only the totals apply to them.
 import { hash } from 'node:crypto'
+import type { Ran } from '../core/errors.ts'
 import { Denied } from './problem.ts'
 
 /** The limits of a gateway. A request over a limit gets the status 429 or 503. */
@@ -54,8 +55,9 @@ interface CallerUsage {
    * The start of the one-minute window in which this caller's distinct actor keys are counted, by `performance.now()`.
    */
   keysSince: number
-  feeds: number
 }
+/** Counts a feed or a stream as open until the returned function is called. Throws Denied over a limit. */
+type CountOpen = (callerKey: string | undefined) => () => void
 const MINUTE_MS = 60_000
 /** The maximum number of callers whose usage is tracked. It bounds the memory that invented callers can fill. */
 const MAX_CALLERS = 100_000
@@ -63,16 +65,18 @@ const MAX_CALLERS = 100_000
 export class Limiter {
   readonly limits: Required<Limits>
   readonly #callers = new Map<string, CallerUsage>()
-  readonly #unknown: CallerUsage = { tokens: 0, refilledAt: 0, keys: undefined, keysSince: 0, feeds: 0 }
+  readonly #unknown: CallerUsage = { tokens: 0, refilledAt: 0, keys: undefined, keysSince: 0 }
   /** The number of calls that wait for their reply. */
   waiting = 0
-  #feeds = 0
-  #streams = 0
-  readonly #streamsByCaller = new Map<string | undefined, number>()
+  readonly countFeed: CountOpen
+  /** The handler of a streamed reply has run already when the reply is counted. */
+  readonly countStream: CountOpen
   #sweptAt = 0
 
   constructor(limits: Limits) {
     this.limits = { ...DEFAULTS, ...limits }
+    this.countFeed = openCounter('feeds', this.limits.feeds, 'no')
+    this.countStream = openCounter('streams', this.limits.streams, 'yes')
   }
 
   /**
@@ -114,45 +118,11 @@ export class Limiter {
     return () => void this.waiting--
   }
 
-  /**
-   * Counts an open subscription against the limits until the returned function is called. Throws Denied over a limit.
-   */
-  countFeed(callerKey: string | undefined): () => void {
-    const [each, all] = this.limits.feeds
-    if (this.#feeds >= all) throw new Denied(503, 'too-many-feeds', `${all} feeds are open already`, { retryAfter: 5 })
-    const caller = callerKey === undefined ? undefined : this.#usageOf(callerKey, performance.now())
-    if (caller !== undefined && caller.feeds >= each) throw tooMany(`${each} feeds are the limit`, 5)
-    this.#feeds++
-    if (caller !== undefined) caller.feeds++
-    return () => {
-      this.#feeds--
-      if (caller !== undefined) caller.feeds--
-    }
-  }
-
-  /** Counts a streamed reply until the returned function is called. Its handler has run already. Throws Denied. */
-  countStream(callerKey: string | undefined): () => void {
-    const [each, all] = this.limits.streams
-    const byCaller = this.#streamsByCaller
-    const more = { retryAfter: 5, ran: 'yes' } as const
-    if (this.#streams >= all) throw new Denied(503, 'too-many-streams', `${all} streams are open already`, more)
-    if (callerKey !== undefined && (byCaller.get(callerKey) ?? 0) >= each)
-      throw new Denied(429, 'too-many-requests', `${each} streams are the limit`, more)
-    const change = (by: number): void => {
-      const count = (byCaller.get(callerKey) ?? 0) + by
-      this.#streams += by
-      if (count === 0) byCaller.delete(callerKey)
-      else byCaller.set(callerKey, count)
-    }
-    change(1)
-    return () => change(-1)
-  }
-
   #usageOf(callerKey: string, now: number): CallerUsage {
     if (now - this.#sweptAt > MINUTE_MS || this.#callers.size >= MAX_CALLERS) this.#sweep(now)
     let caller = this.#callers.get(callerKey)
     if (caller === undefined) {
-      caller = { tokens: 2 * this.limits.rate, refilledAt: now, keys: undefined, keysSince: 0, feeds: 0 }
+      caller = { tokens: 2 * this.limits.rate, refilledAt: now, keys: undefined, keysSince: 0 }
       this.#callers.set(callerKey, caller)
     }
     return caller
@@ -161,13 +131,34 @@ export class Limiter {
     this.#sweptAt = now
     // a full table evicts a tenth of its entries, or each new caller would cost a sweep
     const keep = this.#callers.size >= MAX_CALLERS ? 0.9 * MAX_CALLERS : MAX_CALLERS
-    for (const [callerKey, { refilledAt, feeds }] of this.#callers) {
-      if (feeds === 0 && (now - refilledAt > MINUTE_MS || this.#callers.size > keep)) this.#callers.delete(callerKey)
+    for (const [callerKey, { refilledAt }] of this.#callers) {
+      if (now - refilledAt > MINUTE_MS || this.#callers.size > keep) this.#callers.delete(callerKey)
     }
   }
 }
 const tooMany = (detail: string, retryAfter: number): Denied =>
   new Denied(429, 'too-many-requests', detail, { retryAfter })
+
+/** Counts the open feeds, or the open streams, of each caller and of all. `ran` is that of a refusal. */
+function openCounter(what: 'feeds' | 'streams', limit: readonly [number, number], ran: Ran): CountOpen {
+  const byCaller = new Map<string | undefined, number>()
+  const more = { retryAfter: 5, ran }
+  let total = 0
+  const change = (callerKey: string | undefined, by: number): void => {
+    const count = (byCaller.get(callerKey) ?? 0) + by
+    total += by
+    if (count === 0) byCaller.delete(callerKey)
+    else byCaller.set(callerKey, count)
+  }
+  return callerKey => {
+    const [each, all] = limit
+    if (total >= all) throw new Denied(503, `too-many-${what}`, `${all} ${what} are open already`, more)
+    if (callerKey !== undefined && (byCaller.get(callerKey) ?? 0) >= each)
+      throw new Denied(429, 'too-many-requests', `${each} ${what} are the limit`, more)
+    change(callerKey, 1)
+    return () => change(callerKey, -1)
+  }
+}
 
 const MAX_PLAIN_KEY_LENGTH = 64
 /** Returns the key, or its hash if it is long, so that remembering it takes bounded memory. */
