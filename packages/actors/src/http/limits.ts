@@ -74,7 +74,9 @@ export class Limiter {
   #sweptAt = 0
 
   constructor(limits: Limits) {
-    this.limits = { ...DEFAULTS, ...limits }
+    // No comparison with undefined is true, so such a limit would let everything pass.
+    const given = Object.entries(limits).filter(([, limit]) => limit !== undefined)
+    this.limits = { ...DEFAULTS, ...Object.fromEntries(given) }
     this.countFeed = openCounter('feeds', this.limits.feeds, 'no')
     this.countStream = openCounter('streams', this.limits.streams, 'yes')
   }
