@@ -30,19 +30,19 @@ export function writeAnswer(answer: HttpAnswer, to: ServerResponse): void {
     writeOrThrow(answer, to)
   } catch {
     // Node.js has refused a header, or other middleware has started the response
-    if (isStream(answer.body)) cancelStream(answer.body)
+    discardBody(answer.body)
     to.destroy()
   }
 }
 function writeOrThrow(answer: HttpAnswer, to: ServerResponse): void {
   const { status, headers, cookies, body } = answer
   const { req } = to
-  if (to.destroyed) return void (isStream(body) && cancelStream(body))
+  if (to.destroyed) return discardBody(body)
   if (req.httpVersionMajor === 1) closeIfBodyPending(req, req.socket ?? to.socket, answer)
   else if (!req.complete) to.once('finish', () => discardHttp2Body(req))
   for (const cookie of cookies ?? []) to.appendHeader('set-cookie', cookie)
   if (isStream(body) && req.method === 'HEAD') {
-    cancelStream(body)
+    discardBody(body)
     return void to.writeHead(status, headers).end()
   }
   if (isStream(body)) {
@@ -77,8 +77,15 @@ async function pipeStream(body: Stream, to: ServerResponse): Promise<void> {
     to.destroy() // so the client can tell that the body is incomplete
   }
 }
-function cancelStream(body: Stream): void {
-  void body[Symbol.asyncIterator]().return?.()
+/** Ends a body that will not be sent, so that the producer of a stream stops. */
+export function discardBody(body: HttpAnswer['body']): void {
+  if (isStream(body)) void body[Symbol.asyncIterator]().return?.()
+}
+
+/** Converts a Response into an answer. The caller decides how its body is read. */
+export function answerFrom({ status, headers: all }: Response, body: HttpAnswer['body']): HttpAnswer {
+  const { 'set-cookie': _, ...headers } = Object.fromEntries(all)
+  return { status, headers, cookies: all.getSetCookie(), body }
 }
 
 /** Converts an answer into a Response. `disconnected` is aborted when the caller has left. */

@@ -13,6 +13,7 @@ import type { HttpAnswer } from './answer.ts'
 import { type CallInput, readInput } from './arguments.ts'
 import { answerOf, askInSession, requestedTimeoutOf } from './call.ts'
 import type { AuthorizedRequest } from './access-control.ts'
+import { protocolOf } from './door.ts'
 import { asDenied, type CallOutcome, Idempotency, isRandomKey } from './idempotency.ts'
 import type { Incoming } from './incoming.ts'
 import { CallKeys } from './keys.ts'
@@ -62,8 +63,7 @@ export class Calls {
   #once(incoming: Incoming, request: AuthorizedRequest, input: CallInput, key: string): Promise<HttpAnswer> {
     const { ref, who, limitKey } = request
     const { name } = request.handler!
-    const { idempotent } = (ref as { protocol?: typeof ref.address.protocol }).protocol ?? ref.address.protocol
-    const isIdempotent = idempotent.has(name)
+    const isIdempotent = protocolOf(ref).idempotent.has(name)
     const reportedAge = incoming.header('troupe-again')
     const address = who === undefined && !isRandomKey(key) ? limitKey : undefined
     const scope = [who, name, request.query?.has('tell') === true, key, ...(address === undefined ? [] : [address])]

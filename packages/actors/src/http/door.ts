@@ -220,7 +220,7 @@ export class OpenDoor {
   }
 }
 
-const protocolOf = (to: ActorRef | KeyedRefs): Protocol => {
+export const protocolOf = (to: ActorRef | KeyedRefs): Protocol => {
   if (to instanceof KeyedRefs) return to.protocol
   return (to as ActorRef & { readonly protocol?: Protocol }).protocol ?? to.address.protocol
 }

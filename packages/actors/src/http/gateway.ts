@@ -19,7 +19,7 @@ import { type Gateways, gatewaysOf, type ObservedGateway } from '../system/gatew
 import { answerCheck } from '../system/health-checks.ts'
 import type { System } from '../system/system.ts'
 import { Admission } from './admission.ts'
-import { type HttpAnswer, isStream, responseOf, writeAnswer } from './answer.ts'
+import { answerFrom, discardBody, type HttpAnswer, responseOf, writeAnswer } from './answer.ts'
 import { Calls } from './calls.ts'
 import { clientScript } from './client-script.ts'
 import { type OpenDoor, openDoor } from './door.ts'
@@ -158,7 +158,7 @@ export class OpenGateway implements ObservedGateway {
     // a server discards an unread body, but not the rest of a partly read one
     else if (incoming.isPartlyRead) answer.headers['connection'] = 'close'
     if (request.method !== 'HEAD') return responseOf(answer, request.signal)
-    if (isStream(answer.body)) void answer.body[Symbol.asyncIterator]().return?.()
+    discardBody(answer.body)
     return responseOf({ ...answer, body: undefined }, request.signal)
   }
   readonly node = (request: IncomingMessage, response: ServerResponse): void => {
@@ -372,7 +372,5 @@ export class OpenGateway implements ObservedGateway {
 
 /** Converts the Response with which the application's `identify` has refused a caller. */
 async function refusalAnswer({ response }: IdentifyRefusal): Promise<HttpAnswer> {
-  const { 'set-cookie': _, ...headers } = Object.fromEntries(response.headers)
-  const body = response.body === null ? undefined : await response.bytes()
-  return { status: response.status, headers, cookies: response.headers.getSetCookie(), body }
+  return answerFrom(response, response.body === null ? undefined : await response.bytes())
 }

@@ -6,7 +6,7 @@
 // - A connection that sends no request in time is closed.
 import { createServer, type IncomingMessage, type ServerResponse } from 'node:http'
 import type { AddressInfo, Socket } from 'node:net'
-import { type HttpAnswer, writeAnswer } from './answer.ts'
+import { answerFrom, type HttpAnswer, writeAnswer } from './answer.ts'
 import { InvalidCall } from '../core/errors.ts'
 import { gatewaysOf } from '../system/gateways.ts'
 import { GracefulShutdown } from './shutdown.ts'
@@ -113,12 +113,8 @@ async function forwardToFetch(api: Fetching, request: IncomingMessage, response:
   const incoming = new NodeIncoming(request, response)
   try {
     const more = { incoming: request, outgoing: response }
-    const { status, headers, body } = await api.fetch(incoming.requestWithBody(), more)
-    const plain = Object.fromEntries(headers)
-    const cookies = headers.getSetCookie()
-    if (cookies.length > 0) response.setHeader('set-cookie', cookies)
-    delete plain['set-cookie']
-    writeAnswer({ status, headers: plain, body: (body ?? undefined) as HttpAnswer['body'] }, response)
+    const answered = await api.fetch(incoming.requestWithBody(), more)
+    writeAnswer(answerFrom(answered, (answered.body ?? undefined) as HttpAnswer['body']), response)
   } catch (error) {
     if (error instanceof Denied) writeAnswer({ status: error.status, headers: {} }, response)
     else response.destroy(error as Error)

@@ -12,7 +12,7 @@ import type { Msg, NatsConnection, Subscription } from '@nats-io/transport-node'
 import type { Problem } from '../client/door-types.ts'
 import { InvalidCall, SystemClosed, messageOf } from '../core/errors.ts'
 import { receiver } from '../hosting/host.ts'
-import { type HttpAnswer, isStream } from '../http/answer.ts'
+import { discardBody, type HttpAnswer, isStream } from '../http/answer.ts'
 import { tooLarge } from '../http/body.ts'
 import { IdentifyRefusal } from '../http/access-control.ts'
 import type { Gateway, OpenGateway } from '../http/gateway.ts'
@@ -149,7 +149,7 @@ class Doors {
       return problem(400, 'bad-request', `the request cannot be read: ${messageOf(error)}`, 'no')
     }
     try {
-      return await this.#encodeAnswer(await this.#api.answer(incoming))
+      return this.#encodeAnswer(await this.#api.answer(incoming))
     } catch (error) {
       if (!(error instanceof IdentifyRefusal)) throw error
       const { response } = error // `identify` has refused the caller; its Response may be a redirect for pages
@@ -159,9 +159,9 @@ class Doors {
     }
   }
   /** Encodes a response as one message. A stream, or a reply above `max_payload`, becomes a problem. */
-  async #encodeAnswer({ status, headers, body }: HttpAnswer): Promise<Uint8Array> {
+  #encodeAnswer({ status, headers, body }: HttpAnswer): Uint8Array {
     if (isStream(body)) {
-      await body[Symbol.asyncIterator]().return?.()
+      discardBody(body)
       return problem(501, 'not-supported', 'the reply is a stream, which cannot go to another cluster', 'yes')
     }
     const answer = encodeEnvelope({ status, type: headers['content-type'] }, body)
