@@ -92,13 +92,7 @@ class Doors {
     this.#nc = nc
     this.#api = api
     this.#cluster = cluster
-    const nothing = (): void => {}
-    watchServer(nc, {
-      onDisconnect: nothing,
-      onReconnect: nothing,
-      onGap: nothing,
-      onError: error => this.#deny(error),
-    })
+    watchServer(nc, { onError: error => this.#deny(error) })
   }
 
   /** Subscribes to the NATS subjects of these exposed endpoints. Rejects if the server denies the subscription. */

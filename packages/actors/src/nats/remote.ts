@@ -83,14 +83,13 @@ class RemoteClusterClient {
       throw unreachable(why)
     }
     const nc = await connectTo(this.#settings, identityOf(receiver(this.#ctx).core.platform.node!), refuse)
+    // The server's errors need no listener, as a denied request rejects by itself.
     watchServer(nc, {
       onDisconnect: () => {
         this.#isConnected = false
         for (const end of this.#waiting) end(unreachable('the NATS server was lost', 'unknown'))
       },
       onReconnect: () => void (this.#isConnected = true),
-      onGap() {},
-      onError() {}, // the denied request rejects by itself
     })
     return nc
   }

@@ -28,7 +28,7 @@ test.skipIf(!hasNats)(
     process.on('unhandledRejection', hear)
     onTestFinished(() => void process.off('unhandledRejection', hear))
     const nc = await connectTo({ servers: [server.url] }, { cluster: 'fleet', name: 'a', incarnation: 1 }, () => {})
-    watchServer(nc, { onDisconnect() {}, onReconnect() {}, onGap() {}, onError() {} }, true)
+    watchServer(nc, {}, true)
     server.signal('SIGSTOP')
     await sleep(300) // it has asked the server for a sign of life
     await nc.close()

@@ -156,15 +156,15 @@ function readSecretFile(option: string, path: string): Uint8Array {
 
 export interface ServerEvents {
   /** Called when the connection is lost. Messages in flight may be lost, too. */
-  onDisconnect(): void
+  onDisconnect?(): void
   /** Called when the connection is restored. */
-  onReconnect(): void
+  onReconnect?(): void
   /**
    * Called when this node was cut off from its server for `ms`, so that other nodes are not blamed for that silence.
    */
-  onGap(ms: number): void
+  onGap?(ms: number): void
   /** Called when the server reports an error, such as a missing permission. */
-  onError(error: Error): void
+  onError?(error: Error): void
 }
 
 /** Reports the state of a connection until it is closed. `isUrgent` shortens the time before a switch of servers. */
@@ -176,7 +176,7 @@ export function watchServer(nc: NatsConnection, events: ServerEvents, isUrgent =
     const gap = performance.now() - lastContactAt - 2 * PING_INTERVAL_MS
     if (gap <= 0) return
     lastContactAt += gap
-    events.onGap(gap)
+    events.onGap?.(gap)
   }
   const clock = setInterval(reportGap, PING_INTERVAL_MS).unref()
   const closed = nc.closed().then(() => clearInterval(clock))
@@ -202,11 +202,11 @@ export function watchServer(nc: NatsConnection, events: ServerEvents, isUrgent =
   }
   const statusLoop = async (): Promise<void> => {
     for await (const status of nc.status()) {
-      if (status.type === 'disconnect') events.onDisconnect()
-      else if (status.type === 'error') events.onError(status.error)
+      if (status.type === 'disconnect') events.onDisconnect?.()
+      else if (status.type === 'error') events.onError?.(status.error)
       else if (status.type === 'reconnect') {
         recordContact()
-        events.onReconnect()
+        events.onReconnect?.()
       }
     }
   }

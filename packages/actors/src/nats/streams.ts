@@ -116,12 +116,10 @@ export class Streams {
     this.#nc = nc
     this.#manager = manager
     this.#client = manager.jetstream()
-    const denied = (error: Error): void => this.#deny(error)
     watchServer(nc, {
       onDisconnect: () => this.#onDisconnect(),
       onReconnect: () => this.#onReconnect(),
-      onGap() {},
-      onError: denied,
+      onError: error => this.#deny(error),
     })
     void nc.closed().then(() => this.#onReconnect())
   }
