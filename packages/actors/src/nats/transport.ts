@@ -84,7 +84,7 @@ export class NatsTransport implements Carrier {
     this.#name = token(self.name)
     this.#incarnation = self.incarnation.toString(36)
     this.address = `nats:${nodeId(self)}`
-    this.#subscribe(`${this.#cluster}.n.${this.#name}.*.${this.#incarnation}.>`, message => this.#receive(message))
+    this.#subscribe(`${this.#from('*')}.>`, message => this.#receive(message))
     this.#subscribe(`${this.#cluster}.hello.>`, message => this.#answerHello(message))
     const events: ServerEvents = {
       onDisconnect: () => this.#onDisconnect(),
@@ -118,7 +118,7 @@ export class NatsTransport implements Carrier {
   /** Rejects if the server denies this node a publish or subscribe permission that it needs. */
   async check(): Promise<void> {
     this.#sendHello()
-    this.#nc.publish(`${this.#cluster}.n.${this.#name}.${this.#name}.${this.#incarnation}.none`)
+    this.#nc.publish(`${this.#from(this.#name)}.none`)
     await this.#nc.flush()
     await sleep(0) // lets earlier permission errors be dispatched
     if (this.#denied !== undefined) throw this.#denied
@@ -175,7 +175,7 @@ export class NatsTransport implements Carrier {
   }
   #sendHello(): void {
     if (!this.#isConnected || this.#isWithdrawn) return
-    const reply = `${this.#cluster}.n.${this.#name}.${this.#name}.${this.#incarnation}.hello`
+    const reply = `${this.#from(this.#name)}.hello`
     this.#nc.publish(`${this.#cluster}.hello.all.${this.#name}.${this.#incarnation}`, undefined, { reply })
   }
   /** Answers another node's discovery broadcast, unless that node is already connected to this one. */
@@ -185,8 +185,8 @@ export class NatsTransport implements Carrier {
     const peer = `${nameOf(from!)}~${incarnation}`
     if ([...this.#connections.values()].some(entry => entry.peer === peer && entry.connection.isOpen)) return
     this.#found.add(peer)
-    const reply = `${this.#cluster}.n.${this.#name}.${from}.${this.#incarnation}.${this.#isMember ? 'member' : 'starts'}`
-    this.#nc.publish(`${this.#cluster}.n.${from}.${this.#name}.${incarnation}.here`, undefined, { reply })
+    const reply = `${this.#from(from!)}.${this.#isMember ? 'member' : 'starts'}`
+    this.#nc.publish(`${this.#to(from!, incarnation!)}.here`, undefined, { reply })
   }
   #meet(peer: string, isMember: boolean): void {
     this.#found.add(peer)
@@ -212,10 +212,7 @@ export class NatsTransport implements Carrier {
   }
   #add(name: string, incarnation: string, events: ConnectionEvents, remoteId?: string): NatsNodeConnection {
     const id = (++this.#lastId).toString(36)
-    const [to, replyPrefix] = [
-      this.#to(token(name), incarnation),
-      `${this.#cluster}.n.${this.#name}.${token(name)}.${this.#incarnation}.${id}`,
-    ]
+    const [to, replyPrefix] = [this.#to(token(name), incarnation), `${this.#from(token(name))}.${id}`]
     const route: PacketRoute = {
       send: (targetId, kind, at, received, bytes) => {
         if (this.#isConnected && !this.#nc.isClosed())
@@ -230,6 +227,10 @@ export class NatsTransport implements Carrier {
     const connection = new NatsNodeConnection(route, { by: 'user', names: [name] }, events, remoteId)
     this.#connections.set(id, { peer: `${name}~${incarnation}`, connection })
     return connection
+  }
+  /** The start of the subjects by which that node reaches this incarnation. */
+  #from(name: string): string {
+    return `${this.#cluster}.n.${this.#name}.${name}.${this.#incarnation}`
   }
   #to(name: string, incarnation: string): string {
     return `${this.#cluster}.n.${name}.${this.#name}.${incarnation}`
@@ -269,7 +270,7 @@ export class NatsTransport implements Carrier {
     this.#accept(connection)
   }
   #refuse(from: string, incarnation: string, remoteId: string): void {
-    const reply = `${this.#cluster}.n.${this.#name}.${from}.${this.#incarnation}.none.end.0.0`
+    const reply = `${this.#from(from)}.none.end.0.0`
     this.#nc.publish(`${this.#to(from, incarnation)}.${remoteId}`, undefined, { reply })
   }
 
