@@ -214,3 +214,9 @@ test.skipIf(!hasNats)('NATS: a head that makes no sense is answered, and reaches
   for (const head of ['null', '', '{"path":5}', '{"path":"/a/name","type":5}', '{"path":"Admin/a/name"}'])
     expect(await askNats('customers', head)).toEqual(refused(400))
 })
+
+test.skipIf(!hasNats)('an outage that identify reports is no refusal for another cluster', async () => {
+  const read = await overNats(await open({ identify: () => new Response('no database', { status: 503 }) }))
+  const { status, text } = await read('/customers/ann/name')
+  expect([status, text]).toEqual([503, expect.stringContaining('"code":"service-unavailable"')])
+})

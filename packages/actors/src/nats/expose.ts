@@ -146,6 +146,7 @@ class Doors {
       return this.#encodeAnswer(await this.#api.answer(incoming))
     } catch (error) {
       if (!(error instanceof IdentifyRefusal)) throw error
+      if (error.status === 503) return problem(error.status, error.code, error.message, 'no') // the caller may try again
       const { response } = error // `identify` has refused the caller; its Response may be a redirect for pages
       const isUnknown = response.status === 401
       const text = (await response.text()) || 'the gateway does not let this cluster in'
