@@ -4,6 +4,7 @@
 // - A view has one request under way at most, so a slow cluster is asked less often.
 // - A page that is hidden or paused takes each view once, and then costs the cluster nothing.
 // - A refused token ends all requests, and no late answer changes that.
+import { allUnanswered } from './format.ts'
 import { InspectError, type Inspector, type Unanswered, type View } from './inspector.ts'
 
 export type Connection = 'live' | 'lost' | 'refused'
@@ -43,8 +44,7 @@ export class Poller {
 
   /** The nodes and threads that any of the open views lacks. */
   get unanswered(): Unanswered[] {
-    const all = [...this.#answers.values()].flatMap(view => view.unanswered)
-    return [...new Map(all.map(one => [`${one.thread} ${one.node}`, one])).values()]
+    return allUnanswered(...this.#answers.values())
   }
 
   /** When the cluster took the oldest of the open views. */

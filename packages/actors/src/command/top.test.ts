@@ -73,3 +73,16 @@ test('a terminal that cannot move its cursor gets one print', async () => {
   const { screens, code } = await start(80, { TERM: 'dumb' })
   expect([screens.length, await code]).toEqual([1, 0])
 })
+
+test('a store that is down is not hidden by a silence of the thread that reads it', async () => {
+  const place = { node: 'a', thread: 1 }
+  const silent = async (name: string): Promise<object> => ({
+    ...(await view(name)),
+    unanswered: [{ ...place, why: name === 'problems' ? 'store' : 'timeout', detail: 'no answer' }],
+  })
+  let remarks = ''
+  const terminal = { env: {}, stdout: { write: () => true }, stderr: { write: (text: string) => (remarks += text) } }
+  const output = new Output(terminal as never, false)
+  await top.run({ output, inspector: () => ({ view: silent }), text: () => undefined } as unknown as Invocation)
+  expect(remarks).toMatch(/could not read the store[^]*thread 1 of node a did not answer/)
+})

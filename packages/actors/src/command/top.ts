@@ -12,7 +12,7 @@ import {
   type ProblemsView,
   type View,
 } from '../inspect/api.ts'
-import { count, describeMembers } from '../inspect/format.ts'
+import { allUnanswered, count, describeMembers } from '../inspect/format.ts'
 import { BY_OPTION, drawActors, type Ranking, rankingOf, RANKINGS } from './actor-views.ts'
 import { styled } from './cell.ts'
 import { drawProblem, drawThreads, threadsOf } from './cluster-views.ts'
@@ -60,10 +60,7 @@ async function overviewOf(inspector: Inspector, by: Ranking, limit: number): Pro
     inspector.view('actors', { by, limit }),
   ])
   const [{ problems }, { at, majority, nodes }, { actors }] = views
-  const unanswered = new Map(
-    views.flatMap(view => view.unanswered).map(silent => [`${silent.thread} ${silent.node}`, silent]),
-  )
-  return { at, unanswered: [...unanswered.values()], problems, majority, nodes, actors }
+  return { at, unanswered: allUnanswered(...views), problems, majority, nodes, actors }
 }
 
 /** On a screen of `height` lines, the threads leave the actors half of what the problems leave. */

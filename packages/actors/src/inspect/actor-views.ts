@@ -2,7 +2,8 @@
 //
 // Invariant: no list of all actors is ever made, on any thread.
 import { InspectError } from './api.ts'
-import { allUnanswered, type Cluster, type ThreadPlace, unansweredOf } from './cluster.ts'
+import { type Cluster, type ThreadPlace, unansweredOf } from './cluster.ts'
+import { allUnanswered } from './format.ts'
 import { DEFAULT_LIMIT } from './inputs.ts'
 import { scoreOf } from './probe/actors.ts'
 import { labelOfId } from './probe/labels.ts'

@@ -82,7 +82,9 @@ export class Cluster {
     }
     if (this.#agent !== undefined) return Promise.resolve({ majority: true, members: [self], expelled: null })
     return this.#members.get('', async () => {
-      const { majority, members, expelled } = await this.askNode(self, 'members', null, THREAD_TIMEOUT_MS)
+      const answer = await this.tryNode(self, 'members', null, THREAD_TIMEOUT_MS)
+      if (!('value' in answer)) throw errorOf(answer, `node ${this.node}`)
+      const { majority, members, expelled } = answer.value
       if (expelled !== null)
         throw new InspectError('unreachable', `node ${this.node} was expelled (${expelled}): ask another node`)
       this.#endedAt = new Map(
@@ -117,17 +119,7 @@ export class Cluster {
     )
   }
 
-  /** Asks the hub of a node. Rejects with InspectError. */
-  async askNode<Q extends keyof HubQuestions>(
-    member: MemberWire,
-    name: Q,
-    args: HubQuestions[Q]['args'],
-    timeoutMs = NODE_TIMEOUT_MS,
-  ): Promise<HubQuestions[Q]['value']> {
-    const answer = await this.tryNode(member, name, args, timeoutMs)
-    if ('value' in answer) return answer.value
-    throw errorOf(answer, `node ${member.node}`)
-  }
+  /** Asks the hub of a node. */
   async tryNode<Q extends keyof HubQuestions>(
     { id, state }: MemberWire,
     name: Q,
@@ -210,11 +202,6 @@ const SILENCES: readonly string[] = ['blocked', 'unreachable', 'timeout', 'old-r
 export function unansweredOf(node: string, thread: number | null, { code, message }: Failure): Unanswered {
   const why = SILENCES.includes(code) ? (code as Unanswered['why']) : 'failed'
   return { node, thread, why, detail: withoutLogins(message) }
-}
-/** Joins the lists of several questions, and names each node, thread or store once. */
-export function allUnanswered(...lists: readonly { readonly unanswered: readonly Unanswered[] }[]): Unanswered[] {
-  const all = lists.flatMap(({ unanswered }) => unanswered)
-  return [...new Map(all.map(one => [one.why === 'store' ? one.why : `${one.node} ${one.thread}`, one])).values()]
 }
 
 export function errorOf({ code, message }: Failure, who: string): InspectError {

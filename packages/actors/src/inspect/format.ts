@@ -3,7 +3,7 @@
 //
 // Invariant: a figure that is not known is a dash, never a zero.
 import { RELEASE_9 } from '../core/peers/release.ts'
-import type { ActionInput, NodeRow } from './api.ts'
+import type { ActionInput, NodeRow, Unanswered, View } from './api.ts'
 
 const UNKNOWN = '–'
 const integers = new Intl.NumberFormat('en-US')
@@ -83,6 +83,12 @@ export function describeMembers(nodes: readonly Pick<NodeRow, 'node' | 'state'>[
 export function describeRuns({ group, key, status, where }: ActionInput<'retryRuns'>): string {
   if (key !== undefined) return `the run ${group}/${key}`
   return ['all', status, 'runs of', group, where && `with ${where}`].filter(Boolean).join(' ')
+}
+
+/** Joins the lists of several questions or views, and names each node, thread or store once. */
+export function allUnanswered(...lists: readonly Pick<View, 'unanswered'>[]): Unanswered[] {
+  const all = lists.flatMap(({ unanswered }) => unanswered)
+  return [...new Map(all.map(one => [one.why === 'store' ? one.why : `${one.node} ${one.thread}`, one])).values()]
 }
 
 /** Stands for an empty list if a node or the store did not answer, as that part may have what was asked for. */

@@ -4,7 +4,8 @@
 // majority, and a view adds nothing to a replicated log.
 import { RELEASE_9 } from '../core/peers/release.ts'
 import type { InspectedCopies, InspectedReplica } from '../hosting/inspectable.ts'
-import { allUnanswered, type Cluster, type ThreadPlace } from './cluster.ts'
+import type { Cluster, ThreadPlace } from './cluster.ts'
+import { allUnanswered } from './format.ts'
 import { DEFAULT_LIMIT } from './inputs.ts'
 import { GROUP_BUCKETS, type SickGroupsWire } from './probe/contributions.ts'
 import { withoutLogins } from './value-text.ts'

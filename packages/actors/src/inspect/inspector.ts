@@ -23,7 +23,8 @@ import {
   type ViewQuery,
   type ViewResult,
 } from './api.ts'
-import { allUnanswered, Cluster } from './cluster.ts'
+import { Cluster } from './cluster.ts'
+import { allUnanswered } from './format.ts'
 import { groupsView, locksView, readersView, shardsView } from './group-views.ts'
 import { checkInput, checkQuery } from './inputs.ts'
 import { followLogs } from './logs.ts'
