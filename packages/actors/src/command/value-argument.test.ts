@@ -14,9 +14,12 @@ test.each([
   expect(valueIn(word)).toEqual(value)
 })
 
-test.each(['3544790567247868102', '{"id":-3544790567247868102}', '1e999'])('%s would change, and is refused', word => {
-  expect(() => valueIn(word)).toThrow('is too large for a number')
-})
+test.each(['3544790567247868102', '{"id":-3544790567247868102}', '9007199254740993.5', '1e999'])(
+  '%s would change, and is refused',
+  word => {
+    expect(() => valueIn(word)).toThrow('is too large for a number')
+  },
+)
 
 test('broken JSON does not pass for a string', () => {
   expect(() => valueIn('{"a":1')).toThrow('is not valid JSON')

@@ -106,3 +106,14 @@ export function troupeVersion(release: number): string {
   if (release === 0) return ''
   return release >= RELEASE_9 ? '0.2.0+' : '0.1.0'
 }
+
+const STRING_OR_NUMBER = /"(?:[^"\\]|\\.)*"|-?\d[\d.eE+-]*/g
+
+/** Returns the first number in an operator's JSON that would arrive as another, as it was typed. `json` must be valid. */
+export function tooLargeNumberIn(json: string): string | undefined {
+  return json.match(STRING_OR_NUMBER)?.find(token => !token.startsWith('"') && !fitsNumber(token))
+}
+
+/** Whoever writes an exponent does not mean each digit. */
+const fitsNumber = (token: string): boolean =>
+  /e/i.test(token) ? Number.isFinite(Number(token)) : Math.abs(Number(token)) <= Number.MAX_SAFE_INTEGER
