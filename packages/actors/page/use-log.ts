@@ -5,6 +5,7 @@
 // - Each new stream starts with the recent lines. Those that the page has already are not listed twice.
 // - A hidden page holds no stream: a browser has few connections to one server for all its tabs.
 import { useEffect, useState } from 'preact/hooks'
+import { identityOfLine } from './format.ts'
 import type { Inspector, LogLine } from './inspector.ts'
 import { usePoller } from './use-view.tsx'
 
@@ -43,10 +44,9 @@ class Tail {
   }
 
   async #read(inspector: Inspector, signal: AbortSignal): Promise<void> {
-    const identityOf = ({ at, node, kind, text }: LogLine): string => JSON.stringify([at, node, kind, text])
-    const known = new Set(this.lines.map(identityOf))
+    const known = new Set(this.lines.map(identityOfLine))
     for await (const line of inspector.logs({ signal })) {
-      if (known.has(identityOf(line))) continue
+      if (known.has(identityOfLine(line))) continue
       this.lines.push({ ...line, id: this.received++ })
       if (this.lines.length >= 2 * MAX_LINES) this.lines = this.lines.slice(MAX_LINES)
     }

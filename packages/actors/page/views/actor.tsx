@@ -5,7 +5,7 @@ import type { VNode } from 'preact'
 import { call, end, move } from '../actions/catalog.ts'
 import { ActionButton } from '../actions/dialog.tsx'
 import { nodesThatAreUp, useCluster } from '../cluster.ts'
-import { amount, count, duration, percent, threadName } from '../format.ts'
+import { amount, count, duration, labelOf, percent, threadName, turnOf } from '../format.ts'
 import type { ActorDetail, ActorView, StoredKey, Target, Traffic } from '../inspector.ts'
 import { ActorLink, BehaviorLink, NodeLink, targetHref } from '../links.tsx'
 import { hrefOf } from '../location.ts'
@@ -25,7 +25,7 @@ export function Actor({ target }: { target: Target }): VNode {
   const cluster = useCluster()
   const answer = useView('actor', target)
   const actor = answer.result?.actor
-  const label = actor?.label ?? ('actor' in target ? target.actor : `${target.group}/${target.key}`)
+  const label = actor?.label ?? labelOf(target)
   return (
     <>
       <Header
@@ -96,7 +96,7 @@ const factsOf = (actor: ActorDetail): Parameters<typeof Facts>[0]['of'] => ({
   Parent: actor.parent ? <ActorLink actor={actor.parent} /> : '–',
   'Calls a second': amount(actor.callsPerSecond),
   'Thread time': percent(actor.busy),
-  'Open turn': <Text of={actor.turn ? `${duration(actor.turn.ms)} in ${actor.turn.handler}` : '–'} />,
+  'Open turn': <Text of={turnOf(actor) ?? '–'} />,
   Mailbox: `${count(actor.queued)} of ${count(actor.capacity)}`,
   Restarts: count(actor.restarts),
 })

@@ -2,7 +2,7 @@
 //
 // Invariant: the cluster ranks and searches, so the page gets a few rows even of a million keys.
 import type { VNode } from 'preact'
-import { amount, count, duration, percent, plural, threadName } from '../format.ts'
+import { amount, count, percent, placeOf, plural, turnOf } from '../format.ts'
 import type { ActorLabel, ActorRow, ActorsQuery } from '../inspector.ts'
 import { targetHref } from '../links.tsx'
 import { hrefOf, type Route } from '../location.ts'
@@ -37,17 +37,11 @@ export const behaviorColumn = (width?: number): Column<{ behavior: string }> =>
 const COLUMNS: readonly Column<ActorRow>[] = [
   ACTOR_NAME,
   behaviorColumn(150),
-  text('Place', row => `${row.node}, ${threadName(row.thread)}`, {
-    hrefOf: row => hrefOf(['nodes', row.node]),
-    width: 130,
-  }),
+  text('Place', placeOf, { hrefOf: row => hrefOf(['nodes', row.node]), width: 130 }),
   figure('Calls/s', row => row.callsPerSecond, amount, 80),
   meter('Thread time', row => row.busy, percent),
   meter('Waiting', row => row.queued, count, { full: row => row.capacity, warns: true }),
-  {
-    ...text('Open turn', ({ turn }) => turn && `${duration(turn.ms)} in ${turn.handler}`, { width: 164 }),
-    sortBy: row => -(row.turn?.ms ?? 0),
-  },
+  { ...text('Open turn', turnOf, { width: 164 }), sortBy: row => -(row.turn?.ms ?? 0) },
 ]
 
 export function Actors({ route }: { route: Route }): VNode {

@@ -2,7 +2,7 @@
 //
 // Invariant: a line takes one row until the user opens it, so text with line feeds cannot pose as another line.
 import type { VNode } from 'preact'
-import { clock, count, dateAndTime } from '../format.ts'
+import { clock, count, dateAndTime, kindOfLine } from '../format.ts'
 import type { LogLine } from '../inspector.ts'
 import { ActorLink } from '../links.tsx'
 import type { Route } from '../location.ts'
@@ -26,9 +26,6 @@ const TABS = [
   ['action', 'Actions'],
 ] as const
 
-const kindOf = ({ kind, level }: LogLine): string =>
-  kind === 'deadLetter' ? 'dead letter' : kind === 'log' ? level : kind
-
 function Message({ line }: { line: LogLine }): VNode {
   const heading = [dateAndTime(line.at), line.handler && `in the handler ${line.handler}`].filter(Boolean).join(', ')
   return (
@@ -40,7 +37,7 @@ function Message({ line }: { line: LogLine }): VNode {
 
 const COLUMNS: readonly Column<NumberedLine>[] = [
   { title: 'Time', width: 90, cell: line => clock(line.at) },
-  { title: 'Kind', width: 116, cell: line => <Status tone={TONES[line.level]}>{kindOf(line)}</Status> },
+  { title: 'Kind', width: 116, cell: line => <Status tone={TONES[line.level]}>{kindOfLine(line)}</Status> },
   nodeColumn(line => line.node, 100),
   {
     title: 'Actor',

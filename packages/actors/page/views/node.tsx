@@ -5,7 +5,7 @@ import type { VNode } from 'preact'
 import { declareDown, drain, recover } from '../actions/catalog.ts'
 import { ActionButton } from '../actions/dialog.tsx'
 import { isMember, totalsOf, useCluster } from '../cluster.ts'
-import { bytes, relative, threadName, troupeVersion } from '../format.ts'
+import { bytes, lastErrorOf, relative, threadName, troupeVersion } from '../format.ts'
 import type { LinkRow, NodeRow, NodesView } from '../inspector.ts'
 import { hrefOf } from '../location.ts'
 import { type Line, MAX_LINES } from '../parts/chart.tsx'
@@ -106,8 +106,5 @@ const linkColumns = (now: number): Column<LinkRow>[] => [
     cell: ({ up }) => <Status tone={up ? 'good' : 'critical'}>{up ? 'up' : 'down'}</Status>,
   },
   { ...text('Location', row => row.location), kind: 'wide' },
-  {
-    ...text('Last error', ({ lastError }) => lastError && `${relative(lastError.at, now)}: ${lastError.message}`),
-    kind: 'wide',
-  },
+  { ...text('Last error', row => lastErrorOf(row, now)), kind: 'wide' },
 ]

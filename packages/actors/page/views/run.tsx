@@ -5,7 +5,7 @@
 import type { VNode } from 'preact'
 import { cancel, deleteRuns, resume, retryRuns, signal } from '../actions/catalog.ts'
 import { ActionButton } from '../actions/dialog.tsx'
-import { count, dateAndTime, duration } from '../format.ts'
+import { count, dateAndTime, duration, endOfStep, timeOfStep } from '../format.ts'
 import type { KeyTarget, RunDetail, StepRow } from '../inspector.ts'
 import { Link } from '../links.tsx'
 import { hrefOf } from '../location.ts'
@@ -53,10 +53,6 @@ export function Run({ target }: { target: KeyTarget }): VNode {
   )
 }
 
-/** A step that is still open reaches to `now`. */
-const endOf = ({ endedAt, status }: StepRow, now: number): number | null =>
-  endedAt ?? (status === 'running' || status === 'waiting' ? now : null)
-
 function Details({ run, now }: { run: RunDetail; now: number }): VNode {
   // a retry may come days after the start
   const starts = [run.retries > 0 ? null : run.startedAt, ...run.steps.map(step => step.startedAt)].filter(
@@ -64,7 +60,7 @@ function Details({ run, now }: { run: RunDetail; now: number }): VNode {
   )
   const from = Math.min(now, ...starts)
   const until = run.endedAt ?? now
-  const to = Math.max(from, ...run.steps.map(step => endOf(step, until) ?? from))
+  const to = Math.max(from, ...run.steps.map(step => endOfStep(step, until) ?? from))
   const facts = {
     Status: <RunStatus status={run.status} />,
     Workflow: <Link href={hrefOf(['runs'], { group: run.group })} text={run.group} />,
@@ -111,8 +107,7 @@ function Details({ run, now }: { run: RunDetail; now: number }): VNode {
 }
 
 function stepColumns(from: number, to: number): Column<StepRow>[] {
-  const timeOf = (step: StepRow): number | null =>
-    step.startedAt === null ? null : (endOf(step, to) ?? step.startedAt) - step.startedAt
+  const timeOf = (step: StepRow): number | null => timeOfStep(step, to)
   const share = (ms: number): string => `${(100 * Math.max(0, ms)) / Math.max(1, to - from)}%`
   const bar = (step: StepRow): VNode => {
     const start = step.startedAt ?? step.endedAt

@@ -5,13 +5,13 @@
 // - A dashboard that allows no actions is found out before the question.
 import { resolve } from 'node:path'
 import type { ActionInput, ActionName, ActionResult } from '../inspect/api.ts'
-import { describeRuns, DOWN_WITHOUT_MAJORITY, threadName } from '../inspect/format.ts'
+import { describeRuns, DOWN_WITHOUT_MAJORITY, labelOf, threadName } from '../inspect/format.ts'
 import { markForRecovery } from '../system/recovery.ts'
 import { styled } from './cell.ts'
 import { type Command, CommandError, defined, EXIT, type Invocation } from './command.ts'
 import { FILTER_OPTIONS, filterOf } from './lists.ts'
 import type { Screen } from './screen.ts'
-import { KEY_OPTION, keyOf, labelOf, targetOf } from './target.ts'
+import { KEY_OPTION, keyOf, targetOf } from './target.ts'
 import { valueIn } from './value-argument.ts'
 import { valueOf } from './value-text.ts'
 

@@ -2,14 +2,14 @@
 //
 // Invariant: the first column of `actors` is what `inspect` and the actions take.
 import type { ActorDetail, ActorRow, ActorsQuery, ActorView, StoredKey, Traffic } from '../inspect/api.ts'
-import { amount, count, duration, percent, threadName } from '../inspect/format.ts'
+import { amount, count, duration, labelOf, percent, placeOf, turnOf } from '../inspect/format.ts'
 import { type Cell, styled } from './cell.ts'
 import { type Column, figureColumn, optional, textColumn } from './columns.ts'
 import { type Command, CommandError, defined, EXIT, type Invocation, type Option } from './command.ts'
 import { drawRest, LIST_OPTIONS, listQuery } from './lists.ts'
 import type { Screen } from './screen.ts'
 import { drawMessages } from './store-views.ts'
-import { KEY_OPTION, labelOf, targetOf } from './target.ts'
+import { KEY_OPTION, targetOf } from './target.ts'
 import { valueOf } from './value-text.ts'
 
 const internal: Option = { help: "also Troupe's own, such as shards and replicas" }
@@ -92,15 +92,14 @@ export function drawActors(screen: Screen, rows: readonly ActorRow[], by: Rankin
         figureColumn('busy', row => percent(row.busy)),
       ),
       of('mailbox', figureColumn('waiting', queuedOf)),
-      of('turn', textColumn('turn', turnOf)),
+      of('turn', textColumn('turn', turnCell)),
     ],
     'No running actor matches.',
   )
 }
-const placeOf = ({ node, thread }: ActorRow): string => `${node}, ${threadName(thread)}`
 const queuedOf = ({ queued, capacity }: ActorRow): Cell =>
   queued >= capacity ? styled('red', `${count(queued)} (full)`) : count(queued)
-const turnOf = ({ turn }: ActorRow): string => (turn === null ? '' : `${duration(turn.ms)} in ${turn.handler}`)
+const turnCell = (row: ActorRow): Cell => turnOf(row) ?? ''
 
 export const inspect: Command = {
   name: 'inspect',
@@ -131,7 +130,7 @@ function drawActor(screen: Screen, actor: ActorDetail): void {
     place: `${placeOf(actor)}${actor.pinned ? ', pinned' : ''}`,
     status: `${actor.status}${actor.restarts > 0 ? `, restarts: ${count(actor.restarts)}` : ''}`,
     load: `${amount(actor.callsPerSecond)} calls/s, ${percent(actor.busy)} of a thread`,
-    turn: turnOf(actor) || null,
+    turn: turnOf(actor),
     mailbox: `${count(actor.queued)} of ${count(actor.capacity)}`,
     handlers: actor.handlers.join(', ') || null,
     parent: actor.parent?.label ?? null,

@@ -2,7 +2,17 @@
 //
 // Invariant: each problem names the command that shows it in full, and the one that mends it if there is a usual one.
 import type { NodeRow, NodesView, Problem, ThreadRow } from '../inspect/api.ts'
-import { amount, bytes, count, duration, percent, relative, threadName, troupeVersion } from '../inspect/format.ts'
+import {
+  amount,
+  bytes,
+  count,
+  duration,
+  lastErrorOf,
+  percent,
+  relative,
+  threadName,
+  troupeVersion,
+} from '../inspect/format.ts'
 import { runningDashboards } from '../inspect/running.ts'
 import { type Cell, styled } from './cell.ts'
 import { figureColumn, noteColumn, optional, textColumn } from './columns.ts'
@@ -132,9 +142,7 @@ function drawLinks(screen: Screen, view: NodesView): void {
       textColumn('link', row => row.kind),
       textColumn('state', row => (row.up ? styled('green', 'up') : styled('red', 'down'))),
       textColumn('location', row => row.location),
-      noteColumn('last error', ({ lastError }) =>
-        lastError === null ? '' : `${relative(lastError.at, view.at)}: ${lastError.message}`,
-      ),
+      noteColumn('last error', row => lastErrorOf(row, view.at) ?? ''),
     ])
 }
 

@@ -6,6 +6,7 @@
 //   connections, and would hold the request until its timeout.
 // - A request tries each dashboard once at most, and a followed log repeats no line.
 import { InspectError, type Inspector, type LogLine, type LogOptions } from '../inspect/api.ts'
+import { identityOfLine } from '../inspect/format.ts'
 import type { RunningDashboard } from '../inspect/running.ts'
 
 /** More than a dashboard sends as its recent lines. */
@@ -54,9 +55,9 @@ export function withFailover(
     for (const tried = new Set<string>(); ;)
       try {
         tried.add(current.system)
-        const repeated = new Set(shown.map(keyOf))
+        const repeated = new Set(shown.map(identityOfLine))
         for await (const line of connect(current).logs(options)) {
-          if (repeated.has(keyOf(line))) continue
+          if (repeated.has(identityOfLine(line))) continue
           if (shown.push(line) > MAX_REMEMBERED_LINES) shown.shift()
           yield line
         }
@@ -78,5 +79,3 @@ function answersPing({ url }: RunningDashboard): Promise<boolean> {
 }
 const allowsAsMuch = (one: RunningDashboard, other: RunningDashboard): boolean =>
   (one.allowsActions || !other.allowsActions) && (one.allowsState || !other.allowsState)
-
-const keyOf = ({ at, node, actor, text }: LogLine): string => JSON.stringify([at, node, actor?.label, text])

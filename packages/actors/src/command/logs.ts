@@ -3,6 +3,7 @@
 // Invariant: an entry starts with its time in the first column. All its further lines are indented, so that a user's
 // text cannot pass for another entry.
 import type { LogLine } from '../inspect/api.ts'
+import { kindOfLine } from '../inspect/format.ts'
 import { type Style, styled } from './cell.ts'
 import { type Command, CommandError, EXIT } from './command.ts'
 import type { Screen } from './screen.ts'
@@ -47,12 +48,11 @@ function drawLine(screen: Screen, line: LogLine, showsDetail: boolean): void {
     second: '2-digit',
     fractionalSecondDigits: 3,
   })
-  const kind = line.kind === 'log' ? line.level : line.kind === 'deadLetter' ? 'dead letter' : line.kind
   const about = line.actor === null ? '' : `${line.actor.label}${line.handler === null ? '' : ` ${line.handler}`}: `
   const [first, ...rest] = line.text.split('\n')
   screen.paragraph([
     styled('dim', `${time}  ${line.node}  `),
-    styled(STYLE_OF_LEVEL[line.level], kind.padEnd(11)),
+    styled(STYLE_OF_LEVEL[line.level], kindOfLine(line).padEnd(11)),
     '  ',
     styled('bold', about),
     first!,

@@ -11,13 +11,13 @@ import type {
   StepRow,
   StoredView,
 } from '../inspect/api.ts'
-import { count, duration, relative } from '../inspect/format.ts'
+import { count, duration, labelOf, relative, timeOfStep } from '../inspect/format.ts'
 import { type Cell, type Style, styled } from './cell.ts'
 import { type Column, figureColumn, noteColumn, optional, textColumn } from './columns.ts'
 import { type Command, CommandError, defined, EXIT, type ExitCode, type Invocation } from './command.ts'
 import { drawNext, FILTER_OPTIONS, filterOf, PAGE_OPTIONS, pageQuery } from './lists.ts'
 import type { Screen } from './screen.ts'
-import { KEY_OPTION, labelOf, targetOf } from './target.ts'
+import { KEY_OPTION, targetOf } from './target.ts'
 import { valueOf } from './value-text.ts'
 
 const STYLE_OF_STATUS: ReadonlyMap<string, Style> = new Map([
@@ -209,7 +209,7 @@ function drawRun(screen: Screen, run: RunDetail, now: number): void {
         textColumn('step', step => step.name),
         optional(textColumn('kind', step => step.kind)),
         textColumn('status', step => statusCell(step.status)),
-        figureColumn('took', step => (step.startedAt === null ? '' : duration((step.endedAt ?? now) - step.startedAt))),
+        figureColumn('took', step => (step.startedAt === null ? '' : duration(timeOfStep(step, endedAt ?? now)))),
         figureColumn('tries', step => (step.attempts > 1 ? count(step.attempts) : '')),
         noteColumn('last error', step => styled('red', step.error ?? '')),
       ],

@@ -4,6 +4,7 @@
 // slash or a `#` in its name needs `--key`. Pure.
 import { CONTROLS } from '../core/actors/keys.ts'
 import type { KeyTarget, Target } from '../inspect/api.ts'
+import { labelOf } from '../inspect/format.ts'
 import { CommandError, EXIT, type Invocation, type Option } from './command.ts'
 
 export const KEY_OPTION: Readonly<Record<string, Option>> = {
@@ -23,7 +24,6 @@ export function keyOf(call: Invocation): KeyTarget {
   if ('group' in target) return target
   throw new CommandError(EXIT.usage, `'${target.actor}' names no key: write GROUP/KEY`)
 }
-export const labelOf = (target: Target): string => ('actor' in target ? target.actor : `${target.group}/${target.key}`)
 
 /** Writes the arguments that name a target, and further ones, for a command that the user may copy. */
 export function targetArguments(target: Target, ...more: string[]): string {

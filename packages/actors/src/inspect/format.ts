@@ -1,9 +1,9 @@
 // Writes figures for people who scan a column: at most three significant digits, and always the unit. The page and
-// `npx troupe` both use it, so they write the same.
+// `npx troupe` both use it, so they write the same, and derive the same from a view.
 //
 // Invariant: a figure that is not known is a dash, never a zero.
 import { RELEASE_9 } from '../core/peers/release.ts'
-import type { ActionInput, NodeRow, Unanswered, View } from './api.ts'
+import type { ActionInput, ActorRow, LinkRow, LogLine, NodeRow, StepRow, Target, Unanswered, View } from './api.ts'
 
 const UNKNOWN = '–'
 const integers = new Intl.NumberFormat('en-US')
@@ -72,6 +72,29 @@ export function relative(time: Figure, now: number): string {
 export const plural = (value: number, noun: string): string => `${count(value)} ${noun}${value === 1 ? '' : 's'}`
 
 export const threadName = (thread: number): string => (thread === 0 ? 'main' : `thread ${thread}`)
+
+export const labelOf = (target: Target): string => ('actor' in target ? target.actor : `${target.group}/${target.key}`)
+
+export const placeOf = ({ node, thread }: ActorRow): string => `${node}, ${threadName(thread)}`
+
+export const turnOf = ({ turn }: ActorRow): string | null => turn && `${duration(turn.ms)} in ${turn.handler}`
+
+export const lastErrorOf = ({ lastError }: LinkRow, now: number): string | null =>
+  lastError && `${relative(lastError.at, now)}: ${lastError.message}`
+
+export const kindOfLine = ({ kind, level }: LogLine): string =>
+  kind === 'deadLetter' ? 'dead letter' : kind === 'log' ? level : kind
+
+/** Recognizes a line that a new stream of the log repeats. */
+export const identityOfLine = ({ at, node, kind, actor, text }: LogLine): string =>
+  JSON.stringify([at, node, kind, actor?.label, text])
+
+/** A step that is still open reaches to `until`: the end of its run, or else now. */
+export const endOfStep = ({ endedAt, status }: StepRow, until: number): number | null =>
+  endedAt ?? (status === 'running' || status === 'waiting' ? until : null)
+
+export const timeOfStep = (step: StepRow, until: number): number | null =>
+  step.startedAt === null ? null : (endOfStep(step, until) ?? step.startedAt) - step.startedAt
 
 /** `2 of 3 nodes up`. A node that is down counts until it has started again, and one that has left does not. */
 export function describeMembers(nodes: readonly Pick<NodeRow, 'node' | 'state'>[]): string {
