@@ -136,39 +136,27 @@ function drawActor(screen: Screen, actor: ActorDetail): void {
     parent: actor.parent?.label ?? null,
   })
   screen.heading('State').block(valueOf(actor.state))
-  if (actor.mailbox.length > 0)
-    screen
-      .gap()
-      .table(actor.mailbox, [
-        textColumn('waiting for', row => row.handler),
-        figureColumn('messages', row => count(row.count)),
-      ])
-  if (actor.timers.length > 0)
-    screen
-      .gap()
-      .table(actor.timers, [
-        textColumn('timer', row => row.handler),
-        figureColumn('due in', row => duration(row.dueInMs)),
-        figureColumn('every', row => (row.everyMs === null ? '' : duration(row.everyMs))),
-      ])
-  if (actor.childCount > 0)
-    screen
-      .gap()
-      .table(actor.children, [
-        textColumn(`children (${count(actor.childCount)})`, row => row.label),
-        textColumn('behavior', row => row.behavior),
-      ])
+  screen.tableIfAny(actor.mailbox, [
+    textColumn('waiting for', row => row.handler),
+    figureColumn('messages', row => count(row.count)),
+  ])
+  screen.tableIfAny(actor.timers, [
+    textColumn('timer', row => row.handler),
+    figureColumn('due in', row => duration(row.dueInMs)),
+    figureColumn('every', row => (row.everyMs === null ? '' : duration(row.everyMs))),
+  ])
+  screen.tableIfAny(actor.children, [
+    textColumn(`children (${count(actor.childCount)})`, row => row.label),
+    textColumn('behavior', row => row.behavior),
+  ])
   drawTraffic(screen, 'called by', actor.callers)
   drawTraffic(screen, 'calls', actor.callees)
 }
 function drawTraffic(screen: Screen, title: string, rows: readonly Traffic[]): void {
-  if (rows.length === 0) return
-  screen
-    .gap()
-    .table(rows, [
-      textColumn(title, ({ peer }) => peer?.label ?? styled('dim', 'code outside of actors')),
-      figureColumn('calls/s', row => amount(row.callsPerSecond)),
-    ])
+  screen.tableIfAny(rows, [
+    textColumn(title, ({ peer }) => peer?.label ?? styled('dim', 'code outside of actors')),
+    figureColumn('calls/s', row => amount(row.callsPerSecond)),
+  ])
 }
 function drawStored(screen: Screen, stored: StoredKey, { actor, at }: ActorView): void {
   if (actor === null) {

@@ -134,16 +134,13 @@ function blockageOf({ blocked }: ThreadRow): string {
 
 function drawLinks(screen: Screen, view: NodesView): void {
   const links = view.nodes.flatMap(({ node, links: ofNode }) => ofNode.map(link => ({ node, ...link })))
-  if (links.length === 0) return
-  screen
-    .gap()
-    .table(links, [
-      textColumn('node', row => row.node),
-      textColumn('link', row => row.kind),
-      textColumn('state', row => (row.up ? styled('green', 'up') : styled('red', 'down'))),
-      textColumn('location', row => row.location),
-      noteColumn('last error', row => lastErrorOf(row, view.at) ?? ''),
-    ])
+  screen.tableIfAny(links, [
+    textColumn('node', row => row.node),
+    textColumn('link', row => row.kind),
+    textColumn('state', row => (row.up ? styled('green', 'up') : styled('red', 'down'))),
+    textColumn('location', row => row.location),
+    noteColumn('last error', row => lastErrorOf(row, view.at) ?? ''),
+  ])
 }
 
 export const systems: Command = {

@@ -98,6 +98,10 @@ export class Screen {
       this.paragraph([styled('dim', `No room for ${leftOut.join(', ')}. To see all, add \`| cat\`.`)], 0)
     return this
   }
+  /** Writes a table as a section of its own, or nothing if there are no rows. */
+  tableIfAny<Row>(rows: readonly Row[], columns: readonly Column<Row>[]): this {
+    return rows.length === 0 ? this : this.gap().table(rows, columns)
+  }
 
   #row<Row>(widths: ReadonlyMap<Column<Row>, number>, cellOf: (column: Column<Row>) => Cell): void {
     const parts = Array.from(widths, ([column, width]) => {
