@@ -80,8 +80,8 @@ export interface Remotes<Calls, Reads extends keyof Calls, Events> {
    */
   at(key: string): Remote<Calls, Reads, Events>
 }
-type ReplyIn<F> = F extends (...args: never[]) => infer T ? T : never
-type ArgumentsIn<F> = F extends (...args: infer A) => unknown ? A : never
+export type ReplyIn<F> = F extends (...args: never[]) => infer T ? T : never
+export type ArgumentsIn<F> = F extends (...args: infer A) => unknown ? A : never
 type RemoteOf<D> =
   D extends Door<infer Calls, infer Reads, infer Events, infer Kind>
     ? Kind extends 'keyed'

@@ -17,12 +17,8 @@ const MAX_SAMPLE_AGE_MS = 1_000
 /** How long a thread may take to answer before it is reported as delayed. */
 const READ_TIMEOUT_MS = 1_000
 
-export interface Reading {
-  readonly thread: number
-  /** The thread's scheduling delay: the ms from sending it a metrics request until it handled it, or until now. */
-  readonly waited: number
-  readonly busy: number
-}
+/** For a thread that has not answered, `waited` is the time until now. */
+export type Reading = Pick<ThreadFigures, 'thread' | 'waited' | 'busy'>
 export interface AllReadings {
   /** The readings of the threads that exist now. */
   readonly now: readonly Reading[]

@@ -6,7 +6,7 @@
 // - During server rendering no feed starts, and each hook is loading.
 import { useCallback, useEffect, useId, useMemo, useRef, useSyncExternalStore } from 'react'
 import type { Target } from '../client/client.ts'
-import type { FeedState, Remote } from '../client/door-types.ts'
+import type { ArgumentsIn, FeedState, Remote, ReplyIn } from '../client/door-types.ts'
 import { toJson } from '../client/value.ts'
 import { EMPTY, FeedStore, type Follow, type Snapshot } from './feed-store.ts'
 
@@ -45,9 +45,6 @@ export interface EventsOptions<Event> {
   onEvent?: (event: Event) => void
 }
 
-type ArgumentsOf<F> = F extends (...args: infer A) => unknown ? A : never
-type AnswerOf<F> = F extends (...args: never[]) => infer T ? T : never
-
 /**
  * Returns the reply of a read, and renders again each time that it changes: `const { data } = useLive(api.room.at(id),
  * 'topic')`. Components with the same arguments share one feed. Without an actor it follows nothing.
@@ -55,9 +52,9 @@ type AnswerOf<F> = F extends (...args: never[]) => infer T ? T : never
 export function useLive<Calls, Reads extends keyof Calls, Events, M extends Reads>(
   remote: Remote<Calls, Reads, Events> | null | undefined,
   read: M,
-  ...args: ArgumentsOf<Calls[M]>
-): LiveResult<AnswerOf<Calls[M]>> {
-  type Answer = AnswerOf<Calls[M]>
+  ...args: ArgumentsIn<Calls[M]>
+): LiveResult<ReplyIn<Calls[M]>> {
+  type Answer = ReplyIn<Calls[M]>
   // boxed, because undefined is a valid answer
   const { value, ...feed } = useFeed<{ readonly data: Answer }>(remote, toJson([read, args]), (options, update) =>
     remote!.with(options).live(read, data => update(() => ({ data })), ...args),

@@ -1,7 +1,7 @@
 // Validates the arguments of an operator's call with the handler's schemas, as a door does. No compiler has seen them.
 //
 // Invariant: a handler without schemas gets the arguments as they are.
-import { chosenSchema, type Issue, schemasOf } from '../../api/takes.ts'
+import { chosenSchema, type Issue, keysOfIssue, schemasOf } from '../../api/takes.ts'
 import type { BehaviorValue } from '../../core/behaviors/definition.ts'
 import { InspectError } from '../api.ts'
 
@@ -24,7 +24,4 @@ export async function validArguments({ handlers }: BehaviorValue, name: string, 
   return values
 }
 
-function pathOf(at: number, { path = [] }: Issue): string {
-  const keys = path.map(key => String(typeof key === 'object' && key !== null ? (key as { key: unknown }).key : key))
-  return [`argument ${at + 1}`, ...keys].join('.')
-}
+const pathOf = (at: number, issue: Issue): string => [`argument ${at + 1}`, ...keysOfIssue(issue)].join('.')

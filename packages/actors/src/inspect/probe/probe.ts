@@ -31,6 +31,7 @@ import type {
   MessageRow,
   RunDetail,
   StoredKey,
+  ThreadRow,
   Traffic,
   ValueText,
 } from '../views.ts'
@@ -80,11 +81,7 @@ export interface SystemControl {
   recover(): Promise<void>
 }
 
-interface LoadWire {
-  readonly busy: number
-  readonly turnsPerSecond: number
-  readonly heap: number
-  readonly actors: number
+interface LoadWire extends Omit<ThreadRow, 'thread' | 'blocked'> {
   readonly store: LinkRow | null
 }
 interface RelatedWire {
