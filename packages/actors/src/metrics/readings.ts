@@ -6,6 +6,7 @@
 // - When a lost thread is replaced, its meter is revived on the replacement.
 import type { Ref } from '../api/ref.ts'
 import { thread } from '../api/scope.ts'
+import { withDeadline } from '../core/cluster/deadline.ts'
 import { isLoss } from '../core/errors.ts'
 import type { System } from '../system/system.ts'
 import { meter, type ThreadFigures } from './meter.ts'
@@ -40,7 +41,7 @@ export class Readings {
   latest(): Promise<AllReadings> {
     return this.#latest.get('', async () => {
       const all = await Promise.all(this.#threads.map(item => item.read()))
-      return { now: all.filter(item => item !== undefined), known: this.#known }
+      return { now: all.filter(item => item !== null), known: this.#known }
     })
   }
   close(): void {
@@ -55,7 +56,7 @@ class ThreadReader {
   readonly #onSample: (figures: ThreadFigures) => void
   #meter: Ref<typeof meter> | undefined
   #isLost = false
-  #pending: { readonly at: number; readonly answer: Promise<Reading | undefined> } | undefined
+  #pending: { readonly at: number; readonly answer: Promise<Reading | null> } | undefined
 
   constructor(system: System, core: ProbedThread, number: number, onSample: (figures: ThreadFigures) => void) {
     this.#system = system
@@ -64,19 +65,15 @@ class ThreadReader {
     this.#onSample = onSample
   }
 
-  /** Samples the thread, or reports its delay after READ_TIMEOUT_MS. Undefined if the thread does not exist now. */
-  async read(): Promise<Reading | undefined> {
+  /** Samples the thread, or reports its delay after READ_TIMEOUT_MS. Null if the thread does not exist now. */
+  async read(): Promise<Reading | null> {
     const { platform } = this.#core
     const { at, answer } = (this.#pending ??= { at: platform.now(), answer: this.#ask() })
-    let cancelTimer = (): void => {}
-    const timedOut = new Promise<Reading>(done => {
-      cancelTimer = this.#core.later(READ_TIMEOUT_MS, () => {
-        done({ thread: platform.current(this.#number), waited: platform.now() - at, busy: 1 })
-      })
-    })
-    return Promise.race([answer, timedOut]).finally(cancelTimer)
+    const reading = await withDeadline(this.#core, platform.now() + READ_TIMEOUT_MS, answer)
+    if (reading !== undefined) return reading
+    return { thread: platform.current(this.#number), waited: platform.now() - at, busy: 1 }
   }
-  async #ask(): Promise<Reading | undefined> {
+  async #ask(): Promise<Reading | null> {
     try {
       this.#meter ??= await this.#system.spawn(meter, undefined, { on: thread(this.#number) })
       const figures = await this.#meter.with({ deadline: Infinity }).ask.read(this.#core.platform.now())
@@ -88,7 +85,7 @@ class ThreadReader {
       // such loss in a row, or any other error, spawn a new one
       this.#isLost = isLoss(error) && !this.#isLost
       if (!this.#isLost) this.#meter = undefined
-      return undefined
+      return null
     } finally {
       this.#pending = undefined
     }
