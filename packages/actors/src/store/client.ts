@@ -15,13 +15,13 @@ import type {
   StoreOperation,
   Value,
 } from './contract.ts'
+import { QueryForwarder } from './forwarding.ts'
 import { type Failed, GroupCommit } from './group-commit.ts'
 import type { StoreHealth } from './health.ts'
-import { forwardingIndex, type IndexStore } from './index-contract.ts'
 import type { PresenceView } from './presence.ts'
 import type { LockAnswer, LockBatch } from './process-tables.ts'
 import { compareStores, type NodeThread } from './same-store.ts'
-import type { OpenedStore, ServiceCall, StoreQuery } from './service.ts'
+import type { OpenedStore, ServiceCall } from './service.ts'
 
 /** What the client needs of its thread. */
 export interface ClientThread extends NodeThread {
@@ -30,7 +30,7 @@ export interface ClientThread extends NodeThread {
   noted<T>(promise: Promise<T>, what: string): Promise<T>
 }
 
-export class StoreClient implements Pick<StateStore, StoreQuery | 'sweep'> {
+export class StoreClient extends QueryForwarder {
   readonly #thread: ClientThread
   readonly #connection: StoreConnection
   readonly #commits: GroupCommit
@@ -41,6 +41,7 @@ export class StoreClient implements Pick<StateStore, StoreQuery | 'sweep'> {
   #isClosed = false
 
   constructor(thread: ClientThread, connection: StoreConnection) {
+    super()
     this.#thread = thread
     this.#connection = connection
     const { platform } = thread
@@ -103,15 +104,6 @@ export class StoreClient implements Pick<StateStore, StoreQuery | 'sweep'> {
   }
 
   readonly sweep: StateStore['sweep'] = (...args) => this.#awaited(this.#whenChecked('sweep', args)) as Promise<never>
-  readonly index: IndexStore = forwardingIndex(call => this.#query('index', call))
-  readonly rows: StateStore['rows'] = (...args) => this.#query('rows', args)
-  readonly keys: StateStore['keys'] = (...args) => this.#query('keys', args)
-  readonly peek: StateStore['peek'] = (...args) => this.#query('peek', args)
-  readonly counts: StateStore['counts'] = (...args) => this.#query('counts', args)
-  readonly statistics: StateStore['statistics'] = (...args) => this.#query('statistics', args)
-  readonly messages: StateStore['messages'] = (...args) => this.#query('messages', args)
-  readonly retry: StateStore['retry'] = (...args) => this.#query('retry', args)
-  readonly discard: StateStore['discard'] = (...args) => this.#query('discard', args)
 
   /**
    * Calls `run` when it is time for the next sweep, and returns a function that cancels the call. That is after `ms`. A
@@ -135,7 +127,7 @@ export class StoreClient implements Pick<StateStore, StoreQuery | 'sweep'> {
 
   /** Returns the store's health, as this node sees it. */
   health(): Promise<StoreHealth> {
-    return this.#query('health', [])
+    return this.forward('health', [])
   }
 
   /**
@@ -157,7 +149,7 @@ export class StoreClient implements Pick<StateStore, StoreQuery | 'sweep'> {
     return this.#commits.close()
   }
 
-  #query<T>(name: ServiceCall, args: readonly unknown[]): Promise<T> {
+  protected forward<T>(name: ServiceCall, args: readonly unknown[]): Promise<T> {
     return this.#awaited(this.#call(name, args) as Promise<T>)
   }
 

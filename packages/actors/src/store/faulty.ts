@@ -5,9 +5,9 @@
 // - Closing the connection leaves the store open for other nodes, and for this node's next start.
 import type { StoreBatch, BatchResult, StateStore, StoreInfo } from './contract.ts'
 import { StoreUnavailable } from './errors.ts'
-import { callIndex, forwardingIndex, INDEX_WRITES, type IndexStore } from './index-contract.ts'
+import { isWrite, QueryForwarder, runQuery, type StoreQuery } from './forwarding.ts'
 
-export class FaultyStore implements StateStore {
+export class FaultyStore extends QueryForwarder implements StateStore {
   readonly info: StoreInfo
   /** While true, every call fails. A call that has already reached the store takes effect, but its answer is lost. */
   isDown = false
@@ -24,6 +24,7 @@ export class FaultyStore implements StateStore {
   #isClosed = false
 
   constructor(store: StateStore, setTimer: (ms: number, run: () => void) => unknown) {
+    super()
     this.info = store.info
     this.#store = store
     this.#setTimer = setTimer
@@ -59,26 +60,19 @@ export class FaultyStore implements StateStore {
     })
   }
 
-  readonly index: IndexStore = forwardingIndex(call =>
-    this.#call(INDEX_WRITES.includes(call[0]), () => callIndex(this.#store.index, call)),
-  )
   readonly processes: StateStore['processes'] = {
     renew: renewal => this.#call(true, () => this.#store.processes.renew(renewal)),
     lock: batch => this.#call(true, () => this.#store.processes.lock(batch)),
   }
   readonly sweep: StateStore['sweep'] = (...args) => this.#call(true, () => this.#store.sweep(...args))
   readonly expire: StateStore['expire'] = (...args) => this.#call(true, () => this.#store.expire(...args))
-  readonly retry: StateStore['retry'] = (...args) => this.#call(true, () => this.#store.retry(...args))
-  readonly discard: StateStore['discard'] = (...args) => this.#call(true, () => this.#store.discard(...args))
-  readonly rows: StateStore['rows'] = query => this.#call(false, () => this.#store.rows(query))
-  readonly keys: StateStore['keys'] = query => this.#call(false, () => this.#store.keys(query))
-  readonly peek: StateStore['peek'] = key => this.#call(false, () => this.#store.peek(key))
-  readonly counts: StateStore['counts'] = group => this.#call(false, () => this.#store.counts(group))
-  readonly statistics: StateStore['statistics'] = (...args) => this.#call(false, () => this.#store.statistics(...args))
-  readonly messages: StateStore['messages'] = query => this.#call(false, () => this.#store.messages(query))
 
   async close(): Promise<void> {
     this.#isClosed = true
+  }
+
+  protected forward<T>(name: StoreQuery, args: readonly unknown[]): Promise<T> {
+    return this.#call(isWrite(name, args), () => runQuery(this.#store, name, args))
   }
 
   async #call<T>(writes: boolean, call: () => Promise<T>): Promise<T> {

@@ -106,21 +106,3 @@ export interface IndexStore {
   /** Deletes up to `limit` keys of an index that is unused for INDEX_RETENTION_MS, and at last the index. Counts them. */
   expire(now: number, limit: number): Promise<number>
 }
-
-export type IndexMethod = keyof IndexStore
-
-export const INDEX_WRITES: readonly IndexMethod[] = ['reset', 'renew', 'scan', 'repair', 'expire']
-const INDEX_METHODS: readonly IndexMethod[] = ['status', 'find', 'count', 'fields', 'read', ...INDEX_WRITES]
-
-/** A call of an `IndexStore` as plain data. */
-export type IndexCall = readonly [method: IndexMethod, ...args: unknown[]]
-
-/** Returns an `IndexStore` that hands each of its calls to `send`. */
-export function forwardingIndex(send: (call: IndexCall) => Promise<unknown>): IndexStore {
-  const methods = INDEX_METHODS.map(method => [method, (...args: unknown[]) => send([method, ...args])])
-  return Object.fromEntries(methods) as IndexStore
-}
-
-export function callIndex(index: IndexStore, [method, ...args]: IndexCall): Promise<unknown> {
-  return Reflect.apply(index[method], index, args) as Promise<unknown>
-}

@@ -16,28 +16,24 @@ import {
   VOID_EPOCH,
 } from './contract.ts'
 import { reasonOf, storeError, StoreUnavailable, StoreUnusable } from './errors.ts'
+import { isQuery, mayTakeLong, runQuery, type StoreQuery } from './forwarding.ts'
 import { HealthMonitor, type StoreClock, type StoreHealth } from './health.ts'
-import { callIndex, type IndexCall } from './index-contract.ts'
 import { type LocalProcess, Presence } from './presence.ts'
 import type { LockBatch } from './process-tables.ts'
 
 const EXPIRE_INTERVAL_MS = 60_000
 /** How many rows of each kind one call of `expire` deletes. It holds the write lock meanwhile. */
 const EXPIRE_LIMIT = 1_000
-/** The queries whose duration grows with the store, and so says nothing about its health. */
-const LONG_QUERIES: ReadonlySet<string> = new Set(['keys', 'counts', 'statistics', 'messages', 'expire', 'index'])
 /** How long a measurement waits for the backlog. After that it has the last known one. */
 const BACKLOG_TIMEOUT_MS = 500
 /** The key that is read to find out whether the store answers. */
 export const PROBE_KEY = { group: 'troupe', key: 'probe' } as const
 
-export type StoreQuery = 'rows' | 'keys' | 'peek' | 'counts' | 'statistics' | 'messages' | 'retry' | 'discard'
 /** The names of the calls that `StoreService.call` takes. */
 export type ServiceCall =
   | StoreQuery
   | 'exchange'
   | 'sweep'
-  | 'index'
   | 'open'
   | 'use'
   | 'identify'
@@ -118,13 +114,12 @@ export class StoreService {
 
   /** Rejects only with the codes `store-unavailable`, `store-unusable` and `invalid-call`. */
   async call(name: ServiceCall, args: readonly unknown[]): Promise<unknown> {
+    if (isQuery(name)) return await this.#watched(undefined, store => runQuery(store, name, args), mayTakeLong(name))
     switch (name) {
       case 'exchange':
         return await this.#exchange(args[0] as StoreBatch)
       case 'sweep':
         return await this.#sweep(...(args as Parameters<StateStore['sweep']>))
-      case 'index':
-        return await this.#watched(name, undefined, store => callIndex(store.index, args as IndexCall))
       case 'open':
         return { info: await this.#info(), isInUse: this.#isInUse } satisfies OpenedStore
       case 'use':
@@ -144,19 +139,8 @@ export class StoreService {
         return await (this.#presence ??= this.#startPresence()).next(...(args as Parameters<Presence['next']>))
       case 'lock': {
         const sender = { process: this.#deps.process.id, now: Math.floor(this.#deps.clock.wall()) }
-        return await this.#watched(name, undefined, store =>
-          store.processes.lock({ ...(args[0] as LockBatch), ...sender }),
-        )
+        return await this.#watched(undefined, store => store.processes.lock({ ...(args[0] as LockBatch), ...sender }))
       }
-      case 'rows':
-      case 'keys':
-      case 'peek':
-      case 'counts':
-      case 'statistics':
-      case 'messages':
-      case 'retry':
-      case 'discard':
-        return await this.#watched(name, undefined, store => Reflect.apply(store[name], store, args))
     }
   }
 
@@ -176,20 +160,20 @@ export class StoreService {
       clock,
       // The last renewal, which deletes the row, follows the close.
       renew: renewal =>
-        this.#isClosed ? processes.renew(renewal) : this.#watched('renew', 'renew', () => processes.renew(renewal)),
+        this.#isClosed ? processes.renew(renewal) : this.#watched('renew', () => processes.renew(renewal)),
       onOthers: count => this.#monitor.sharedWith(count),
     })
   }
 
   async #info(): Promise<StoreInfo> {
-    return this.#store?.info ?? (await this.#watched('open', undefined, async store => store.info))
+    return this.#store?.info ?? (await this.#watched(undefined, async store => store.info))
   }
 
   async #exchange(batch: StoreBatch): Promise<BatchResult> {
     const { clock } = this.#deps
     const startedAt = clock.now()
     this.#isInUse = true
-    const result = await this.#watched('exchange', batch.writer, store => store.exchange(batch))
+    const result = await this.#watched(batch.writer, store => store.exchange(batch))
     if (result.kind === 'applied') this.#count(batch, result, clock.now() - startedAt)
     if (result.kind === 'applied' && batch.isAside) this.#reportBlocked(batch, result)
     if (result.kind === 'slow') {
@@ -225,7 +209,7 @@ export class StoreService {
   async #sweep(groups: readonly string[], now: number, limit: number): ReturnType<StateStore['sweep']> {
     this.#isInUse = true
     for (const group of groups) this.#groups.add(group)
-    const page = await this.#watched('sweep', 'sweep', store => store.sweep(groups, now, limit))
+    const page = await this.#watched('sweep', store => store.sweep(groups, now, limit))
     // Each node with persistent actors sweeps regularly, so expiry needs no timer of its own.
     if (this.#deps.clock.now() >= this.#expireAt) void this.#expire()
     return page
@@ -234,11 +218,11 @@ export class StoreService {
   async #expire(): Promise<void> {
     const { clock } = this.#deps
     this.#expireAt = Infinity
-    const some = (): Promise<number> =>
-      this.#watched('expire', undefined, async store => {
-        const now = Math.floor(clock.wall())
-        return (await store.expire(now, EXPIRE_LIMIT)) + (await store.index.expire(now, EXPIRE_LIMIT))
-      })
+    const expireSome = async (store: StateStore): Promise<number> => {
+      const now = Math.floor(clock.wall())
+      return (await store.expire(now, EXPIRE_LIMIT)) + (await store.index.expire(now, EXPIRE_LIMIT))
+    }
+    const some = (): Promise<number> => this.#watched(undefined, expireSome, true)
     try {
       // The timer lets waiting batches pass between two calls.
       while ((await some()) >= EXPIRE_LIMIT) await new Promise<void>(done => clock.setTimer(0, done))
@@ -264,9 +248,9 @@ export class StoreService {
   }
 
   /** Runs a call on the store, which it opens first if need be, and reports the outcome to the health monitor. */
-  async #watched<T>(name: string, writer: string | undefined, run: (store: StateStore) => Promise<T>): Promise<T> {
+  async #watched<T>(writer: string | undefined, run: (store: StateStore) => Promise<T>, isLong = false): Promise<T> {
     if (this.#isClosed) throw new StoreUnavailable('the store is closed')
-    const call = this.#monitor.started(writer, LONG_QUERIES.has(name))
+    const call = this.#monitor.started(writer, isLong)
     try {
       const result = await run(this.#store ?? (await this.#open()))
       this.#monitor.succeeded(call)
