@@ -54,17 +54,13 @@ export class StoreClient extends QueryForwarder {
         defer: run => connection.defer(run),
         setTimer: (ms, run) => thread.later(ms, run),
       },
-      { lanes: connection.lanes, onEvent: ({ kind }) => kind === 'rewound' && this.#rewound() },
+      { lanes: connection.lanes, onRewound: () => this.#rewound() },
     )
     connection.onRewound = () => this.#rewound()
   }
 
   get isClosed(): boolean {
     return this.#isClosed
-  }
-  /** True while a call of this thread has failed, and is being retried. */
-  get isDown(): boolean {
-    return this.#commits.isDown
   }
 
   /**

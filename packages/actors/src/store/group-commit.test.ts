@@ -8,7 +8,7 @@ import {
   WRITER_RETENTION_MS,
 } from './contract.ts'
 import { FaultyStore } from './faulty.ts'
-import { type CommitPlatform, GroupCommit, type StoreEvent } from './group-commit.ts'
+import { type CommitPlatform, GroupCommit } from './group-commit.ts'
 import { LARGE_OPERATION_CHARS, MAX_BATCH_CHARS, MAX_BATCH_OPERATIONS } from './lane.ts'
 import { MemoryStore } from './memory.ts'
 
@@ -56,9 +56,9 @@ function setUp({ lanes = 1, seed = 1, store = new MemoryStore() } = {}) {
   const world = new World(seed)
   const connection = new FaultyStore(store, world.setTimer)
   const sent: StoreBatch[] = []
-  const events: StoreEvent[] = []
+  const events: string[] = []
   const exchange = (batch: StoreBatch) => (sent.push(batch), connection.exchange(batch))
-  const commits = new GroupCommit({ exchange }, world, { lanes, onEvent: event => events.push(event) })
+  const commits = new GroupCommit({ exchange }, world, { lanes, onRewound: () => events.push('rewound') })
   const keysSent = (): string[] => sent.map(({ operations }) => operations.map(({ key }) => key).join(''))
   return { world, store, connection, commits, sent, events, keysSent }
 }
@@ -162,23 +162,20 @@ test('a batch that overtakes another notices lost commits, too', async () => {
   expect(await overtaking).toMatchObject({ why: 'rewound' })
 })
 
-test('an outage is reported once, with growing pauses, and reads that work do not end it', async () => {
-  const { world, connection, commits, sent, events } = setUp()
+test('in an outage the same batch is repeated with growing pauses, also while reads work', async () => {
+  const { world, connection, commits, sent } = setUp()
   connection.isDown = true
-  const outcome = commits.send(create('a'))
+  const outcomes: string[] = []
+  void commits.send(create('a')).then(({ kind }) => outcomes.push(kind))
   await world.run(5_000)
   Object.assign(connection, { isDown: false, isFull: true })
   await commits.retrying(() => connection.counts())
   await world.run(5_000)
-  expect([commits.isDown, new Set(sent).size]).toEqual([true, 1])
+  expect([outcomes, new Set(sent).size]).toEqual([[], 1])
   expect(sent.length).toBeLessThan(50)
   connection.isFull = false
   await world.run(750)
-  expect([(await outcome).kind, commits.isDown]).toEqual(['committed', false])
-  expect(events).toEqual([
-    { kind: 'down', error: 'the store is down' },
-    { kind: 'up', error: 'the store is full', downMs: world.time },
-  ])
+  expect(outcomes).toEqual(['committed'])
 })
 
 test('lost commits are announced before any operation fails, and the lane goes on', async () => {
@@ -196,7 +193,7 @@ test('lost commits are announced before any operation fails, and the lane goes o
   )
   const next = commits.send(create('b'))
   await world.run()
-  expect([...seen, await next]).toMatchObject([{ kind: 'rewound' }, { why: 'rewound' }, { kind: 'committed' }])
+  expect([...seen, await next]).toMatchObject(['rewound', { why: 'rewound' }, { kind: 'committed' }])
 })
 
 test('a writer that the store has deleted for idling is not taken for lost commits', async () => {
@@ -313,21 +310,27 @@ test('that check fails without the recognition of repeats, and without the fence
   expect(await booksBalance(1, unfenced)).toBe(false)
 })
 
-test('drained waits for all lanes, and fenced commits are counted', async () => {
+test('drained waits for all lanes', async () => {
   const { world, commits } = setUp({ lanes: 2 })
-  for (const key of 'abcda') void commits.send(create(key))
+  const kinds: string[] = []
+  for (const key of 'abcda')
+    commits.submit(
+      create(key),
+      () => create(key),
+      ({ kind }) => kinds.push(kind),
+    )
   commits.submit(
     create('withdrawn'),
     () => undefined,
     () => {},
   )
-  const counts = commits.drained().then(() => ({ ...commits.counts }))
+  const drained = commits.drained().then(() => kinds.toSorted())
   await world.run()
-  expect(await counts).toMatchObject({ operations: 5, fenced: 1 })
+  expect(await drained).toEqual(['committed', 'committed', 'committed', 'committed', 'fenced'])
   expect(world.thrown).toEqual([])
 })
 
-test('close counts the commits that have not left, and a call that fails afterwards is no outage', async () => {
+test('close counts the commits that have not left, and a call that fails afterwards is not repeated', async () => {
   const { world, commits, events } = setUp()
   void commits.send(create('a'))
   const failing = commits.retrying(() => Promise.reject(new Error('cut')))

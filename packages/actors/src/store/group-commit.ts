@@ -18,7 +18,7 @@ import {
   type Value,
   VOID_EPOCH,
 } from './contract.ts'
-import { reasonOf, StoreUnavailable } from './errors.ts'
+import { StoreUnavailable } from './errors.ts'
 import { type Entry, type Failed, Lane, type Submitted } from './lane.ts'
 import { idOf } from './names.ts'
 import { MAX_WRITER_IDLE_MS, Writers } from './writers.ts'
@@ -46,18 +46,11 @@ export interface CommitPlatform {
   setTimer(ms: number, run: () => void): () => void
 }
 
-export type StoreEvent =
-  /** A call to the store has failed, and is being retried. `error` is the first error; `lastError` has the latest. */
-  | { readonly kind: 'down'; readonly error: string }
-  /** The store is back: no call is being retried any more. `error` is the last error of the outage. */
-  | { readonly kind: 'up'; readonly error: string; readonly downMs: number }
-  /** The store has lost confirmed commits, and may reuse epochs. The listener must drop all epochs and loaded state. */
-  | { readonly kind: 'rewound' }
-
 export interface GroupCommitOptions {
   /** The number of batches in flight at once, unless some are slow. Pass the store's `info.lanes`. */
   readonly lanes: number
-  readonly onEvent?: ((event: StoreEvent) => void) | undefined
+  /** The store has lost confirmed commits, and may reuse epochs. The listener must drop all epochs and loaded state. */
+  readonly onRewound?: (() => void) | undefined
 }
 
 /** What the store has made of a batch. A withdrawn one was too slow, and `answers` says which commits it has stored. */
@@ -71,11 +64,6 @@ const GIVEN_UP: Failed = { kind: 'failed', why: 'unknown', reason: 'the store ha
 const REWOUND: Failed = { kind: 'failed', why: 'rewound', reason: 'the store has lost commits that it had confirmed' }
 
 export class GroupCommit {
-  /** Totals, for metrics. `retries` counts failed calls to the store. */
-  readonly counts = { batches: 0, operations: 0, retries: 0, fenced: 0, rejected: 0, rewinds: 0 }
-  /** The text of the store's latest error. It is kept after the store has recovered. */
-  lastError: string | undefined
-
   readonly #store: Pick<StateStore, 'exchange'>
   readonly #platform: CommitPlatform
   readonly #options: GroupCommitOptions
@@ -85,12 +73,6 @@ export class GroupCommit {
   /** The functions that end the backoff of each waiting call early, when the store recovers or `close` is called. */
   readonly #pauses = new Set<() => void>()
   readonly #drainWaiters: (() => void)[] = []
-  /**
-   * The number of calls being retried. The store counts as up only at 0, so working reads do not hide failing writes.
-   */
-  #failingCalls = 0
-  /** When the current outage began. Undefined while the store is up. */
-  #downSince: number | undefined
   #jointCommits = 0
   #isClosed = false
 
@@ -101,10 +83,6 @@ export class GroupCommit {
     this.#options = options
     this.#writers = Array.from({ length: options.lanes }, () => new Writers(() => platform.uniqueId()))
     this.#lanes = this.#writers.map(writers => this.#newLane(writers))
-  }
-
-  get isDown(): boolean {
-    return this.#downSince !== undefined
   }
 
   /**
@@ -141,32 +119,25 @@ export class GroupCommit {
   }
 
   /**
-   * Retries a call to the store until it succeeds, with backoff and the events `down` and `up`. Rejects with
-   * SystemClosed after `close`, with the store's error once `isWanted` returns false, and at once if the call throws
-   * InvalidCall.
+   * Retries a call to the store until it succeeds, with backoff. Rejects with SystemClosed after `close`, with the
+   * store's error once `isWanted` returns false, and at once if the call throws InvalidCall.
    */
   async retrying<T>(call: () => Promise<T>, isWanted: () => boolean = () => true): Promise<T> {
     let failures = 0
-    let hasSucceeded = false
-    try {
-      while (!this.#isClosed) {
-        try {
-          const result = await call()
-          hasSucceeded = true
-          return result
-        } catch (error) {
-          if (this.#isClosed) break
-          if ((error as { code?: unknown } | null)?.code === 'invalid-call') throw error
-          this.#noteFailure(error, failures++ === 0)
-          await this.#pause(failures)
-          if (!isWanted()) throw error
-        }
+    while (!this.#isClosed) {
+      try {
+        const result = await call()
+        // the store is probably back for the other failed calls too, so end their backoff
+        if (failures > 0) for (const end of this.#pauses) end()
+        return result
+      } catch (error) {
+        if (this.#isClosed) break
+        if ((error as { code?: unknown } | null)?.code === 'invalid-call') throw error
+        await this.#pause(++failures)
+        if (!isWanted()) throw error
       }
-      throw new SystemClosed(CLOSED.reason)
-    } finally {
-      if (failures > 0) this.#failingCalls--
-      if (hasSucceeded) this.#noteSuccess(failures > 0)
     }
+    throw new SystemClosed(CLOSED.reason)
   }
 
   /** Resolves when no operation is queued or in flight. While the store is down, that happens only on `close`. */
@@ -225,8 +196,7 @@ export class GroupCommit {
         return entries.length > 1 ? lane.split(entries, 2, isAside) : this.#reject(lane, entries[0]!, outcome.reason)
       case 'rewound':
         writers.reset()
-        this.counts.rewinds++
-        this.#emit({ kind: 'rewound' })
+        this.#guarded(() => this.#options.onRewound?.())
         for (const entry of entries) lane.settle(entry, REWOUND)
         return lane.failUnsent(REWOUND) // their epochs are stale, too
     }
@@ -246,11 +216,8 @@ export class GroupCommit {
   }
 
   #applied(lane: Lane, entries: readonly Entry[], answers: readonly StoreAnswer[]): void {
-    this.counts.batches++
-    this.counts.operations += entries.length
     for (const [at, entry] of entries.entries()) {
       const answer = answers[at]!
-      if (answer.kind === 'fenced') this.counts.fenced++
       if (answer.kind === 'blocked') lane.retryBlocked(entry)
       else lane.settle(entry, answer)
     }
@@ -273,7 +240,6 @@ export class GroupCommit {
   }
 
   #reject(lane: Lane, entry: Entry, reason: string): void {
-    this.counts.rejected++
     lane.settle(entry, { kind: 'failed', why: 'rejected', reason })
   }
 
@@ -281,27 +247,8 @@ export class GroupCommit {
     for (const resolve of this.#drainWaiters.splice(0)) resolve()
   }
 
-  #noteFailure(error: unknown, isFirstOfCall: boolean): void {
-    this.counts.retries++
-    this.lastError = reasonOf(error)
-    if (isFirstOfCall) this.#failingCalls++
-    if (this.#downSince !== undefined) return
-    this.#downSince = this.#platform.wall()
-    this.#emit({ kind: 'down', error: this.lastError })
-  }
-
-  #noteSuccess(hadFailed: boolean): void {
-    // the store is probably back for the other failed calls too, so end their backoff
-    if (hadFailed) for (const end of this.#pauses) end()
-    if (this.#downSince === undefined || this.#failingCalls > 0 || this.#isClosed) return
-    const downMs = Math.max(0, this.#platform.wall() - this.#downSince)
-    this.#downSince = undefined
-    this.#emit({ kind: 'up', error: this.lastError!, downMs })
-  }
-
   /** Waits before a retry, with exponential backoff, and jitter so that nodes do not retry together. */
   #pause(failures: number): Promise<void> {
-    if (this.#isClosed) return Promise.resolve()
     const ms = Math.min(MAX_RETRY_DELAY_MS, FIRST_RETRY_DELAY_MS * 2 ** (failures - 1))
     return new Promise(resolve => {
       const end = (): void => {
@@ -312,10 +259,6 @@ export class GroupCommit {
       const cancel = this.#platform.setTimer(ms * (0.5 + this.#platform.random()), end)
       this.#pauses.add(end)
     })
-  }
-
-  #emit(event: StoreEvent): void {
-    this.#guarded(() => this.#options.onEvent?.(event))
   }
 
   /** Runs a caller's callback. An error is rethrown asynchronously, so that it does not stop the lane for all keys. */

@@ -25,11 +25,30 @@ export async function open(url: string, options: PostgresOptions = {}): Promise<
   return store
 }
 
-/** A group commit with a single lane, so that all keys are in each other's way. */
-export function commitsTo(store: StateStore): GroupCommit {
-  const commits = new GroupCommit(store, realPlatform, { lanes: 1 })
+/**
+ * A group commit with a single lane, so that all keys are in each other's way. `attempts` has the kind of each result of
+ * the store, or 'failed', and `errors` the text of each failure.
+ */
+export function commitsTo(
+  store: StateStore,
+  onRewound?: () => void,
+): GroupCommit & { attempts: string[]; errors: string[] } {
+  const attempts: string[] = []
+  const errors: string[] = []
+  const exchange: StateStore['exchange'] = async batch => {
+    try {
+      const result = await store.exchange(batch)
+      attempts.push(result.kind)
+      return result
+    } catch (error) {
+      attempts.push('failed')
+      errors.push(String(error))
+      throw error
+    }
+  }
+  const commits = new GroupCommit({ exchange }, realPlatform, { lanes: 1, onRewound })
   onTestFinished(() => void commits.close())
-  return commits
+  return Object.assign(commits, { attempts, errors })
 }
 
 export async function proxyTo(port: number): Promise<TcpProxy> {

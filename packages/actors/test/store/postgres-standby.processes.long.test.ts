@@ -108,7 +108,7 @@ describe.skipIf(!hasPgBouncer)('with a synchronous standby', () => {
     await standby.stop()
     const threads = Array.from({ length: 40 }, () => commitsTo(store))
     const outcomes = Promise.all(threads.map((commits, n) => commits.send(commitOf(keyOf(n), 0, { state: '1' }))))
-    await expect.poll(() => threads.every(({ counts }) => counts.retries > 15), PATIENTLY).toBe(true)
+    await expect.poll(() => threads.every(({ errors }) => errors.length > 15), PATIENTLY).toBe(true)
     expect((await sql(primary.url, `select ${WAITING}`)).length).toBeLessThan(20)
     await standby.restart()
     expect((await outcomes).filter(({ kind }) => kind !== 'committed')).toEqual([])

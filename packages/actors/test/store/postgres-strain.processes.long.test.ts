@@ -59,7 +59,7 @@ describe.skipIf(!hasPostgres)('PostgreSQL under strain', () => {
       await release()
       expect(await Promise.all(locked)).toEqual(created)
       expect((await store.messages({ limit: 999 })).items).toHaveLength(300)
-      expect(commits.counts.retries).toBe(0)
+      expect(commits.errors).toEqual([])
     })
 
     test('one commit exceeds statement_timeout, and fails with that cause', async () => {
@@ -91,7 +91,7 @@ describe.skipIf(!hasPostgres)('PostgreSQL under strain', () => {
         commits.send(commitOf(keyOf(n), 0, { rows: n === 0 ? [['r', '1']] : [], tells: [{ ...a, body: '1' }] }))
       const [slow, ...others] = range(512).map(send)
       await Promise.all(others)
-      expect(commits.counts.retries).toBe(0)
+      expect(commits.errors).toEqual([])
       await release()
       await slow
       expect((await store.messages({ limit: 999 })).items).toHaveLength(512)

@@ -6,7 +6,6 @@ import pg from 'pg'
 import { afterAll, beforeAll, describe, expect, onTestFinished, test, vi } from 'vitest'
 import type { StateStore } from '../../src/store/contract.ts'
 import { postgres } from '../../src/store/description.ts'
-import { GroupCommit, type StoreEvent } from '../../src/store/group-commit.ts'
 import { openStore } from '../../src/store/sql/open.ts'
 import { serverAt } from '../../src/store/sql/postgres-server.ts'
 import { type Migration, POSTGRES_MIGRATIONS, postgresSchema } from '../../src/store/sql/postgres-schema.ts'
@@ -14,7 +13,7 @@ import { setUp } from '../../src/store/sql/postgres-setup.ts'
 import { encode } from '../../src/store/values.ts'
 import { hasPgBouncer, hasPostgres, PostgresServer, sql, viaPort } from '../fixtures/postgres-server.ts'
 import type { TcpProxy } from '../fixtures/tcp-proxy.ts'
-import { commitOf, realPlatform, Writer } from './client.ts'
+import { commitOf, Writer } from './client.ts'
 import { storeContract } from './contract.ts'
 import { indexContract, IndexedGroup } from './indexes.ts'
 import { jointCommitContract, jointOf, statesOf, storedKeys } from './joint-commits.ts'
@@ -36,9 +35,8 @@ const b = { group: 'g', key: 'b' }
 
 /** The owner of key `a`, which counts in its state and tells `b` of each step. */
 async function counter(store: StateStore) {
-  const events: StoreEvent[] = []
-  const commits = new GroupCommit(store, realPlatform, { lanes: 1, onEvent: event => events.push(event) })
-  onTestFinished(() => void commits.close())
+  const onRewound = vi.fn<() => void>()
+  const commits = commitsTo(store, onRewound)
   const { epoch } = (await commits.send(commitOf(a, 0, { state: '0' }))) as { epoch: number }
   let count = 0
   const step = async (): Promise<string> => {
@@ -50,8 +48,8 @@ async function counter(store: StateStore) {
     expect(await commits.retrying(() => new Writer(store).bodies(b))).toEqual(steps)
     expect((await commits.retrying(() => store.peek(a)))?.state).toBe(String(count))
   }
-  const untilDown = (): Promise<void> => expect.poll(() => commits.isDown, { interval: 5 }).toBe(true)
-  return { commits, events, epoch, step, expectEachStepOnce, untilDown }
+  const untilDown = (): Promise<void> => expect.poll(() => commits.attempts.at(-1), { interval: 5 }).toBe('failed')
+  return { commits, onRewound, epoch, step, expectEachStepOnce, untilDown }
 }
 
 describe.skipIf(!hasPostgres)('the store in PostgreSQL', () => {
@@ -248,13 +246,13 @@ describe.skipIf(!hasPostgres)('the store in PostgreSQL', () => {
     })
 
     test('reject a value that is no JSON, and its neighbour is stored', async () => {
-      const commits = new GroupCommit(await open(server.url), realPlatform, { lanes: 1 })
+      const commits = commitsTo(await open(server.url))
       const outcomes = await Promise.all([
         commits.send(commitOf(a, 0, { state: '{' })),
         commits.send(commitOf(b, 0, { state: '1' })),
       ])
       expect(outcomes).toMatchObject([{ kind: 'failed', why: 'rejected' }, { kind: 'committed' }])
-      expect(commits.counts.retries).toBe(0)
+      expect(commits.errors).toEqual([])
     })
 
     test('are read by index, also with plans that were made while they were empty', async () => {
@@ -371,12 +369,13 @@ describe.skipIf(!hasPostgres)('the store in PostgreSQL', () => {
     test('a commit whose answer is lost counts once, on both paths', async () => {
       const proxy = await startProxy()
       const store = await open(viaPort(server.url, proxy.port))
-      const { commits, epoch, events, step, expectEachStepOnce } = await counter(store)
+      const { commits, epoch, step, expectEachStepOnce } = await counter(store)
       proxy.loseAnswer()
       expect(await commits.send(commitOf(a, epoch, { state: '0' }))).toEqual({ kind: 'committed', epoch })
       proxy.loseAnswer()
       expect(await step()).toBe('committed')
-      expect([proxy.counts.lostAnswers, events.map(({ kind }) => kind)]).toEqual([2, ['down', 'up', 'down', 'up']])
+      expect(proxy.counts.lostAnswers).toBe(2)
+      expect(commits.attempts).toEqual(['applied', 'failed', 'applied', 'failed', 'applied'])
       await expectEachStepOnce()
     })
 
@@ -385,10 +384,10 @@ describe.skipIf(!hasPostgres)('the store in PostgreSQL', () => {
       const schema = newSchema()
       await open(server.url, { schema })
       const store = await open(viaPort(server.url, proxy.port), { schema, timeout: 1_000 })
-      const { events, step, expectEachStepOnce } = await counter(store)
+      const { commits, step, expectEachStepOnce } = await counter(store)
       proxy.silence()
       expect([await step(), await step()]).toEqual(['committed', 'committed'])
-      expect(events).toContainEqual({ kind: 'down', error: expect.stringContaining('no answer') as string })
+      expect(commits.errors[0]).toContain('no answer')
       await proxy.deliverLate()
       await expectEachStepOnce()
     })
@@ -415,7 +414,7 @@ describe.skipIf(!hasPostgres)('the store in PostgreSQL', () => {
     test('writes wait while the database only reads, and do not cling to its connections', async () => {
       await sql(server.url, 'create role reader login superuser')
       const store = await open(server.url.replace('postgres@', 'reader@'))
-      const { events, step, expectEachStepOnce, untilDown } = await counter(store)
+      const { commits, step, expectEachStepOnce, untilDown } = await counter(store)
       await sql(server.url, 'alter role reader set default_transaction_read_only = on')
       await sql(server.url, `select pg_terminate_backend(pid, 9999) from pg_stat_activity where usename = 'reader'`)
       const stepped = step()
@@ -425,13 +424,13 @@ describe.skipIf(!hasPostgres)('the store in PostgreSQL', () => {
       // sessions that are open stay read-only, as after a failover
       await sql(server.url, 'alter role reader reset all')
       expect(await stepped).toBe('committed')
-      expect(events.map(({ kind }) => kind)).toEqual(['down', 'up'])
+      expect(commits.attempts.join(' ')).toMatch(/^applied (failed )+applied$/)
       await expectEachStepOnce()
     })
 
     test('writes wait while the disk is full', async () => {
       const schema = newSchema()
-      const { events, step, expectEachStepOnce, untilDown } = await counter(await open(server.url, { schema }))
+      const { commits, step, expectEachStepOnce, untilDown } = await counter(await open(server.url, { schema }))
       await sql(
         server.url,
         `create function ${schema}.full() returns trigger language plpgsql as $$
@@ -442,7 +441,7 @@ describe.skipIf(!hasPostgres)('the store in PostgreSQL', () => {
       await untilDown()
       await sql(server.url, `drop trigger is_full on ${schema}.message`)
       expect(await stepped).toBe('committed')
-      expect(events[0]).toEqual({ kind: 'down', error: expect.stringContaining('No space left') as string })
+      expect(commits.errors[0]).toContain('No space left')
       await expectEachStepOnce()
     })
 
@@ -461,12 +460,12 @@ describe.skipIf(!hasPostgres)('the store in PostgreSQL', () => {
 
     test('a restored backup is noticed at the next batch', async () => {
       const store = await open(server.url)
-      const { commits, epoch, events, step } = await counter(store)
+      const { commits, epoch, onRewound, step } = await counter(store)
       const restore = await server.backup()
       await step()
       await restore()
       expect(await commits.send(commitOf(a, epoch, { state: '2' }))).toMatchObject({ kind: 'failed', why: 'rewound' })
-      expect(events).toContainEqual({ kind: 'rewound' })
+      expect(onRewound).toHaveBeenCalled()
       expect(await commits.send({ kind: 'claim', ...a })).toMatchObject({ state: '0' })
     })
   })
