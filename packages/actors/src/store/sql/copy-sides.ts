@@ -4,15 +4,11 @@
 // - `lock` starts the only transaction, and refuses a store that a node has open.
 // - Without `commit`, all writes are rolled back on `close`, or when the process ends.
 import { InvalidCall } from '../../core/errors.ts'
-import type { Page } from '../contract.ts'
 import type { PostgresDescription, StoreDescription } from '../description.ts'
-import { PostgresConnection } from './postgres-pool.ts'
-import { serverAt } from './postgres-server.ts'
+import { type DirectConnection, fileConnection, serverConnection } from './direct-connection.ts'
 import { allowPublication, POSTGRES_MIGRATIONS, quoted } from './postgres-schema.ts'
-import { locationOf, setUp } from './postgres-setup.ts'
 import { SESSION_REFRESH_MS } from './postgres-session.ts'
-import { readPage } from './postgres.ts'
-import type { PagedSelect, SqlValue } from './queries.ts'
+import type { SqlValue } from './queries.ts'
 import { isBusy, SqliteFile } from './sqlite-file.ts'
 import { SQLITE_MIGRATIONS } from './sqlite-schema.ts'
 
@@ -56,23 +52,16 @@ export const TABLES: readonly Table[] = [
   },
 ]
 
-export interface CopySide {
-  readonly id: string
-  readonly location: string
-  /** The prefix of table names in SQL: the schema and a dot in PostgreSQL, and empty in SQLite. */
-  readonly prefix: string
+export interface CopySide extends DirectConnection {
   /** The newest format that this release knows. */
   readonly knownFormat: number
   lock(): Promise<void>
-  select<T>(text: string): Promise<T[]>
-  page(select: PagedSelect): Promise<Page<TableRow>>
   insert(table: Table, rows: readonly TableRow[]): Promise<void>
   /**
    * Returns the store-wide counter, an upper bound of all fencing tokens (epochs) and message numbers issued so far.
    */
   counter(): Promise<number>
   commit(counter: number, origin: string): Promise<void>
-  close(): Promise<void>
 }
 
 export async function openSide(
@@ -88,46 +77,36 @@ function inUse(location: string, note = ''): InvalidCall {
 }
 
 function sqliteSide(file: SqliteFile): CopySide {
-  const explained = async <T>(work: () => T): Promise<T> => {
-    try {
-      return work()
-    } catch (error) {
-      throw isBusy(error) ? inUse(file.path) : file.explain(error)
-    }
-  }
   return {
-    id: file.id,
-    location: file.path,
-    prefix: '',
+    ...fileConnection(file),
     knownFormat: SQLITE_MIGRATIONS.length,
-    // this fails if a node has the store open, as each connection holds a shared lock on the file even while idle
-    lock: () => explained(() => file.database.exec('pragma locking_mode = exclusive; begin exclusive')),
-    select: <T>(text: string) => explained(() => [...file.each<T>(text)]),
-    page: select => explained(() => file.readPage(select)),
+    async lock() {
+      try {
+        // this fails if a node has the store open, as each connection holds a shared lock on the file even while idle
+        file.database.exec('pragma locking_mode = exclusive; begin exclusive')
+      } catch (error) {
+        throw isBusy(error) ? inUse(file.path) : file.explain(error)
+      }
+    },
     insert: (table, rows) =>
-      explained(() => {
+      file.explained(() => {
         const columns = Object.keys(table.columns)
         const text = `insert into ${table.name} (${columns.join()}) values (${columns.map(() => '?').join()})`
         for (const row of rows) file.run(text, ...columns.map(column => row[column] ?? null))
       }),
-    counter: () => explained(() => file.get<{ counter: number }>('select counter from store')!.counter),
+    counter: () => file.explained(() => file.get<{ counter: number }>('select counter from store')!.counter),
     commit: (counter, origin) =>
-      explained(() => {
+      file.explained(() => {
         file.run('update store set counter = ?, origin = ?', counter, origin)
         file.run('commit')
       }),
-    close: async () => file.close(),
   }
 }
 
 async function postgresSide(description: PostgresDescription, mustExist: boolean): Promise<CopySide> {
-  const server = await serverAt(description)
-  const id = await setUp(server, description, { mustExist })
-  const location = locationOf(server, description.schema)
+  const connection = await serverConnection(description, { mustExist, timeoutMs: STATEMENT_TIMEOUT_MS })
+  const { location, query } = connection
   const s = quoted(description.schema)
-  const connection = new PostgresConnection(server)
-  const query = <T>(text: string, ...values: SqlValue[]): Promise<T[]> =>
-    connection.query({ text, values }, STATEMENT_TIMEOUT_MS)
   const tableNames = TABLES.map(({ name }) => `${s}.${name}`).join()
   const refuseSessions = async (): Promise<void> => {
     const fresh = await query(
@@ -136,20 +115,15 @@ async function postgresSide(description: PostgresDescription, mustExist: boolean
     if (fresh.length > 0) throw inUse(location, ` (one that was killed counts for ${STALE_SESSION_MS / 1000} s)`)
   }
   return {
-    id,
-    location,
-    prefix: `${s}.`,
+    ...connection,
     knownFormat: POSTGRES_MIGRATIONS.length,
     async lock() {
-      await connection.connect(description.timeout)
       await refuseSessions() // check before locking too, as the lock would block running nodes
       await query('begin isolation level read committed')
       await query(`set local lock_timeout = '10s'; set local statement_timeout = 0`)
       await query(`lock table ${s}.session, ${tableNames} in exclusive mode`)
       await refuseSessions()
     },
-    select: query,
-    page: select => readPage(select, statement => connection.query(statement, STATEMENT_TIMEOUT_MS)),
     async insert({ name, value, columns }, rows) {
       const names = Object.keys(columns)
       const selected = names.map(column => (column === value ? `${column}::json` : column))
@@ -169,6 +143,5 @@ async function postgresSide(description: PostgresDescription, mustExist: boolean
       await query('set local synchronous_commit = on; set local client_min_messages = warning')
       await query('commit')
     },
-    close: async () => connection.close(),
   }
 }

@@ -37,10 +37,10 @@ export async function copyStore(from: StoreDescription, to: StoreDescription): P
     try {
       return await copyBetween(source, target)
     } finally {
-      await target.close()
+      target.close()
     }
   } finally {
-    await source.close()
+    source.close()
   }
 }
 
@@ -52,14 +52,14 @@ async function copyBetween(source: CopySide, target: CopySide): Promise<CopyResu
   }
   await source.lock()
   await target.lock()
-  const [stored] = await source.select<{ format: number }>(`select format from ${source.prefix}store`)
+  const [stored] = await source.query<{ format: number }>(`select format from ${source.prefix}store`)
   // a newer format may hold more than this release would copy
   if (stored!.format > source.knownFormat) {
     throw new InvalidCall(`copyStore: the store at ${source.location} has a newer format; upgrade Troupe first`)
   }
 
   const counter = await source.counter()
-  const [batches] = await source.select<{ sum: number }>(
+  const [batches] = await source.query<{ sum: number }>(
     `select cast(coalesce(sum(batch), 0) as bigint) as sum from ${source.prefix}writer`,
   )
   // a fingerprint of the source that changes with each commit; the target stores it, so a rerun can detect a finished
@@ -86,7 +86,7 @@ async function copyTable(table: Table, source: CopySide, target: CopySide): Prom
   let last: TableRow | undefined
   for (;;) {
     const where = new Conditions().and(isBehind, ...key.map(column => last?.[column]))
-    const { items, more } = await source.page({
+    const { items, more } = await source.page<TableRow>({
       text: `select ${columns.join()} from ${source.prefix}${name} ${where.text}`,
       values: where.values,
       order: key.join(),
@@ -101,17 +101,17 @@ async function copyTable(table: Table, source: CopySide, target: CopySide): Prom
 
 /** Returns true if an earlier run has committed a copy of this source state, and no node has written to it since. */
 async function isFinishedCopy(target: CopySide, origin: string): Promise<boolean> {
-  const [record] = await target.select<{ origin: string | null }>(`select origin from ${target.prefix}store`)
+  const [record] = await target.query<{ origin: string | null }>(`select origin from ${target.prefix}store`)
   return record!.origin === origin && !(await hasRows(target, 'writer'))
 }
 
 async function hasRows(side: CopySide, table: string): Promise<boolean> {
-  return (await side.select(`select 1 as found from ${side.prefix}${table} limit 1`)).length > 0
+  return (await side.query(`select 1 as found from ${side.prefix}${table} limit 1`)).length > 0
 }
 
 async function countRecords(side: CopySide): Promise<CopyResult> {
   const count = (table: string): string => `(select count(*) from ${side.prefix}${table})`
-  const [result] = await side.select<CopyResult>(`select ${count('actor where expires is null')} as keys,
+  const [result] = await side.query<CopyResult>(`select ${count('actor where expires is null')} as keys,
     ${count('entry')} as "rows", ${count('receipt')} as receipts, ${count('message')} as messages`)
   return result!
 }

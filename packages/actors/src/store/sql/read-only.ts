@@ -4,91 +4,49 @@
 // - It creates and writes nothing, and holds no lock that a node waits for.
 // - All queries of one `snapshot` see the store as it was at one moment.
 import type { StateStore } from '../contract.ts'
-import type { PostgresDescription, StoreDescription } from '../description.ts'
+import type { StoreDescription } from '../description.ts'
 import { StoreUnusable } from '../errors.ts'
-import { PostgresConnection } from './postgres-pool.ts'
-import { serverAt } from './postgres-server.ts'
-import { quoted } from './postgres-schema.ts'
-import { setUp } from './postgres-setup.ts'
-import { readPage } from './postgres.ts'
-import { type Database, SqlQueries, type Statement } from './queries.ts'
-import { positional, SqliteFile } from './sqlite-file.ts'
+import { type DirectConnection, fileConnection, serverConnection } from './direct-connection.ts'
+import { SqlQueries } from './queries.ts'
+import { SqliteFile } from './sqlite-file.ts'
 
 const STATEMENT_TIMEOUT_MS = 60_000
 
 export type StoreReads = Pick<StateStore, 'keys' | 'peek' | 'rows'>
 
-/** One connection, which the caller's transaction spans. */
-interface ReadConnection extends Omit<Database, 'change'> {
-  begin(): Promise<unknown>
-  end(): Promise<unknown>
-  close(): void
-}
-
 export class ReadOnlyStore extends SqlQueries {
-  readonly #connection: ReadConnection
+  readonly #connection: DirectConnection
+  /** The statement that starts a snapshot. */
+  readonly #begin: string
 
-  private constructor(connection: ReadConnection) {
-    super({ ...connection, change: () => Promise.reject(new StoreUnusable('the store is open for reading only')) })
+  private constructor(connection: DirectConnection, begin: string) {
+    super({
+      ...connection,
+      select: ({ text, values }) => connection.query(text, ...values),
+      change: () => Promise.reject(new StoreUnusable('the store is open for reading only')),
+    })
     this.#connection = connection
+    this.#begin = begin
   }
 
   /** Rejects with StoreUnusable if there is no store, and with StoreUnavailable if it cannot be reached. */
   static async open(description: StoreDescription): Promise<ReadOnlyStore> {
-    return new ReadOnlyStore(
-      description.kind === 'sqlite' ? await connectToFile(description.path) : await connectToServer(description),
-    )
+    if (description.kind === 'sqlite')
+      return new ReadOnlyStore(fileConnection(await SqliteFile.openReadOnly(description.path)), 'begin')
+    const options = { mustExist: true, timeoutMs: STATEMENT_TIMEOUT_MS }
+    const connection = await serverConnection({ ...description, migrate: false }, options)
+    return new ReadOnlyStore(connection, 'begin isolation level repeatable read read only')
   }
 
   /** Keep `read` short: until it ends, the database cannot free the space of old rows. After a failure, close. */
   async snapshot<T>(read: (store: StoreReads) => Promise<T>): Promise<T> {
-    await this.#connection.begin()
+    await this.#connection.query(this.#begin)
     const result = await read(this)
-    await this.#connection.end()
+    await this.#connection.query('rollback')
     return result
   }
 
   close(): void {
     this.#connection.close()
-  }
-}
-
-async function connectToFile(path: string): Promise<ReadConnection> {
-  const file = await SqliteFile.openReadOnly(path)
-  const explained = async <T>(work: () => T): Promise<T> => {
-    try {
-      return work()
-    } catch (error) {
-      throw file.explain(error)
-    }
-  }
-  return {
-    prefix: '',
-    select: <T>(statement: Statement) => explained(() => [...file.each<T>(...positional(statement))]),
-    page: select => explained(() => file.readPage(select)),
-    begin: () => explained(() => file.run('begin')),
-    end: () => explained(() => file.run('rollback')),
-    close: () => file.close(),
-  }
-}
-
-async function connectToServer(description: PostgresDescription): Promise<ReadConnection> {
-  const server = await serverAt(description)
-  await setUp(server, { ...description, migrate: false }, { mustExist: true })
-  const connection = new PostgresConnection(server)
-  try {
-    await connection.connect(description.timeout)
-  } catch (error) {
-    connection.close()
-    throw error
-  }
-  const query = <T>(statement: Statement): Promise<T[]> => connection.query(statement, STATEMENT_TIMEOUT_MS)
-  return {
-    prefix: `${quoted(description.schema)}.`,
-    select: query,
-    page: select => readPage(select, query),
-    begin: () => query({ text: 'begin isolation level repeatable read read only', values: [] }),
-    end: () => query({ text: 'rollback', values: [] }),
-    close: () => connection.close(),
   }
 }

@@ -60,16 +60,7 @@ export class SqliteFile implements Database {
   /** Opens the file, and creates or migrates the store if needed. Only tests pass `migrations`. */
   static async open(relativePath: string, migrations: readonly string[] = SQLITE_MIGRATIONS): Promise<SqliteFile> {
     const path = resolve(relativePath)
-    // imported lazily, because Node.js 22 and 24 print a warning when this module loads
-    const { DatabaseSync } = await import('node:sqlite')
-    let file: SqliteFile
-    try {
-      makeDirectory(dirname(path))
-      createFile(path)
-      file = new SqliteFile(path, new DatabaseSync(toNamespacedPath(path)))
-    } catch (error) {
-      throw cannotOpen(path, error)
-    }
+    const file = await SqliteFile.#connect(path, { readOnly: false })
     try {
       await file.#whenFree(() => file.#prepareFile(migrations), OPEN_TIMEOUT_MS)
       return file
@@ -91,13 +82,7 @@ export class SqliteFile implements Database {
   static async openReadOnly(relativePath: string): Promise<SqliteFile> {
     const path = resolve(relativePath)
     await refuseMissing(path)
-    const { DatabaseSync } = await import('node:sqlite')
-    let file: SqliteFile
-    try {
-      file = new SqliteFile(path, new DatabaseSync(toNamespacedPath(path), { readOnly: true }))
-    } catch (error) {
-      throw cannotOpen(path, error)
-    }
+    const file = await SqliteFile.#connect(path, { readOnly: true })
     try {
       const record = await file.transaction('read', () => file.#record())
       if (record === null) throw missing(path)
@@ -106,6 +91,17 @@ export class SqliteFile implements Database {
     } catch (error) {
       file.close()
       throw error
+    }
+  }
+
+  static async #connect(path: string, options: { readOnly: boolean }): Promise<SqliteFile> {
+    // imported lazily, because Node.js 22 and 24 print a warning when this module loads
+    const { DatabaseSync } = await import('node:sqlite')
+    try {
+      if (!options.readOnly) createFile(path)
+      return new SqliteFile(path, new DatabaseSync(toNamespacedPath(path), options))
+    } catch (error) {
+      throw cannotOpen(path, error)
     }
   }
 
@@ -160,6 +156,15 @@ export class SqliteFile implements Database {
 
   change(statement: Statement): Promise<boolean> {
     return this.transaction('write', () => this.run(...positional(statement)) > 0)
+  }
+
+  /** Runs `work` in the caller's transaction, and explains its error. */
+  async explained<T>(work: () => T): Promise<T> {
+    try {
+      return work()
+    } catch (error) {
+      throw this.explain(error)
+    }
   }
 
   /** Turns an error of SQLite into one that names the file. */
@@ -281,5 +286,6 @@ function cannotOpen(path: string, error: unknown): StoreUnusable {
  * is not opened, and nothing is awaited, because closing a descriptor drops all locks of this process on the file.
  */
 function createFile(path: string): void {
+  makeDirectory(dirname(path))
   if (!existsSync(path)) closeSync(openSync(path, 'a', 0o600))
 }
