@@ -8,7 +8,7 @@ import type { Socket } from 'node:net'
 import { applyCheckIn, type CheckIn, type NodeRow, type NodeTable } from '../../core/membership/node-table.ts'
 import type { PostgresDescription, StoreDescription } from '../description.ts'
 import { StoreUnusable } from '../errors.ts'
-import { Pool } from './postgres-pool.ts'
+import { Pool, type QueryOptions } from './postgres-pool.ts'
 import { quoted } from './postgres-schema.ts'
 import { type PostgresServer, serverAt } from './postgres-server.ts'
 import { ADMINISTRATOR, locationOf } from './postgres-setup.ts'
@@ -16,6 +16,7 @@ import { SqliteFile } from './sqlite-file.ts'
 
 /** Shorter than the wait before a takeover, so that a majority replaces a dead connection in time. */
 const CHECK_IN_TIMEOUT_MS = 2_000
+const QUERY_OPTIONS: QueryOptions = { timeoutMs: CHECK_IN_TIMEOUT_MS }
 
 export interface StoredRow extends NodeRow {
   /** Identifies the node's process to others on its machine. */
@@ -62,24 +63,19 @@ class PostgresRegistry implements NodeRegistry {
 
   async localAddress(): Promise<string | undefined> {
     const text = `select has_table_privilege(to_regclass($1), 'update') as result`
-    if (await this.#query(text, `${this.#schema}.cluster`)) return this.#localAddress
+    if (await this.#pool.result(text, [`${this.#schema}.cluster`], QUERY_OPTIONS)) return this.#localAddress
     throw new StoreUnusable(
       `node: 'auto' needs tables that the store at ${this.#location} lacks, or that this role may not use; ${ADMINISTRATOR}`,
     )
   }
   checkIn(checkIn: CheckIn<StoredRow>): Promise<StoredTable> {
-    return this.#query(`call ${this.#schema}.check_in($1)`, JSON.stringify(checkIn))
+    return this.#pool.result(`call ${this.#schema}.check_in($1)`, [JSON.stringify(checkIn)], QUERY_OPTIONS)
   }
-  checkOut(id: string): Promise<void> {
-    return this.#query(`delete from ${this.#schema}.node where id = $1`, id)
+  async checkOut(id: string): Promise<void> {
+    await this.#pool.query({ text: `delete from ${this.#schema}.node where id = $1`, values: [id] }, QUERY_OPTIONS)
   }
   close(): void {
     this.#pool.close()
-  }
-
-  async #query<T>(text: string, value: string): Promise<T> {
-    const [row] = await this.#pool.query<{ result: T }>({ text, values: [value] }, { timeoutMs: CHECK_IN_TIMEOUT_MS })
-    return row?.result as T
   }
 }
 

@@ -132,10 +132,8 @@ export class PostgresBatches {
     const text = `select count(pg_cancel_backend(pid)) > 0 as result from pg_locks join pg_stat_activity using (pid)
       where locktype = 'advisory' and granted and (classid::bigint << 32 | objid::bigint) = hashtextextended($1, 0)
         and coalesce(wait_event, '') !~* '^(SyncRep|WAL)' and query_start < now() - $2 * interval '1 ms'`
-    const statement = { text, values: [schema + writer, minMs] }
     // if this fails, the batch runs on, and is cancelled after its next attempt
-    const [row] = await pool.query<{ result: boolean }>(statement, { timeoutMs }).catch(() => [])
-    return row?.result === true
+    return await pool.result<boolean>(text, [schema + writer, minMs], { timeoutMs }).catch(() => false)
   }
 
   /** Returns true if the database has lost one of the batches that this one follows. */
@@ -229,8 +227,7 @@ export class PostgresBatches {
     // a batch that has spent most of that time on its way to the server is not at fault
     const timer = canSplit(batch) ? setTimeout(() => void this.#cancel(batch, cancelMs / 2), cancelMs) : undefined
     try {
-      const [row] = await this.#deps.pool.query<{ result: T }>({ text, values }, { isAside, timeoutMs })
-      return row!.result
+      return await this.#deps.pool.result(text, values, { isAside, timeoutMs })
     } finally {
       clearTimeout(timer)
     }

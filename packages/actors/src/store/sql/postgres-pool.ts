@@ -12,7 +12,7 @@ import { reasonOf, StoreUnavailable } from '../errors.ts'
 import { ConnectFailure, destroyClient } from './postgres-login.ts'
 import type { PostgresServer } from './postgres-server.ts'
 import { isCancelledWait } from './postgres-standby.ts'
-import type { Statement } from './queries.ts'
+import type { SqlValue, Statement } from './queries.ts'
 import { Slots } from './slots.ts'
 
 /** The cap on a pool's statement timeout, which doubles each time that a statement exceeds it. */
@@ -195,6 +195,12 @@ export class Pool {
         }
       }
     })
+  }
+
+  /** Runs a statement that returns one row, as the call of a procedure does, and returns its column `result`. */
+  async result<T>(text: string, values: readonly SqlValue[], options?: QueryOptions): Promise<T> {
+    const [row] = await this.query<{ result: T }>({ text, values }, options)
+    return row!.result
   }
 
   dropIdle(): void {

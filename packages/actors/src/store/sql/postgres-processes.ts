@@ -20,15 +20,13 @@ export function postgresProcesses(schema: string, pool: Pool, session: Session):
   return {
     async renew(renewal: Renewal): Promise<Renewed | undefined> {
       if (session.isFormat1) return undefined
-      const values = [JSON.stringify(renewal), PROCESS_RETENTION_MS]
-      const [row] = await pool.query<{ result: Renewed }>({ text: `call ${schema}.renew_process($1, $2)`, values })
-      return row!.result
+      return await pool.result(`call ${schema}.renew_process($1, $2)`, [JSON.stringify(renewal), PROCESS_RETENTION_MS])
     },
     async lock(batch: LockBatch): Promise<LockAnswer[]> {
       const requests = batch.requests.map(request => ({ ...request, ms: lockMs(request) }))
       const values = [JSON.stringify({ ...batch, requests })]
-      const [row] = await pool.query<{ result: KeyReport[] }>({ text: `call ${schema}.lock_keys($1)`, values })
-      return row!.result.map(({ queue, ...report }) => ({ ...standingIn(queue, batch), ...report }))
+      const reports = await pool.result<KeyReport[]>(`call ${schema}.lock_keys($1)`, values)
+      return reports.map(({ queue, ...report }) => ({ ...standingIn(queue, batch), ...report }))
     },
   }
 }

@@ -33,7 +33,6 @@ import {
   type Purpose,
   rowLimit,
   SqlQueries,
-  type SqlValue,
   type Statement,
 } from './queries.ts'
 import { EARLIEST_TIME, Sweep } from './sweep.ts'
@@ -84,12 +83,12 @@ export class PostgresStore extends SqlQueries implements StateStore {
     this.#batches = new PostgresBatches({ schema: s, pool: pools.batch, session, cursors, timeoutMs: timeout })
     this.#sweep = new Sweep({
       read: (ranges, now) =>
-        resultOf(pools.actor, `select ${s}.read_wakes($1, $2, $3) as result`, [
+        pools.actor.result(`select ${s}.read_wakes($1, $2, $3) as result`, [
           JSON.stringify(ranges),
           now,
           EARLIEST_TIME,
         ]),
-      change: changes => resultOf(pools.actor, `call ${s}.change_wakes($1)`, [JSON.stringify(changes)]),
+      change: changes => pools.actor.result(`call ${s}.change_wakes($1)`, [JSON.stringify(changes)]),
     })
   }
 
@@ -105,7 +104,7 @@ export class PostgresStore extends SqlQueries implements StateStore {
   async sweep(groups: readonly string[], now: number, limit: number): Promise<Page<ActorKey>> {
     if (!this.#session.isFormat1) return await this.#sweep.next(groups, now, limit)
     const values = [JSON.stringify(groups), Math.floor(now), Math.floor(now) + WAKE_AGAIN_MS, rowLimit(limit)]
-    const taken = await resultOf<string[][]>(this.#pools.actor, `call ${this.#schema}.sweep($1, $2, $3, $4)`, values)
+    const taken = await this.#pools.actor.result<string[][]>(`call ${this.#schema}.sweep($1, $2, $3, $4)`, values)
     const byGroup = taken.map((keys, at) => keys.map(key => ({ group: groups[at]!, key })))
     return sweptKeys(byGroup, limit)
   }
@@ -113,9 +112,9 @@ export class PostgresStore extends SqlQueries implements StateStore {
   async expire(now: number, limit: number): Promise<number> {
     const { report } = this.#pools
     const values = [Math.floor(now), WRITER_RETENTION_MS, rowLimit(limit)]
-    if (this.#session.isFormat1) return await resultOf(report, `call ${this.#schema}.expire($1, $2, $3)`, values)
+    if (this.#session.isFormat1) return await report.result(`call ${this.#schema}.expire($1, $2, $3)`, values)
     const text = `call ${this.#schema}.expire_2($1, $2, $3, $4, $5)`
-    const [count, ...from] = await resultOf<[number, ...number[]]>(report, text, [...values, ...this.#expiryFrom])
+    const [count, ...from] = await report.result<[number, ...number[]]>(text, [...values, ...this.#expiryFrom])
     this.#expiryFrom = count >= limit ? from : EXPIRY_START
     return count
   }
@@ -136,18 +135,13 @@ export class PostgresStore extends SqlQueries implements StateStore {
   }
 }
 
-async function resultOf<T>(pool: Pool, text: string, values: readonly SqlValue[]): Promise<T> {
-  const [row] = await pool.query<{ result: T }>({ text, values })
-  return row!.result
-}
-
 function databaseOf(schema: string, pools: Pools): Database {
   return {
     prefix: `${schema}.`,
     select: (statement, purpose) => pools[purpose].query(statement),
     page: (select, purpose) => readPage(select, statement => pools[purpose].query(statement)),
     change: async ({ text, values }) =>
-      (await resultOf(pools.batch, confirmed(schema, `${text} returning true as result`), values)) === true,
+      (await pools.batch.result(confirmed(schema, `${text} returning true as result`), values)) === true,
   }
 }
 
