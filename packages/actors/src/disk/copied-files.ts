@@ -1,4 +1,4 @@
-// Reads and writes the files and the folder of a backup of a `dataDir`.
+// Reads and writes the files and the folder of a backup.
 //
 // Invariants:
 // - A written file is synced, and so is its directory entry.
@@ -41,23 +41,31 @@ export async function writeWithin(
   syncDirectory(dirname(target))
 }
 
-/** Has `write` create a draft, which becomes the new folder `path`, for its owner only. A failure leaves nothing. */
-export async function writeFolder<T>(path: string, write: (draft: string) => Promise<T>): Promise<T> {
-  const target = resolve(path)
-  if (existsSync(target)) throw new InvalidCall(`backup: ${target} exists already: name a new folder`)
+/** Has `write` create a draft, which becomes the new file or folder `target`. A failure leaves nothing. */
+export async function writeFromDraft<T>(target: string, write: (draft: string) => Promise<T>): Promise<T> {
   makeDirectory(dirname(target))
   // other users cannot enter a temporary folder, and no second backup shares it
   const draft = join(await mkdtemp(`${target}.part-`), 'draft')
   try {
     const result = await write(draft)
-    makeDirectory(draft)
-    await chmod(draft, 0o700)
-    for (const entry of await readdir(draft, { recursive: true, withFileTypes: true }))
-      await chmod(join(entry.parentPath, entry.name), entry.isDirectory() ? 0o700 : 0o600)
     await renameWithRetry(draft, target)
     syncDirectory(dirname(target))
     return result
   } finally {
     await rm(dirname(draft), { recursive: true, force: true })
   }
+}
+
+/** Like `writeFromDraft`, for a new folder that only its owner can read. */
+export async function writeFolder<T>(path: string, write: (draft: string) => Promise<T>): Promise<T> {
+  const target = resolve(path)
+  if (existsSync(target)) throw new InvalidCall(`backup: ${target} exists already: name a new folder`)
+  return await writeFromDraft(target, async draft => {
+    const result = await write(draft)
+    makeDirectory(draft)
+    await chmod(draft, 0o700)
+    for (const entry of await readdir(draft, { recursive: true, withFileTypes: true }))
+      await chmod(join(entry.parentPath, entry.name), entry.isDirectory() ? 0o700 : 0o600)
+    return result
+  })
 }

@@ -4,11 +4,10 @@
 // - The backup is the store as of one commit, in a single file that needs no write-ahead log.
 // - The file gets its name only when it is complete and synced, and never replaces another file.
 // - Writers never wait for the backup.
-import { randomUUID } from 'node:crypto'
-import { lstat, open, rename, rm } from 'node:fs/promises'
-import { dirname, resolve } from 'node:path'
+import { lstat, open } from 'node:fs/promises'
+import { resolve } from 'node:path'
 import { InvalidCall } from '../../core/errors.ts'
-import { makeDirectory, syncDirectory } from '../../disk/node-disk.ts'
+import { writeFromDraft } from '../../disk/copied-files.ts'
 import type { StoreDescription } from '../description.ts'
 import { SqliteFile } from './sqlite-file.ts'
 
@@ -27,21 +26,9 @@ export async function backupStore(store: StoreDescription, file: string): Promis
   if (await lstat(path).catch(() => undefined))
     throw new InvalidCall(`backupStore: ${path} exists already; name a new file`)
   const source = await SqliteFile.openExisting(store.path)
-  const partial = `${path}.${randomUUID()}.partial`
   try {
-    makeDirectory(dirname(path))
-    // SQLite would create a file that all users can read
-    const handle = await open(partial, 'wx', 0o600)
-    try {
-      await writeSnapshot(source, partial)
-      await handle.sync()
-    } finally {
-      await handle.close()
-    }
-    await rename(partial, path)
-    syncDirectory(dirname(path))
+    await writeFromDraft(path, draft => writeSnapshot(source, draft))
   } catch (error) {
-    await rm(partial, { force: true })
     throw source.explain(error)
   } finally {
     source.close()
@@ -50,7 +37,14 @@ export async function backupStore(store: StoreDescription, file: string): Promis
 
 async function writeSnapshot(source: SqliteFile, path: string): Promise<void> {
   const { backup } = await import('node:sqlite')
-  // `backup` runs on another thread, but Node.js before 22.16 lacks it
-  if (backup === undefined) source.run('vacuum into ?', path)
-  else await backup(source.database, path, { rate: PAGES_PER_STEP })
+  // SQLite would create a file that all users can read
+  const handle = await open(path, 'wx', 0o600)
+  try {
+    // `backup` runs on another thread, but Node.js before 22.16 lacks it
+    if (backup === undefined) source.run('vacuum into ?', path)
+    else await backup(source.database, path, { rate: PAGES_PER_STEP })
+    await handle.sync()
+  } finally {
+    await handle.close()
+  }
 }
