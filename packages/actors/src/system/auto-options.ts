@@ -2,18 +2,21 @@
 //
 // Invariant: beside `join`, `tls` or `insecure`, all other options keep the meaning that they have without `auto`. So a
 // running cluster can move over node by node.
-import { describeValue, InvalidCall } from '../core/errors.ts'
+import { describeValue } from '../core/errors.ts'
 import { type AutoSettings, ROUTE_HOST } from '../core/peers/node-settings.ts'
 import type { StoreDescription } from '../store/description.ts'
 import {
   addresses,
   checkReachable,
+  invalidNode,
+  NODE_CALL,
   type NodeOptions,
   nodeSettings,
   reachOf,
   type SocketsOf,
   type UnresolvedNodeSettings,
 } from './node-options.ts'
+import { checkFlag } from './option-check.ts'
 
 /**
  * A node that finds its cluster through its store (docs/cluster/nodes.md). `node: 'auto'` is short for `{ auto: true }`.
@@ -44,11 +47,12 @@ const JOIN_TIMEOUT_MS = 30_000
 export function withAutoDefaults(node: AnyNodeOptions, dataDir: string | undefined): NamedNodeOptions {
   const options = (node === 'auto' ? { auto: true } : node) as Partial<NamedNodeOptions>
   const { auto = false, name, within = JOIN_TIMEOUT_MS } = options
-  if (typeof options !== 'object') throw invalid(`${describeValue(node)} is neither 'auto' nor an object of options`)
-  if (typeof auto !== 'boolean') throw invalid(`auto is ${describeValue(auto)}; it must be true or false`)
+  if (typeof options !== 'object')
+    throw invalidNode(`${describeValue(node)} is neither 'auto' nor an object of options`)
+  checkFlag(NODE_CALL, 'auto', auto)
   if (!auto) return options as NodeOptions
   if (name === undefined && dataDir !== undefined)
-    throw invalid(
+    throw invalidNode(
       'a node finds its data in dataDir by its name: give { auto: true, name }, or replace dataDir with store: sqlite(path) or postgres(url)',
     )
   return { ...options, name: name ?? `node-${crypto.randomUUID().slice(0, 8)}`, within }
@@ -62,14 +66,15 @@ export function autoNodeSettings(
   socketsOf: SocketsOf,
 ): UnresolvedNodeSettings {
   if (!auto) return nodeSettings(options, now, socketsOf)
-  if (store === undefined) throw invalid("'auto' needs the option store: postgres(url), or sqlite(path) on one machine")
-  if (options.over !== undefined) throw invalid('auto and over exclude each other, as each finds the other nodes')
+  if (store === undefined)
+    throw invalidNode("'auto' needs the option store: postgres(url), or sqlite(path) on one machine")
+  if (options.over !== undefined) throw invalidNode('auto and over exclude each other, as each finds the other nodes')
   if (options.join !== undefined || options.tls !== undefined || options.insecure) {
     const settings = nodeSettings(options, now, socketsOf)
     return { ...settings, auto: besideJoin(settings) }
   }
   if (options.expect !== undefined)
-    throw invalid('with auto, the store decides who founds the cluster: leave out expect')
+    throw invalidNode('with auto, the store decides who founds the cluster: leave out expect')
   const { listen: givenListen, advertise: givenAdvertise = [], ...rest } = options
   const settings = nodeSettings(rest, now, socketsOf)
   const advertise = addresses('advertise', givenAdvertise, settings.cluster, socketsOf)
@@ -79,7 +84,8 @@ export function autoNodeSettings(
       : addresses('listen', givenListen, settings.cluster, socketsOf)
   checkReachable([], advertise)
   if (options.paths) {
-    if (listen.includes(AT_ROUTE)) throw invalid('with auto, paths: true needs the address of this machine in listen')
+    if (listen.includes(AT_ROUTE))
+      throw invalidNode('with auto, paths: true needs the address of this machine in listen')
     checkReachable(listen, advertise)
   }
   return {
@@ -93,7 +99,6 @@ export function autoNodeSettings(
 const AT_ROUTE = `tcp://${ROUTE_HOST}:0`
 const isTcp = (address: string): boolean => address.startsWith('tcp:')
 const withKey = (address: string): string => address.replace(/^tcp:/, 'psk:')
-const invalid = (why: string): InvalidCall => new InvalidCall(`createSystem: node: ${why}`)
 
 function defaultListen(
   advertise: readonly string[],

@@ -12,6 +12,7 @@ import {
   type NodeTransport,
   type Reach,
 } from '../core/peers/node-settings.ts'
+import { checkFlag, checkOption, checkTimeout } from './option-check.ts'
 
 /** How this process joins a cluster: `createSystem({ node })`. docs/cluster/nodes.md explains each step. */
 export interface NodeOptions {
@@ -127,18 +128,20 @@ const ADDRESS = /^(unix:.|tcp:\/\/[^/]+:\d{1,5}$)/
 const WILDCARD_ADDRESS = /^tcp:\/\/(0(\.0)*|\[[0:]+\]):/
 const LOOPBACK = /^tcp:\/\/(localhost|127(\.\d+){3}|\[::1\])(:|$)/
 
+/** How errors name the option `node`. */
+export const NODE_CALL = 'createSystem: node'
+export const invalidNode = (why: string): InvalidCall => new InvalidCall(`${NODE_CALL}: ${why}`)
+
 /**
  * Validates node options and fills in their defaults. `now`, in ms since 1970, becomes the node's incarnation. Throws
  * InvalidCall.
  */
 export function nodeSettings(options: NodeOptions, now: number, socketsOf: SocketsOf): UnresolvedNodeSettings {
-  checkOptionKeys('createSystem: node', options, NODE_OPTION_KEYS)
+  checkOptionKeys(NODE_CALL, options, NODE_OPTION_KEYS)
   const { name, cluster = 'troupe', secret, tls, insecure = false, zone = '', expect = 1 } = options
   for (const [what, value] of Object.entries({ name, cluster })) {
     if (typeof value === 'string' && isNodeName(value)) continue
-    throw new InvalidCall(
-      `createSystem: node: ${what} is ${describeValue(value)}; it must have 1 to 64 letters, digits, _, . and -`,
-    )
+    throw invalidNode(`${what} is ${describeValue(value)}; it must have 1 to 64 letters, digits, _, . and -`)
   }
   const over = checkTransport(options)
   const { paths } = options
@@ -146,27 +149,18 @@ export function nodeSettings(options: NodeOptions, now: number, socketsOf: Socke
   const advertise = addresses('advertise', options.advertise ?? [], cluster, socketsOf)
   const seeds = addresses('join', options.join ?? [], cluster, socketsOf)
   if (secret !== undefined && (typeof secret !== 'string' || secret.length < 16)) {
-    throw new InvalidCall(`createSystem: node: secret must have at least 16 characters, the same on all nodes`)
+    throw invalidNode(`secret must have at least 16 characters, the same on all nodes`)
   }
   if (tls === undefined && over === undefined) {
     for (const address of [...listen, ...advertise, ...seeds]) checkSafe(address, insecure, secret !== undefined)
   }
   checkReachable(listen, advertise)
-  if (!Number.isInteger(expect) || expect < 1 || expect > MAX_NODES)
-    throw new InvalidCall(
-      `createSystem: node: expect is ${describeValue(expect)}; it must be an integer from 1 to ${MAX_NODES}`,
-    )
-  const { within } = options
-  if (within !== undefined && !(typeof within === 'number' && within >= 0))
-    throw new InvalidCall(
-      `createSystem: node: within is ${describeValue(within)}; it must be a number of ms, 0 or more`,
-    )
-  if (paths !== undefined && typeof paths !== 'boolean')
-    throw new InvalidCall(`createSystem: node: paths is ${describeValue(paths)}; it must be true or false`)
-  if (typeof zone !== 'string' || zone.length > MAX_ZONE_LENGTH)
-    throw new InvalidCall(
-      `createSystem: node: zone is ${describeValue(zone)}; it must be a string of at most ${MAX_ZONE_LENGTH} characters`,
-    )
+  const isNodeCount = Number.isInteger(expect) && expect >= 1 && expect <= MAX_NODES
+  checkOption(NODE_CALL, 'expect', expect, isNodeCount, `an integer from 1 to ${MAX_NODES}`)
+  checkTimeout(NODE_CALL, 'within', options.within)
+  checkFlag(NODE_CALL, 'paths', paths)
+  const isZone = typeof zone === 'string' && zone.length <= MAX_ZONE_LENGTH
+  checkOption(NODE_CALL, 'zone', zone, isZone, `a string of at most ${MAX_ZONE_LENGTH} characters`)
   // Threads open TCP ports only if the options ask for that.
   const threadAddresses = (paths ?? over !== undefined) ? listen : listen.filter(address => address.startsWith('unix:'))
   const reach =
@@ -192,10 +186,9 @@ export function nodeSettings(options: NodeOptions, now: number, socketsOf: Socke
 }
 
 function checkHosts({ hosts = true, recover }: NodeOptions): boolean {
-  if (typeof hosts !== 'boolean')
-    throw new InvalidCall(`createSystem: node: hosts is ${describeValue(hosts)}; it must be true or false`)
+  checkFlag(NODE_CALL, 'hosts', hosts)
   if (!hosts && recover !== undefined)
-    throw new InvalidCall('createSystem: node: a node with hosts: false has no data to recover: leave out recover')
+    throw invalidNode('a node with hosts: false has no data to recover: leave out recover')
   return hosts
 }
 
@@ -229,21 +222,17 @@ function checkTransport(options: NodeOptions): NodeTransport | undefined {
   const { over } = options
   if (over === undefined) return undefined
   if (typeof over !== 'object' || over === null || typeof over.module !== 'string') {
-    throw new InvalidCall(
-      `createSystem: node: over is ${describeValue(over)}; pass nats({ servers }) from @troupe/actors/nats`,
-    )
+    throw invalidNode(`over is ${describeValue(over)}; pass nats({ servers }) from @troupe/actors/nats`)
   }
   for (const [part, does] of Object.entries(CONFLICTS_WITH_TRANSPORT)) {
     if (options[part as keyof typeof CONFLICTS_WITH_TRANSPORT] === undefined) continue
-    throw new InvalidCall(
-      `createSystem: node: over and ${part} exclude each other, as the server ${does}: leave out ${part}`,
-    )
+    throw invalidNode(`over and ${part} exclude each other, as the server ${does}: leave out ${part}`)
   }
   if (options.listen === undefined && options.advertise !== undefined)
-    throw new InvalidCall(`createSystem: node: over and advertise need listen: give listen, or leave out advertise`)
+    throw invalidNode(`over and advertise need listen: give listen, or leave out advertise`)
   if (options.listen !== undefined && options.paths === false)
-    throw new InvalidCall(
-      `createSystem: node: with over, listen is for connections of threads, which paths: false forbids: leave out one of them`,
+    throw invalidNode(
+      `with over, listen is for connections of threads, which paths: false forbids: leave out one of them`,
     )
   return over
 }
@@ -251,14 +240,12 @@ function checkTransport(options: NodeOptions): NodeTransport | undefined {
 export function addresses(part: string, value: unknown, cluster: string, socketsOf: SocketsOf): string[] {
   const list = typeof value === 'string' ? [value] : value
   if (!Array.isArray(list) || !list.every(entry => typeof entry === 'string')) {
-    throw new InvalidCall(
-      `createSystem: node: ${part} is ${describeValue(value)}; pass 'unix:/path', 'tcp://host:port', or several`,
-    )
+    throw invalidNode(`${part} is ${describeValue(value)}; pass 'unix:/path', 'tcp://host:port', or several`)
   }
   const wrong = list.find(entry => !isNodeName(entry) && !ADDRESS.test(entry))
   if (wrong !== undefined) {
-    throw new InvalidCall(
-      `createSystem: node: ${part} has ${describeValue(wrong)}, which is not an address: write 'unix:/path', 'tcp://host:port', or the name of a node on this machine`,
+    throw invalidNode(
+      `${part} has ${describeValue(wrong)}, which is not an address: write 'unix:/path', 'tcp://host:port', or the name of a node on this machine`,
     )
   }
   return list.flatMap(entry => (isNodeName(entry) ? socketsOf(cluster, entry) : entry))
@@ -270,8 +257,8 @@ export function checkReachable(listen: readonly string[], advertise: readonly st
   const wildcard = advertised.find(address => WILDCARD_ADDRESS.test(address))
   if (wildcard === undefined) return
   const port = wildcard.slice(wildcard.lastIndexOf(':'))
-  throw new InvalidCall(
-    `createSystem: node: ${what} is ${wildcard}, to which other nodes cannot connect: set advertise to the name or address of this machine in the network, such as 'tcp://db1.example${port}'`,
+  throw invalidNode(
+    `${what} is ${wildcard}, to which other nodes cannot connect: set advertise to the name or address of this machine in the network, such as 'tcp://db1.example${port}'`,
   )
 }
 
@@ -285,5 +272,5 @@ function checkSafe(address: string, insecure: boolean, hasSecret: boolean): void
   if (insecure) why = 'insecure: true needs a secret, too'
   if (insecure && hasSecret)
     why = `insecure: true works only for addresses of this machine (127.0.0.1, localhost, [::1])`
-  throw new InvalidCall(`createSystem: node: ${address} would be open to everybody who can reach it: ${why}`)
+  throw invalidNode(`${address} would be open to everybody who can reach it: ${why}`)
 }

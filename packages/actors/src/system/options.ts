@@ -5,7 +5,7 @@ import { availableParallelism } from 'node:os'
 import { join, resolve } from 'node:path'
 import { checkOptionKeys } from '../core/behaviors/definition.ts'
 import { type BalanceOptions, balanceSettings } from '../core/balance/rounds.ts'
-import { InvalidCall, describeValue } from '../core/errors.ts'
+import { InvalidCall } from '../core/errors.ts'
 import { defaultLimits, type SystemLimits } from '../core/platform.ts'
 import { socketsOf } from '../runtime/net/socket-path.ts'
 import type { ResourceLimits } from '../runtime/threads/workers.ts'
@@ -14,6 +14,7 @@ import type { WatchLimits } from '../runtime/watchdog/watch.ts'
 import { postgres, sqlite, STORE_FILE, type StoreDescription } from '../store/description.ts'
 import { type AutoNodeOptions, autoNodeSettings } from './auto-options.ts'
 import type { NodeOptions, UnresolvedNodeSettings } from './node-options.ts'
+import { checkFlag, checkOption } from './option-check.ts'
 import { checkedTracing, type Tracing } from './tracing.ts'
 
 // ── limits ───────────────────────────────────────────────────────────────────────────────────────────────────
@@ -83,10 +84,10 @@ export function checkLimits(
   }
 }
 
-export function aboveZero(call: string, name: string, value: unknown, fallback: number): number {
+export function aboveZero(call: string, name: string, value: number | undefined, fallback: number): number {
   if (value === undefined) return fallback
-  if (typeof value === 'number' && value > 0) return value
-  throw new InvalidCall(`${call}: ${name} is ${describeValue(value)}; it must be a number above 0`)
+  checkOption(call, name, value, typeof value === 'number' && value > 0, 'a number above 0')
+  return value
 }
 
 // ── threads ──────────────────────────────────────────────────────────────────────────────────────────────────
@@ -120,23 +121,18 @@ export const threadOptions = ['replaceThreads', 'blockedAfter', 'endBlockedAfter
  * InvalidCall.
  */
 export function checkThreadOptions(call: string, options: ThreadOptions): ThreadRules {
+  const { replaceThreads = true, blockedAfter = 2_000, endBlockedAfter = 10_000 } = options
+  checkFlag(call, 'replaceThreads', replaceThreads)
   return {
-    replaceThreads: checkFlag(call, 'replaceThreads', options.replaceThreads, true),
-    blockedAfter: checkDelay(call, 'blockedAfter', options.blockedAfter, 2_000),
-    endBlockedAfter: checkDelay(call, 'endBlockedAfter', options.endBlockedAfter, 10_000),
+    replaceThreads,
+    blockedAfter: checkDelay(call, 'blockedAfter', blockedAfter),
+    endBlockedAfter: checkDelay(call, 'endBlockedAfter', endBlockedAfter),
   }
 }
 
-function checkDelay(call: string, name: string, value: unknown, fallback: number): number {
-  if (value === undefined) return fallback
-  if (typeof value === 'number' && value >= 0) return value === 0 ? Infinity : value
-  throw new InvalidCall(`${call}: ${name} is ${describeValue(value)}; it must be a number of ms, or 0 for never`)
-}
-
-function checkFlag(call: string, name: string, value: unknown, fallback: boolean): boolean {
-  if (value === undefined) return fallback
-  if (typeof value === 'boolean') return value
-  throw new InvalidCall(`${call}: ${name} is ${describeValue(value)}; it must be true or false`)
+function checkDelay(call: string, name: string, ms: number): number {
+  checkOption(call, name, ms, typeof ms === 'number' && ms >= 0, 'a number of ms, or 0 for never')
+  return ms === 0 ? Infinity : ms
 }
 
 // ── all of them ──────────────────────────────────────────────────────────────────────────────────────────────
@@ -232,15 +228,13 @@ export function checkSystemOptions(options: SystemOptions): SystemSettings {
   const balance = balanceSettings('createSystem', options.balance)
   const node = options.node && autoNodeSettings(options.node, options.store, Date.now(), socketsOf)
   const { threads = node?.hosts === false ? 0 : defaultThreads(balance?.eager === true), resourceLimits } = options
-  if (!Number.isInteger(threads) || threads < 0 || threads > 1_023) {
-    throw new InvalidCall(
-      `createSystem: threads is ${describeValue(threads)}; it must be a whole number from 0 to 1023`,
-    )
-  }
+  const isCount = Number.isInteger(threads) && threads >= 0 && threads <= 1_023
+  checkOption('createSystem', 'threads', threads, isCount, 'a whole number from 0 to 1023')
   const workerHeapBytes = (resourceLimits?.maxOldGenerationSizeMb || Infinity) * 2 ** 20
   const limits = checkLimits('createSystem', options, Math.min(heapUse().limit, workerHeapBytes))
   const rules = checkThreadOptions('createSystem', options)
-  const endWhileInspected = checkFlag('createSystem', 'endWhileInspected', options.endWhileInspected, false)
+  const { endWhileInspected = false } = options
+  checkFlag('createSystem', 'endWhileInspected', endWhileInspected)
   const dataDir = checkDataDir(options)
   return {
     node,
@@ -266,8 +260,7 @@ function defaultThreads(isEager: boolean): number {
 
 function checkDataDir({ dataDir }: SystemOptions): string | undefined {
   if (dataDir === undefined) return undefined
-  if (typeof dataDir !== 'string' || dataDir === '')
-    throw new InvalidCall(`createSystem: dataDir is ${describeValue(dataDir)}; it must be the path of a folder`)
+  checkOption('createSystem', 'dataDir', dataDir, typeof dataDir === 'string' && dataDir !== '', 'the path of a folder')
   return resolve(dataDir)
 }
 

@@ -13,7 +13,7 @@ import { join } from 'node:path'
 import { checkOptionKeys } from '../core/behaviors/definition.ts'
 import { InvalidCall } from '../core/errors.ts'
 import { BLANK, NEVER_RECOVERED } from '../core/links/lineage.ts'
-import type { NodeSettings } from '../core/peers/node-settings.ts'
+import { isNodeName, type NodeSettings } from '../core/peers/node-settings.ts'
 import { tryLock } from '../disk/lock.ts'
 import { markStore } from '../disk/pending-recovery.ts'
 import { findStores } from '../disk/store-image.ts'
@@ -54,7 +54,7 @@ export async function prepareNode({ name, recover }: NodeOptions, dataDir: strin
  * folder has no data.
  */
 export async function markForRecovery({ dataDir, node }: { dataDir: string; node: string }): Promise<void> {
-  if (typeof dataDir !== 'string' || dataDir === '' || typeof node !== 'string' || !/^[\w.-]{1,64}$/.test(node))
+  if (typeof dataDir !== 'string' || dataDir === '' || typeof node !== 'string' || !isNodeName(node))
     throw new InvalidCall("markForRecovery: it takes { dataDir, node }: the node's folder, and its name")
   await beginRecovery(dataDir, node, randomUUID(), 'recover')
 }

@@ -5,7 +5,7 @@
 import type { AnyBehavior } from '../api/behavior.ts'
 import type { AnyRef, Ref } from '../api/ref.ts'
 import { InvalidCall, describeValue } from '../core/errors.ts'
-import type { NodeTransport } from '../core/peers/node-settings.ts'
+import { isNodeName, type NodeTransport } from '../core/peers/node-settings.ts'
 import type { Sends } from '../hosting/host.ts'
 
 /** A handle on another cluster that uses the same NATS server, as returned by `system.remote('eu')`. */
@@ -31,7 +31,7 @@ export function remoteCluster(
 ): RemoteCluster {
   if (over === undefined)
     throw new InvalidCall('remote needs a NATS server: createSystem({ node: { name, over: nats({ servers }) } })')
-  if (typeof cluster !== 'string' || !/^[\w.-]+$/.test(cluster))
+  if (typeof cluster !== 'string' || !isNodeName(cluster))
     throw new InvalidCall(`remote: ${describeValue(cluster)} is not the name of a cluster`)
   if (cluster === self) throw new InvalidCall(`remote: '${cluster}' is this cluster: use system.lookup`)
   const lookup = async (b: AnyBehavior, door: string, key?: string): Promise<AnyRef> => {

@@ -11,9 +11,10 @@ import { clearTimeout, setTimeout } from 'node:timers'
 import { setTimeout as sleep } from 'node:timers/promises'
 import { checkOptionKeys } from '../core/behaviors/definition.ts'
 import type { Left } from '../core/cluster/drain.ts'
-import { describeValue, InvalidCall, messageOf } from '../core/errors.ts'
+import { messageOf } from '../core/errors.ts'
 import type { Health } from './cluster.ts'
 import { serveChecks } from './health-checks.ts'
+import { checkOption } from './option-check.ts'
 
 /** The options of `system.leaveOnSignal`. */
 export interface SignalOptions {
@@ -162,10 +163,8 @@ async function closeServer(server: { close(): unknown; closeIdleConnections?(): 
 function checkSignalOptions(options: SignalOptions): void {
   checkOptionKeys('leaveOnSignal', options, ['deadline', 'delay', 'probes', 'servers', 'after'])
   const { deadline = DEFAULT_DEADLINE_MS, delay = 0, probes = 0, servers = [], after = () => {} } = options
-  const check = (name: keyof SignalOptions, isValid: boolean, wanted: string): void => {
-    if (!isValid)
-      throw new InvalidCall(`leaveOnSignal: ${name} is ${describeValue(options[name])}; it must be ${wanted}`)
-  }
+  const check = (name: keyof SignalOptions, isValid: boolean, wanted: string): void =>
+    checkOption('leaveOnSignal', name, options[name], isValid, wanted)
   const isDeadline = typeof deadline === 'number' && deadline > 0 && deadline <= MAX_DEADLINE_MS
   check('deadline', isDeadline, 'a number of ms, above 0 and below 2³¹')
   check('delay', typeof delay === 'number' && delay >= 0 && delay < deadline, 'a number of ms below the deadline')
