@@ -5,6 +5,7 @@
 // - The store has a thread of its own, unless only the main thread needs it, and it is PostgreSQL or bundled.
 import { existsSync } from 'node:fs'
 import { clearTimeout, setImmediate, setTimeout } from 'node:timers'
+import { withDeadline } from '../core/cluster/deadline.ts'
 import type { StoreIdentity } from '../core/platform.ts'
 import type { Core } from '../core/thread/core.ts'
 import { isBundled } from '../runtime/offload/own-files.ts'
@@ -18,7 +19,6 @@ import type { ProcessIdentity } from '../store/process-tables.ts'
 import { compareStores } from '../store/same-store.ts'
 import type { OpenedStore, ServiceCall, StoreService } from '../store/service.ts'
 import type { StoreSettings } from './options.ts'
-import { within } from './store-close.ts'
 
 /** How long `createSystem` waits for a database that is down, as when both start at once. */
 const OPEN_TIMEOUT_MS = 10_000
@@ -86,7 +86,7 @@ export class NodeStore extends NodeConnection {
         }
       }
     }
-    await within(core, OPEN_TIMEOUT_MS, opened())
+    await withDeadline(core, until, opened())
     if (this.#info === undefined) {
       const why = this.health?.lastError ?? `the store at ${this.#location} has not answered`
       throw new StoreUnavailable(`createSystem: cannot open the store within ${OPEN_TIMEOUT_MS} ms: ${why}`)
@@ -97,7 +97,8 @@ export class NodeStore extends NodeConnection {
 
   /** Rejects with StoreUnusable if the cluster, which this node has just joined, uses another store than the open one. */
   async compare(core: Core): Promise<void> {
-    if (this.#info !== undefined) await within(core, JOIN_CHECK_TIMEOUT_MS, compareStores(core, this.#info, 'in use'))
+    const until = core.platform.now() + JOIN_CHECK_TIMEOUT_MS
+    if (this.#info !== undefined) await withDeadline(core, until, compareStores(core, this.#info, 'in use'))
   }
 
   async close(): Promise<void> {

@@ -3,6 +3,7 @@
 // Invariants:
 // - The close's deadline holds while the database is down, and while a thread is blocked.
 // - A commit that the store has not confirmed is reported.
+import { withDeadline } from '../core/cluster/deadline.ts'
 import { CloseIncomplete } from '../core/errors.ts'
 import type { Core } from '../core/thread/core.ts'
 
@@ -44,13 +45,7 @@ async function closeOn(core: Core, thread: number, ms: number): Promise<number |
     () => true,
     () => false,
   )
-  if ((await within(core, Math.min(ms, ANSWER_TIMEOUT_MS), answered)) !== true) return undefined
-  return await within(core, ms + MIN_DRAIN_MS, closed)
-}
-
-/** Resolves as `work` does, or with undefined after `ms`. */
-export async function within<T>(core: Core, ms: number, work: Promise<T>): Promise<T | undefined> {
-  if (ms === Infinity) return await work
-  const { promise: timedOut, resolve } = Promise.withResolvers<undefined>()
-  return await Promise.race([work, timedOut]).finally(core.later(ms, () => resolve(undefined)))
+  if ((await withDeadline(core, core.platform.now() + Math.min(ms, ANSWER_TIMEOUT_MS), answered)) !== true)
+    return undefined
+  return await withDeadline(core, core.platform.now() + ms + MIN_DRAIN_MS, closed)
 }
