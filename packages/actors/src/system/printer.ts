@@ -10,7 +10,6 @@ import { inspect } from 'node:util'
 import { type DeadLetter, type DeadReason, MAILBOX_FULL } from '../core/actors/dead-letters.ts'
 import { displayActor, displayCall } from '../core/actors/display-names.ts'
 import { escapeControls } from '../core/actors/keys.ts'
-import { assertNever } from '../core/platform.ts'
 import type { Events } from '../api/events.ts'
 
 /** The reasons for which a dead letter is printed, each with its explanation. */
@@ -26,65 +25,49 @@ export class Printer {
   readonly #deadLetters = new Set<string>()
   readonly #fullVaults = new Set<number>()
 
+  /** How each event is printed, or null if it is not. */
+  readonly #printers: { readonly [E in keyof Events]: ((data: Events[E]) => void) | null } = {
+    deadLetter: letter => this.#deadLetter(letter),
+    fault: ({ actor, key, method, error, decision }) =>
+      printAbout(key, `fault in ${displayCall(actor, method, key)} (${decision}):`, error),
+    unhandledRejection({ actor, key, thread, error }) {
+      const where = actor === undefined ? `on thread ${thread}` : `in ${displayActor(actor, key)}`
+      printAbout(key, `unhandled rejection ${where}:`, error)
+    },
+    balanceFailed: ({ error }) => console.error('balance: the policy failed:', error),
+    vaultFull: vault => this.#vaultFull(vault),
+    threadLost: ({ thread, error }) => console.error(`thread ${thread} has ended:`, error),
+    threadNotReplaced: ({ thread, why }) => console.error(`thread ${thread} is not replaced: ${why}`),
+    threadBlocked: blocked => console.error(blockedLine(blocked)),
+    threadFull: full => console.error(fullLine(full)),
+    threadStuck: stuck => console.error(stuckLine(stuck)),
+    log: ({ actor, key, level, text, data }) =>
+      printAbout(key, `${level} ${displayActor(actor, key)}: ${text}`, ...(data === undefined ? [] : [data])),
+    moveFailed: ({ actor, key, error }) => printAbout(key, `${displayActor(actor, key)} could not move:`, error),
+    quarantined: quarantined => console.error(quarantinedLine(quarantined)),
+    storeChanged: printStoreChange,
+    storeRewound: rewound => console.error(rewoundLine(rewound)),
+    // Nodes that join or leave in order need no operator's attention.
+    nodeChanged({ node, to, why }) {
+      if (to === 'suspect' || to === 'down') console.error(`node ${node} is ${to}: ${why}`)
+    },
+    minority: ({ why }) => console.error(why),
+    expelled: ({ why }) => console.error(`this node no longer belongs to the cluster, and its system closes: ${why}`),
+    linkFailed: ({ node, error }) => console.error(`the connection with node ${node} was ended: ${error.message}`),
+    nameLost: ({ actor, name }) =>
+      console.error(`${displayActor(actor)} has lost the name '${name}' to an actor of another node`),
+    majority: null,
+    moved: null,
+    revived: null,
+    restarted: null,
+    spawnFailed: null,
+    threadReplaced: null,
+    groupChanged: null,
+    runProblem: null,
+  }
+
   print(event: keyof Events, data: unknown): void {
-    if (isClusterEvent(event)) return printClusterEvent(event, data)
-    switch (event) {
-      case 'deadLetter':
-        return this.#deadLetter(data as DeadLetter)
-      case 'fault': {
-        const { actor, key, method, error, decision } = data as Events['fault']
-        return printAbout(key, `fault in ${displayCall(actor, method, key)} (${decision}):`, error)
-      }
-      case 'unhandledRejection': {
-        const { actor, key, thread, error } = data as Events['unhandledRejection']
-        const where = actor === undefined ? `on thread ${thread}` : `in ${displayActor(actor, key)}`
-        return printAbout(key, `unhandled rejection ${where}:`, error)
-      }
-      case 'balanceFailed': {
-        const { error } = data as Events['balanceFailed']
-        return console.error('balance: the policy failed:', error)
-      }
-      case 'vaultFull':
-        return this.#vaultFull(data as Events['vaultFull'])
-      case 'threadLost': {
-        const { thread, error } = data as Events['threadLost']
-        return console.error(`thread ${thread} has ended:`, error)
-      }
-      case 'threadNotReplaced': {
-        const { thread, why } = data as Events['threadNotReplaced']
-        return console.error(`thread ${thread} is not replaced: ${why}`)
-      }
-      case 'threadBlocked':
-        return console.error(blockedLine(data as Events['threadBlocked']))
-      case 'threadFull':
-        return console.error(fullLine(data as Events['threadFull']))
-      case 'threadStuck':
-        return console.error(stuckLine(data as Events['threadStuck']))
-      case 'log': {
-        const { actor, key, level, text, data: more } = data as Events['log']
-        return printAbout(key, `${level} ${displayActor(actor, key)}: ${text}`, ...(more === undefined ? [] : [more]))
-      }
-      case 'moveFailed': {
-        const { actor, key, error } = data as Events['moveFailed']
-        return printAbout(key, `${displayActor(actor, key)} could not move:`, error)
-      }
-      case 'quarantined':
-        return console.error(quarantinedLine(data as Events['quarantined']))
-      case 'storeChanged':
-        return printStoreChange(data as Events['storeChanged'])
-      case 'storeRewound':
-        return console.error(rewoundLine(data as Events['storeRewound']))
-      case 'moved':
-      case 'revived':
-      case 'restarted':
-      case 'spawnFailed':
-      case 'threadReplaced':
-      case 'groupChanged':
-      case 'runProblem':
-        return
-      default:
-        return assertNever(event)
-    }
+    this.#printers[event]?.(data as never)
   }
 
   /**
@@ -125,40 +108,6 @@ function printAbout(key: string | undefined, line: string, ...values: unknown[])
 function blockedLine({ thread, ms, actor, method }: Events['threadBlocked']): string {
   const cause = actor === undefined ? '' : ` by ${displayCall(actor, method ?? '')}`
   return `thread ${thread} has been blocked for ${ms} ms${cause}; run long computations with run()`
-}
-const clusterEvents = ['nodeChanged', 'minority', 'majority', 'expelled', 'linkFailed', 'nameLost'] as const
-type ClusterEventName = (typeof clusterEvents)[number]
-const isClusterEvent = (event: keyof Events): event is ClusterEventName =>
-  (clusterEvents as readonly string[]).includes(event)
-/** Prints the cluster events that need an operator's attention. Nodes that join or leave in order are not printed. */
-function printClusterEvent(event: ClusterEventName, data: unknown): void {
-  switch (event) {
-    case 'majority':
-      return
-    case 'nodeChanged': {
-      const { node, to, why } = data as Events['nodeChanged']
-      if (to === 'suspect' || to === 'down') console.error(`node ${node} is ${to}: ${why}`)
-      return
-    }
-    case 'minority': {
-      const { why } = data as Events['minority']
-      return console.error(why)
-    }
-    case 'expelled': {
-      const { why } = data as Events['expelled']
-      return console.error(`this node no longer belongs to the cluster, and its system closes: ${why}`)
-    }
-    case 'linkFailed': {
-      const { node, error } = data as Events['linkFailed']
-      return console.error(`the connection with node ${node} was ended: ${error.message}`)
-    }
-    case 'nameLost': {
-      const { actor, name } = data as Events['nameLost']
-      return console.error(`${displayActor(actor)} has lost the name '${name}' to an actor of another node`)
-    }
-    default:
-      return assertNever(event)
-  }
 }
 function printStoreChange({ from, to, location, error }: Events['storeChanged']): void {
   // The error comes from a server, and may quote a key.
