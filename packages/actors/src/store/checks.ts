@@ -4,7 +4,7 @@
 // Invariant: a valid operation has only names and numbers that every store holds unchanged. A driver would turn half a
 // surrogate pair into U+FFFD, and so write to another key.
 import type { Commit, MessageChange, StoreOperation } from './contract.ts'
-import { isName, MAX_GROUP_BYTES, MAX_NAME_BYTES } from './names.ts'
+import { MAX_GROUP_BYTES, nameProblem } from './names.ts'
 
 /** The maximum characters in one commit, which must fit one SQL statement and one frame between threads. */
 const MAX_COMMIT_CHARS = 48 * 2 ** 20
@@ -81,12 +81,6 @@ function messageProblem(change: MessageChange): string | undefined {
 
 function keyProblem(group: string, key: string): string | undefined {
   return nameProblem('the name of a group', group, MAX_GROUP_BYTES) ?? nameProblem('a key', key)
-}
-
-function nameProblem(what: string, name: string, maxBytes = MAX_NAME_BYTES): string | undefined {
-  return isName(name, maxBytes)
-    ? undefined
-    : `${what} must be well-formed text of at most ${maxBytes} bytes, without NUL`
 }
 
 function integerProblem(what: string, number: number): string | undefined {

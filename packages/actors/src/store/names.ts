@@ -36,12 +36,17 @@ export function isName(name: string, maxBytes: number = MAX_NAME_BYTES): boolean
   return name.length <= maxBytes && isText(name) && (name.length * 3 <= maxBytes || utf8Length(name) <= maxBytes)
 }
 
-/**
- * Returns the name if a store can hold it, or throws InvalidCall. `what` describes it in the error, such as `a key`.
- */
-export function checkName(what: string, name: string, maxBytes: number = MAX_NAME_BYTES): string {
-  if (isName(name, maxBytes)) return name
-  throw new InvalidCall(`${what} must be well-formed text of at most ${maxBytes} bytes, without NUL`)
+/** Returns why a store cannot hold the name, or undefined if it can. `what` describes it there, such as `a key`. */
+export function nameProblem(what: string, name: string, maxBytes: number = MAX_NAME_BYTES): string | undefined {
+  if (isName(name, maxBytes)) return undefined
+  return `${what} must be well-formed text of at most ${maxBytes} bytes, without NUL`
+}
+
+/** Returns the name if a store can hold it, or throws InvalidCall. */
+export function checkName(what: string, name: string, maxBytes?: number): string {
+  const problem = nameProblem(what, name, maxBytes)
+  if (problem !== undefined) throw new InvalidCall(problem)
+  return name
 }
 
 /** Throws InvalidCall if a string in a query has a NUL or half a surrogate pair: a driver would read another key. */
