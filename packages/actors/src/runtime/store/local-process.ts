@@ -4,15 +4,10 @@
 import { readFileSync, readlinkSync } from 'node:fs'
 import { hostname, networkInterfaces, uptime } from 'node:os'
 import type { LocalProcess } from '../../store/presence.ts'
-import type { ProcessIdentity } from '../../store/process-tables.ts'
 
 /** The position of `starttime` among the fields that follow the name in /proc/PID/stat. */
 const START_FIELD = 19
 const UNKNOWN = '?'
-
-export function localProcess(identity: ProcessIdentity): LocalProcess {
-  return { ...identity, ...thisProcess() }
-}
 
 export function thisProcess(): Pick<LocalProcess, 'pid' | 'hasEnded'> {
   const machine = machineName() ?? crypto.randomUUID()

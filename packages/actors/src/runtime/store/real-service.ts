@@ -6,7 +6,7 @@ import type { StoreClock } from '../../store/health.ts'
 import type { ProcessIdentity } from '../../store/process-tables.ts'
 import { StoreService, type StoreServiceDeps } from '../../store/service.ts'
 import { openStore } from '../../store/sql/open.ts'
-import { localProcess } from './local-process.ts'
+import { thisProcess } from './local-process.ts'
 
 const clock: StoreClock = {
   now: () => performance.now(),
@@ -22,5 +22,5 @@ export function realService(
   identity: ProcessIdentity,
   deps: Omit<StoreServiceDeps, 'clock' | 'open' | 'process'>,
 ): StoreService {
-  return new StoreService({ ...deps, clock, process: localProcess(identity), open: () => openStore(store) })
+  return new StoreService({ ...deps, clock, process: { ...identity, ...thisProcess() }, open: () => openStore(store) })
 }
