@@ -169,7 +169,7 @@ export class MemoryTables implements Tables {
   }
 }
 
-function storedMessage({ kind, name, body, due, rule, tries }: MessageRecord): StoredMessage {
+export function storedMessage({ kind, name, body, due, rule, tries }: MessageRecord): StoredMessage {
   return { kind, name, body, due, rule, tries }
 }
 

@@ -29,7 +29,7 @@ import {
 import { StoreUnavailable } from './errors.ts'
 import { MemoryIndex, needsRepair } from './memory-index.ts'
 import { MemoryProcesses } from './memory-processes.ts'
-import { byName, type KeyRecords, MemoryTables } from './memory-tables.ts'
+import { byName, type KeyRecords, MemoryTables, storedMessage } from './memory-tables.ts'
 import { checkQuery, compareKeys, compareNames } from './names.ts'
 import { pageOf, rangeOf, sweptKeys } from './pages.ts'
 
@@ -154,17 +154,12 @@ export class MemoryStore implements StateStore {
     const listed = this.#keysOf(query.group)
       .filter(({ key }) => query.key === undefined || key === query.key)
       .flatMap(({ group, key, messages }) =>
-        Array.from(messages.values(), ({ kind, name, body, due, rule, tries, ready, error }) => ({
+        Array.from(messages.values(), record => ({
           group,
           key,
-          kind,
-          name,
-          body,
-          due,
-          rule,
-          tries,
-          ready,
-          error,
+          ...storedMessage(record),
+          ready: record.ready,
+          error: record.error,
         })),
       )
       .filter(message => (!failing || message.tries > 0) && (after === undefined || order(message, after) > 0))
