@@ -1,6 +1,6 @@
 // What every store must do with a commit of several keys.
 import { describe, expect, test } from 'vitest'
-import type { Commit, Committed, StateStore } from '../../src/store/contract.ts'
+import { type Commit, type Committed, NEVER, type StateStore } from '../../src/store/contract.ts'
 import { GroupCommit } from '../../src/store/group-commit.ts'
 import { commitOf, realPlatform, Writer } from './client.ts'
 
@@ -49,6 +49,16 @@ export function jointCommitContract(storeOf: () => StateStore): void {
       await writer.send({ ...keys[at]!, kind: 'claim' })
       expect(await writer.send(jointOf(keys, { state: undefined }))).toEqual({ kind: 'fenced' })
       expect(await statesOf(store, keys)).toBe('000')
+    })
+
+    test("stores the error of any part's failed message as valid text", async () => {
+      const { store, writer, keys } = await setUp()
+      const messages: Commit['messages'] = [
+        { kind: 'remind', name: 'bad', body: '1', due: NEVER },
+        { kind: 'fail', name: 'bad', tries: 1, error: 'a\0', retryAt: NEVER },
+      ]
+      expect(await writer.send(jointOf(keys, { messages }))).toMatchObject({ kind: 'committed' })
+      expect((await store.messages({ group: keys[0]!.group, limit: 9 })).items).toMatchObject([{ error: 'a\uFFFD' }])
     })
 
     test('needs the batches that it follows', async () => {

@@ -187,7 +187,9 @@ export class PostgresBatches {
     // the procedure of format 1 would store only the first part of a joint commit
     if (isFormat1 && operations.some(operation => 'others' in operation))
       return { kind: 'rejected', reason: `transactions need format 2 of the store; ${ADMINISTRATOR}` }
-    const prepared = operations.map(operation => cursors.prepare(withStorableErrors(operation), now))
+    const prepared = operations.map(operation =>
+      cursors.prepare(operation.kind === 'commit' ? withStorableErrors(operation) : operation, now),
+    )
     // a lock on one row would fail the statement that writes them all
     const sent = JSON.stringify(isFormat1 || skipsBlocked ? prepared : withBulkRows(prepared))
     const { settledName } = cursors
@@ -258,10 +260,10 @@ function withBulkRows(operations: readonly StoreOperation[]): readonly object[] 
   )
 }
 
-function withStorableErrors(operation: StoreOperation): StoreOperation {
-  if (operation.kind !== 'commit' || !operation.messages?.some(({ kind }) => kind === 'fail')) return operation
-  const messages = operation.messages.map(change =>
+function withStorableErrors(commit: Commit): Commit {
+  if (!commit.others && !commit.messages?.some(({ kind }) => kind === 'fail')) return commit
+  const messages = commit.messages?.map(change =>
     change.kind === 'fail' ? { ...change, error: storedError(change.error) } : change,
   )
-  return { ...operation, messages }
+  return { ...commit, messages, others: commit.others?.map(withStorableErrors) }
 }
