@@ -56,6 +56,7 @@ import { type SignalOptions, SignalShutdown, type SignalTarget } from './signals
 import { drainStore } from './store-close.ts'
 import { ProbePort, probePort, RECORDED_EVENT } from './probe-port.ts'
 import { type RemoteCluster, remoteCluster } from './remote.ts'
+import { checkTimeout } from './option-check.ts'
 import { type SystemSettings, checkSystemOptions, type SystemOptions } from './options.ts'
 import { coreMaker, FLUSH_SPANS_WITHIN_MS, type MakeCore } from './tracing.ts'
 /** `createSystem` compares this function with its own, to detect a second instance of this package. */
@@ -368,10 +369,12 @@ class LocalSystem extends SystemScope implements Methods<System> {
     return { system, leave: () => system.leave({ deadline: HANDOFF_DRAIN_TIMEOUT_MS }) }
   }
   async drain({ deadline = DRAIN_TIMEOUT_MS }: { deadline?: number } = {}): Promise<Drained> {
+    checkTimeout('drain', 'deadline', deadline)
     return this.#asNode('drain', cluster => cluster.drain(this.#hosts?.living ?? [], deadline))
   }
-  leave({ deadline = DRAIN_TIMEOUT_MS }: { deadline?: number } = {}): Promise<Drained> {
-    return (this.#leaving ??= this.#leave(deadline))
+  async leave({ deadline = DRAIN_TIMEOUT_MS }: { deadline?: number } = {}): Promise<Drained> {
+    checkTimeout('leave', 'deadline', deadline)
+    return await (this.#leaving ??= this.#leave(deadline))
   }
   async #leave(deadline: number): Promise<Drained> {
     if (this.#cluster === undefined) return await this.close({ deadline }).then(() => ({ moved: 0, left: [] }))
