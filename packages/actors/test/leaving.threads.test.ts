@@ -134,13 +134,17 @@ describe('a program that ends in more than one way', () => {
     expect(await system.leave()).toEqual({ moved: 0, left: [] })
     expect(system.health()).toEqual({ member: false, majority: false, leaving: true })
   })
-  test.each(['5000', Number.NaN, -1])('stays a member if the deadline is %o, which close refuses too', async value => {
+  test.each(['5 s', Number.NaN])('stays a member if the deadline is %o', async value => {
     await using system = await alone()
     const options = { deadline: value as number }
     await expect(system.drain(options)).rejects.toThrow(/drain: deadline is .*; it must be a number of ms/)
     await expect(system.leave(options)).rejects.toThrow(/leave: deadline is .*; it must be a number of ms/)
     expect(system.health()).toEqual({ member: true, majority: true, leaving: false })
     expect(await system.leave()).toEqual({ moved: 0, left: [] })
+  })
+  test('leaves if the deadline has passed', async () => {
+    await using system = await alone()
+    expect(await system.leave({ deadline: -1 })).toEqual({ moved: 0, left: [] })
   })
   test('hears that the system was closed before all had left', async () => {
     const system = await alone()

@@ -369,12 +369,11 @@ class LocalSystem extends SystemScope implements Methods<System> {
     return { system, leave: () => system.leave({ deadline: HANDOFF_DRAIN_TIMEOUT_MS }) }
   }
   async drain({ deadline = DRAIN_TIMEOUT_MS }: { deadline?: number } = {}): Promise<Drained> {
-    checkTimeout('drain', 'deadline', deadline)
-    return this.#asNode('drain', cluster => cluster.drain(this.#hosts?.living ?? [], deadline))
+    const ms = timeToMove('drain', deadline)
+    return this.#asNode('drain', cluster => cluster.drain(this.#hosts?.living ?? [], ms))
   }
   async leave({ deadline = DRAIN_TIMEOUT_MS }: { deadline?: number } = {}): Promise<Drained> {
-    checkTimeout('leave', 'deadline', deadline)
-    return await (this.#leaving ??= this.#leave(deadline))
+    return await (this.#leaving ??= this.#leave(timeToMove('leave', deadline)))
   }
   async #leave(deadline: number): Promise<Drained> {
     if (this.#cluster === undefined) return await this.close({ deadline }).then(() => ({ moved: 0, left: [] }))
@@ -538,4 +537,11 @@ function blockedError(core: Core, { ms, turn }: BlockedReport): Error {
   const where = actor === undefined ? '' : ` in ${inMessage(actor, method)}`
   const hint = 'run long computations with run(), or raise endBlockedAfter'
   return new Error(`it was blocked for ${ms} ms${where} and ended; ${hint}`)
+}
+
+/** Programs compute a deadline from the time that is left, or read it from the environment. They must still leave. */
+function timeToMove(call: string, deadline: number): number {
+  const ms = Math.max(0, deadline)
+  checkTimeout(call, 'deadline', ms)
+  return ms
 }
