@@ -76,6 +76,32 @@ describe('work that outlives a turn that was taken back', () => {
     })
   })
 
+  const report = goroutine(import.meta, 'report', (_ctx, to: AnyKey) =>
+    sleep(2_000).then(() => to.tell.hear('goroutine')),
+  )
+  const reporter = behavior(import.meta, {
+    name: 'reporter',
+    state: (to: AnyKey) => ({ to }),
+    started: ({ state }) => sleep(1_000).then(() => state.to.tell.hear('child')),
+    handlers: {},
+  })
+  test('does not include its children and goroutines, which go on', () => {
+    const b = script({
+      async start(ctx, witness: AnyKey) {
+        ctx.go(report(witness))
+        ctx.spawn(reporter, witness)
+        await sleep(10).then(fail)
+      },
+    })
+    return run(b, async ({ sim, a }) => {
+      const heard: unknown[] = []
+      sleep = ms => sim.sleep(ms)
+      expect(await outcome(a.ask.start(await sim.spawn(witnessOf(heard))))).toBe('fault, ran: yes')
+      await sim.sleep(3_000)
+      expect(heard).toEqual(['child', 'goroutine'])
+    })
+  })
+
   test('leaves the work of other turns alone', () => {
     const credit = (ctx: Ctx): void => (keyOf(ctx, 'b').tell.add(1), void ctx.state.count--)
     const b = script({
