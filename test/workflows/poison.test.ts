@@ -94,6 +94,20 @@ describe('a run', () => {
       await run().ask.run()
       expect([strays, logs]).toEqual([[], ['a branch that is not awaited yet has thrown Error: bug']])
     }))
+
+  test('keeps them from the process while a retry compares the code with the old journal', () =>
+    inWorld(async ({ sim, run }) => {
+      const strays: unknown[] = []
+      sim.on('unhandledRejection', ({ error }) => strays.push(error))
+      deployed.job = async ctx => {
+        void ctx.sleep(10).then(() => Promise.reject(new Error('bug')))
+        await ctx.sleep(1_000)
+        return await ctx.step('last', () => (done.push('last') === 1 ? Promise.reject(refusal('no')()) : 'mended'))
+      }
+      await expect(run().ask.run()).rejects.toMatchObject({ code: 'no' })
+      await run().ask.retry()
+      expect([await run().ask.result(), strays]).toEqual(['mended', []])
+    }))
 })
 
 describe('a persistent actor', () => {

@@ -9,6 +9,7 @@ import { replayRuns } from '@troupe/actors/testing'
 import { sharded } from '@troupe/ring'
 import { afterAll, beforeAll, describe, expect, test } from 'vitest'
 import { hasPostgres, PostgresServer, sql } from '../../packages/actors/test/fixtures/postgres-server.ts'
+import { forkForTest } from '../harness/processes.ts'
 
 type Ctx = WorkflowContext<{ go: undefined }>
 interface Input {
@@ -111,6 +112,13 @@ function replayTests(open: () => Promise<[StoreDescription, () => Promise<StoreD
 describe('SQLite', () => {
   const store = sqlite(join(folder, 'store.sqlite'))
   replayTests(async () => [store, async () => store])
+
+  test('a branch that fails before it is awaited does not end the process of the check', async () => {
+    const check = forkForTest(new URL('replay-process.ts', import.meta.url), [join(folder, 'branches.sqlite')], {
+      quiet: true,
+    })
+    expect([await check.ended, check.stdout]).toEqual([0, '1 checked, 0 stuck\n'])
+  })
 
   test('refuses a path without a store, and creates none', async () => {
     const path = join(folder, 'misspelt.sqlite')

@@ -10,7 +10,8 @@ import type { Log } from '../api/behavior.ts'
 import { checkOptionKeys } from '../core/behaviors/definition.ts'
 import { scopeOwner } from '../core/context/scope.ts'
 import { InvalidCall, describeValue, Refusal } from '../core/errors.ts'
-import { mayGoUnhandled } from '../core/harmless-rejections.ts'
+import { mayGoUnhandled, RejectionScope } from '../core/harmless-rejections.ts'
+import type { AsyncContext } from '../core/platform.ts'
 import { MAX_GROUP_BYTES, MAX_NAME_BYTES } from '../store/names.ts'
 import type { ChildOptions, ReceiveOptions, Step, StepOptions, UndoStep, WorkflowContext } from './context.ts'
 import { type AnyDefinition, definitionOf, type WorkflowFunction } from './definition.ts'
@@ -64,6 +65,7 @@ export interface RunFacts {
   /** The time that `ctx.now` returns before the first outcome. */
   readonly beganAt: number
   readonly log: Log
+  readonly asyncContext: AsyncContext | undefined
   isCancelled(): boolean
   progress(value: unknown): void
   /** Is called when the function has used `ctx` at a moment that no replay can reproduce. `fault` is then set. */
@@ -142,7 +144,7 @@ export class Execution {
   /** Calls the function. Let the microtasks run, and then call `advance`. */
   start(run: WorkflowFunction, input: unknown): void {
     this.#isReacting = true
-    new Promise(resolve => resolve(run(this.#context(), input))).then(
+    new Promise(resolve => resolve(this.#scoped(() => run(this.#context(), input)))).then(
       value => void (this.#end ??= { value }),
       (error: unknown) => void (this.#end ??= { error: refusalIn(error) ?? error }),
     )
@@ -192,6 +194,15 @@ export class Execution {
 
   idempotencyKeyOf(entry: JournalEntry): string {
     return idempotencyKeyOf(this.#facts.id, entry)
+  }
+
+  /** Keeps the rejections of the function's branches from the process, which each replay would end again. */
+  #scoped(run: () => unknown): unknown {
+    const { asyncContext, log } = this.#facts
+    const scope = new RejectionScope(reason => {
+      if (!(reason instanceof Refusal)) log.warn(`a branch that is not awaited yet has thrown ${describeError(reason)}`)
+    })
+    return asyncContext === undefined ? run() : asyncContext.run(scope, run)
   }
 
   #checkEnd(): void {

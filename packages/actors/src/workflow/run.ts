@@ -7,14 +7,11 @@
 // - Nothing is started or undone unless the code has reproduced the whole journal.
 // - A commit that leaves the run with work also leaves it marked as busy.
 import type { Log } from '../api/behavior.ts'
-import { Refusal } from '../core/errors.ts'
-import { RejectionScope } from '../core/harmless-rejections.ts'
 import { NEVER } from '../store/contract.ts'
 import { storedError } from '../store/names.ts'
 import { Agenda } from './agenda.ts'
 import { continueAsNew } from './begin.ts'
 import { cancelChild, startChild } from './children.ts'
-import type { WorkflowFunction } from './definition.ts'
 import { type Call, Execution } from './execution.ts'
 import {
   describeCall,
@@ -211,6 +208,7 @@ export class Run implements StepOwner {
       beganAt: beganAt!,
       key: store.activation.key,
       log: this.#log(),
+      asyncContext: store.activation.core.platform.asyncContext,
       isCancelled: () => store.state.isCancelled === true,
       progress: value => this.#setProgress(value),
       onFault: () => {
@@ -236,8 +234,7 @@ export class Run implements StepOwner {
     this.#isLive = journal.ended.length + journal.open.length === 0 && this.store.state.status !== 'stuck'
     const { activation, definition, state } = this.store
     const run = observers.get(activation.core)?.wrap(definition.run, activation, state) ?? definition.run
-    const mismatch =
-      this.store.versionMismatch ?? (await replay(this.execution, this.#scoped(run), journal, this.#quiet))
+    const mismatch = this.store.versionMismatch ?? (await replay(this.execution, run, journal, this.#quiet))
     if (mismatch !== undefined) this.getStuck(mismatch, false, this.execution.error)
     this.#isLive = true
   }
@@ -551,7 +548,7 @@ export class Run implements StepOwner {
     const { activation, definition } = this.store
     const endsAlike = async (journal: Journal): Promise<boolean> => {
       const trial = this.#newExecution()
-      const mismatch = await replay(trial, this.#scoped(definition.run), journal, this.#quiet)
+      const mismatch = await replay(trial, definition.run, journal, this.#quiet)
       return mismatch === undefined && activation.encode(trial.outcome) === activation.encode(outcome)
     }
     await this.#catchUp()
@@ -645,15 +642,5 @@ export class Run implements StepOwner {
       if (this.#isLive) core.log(cell, level, text, data)
     }
     return { info: writer('info'), warn: writer('warn'), error: writer('error') }
-  }
-
-  /** Keeps the rejections of the function's branches from the process, which each replay would end again. */
-  #scoped(run: WorkflowFunction): WorkflowFunction {
-    const { asyncContext } = this.store.activation.core.platform
-    const scope = new RejectionScope(reason => {
-      if (!(reason instanceof Refusal))
-        this.#log().warn(`a branch that is not awaited yet has thrown ${describeError(reason)}`)
-    })
-    return (ctx, input) => asyncContext!.run(scope, () => run(ctx, input))
   }
 }

@@ -6,7 +6,11 @@
 // - It holds one journal at a time, and its report has a bounded size.
 import { checkOptionKeys } from '../../core/behaviors/definition.ts'
 import { describeValue, InvalidCall } from '../../core/errors.ts'
+import { takeHarmless } from '../../core/harmless-rejections.ts'
+import type { Platform } from '../../core/platform.ts'
+import { asyncContext } from '../../runtime/threads/async-context.ts'
 import { afterMicrotasks } from '../../runtime/threads/microtasks.ts'
+import { onStrayRejection } from '../../runtime/threads/stray-rejections.ts'
 import type { ActorKey, JsonText, ListedKey, Row } from '../../store/contract.ts'
 import type { StoreDescription } from '../../store/description.ts'
 import { ReadOnlyStore, type StoreReads } from '../../store/sql/read-only.ts'
@@ -80,9 +84,11 @@ export async function replayRuns<Input>(
     throw new InvalidCall('replayRuns needs the option store: sqlite(path) or postgres(url)')
   checkOptionKeys('replayRuns', options, ['store', 'group', 'onStuck'] satisfies (keyof ReplayOptions)[])
   const store = await ReadOnlyStore.open(options.store)
+  const stopTaking = onStrayRejection(reason => takeHarmless({ asyncContext } as Platform, reason))
   try {
     return await intercepting(() => new Replayer(definition, options).replayAll(store))
   } finally {
+    stopTaking()
     store.close()
   }
 }
@@ -153,6 +159,7 @@ class Replayer {
       version,
       beganAt: state.beganAt ?? state.startedAt!,
       log: { info: ignore, warn: ignore, error: ignore },
+      asyncContext,
       isCancelled: () => state.isCancelled === true,
       progress: ignore,
       onFault: ignore,
