@@ -3,11 +3,20 @@
 // Invariant: a replay performs nothing. It runs no step and writes nothing, so it is safe with any code and any stored
 // run.
 import type { WorkflowFunction } from './definition.ts'
-import type { Execution } from './execution.ts'
-import { describeCall, type Journal, type JournalEntry, keyOfCall } from './journal.ts'
+import { Execution, type RunFacts } from './execution.ts'
+import { describeCall, type Journal, type JournalEntry, keyOfCall, type RunOutcome } from './journal.ts'
 
 /** How many calls the description of a mismatch names. */
 const MAX_NAMED_CALLS = 5
+
+/** Why the code does not fit a journal, or else how the run ends, if the journal goes that far. */
+export interface Verdict {
+  readonly mismatch: string | undefined
+  readonly outcome: RunOutcome | undefined
+}
+export type TryOut = (journal: Journal) => Promise<Verdict>
+
+const ignore = (): void => {}
 
 /**
  * Starts the execution, and gives it the journal's outcomes in their order. `quiet` must resolve after all microtasks
@@ -34,6 +43,19 @@ export async function replay(
   if (execution.fault !== undefined) return execution.fault
   const missing = journal.open.find(entry => !execution.open.has(keyOfCall(entry)))
   return missing === undefined ? undefined : mismatch(execution, missing)
+}
+
+/** Like `replay`, in an execution of its own, whose log, progress and faults reach no run. */
+export async function tryOut(
+  facts: Omit<RunFacts, 'log' | 'progress' | 'onFault'>,
+  run: WorkflowFunction,
+  journal: Journal,
+  quiet: () => Promise<void>,
+): Promise<Verdict> {
+  const log = { info: ignore, warn: ignore, error: ignore }
+  // `ctx.progress` throws for a value that cannot be stored
+  const execution = new Execution({ ...facts, log, progress: value => facts.copy?.(value), onFault: ignore })
+  return { mismatch: await replay(execution, run, journal, quiet), outcome: execution.outcome }
 }
 
 function mismatch(execution: Execution, entry: JournalEntry): string {

@@ -6,14 +6,12 @@
 import type { JsonText } from '../store/contract.ts'
 import { earlierRow, isOutdatedRow, type Journal, noticeRow, readJournal, RETRY_GUARD_ROW } from './journal.ts'
 import { Ledger } from './ledger.ts'
+import type { TryOut } from './replay.ts'
 import { planRetry } from './retry-plan.ts'
 import type { RunStore } from './run-store.ts'
 
-/** `check` replays a journal, and returns why the code does not fit it. The old journal then stays. */
-export async function loadJournal(
-  store: RunStore,
-  check: (journal: Journal) => Promise<string | undefined>,
-): Promise<Journal & { readonly mismatch?: string }> {
+/** If the code does not fit the journal that a retry starts from, that journal stays, and `mismatch` says why. */
+export async function loadJournal(store: RunStore, tryOut: TryOut): Promise<Journal & { readonly mismatch?: string }> {
   const { activation } = store
   const rows = await activation.readRows({ limit: Infinity })
   const { failure, isRewinding, retries = 0 } = store.state
@@ -22,7 +20,7 @@ export async function loadJournal(
   if (!isRewinding) return journal
   if (isPlanning) {
     const { calls, mustFit } = planRetry(journal, failure)
-    const mismatch = store.state.isCancelled ? undefined : await check({ ...journal, ended: mustFit })
+    const mismatch = store.state.isCancelled ? undefined : (await tryOut({ ...journal, ended: mustFit })).mismatch
     if (mismatch !== undefined) return { ...journal, mismatch }
     const plan = calls.map(call => [earlierRow(retries, call.id), activation.encode(call)] as const)
     await writeRows(store, plan, () => delete store.state.failure)
@@ -36,7 +34,7 @@ export async function loadJournal(
   ]
   const deletions = outdated.map(name => [name, null] as const)
   await writeRows(store, deletions, () => delete store.state.isRewinding)
-  return await loadJournal(store, check)
+  return await loadJournal(store, tryOut)
 }
 
 /** Writes rows in as many commits as that takes, and calls `finish` in the last one. */

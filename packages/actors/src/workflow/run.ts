@@ -12,7 +12,7 @@ import { storedError } from '../store/names.ts'
 import { Agenda } from './agenda.ts'
 import { continueAsNew } from './begin.ts'
 import { cancelChild, startChild } from './children.ts'
-import { type Call, Execution } from './execution.ts'
+import { type Call, Execution, type RunFacts } from './execution.ts'
 import {
   describeCall,
   type EarlierCall,
@@ -27,7 +27,7 @@ import { type Ending, Ledger, type Task } from './ledger.ts'
 import { adoptLimit } from './limits.ts'
 import { observers } from './observer.ts'
 import { notifySomeParents, serveNextParents } from './parents.ts'
-import { replay } from './replay.ts'
+import { replay, type TryOut, tryOut } from './replay.ts'
 import { Retrace } from './retrace.ts'
 import { loadJournal } from './rewind.ts'
 import { reindexerOf } from './run-index.ts'
@@ -96,7 +96,7 @@ export class Run implements StepOwner {
     this.store = store
     this.#listener = listener
     this.ledger = new Ledger(store, EMPTY_JOURNAL)
-    this.execution = this.#newExecution()
+    this.execution = new Execution(this.#facts())
   }
 
   /** True if the run has stored all that it knows, and no step is running. */
@@ -199,10 +199,10 @@ export class Run implements StepOwner {
 
   // ── from the store into memory ────────────────────────────────────────────────────────────────────────────────
 
-  #newExecution(): Execution {
+  #facts(): RunFacts {
     const { store } = this
     const { id, version, beganAt } = store.state
-    return new Execution({
+    return {
       id,
       version,
       beganAt: beganAt!,
@@ -217,14 +217,11 @@ export class Run implements StepOwner {
       },
       tookEffect: (...call) => tookEffect(store.activation, ...call),
       copy: value => store.copy(value, 'result'),
-    })
+    }
   }
 
   async #read(): Promise<Journal> {
-    const { store } = this
-    const journal = await loadJournal(store, old =>
-      replay(this.#newExecution(), store.definition.run, old, this.#quiet),
-    )
+    const journal = await loadJournal(this.store, this.#tryOut)
     if (journal.mismatch !== undefined) this.getStuck(`it cannot be retried: ${journal.mismatch}`, false)
     return journal
   }
@@ -238,6 +235,8 @@ export class Run implements StepOwner {
     if (mismatch !== undefined) this.getStuck(mismatch, false, this.execution.error)
     this.#isLive = true
   }
+
+  readonly #tryOut: TryOut = journal => tryOut(this.#facts(), this.store.definition.run, journal, this.#quiet)
 
   readonly #quiet = (): Promise<void> => {
     const { platform } = this.store.activation.core
@@ -533,7 +532,12 @@ export class Run implements StepOwner {
       return await this.#markStuck(this.#stuck!)
     }
     const suspects = this.execution.takeSuspectReceives()
-    if (suspects.length > 0 && !this.store.state.isCancelled) return await this.#checkReceives(suspects, stored)
+    if (suspects.length > 0 && !this.store.state.isCancelled) {
+      await this.#catchUp()
+      this.#unheard = await findUnheard(this.store, suspects, stored, this.#tryOut)
+      // a cancel may have come meanwhile
+      return await this.#drive()
+    }
     const { failedEntry, error, continues } = this.execution
     const failed = failedEntry && { failedIndex: failedEntry.index, failedStep: failedEntry.name }
     this.ledger.defer(() => Object.assign(this.store.state, failed))
@@ -541,26 +545,6 @@ export class Run implements StepOwner {
     while (!this.#hasLeft && notifySomeParents(this.store, stored, change => this.#transact(change)))
       await this.#stored()
     this.#commitEnd(stored, failedEntry?.thrown ? fromThrown(failedEntry.thrown) : error)
-  }
-
-  /** Replays the run without each suspect's signal, and then drives it again, as a cancel may have come meanwhile. */
-  async #checkReceives(suspects: readonly Call[], outcome: RunOutcome): Promise<void> {
-    const { activation, definition } = this.store
-    const endsAlike = async (journal: Journal): Promise<boolean> => {
-      const trial = this.#newExecution()
-      const mismatch = await replay(trial, definition.run, journal, this.#quiet)
-      return mismatch === undefined && activation.encode(trial.outcome) === activation.encode(outcome)
-    }
-    await this.#catchUp()
-    this.#isLive = false
-    // a trial whose result cannot be stored has not ended alike
-    this.#unheard = await findUnheard(
-      suspects,
-      () => this.#read(),
-      journal => endsAlike(journal).catch(() => false),
-    )
-    this.#isLive = true
-    await this.#drive()
   }
 
   #commitEnd(outcome: RunOutcome, error?: unknown): void {

@@ -5,8 +5,11 @@
 // branch of `Promise.all`. So a run that ends is replayed without the signal, which shows whether it has needed it.
 import type { Log } from '../api/behavior.ts'
 import type { Call } from './execution.ts'
-import { describeCall, type Journal, type JournalEntry, keyOfCall } from './journal.ts'
+import { describeCall, type Journal, type JournalEntry, keyOfCall, type RunOutcome } from './journal.ts'
 import { countUses, isAwaited } from './races.ts'
+import type { TryOut } from './replay.ts'
+import { loadJournal } from './rewind.ts'
+import type { RunStore } from './run-store.ts'
 
 /** How many outcomes the replays of one run may take together. Beyond that, further suspects are not checked. */
 const MAX_REPLAYED_OUTCOMES = 20_000
@@ -73,19 +76,24 @@ export class UnheardSignals {
   }
 }
 
-/**
- * Returns a warning for the first suspect without whose signal the run `endsAlike`. `read` gives a new copy of the
- * journal each time, because the function may change the values that it gets.
- */
+/** Returns a warning for the first suspect without whose signal the run has the same outcome. All must be stored. */
 export async function findUnheard(
+  store: RunStore,
   suspects: readonly Call[],
-  read: () => Promise<Journal>,
-  endsAlike: (journal: Journal) => Promise<boolean>,
+  outcome: RunOutcome,
+  tryOut: TryOut,
 ): Promise<string | undefined> {
+  const { activation } = store
+  const endsAlike = async (journal: Journal): Promise<boolean> => {
+    const trial = await tryOut(journal)
+    return trial.mismatch === undefined && activation.encode(trial.outcome) === activation.encode(outcome)
+  }
   let outcomes = 0
   for (const suspect of suspects) {
-    const journal = await read()
-    if (await endsAlike(withoutSignal(journal, suspect)))
+    // a new copy each time, because the function may change the values that it gets
+    const journal = await loadJournal(store, tryOut)
+    // a trial whose result cannot be stored has not ended alike
+    if (await endsAlike(withoutSignal(journal, suspect)).catch(() => false))
       return `${describeCall(suspect)} has taken a signal that has made no difference to the run. ${ADVICE}`
     if ((outcomes += journal.ended.length) > MAX_REPLAYED_OUTCOMES) break
   }

@@ -16,9 +16,8 @@ import type { StoreDescription } from '../../store/description.ts'
 import { ReadOnlyStore, type StoreReads } from '../../store/sql/read-only.ts'
 import type { Startable } from '../../workflow/context.ts'
 import { type AnyDefinition, definitionOf, type WorkflowFunction } from '../../workflow/definition.ts'
-import { Execution } from '../../workflow/execution.ts'
 import { type Journal, readJournal } from '../../workflow/journal.ts'
-import { replay } from '../../workflow/replay.ts'
+import { tryOut } from '../../workflow/replay.ts'
 import type { RunState } from '../../workflow/run-state.ts'
 import type { RunStatus } from '../../workflow/status.ts'
 import { describeError } from '../../workflow/thrown.ts'
@@ -64,7 +63,6 @@ const MAX_LISTED_RUNS = 100
 const KEYS_PER_SNAPSHOT = 200
 const ROWS_PER_PAGE = 1_000
 const UNDER_WAY: ReadonlySet<unknown> = new Set<RunStatus>(['queued', 'running', 'stuck'])
-const ignore = (): void => {}
 
 /**
  * Replays each stored run that is under way against this code, as a node would after a deployment. It runs no step, and
@@ -104,7 +102,7 @@ class Replayer {
   #checked = 0
   #stuckCount = 0
 
-  constructor({ name, version = 1, run }: AnyDefinition, { group = name, onStuck = ignore }: ReplayOptions) {
+  constructor({ name, version = 1, run }: AnyDefinition, { group = name, onStuck = () => {} }: ReplayOptions) {
     this.#group = group
     this.#version = version
     this.#run = reportingReads(run, this.#unsafeCalls)
@@ -153,18 +151,15 @@ class Replayer {
     if (state.isTerminated) return undefined // it ends without its code
     // the entries are those of a run that is over
     if (state.isRewinding) journal = { ...journal, ended: [], open: [] }
-    const execution = new Execution({
+    const facts = {
       id: state.id,
       key,
       version,
       beganAt: state.beganAt ?? state.startedAt!,
-      log: { info: ignore, warn: ignore, error: ignore },
       asyncContext,
       isCancelled: () => state.isCancelled === true,
-      progress: ignore,
-      onFault: ignore,
-    })
-    return await replay(execution, this.#run, journal, afterMicrotasks)
+    }
+    return (await tryOut(facts, this.#run, journal, afterMicrotasks)).mismatch
   }
 }
 
