@@ -145,6 +145,19 @@ test.each<[string, (step: Step) => unknown, string]>([
   }),
 )
 
+test('a step is undone if its repeat learns that its call has run, and gets no reply', () =>
+  inWorld(async world => {
+    await start(world, step => ann(step).ask.hold(), {}, 'hold')
+    await world.crash()
+    await openAccounts(world)
+    const failure: unknown = await world
+      .run()
+      .ask.result()
+      .catch((error: unknown) => error)
+    expect(done).toEqual(['undefined true'])
+    expect(failure).toMatchObject({ code: 'step-failed', data: { code: 'in-doubt' } })
+  }))
+
 test('tookEffect refuses what is no persistent actor', () =>
   inWorld(async world => {
     const undo = (_: unknown, step: UndoStep): unknown =>

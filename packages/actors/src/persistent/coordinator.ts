@@ -8,11 +8,11 @@
 import { Ask } from '../core/actors/ask.ts'
 import type { CallKey } from '../core/actors/call.ts'
 import type { RoutedRef } from '../core/actors/keyed-ref.ts'
-import { Aborted, ActorFault, Expired, InvalidCall, Refusal, SystemClosed, type TroupeError } from '../core/errors.ts'
+import { Aborted, ActorFault, Expired, InvalidCall, SystemClosed, type TroupeError } from '../core/errors.ts'
 import type { StoreClient } from '../store/client.ts'
 import type { Commit } from '../store/contract.ts'
 import type { Order, Report } from './dialogue.ts'
-import { NotStored } from './errors.ts'
+import { isAnswer, NotStored } from './errors.ts'
 import { HeldActor, type JoinTerms } from './held-actor.ts'
 import type { JointReceipt } from './joint-receipt.ts'
 import { Origin } from './late-work.ts'
@@ -123,7 +123,7 @@ export class Coordinator {
     try {
       value = await core.platform.asyncContext!.run(this.#origin, work)
     } catch (error) {
-      if (receipt !== undefined && error instanceof Refusal && error.ran === 'yes') {
+      if (receipt !== undefined && isAnswer(error)) {
         const { code, data, message } = error
         await this.#commit(this.#held.slice(0, 1), { refusal: { code, data, message } })
       }

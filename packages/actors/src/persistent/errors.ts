@@ -1,7 +1,13 @@
-// The error of a call whose turn did not reach the store. It crosses threads as a TroupeError, so compare `code`.
-import { type ActorId, type Ran, TroupeError } from '../core/errors.ts'
+// What an error says about the store: which ones commit their turn, and the error of a call that has not reached it.
+import { type ActorId, type Ran, Refusal, TroupeError } from '../core/errors.ts'
 
-/** It is no Refusal: a handler that lets it escape from an ask must have its own turn taken back. */
+/** True for a refusal that a handler has given, unlike one which says that a call has not run, or may not have. */
+export const isAnswer = (error: unknown): error is Refusal => error instanceof Refusal && error.ran === 'yes'
+
+/**
+ * It crosses threads as a TroupeError, so compare `code`. It is no Refusal: a handler that lets it escape from an ask must
+ * have its own turn taken back.
+ */
 export class NotStored extends TroupeError {
   constructor(actor: ActorId, why: string, ran: Ran = 'no') {
     super('not-stored', `${actor}: the call is ${ran === 'no' ? 'not' : 'perhaps not'} stored: ${why}`, { actor, ran })

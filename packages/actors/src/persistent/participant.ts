@@ -10,10 +10,11 @@ import type { Asker, Chain } from '../core/actors/ask.ts'
 import { type CallKey, readCall } from '../core/actors/call.ts'
 import { persistence } from '../core/behaviors/definition.ts'
 import type { Context } from '../core/context/context.ts'
-import { Expired, InvalidCall, NotSendable, Refusal, type TroupeError } from '../core/errors.ts'
+import { Expired, InvalidCall, NotSendable, type TroupeError } from '../core/errors.ts'
 import type { Turn } from '../core/turns/turn.ts'
 import type { Activation } from './activation.ts'
 import { Dialogue, JOIN, type Order, type Report } from './dialogue.ts'
+import { isAnswer } from './errors.ts'
 import { Origin } from './late-work.ts'
 import { receiptName } from './receipts.ts'
 import type { Transaction } from './transaction.ts'
@@ -123,7 +124,7 @@ class Participant implements Asker {
     try {
       return { value: await activation.follow(this.#open(), () => handler(this.#ctx, ...call.args)) }
     } catch (error) {
-      if (!(error instanceof Refusal && error.ran === 'yes')) throw error
+      if (!isAnswer(error)) throw error
       return { refusal: core.failures.refusal(error, cell.address, call.handler) }
     } finally {
       core.timers.clear(turn)

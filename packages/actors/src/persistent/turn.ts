@@ -16,6 +16,7 @@ import type { Turn } from '../core/turns/turn.ts'
 import { isPromise } from '../core/turns/turns.ts'
 import type { Activation } from './activation.ts'
 import type { Changes } from './changes.ts'
+import { isAnswer } from './errors.ts'
 import type { Transaction } from './transaction.ts'
 
 export type Outcome = { readonly value: unknown } | { readonly error: unknown }
@@ -102,7 +103,7 @@ class HandlerCall {
     const { transactions, commits } = this.#activation
     const transaction = this.transaction
     const isDeferred = this.#turn.fate === 'forwarded' || ('value' in outcome && outcome.value instanceof DeferredReply)
-    if ('error' in outcome && !(outcome.error instanceof Refusal && outcome.error.ran === 'yes')) {
+    if ('error' in outcome && !isAnswer(outcome.error)) {
       if (transaction !== undefined) this.#abort(transaction, outcome.error)
       // The data of a refusal may show what earlier turns have done.
       if (outcome.error instanceof Refusal && this.#turn.asker !== undefined && !commits.isStored)

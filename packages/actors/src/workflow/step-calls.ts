@@ -9,7 +9,7 @@ import type { KeyedAsk } from '../core/actors/ref.ts'
 import { Aborted, describeValue, InvalidCall, Refusal, type TroupeError } from '../core/errors.ts'
 import type { Activation } from '../persistent/activation.ts'
 import { inTransaction } from '../persistent/dialogue.ts'
-import { NotStored } from '../persistent/errors.ts'
+import { isAnswer, NotStored } from '../persistent/errors.ts'
 import { type ReceiptBody, receiptName } from '../persistent/receipts.ts'
 import type { JournalEntry } from './journal.ts'
 
@@ -19,8 +19,7 @@ const callName = (actor: string, handler: string): string => `${actor}.${handler
 /** True for an actor's answer that it has no receipt (`ran: 'unknown'`), or one without the reply (`'yes'`). */
 const isInDoubt = (error: unknown): error is Refusal => error instanceof Refusal && error.code === 'in-doubt'
 /** True for a refusal that is an answer, and says that nothing needs to be undone. */
-export const isRefusal = (error: unknown): boolean =>
-  error instanceof Refusal && error.ran === 'yes' && !isInDoubt(error)
+export const isRefusal = (error: unknown): boolean => isAnswer(error) && !isInDoubt(error)
 
 export class StepCalls {
   /** The calls whose outcomes are not known yet. */

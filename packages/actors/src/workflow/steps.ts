@@ -7,7 +7,7 @@
 // Invariants:
 // - An attempt starts only when its entry says `running` in the store, and with it all earlier outcomes.
 // - A step with a limit runs only while it holds a permit. Each attempt has its own.
-import { Refusal, TroupeError } from '../core/errors.ts'
+import { type Refusal, TroupeError } from '../core/errors.ts'
 import { SUSPECT_CRASHES } from '../core/failover/suspects.ts'
 import { NEVER } from '../store/contract.ts'
 import { storedError } from '../store/names.ts'
@@ -23,7 +23,7 @@ import { DEFAULT_ATTEMPTS, DEFAULT_DEADLINE_MS } from './options.ts'
 import { MAX_CRASHES } from './replay-trial.ts'
 import type { RunStore } from './run-store.ts'
 import { Cancelled, StepFailed } from './status.ts'
-import { StepCalls } from './step-calls.ts'
+import { isRefusal, StepCalls } from './step-calls.ts'
 import { keyTermsOf, noteCutOff, renewIfRefused } from './step-keys.ts'
 import { describeError, toThrown } from './thrown.ts'
 
@@ -282,8 +282,8 @@ export class Steps {
     if (isCancelled && 'error' in end && calls?.isOnlyRefused(end.error) === true) delete task.entry.attempts
     if ('value' in end) this.#conclude(task, isCancelled ? { ...cancelled(), ...end } : { status: 'done', ...end })
     else if (isCancelled) this.#conclude(task, cancelled())
-    else if (end.error instanceof Refusal && end.error.ran === 'yes' && task.entry.kind === 'step')
-      this.#conclude(task, { status: 'refused', error: toStored(end.error) })
+    else if (isRefusal(end.error) && task.entry.kind === 'step')
+      this.#conclude(task, { status: 'refused', error: toStored(end.error as Refusal) })
     else this.#onFailure(task, startedAt!, end.error)
   }
 
