@@ -47,6 +47,17 @@ test('an import that a crash interrupts can be repeated, and a repeat overwrites
   })
 })
 
+test('a commit that the store has not answered at the close is reported as perhaps stored', async () => {
+  await simulate(1, async sim => {
+    await importActors(sim, notes, [actor('ann', 1)])
+    sim.store.isDown = true
+    const importing = importActors(sim, notes, [actor('bob', 2)]).catch((error: unknown) => error)
+    await sim.sleep(100)
+    await sim.close().catch(() => {})
+    expect(await importing).toMatchObject({ code: 'not-stored', ran: 'unknown' })
+  })
+})
+
 test('an older state is upgraded when its key wakes; a timer fires by itself, unless its number cancels it', async () => {
   await simulate(1, async sim => {
     const at = (await (await sim.spawn(note)).ask.now()) + 3_000

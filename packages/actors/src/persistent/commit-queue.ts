@@ -11,7 +11,7 @@ import type { StoreClient } from '../store/client.ts'
 import type { ActorKey, Commit, Committed, Fenced } from '../store/contract.ts'
 import type { Failed } from '../store/group-commit.ts'
 import { Changes, type Effect } from './changes.ts'
-import { NotStored } from './errors.ts'
+import { NotStored, ranOf } from './errors.ts'
 
 /** How many turns of a key may wait for the store. */
 const MAX_TURNS_AHEAD = 1_000
@@ -166,7 +166,7 @@ export class CommitQueue {
       const why = outcome.kind === 'fenced' ? 'the key has another owner' : outcome.reason
       if (outcome.kind === 'failed' && outcome.why === 'rejected') this.#owner.onRejected(changes, why)
       this.#owner.onLost(why)
-      return this.fail(why, outcome.kind === 'failed' && outcome.why === 'unknown' ? 'unknown' : 'no')
+      return this.fail(why, ranOf(outcome))
     }
     this.epoch = outcome.epoch
     if (this.singleTurnCommits > 0) this.singleTurnCommits--

@@ -12,7 +12,7 @@ import { Aborted, ActorFault, Expired, InvalidCall, SystemClosed, type TroupeErr
 import type { StoreClient } from '../store/client.ts'
 import type { Commit } from '../store/contract.ts'
 import type { Order, Report } from './dialogue.ts'
-import { isAnswer, NotStored } from './errors.ts'
+import { isAnswer, NotStored, ranOf } from './errors.ts'
 import { HeldActor, type JoinTerms } from './held-actor.ts'
 import type { JointReceipt } from './joint-receipt.ts'
 import { Origin } from './late-work.ts'
@@ -198,7 +198,7 @@ export class Coordinator {
     const answer = await this.#store.send(jointCommit(reports.map(({ commit }) => JSON.parse(commit!) as Commit)))
     if (answer.kind === 'committed') return this.#release({ kind: 'stored', epoch: answer.epoch }, actors.length)
     if (answer.kind === 'fenced') throw new NotStored(refs[0]!.id, 'one of its actors has another owner')
-    throw new NotStored(refs[0]!.id, answer.reason, answer.why === 'unknown' ? 'unknown' : 'no')
+    throw new NotStored(refs[0]!.id, answer.reason, ranOf(answer))
   }
 
   /** Lets the first `count` of the held actors go. */

@@ -14,7 +14,7 @@ import type { StoredActor, StoredTimer } from '../hosting/stored-actor.ts'
 import type { Commit, MessageChange } from '../store/contract.ts'
 import { checkName, MAX_GROUP_BYTES } from '../store/names.ts'
 import { encode, type RefHooks } from '../store/values.ts'
-import { NotStored } from './errors.ts'
+import { NotStored, ranOf } from './errors.ts'
 import { reminderChange } from './reminders.ts'
 import { PersistentThread } from './thread.ts'
 
@@ -64,7 +64,8 @@ export async function importActors(
   const flush = async (): Promise<void> => {
     const commits = pending.splice(0)
     for (const [at, answer] of (await Promise.all(commits.map(commit => store.send(commit)))).entries()) {
-      if (answer.kind === 'failed') throw new NotStored(`${group}/${commits[at]!.key}` as never, answer.reason)
+      if (answer.kind === 'failed')
+        throw new NotStored(`${group}/${commits[at]!.key}` as never, answer.reason, ranOf(answer))
       result[answer.kind === 'committed' ? 'imported' : 'existing']++
     }
   }
