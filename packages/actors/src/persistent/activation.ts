@@ -20,7 +20,7 @@ import type { Mailbox } from '../core/turns/mailbox.ts'
 import type { ActorTransactions, RunningSteps } from '../core/turns/transactions.ts'
 import * as turns from '../core/turns/turns.ts'
 import { receiver, type Sends } from '../hosting/host.ts'
-import { type Claimed, type JsonText, type Row, type Value, VOID_EPOCH } from '../store/contract.ts'
+import { type Claimed, type JsonText, type Row, VOID_EPOCH } from '../store/contract.ts'
 import type { Failed } from '../store/group-commit.ts'
 import { checkName, MAX_GROUP_BYTES } from '../store/names.ts'
 import { decode, encode, type RefHooks } from '../store/values.ts'
@@ -682,11 +682,7 @@ export class Activation implements ActorTransactions, CommitOwner {
     const changed = this.transactions.open?.changes.rows?.get(name)
     if (changed !== undefined) return changed
     await this.stored()
-    const { promise, resolve } = Promise.withResolvers<Value | Failed>()
-    this.thread.store.read({ kind: 'row', group: this.group, key: this.key, name }, resolve)
-    const answer = await this.core.noted(promise, 'the store')
-    if (answer.kind === 'failed') throw new NotStored(this.id, answer.reason)
-    return answer.value
+    return await this.thread.read({ kind: 'row', group: this.group, key: this.key, name }, this.id)
   }
   /** `limit` may be Infinity. */
   async readRows(query: RowRangeQuery): Promise<Row[]> {

@@ -256,12 +256,7 @@ export class Inbox {
    */
   rejected(message: StoredMessage, why: string): void {
     const { group, key, epoch, thread } = this.#activation
-    const commit = { kind: 'commit', group, key, epoch, messages: [this.#failureOf(message, why)] } as const
-    thread.store.submit(
-      commit,
-      () => commit,
-      () => {},
-    )
+    void thread.store.send({ kind: 'commit', group, key, epoch, messages: [this.#failureOf(message, why)] })
   }
   #failureOf(message: StoredMessage, error: string): MessageChange {
     const { name, tries } = message

@@ -146,11 +146,9 @@ export class IndexFiller {
     if (state === null) return { ...item, fields: null, error: null }
     const thread = this.#thread
     const { group } = this.#id
-    const readRow = async (name: string): Promise<JsonText | null> => {
-      const answer = await thread.store.send({ kind: 'row', group, key, name })
-      return answer.kind === 'value' ? answer.value : Promise.reject(new Error(answer.reason))
-    }
-    const owner = { id: `${group}/${key}` as ActorId, group, thread, refs: thread.detachedRefs, readRow }
+    const id = `${group}/${key}` as ActorId
+    const readRow = (name: string): Promise<JsonText | null> => thread.read({ kind: 'row', group, key, name }, id)
+    const owner = { id, group, thread, refs: thread.detachedRefs, readRow }
     try {
       const fields = await this.indexer.fieldsAtRest({ ...owner, init: this.#init, stored: { state, version } })
       return { ...item, fields, error: null }

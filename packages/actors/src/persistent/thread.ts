@@ -5,13 +5,16 @@ import { KeyedRefs } from '../core/actors/keyed-ref.ts'
 import { WAKE } from '../core/behaviors/built-in.ts'
 import type { Handler } from '../core/behaviors/definition.ts'
 import { scopeOwner } from '../core/context/scope.ts'
+import type { ActorId, Ran } from '../core/errors.ts'
 import type { GroupThread } from '../core/groups/thread.ts'
 import type { Fields } from '../core/values/fields.ts'
 import { receiver, type Sends } from '../hosting/host.ts'
 import type { StoreClient } from '../store/client.ts'
-import type { StoredTell } from '../store/contract.ts'
+import type { JsonText, ReadValue, StoredTell, Value } from '../store/contract.ts'
+import type { Failed } from '../store/group-commit.ts'
 import { idOf } from '../store/names.ts'
 import type { RefHooks } from '../store/values.ts'
+import { NotStored } from './errors.ts'
 import type { GroupIndex } from './group-index.ts'
 import { Sharing } from './sharing.ts'
 import { storeOf } from './store-of.ts'
@@ -66,6 +69,14 @@ export class PersistentThread {
     }
     // A script that ends between a sweep and its wake-ups would delay those keys.
     if (this.core.platform.node?.hosts !== false) this.#sweeper.start(isOpener)
+  }
+
+  /** Reads a row or a receipt of any key. Rejects with the NotStored of `actor`, which says `ran`. */
+  async read(operation: ReadValue, actor: ActorId, ran: Ran = 'no'): Promise<JsonText | null> {
+    const answered = new Promise<Value | Failed>(resolve => this.store.read(operation, resolve))
+    const answer = await this.core.noted(answered, 'the store')
+    if (answer.kind === 'failed') throw new NotStored(actor, answer.reason, ran)
+    return answer.value
   }
 
   /** Tells the receivers of stored tells to read them. If that is lost, or the system closes, a sweep wakes them. */

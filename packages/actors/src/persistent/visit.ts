@@ -142,9 +142,8 @@ async function outcomeOf(
   call: CallKey,
 ): Promise<{ readonly value?: unknown; readonly warning: string | undefined } | undefined> {
   const { thread, group, key, id, behavior } = activation
-  const answer = await thread.store.send({ kind: 'receipt', group, key, name: receiptName(call, method) })
-  if (answer.kind === 'failed') throw new NotStored(id, answer.reason, 'unknown')
-  const body = answer.value === null ? undefined : (activation.decodeDetached(answer.value) as ReceiptBody)
+  const text = await thread.read({ kind: 'receipt', group, key, name: receiptName(call, method) }, id, 'unknown')
+  const body = text === null ? undefined : (activation.decodeDetached(text) as ReceiptBody)
   const isIdempotent = behavior.options?.[method]?.idempotent === true
   const decision = decideRepeat(call, { ...historyOf(call, body), isIdempotent })
   if (decision.action === 'refuse') throw decision.error

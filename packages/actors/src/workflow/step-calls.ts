@@ -9,7 +9,7 @@ import type { KeyedAsk } from '../core/actors/ref.ts'
 import { Aborted, describeValue, InvalidCall, Refusal, type TroupeError } from '../core/errors.ts'
 import type { Activation } from '../persistent/activation.ts'
 import { inTransaction } from '../persistent/dialogue.ts'
-import { isAnswer, NotStored } from '../persistent/errors.ts'
+import { isAnswer } from '../persistent/errors.ts'
 import { type ReceiptBody, receiptName } from '../persistent/receipts.ts'
 import type { JournalEntry } from './journal.ts'
 
@@ -107,9 +107,8 @@ export async function tookEffect(
   // an attempt that a crash has cut off has listed nothing
   for (const called of [handler, inTransaction(handler)]) {
     const name = receiptName({ key, age: undefined }, called)
-    const answer = await thread.store.send({ kind: 'receipt', group: ref.group.name, key: ref.key, name })
-    if (answer.kind === 'failed') throw new NotStored(id, answer.reason)
-    if (answer.value !== null && (JSON.parse(answer.value) as ReceiptBody).refusal === undefined) return true
+    const text = await thread.read({ kind: 'receipt', group: ref.group.name, key: ref.key, name }, id)
+    if (text !== null && (JSON.parse(text) as ReceiptBody).refusal === undefined) return true
   }
   return false
 }
