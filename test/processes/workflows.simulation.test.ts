@@ -108,6 +108,22 @@ test('a visitor runs a refused call again once its key is renewed', () =>
     expect(await signalOnce(run(), { renewals: 1 })).toBe(true)
   }))
 
+test('a visitor warns of other arguments also if the first call was refused', () =>
+  withProcesses(async processes => {
+    deployed.job = ctx => work(processes, ctx, 50_000)
+    const owner = await start(processes)
+    for (let sent = 0; sent < 10_000; sent += 500)
+      await Promise.all(Array.from({ length: 500 }, () => owner.ask.signal('s')))
+    await expect(signalOnce(owner.run(), { softDigest: 'a' })).rejects.toMatchObject({ code: 'too-many-signals' })
+    await owner.ask.start()
+    const { system, run } = await start(processes)
+    const lines: string[] = []
+    system.on('log', ({ text }) => lines.push(text))
+    await expect(signalOnce(run(), { softDigest: 'b' })).rejects.toMatchObject({ code: 'too-many-signals' })
+    await processes.sleep(100)
+    expect(lines).toEqual([expect.stringContaining("'k' was used for a call with other arguments")])
+  }))
+
 test('the receipt of a visitor is kept for as long as the call asks', () =>
   withProcesses(async processes => {
     const day = 86_400_000

@@ -16,8 +16,8 @@ import { isAnswer, NotStored, ranOf } from './errors.ts'
 import { HeldActor, type JoinTerms } from './held-actor.ts'
 import type { JointReceipt } from './joint-receipt.ts'
 import { Origin } from './late-work.ts'
-import type { ReceiptBody } from './receipts.ts'
 import { PersistentThread } from './thread.ts'
+import type { Outcome } from './turn.ts'
 
 /** How long a transaction at first waits for a further actor, whose handler may be asking one that is held. */
 const DEADLOCK_TIMEOUT_MS = 1_000
@@ -123,10 +123,7 @@ export class Coordinator {
     try {
       value = await core.platform.asyncContext!.run(this.#origin, work)
     } catch (error) {
-      if (receipt !== undefined && isAnswer(error)) {
-        const { code, data, message } = error
-        await this.#commit(this.#held.slice(0, 1), { refusal: { code, data, message } })
-      }
+      if (receipt !== undefined && isAnswer(error)) await this.#commit(this.#held.slice(0, 1), { error })
       return () => Promise.reject(error)
     }
     if (this.#openCalls > 0) throw new InvalidCall('its function has returned before one of its calls; await each call')
@@ -186,9 +183,9 @@ export class Coordinator {
     }
   }
 
-  async #commit(actors: readonly HeldActor[], outcome: ReceiptBody): Promise<void> {
+  async #commit(actors: readonly HeldActor[], outcome: Outcome): Promise<void> {
     const { receipt, refs } = this.#plan
-    const isRefused = 'refusal' in outcome
+    const isRefused = 'error' in outcome
     this.#enter('preparing')
     const receipts = receipt?.toStore(outcome)
     const reports = await Promise.all(

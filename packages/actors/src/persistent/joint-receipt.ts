@@ -3,16 +3,16 @@
 // Invariant: in a step, the receipts also say which handlers have run, for `tookEffect`. Later code may add the undo.
 import type { CallKey } from '../core/actors/call.ts'
 import type { AskLimits, KeyedCall } from '../core/actors/ref.ts'
-import { decideRepeat } from '../core/actors/repeat.ts'
 import { ValueHasher } from '../core/actors/value-hash.ts'
 import { handlerIn } from '../core/behaviors/built-in.ts'
-import { type JsonText, type Receipt, RECEIPT_RETENTION_MS } from '../store/contract.ts'
+import type { JsonText, Receipt } from '../store/contract.ts'
 import { checkName } from '../store/names.ts'
-import { decode, encode, type RefHooks } from '../store/values.ts'
+import { encode, type RefHooks } from '../store/values.ts'
 import { inTransaction, JOIN } from './dialogue.ts'
 import type { JoinTerms } from './held-actor.ts'
-import { historyOf, type ReceiptBody, receiptName, replyIn } from './receipts.ts'
+import { decodeReceipt, newReceipt, receiptBody, receiptName, type Replay, replayOf } from './receipts.ts'
 import { PersistentThread } from './thread.ts'
+import type { Outcome } from './turn.ts'
 
 type Terms = Omit<JoinTerms, 'until'>
 
@@ -46,30 +46,23 @@ export class JointReceipt {
   }
 
   /** Returns the receipts for each actor. Throws NotStorable. */
-  toStore(outcome: ReceiptBody): Receipt[][] {
+  toStore(outcome: Outcome): Receipt[][] {
     const { core, ids } = this.#terms
-    const { digest, renewals = 0, keepMs = RECEIPT_RETENTION_MS } = this.key
-    const expires = Math.floor(core.platform.wall()) + keepMs
-    const receiptOf = (handler: string, value: JsonText): Receipt => ({
-      name: receiptName(this.key, handler),
-      value,
-      expires,
-    })
-    const calls = 'refusal' in outcome ? [] : (this.calls ?? [])
+    const now = Math.floor(core.platform.wall())
+    const receiptOf = (handler: string, value: JsonText): Receipt => newReceipt(this.key, handler, value, now)
+    const calls = 'error' in outcome ? [] : (this.calls ?? [])
     const receipts = ids.map(id =>
       calls.filter(({ actor }) => actor === id).map(({ handler }) => receiptOf(inTransaction(handler), '{}')),
     )
-    receipts[0]!.push(receiptOf(JOIN, encode({ digest, renewals, ...outcome, calls }, this.#refs, 'its outcome')))
+    receipts[0]!.push(receiptOf(JOIN, encode({ ...receiptBody(this.key, outcome), calls }, this.#refs, 'its outcome')))
     return receipts
   }
 
-  /** Returns undefined if the transaction must run. Otherwise the result returns or throws what the earlier one has. */
-  replayOf(receipt: JsonText | null | undefined): (() => unknown) | undefined {
-    const body = receipt ? (decode(receipt, this.#refs) as ReceiptBody & { calls: KeyedCall[] }) : undefined
-    const decision = decideRepeat(this.key, historyOf(this.key, body))
-    if (decision.action === 'run') return undefined
-    if (decision.action === 'refuse') return () => Promise.reject(decision.error)
-    this.calls = body!.calls
-    return () => replyIn(body!)
+  /** Returns undefined if the transaction must run. */
+  replayOf(receipt: JsonText | null = null): Replay | undefined {
+    const body = decodeReceipt(receipt, this.#refs)
+    const replay = replayOf(this.key, body)
+    if (replay !== undefined) this.calls = body?.calls ?? this.calls
+    return replay
   }
 }

@@ -1,14 +1,18 @@
-// The receipts of one key: the stored outcomes of calls under an idempotency key.
+// Receipts, the stored outcomes of calls under an idempotency key: their form, and what a key knows of its own.
 //
 // Invariants:
 // - A receipt commits with the turn of its call, so a call has run if and only if its receipt is stored.
 // - Memory holds only hashes of the receipts' names. While they are complete, a new call needs no read.
 // - A call starts only when `lookUp` knows whether it has a receipt. Calls that wait together share a round trip.
+import type { Log } from '../api/behavior.ts'
 import type { CallKey } from '../core/actors/call.ts'
-import type { KeyHistory } from '../core/actors/repeat.ts'
+import type { KeyedCall } from '../core/actors/ref.ts'
+import { decideRepeat, type KeyHistory } from '../core/actors/repeat.ts'
 import { Refusal } from '../core/errors.ts'
 import { slotOf } from '../core/groups/groups.ts'
 import { type Claimed, type JsonText, type Receipt, RECEIPT_RETENTION_MS } from '../store/contract.ts'
+import { decode, type RefHooks } from '../store/values.ts'
+import type { Outcome } from './turn.ts'
 
 /** The maximum number of hashes in memory, some 5 MB. A key with more receipts reads the store for new calls. */
 const MAX_HASHES = 200_000
@@ -23,23 +27,53 @@ export interface ReceiptBody {
   readonly digest?: string
   /** Beside a refusal: those of its call's key. */
   readonly renewals?: number
+  /** For a transaction in a step: the handlers that have run without refusing. */
+  readonly calls?: KeyedCall[]
+}
+
+/** Answers a repeated call: returns or throws as the first one has, or refuses it. It warns of other arguments in `log`. */
+export type Replay = (log?: Log) => unknown
+
+export const receiptName = ({ key }: CallKey, handler: string): string => `${handler}/${key}`
+
+export function newReceipt(key: CallKey, handler: string, value: JsonText, now: number): Receipt {
+  return { name: receiptName(key, handler), value, expires: now + (key.keepMs ?? RECEIPT_RETENTION_MS) }
+}
+
+/** `outcome` is a value or a refusal. Leave it out if the reply is not at hand. */
+export function receiptBody(key: CallKey, outcome?: Outcome): ReceiptBody {
+  const { digest = key.softDigest, isTell, renewals } = key
+  const bare: ReceiptBody = digest === undefined ? {} : { digest }
+  if (isTell === true) return { ...bare, value: undefined }
+  if (outcome === undefined) return bare
+  if ('value' in outcome) return { ...bare, value: outcome.value }
+  const { code, data, message } = outcome.error as Refusal
+  return { ...bare, refusal: { code, data, message }, ...(renewals && { renewals }) }
+}
+
+export const decodeReceipt = (text: JsonText | null, refs: RefHooks): ReceiptBody | undefined =>
+  text === null ? undefined : (decode(text, refs) as ReceiptBody)
+
+/** Decides on a call by its receipt, or the lack of one. Returns undefined if the call must run. */
+export function replayOf(key: CallKey, body: ReceiptBody | undefined, isIdempotent = false): Replay | undefined {
+  const decision = decideRepeat(key, { ...historyOf(key, body), isIdempotent })
+  if (decision.action === 'run') return undefined
+  return log => {
+    if (decision.action === 'refuse') throw decision.error
+    if (decision.warning !== undefined) log?.warn(decision.warning)
+    const { value, refusal } = body!
+    if (refusal === undefined) return value
+    throw new Refusal(refusal.code, refusal.data, { message: refusal.message })
+  }
 }
 
 /** Returns what a receipt, or the lack of one, says about the earlier calls under this key. */
-export function historyOf(key: CallKey, body: ReceiptBody | undefined): KeyHistory {
+function historyOf(key: CallKey, body: ReceiptBody | undefined): KeyHistory {
   if (body === undefined) return { first: undefined, remembersMs: key.keepMs ?? RECEIPT_RETENTION_MS }
   const isRenewed = 'refusal' in body && (key.renewals ?? 0) > (body.renewals ?? 0)
   const first = { digest: body.digest, hasReply: 'value' in body || 'refusal' in body }
   return { first: isRenewed ? undefined : first, remembersMs: Infinity }
 }
-
-/** Returns the value in a receipt, or throws its refusal. */
-export function replyIn({ value, refusal }: ReceiptBody): unknown {
-  if (refusal === undefined) return value
-  throw new Refusal(refusal.code, refusal.data, { message: refusal.message })
-}
-
-export const receiptName = ({ key }: CallKey, handler: string): string => `${handler}/${key}`
 
 export interface ReceiptSource {
   /** Reads a receipt from the store. With `isOwn`, it waits until all ended transactions are stored. */

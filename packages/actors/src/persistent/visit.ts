@@ -5,14 +5,13 @@
 // - Any other call is a stored tell with an idempotency key. The owner runs it once, and its receipt is the reply.
 import type { CallKey } from '../core/actors/call.ts'
 import { DeferredReply } from '../core/actors/deferred-reply.ts'
-import { decideRepeat } from '../core/actors/repeat.ts'
 import type { Handler } from '../core/behaviors/definition.ts'
 import type { Context } from '../core/context/context.ts'
 import { type JsonText, RECEIPT_RETENTION_MS, type StoredTell } from '../store/contract.ts'
 import type { Activation } from './activation.ts'
 import { NotStored } from './errors.ts'
 import type { CallBody } from './message-body.ts'
-import { historyOf, type ReceiptBody, receiptName, replyIn } from './receipts.ts'
+import { decodeReceipt, receiptName, type Replay, replayOf } from './receipts.ts'
 import { runTurn } from './turn.ts'
 
 /** What a behavior that keeps its keys awake says about visits. */
@@ -114,9 +113,8 @@ async function relay(
     ...(digest !== undefined && { digest }),
   }
   const tell: StoredTell = { group, key, body: activation.encode(body, `the call to ${id}`) }
-  const earlier = given && (await outcomeOf(activation, method, given))
-  if (earlier?.warning !== undefined) ctx.log.warn(earlier.warning)
-  if (earlier !== undefined) return earlier.value
+  const earlier = given && (await readReplay(activation, method, given))
+  if (earlier !== undefined) return earlier(ctx.log)
   const answer = await thread.store.send({ kind: 'commit', group: SENDER_GROUP, key: sender, epoch: 0, tells: [tell] })
   if (answer.kind === 'failed') throw new NotStored(id, answer.reason, 'unknown')
   if (asker === undefined) return undefined
@@ -126,8 +124,8 @@ async function relay(
   const poll = async (): Promise<void> => {
     while (core.platform.now() < asker.until) {
       await core.sleep(RECEIPT_POLL_MS)
-      const outcome = await outcomeOf(activation, method, call)
-      if (outcome !== undefined) return reply.resolve(outcome.value)
+      const replay = await readReplay(activation, method, call)
+      if (replay !== undefined) return reply.resolve(replay())
       thread.wake([tell]) // The owner may have let the key go meanwhile.
     }
   }
@@ -135,17 +133,9 @@ async function relay(
   return reply
 }
 
-/** Resolves with the reply in a call's receipt, or rejects with its refusal. Undefined if the call is yet to run. */
-async function outcomeOf(
-  activation: Activation,
-  method: string,
-  call: CallKey,
-): Promise<{ readonly value?: unknown; readonly warning: string | undefined } | undefined> {
+/** Reads the receipt of a call. Resolves with undefined if the call is yet to run. */
+async function readReplay(activation: Activation, method: string, call: CallKey): Promise<Replay | undefined> {
   const { thread, group, key, id, behavior } = activation
   const text = await thread.read({ kind: 'receipt', group, key, name: receiptName(call, method) }, id, 'unknown')
-  const body = text === null ? undefined : (activation.decodeDetached(text) as ReceiptBody)
-  const isIdempotent = behavior.options?.[method]?.idempotent === true
-  const decision = decideRepeat(call, { ...historyOf(call, body), isIdempotent })
-  if (decision.action === 'refuse') throw decision.error
-  return decision.action === 'run' ? undefined : { value: replyIn(body!), warning: decision.warning }
+  return replayOf(call, decodeReceipt(text, thread.detachedRefs), behavior.options?.[method]?.idempotent)
 }
