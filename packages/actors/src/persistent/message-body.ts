@@ -10,7 +10,7 @@ export interface CallBody {
   readonly args: readonly unknown[]
   readonly caller?: Identity
   readonly idempotencyKey?: string
-  /** The `softDigest` that came with the idempotency key. */
+  /** The digest that came with the idempotency key. It is read as a `softDigest`. */
   readonly digest?: string
   /** The terms that came with the idempotency key of a visitor's call. */
   readonly terms?: Pick<CallKey, 'keepMs' | 'renewals'>
@@ -24,8 +24,16 @@ export interface EventBody {
 export function bodyOf(method: string, args: readonly unknown[]): CallBody {
   if (!method.startsWith('~')) return { method, args }
   const { handler, args: own, caller, key } = readCall(method, args)
-  const keyed = key && { idempotencyKey: key.key, ...(key.softDigest !== undefined && { digest: key.softDigest }) }
-  return { method: handler, args: own, ...(caller && { caller }), ...keyed }
+  return { method: handler, args: own, ...(caller && { caller }), ...(key && keyFieldsOf(key)) }
+}
+
+function keyFieldsOf({ key, softDigest, digest = softDigest, keepMs, renewals }: CallKey): Partial<CallBody> {
+  const terms = { ...(keepMs !== undefined && { keepMs }), ...(renewals && { renewals }) }
+  return {
+    idempotencyKey: key,
+    ...(digest !== undefined && { digest }),
+    ...(Object.keys(terms).length > 0 && { terms }),
+  }
 }
 
 /** The inverse of `bodyOf`. */

@@ -5,12 +5,13 @@
 // - Any other call is a stored tell with an idempotency key. The owner runs it once, and its receipt is the reply.
 import type { CallKey } from '../core/actors/call.ts'
 import { DeferredReply } from '../core/actors/deferred-reply.ts'
+import { ONCE } from '../core/behaviors/built-in.ts'
 import type { Handler } from '../core/behaviors/definition.ts'
 import type { Context } from '../core/context/context.ts'
-import { type JsonText, RECEIPT_RETENTION_MS, type StoredTell } from '../store/contract.ts'
+import type { JsonText, StoredTell } from '../store/contract.ts'
 import type { Activation } from './activation.ts'
 import { NotStored } from './errors.ts'
-import type { CallBody } from './message-body.ts'
+import { bodyOf } from './message-body.ts'
 import { decodeReceipt, receiptName, type Replay, replayOf } from './receipts.ts'
 import { runTurn } from './turn.ts'
 
@@ -103,15 +104,7 @@ async function relay(
   const { asker } = ctx.turn!
   const sender = core.platform.store!.uniqueId()
   const call = given ?? { key: sender, age: undefined }
-  const digest = call.digest ?? call.softDigest
-  const { keepMs = RECEIPT_RETENTION_MS, renewals = 0 } = call
-  const body: CallBody = {
-    method,
-    args,
-    idempotencyKey: call.key,
-    terms: { keepMs, renewals },
-    ...(digest !== undefined && { digest }),
-  }
+  const body = bodyOf(ONCE, [call, method, ...args])
   const tell: StoredTell = { group, key, body: activation.encode(body, `the call to ${id}`) }
   const earlier = given && (await readReplay(activation, method, given))
   if (earlier !== undefined) return earlier(ctx.log)
