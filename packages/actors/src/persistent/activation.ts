@@ -684,17 +684,17 @@ export class Activation implements ActorTransactions, CommitOwner {
     await this.stored()
     return await this.thread.read({ kind: 'row', group: this.group, key: this.key, name }, this.id)
   }
-  /** `limit` may be Infinity. */
+  /** `limit` may be Infinity. Waits while the store is down. */
   async readRows(query: RowRangeQuery): Promise<Row[]> {
     const overlay = changesWithin(this.transactions.open?.changes.rows, query)
     await this.stored()
     this.openReads++
-    return await readRows(
-      this.thread.store,
-      { ...query, group: this.group, key: this.key },
-      overlay,
-      () => !this.isEnded,
-    ).finally(() => this.openReads--)
+    const { store } = this.thread
+    const isWanted = (): boolean => !this.isEnded
+    const readPage: typeof store.rows = page => store.retrying(() => store.rows(page), isWanted)
+    return await readRows(readPage, { ...query, group: this.group, key: this.key }, overlay).finally(
+      () => this.openReads--,
+    )
   }
 
   /** Prevents passivation until the returned function is called. The actor may still move or stop. */

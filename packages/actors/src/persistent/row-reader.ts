@@ -1,8 +1,7 @@
 // Reads the rows of a key from the store, and lays the changes of an open transaction over them.
 //
 // Invariant: the caller has waited until all ended transactions are stored.
-import type { StoreClient } from '../store/client.ts'
-import type { ActorKey, JsonText, Row, RowQuery } from '../store/contract.ts'
+import type { ActorKey, JsonText, Page, Row, RowQuery } from '../store/contract.ts'
 import { compareNames } from '../store/names.ts'
 
 export type RowRangeQuery = Omit<RowQuery, keyof ActorKey>
@@ -23,19 +22,18 @@ export function changesWithin(
   )
 }
 
-/** Reads up to `query.limit` rows, as they are with the changes of `overlay`. Waits while the store is down. */
+/** Reads up to `query.limit` rows, in as many pages as that takes, as they are with the changes of `overlay`. */
 export async function readRows(
-  store: Pick<StoreClient, 'rows' | 'retrying'>,
+  readPage: (query: RowQuery) => Promise<Page<Row>>,
   query: RowQuery,
-  overlay: readonly (readonly [name: string, value: JsonText | null])[],
-  isWanted: () => boolean,
+  overlay: readonly (readonly [name: string, value: JsonText | null])[] = [],
 ): Promise<Row[]> {
   const stored: Row[] = []
   // Each changed row may hide a stored one.
   const wanted = query.limit + overlay.length
   for (let bounds = query, hasMore = true; hasMore && stored.length < wanted;) {
     const next = { ...bounds, limit: Math.min(MAX_PAGE_ROWS, wanted - stored.length) }
-    const { items, more } = await store.retrying(() => store.rows(next), isWanted)
+    const { items, more } = await readPage(next)
     stored.push(...items)
     hasMore = more && items.length > 0
     if (hasMore) bounds = { ...query, [query.reverse === true ? 'before' : 'after']: items.at(-1)![0] }

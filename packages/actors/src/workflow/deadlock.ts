@@ -4,8 +4,9 @@
 // Invariant: a run is reported only if it waits for itself, and nothing that it waits for, however indirectly, can go on.
 import { readRows } from '../persistent/row-reader.ts'
 import type { StoreClient } from '../store/client.ts'
+import type { RowQuery } from '../store/contract.ts'
 import { idOf } from '../store/names.ts'
-import { ENTRY_PREFIX, type JournalEntry } from './journal.ts'
+import { ENTRY_PREFIX, entryRow, type JournalEntry } from './journal.ts'
 import { effectiveSettings, isLimiterKey, type LimiterState, limitNameOf, type Waiter } from './limiter-protocol.ts'
 import { holderRows } from './limiter-queue.ts'
 import type { RunState } from './run-state.ts'
@@ -101,18 +102,17 @@ class Search {
     // the open entries are mostly the last
     for (let before: string | undefined, isFull = true; isFull;) {
       const query = { ...run, prefix: ENTRY_PREFIX, before, reverse: true, limit: PAGE_ENTRIES }
-      const rows = await readRows(this.#store, query, [], () => true)
-      for (const [, text] of rows) {
-        const { order, child, permit } = JSON.parse(text) as JournalEntry
+      const entries = await this.#read<JournalEntry>(query)
+      for (const { order, child, permit } of entries)
         if (order === undefined) yield child ?? (permit && { ...permit.limiter, ticket: permit.ticket })
-      }
-      before = rows.at(-1)?.[0]
-      isFull = rows.length === PAGE_ENTRIES
+      isFull = entries.length === PAGE_ENTRIES
+      if (isFull) before = entryRow(entries.at(-1)!.index)
     }
   }
 
-  async #read<T>(query: Parameters<typeof readRows>[1]): Promise<T[]> {
-    return (await readRows(this.#store, query, [], () => true)).map(([, text]) => JSON.parse(text) as T)
+  async #read<T>(query: RowQuery): Promise<T[]> {
+    const rows = await readRows(page => this.#store.retrying(() => this.#store.rows(page)), query)
+    return rows.map(([, text]) => JSON.parse(text) as T)
   }
 }
 

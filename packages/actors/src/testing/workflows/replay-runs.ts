@@ -8,10 +8,11 @@ import { checkOptionKeys } from '../../core/behaviors/definition.ts'
 import { describeValue, InvalidCall } from '../../core/errors.ts'
 import { takeHarmless } from '../../core/harmless-rejections.ts'
 import type { Platform } from '../../core/platform.ts'
+import { readRows } from '../../persistent/row-reader.ts'
 import { asyncContext } from '../../runtime/threads/async-context.ts'
 import { afterMicrotasks } from '../../runtime/threads/microtasks.ts'
 import { onStrayRejection } from '../../runtime/threads/stray-rejections.ts'
-import type { ActorKey, JsonText, ListedKey, Row } from '../../store/contract.ts'
+import type { JsonText, ListedKey } from '../../store/contract.ts'
 import type { StoreDescription } from '../../store/description.ts'
 import { ReadOnlyStore, type StoreReads } from '../../store/sql/read-only.ts'
 import type { Startable } from '../../workflow/context.ts'
@@ -61,7 +62,6 @@ export interface ReplayReport {
 
 const MAX_LISTED_RUNS = 100
 const KEYS_PER_SNAPSHOT = 200
-const ROWS_PER_PAGE = 1_000
 const UNDER_WAY: ReadonlySet<unknown> = new Set<RunStatus>(['queued', 'running', 'stuck'])
 
 /**
@@ -139,7 +139,7 @@ class Replayer {
     if (version > this.#version) return `the run has version ${version}, and this code has version ${this.#version}`
     const id = { group: this.#group, key }
     const stored = await store.peek(id)
-    const rows = await allRows(store, id)
+    const rows = await readRows(page => store.rows(page), { ...id, limit: Infinity })
     let state: RunState
     let journal: Journal
     try {
@@ -160,14 +160,5 @@ class Replayer {
       isCancelled: () => state.isCancelled === true,
     }
     return (await tryOut(facts, this.#run, journal, afterMicrotasks)).mismatch
-  }
-}
-
-export async function allRows(store: Pick<StoreReads, 'rows'>, id: ActorKey): Promise<Row[]> {
-  const rows: Row[] = []
-  for (;;) {
-    const { items, more } = await store.rows({ ...id, after: rows.at(-1)?.[0], limit: ROWS_PER_PAGE })
-    rows.push(...items)
-    if (!more) return rows
   }
 }

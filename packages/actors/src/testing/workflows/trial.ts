@@ -8,6 +8,7 @@ import { KeyedRefs } from '../../core/actors/keyed-ref.ts'
 import { InvalidCall } from '../../core/errors.ts'
 import type { Ref } from '../../api/ref.ts'
 import type { Hosted } from '../../hosting/hosted.ts'
+import { readRows } from '../../persistent/row-reader.ts'
 import { type StateStore, WAKE_AGAIN_MS, WAKE_GRACE_MS } from '../../store/contract.ts'
 import { describeCall, readJournal } from '../../workflow/journal.ts'
 import { observers } from '../../workflow/observer.ts'
@@ -19,7 +20,6 @@ import type { World } from '../simulation/world.ts'
 import { structuredCopy } from './difference.ts'
 import { inertDecoder } from './inert-refs.ts'
 import { type CrashPoint, type Readings, Recorder } from './recorder.ts'
-import { allRows } from './replay-runs.ts'
 import type { Scenario, TestOutcome, TimedCall } from './scenario.ts'
 
 /** After the run's end, stored tells and other runs go on until nothing has been committed for this long. */
@@ -128,7 +128,8 @@ export class Trial {
   }
 
   async #describeUnreceived(): Promise<string> {
-    const rows = await allRows(this.#store, { group: this.#runs.group.name, key: this.#scenario.key })
+    const query = { group: this.#runs.group.name, key: this.#scenario.key, limit: Infinity }
+    const rows = await readRows(page => this.#store.rows(page), query)
     const { notices } = readJournal(rows, this.#decode)
     const names = new Set(notices.flatMap(([, notice]) => (notice.kind === 'signal' ? [`'${notice.name}'`] : [])))
     return names.size === 0
