@@ -8,8 +8,6 @@ import type { JsonText } from '../store/contract.ts'
 import type { Attempt } from './attempt.ts'
 import type { Call } from './execution.ts'
 import { describeCall, entryRow, type Journal, type JournalEntry, keyOfCall, noticeRow } from './journal.ts'
-import type { Permit } from './limiter-protocol.ts'
-import type { ResolvedLimit } from './run-state.ts'
 import type { RunStore } from './run-store.ts'
 import type { OpenStep } from './status.ts'
 
@@ -119,18 +117,6 @@ export class Ledger {
     this.#unsavedChars += text.length
     const isPlain = ending.error === undefined && (typeof ending.value !== 'object' || ending.value === null)
     return isPlain ? Object.assign(entry, ending) : (activation.decodeDetached(text) as JournalEntry)
-  }
-
-  /** Requests a permit with the next commit. `use` must differ from that of the run's other requests. */
-  acquire(limit: ResolvedLimit, use: string, isFirst: boolean): Permit {
-    const permit = this.#store.permitFor(limit, use)
-    this.defer(() => this.#store.acquire(permit, limit, isFirst))
-    return permit
-  }
-
-  /** Gives back a permit with the next commit. `startedAt` is set if its work may have started. */
-  release(permit: Pick<Permit, 'limiter' | 'ticket'>, startedAt?: number): void {
-    this.defer(() => this.#store.release(permit, startedAt))
   }
 
   setRow(name: string, text: JsonText | null): void {

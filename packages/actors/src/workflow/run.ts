@@ -417,7 +417,7 @@ export class Run implements StepOwner {
 
   #refuseGrant(number: number, { permit }: Extract<Notice, { kind: 'grant' }>): void {
     this.ledger.deleteNotice(number)
-    this.ledger.release(permit)
+    this.ledger.defer(() => this.store.release(permit))
   }
 
   /** Handles the next timer or signal. Returns false if there is none. */

@@ -118,8 +118,12 @@ export class Steps {
     else {
       const resolved = stepLimit(store, limit, entry.name)
       entry.limit = resolved.name
-      entry.permit = ledger.acquire(resolved, `${entry.index}/${entry.attempts ?? 0}/${store.state.notices}`, isFirst)
-      this.#queued.set(entry.permit.ticket, task)
+      const permit = (entry.permit = store.permitFor(
+        resolved,
+        `${entry.index}/${entry.attempts ?? 0}/${store.state.notices}`,
+      ))
+      ledger.defer(() => store.acquire(permit, resolved, isFirst))
+      this.#queued.set(permit.ticket, task)
     }
     // the release follows the request, or another step would get the permit
     if (held !== undefined) ledger.defer(() => store.release(held, startedAt, true))
@@ -172,10 +176,12 @@ export class Steps {
     const { entry, attempt } = task
     const { ledger, store } = this.#run
     if (attempt !== undefined && attempt.startedAt === undefined) this.#takeBack(task)
-    if (entry.permit !== undefined) {
-      this.#queued.delete(entry.permit.ticket)
+    const { permit } = entry
+    if (permit !== undefined) {
+      this.#queued.delete(permit.ticket)
       // an attempt of an earlier activation may have started at any time until now
-      ledger.release(entry.permit, entry.status === 'running' ? (attempt?.startedAt ?? store.now()) : undefined)
+      const startedAt = entry.status === 'running' ? (attempt?.startedAt ?? store.now()) : undefined
+      ledger.defer(() => store.release(permit, startedAt))
       delete entry.permit
     }
     if (task.grantNotice !== undefined) ledger.deleteNotice(task.grantNotice)
