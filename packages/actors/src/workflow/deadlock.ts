@@ -2,6 +2,8 @@
 // such waits searches the store before it leaves memory, and wakes no other.
 //
 // Invariant: a run is reported only if it waits for itself, and nothing that it waits for, however indirectly, can go on.
+import { perThread } from '../hosting/per-thread.ts'
+import type { Activation } from '../persistent/activation.ts'
 import { readRows } from '../persistent/row-reader.ts'
 import type { StoreClient } from '../store/client.ts'
 import type { RowQuery } from '../store/contract.ts'
@@ -25,7 +27,7 @@ interface Wait extends RunKey {
 /** What a key waits for. Undefined stands for anything that needs no other run, such as a step or a timer. */
 type Waits = AsyncIterator<Wait | undefined, void>
 
-const searches = new WeakMap<StoreClient, { last: Promise<unknown>; count: number }>()
+const searches = perThread((): { last: Promise<unknown>; count: number } => ({ last: Promise.resolve(), count: 0 }))
 
 const waitsForOthers = ({ status, steps }: RunState): boolean =>
   status === 'running' && steps.length > 0 && steps.every(step => step.kind === 'child' || step.status === 'queued')
@@ -38,13 +40,9 @@ export const mayBeDeadlocked = (state: RunState): boolean =>
  * Calls `onFound` with a description if the run is part of a deadlock. The searches of a thread take turns, so that they
  * put little load on the store, and each sees what the one before has resolved. Returns undefined if too many wait.
  */
-export function searchDeadlock(
-  store: StoreClient,
-  run: RunKey,
-  onFound: (why: string) => Promise<void>,
-): Promise<unknown> | undefined {
-  const queue = searches.get(store) ?? { last: Promise.resolve(), count: 0 }
-  searches.set(store, queue)
+export function searchDeadlock(run: Activation, onFound: (why: string) => Promise<void>): Promise<unknown> | undefined {
+  const { store, scope } = run.thread
+  const queue = searches(scope)
   if (queue.count >= MAX_WAITING_SEARCHES) return undefined
   queue.count++
   const search = async (): Promise<void> => {

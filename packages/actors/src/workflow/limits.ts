@@ -1,6 +1,7 @@
 // Finds the limit that today's code gives a run or a step, and compares it with the one under which that waits.
 //
 // Invariant: a limit has the numbers of its latest request, unless other code has made that request.
+import { perThread } from '../hosting/per-thread.ts'
 import type { Limit } from './context.ts'
 import type { AnyDefinition } from './definition.ts'
 import type { Journal } from './journal.ts'
@@ -10,13 +11,12 @@ import type { ResolvedLimit } from './run-state.ts'
 import type { RunStore } from './run-store.ts'
 import type { RunKey } from './status.ts'
 
-/** By thread, and then by workflow. */
-const deployments = new WeakMap<object, WeakMap<AnyDefinition, number>>()
+const deployments = perThread(() => new WeakMap<AnyDefinition, number>())
 
 /** Returns the time of the first call for this code on this thread. Each key calls it when it is loaded. */
 export function deployedAt({ activation, definition }: RunStore): number {
-  const times = deployments.get(activation.core) ?? new WeakMap<AnyDefinition, number>()
-  if (!times.has(definition)) deployments.set(activation.core, times.set(definition, activation.now()))
+  const times = deployments(activation.thread.scope)
+  if (!times.has(definition)) times.set(definition, activation.now())
   return times.get(definition)!
 }
 

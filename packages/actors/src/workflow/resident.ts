@@ -202,7 +202,7 @@ export class Resident extends RunStore implements RunListener {
   #checkForDeadlock(): void {
     const { activation } = this
     const { notices } = this.state
-    const search = searchDeadlock(activation.thread.store, activation, async why => {
+    const search = searchDeadlock(activation, async why => {
       if (this.state.notices !== notices || this.state.isBusy || !mayBeDeadlocked(this.state)) return
       activation.transact(() => {
         this.goOn()

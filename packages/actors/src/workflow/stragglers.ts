@@ -4,8 +4,8 @@
 // Invariants:
 // - They are listed by thread, so a run that is loaded again finds them.
 // - A function may never end. So it holds up an attempt or a move only until it is overdue.
+import { perThread } from '../hosting/per-thread.ts'
 import type { Activation } from '../persistent/activation.ts'
-import type { StoringThread } from '../persistent/thread.ts'
 import { idOf } from '../store/names.ts'
 import { type CallId, describeCall } from './journal.ts'
 import type { RunState } from './run-state.ts'
@@ -22,10 +22,10 @@ export interface Straggler {
   isOverdue: boolean
 }
 
-const byThread = new WeakMap<StoringThread, Map<string, readonly Straggler[]>>()
+const byRun = perThread(() => new Map<string, readonly Straggler[]>())
 
 export function stragglersOf(run: Activation): readonly Straggler[] {
-  return byThread.get(run.core)?.get(idOf(run)) ?? []
+  return byRun(run.thread.scope).get(idOf(run)) ?? []
 }
 
 /** Lists a function until `ended` resolves, and returns its `awaited`. */
@@ -45,7 +45,7 @@ export function addStraggler(run: Activation, call: CallId, ended: Promise<void>
     retain(run, other => other !== straggler)
     resolve()
   })
-  byThread.set(run.core, (byThread.get(run.core) ?? new Map()).set(idOf(run), [...stragglersOf(run), straggler]))
+  byRun(run.thread.scope).set(idOf(run), [...stragglersOf(run), straggler])
   // a passivated run could wake on another thread
   void awaited.then(run.keepAwake())
   return awaited
@@ -58,7 +58,6 @@ export function forgetOverdue(run: Activation): void {
 
 function retain(run: Activation, fits: (straggler: Straggler) => boolean): void {
   const rest = stragglersOf(run).filter(fits)
-  const runs = byThread.get(run.core)
-  runs?.delete(idOf(run))
-  if (rest.length > 0) runs!.set(idOf(run), rest)
+  if (rest.length > 0) byRun(run.thread.scope).set(idOf(run), rest)
+  else byRun(run.thread.scope).delete(idOf(run))
 }
