@@ -186,6 +186,9 @@ export class Activation implements ActorTransactions, CommitOwner {
   now(): number {
     return Math.floor(this.core.platform.wall())
   }
+  log(level: 'info' | 'warn' | 'error', text: string, data?: unknown): void {
+    this.core.log(this.cell, level, text, data)
+  }
   handlerNamed(name: string | undefined): Handler | undefined {
     const { handlers } = this.behavior
     return name !== undefined && Object.hasOwn(handlers, name) ? handlers[name] : undefined
@@ -489,7 +492,7 @@ export class Activation implements ActorTransactions, CommitOwner {
   onLost(why: string): void {
     if (this.isEnded) return
     this.#end()
-    if (!this.core.closing) this.core.log(this.cell, 'warn', `it reads its state again: ${why}`, undefined)
+    if (!this.core.closing) this.log('warn', `it reads its state again: ${why}`)
     this.#reincarnateSoon(new NotStored(this.id, why))
   }
   /** Like `onLost`, and also gives up the changes that are not stored. */
@@ -517,7 +520,7 @@ export class Activation implements ActorTransactions, CommitOwner {
     const origin = lateOrigin(this.cell)
     if (origin === undefined) return false
     const text = 'a turn that was taken back has left work running, whose messages are dropped'
-    if (!origin.isReported) this.core.log(this.cell, 'warn', text, undefined)
+    if (!origin.isReported) this.log('warn', text)
     return (origin.isReported = true)
   }
   refuseEarlyReply(call: string, value: unknown): void {

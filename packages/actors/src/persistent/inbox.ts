@@ -312,13 +312,7 @@ export class Inbox {
   }
   /** Fails a message that has no turn, so that no `fault` event reports it. */
   #giveUpFor(message: StoredMessage, error: unknown): void {
-    const { core, cell } = this.#activation
-    core.log(
-      cell,
-      'error',
-      `a stored ${message.kind} has failed, and is tried again later: ${messageOf(error)}`,
-      undefined,
-    )
+    this.#activation.log('error', `a stored ${message.kind} has failed, and is tried again later: ${messageOf(error)}`)
     this.failed(message, error)
   }
 

@@ -147,8 +147,7 @@ export class Probation {
     this.#setAside.set(name, { times: times + 1, until })
     this.#store((this.#crashes = 0), undefined, changes)
     const what = name === STARTED ? 'the actor' : `the stored message '${name}'`
-    const text = `${what} is set aside until ${new Date(until).toISOString()}: ${error}`
-    activation.core.log(activation.cell, 'error', text, undefined)
+    activation.log('error', `${what} is set aside until ${new Date(until).toISOString()}: ${error}`)
   }
 
   #store(crashes: number, suspect?: string, messages: readonly MessageChange[] = []): void {

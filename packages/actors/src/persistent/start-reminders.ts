@@ -88,7 +88,7 @@ export class StartReminders {
     then?.()
   }
   #compare(stored: StoredMessage | undefined, list: readonly MessageChange[]): MessageChange | undefined {
-    const { inbox, core, cell } = this.#activation
+    const { inbox } = this.#activation
     const set = list.at(-1)!
     if (stored === undefined) return unlessOver(set).kind === 'delete' ? undefined : set
     if (set.kind !== 'remind') return set
@@ -101,7 +101,7 @@ export class StartReminders {
       return change
     } catch (error) {
       const text = `the stored rule of '${set.name}' cannot be read, so the new one takes its time: ${messageOf(error)}`
-      core.log(cell, 'warn', text, undefined)
+      this.#activation.log('warn', text)
       return { ...set, due: Math.min(stored.due, set.due) }
     }
   }

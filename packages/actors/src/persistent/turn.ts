@@ -130,11 +130,10 @@ class HandlerCall {
    * its handler, takes the turn back so that the message is tried again, and returns true.
    */
   #putsOff(transaction: Transaction, refusal: unknown): boolean {
-    const { core, cell } = this.#activation
     const { isIntercepted, method } = this.#turn
     const fate = isIntercepted ? 'by a wrapper, and is tried again later' : 'and is deleted'
     const text = `a stored ${transaction.delivery!.message.kind} for '${method.name}' was refused ${fate}: ${messageOf(refusal)}`
-    core.log(cell, 'warn', text, undefined)
+    this.#activation.log('warn', text)
     if (isIntercepted) this.#abort(transaction, refusal)
     return isIntercepted
   }

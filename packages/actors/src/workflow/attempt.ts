@@ -69,7 +69,7 @@ export class Attempt {
     const { call, work, number, trace } = plan
     const { group, key } = activation
     const core = threadOf(activation)
-    this.startedAt = Math.floor(core.platform.wall())
+    this.startedAt = activation.now()
     this.calls = plan.calls
     const step = new StepScope(activation, this, plan) as unknown as Step
     const span = { group, key, kind: call.kind, name: call.name, attempt: number }

@@ -206,11 +206,15 @@ export class LimiterHost implements LimiterDeps {
   }
 
   #control(change: Partial<LimiterState>): QueueStatus {
-    const { name, limit } = this.#store.definition
-    const limitName = limitNameOf(this.#store.activation.key)
+    const { definition, activation } = this.#store
+    const { name, limit } = definition
+    const limitName = limitNameOf(activation.key)
     const isDeclared = typeof limit === 'object' && (limit.name ?? name) === limitName
     if (this.#limiter === undefined && !isDeclared && (change.isPaused || change.override))
-      this.#warn(`no run or step has used the limit '${limitName}' lately; the change applies to those that will`)
+      activation.log(
+        'warn',
+        `no run or step has used the limit '${limitName}' lately; the change applies to those that will`,
+      )
     this.#open()
     Object.assign(this.state, change)
     this.#advance()
@@ -236,15 +240,9 @@ export class LimiterHost implements LimiterDeps {
     if (isSameSettings(settings, current)) return
     if (isSameSettings(settings, this.#previousSettings) && ++this.#reversals === MAX_REVERSALS) {
       const both = `${JSON.stringify(current)} and ${JSON.stringify(settings)}`
-      this.#warn(
-        `its requests alternate between ${both}; unless a deployment is under way, give each limit its own name`,
-      )
+      const advice = 'unless a deployment is under way, give each limit its own name'
+      this.#store.activation.log('warn', `its requests alternate between ${both}; ${advice}`)
     }
     this.#previousSettings = current
-  }
-
-  #warn(text: string): void {
-    const { core, cell } = this.#store.activation
-    core.log(cell, 'warn', text, undefined)
   }
 }

@@ -10,14 +10,14 @@ const checkedGroups = perThread(() => new Set<string>())
 
 /** Logs a warning if the key does not answer within the deadline of an ask. */
 export function warnIfMissing(activation: Activation, { group, key }: RunKey): void {
-  const { core, cell, thread } = activation
+  const { core, thread } = activation
   const checked = checkedGroups(thread.scope)
   if (thread.refs.groups.has(group) || checked.has(group)) return
   checked.add(group)
   const warn = (): void => {
     if (core.closing || core.closeStages.isActive) return
     const text = `it waits for the group '${group}', which does not answer; spawn that workflow too: sharded(…)`
-    core.log(cell, 'warn', text, undefined)
+    activation.log('warn', text)
   }
   activation.refTo(group, key).askUnknown('status', []).catch(warn)
 }

@@ -75,7 +75,7 @@ export class RunStore {
   }
 
   now(): number {
-    return Math.floor(this.activation.core.platform.wall())
+    return this.activation.now()
   }
 
   /** Returns a value as the store would give it back. Throws NotStorable. */

@@ -621,9 +621,8 @@ export class Run implements StepOwner {
   }
 
   #log(): Log {
-    const { core, cell } = this.store.activation
-    const writer = (level: string) => (text: string, data?: unknown) => {
-      if (this.#isLive) core.log(cell, level, text, data)
+    const writer = (level: keyof Log) => (text: string, data?: unknown) => {
+      if (this.#isLive) this.store.activation.log(level, text, data)
     }
     return { info: writer('info'), warn: writer('warn'), error: writer('error') }
   }

@@ -36,7 +36,7 @@ export function addStraggler(run: Activation, call: CallId, ended: Promise<void>
   const cancel = run.core.later(ms, () => {
     straggler.isOverdue = true
     const text = `${describeCall(call)} still runs ${ms / 1_000} s after it was aborted; pass step.signal to what it awaits`
-    run.core.log(run.cell, 'warn', text, undefined)
+    run.log('warn', text)
     if ((run.state as RunState).endedAt !== undefined) forgetOverdue(run)
     resolve()
   })
