@@ -7,14 +7,10 @@
 import { SUSPECT_CRASHES } from '../core/failover/suspects.ts'
 import { describeCall } from './journal.ts'
 import type { Task } from './ledger.ts'
-import type { RunStore } from './run-store.ts'
+import type { StepOwner } from './steps.ts'
 import { stragglersOf } from './stragglers.ts'
 
-interface WaitingRun {
-  readonly store: RunStore
-  getStuck(why: string, needsResume: boolean): void
-  wake(): void
-}
+type WaitingRun = Pick<StepOwner, 'store' | 'getStuck' | 'wake'>
 
 export class Clearance {
   readonly #run: WaitingRun

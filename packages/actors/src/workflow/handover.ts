@@ -4,6 +4,7 @@
 // - A move never aborts a step. It is refused, and whoever wants it asks again.
 // - Only `finish` aborts steps, when its time is over.
 import type { RunningSteps } from '../core/turns/transactions.ts'
+import type { Run } from './run.ts'
 import type { RunStore } from './run-store.ts'
 import { stragglersOf } from './stragglers.ts'
 
@@ -13,12 +14,7 @@ const MOVE_RETRY_MS = 2_000
 const CLEAN_UP_MS = 500
 
 /** What a handover needs of the loaded run. */
-interface StoppableRun {
-  readonly hasAttempts: boolean
-  wake(): void
-  /** Resolves when no attempt is under way. It aborts those that take longer than `ms`. */
-  endAttempts(ms: number): Promise<void>
-}
+type StoppableRun = Pick<Run, 'hasAttempts' | 'wake' | 'endAttempts'>
 
 export class Handover implements RunningSteps {
   /** Set by `finish`. */

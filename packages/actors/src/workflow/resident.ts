@@ -72,7 +72,7 @@ export class Resident extends RunStore implements RunListener {
   preload(): void {
     if (this.state.status === 'running' && this.#run === undefined) {
       this.#stayAwake()
-      void (this.#run = new Run(this, this)).open()
+      void (this.#run = new Run(this)).open()
     } else if (this.#run?.isIdle !== false) this.#linger()
   }
 
@@ -104,7 +104,7 @@ export class Resident extends RunStore implements RunListener {
     state.beganAt ??= this.now()
     this.#stayAwake()
     if (this.#run !== undefined) return this.#run.wake()
-    const run = (this.#run = new Run(this, this))
+    const run = (this.#run = new Run(this))
     if (fresh !== undefined) this.activation.afterCommit(error => error !== undefined && run.leave())
     if (state.crashes === undefined) return void run.open(fresh)
     this.#trial = new ReplayTrial(this)

@@ -61,11 +61,10 @@ interface Stuck {
 }
 
 export class Run implements StepOwner {
-  readonly store: RunStore
+  readonly store: RunStore & RunListener
   readonly execution: Execution
   ledger: Ledger
 
-  readonly #listener: RunListener
   readonly #steps = new Steps(this)
   readonly #agenda = new Agenda<Task>()
   /** The notices that have not been looked at, by number. */
@@ -92,9 +91,8 @@ export class Run implements StepOwner {
   #hasLeft = false
   #idle: PromiseWithResolvers<void> | undefined
 
-  constructor(store: RunStore, listener: RunListener) {
+  constructor(store: RunStore & RunListener) {
     this.store = store
-    this.#listener = listener
     this.ledger = new Ledger(store, EMPTY_JOURNAL)
     this.execution = new Execution(this.#facts())
   }
@@ -180,7 +178,7 @@ export class Run implements StepOwner {
     this.#hasLeft = true
     this.#steps.interrupt('the run goes on elsewhere')
     this.#idle?.resolve()
-    this.#listener.onLeave()
+    this.store.onLeave()
   }
 
   end(task: Task, ending: Ending): void {
@@ -446,7 +444,7 @@ export class Run implements StepOwner {
     this.#isDriving = false
     this.#commit(false)
     if (!this.#steps.isRunning) this.#idle?.resolve()
-    this.#listener.onCommit(!this.#steps.hasWork)
+    this.store.onCommit(!this.#steps.hasWork)
   }
 
   /** Commits because the commit is full, and waits for the store. */
@@ -457,7 +455,7 @@ export class Run implements StepOwner {
 
   #stored(): Promise<unknown> {
     // a handler that has started the run may still hold the transaction open, and ends it now
-    this.#listener.onCommit(false)
+    this.store.onCommit(false)
     return new Promise(done => this.store.activation.afterCommit(done))
   }
 
@@ -465,8 +463,7 @@ export class Run implements StepOwner {
     const { store, execution } = this
     // a step that is about to be cancelled or abandoned does not start
     const isUndecided = hasMore && (execution.isClosing || store.state.isCancelled === true)
-    const startAttempts =
-      this.#listener.handover.holdsAttempts || isUndecided ? undefined : this.#steps.prepareAttempts()
+    const startAttempts = this.store.handover.holdsAttempts || isUndecided ? undefined : this.#steps.prepareAttempts()
     this.#transact(() => {
       const { state } = store
       // a run whose undo keeps failing stays stuck while it tries again

@@ -3,6 +3,7 @@
 // Invariant: refs are compared by name, and maps, sets and objects without regard to their order.
 import { inspect, isDeepStrictEqual } from 'node:util'
 import { KeyedRefs, RoutedRef } from '../../core/actors/keyed-ref.ts'
+import { isRecord } from '../../core/values/fields.ts'
 import { formatKey } from '../../core/values/sendable.ts'
 
 const MAX_LISTED_DIFFERENCES = 5
@@ -44,9 +45,6 @@ function* differingParts(a: unknown, b: unknown, path: string): Generator<[path:
       yield* differingParts(a[key], b[key], path + formatKey(key))
   } else yield [path, a, b]
 }
-
-const isRecord = (value: unknown): value is Record<string, unknown> =>
-  typeof value === 'object' && value !== null && Object.getPrototypeOf(value) === Object.prototype
 
 function show(value: unknown): string {
   const text = inspect(value, { depth: 4, breakLength: Infinity, compact: true })
