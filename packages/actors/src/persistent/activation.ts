@@ -40,6 +40,7 @@ import { StartReminders } from './start-reminders.ts'
 import { type Describe, StoredState } from './stored-state.ts'
 import { PersistentThread, type StoringThread } from './thread.ts'
 import { type Transaction, TransactionOutbox, Transactions } from './transaction.ts'
+import { runHook } from './turn.ts'
 import { Visit, type VisitRules } from './visit.ts'
 import { upcomingReceipts } from './waiting-calls.ts'
 
@@ -216,6 +217,11 @@ export class Activation implements ActorTransactions, CommitOwner {
       answer => this.#claimed(answer),
     )
   }
+  #repeatClaim(): void {
+    this.#phase = 'claiming'
+    this.inbox.expect()
+    this.#sendClaim()
+  }
   #claimed(answer: Claimed | Failed): void {
     this.#claim!.resolve()
     this.#claim = undefined
@@ -223,10 +229,7 @@ export class Activation implements ActorTransactions, CommitOwner {
     if (answer.kind === 'failed') return this.#failStart(new NotStored(this.id, answer.reason))
     if (this.#isReloading) return void this.#reloaded(answer).catch(() => this.#restart())
     if (this.#hasStarted) return this.#claimedAgain(answer)
-    if (!this.isLeased) {
-      this.inbox.expect()
-      return this.#sendClaim()
-    }
+    if (!this.isLeased) return this.#repeatClaim()
     this.inbox.answered()
     this.commits.epoch = answer.epoch
     this.#quorumOverrides = this.core.platform.quorumOverrides?.()
@@ -292,33 +295,7 @@ export class Activation implements ActorTransactions, CommitOwner {
     )
   }
   runStarted(ctx: Context): unknown {
-    return this.#runHook(() => this.behavior.started!(ctx, this.#why))
-  }
-  /** Runs a hook of the user as a transaction. Unlike in a handler, a refusal takes it back. */
-  #runHook(run: () => unknown): unknown {
-    const { transactions } = this
-    const turn = this.cell.turn!
-    const transaction = transactions.begin(turn)
-    const commit = (): void => {
-      if (turn.ended) return
-      if (this.isEnded) return transactions.abort(transaction, 'the actor has lost its key')
-      // Its tells are dropped, so its state must be, too.
-      if (this.hasRunawayTurn) return transactions.abort(transaction, 'a turn was cut off')
-      // A forgotten key must not be stored again by its last hook.
-      transaction.forgets ||= this.isForgotten
-      transactions.commit(transaction)
-    }
-    const abort = (error: unknown): never => {
-      transactions.abort(transaction, error)
-      throw error
-    }
-    let result: unknown
-    try {
-      result = this.follow(transaction, run)
-    } catch (error) {
-      abort(error)
-    }
-    return turns.isPromise(result) ? Promise.resolve(result).then(commit, abort) : commit()
+    return runHook(this, () => this.behavior.started!(ctx, this.#why))
   }
   /** Runs the user's code of a transaction. A behavior of Troupe's own is not followed: its work outlives its turns. */
   follow(transaction: Transaction, run: () => unknown): unknown {
@@ -351,10 +328,7 @@ export class Activation implements ActorTransactions, CommitOwner {
 
   /** Checks whether another owner has stored the key meanwhile. Returns false, as no turn may start until then. */
   claimAgain(): false {
-    if (!this.inbox.isIdle) return false
-    this.#phase = 'claiming'
-    this.inbox.expect()
-    this.#sendClaim()
+    if (this.inbox.isIdle) this.#repeatClaim()
     return false
   }
   #claimedAgain({ epoch, inbox }: Claimed): void {
@@ -397,11 +371,9 @@ export class Activation implements ActorTransactions, CommitOwner {
   reload(): void {
     // A behavior of Troupe's own has more in memory than its state.
     if (this.#hooks !== undefined) return this.#restart()
-    this.#phase = 'claiming'
     this.#isReloading = true
     this.inbox.dropPage()
-    this.inbox.expect()
-    this.#sendClaim()
+    this.#repeatClaim()
   }
   async #reloaded(answer: Claimed): Promise<void> {
     const hasChanged = !this.storedState.equals(answer.state)
@@ -447,7 +419,7 @@ export class Activation implements ActorTransactions, CommitOwner {
     if (!this.isEnded) this.#phase = 'stopping'
     try {
       if (this.#hasStarted && !this.isEnded) await this.#hooks?.beforeStop?.(this, reason)
-      if (this.#hasStarted && stopping !== undefined && !ctx.isEnded) await this.#runHook(() => stopping(ctx, reason))
+      if (this.#hasStarted && stopping !== undefined && !ctx.isEnded) await runHook(this, () => stopping(ctx, reason))
     } finally {
       // A claim that arrives late would fence the next owner.
       if (!this.core.closeStages.isActive) await this.#claimAnswered()

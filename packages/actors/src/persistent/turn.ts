@@ -1,4 +1,4 @@
-// Runs one handler of a persistent actor as a transaction, and holds its reply until the store has what it depends on.
+// Runs a persistent actor's handler or hook as a transaction, and holds a reply until the store has what it depends on.
 //
 // Invariants:
 // - A turn that returns or refuses is committed. One that faults is taken back. So is one whose refusal says that the
@@ -51,6 +51,33 @@ export function runTurn(
     result => call.end({ value: result }, true),
     (error: unknown) => call.end({ error }, true),
   )
+}
+
+/** Runs a hook of the user as a transaction. Unlike in a handler, a refusal takes it back. */
+export function runHook(activation: Activation, run: () => unknown): unknown {
+  const { transactions } = activation
+  const turn = activation.cell.turn!
+  const transaction = transactions.begin(turn)
+  const commit = (): void => {
+    if (turn.ended) return
+    if (activation.isEnded) return transactions.abort(transaction, 'the actor has lost its key')
+    // Its tells are dropped, so its state must be, too.
+    if (activation.hasRunawayTurn) return transactions.abort(transaction, 'a turn was cut off')
+    // A forgotten key must not be stored again by its last hook.
+    transaction.forgets ||= activation.isForgotten
+    transactions.commit(transaction)
+  }
+  const abort = (error: unknown): never => {
+    transactions.abort(transaction, error)
+    throw error
+  }
+  let result: unknown
+  try {
+    result = activation.follow(transaction, run)
+  } catch (error) {
+    abort(error)
+  }
+  return isPromise(result) ? Promise.resolve(result).then(commit, abort) : commit()
 }
 
 class HandlerCall {
