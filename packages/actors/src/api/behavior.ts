@@ -8,6 +8,7 @@ import { type Module, urlOfModule } from '../core/behaviors/module-url.ts'
 import { RESERVED_NAMES } from '../core/behaviors/protocol.ts'
 import type { Identity } from '../core/actors/caller.ts'
 import { InvalidCall, describeValue } from '../core/errors.ts'
+import { checkChoice, checkOption, checkPositive } from '../core/option-checks.ts'
 import type { Ended } from '../core/turns/self-calls.ts'
 import type { Scope, Place } from './scope.ts'
 import type { AnyRef, ArgumentsOf, Keyed, ProtocolOf, Ref } from './ref.ts'
@@ -303,19 +304,16 @@ function checkRules(what: string, definition: Definition<any, any, any, any>): v
   checkMailbox(what, definition.mailbox ?? {})
   checkSupervision(what, definition.supervision ?? {})
   const { checkpoint } = definition
-  if (checkpoint !== undefined && checkpoint !== 'turn' && !(Number.isFinite(checkpoint) && checkpoint > 0))
-    throw new InvalidCall(
-      `${what}: checkpoint is ${describeValue(checkpoint)}; it must be 'turn', or a number of ms above 0`,
-    )
+  const isCheckpoint =
+    checkpoint === undefined || checkpoint === 'turn' || (Number.isFinite(checkpoint) && checkpoint > 0)
+  checkOption(what, 'checkpoint', checkpoint, isCheckpoint, "'turn', or a number of ms above 0")
 }
 
 function checkMailbox(what: string, mailbox: MailboxRules): void {
   checkOptionKeys(`${what}: mailbox`, mailbox, mailboxRules)
-  const { capacity, bytes, overflow = 'refuse' } = mailbox
-  checkPositive(what, 'mailbox.capacity', capacity)
-  checkPositive(what, 'mailbox.bytes', bytes)
-  if (!overflows.includes(overflow))
-    throw new InvalidCall(`${what}: mailbox.overflow is ${overflow}; it must be one of ${overflows.join(', ')}`)
+  checkPositive(what, 'mailbox.capacity', mailbox.capacity)
+  checkPositive(what, 'mailbox.bytes', mailbox.bytes)
+  checkChoice(what, 'mailbox.overflow', mailbox.overflow, overflows)
 }
 
 function checkSupervision(what: string, supervision: Supervision): void {
@@ -325,16 +323,10 @@ function checkSupervision(what: string, supervision: Supervision): void {
     throw new InvalidCall(
       `${what}: supervision.onFault is ${onFault}; it must be one of ${faultDecisions.join(', ')}, or a function`,
     )
-  if (!(typeof max === 'number' && max >= 0))
-    throw new InvalidCall(`${what}: supervision.max is ${describeValue(max)}; it must be a number, 0 or more`)
+  checkOption(what, 'supervision.max', max, typeof max === 'number' && max >= 0, 'a number, 0 or more')
   checkPositive(what, 'supervision.within', within)
   if (backoff !== undefined && !(backoff.first >= 0 && backoff.longest >= 0))
     throw new InvalidCall(`${what}: supervision.backoff needs first and longest, each a number of ms, 0 or more`)
-}
-
-function checkPositive(what: string, name: string, value: unknown): void {
-  if (value !== undefined && !(typeof value === 'number' && value > 0))
-    throw new InvalidCall(`${what}: ${name} is ${describeValue(value)}; it must be a number above 0`)
 }
 
 /**

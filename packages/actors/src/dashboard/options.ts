@@ -2,7 +2,8 @@
 //
 // Invariant: each default is the safe choice, and only `true` turns a permission on.
 import { randomBytes } from 'node:crypto'
-import { describeValue, InvalidCall } from '../core/errors.ts'
+import { InvalidCall } from '../core/errors.ts'
+import { checkFlag, checkOption } from '../core/option-checks.ts'
 import { describeUnknownOption } from '../hosting/unknown-option.ts'
 import type { Gateway } from '../http/gateway.ts'
 import type { Permissions } from '../inspect/inspector.ts'
@@ -62,19 +63,15 @@ const TOKEN_BYTES = 24
 
 /** Throws InvalidCall. */
 export function permissionsOf(call: string, options: InspectOptions, known = INSPECT_OPTIONS): Permissions {
-  const check = checker(call)
-  check('the second argument', options, typeof options === 'object' && options !== null, 'an object of options')
+  const isObject = typeof options === 'object' && options !== null
+  checkOption(call, 'the second argument', options, isObject, 'an object of options')
   const unknownOption = describeUnknownOption(options, known)
   if (unknownOption !== undefined) throw new InvalidCall(`${call}: ${unknownOption}`)
   const { actions = false, state = false, maxStateChars = DEFAULT_MAX_STATE_CHARS } = options
-  check('actions', actions, typeof actions === 'boolean', 'true or false')
-  check('state', state, typeof state === 'boolean', 'true or false')
-  check(
-    'maxStateChars',
-    maxStateChars,
-    isWhole(maxStateChars, 1, MAX_STATE_CHARS),
-    'a whole number from 1 to 1,000,000',
-  )
+  checkFlag(call, 'actions', actions)
+  checkFlag(call, 'state', state)
+  const isLength = isWhole(maxStateChars, 1, MAX_STATE_CHARS)
+  checkOption(call, 'maxStateChars', maxStateChars, isLength, 'a whole number from 1 to 1,000,000')
   return { actions, state, maxStateChars }
 }
 
@@ -83,13 +80,14 @@ export function serverSettingsOf(options: DashboardOptions): ServerSettings {
   const permissions = permissionsOf('dashboard', options, DASHBOARD_OPTIONS)
   const { port = 0, host = '127.0.0.1', allowedHosts = [], path = '/dashboard' } = options
   const { token = randomBytes(TOKEN_BYTES).toString('base64url') } = options
-  const check = checker('dashboard')
-  check('port', port, isWhole(port, 0, 65_535), 'a whole number from 0 to 65,535')
-  check('host', host, typeof host === 'string' && host !== '', "an address, such as '127.0.0.1'")
+  checkOption('dashboard', 'port', port, isWhole(port, 0, 65_535), 'a whole number from 0 to 65,535')
+  checkOption('dashboard', 'host', host, typeof host === 'string' && host !== '', "an address, such as '127.0.0.1'")
   const areNames =
     Array.isArray(allowedHosts) && allowedHosts.every(name => typeof name === 'string' && /^[\w.-]+$/.test(name))
-  check('allowedHosts', allowedHosts, areNames, "a list of host names without ports, such as ['ops.example']")
-  check('path', path, typeof path === 'string' && /^(\/[\w-]+)+$/.test(path), "a path such as '/dashboard'")
+  const names = "a list of host names without ports, such as ['ops.example']"
+  checkOption('dashboard', 'allowedHosts', allowedHosts, areNames, names)
+  const isPath = typeof path === 'string' && /^(\/[\w-]+)+$/.test(path)
+  checkOption('dashboard', 'path', path, isPath, "a path such as '/dashboard'")
   if (options.path !== undefined && options.gateway === undefined)
     throw new InvalidCall('dashboard: path needs a gateway')
   // The message must not show the token.
@@ -98,10 +96,5 @@ export function serverSettingsOf(options: DashboardOptions): ServerSettings {
   return { permissions, port, host, token, allowedHosts: allowedHosts.map(name => name.toLowerCase()) }
 }
 
-const checker =
-  (call: string) =>
-  (name: string, value: unknown, isValid: boolean, wanted: string): void => {
-    if (!isValid) throw new InvalidCall(`${call}: ${name} is ${describeValue(value)}; it must be ${wanted}`)
-  }
 const isWhole = (value: number, min: number, max: number): boolean =>
   Number.isInteger(value) && value >= min && value <= max

@@ -12,6 +12,7 @@ import type { BalanceThread } from '../core/balance/thread.ts'
 import { type BehaviorValue, checkOptionKeys, type Handler, type HandlerRules } from '../core/behaviors/definition.ts'
 import { dispatcher } from '../core/behaviors/dispatcher.ts'
 import { ActorStopped, InvalidCall, describeValue } from '../core/errors.ts'
+import { checkChoice, checkOption } from '../core/option-checks.ts'
 import { slotOf } from '../core/groups/groups.ts'
 import { declareTraits } from './declare-traits.ts'
 import { receiver } from './host.ts'
@@ -93,12 +94,9 @@ export function pool<B extends AnyBehavior>(behavior: B, options: PoolOptions = 
   })
   checkOptionKeys('pool', options, ['size', 'strategy'])
   const { size, strategy = 'leastBusy' } = options
-  if (size !== undefined && !(Number.isInteger(size) && size >= 1 && size <= MAX_SIZE)) {
-    throw new InvalidCall(`pool: size is ${describeValue(size)}; it must be a whole number from 1 to ${MAX_SIZE}`)
-  }
-  if (!STRATEGIES.includes(strategy)) {
-    throw new InvalidCall(`pool: strategy is ${describeValue(strategy)}; it must be one of ${STRATEGIES.join(', ')}`)
-  }
+  const isSize = size === undefined || (Number.isInteger(size) && size >= 1 && size <= MAX_SIZE)
+  checkOption('pool', 'size', size, isSize, `a whole number from 1 to ${MAX_SIZE}`)
+  checkChoice('pool', 'strategy', strategy, STRATEGIES)
   return poolRouter(behavior, { size, strategy }) as B
 }
 

@@ -4,6 +4,7 @@
 import { KeyedRefs } from '../core/actors/keyed-ref.ts'
 import { checkOptionKeys } from '../core/behaviors/definition.ts'
 import { describeValue, InvalidCall } from '../core/errors.ts'
+import { checkChoice } from '../core/option-checks.ts'
 import type { Keyed } from '../hosting/hosted.ts'
 import { PersistentThread, type StoringThread } from './thread.ts'
 
@@ -40,8 +41,7 @@ export function keysOf<B>(group: Keyed<B>, options: KeysOptions = {}): AsyncGene
   const refs = checkPersistentGroup('keysOf', group)
   checkOptionKeys('keysOf', options, ['status', 'after'] satisfies (keyof KeysOptions)[])
   const { status } = options
-  if (status !== undefined && !RUN_STATUSES.includes(status as never) && status?.[0] !== INTERNAL_STATUS)
-    throw new InvalidCall(`keysOf: status is ${describeValue(status)}; it must be one of ${RUN_STATUSES.join(', ')}`)
+  if (status?.[0] !== INTERNAL_STATUS) checkChoice('keysOf', 'status', status, RUN_STATUSES)
   return listKeys(PersistentThread.of(refs.group.core as StoringThread), refs.group.name, options)
 }
 

@@ -16,7 +16,7 @@ import {
   type SocketsOf,
   type UnresolvedNodeSettings,
 } from './node-options.ts'
-import { checkFlag } from './option-check.ts'
+import { checkFlag } from '../core/option-checks.ts'
 
 /**
  * A node that finds its cluster through its store (docs/cluster/nodes.md). `node: 'auto'` is short for `{ auto: true }`.

@@ -12,7 +12,7 @@ import {
   type NodeTransport,
   type Reach,
 } from '../core/peers/node-settings.ts'
-import { checkFlag, checkOption, checkTimeout } from './option-check.ts'
+import { checkFlag, checkOption, checkTimeout } from '../core/option-checks.ts'
 
 /** How this process joins a cluster: `createSystem({ node })`. docs/cluster/nodes.md explains each step. */
 export interface NodeOptions {

@@ -14,7 +14,7 @@ import type { WatchLimits } from '../runtime/watchdog/watch.ts'
 import { postgres, sqlite, STORE_FILE, type StoreDescription } from '../store/description.ts'
 import { type AutoNodeOptions, autoNodeSettings } from './auto-options.ts'
 import type { NodeOptions, UnresolvedNodeSettings } from './node-options.ts'
-import { checkFlag, checkOption } from './option-check.ts'
+import { checkFlag, checkOption, checkPositive } from '../core/option-checks.ts'
 import { checkedTracing, type Tracing } from './tracing.ts'
 
 // ── limits ───────────────────────────────────────────────────────────────────────────────────────────────────
@@ -85,9 +85,8 @@ export function checkLimits(
 }
 
 export function aboveZero(call: string, name: string, value: number | undefined, fallback: number): number {
-  if (value === undefined) return fallback
-  checkOption(call, name, value, typeof value === 'number' && value > 0, 'a number above 0')
-  return value
+  checkPositive(call, name, value)
+  return value ?? fallback
 }
 
 // ── threads ──────────────────────────────────────────────────────────────────────────────────────────────────

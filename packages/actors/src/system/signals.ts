@@ -14,7 +14,7 @@ import type { Left } from '../core/cluster/drain.ts'
 import { messageOf } from '../core/errors.ts'
 import type { Health } from './cluster.ts'
 import { serveChecks } from './health-checks.ts'
-import { checkOption } from './option-check.ts'
+import { checkOption } from '../core/option-checks.ts'
 
 /** The options of `system.leaveOnSignal`. */
 export interface SignalOptions {

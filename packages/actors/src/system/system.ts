@@ -56,7 +56,7 @@ import { type SignalOptions, SignalShutdown, type SignalTarget } from './signals
 import { drainStore } from './store-close.ts'
 import { ProbePort, probePort, RECORDED_EVENT } from './probe-port.ts'
 import { type RemoteCluster, remoteCluster } from './remote.ts'
-import { checkTimeout } from './option-check.ts'
+import { checkTimeout } from '../core/option-checks.ts'
 import { type SystemSettings, checkSystemOptions, type SystemOptions } from './options.ts'
 import { coreMaker, FLUSH_SPANS_WITHIN_MS, type MakeCore } from './tracing.ts'
 /** `createSystem` compares this function with its own, to detect a second instance of this package. */

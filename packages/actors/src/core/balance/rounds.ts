@@ -18,6 +18,7 @@ import {
 } from './policy.ts'
 import { checkOptionKeys } from '../behaviors/definition.ts'
 import { type ActorId, ActorStopped, InvalidCall, describeValue, isLoss, MoveFailed, SystemClosed } from '../errors.ts'
+import { checkFlag, checkOption, checkPositive } from '../option-checks.ts'
 import { announce } from './eager.ts'
 import { sample, type Sample } from './sampling.ts'
 import type { BalanceThread } from './thread.ts'
@@ -74,19 +75,11 @@ export function balanceSettings(call: string, option: 'off' | 'on' | BalanceOpti
     moves = DEFAULT_MAX_MOVES,
     policy = balancePolicy({ moves, rest: every * COOLDOWN_ROUNDS }),
   } = options
-  for (const [name, value] of Object.entries({ every, moves })) {
-    if (typeof value === 'number' && value > 0) continue
-    throw new InvalidCall(`${call}: balance.${name} is ${describeValue(value)}; it must be a number above 0`)
-  }
-  if (typeof policy !== 'function') {
-    throw new InvalidCall(
-      `${call}: balance.policy is ${describeValue(policy)}; it must be a function of (view, memory, now)`,
-    )
-  }
+  checkPositive(call, 'balance.every', every)
+  checkPositive(call, 'balance.moves', moves)
+  checkOption(call, 'balance.policy', policy, typeof policy === 'function', 'a function of (view, memory, now)')
   const { eager = options.policy === undefined && options.moves === undefined } = options
-  if (typeof eager !== 'boolean') {
-    throw new InvalidCall(`${call}: balance.eager is ${describeValue(eager)}; it must be true or false`)
-  }
+  checkFlag(call, 'balance.eager', eager)
   return { every, moves, policy, eager }
 }
 

@@ -5,7 +5,8 @@
 // - A channel that no other thread has seen has no key.
 // - A channel that is `broken` by the loss of a thread stays broken for this thread.
 import { checkOptionKeys } from '../behaviors/definition.ts'
-import { type ActorId, InvalidCall, describeValue, type TroupeError } from '../errors.ts'
+import { type ActorId, type TroupeError } from '../errors.ts'
+import { checkChoice, checkOption } from '../option-checks.ts'
 import type { Cell } from '../turns/cell.ts'
 import { DRAINED, Home, NOTHING } from './home.ts'
 import type { ChannelKey } from '../frames/channel-frame.ts'
@@ -31,14 +32,9 @@ export interface ChannelOptions {
 export function checkedChannel(options: ChannelOptions): Required<ChannelOptions> {
   checkOptionKeys('channel', options, ['capacity', 'overflow'])
   const { capacity = 0, overflow = 'wait' } = options
-  if (!(Number.isInteger(capacity) && capacity >= 0)) {
-    throw new InvalidCall(
-      `channel: capacity is ${describeValue(capacity)}; it must be a whole number of values, 0 or more`,
-    )
-  }
-  if (!OVERFLOWS.includes(overflow)) {
-    throw new InvalidCall(`channel: overflow is ${describeValue(overflow)}; it must be one of ${OVERFLOWS.join(', ')}`)
-  }
+  const isCount = Number.isInteger(capacity) && capacity >= 0
+  checkOption('channel', 'capacity', capacity, isCount, 'a whole number of values, 0 or more')
+  checkChoice('channel', 'overflow', overflow, OVERFLOWS)
   return { capacity, overflow }
 }
 

@@ -22,6 +22,7 @@ import { isDispatcher } from '../behaviors/dispatcher.ts'
 import { Cell } from '../turns/cell.ts'
 import { link } from '../turns/extra.ts'
 import { InvalidCall, describeValue, isLoss, NameTaken, TroupeError } from '../errors.ts'
+import { checkFlag } from '../option-checks.ts'
 import { type RemoteBehavior, toRemoteBehavior, findSourceToHost, protocolOf } from '../behaviors/by-name.ts'
 import { type GoroutineValue, refuseGoroutine } from './goroutine.ts'
 import { checkStart, GoroutineRunner } from './goroutine-run.ts'
@@ -204,9 +205,7 @@ export class Spawning {
     if (name !== undefined && (typeof name !== 'string' || name === '')) {
       throw new InvalidCall(`${call}: a name is a string that is not empty, not ${describeValue(name)}`)
     }
-    if (pinned !== undefined && typeof pinned !== 'boolean') {
-      throw new InvalidCall(`${call}: pinned is ${describeValue(pinned)}; it must be true or false`)
-    }
+    checkFlag(call, 'pinned', pinned)
     return core.behaviors.load(behavior)
   }
 
@@ -391,8 +390,8 @@ function withoutWait(rootOptions: RootSpawnOptions): SpawnOptions {
   checkOptionKeys('spawn', rootOptions, ROOT_OPTION_KEYS)
   if (!('wait' in rootOptions)) return rootOptions
   const { wait, on, name, pinned } = rootOptions
-  if (wait === undefined || typeof wait === 'boolean') return { on, name, pinned }
-  throw new InvalidCall(`spawn: wait is ${describeValue(wait)}; it must be true or false`)
+  checkFlag('spawn', 'wait', wait)
+  return { on, name, pinned }
 }
 
 /** Returns the `pinned` option. An explicit `on` pins the actor by default. */

@@ -7,7 +7,8 @@
 // - Only the last stage cuts hooks off.
 // - Every unfinished hook is reported: by its actor, or by a count if its thread does not answer.
 // - A system without hooks goes straight to the last stage.
-import { CloseIncomplete, type CutOff, InvalidCall, describeValue } from '../errors.ts'
+import { CloseIncomplete, type CutOff } from '../errors.ts'
+import { checkTimeout } from '../option-checks.ts'
 import { checkOptionKeys } from '../behaviors/definition.ts'
 import { RESOURCE_CLOSE_TIMEOUT_MS } from '../resources.ts'
 import type { CloseRequest, Ranked } from './close-stages.ts'
@@ -47,9 +48,7 @@ const MAX_RESERVED_MS = 2_000
 /** Validates the options of `system.close`. Throws InvalidCall. */
 export function checkCloseOptions(options: CloseOptions): void {
   checkOptionKeys('close', options, ['deadline'])
-  const { deadline } = options
-  if (deadline === undefined || (typeof deadline === 'number' && deadline >= 0)) return
-  throw new InvalidCall(`close: deadline is ${describeValue(deadline)}; it must be a number of ms, 0 or more`)
+  checkTimeout('close', 'deadline', options.deadline)
 }
 
 /**

@@ -8,6 +8,7 @@
 // - A failure stops the rollout where it is. The next upgrade continues from there.
 import { type BehaviorValue, checkOptionKeys, source } from '../behaviors/definition.ts'
 import { InvalidCall, describeValue, SystemClosed, UpgradeFailed, messageOf } from '../errors.ts'
+import { checkTimeout } from '../option-checks.ts'
 import { Evacuation, type EvacuationLimits } from './evacuation.ts'
 import { type ProtocolData, protocolText } from '../behaviors/protocol.ts'
 import type { Upgrade } from '../behaviors/registry.ts'
@@ -78,11 +79,8 @@ function urlOf(module: unknown): string {
 function checkedOptions(options: unknown): Required<UpgradeOptions> {
   checkOptionKeys('upgrade', options as object, ['deadline', 'goroutines'] satisfies (keyof UpgradeOptions)[])
   const { deadline = DEFAULT_DEADLINE_MS, goroutines = DEFAULT_GOROUTINE_GRACE_MS } = options as UpgradeOptions
-  for (const [name, ms] of Object.entries({ deadline, goroutines })) {
-    if (typeof ms !== 'number' || !(ms >= 0)) {
-      throw new InvalidCall(`upgrade: ${name} is ${describeValue(ms)}; it must be a number of ms, 0 or more`)
-    }
-  }
+  checkTimeout('upgrade', 'deadline', deadline)
+  checkTimeout('upgrade', 'goroutines', goroutines)
   return { deadline, goroutines }
 }
 
