@@ -12,6 +12,7 @@ import type { BalanceThread } from '../core/balance/thread.ts'
 import { type BehaviorValue, checkOptionKeys, type Handler, type HandlerRules } from '../core/behaviors/definition.ts'
 import { dispatcher } from '../core/behaviors/dispatcher.ts'
 import { ActorStopped, InvalidCall, describeValue } from '../core/errors.ts'
+import { withTimeout } from '../core/timeout.ts'
 import { checkChoice, checkOption } from '../core/option-checks.ts'
 import { slotOf } from '../core/groups/groups.ts'
 import { declareTraits } from './declare-traits.ts'
@@ -253,11 +254,8 @@ function nextSlot({ members, lastSlot }: RouterState): number {
  * down.
  */
 async function waitForRoom(ctx: RouterContext, { ref }: Member): Promise<void> {
-  const timeout = Promise.withResolvers<void>()
-  const cancel = receiver(ctx).core.later(MAX_WAIT_MS, timeout.resolve)
-  // A member that has ended has no mailbox to wait for.
-  await Promise.race([ref.ready().catch(() => {}), timeout.promise])
-  cancel()
+  const room = ref.ready().catch(() => {}) // a member that has ended has no mailbox to wait for
+  await withTimeout(receiver(ctx).core, MAX_WAIT_MS, room)
 }
 
 /**

@@ -8,7 +8,6 @@
 import { type Attributes, type BatchObservableResult, metrics, type MeterProvider } from '@opentelemetry/api'
 import { observeEvents, type ObserveEvents } from '../system/announcements.ts'
 import type { Events } from '../api/events.ts'
-import { withDeadline } from '../core/cluster/deadline.ts'
 import { receiver } from '../hosting/host.ts'
 import { parseActorId } from '../inspect/probe/labels.ts'
 import type { StoreMeasurement } from '../store/service.ts'
@@ -32,6 +31,7 @@ import {
 } from './observations.ts'
 import { Readings } from './readings.ts'
 import { RunCounts } from './run-counts.ts'
+import { withTimeout } from '../core/timeout.ts'
 
 /** The options of `observe`, `prometheus` and `serveMetrics`. */
 export interface ObserveOptions {
@@ -74,9 +74,9 @@ export async function observe(
   const meter = meterProvider.getMeter('@troupe/actors')
   const instruments = makeInstruments(meter)
   const levels = new ObservationReporter(instruments)
-  const withTimeout = async <T>(ask: () => Promise<T>): Promise<T | undefined> => {
+  const askInTime = async <T>(ask: () => Promise<T>): Promise<T | undefined> => {
     try {
-      return await withDeadline(core, core.platform.now() + INSPECT_TIMEOUT_MS, ask())
+      return await withTimeout(core, INSPECT_TIMEOUT_MS, ask())
     } catch {
       return undefined
     }
@@ -89,15 +89,13 @@ export async function observe(
     const reports = await Promise.all([
       readings.latest().then(observeThreads),
       observeGateways([...gateways.all]),
-      withTimeout(() => (system as unknown as Linked)[links]()).then(observeLinks),
-      store === undefined ? [] : withTimeout(measure).then(measured => observeStore(store, measured)),
-      withTimeout(() => runs.refresh()).then(() => observeRuns(runs.latest)),
+      askInTime(() => (system as unknown as Linked)[links]()).then(observeLinks),
+      store === undefined ? [] : askInTime(measure).then(measured => observeStore(store, measured)),
+      askInTime(() => runs.refresh()).then(() => observeRuns(runs.latest)),
       ...Object.entries(locks).map(async ([name, item]) =>
-        observeLocks(name, await withTimeout(() => item.ask.inspect())),
+        observeLocks(name, await askInTime(() => item.ask.inspect())),
       ),
-      ...Object.entries(groups).map(async ([name, item]) =>
-        observeGroup(name, await withTimeout(() => item.inspect())),
-      ),
+      ...Object.entries(groups).map(async ([name, item]) => observeGroup(name, await askInTime(() => item.inspect()))),
     ])
     levels.report(result, [...reports.flat(), ...observeNodes(system.nodes())])
   }

@@ -6,8 +6,8 @@
 // - When a lost thread is replaced, its meter is revived on the replacement.
 import type { Ref } from '../api/ref.ts'
 import { thread } from '../api/scope.ts'
-import { withDeadline } from '../core/cluster/deadline.ts'
 import { isLoss } from '../core/errors.ts'
+import { withTimeout } from '../core/timeout.ts'
 import type { System } from '../system/system.ts'
 import { meter, type ThreadFigures } from './meter.ts'
 import type { ProbedThread } from '../inspect/probe/thread.ts'
@@ -69,7 +69,7 @@ class ThreadReader {
   async read(): Promise<Reading | null> {
     const { platform } = this.#core
     const { at, answer } = (this.#pending ??= { at: platform.now(), answer: this.#ask() })
-    const reading = await withDeadline(this.#core, platform.now() + READ_TIMEOUT_MS, answer)
+    const reading = await withTimeout(this.#core, READ_TIMEOUT_MS, answer)
     if (reading !== undefined) return reading
     return { thread: platform.current(this.#number), waited: platform.now() - at, busy: 1 }
   }

@@ -7,6 +7,7 @@
 // - All progress is in the store. Nodes share the pages of a scan, and any of them may end at any time.
 // - It pauses after each page for as long as the page took, which leaves room for turns.
 import { type ActorId, messageOf } from '../core/errors.ts'
+import { withTimeout } from '../core/timeout.ts'
 import type { JsonText } from '../store/contract.ts'
 import type { IndexedKey, IndexId, IndexStatus, KeyStatus, Repair, StoredFields } from '../store/index-contract.ts'
 import { nextName, storedError } from '../store/names.ts'
@@ -56,8 +57,7 @@ export class IndexFiller {
       .catch(() => {}) // The store reports its outages itself, and the next update goes on.
       .finally(() => (this.#filling = undefined))
     if (work > MAX_AWAITED_KEYS) return status
-    const { promise: timedOut, resolve } = Promise.withResolvers<void>()
-    await core.noted(Promise.race([this.#filling, timedOut]), 'the store').finally(core.later(MAX_WAIT_MS, resolve))
+    await core.noted(withTimeout(core, MAX_WAIT_MS, this.#filling), 'the store')
     return await this.#status()
   }
 

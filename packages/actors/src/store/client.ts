@@ -4,6 +4,7 @@
 // - No batch and no sweep leaves before that check has passed.
 // - Operations are retried until the store answers or the system closes. A query tries once, unless `retrying` wraps it.
 import { SystemClosed } from '../core/errors.ts'
+import { withTimeout } from '../core/timeout.ts'
 import type { StoreConnection } from '../core/platform.ts'
 import type {
   ActorKey,
@@ -137,10 +138,7 @@ export class StoreClient extends QueryForwarder {
 
   /** Waits up to `ms` for the pending operations, and fails the rest. Resolves with the number of failed commits. */
   async close(ms: number): Promise<number> {
-    const { promise: timedOut, resolve } = Promise.withResolvers<void>()
-    const cancel = ms === Infinity ? undefined : this.#thread.later(ms, resolve)
-    await Promise.race([this.#commits.drained(), timedOut])
-    cancel?.()
+    await withTimeout(this.#thread, ms, this.#commits.drained())
     this.#isClosed = true
     return this.#commits.close()
   }

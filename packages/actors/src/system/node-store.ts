@@ -5,7 +5,6 @@
 // - The store has a thread of its own, unless only the main thread needs it, and it is PostgreSQL or bundled.
 import { existsSync } from 'node:fs'
 import { clearTimeout, setImmediate, setTimeout } from 'node:timers'
-import { withDeadline } from '../core/cluster/deadline.ts'
 import type { StoreIdentity } from '../core/platform.ts'
 import type { Core } from '../core/thread/core.ts'
 import { isBundled } from '../runtime/offload/own-files.ts'
@@ -14,6 +13,7 @@ import { StoreThread } from '../runtime/store/store-thread.ts'
 import type { StoreInfo } from '../store/contract.ts'
 import type { StoreDescription } from '../store/description.ts'
 import { StoreUnavailable } from '../store/errors.ts'
+import { withTimeout } from '../core/timeout.ts'
 import { healthEvents, type StoreHealth } from '../store/health.ts'
 import type { ProcessIdentity } from '../store/process-tables.ts'
 import { compareStores } from '../store/same-store.ts'
@@ -86,7 +86,7 @@ export class NodeStore extends NodeConnection {
         }
       }
     }
-    await withDeadline(core, until, opened())
+    await withTimeout(core, OPEN_TIMEOUT_MS, opened())
     if (this.#info === undefined) {
       const why = this.health?.lastError ?? `the store at ${this.#location} has not answered`
       throw new StoreUnavailable(`createSystem: cannot open the store within ${OPEN_TIMEOUT_MS} ms: ${why}`)
@@ -97,8 +97,8 @@ export class NodeStore extends NodeConnection {
 
   /** Rejects with StoreUnusable if the cluster, which this node has just joined, uses another store than the open one. */
   async compare(core: Core): Promise<void> {
-    const until = core.platform.now() + JOIN_CHECK_TIMEOUT_MS
-    if (this.#info !== undefined) await withDeadline(core, until, compareStores(core, this.#info, 'in use'))
+    if (this.#info !== undefined)
+      await withTimeout(core, JOIN_CHECK_TIMEOUT_MS, compareStores(core, this.#info, 'in use'))
   }
 
   async close(): Promise<void> {

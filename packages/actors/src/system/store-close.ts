@@ -3,8 +3,8 @@
 // Invariants:
 // - The close's deadline holds while the database is down, and while a thread is blocked.
 // - A commit that the store has not confirmed is reported.
-import { withDeadline } from '../core/cluster/deadline.ts'
 import { CloseIncomplete } from '../core/errors.ts'
+import { withTimeout } from '../core/timeout.ts'
 import type { Core } from '../core/thread/core.ts'
 
 /** How long a close without a deadline waits for the store. */
@@ -45,7 +45,6 @@ async function closeOn(core: Core, thread: number, ms: number): Promise<number |
     () => true,
     () => false,
   )
-  if ((await withDeadline(core, core.platform.now() + Math.min(ms, ANSWER_TIMEOUT_MS), answered)) !== true)
-    return undefined
-  return await withDeadline(core, core.platform.now() + ms + MIN_DRAIN_MS, closed)
+  if ((await withTimeout(core, Math.min(ms, ANSWER_TIMEOUT_MS), answered)) !== true) return undefined
+  return await withTimeout(core, ms + MIN_DRAIN_MS, closed)
 }

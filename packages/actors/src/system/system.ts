@@ -14,12 +14,12 @@ import { takeHarmless } from '../core/harmless-rejections.ts'
 import { reportUnhandledRejection } from '../core/supervision/lifecycle.ts'
 import type { Core } from '../core/thread/core.ts'
 import { type RejoinedNode, runLastHandoffs } from '../core/cluster/last-handoff.ts'
-import { withDeadline } from '../core/cluster/deadline.ts'
 import type { Drained } from '../core/cluster/leave.ts'
 import { checkCloseOptions, type CloseOptions, stopActors } from '../core/supervision/close.ts'
 import { rejectAsks } from '../core/supervision/shutdown.ts'
 import { NO_OTHER_NODE } from '../core/cluster/drain.ts'
 import { ActorStopped, InvalidCall, NodeRefused, SystemClosed } from '../core/errors.ts'
+import { withTimeout } from '../core/timeout.ts'
 import { scopeOwner, SystemScope } from '../core/context/scope.ts'
 import type { UnresolvedNodeSettings } from './node-options.ts'
 import { Quarantine } from '../core/failover/quarantine.ts'
@@ -483,7 +483,7 @@ class LocalSystem extends SystemScope implements Methods<System> {
     const answered = Array.from(this[gateways].endpoints, endpoint => endpoint.close())
     // The actors of a script outlive it, so its last tells must not end with the proxies that still hold them.
     if (this.#settings.node?.hosts === false && this.health().majority)
-      await withDeadline(core, until ?? Infinity, core.groups.end())
+      await withTimeout(core, (until ?? Infinity) - core.platform.now(), core.groups.end())
     hosts?.close()
     // A thread that a handler blocks does not reply. It is terminated below in any case.
     let incomplete = await stopActors(core, hosts?.living ?? [], thread => hosts!.hooksOn(thread), options)

@@ -9,10 +9,10 @@
 import { source, type Source } from '../behaviors/definition.ts'
 import type { Cell } from '../turns/cell.ts'
 import { type ActorId, MoveFailed, messageOf } from '../errors.ts'
+import { withTimeout } from '../timeout.ts'
 import { isGroupProxy } from '../groups/groups.ts'
 import { moveAway } from '../moving/evacuation.ts'
 import { nameOf } from '../peers/thread-ids.ts'
-import { withDeadline } from './deadline.ts'
 import type { ClusterThread } from './thread.ts'
 
 /** The pause between two checks for remaining actors. */
@@ -83,7 +83,7 @@ export class Drain {
         if (this.#actorsToMove.every(cell => this.#staying.has(cell))) break
       }
       // A move that is committed has no deadline, and its target may be blocked.
-      await withDeadline(this.#core, this.#until + COMMIT_GRACE_MS, this.#moveAll(here))
+      await withTimeout(this.#core, this.#until + COMMIT_GRACE_MS - this.#core.platform.now(), this.#moveAll(here))
       await this.#core.sleep(POLL_INTERVAL_MS)
     }
     return [

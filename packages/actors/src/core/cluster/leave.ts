@@ -6,9 +6,9 @@
 // - The replacement does not leave before it has taken over, and a leaving node refuses to be a replacement. So
 //   replacements form no cycle.
 // - A thread that is unreachable until the deadline learns the replacement from other threads (node-down.ts).
-import { withDeadline } from './deadline.ts'
 import { Drain, type ThreadDrainResult, type Left } from './drain.ts'
 import { isLoss, NodeRefused } from '../errors.ts'
+import { withTimeout } from '../timeout.ts'
 import type { NodeInfo } from '../peers/node-settings.ts'
 import { NOBODY } from '../peers/thread-ids.ts'
 import { RELEASE_9 } from '../peers/release.ts'
@@ -76,12 +76,17 @@ async function retire(
   const stepEnd = (): number => Math.max(until, platform.now() + MIN_STEP_MS)
   const emptied = threads.map(thread => calls.ask(thread, 'empty', [until, noticeEnd]))
   await Promise.all([retirements.empty(until, noticeEnd), ...emptied])
-  const replacement = await withDeadline(core, stepEnd(), findReplacement(core, [platform.thread, ...threads]))
+  const replacement = await withTimeout(
+    core,
+    stepEnd() - platform.now(),
+    findReplacement(core, [platform.thread, ...threads]),
+  )
   if (replacement === undefined || replacement === NOBODY) return
   const partedBy = stepEnd()
   const others = threads.map(thread => calls.ask(thread, 'retire', [replacement, partedBy]))
   // The replacement disconnects after all other threads, so it gets an extra `MIN_STEP_MS`.
-  await withDeadline(core, partedBy + MIN_STEP_MS, Promise.all([retirements.retire(replacement, partedBy), ...others]))
+  const parted = Promise.all([retirements.retire(replacement, partedBy), ...others])
+  await withTimeout(core, partedBy + MIN_STEP_MS - platform.now(), parted)
 }
 
 /** Returns the first remote thread that agrees to replace the threads of this node; NOBODY if all refuse. */
@@ -94,11 +99,7 @@ async function findReplacement(core: ClusterThread, threads: readonly number[]):
       (error: unknown) => (isLoss(error) || error instanceof NodeRefused ? undefined : reject(error)),
     )
     attempts.push(attempt)
-    const replacement = await withDeadline(
-      core,
-      core.platform.now() + REPLACEMENT_TIMEOUT_MS,
-      Promise.race([found, attempt]),
-    )
+    const replacement = await withTimeout(core, REPLACEMENT_TIMEOUT_MS, Promise.race([found, attempt]))
     if (replacement !== undefined) return replacement
   }
   return await Promise.race([found, Promise.all(attempts).then(() => NOBODY)])

@@ -4,8 +4,8 @@
 // Invariants:
 // - A check takes SILENT_AFTER_MS + SHORT_WAIT_MS at most, and twice SHORT_WAIT_MS once the store is known to fail.
 // - One read is under way at a time, so checks do not pile up before a store that hangs.
-import { withDeadline } from '../../core/cluster/deadline.ts'
 import { messageOf } from '../../core/errors.ts'
+import { withTimeout } from '../../core/timeout.ts'
 import type { StoreConnection } from '../../core/platform.ts'
 import { PROBE_KEY, type StoreDiagnosis } from '../../store/service.ts'
 import { SharedResults } from '../shared-results.ts'
@@ -91,6 +91,6 @@ export class StoreLink {
     this.#diagnosis = (await store.call('diagnose', []).catch(() => this.#diagnosis)) as StoreDiagnosis | undefined
   }
   #waitFor(work: Promise<void>, ms: number): Promise<void> {
-    return withDeadline(this.#core, this.#core.platform.now() + Math.max(ms, SHORT_WAIT_MS), work)
+    return withTimeout(this.#core, Math.max(ms, SHORT_WAIT_MS), work)
   }
 }
