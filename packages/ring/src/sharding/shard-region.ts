@@ -142,14 +142,17 @@ declareTraits(shardRegion, {
 
 function invite(ctx: Ctx, region: AnyBehavior, settings: GroupSettings, name: string, id: string): Later<boolean> {
   const there = { name: regionName(id, settings), on: { node: name } }
+  // a spawn on a node that this thread does not know also fails with InvalidCall, but a later invitation succeeds
+  const isKnownNode = sites(ctx).some(site => site.id === id)
   const spawned = spawnRoot(ctx, region, undefined, there)
   const [scope, { state, self }] = [lastingScope(ctx), ctx]
-  const reportClash = async (error: unknown): Promise<void> => {
+  const reportInvalid = async (error: unknown): Promise<void> => {
+    if (!(error instanceof InvalidCall && isKnownNode)) return
     // a node that has opened the group by itself joins without an invitation
-    if (!isNameClash(error) || (await scope.lookup(region, there.name)) !== undefined) return
+    if ((await scope.lookup(region, there.name)) !== undefined) return
     reportRefusal(scope, self, state, `the group '${settings.group}' waits for node ${name}: ${error.message}`)
   }
-  spawned.catch(reportClash).catch(() => {}) // the coordinator repeats the invitation
+  spawned.catch(reportInvalid).catch(() => {}) // the coordinator repeats the invitation
   return deferReply(ctx, wasSpawned(spawned))
 }
 async function wasSpawned(spawned: Promise<unknown>): Promise<boolean> {
@@ -162,12 +165,8 @@ async function wasSpawned(spawned: Promise<unknown>): Promise<boolean> {
   return true
 }
 
-/** The error has no code of its own, and may come from a node of another release. */
-const isNameClash = (error: unknown): error is InvalidCall =>
-  error instanceof InvalidCall && error.message.includes('give each a name of its own')
-
 /**
- * Reports that a node refuses its region because two of its behaviors share a name. A real cluster goes on waiting, as
+ * Reports that a node refuses its region, as when two of its behaviors share a name. A real cluster goes on waiting, as
  * that node may yet open the group by itself, or be replaced. A simulation would run for ever, so its spawn fails.
  */
 function reportRefusal({ log }: LastingScope, self: AnyRef, state: State, text: string): void {
