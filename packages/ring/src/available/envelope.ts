@@ -6,8 +6,9 @@
 // last host sends it to the target handler instead, with an envelope as its first arguments.
 //
 // Invariant: an envelope never leaves its thread. Its mark is random, so no user argument is mistaken for one.
-import type { HandlerRules } from '@troupe/actors'
+import type { AnyBehavior } from '@troupe/actors'
 import { readCall, writeCall } from '@troupe/actors/hosting'
+import { rulesOf } from '../sharding/definition.ts'
 
 /** The handlers of a key's actor that take calls through `stated(ref)` and in sessions, as `writeCall` writes them. */
 export const STATED = '~stated'
@@ -18,11 +19,11 @@ export type Invocation = readonly [method: string, args: readonly unknown[]]
 
 export class Envelopes {
   readonly #mark: string
-  readonly #rules: Readonly<Record<string, HandlerRules>>
+  readonly #inner: AnyBehavior
 
-  constructor(mark: string, rules: Readonly<Record<string, HandlerRules>> = {}) {
+  constructor(mark: string, inner: AnyBehavior) {
     this.#mark = mark
-    this.#rules = rules
+    this.#inner = inner
   }
   /**
    * Returns the call to deliver to the key's actor. A `stated` or session call is readdressed to its target handler if
@@ -31,7 +32,7 @@ export class Envelopes {
   wrap(method: string, args: readonly unknown[]): Invocation {
     if (!method.startsWith('~')) return [method, args]
     const { handler, caller, session, isStated, args: own } = readCall(method, args)
-    const rules = isStated || session !== undefined ? this.#rules[handler] : undefined
+    const rules = isStated || session !== undefined ? rulesOf(this.#inner, handler) : undefined
     if (rules?.interleave !== true && rules?.deadline === undefined) return [method, args]
     const [target, ...enveloped] = writeCall({ handler, caller, args: [this.#mark, session, ...own] })
     return [target, enveloped]

@@ -7,7 +7,7 @@
 // - A reply leaves once the turn's changes are on `write` disks, and what it read is on this node's disk. This holds
 //   for returned, deferred and forwarded replies.
 // - A turn makes one change for each stretch between two awaits. Remote changes may be merged while it waits.
-import { type Behavior, type Context, type HandlerRules, InvalidCall, refusal, Refusal } from '@troupe/actors'
+import { type Behavior, type Context, InvalidCall, refusal, Refusal } from '@troupe/actors'
 import {
   composed,
   deadLetter,
@@ -19,6 +19,7 @@ import {
   stateOfParent,
 } from '@troupe/actors/hosting'
 import { deferReply } from '../sharding/deferred-reply.ts'
+import { definitionOf, type Handler } from '../sharding/definition.ts'
 import type { Replica } from './protocol/replica.ts'
 import { MissingChangeSearch } from './protocol/search.ts'
 import type { UntypedRef } from '../sharding/keyed-actor.ts'
@@ -36,15 +37,6 @@ export interface ReplicaActorHost extends TurnHost {
   shardOf(key: string): number
   /** Returns how many reachable nodes can store a change of this key now. */
   withinReach(key: string): number
-}
-type Handler = (ctx: Context, ...args: unknown[]) => unknown
-interface BehaviorDefinition {
-  readonly handlers: Readonly<Record<string, Handler>>
-  readonly options?: Readonly<Record<string, HandlerRules>>
-  readonly started?: (ctx: Context, why: string) => unknown
-  readonly stopping?: (ctx: Context, why: string) => unknown
-  readonly mailbox?: object
-  readonly supervision?: object
 }
 
 /**
@@ -71,7 +63,7 @@ export const replicaActor = composed<undefined, Behavior<[], unknown, Record<str
   import.meta,
   'copied',
   inner => {
-    const { handlers, options, started, stopping, mailbox, supervision } = inner as unknown as BehaviorDefinition
+    const { handlers, options, started, stopping, mailbox, supervision } = definitionOf(inner)
     const call = (ctx: Context, method: string, args: readonly unknown[], format: ReplyFormat): unknown => {
       const handler = Object.hasOwn(handlers, method) ? handlers[method] : undefined
       if (handler === undefined) throw new InvalidCall(`${ctx.self.id} has no method '${method}'`)
@@ -112,7 +104,7 @@ export const replicaActor = composed<undefined, Behavior<[], unknown, Record<str
         if (started !== undefined) return runHook(ctx, () => started(ctx, why))
       },
       ...(stopping && {
-        stopping(ctx: Context, why: string) {
+        stopping(ctx, why) {
           if (hostOf(ctx) !== undefined) return runHook(ctx, () => stopping(ctx, why))
         },
       }),

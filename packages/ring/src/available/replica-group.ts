@@ -4,15 +4,7 @@
 // - The owners of a shard follow from the member table, which all nodes exchange.
 // - A node that has left the cluster stays a member for MEMBER_TIMEOUT_MS, as it may return with its disk.
 // - A message that cannot be sent counts as lost. It never fails a save, which all keys of a shard share.
-import {
-  type AnyBehavior,
-  type Context,
-  type HandlerRules,
-  InvalidCall,
-  NotSendable,
-  type Ref,
-  TurnEnded,
-} from '@troupe/actors'
+import { type AnyBehavior, type Context, InvalidCall, NotSendable, type Ref, TurnEnded } from '@troupe/actors'
 import {
   behaviorNamed,
   clock,
@@ -171,7 +163,7 @@ export class ReplicaGroup implements ReplicaActorHost {
     this.node = nameOf(name)
     this.actors = new KeyActors(ctx, this.#scope, inner, settings)
     this.#values = valueRules(this.#scope, settings.group, key => this.actors.refOf(key))
-    this.envelopes = new Envelopes(`~${ctx.random()}`, (inner as { options?: Record<string, HandlerRules> }).options)
+    this.envelopes = new Envelopes(`~${ctx.random()}`, inner)
     const { self } = ctx
     const host: RouterHost = {
       envelopes: this.envelopes,

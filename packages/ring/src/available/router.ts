@@ -4,19 +4,12 @@
 //
 // Invariant: messages for a shard keep going to the same node until the preferred owner has caught up with it. So
 // callers do not see an older state when a node comes back.
-import {
-  ActorStopped,
-  type AnyBehavior,
-  type Context,
-  type HandlerRules,
-  type Later,
-  type Ref,
-  SystemClosed,
-} from '@troupe/actors'
+import { ActorStopped, type AnyBehavior, type Context, type Later, type Ref, SystemClosed } from '@troupe/actors'
 import { clock, detached, type LastingScope, readCall, remainingTime, slotOf } from '@troupe/actors/hosting'
 import type { Replica } from './protocol/replica.ts'
 import type { Reach } from './protocol/replicator.ts'
 import { copyOf, covers, type VersionVector } from '../mergeable/version-vector.ts'
+import { rulesOf } from '../sharding/definition.ts'
 import type { Envelopes } from './envelope.ts'
 import type { KeyActors } from './key-actors.ts'
 import type { AvailableSettings } from './settings.ts'
@@ -123,13 +116,11 @@ export class Router {
     return to
   }
   #destinationOf(key: string, method: string): string {
-    if (this.#host.settings.copies === Infinity && this.#rules(method)?.readonly === true) return this.#host.node
+    if (this.#host.settings.copies === Infinity && rulesOf(this.#inner, method)?.readonly === true)
+      return this.#host.node
     const shard = slotOf(key, this.#host.settings.shards)
     const isSwitching = this.#pendingRoutes.size > 0 && this.#pendingRoutes.has(shard)
     return (isSwitching ? undefined : this.#routes.get(shard)) ?? this.#choose(shard)
-  }
-  #rules(method: string): HandlerRules | undefined {
-    return (this.#inner as { options?: Record<string, HandlerRules> }).options?.[method]
   }
 
   route(ctx: Context, hops: number, key: string, method: string, args: readonly unknown[]): void | Later<unknown> {
@@ -137,7 +128,7 @@ export class Router {
     const to = hops >= MAX_HOPS ? this.#host.node : this.#destinationOf(key, handler)
     const peer = to === this.#host.node ? undefined : this.#host.hostAt(to)
     if (peer === undefined) return this.#actors.forward(ctx, key, ...this.#host.envelopes.wrap(method, args))
-    const { readonly, idempotent } = this.#rules(handler) ?? {}
+    const { readonly, idempotent } = rulesOf(this.#inner, handler) ?? {}
     const ms = remainingTime(ctx)
     if (ms === Infinity || (readonly !== true && idempotent !== true))
       return ctx.forward(peer, 'run', hops + 1, key, method, ...args)

@@ -10,6 +10,7 @@
 //   respawns.
 import type { AnyBehavior, Behavior, Context } from '@troupe/actors'
 import { composed, declareTraits, isWorking } from '@troupe/actors/hosting'
+import { definitionOf } from './definition.ts'
 
 /** The init of a passivatable actor. The field names are fixed, as the init moves between nodes with the actor. */
 export interface PassivatableInit {
@@ -27,7 +28,7 @@ export const PASSIVATE = '~rest'
 export const READ_STATE = '~look'
 
 export function hasCheckpoint(inner: AnyBehavior): boolean {
-  return (inner as { checkpoint?: unknown }).checkpoint !== undefined
+  return definitionOf(inner).checkpoint !== undefined
 }
 
 /**
@@ -35,7 +36,7 @@ export function hasCheckpoint(inner: AnyBehavior): boolean {
  * `upgrade`, or if that throws.
  */
 export function upgradeSavedState(inner: AnyBehavior, from: number, saved: unknown): unknown {
-  const { name, version, upgrade, snapshot } = inner as unknown as BehaviorDefinition
+  const { name, version, upgrade, snapshot } = definitionOf(inner)
   if (upgrade === undefined) throw new Error(`version ${version} of '${name}' has no upgrade(fromVersion, old)`)
   const state = upgrade(from, saved)
   return snapshot === undefined ? state : snapshot(state)
@@ -46,9 +47,9 @@ export const passivatable = composed<undefined, Behavior<[PassivatableInit], unk
   'attended',
   inner => {
     const { state, handlers, snapshot, restore, upgrade, started, stopping, options, mailbox, supervision } =
-      inner as unknown as BehaviorDefinition
+      definitionOf(inner)
     const toPlain = (current: unknown): unknown => (snapshot === undefined ? current : snapshot(current))
-    const definition = {
+    return {
       state: ({ init, kept }: PassivatableInit) => {
         if (kept === undefined) return state(init)
         return restore === undefined ? kept.state : restore(kept.state)
@@ -64,22 +65,8 @@ export const passivatable = composed<undefined, Behavior<[PassivatableInit], unk
         [READ_STATE]: (ctx: Context) => toPlain(ctx.state),
       },
       ...{ snapshot, restore, upgrade, started, stopping, mailbox, supervision },
-      options: { ...(options as object | undefined), [READ_STATE]: { readonly: true } },
-    }
-    // a definition must omit the parts that the behavior lacks, not set them to undefined
-    return Object.fromEntries(
-      Object.entries(definition).filter(([, part]) => part !== undefined),
-    ) as typeof definition as never
+      options: { ...options, [READ_STATE]: { readonly: true } },
+    } as never
   },
 )
 declareTraits(passivatable, { label: '' })
-interface BehaviorDefinition {
-  readonly name: string
-  readonly version: number
-  readonly state: (init: unknown) => unknown
-  readonly handlers: Handlers
-  readonly snapshot?: (state: unknown) => unknown
-  readonly restore?: (plain: unknown) => unknown
-  readonly upgrade?: (fromVersion: number, old: unknown) => unknown
-  readonly [other: string]: unknown
-}

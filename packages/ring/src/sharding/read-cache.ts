@@ -9,6 +9,7 @@
 //   error.
 import { type AnyBehavior, behavior, type Context, InvalidCall, type Ref, refusal } from '@troupe/actors'
 import { behaviorNamed, clock, declareTraits, detached, keyed, RecordedActor } from '@troupe/actors/hosting'
+import { rulesOf } from './definition.ts'
 import { READ_STATE } from './passivation.ts'
 import { shardProxy } from './shard-proxy.ts'
 
@@ -51,8 +52,8 @@ export const readCache = behavior(import.meta, {
   },
   handlers: {
     async route(ctx, key: string, method: string, ...args: unknown[]): Promise<unknown> {
-      const { options = {} } = ctx.state.inner as unknown as { options?: Record<string, { readonly?: boolean }> }
-      if (options[method]?.readonly !== true) throw NotReadonly({ actor: `${ctx.state.of.group}/${key}`, method })
+      if (rulesOf(ctx.state.inner!, method)?.readonly !== true)
+        throw NotReadonly({ actor: `${ctx.state.of.group}/${key}`, method })
       const entry = await freshEntry(ctx, key)
       const at = { time: ctx.now(), seed: Math.floor(ctx.random() * 2 ** 31) }
       const { answer } = entry.actor.call(
