@@ -5,7 +5,15 @@
 // - No other node takes its keys away, so it keeps serving them when this node is cut off.
 // - The host never moves. If its thread is lost or its disk fails, it restarts from what is on the disk.
 import { behavior, type Context, type Later, type Ref } from '@troupe/actors'
-import { declareTraits, keepChildrenAvailable, pinToNode, retry, type Sealed } from '@troupe/actors/hosting'
+import {
+  declareTraits,
+  handlerOf,
+  keepChildrenAvailable,
+  pinToNode,
+  readCall,
+  retry,
+  type Sealed,
+} from '@troupe/actors/hosting'
 import type { MemberTable } from './protocol/members.ts'
 import type { AnswerPart, HandoffWire, Message } from './protocol/messages.ts'
 import type { Summary } from './protocol/summary.ts'
@@ -129,8 +137,9 @@ function route(
   // this node's replicas are closed: leave the call unanswered until the closing system rejects it
   if (group.isOver) return ctx.later()
   if (!group.isReady) return waitUntilReady(ctx).then(() => route(ctx, hops, key, method, args))
-  if (method === OWNERS) return group.owners()
-  if (method === REPLACE) return replace(ctx, group, args[0] as string)
+  const handler = handlerOf(ctx, method)
+  if (handler === OWNERS) return group.owners()
+  if (handler === REPLACE) return replace(ctx, group, readCall(method, args).args[0] as string)
   return group.router.route(ctx, hops, key, method, args)
 }
 function replace(ctx: Ctx, group: ReplicaGroup, node: string): Later<unknown> {

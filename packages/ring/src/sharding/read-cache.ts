@@ -8,7 +8,7 @@
 // - A handler that changes state or sends something affects only an entry that is discarded, and its caller gets an
 //   error.
 import { type AnyBehavior, behavior, type Context, InvalidCall, type Ref, refusal } from '@troupe/actors'
-import { behaviorNamed, clock, declareTraits, detached, keyed, RecordedActor } from '@troupe/actors/hosting'
+import { behaviorNamed, clock, declareTraits, detached, handlerOf, keyed, RecordedActor } from '@troupe/actors/hosting'
 import { rulesOf } from './definition.ts'
 import { READ_STATE } from './passivation.ts'
 import { shardProxy } from './shard-proxy.ts'
@@ -52,8 +52,9 @@ export const readCache = behavior(import.meta, {
   },
   handlers: {
     async route(ctx, key: string, method: string, ...args: unknown[]): Promise<unknown> {
-      if (rulesOf(ctx.state.inner!, method)?.readonly !== true)
-        throw NotReadonly({ actor: `${ctx.state.of.group}/${key}`, method })
+      const handler = handlerOf(ctx, method)
+      if (rulesOf(ctx.state.inner!, handler)?.readonly !== true)
+        throw NotReadonly({ actor: `${ctx.state.of.group}/${key}`, method: handler })
       const entry = await freshEntry(ctx, key)
       const at = { time: ctx.now(), seed: Math.floor(ctx.random() * 2 ** 31) }
       const { answer } = entry.actor.call(
@@ -63,7 +64,7 @@ export const readCache = behavior(import.meta, {
       if ('error' in answer) throw answer.error
       if ('late' in answer)
         throw new InvalidCall(
-          `${ctx.state.of.group}/${key}: ${method} replies later, and copies cannot do that; ask the actor itself`,
+          `${ctx.state.of.group}/${key}: ${handler} replies later, and copies cannot do that; ask the actor itself`,
         )
       return answer.value
     },
