@@ -25,15 +25,17 @@ import {
   keyed,
   namesIn,
   type Opener,
+  type RoutedCall,
   sites,
   spawnRoot,
   environmentOf,
   whenExpelled,
+  writeCall,
 } from '@troupe/actors/hosting'
 import type { Owner } from './replica-group.ts'
 import { replicaHost, OWNERS, REPLACE } from './replica-host.ts'
-import { SESSION, STATED } from './envelope.ts'
 import { askElsewhere } from '../sharding/ask-elsewhere.ts'
+import type { UntypedRef } from '../sharding/keyed-actor.ts'
 import { availableProxy } from './available-proxy.ts'
 import { handoffTask } from './handoff.ts'
 import { SessionTokens } from './session-token.ts'
@@ -228,7 +230,10 @@ function findOrSpawnHost(system: Opener, settings: AvailableSettings): Promise<R
 
 // ── staleness and sessions ───────────────────────────────────────────────────────────────────────────────────────
 
-type Asks = Record<string, (...args: unknown[]) => Promise<unknown>>
+function askCall(ref: AnyRef, call: RoutedCall): Promise<unknown> {
+  const [method, ...args] = writeCall(call)
+  return (ref as UntypedRef).ask[method]!(...args)
+}
 /** Returns an object on which calling any method invokes `call` with the method's name and arguments. */
 function methodProxy(call: (method: string, args: unknown[]) => Promise<unknown>): object {
   return new Proxy(
@@ -260,8 +265,7 @@ export function stated<B>(ref: Ref<B>): {
     ? (...args: A) => Promise<Stated<ReplyOf<R>>>
     : never
 } {
-  const asks = ref.ask as unknown as Asks
-  return methodProxy((method, args) => asks[STATED]!(method, ...args)) as never
+  return methodProxy((handler, args) => askCall(ref, { handler, args, isStated: true })) as never
 }
 
 /**
@@ -278,11 +282,10 @@ export interface Session<B> {
  * answer includes everything that the user has read or written there. Pass `own.seen` to the next request, on any node.
  */
 export function session<B>(ref: Ref<B>, seen = ''): Session<B> {
-  const asks = ref.ask as unknown as Asks
   const tokens = new SessionTokens(seen)
-  const ask = methodProxy(async (method, args) => {
+  const ask = methodProxy(async (handler, args) => {
     const { token, answers } = tokens
-    const answer = (await asks[SESSION]!(token, method, ...args)) as { readonly value: unknown; readonly seen: string }
+    const answer = (await askCall(ref, { handler, args, session: token })) as { value: unknown; seen: string }
     tokens.add(answer.seen, answers)
     return answer.value
   })
@@ -312,9 +315,8 @@ export interface Owners {
  */
 export function ownersOf(group: AnyRef | Keyed<AnyBehavior>): Owners {
   const ref = 'at' in group ? group.at('') : group
-  const asks = (ref as Ref<unknown>).ask as unknown as Asks
   return {
-    inspect: () => asks[OWNERS]!() as Promise<readonly Owner[]>,
-    replace: async node => void (await asks[REPLACE]!(node)),
+    inspect: () => askCall(ref, { handler: OWNERS, args: [] }) as Promise<readonly Owner[]>,
+    replace: async node => void (await askCall(ref, { handler: REPLACE, args: [node] })),
   }
 }

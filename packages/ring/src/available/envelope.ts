@@ -7,15 +7,16 @@
 //
 // Invariant: an envelope never leaves its thread. Its mark is random, so no user argument is mistaken for one.
 import type { AnyBehavior } from '@troupe/actors'
-import { readCall, writeCall } from '@troupe/actors/hosting'
+import { readCall, type RoutedCall, writeCall } from '@troupe/actors/hosting'
 import { rulesOf } from '../sharding/definition.ts'
 
-/** The handlers of a key's actor that take calls through `stated(ref)` and in sessions, as `writeCall` writes them. */
-export const STATED = '~stated'
-export const SESSION = '~session'
+/** The methods of calls through `stated(ref)` and in sessions. A key's actor has a built-in handler for each. */
+export const BUILT_IN_METHODS: readonly string[] = [{ isStated: true }, { session: '' }].map(
+  addition => writeCall({ handler: '', args: [], ...addition })[0],
+)
 
 /** A method, and its arguments. */
-export type Invocation = readonly [method: string, args: readonly unknown[]]
+type Invocation = readonly [method: string, args: readonly unknown[]]
 
 export class Envelopes {
   readonly #mark: string
@@ -41,10 +42,9 @@ export class Envelopes {
    * Undoes `wrap`: returns the original call through `stated(ref)` or `session(ref)`, or undefined if `args` are those
    * of an ordinary call.
    */
-  unwrap(handler: string, args: readonly unknown[]): Invocation | undefined {
+  unwrap(handler: string, args: readonly unknown[]): RoutedCall | undefined {
     if (args[0] !== this.#mark) return undefined
     const session = args[1] as string | undefined
-    const [method, ...original] = writeCall({ handler, args: args.slice(2), session, isStated: session === undefined })
-    return [method, original]
+    return { handler, args: args.slice(2), session, isStated: session === undefined }
   }
 }

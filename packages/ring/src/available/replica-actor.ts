@@ -14,9 +14,12 @@ import {
   declareTraits,
   interceptReply,
   pinToNode,
+  readCall,
   remainingTime,
   retry,
+  type RoutedCall,
   stateOfParent,
+  writeCall,
 } from '@troupe/actors/hosting'
 import { deferReply } from '../sharding/deferred-reply.ts'
 import { definitionOf, type Handler } from '../sharding/definition.ts'
@@ -24,7 +27,7 @@ import type { Replica } from './protocol/replica.ts'
 import { MissingChangeSearch } from './protocol/search.ts'
 import type { UntypedRef } from '../sharding/keyed-actor.ts'
 import type { VersionVector } from '../mergeable/version-vector.ts'
-import { type Envelopes, type Invocation, SESSION, STATED } from './envelope.ts'
+import { BUILT_IN_METHODS, type Envelopes } from './envelope.ts'
 import { plainState } from './inspection.ts'
 import { KeyTurn, type ReplyFormat, tooFewCopiesError, type TurnHost } from './key-turn.ts'
 import { isTooLong, seenIn, tokenOf } from './session-token.ts'
@@ -76,19 +79,19 @@ export const replicaActor = composed<undefined, Behavior<[], unknown, Record<str
       }
       return hostOf(ctx)!.read > 1 ? waitForReadQuorum(ctx).then(run) : run()
     }
-    const builtIn: Record<string, Handler> = {
-      [STATED]: (ctx, method, ...args) =>
-        call(ctx, method as string, args, (value, copies, { age }) => ({ value, age, copies })),
-      [SESSION]: (ctx, token, method, ...args) =>
-        runInSession(ctx, token, [method, ...args], format => call(ctx, method as string, args, format)),
+    const callBuiltIn = (ctx: Context, routed: RoutedCall): unknown => {
+      const run = (format: ReplyFormat): unknown => call(ctx, routed.handler, routed.args, format)
+      return routed.isStated ? run(statedReply) : runInSession(ctx, routed, run)
     }
+    const builtInHandlers = BUILT_IN_METHODS.map((method): [string, Handler] => [
+      method,
+      (ctx, ...args) => callBuiltIn(ctx, readCall(method, args)),
+    ])
     const wrappedHandlers = Object.keys(handlers).map((method): [string, Handler] => [
       method,
       (ctx, ...args) => {
         const builtInCall = hostOf(ctx)!.envelopes.unwrap(method, args)
-        return builtInCall === undefined
-          ? call(ctx, method, args, plainReply)
-          : builtIn[builtInCall[0]]!(ctx, ...builtInCall[1])
+        return builtInCall === undefined ? call(ctx, method, args, plainReply) : callBuiltIn(ctx, builtInCall)
       },
     ])
     return {
@@ -108,7 +111,7 @@ export const replicaActor = composed<undefined, Behavior<[], unknown, Record<str
           if (hostOf(ctx) !== undefined) return runHook(ctx, () => stopping(ctx, why))
         },
       }),
-      handlers: { ...Object.fromEntries(wrappedHandlers), ...builtIn },
+      handlers: Object.fromEntries([...wrappedHandlers, ...builtInHandlers]),
       ...(options && { options }),
       ...(mailbox && { mailbox }),
       ...(supervision && { supervision }),
@@ -122,6 +125,7 @@ function hostOf(ctx: Context): ReplicaActorHost | undefined {
 }
 
 const plainReply: ReplyFormat = value => value
+const statedReply: ReplyFormat = (value, copies, { age }) => ({ value, age, copies })
 
 function checkReach(ctx: Context, host: ReplicaActorHost, method: string): void {
   if (host.least === 1) return // a minimum of one reachable node is always met, by this node itself
@@ -140,29 +144,21 @@ function runHook(ctx: Context, run: () => unknown): void | Promise<void> {
   return new KeyTurn(ctx, hostOf(ctx)!, plainReply).run(run) as void | Promise<void>
 }
 
-/** Runs a call in the session of `token`. `call` holds the method and its arguments, and `run` executes it. */
-function runInSession(
-  ctx: Context,
-  token: unknown,
-  call: readonly unknown[],
-  run: (format: ReplyFormat) => unknown,
-): unknown {
+/** Runs a call in its session. `run` executes the handler. */
+function runInSession(ctx: Context, call: RoutedCall, run: (format: ReplyFormat) => unknown): unknown {
   const host = hostOf(ctx)!
   const key = ctx.key ?? ''
   const [shard, replica] = [host.shardOf(key), host.copyOf(key)]
-  if (isTooLong(token)) throw behindError(ctx.self.id, true, 'more than a token can hold: begin a new one')
-  const seen = seenIn(token, shard)
-  if (!replica.has(seen)) return retryWhenCaughtUp(ctx, replica, seen, host.envelopes.wrap(SESSION, [token, ...call]))
+  if (isTooLong(call.session)) throw behindError(ctx.self.id, true, 'more than a token can hold: begin a new one')
+  const seen = seenIn(call.session, shard)
+  if (!replica.has(seen)) return retryWhenCaughtUp(ctx, replica, seen, call)
   const format: ReplyFormat = (value, _, { sessionEvents }) => ({ value, seen: tokenOf(shard, sessionEvents) })
   return replica.shortenTokens(key) ? waitForMilestone(replica).then(() => run(format)) : run(format)
 }
 /** Repeats a call once this replica has everything that the session has seen. Other turns run meanwhile. */
-function retryWhenCaughtUp(
-  ctx: Context,
-  replica: Replica<object>,
-  seen: VersionVector,
-  [method, args]: Invocation,
-): unknown {
+function retryWhenCaughtUp(ctx: Context, replica: Replica<object>, seen: VersionVector, call: RoutedCall): unknown {
+  const [builtIn, ...written] = writeCall(call)
+  const [method, args] = hostOf(ctx)!.envelopes.wrap(builtIn, written)
   const retry = (ctx.self as unknown as UntypedRef).with({ deadline: remainingTime(ctx), caller: ctx.caller }).ask
   const answer = waitForChanges(ctx.self.id, replica, seen).then(() => retry[method]!(...args))
   return deferReply(ctx, answer)
