@@ -8,7 +8,7 @@
 import { behavior, type Context, InvalidCall, type Ref } from '@troupe/actors'
 import { closing, declareTraits, direct, isGone, retry, type Router, sites } from '@troupe/actors/hosting'
 import { closingError } from '../sharding/closed.ts'
-import { HOST, hostName } from './settings.ts'
+import { findHostOn } from './settings.ts'
 
 interface State {
   readonly group: string
@@ -50,8 +50,7 @@ async function findHost(ctx: Ctx): Promise<void> {
   const isFound = await retry({ every: RETRY_DELAY_MS, within: LOOKUP_TIMEOUT_MS, signal: ctx.signal }, async () => {
     for (const { id, state: nodeState } of sites(ctx)) {
       if (nodeState === 'suspect') continue
-      // looks the behavior up by name to avoid an import cycle: its module (replica-host.ts) imports this one
-      const found = await ctx.lookup({ name: HOST } as never, hostName(id, state.group)).catch(() => undefined)
+      const found = await findHostOn<Router>(ctx, id, state.group)
       if (found === undefined || isGone(ctx, found)) continue
       state.host = found
       return true

@@ -35,11 +35,12 @@ import {
 import type { Owner } from './replica-group.ts'
 import { replicaHost, OWNERS, REPLACE } from './replica-host.ts'
 import { askElsewhere } from '../sharding/ask-elsewhere.ts'
+import { nameOnNode } from '../sharding/group.ts'
 import type { UntypedRef } from '../sharding/keyed-actor.ts'
 import { availableProxy } from './available-proxy.ts'
 import { handoffTask } from './handoff.ts'
 import { SessionTokens } from './session-token.ts'
-import { type AvailableSettings, hostName } from './settings.ts'
+import type { AvailableSettings } from './settings.ts'
 import type { AnyField } from '../mergeable/field.ts'
 import type { CannotMerge, Mergeable } from '../mergeable/mergeable.ts'
 
@@ -197,8 +198,8 @@ async function open(
 ): Promise<Keyed<AnyBehavior>> {
   const { group } = placement
   const settings: AvailableSettings = { ...options, ...placement, behavior: namesIn(inner) }
+  const find = (node: string) => system.lookup(replicaHost, nameOnNode(node, group))
   if (environmentOf(system).hosts === false) {
-    const find = (node: string) => system.lookup(replicaHost, hostName(node, group))
     refuseConflict(group, await askElsewhere(system, `available '${group}'`, find, one => one.ask.opened(settings)))
     return keyed(system, inner, availableProxy, group)
   }
@@ -206,7 +207,11 @@ async function open(
     throw new InvalidCall(
       `available '${group}': this node has no folder for its data: set createSystem({ dataDir }) together with a node, or use available(…, { durable: false }) to keep nothing on disk`,
     )
-  const localHost = await findOrSpawnHost(system, settings)
+  const { id } = sites(system)[0]!
+  const localHost = await findOrSpawn(
+    () => find(id),
+    () => spawnRoot(system, replicaHost, settings, { name: nameOnNode(id, group), pinned: true }),
+  )
   refuseConflict(group, await localHost.with({ deadline: Infinity }).ask.opened(settings))
   whenExpelled(system, `copies of ${group}`, async rejoin => {
     const handoff = await localHost.with({ deadline: LEAVE_TIMEOUT_MS }).ask.leave()
@@ -219,13 +224,6 @@ async function open(
 }
 function refuseConflict(group: string, conflict: string | undefined): void {
   if (conflict !== undefined) throw new InvalidCall(`available '${group}': a group of this name exists, ${conflict}`)
-}
-function findOrSpawnHost(system: Opener, settings: AvailableSettings): Promise<Ref<typeof replicaHost>> {
-  const name = hostName(sites(system)[0]!.id, settings.group)
-  return findOrSpawn(
-    () => system.lookup(replicaHost, name),
-    () => spawnRoot(system, replicaHost, settings, { name, pinned: true }),
-  )
 }
 
 // ── staleness and sessions ───────────────────────────────────────────────────────────────────────────────────────

@@ -8,7 +8,7 @@ import { behavior, type Context, type Ref } from '@troupe/actors'
 import { declareTraits, detached, type Sealed, sites, unseal } from '@troupe/actors/hosting'
 import { type AnswerPart, inParts, type HandoffWire } from './protocol/messages.ts'
 import { covers, type VersionVector } from '../mergeable/version-vector.ts'
-import { HOST, hostName } from './settings.ts'
+import { findHostOn } from './settings.ts'
 
 /**
  * The changes to one shard that a stopping node hands off (`left`), and the nodes to send them to. The field names are
@@ -98,7 +98,7 @@ function dataToResend({ left }: ShardHandoffWire, seen: VersionVector): HandoffW
 async function hostsOf(ctx: Context, group: string): Promise<ReadonlyMap<string, Ref<HandoffReceiver>>> {
   const found = sites(ctx).map(async site => {
     const { id, name, self } = site
-    const host = self ? undefined : await ctx.lookup({ name: HOST } as never, hostName(id, group))
+    const host = self ? undefined : await findHostOn<HandoffReceiver>(ctx, id, group)
     return host === undefined ? [] : [[name, host] as const]
   })
   return new Map((await Promise.all(found)).flat())

@@ -42,7 +42,7 @@ import { handOffAtClose } from './closing-handoff.ts'
 import type { HandoffReceiver, ShardHandoffWire } from './handoff.ts'
 import { LayeredState } from './layered-state.ts'
 import { type RoutedCalls, Router, type RouterHost } from './router.ts'
-import { type AvailableSettings, HOST, hostName } from './settings.ts'
+import { type AvailableSettings, findHostOn } from './settings.ts'
 import { nameOfKey, valueRules } from './value-rules.ts'
 
 /** The calls between the replica hosts of two nodes. The handler names are fixed. */
@@ -425,11 +425,8 @@ export class ReplicaGroup implements ReplicaActorHost {
     )
     await Promise.all(
       unknown.map(async ({ id, name }) => {
-        const found = await this.#ctx
-          .lookup({ name: HOST } as never, hostName(id, this.settings.group))
-          .catch(() => undefined)
-        if (found === undefined || this.#peers.get(nameOf(name))?.id === id) return
-        const ref = found as unknown as Ref<HostCalls>
+        const ref = await findHostOn<HostCalls>(this.#ctx, id, this.settings.group)
+        if (ref === undefined || this.#peers.get(nameOf(name))?.id === id) return
         this.#peers.set(nameOf(name), { id, ref, hasAnswered: false, hearsAll: false })
         this.#sendHandshake(ref, false)
       }),

@@ -1,8 +1,10 @@
-// The settings of an available group, on which all nodes must agree. The field names are fixed.
+// The settings of an available group, on which all nodes must agree, and the name by which they find its hosts.
+// The field names are fixed.
 //
 // Invariant: the settings are plain data, except for the init, which may hold any sendable value.
-import type { BehaviorNames } from '@troupe/actors/hosting'
-import { describeValue } from '../sharding/group.ts'
+import type { Ref } from '@troupe/actors'
+import type { BehaviorNames, Opener } from '@troupe/actors/hosting'
+import { describeValue, nameOnNode } from '../sharding/group.ts'
 
 export interface AvailableSettings {
   readonly group: string
@@ -29,10 +31,6 @@ export interface AvailableSettings {
   readonly idle: number
 }
 
-/** Returns the registered name of the actor that holds a group's replicas on a node. */
-export function hostName(node: string, group: string): string {
-  return node === '' ? group : `${group} on ${node}`
-}
 /** Describes how two groups' settings differ, for an error message. Returns undefined if they agree. */
 export function describeDifference(existing: AvailableSettings, requested: AvailableSettings): string | undefined {
   const describeSetting = (of: AvailableSettings, name: keyof AvailableSettings): string =>
@@ -53,3 +51,11 @@ function describeBehavior(behavior: BehaviorNames): string {
  * name.
  */
 export const HOST = 'host of copies'
+
+/**
+ * Finds a group's replica host on the node with this id. A failed lookup counts as no host. It goes by the behavior's
+ * name, as replica-host.ts imports the modules that call it.
+ */
+export function findHostOn<P>(by: Pick<Opener, 'lookup'>, node: string, group: string): Promise<Ref<P> | undefined> {
+  return by.lookup({ name: HOST } as never, nameOnNode(node, group)).catch(() => undefined)
+}

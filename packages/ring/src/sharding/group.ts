@@ -52,8 +52,8 @@ export function groupOf(inner: AnyBehavior, settings: GroupSettings): GroupWire 
   }
 }
 
-/** Returns the registered name of the group's region on a node. */
-export function regionName(node: string, { group }: Pick<GroupSettings, 'group'>): string {
+/** Returns the registered name of a group's actor on the node with this id: its region, or its replica host. */
+export function nameOnNode(node: string, group: string): string {
   return node === '' ? group : `${group} on ${node}`
 }
 

@@ -6,7 +6,7 @@
 //                               └──────── move ──▶ shards, whose keys' actors follow them
 import { behavior, type Context, type Ended, type Later, type Ref } from '@troupe/actors'
 import { declareTraits, isGone, type Router, type Site, sites, stopOrphans } from '@troupe/actors/hosting'
-import { describeDifference, type GroupWire, regionName } from './group.ts'
+import { describeDifference, type GroupWire, nameOnNode } from './group.ts'
 import type { ShardReport } from './shard.ts'
 import { measureLoads, allocatedOwners, type ShardLoadsWire, ThreadAllocation } from './allocation.ts'
 import { rebalance } from './rebalance.ts'
@@ -247,7 +247,7 @@ async function withoutBlockedNodes(ctx: CoordinatorContext, all: readonly Site[]
   const takesPart = async (site: Site): Promise<boolean> =>
     !cannotRunActors(site) ||
     members.has(site.id) ||
-    (await ctx.lookup(region, regionName(site.id, { group: group.name }))) !== undefined
+    (await ctx.lookup(region, nameOnNode(site.id, group.name))) !== undefined
   const verdicts = await Promise.all(all.map(takesPart))
   return all.filter((_, at) => verdicts[at])
 }

@@ -34,7 +34,7 @@ import {
   spawnRoot,
 } from '@troupe/actors/hosting'
 import { deferReply } from './deferred-reply.ts'
-import { describeConflict, type GroupWire, groupOf, type GroupSettings, regionName } from './group.ts'
+import { describeConflict, type GroupWire, groupOf, type GroupSettings, nameOnNode } from './group.ts'
 import { regionInspection } from './inspection.ts'
 import { shard } from './shard.ts'
 import { type Shard, shardCoordinator, type ShardCoordinator } from './shard-coordinator.ts'
@@ -141,7 +141,7 @@ declareTraits(shardRegion, {
 })
 
 function invite(ctx: Ctx, region: AnyBehavior, settings: GroupSettings, name: string, id: string): Later<boolean> {
-  const there = { name: regionName(id, settings), on: { node: name } }
+  const there = { name: nameOnNode(id, settings.group), on: { node: name } }
   // a spawn on a node that this thread does not know also fails with InvalidCall, but a later invitation succeeds
   const isKnownNode = sites(ctx).some(site => site.id === id)
   const spawned = spawnRoot(ctx, region, undefined, there)

@@ -32,7 +32,7 @@ import { isAvailable, openAvailableGroup } from '../available/available.ts'
 import { askElsewhere } from './ask-elsewhere.ts'
 import { hasCheckpoint } from './passivation.ts'
 import { type CacheSpec, readCache } from './read-cache.ts'
-import { describeConflict, groupOf, type GroupSettings, regionName } from './group.ts'
+import { describeConflict, groupOf, type GroupSettings, nameOnNode } from './group.ts'
 import { shardProxy } from './shard-proxy.ts'
 import { type OpenableRegion, shardRegion } from './shard-region.ts'
 import type { TableCopy } from './shard-coordinator.ts'
@@ -138,34 +138,18 @@ export async function openGroup(
   if (persistentName(inner) !== undefined) await openStoreFor(system, inner, group)
   const call = `${settings.isSingleton ? 'singleton' : 'sharded'} '${group}'`
   const requested = groupOf(inner, settings)
-  const find = (node: string): Promise<Ref<OpenableRegion> | undefined> =>
-    system.lookup(shardRegion(inner, settings), regionName(node, settings))
+  const kind = shardRegion(inner, settings)
+  const find = (node: string): Promise<Ref<OpenableRegion> | undefined> => system.lookup(kind, nameOnNode(node, group))
+  // this node's region may exist already, because the coordinator has regions spawned on all nodes
+  const spawn = (): Promise<Ref<OpenableRegion>> => spawnRoot(system, kind, undefined, { name: nameOnNode(id, group) })
   const other =
     hosts === false
       ? await askElsewhere(system, call, find, region => region.ask.opened(requested))
-      : await (await findOrSpawnRegion(system, inner, settings, id)).with({ deadline: Infinity }).ask.opened(requested)
+      : await (await findOrSpawn(() => find(id), spawn)).with({ deadline: Infinity }).ask.opened(requested)
   if (other !== undefined)
     throw new InvalidCall(`${call}: a group of this name exists, ${describeConflict(other, requested)}`)
   const handle = keyed(system, inner, shardProxy, group)
   // a script that only calls the group must not impose its code on the index
   if (hosts !== false) await maintainIndex(system, inner, group, settings.init)
   return handle
-}
-
-/**
- * Finds or spawns this node's shard region. It may exist already, because the coordinator has regions spawned on all
- * nodes.
- */
-function findOrSpawnRegion(
-  system: Opener,
-  inner: AnyBehavior,
-  settings: GroupSettings,
-  node: string,
-): Promise<Ref<OpenableRegion>> {
-  const kind = shardRegion(inner, settings)
-  const name = regionName(node, settings)
-  return findOrSpawn(
-    () => system.lookup(kind, name),
-    () => spawnRoot(system, kind, undefined, { name }),
-  )
 }
