@@ -18,6 +18,7 @@ import type { MemberTable } from './protocol/members.ts'
 import type { AnswerPart, HandoffWire, Message } from './protocol/messages.ts'
 import type { Summary } from './protocol/summary.ts'
 import type { VersionVector } from '../mergeable/version-vector.ts'
+import { deferReply } from '../sharding/deferred-reply.ts'
 import { hostInspection } from './inspection.ts'
 import { ReplicaGroup, type GroupContext, type HostCalls, type Owner } from './replica-group.ts'
 import { type AvailableSettings, describeDifference, HOST } from './settings.ts'
@@ -142,15 +143,9 @@ function route(
   if (handler === REPLACE) return replace(ctx, group, readCall(method, args).args[0] as string)
   return group.router.route(ctx, hops, key, method, args)
 }
+/** Defers the reply, as a thrown error would count as a fault of the actor that holds all replicas here. */
 function replace(ctx: Ctx, group: ReplicaGroup, node: string): Later<unknown> {
-  const reply = ctx.later<unknown>()
-  try {
-    reply.resolve(group.replace(node))
-  } catch (error) {
-    // reject the reply instead of throwing, which would count as a fault of the actor that holds all replicas here
-    reply.reject(error as Error)
-  }
-  return reply
+  return deferReply(ctx, new Promise(resolve => resolve(group.replace(node))))
 }
 async function waitUntilReady({ state, signal }: Ctx): Promise<void> {
   await retry({ every: READY_POLL_MS, signal }, () => state.group!.isReady)

@@ -1,5 +1,6 @@
 // Counts the actors of a sharded group. The HTTP gateway uses the count to limit how many actors its callers create.
 import type { Context, Later, Ref } from '@troupe/actors'
+import { deferReply } from './deferred-reply.ts'
 import type { ShardReport } from './shard.ts'
 import type { Table } from './shard-table.ts'
 
@@ -16,7 +17,6 @@ export type ReportingShard = Ref<{ report(key?: undefined, has?: string): ShardR
 
 /** Sums the live actors of all shards. A shard that does not reply in time counts as empty. */
 export function countActors(ctx: Pick<Context, 'later'>, { routers }: Table): Later<number> {
-  const sum = ctx.later<number>()
   const counts = routers.map(router =>
     (router as unknown as ReportingShard)
       .with({ deadline: REPORT_TIMEOUT_MS })
@@ -26,8 +26,6 @@ export function countActors(ctx: Pick<Context, 'later'>, { routers }: Table): La
         () => 0,
       ),
   )
-  Promise.all(counts)
-    .then(all => sum.resolve(all.reduce((a, b) => a + b, 0)))
-    .catch(() => {}) // the asking actor has ended
-  return sum
+  const total = Promise.all(counts).then(all => all.reduce((a, b) => a + b, 0))
+  return deferReply(ctx, total)
 }
