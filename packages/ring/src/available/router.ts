@@ -136,33 +136,21 @@ export class Router {
     const reply = ctx.later<unknown>()
     const call: Call = { key, method, args, reply, until: clock(ctx) + ms, to, tries: 0 }
     this.#calls.add(call)
-    this.#ask(
-      call,
-      detached(peer)
-        .with({ deadline: ms })
-        .ask.run(hops + 1, key, method, ...args),
-    )
+    this.#askPeer(call, peer, hops + 1, ms)
     return reply
   }
   #retry(call: Call, to = this.#choose(slotOf(call.key, this.#host.settings.shards))): void {
     const ms = call.until - clock(this.#scope)
     if (ms <= 0) return void this.#calls.delete(call)
-    const { key, method, args } = call
     call.to = to
     const peer = call.to === this.#host.node ? undefined : this.#host.hostAt(call.to)
-    if (peer !== undefined)
-      this.#ask(
-        call,
-        detached(peer)
-          .with({ deadline: ms })
-          .ask.run(MAX_HOPS, key, method, ...args),
-      )
-    else {
-      const [name, handlerArgs] = this.#host.envelopes.wrap(method, args)
-      this.#actors.send(key, actor =>
-        this.#ask(call, detached(actor).with({ deadline: ms }).ask[name]!(...handlerArgs)),
-      )
-    }
+    if (peer !== undefined) return this.#askPeer(call, peer, MAX_HOPS, ms)
+    const [method, args] = this.#host.envelopes.wrap(call.method, call.args)
+    this.#actors.send(call.key, actor => this.#ask(call, detached(actor).with({ deadline: ms }).ask[method]!(...args)))
+  }
+  #askPeer(call: Call, peer: Ref<RoutedCalls>, hops: number, ms: number): void {
+    const { ask } = detached(peer).with({ deadline: ms })
+    this.#ask(call, ask.run(hops, call.key, call.method, ...call.args))
   }
   /**
    * Tracks one attempt of a call. The first reply of any attempt wins, but only the latest attempt can fail the call.
