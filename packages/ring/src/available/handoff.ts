@@ -29,7 +29,7 @@ export interface HandoffReceiver {
 
 /** How long to wait for the reply to one part of a handoff. */
 const REPLY_TIMEOUT_MS = 3_000
-const KEYS_PER_MESSAGE = 50
+export const KEYS_PER_MESSAGE = 50
 /**
  * How often a handoff to one receiver is attempted. A receiver that has lost its disk lacks more than the sender knew,
  * and needs a second, larger handoff.

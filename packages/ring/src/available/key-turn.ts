@@ -10,13 +10,14 @@ import type { Reply, ReplyInterceptor } from '@troupe/actors/hosting'
 import type { Replica } from './protocol/replica.ts'
 import { Turn } from './protocol/replicator.ts'
 import type { LayeredState } from './layered-state.ts'
+import type { AvailableSettings } from './settings.ts'
 
 /**
- * What a handler's run needs from its node: the minimum replica count (`least`), the states of the behavior and its
+ * What a handler's run needs from its node: the group's settings, the states of the behavior and its
  * wrappers, and the key's replica.
  */
 export interface TurnHost {
-  readonly least: number
+  readonly settings: AvailableSettings
   readonly states: LayeredState
   copyOf(key: string): Replica<object>
 }
@@ -105,7 +106,7 @@ export class KeyTurn implements ReplyInterceptor {
   }
 
   replied(value: unknown, caller: Reply, isDeferred: boolean): void {
-    const [copy, { least }] = [this.#replica, this.#host]
+    const [copy, { least }] = [this.#replica, this.#host.settings]
     const answer = (copies: number): void => {
       if (copies > 0 && copies < least) caller.reject(tooFewCopiesError(this.#self.id, copies, least, 'yes'))
       else caller.resolve(this.#format(value, copies, copy))

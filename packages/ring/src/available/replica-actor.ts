@@ -35,8 +35,6 @@ import { isTooLong, seenIn, tokenOf } from './session-token.ts'
 /** The interface through which a key's actor uses the replica host, which is its parent. */
 export interface ReplicaActorHost extends TurnHost {
   readonly envelopes: Envelopes
-  /** How many replicas are consulted for newer changes before a handler runs. */
-  readonly read: number
   shardOf(key: string): number
   /** Returns how many reachable nodes can store a change of this key now. */
   withinReach(key: string): number
@@ -77,7 +75,8 @@ export const replicaActor = composed<undefined, Behavior<[], unknown, Record<str
         interceptReply(ctx, turn)
         return turn.run(() => handler(ctx, ...args))
       }
-      return hostOf(ctx)!.read > 1 ? waitForReadQuorum(ctx).then(run) : run()
+      const { read = 1 } = hostOf(ctx)!.settings
+      return read > 1 ? waitForReadQuorum(ctx, read).then(run) : run()
     }
     const callBuiltIn = (ctx: Context, routed: RoutedCall): unknown => {
       const run = (format: ReplyFormat): unknown => call(ctx, routed.handler, routed.args, format)
@@ -128,10 +127,11 @@ const plainReply: ReplyFormat = value => value
 const statedReply: ReplyFormat = (value, copies, { age }) => ({ value, age, copies })
 
 function checkReach(ctx: Context, host: ReplicaActorHost, method: string): void {
-  if (host.least === 1) return // a minimum of one reachable node is always met, by this node itself
+  const { least } = host.settings
+  if (least === 1) return // a minimum of one reachable node is always met, by this node itself
   const reachable = host.withinReach(ctx.key ?? '')
-  if (reachable >= host.least) return
-  const refused = tooFewCopiesError(ctx.self.id, reachable, host.least, 'no')
+  if (reachable >= least) return
+  const refused = tooFewCopiesError(ctx.self.id, reachable, least, 'no')
   if (remainingTime(ctx) === Infinity)
     deadLetter(ctx, ctx.self.id, method, 'lost', { detail: refused.message, ran: 'no' })
   throw refused
@@ -173,11 +173,10 @@ async function waitForMilestone(replica: Replica<object>): Promise<void> {
 /**
  * Catches up with `read` replicas before a handler runs. The wait is bounded, as a silent replica may be unreachable.
  */
-async function waitForReadQuorum(ctx: Context): Promise<void> {
-  const host = hostOf(ctx)!
-  const replica = host.copyOf(ctx.key ?? '')
+async function waitForReadQuorum(ctx: Context, read: number): Promise<void> {
+  const replica = hostOf(ctx)!.copyOf(ctx.key ?? '')
   const asked = replica.requestStatuses()
-  await retry({ every: PEER_POLL_MS, within: CATCH_UP_TIMEOUT_MS }, () => replica.isUpTo(asked, host.read))
+  await retry({ every: PEER_POLL_MS, within: CATCH_UP_TIMEOUT_MS }, () => replica.isUpTo(asked, read))
 }
 async function waitForChanges(id: string, replica: Replica<object>, seen: VersionVector): Promise<void> {
   const search = new MissingChangeSearch(replica, seen)

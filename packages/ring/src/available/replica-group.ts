@@ -39,7 +39,7 @@ import { ReplicaStore } from './replica-store.ts'
 import { Envelopes } from './envelope.ts'
 import { KeyActors } from './key-actors.ts'
 import { handOffAtClose } from './closing-handoff.ts'
-import type { HandoffReceiver, ShardHandoffWire } from './handoff.ts'
+import { type HandoffReceiver, KEYS_PER_MESSAGE, type ShardHandoffWire } from './handoff.ts'
 import { LayeredState } from './layered-state.ts'
 import { type RoutedCalls, Router, type RouterHost } from './router.ts'
 import { type AvailableSettings, findHostOn } from './settings.ts'
@@ -87,7 +87,6 @@ const MEMBER_TIMEOUT_MS = 600_000
 const HANDSHAKE_TIMEOUT_MS = 3_000
 /** The time within which a message normally arrives. A replica waits this long before it requests a missing change. */
 const MESSAGE_DELAY_MS = 200
-const KEYS_PER_MESSAGE = 50
 /** The default of the option `standIn`: how much a node stores for shards that it does not own. */
 const DEFAULT_STAND_IN_BYTES = 2 ** 30
 /** The first protocol release whose nodes accept a catch-up answer (missing changes) in parts of a limited size. */
@@ -258,12 +257,6 @@ export class ReplicaGroup implements ReplicaActorHost {
 
   // ── replicas ───────────────────────────────────────────────────────────────────────────────────────────────────
 
-  get least(): number {
-    return this.settings.least
-  }
-  get read(): number {
-    return this.settings.read ?? 1
-  }
   shardOf(key: string): number {
     return slotOf(key, this.settings.shards)
   }
@@ -464,8 +457,7 @@ export class ReplicaGroup implements ReplicaActorHost {
     const replica =
       this.#owns(shard) || message.is === 'change' ? this.#ensureReplica(shard) : this.#replicas.get(shard)
     if (replica !== undefined) replica.receive(from, message)
-    else if (message.is === 'has' && message.asks === true)
-      this.#peerAt(from)?.ref.tell.hear(this.node, shard, emptyStatus(message))
+    else if (message.is === 'has' && message.asks === true) this.#send(from, shard, emptyStatus(message))
     if (message.is === 'has') this.router.heard(shard)
   }
   hearAll(from: string, summary: Summary): void {

@@ -130,9 +130,8 @@ export class ReplicaStore {
     )
   }
   #replace(name: string, value: unknown): void {
-    const log = this.#logs.get(name) ?? { next: 1, snapshotBytes: 0, bytesSinceSnapshot: 0 }
     const state = seal(this.#by, value).bytes
-    const slot = log.next
+    const slot = this.#logs.get(name)?.next ?? 1
     this.#logs.set(name, { next: slot + 1, snapshotBytes: state.length, bytesSinceSnapshot: 0 })
     const snapshot = { slot, state }
     this.#store!.write(name, [{ do: 'snapshot', snapshot, first: slot + 1 }])
