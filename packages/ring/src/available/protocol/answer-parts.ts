@@ -73,7 +73,7 @@ export function reassemble(fragments: readonly KeyStateWire[]): readonly KeyStat
   return keys.map(all => {
     const { key, last } = all[0]!
     const byName = grouped(all.flatMap(({ fields }) => Object.entries(fields)))
-    const fields = [...byName].map(([name, pieces]) => [name, [pieces[0]![0], concat(pieces.map(([, data]) => data))]])
+    const fields = byName.map(([name, pieces]) => [name, [pieces[0]![0], concat(pieces.map(([, data]) => data))]])
     return { key, last, fields: Object.fromEntries(fields) as KeyStateWire['fields'] }
   })
 }
@@ -81,12 +81,8 @@ function concat(pieces: readonly unknown[]): unknown {
   if (pieces.length === 1) return pieces[0]
   if (Array.isArray(pieces[0])) return pieces.flat()
   const byKey = grouped((pieces as Map<unknown, unknown>[]).flatMap(piece => [...piece]))
-  return new Map([...byKey].map(([key, inner]) => [key, concat(inner)]))
+  return new Map(byKey.map(([key, inner]) => [key, concat(inner)]))
 }
-function grouped<K, V>(entries: readonly (readonly [K, V])[]): Map<K, V[]> {
-  const groups = new Map<K, V[]>()
-  for (const [key, value] of entries)
-    if (groups.has(key)) groups.get(key)!.push(value)
-    else groups.set(key, [value])
-  return groups
+function grouped<K, V>(entries: readonly (readonly [K, V])[]): [K, V[]][] {
+  return [...Map.groupBy(entries, ([key]) => key)].map(([key, all]) => [key, all.map(([, value]) => value)])
 }
