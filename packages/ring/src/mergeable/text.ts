@@ -11,7 +11,7 @@ import { createRequire } from 'node:module'
 import { fileURLToPath } from 'node:url'
 import type * as Yjs from 'yjs'
 import { murmur3OfText } from '../hashing/hash/murmur3.ts'
-import { Field, FILL, EXPORT, ISEMPTY, ISSET, WRITER, SWEEP, MERGE, type RemoteField } from './field.ts'
+import { Field, FILL, EXPORT, ISEMPTY, ISSET, WRITER, MERGE, type RemoteField } from './field.ts'
 import { registerFieldKind } from './mergeable.ts'
 
 const KIND = 'text'
@@ -143,7 +143,7 @@ export class Text extends Field<string, readonly Uint8Array[]> {
     return this.#doc.getText().length > 0
   }
   /** True only for a text that was never written, because Yjs keeps a trace of everything deleted. */
-  get [ISEMPTY](): boolean {
+  override get [ISEMPTY](): boolean {
     const { clients, pendingStructs, pendingDs } = this.#doc.store
     return clients.size === 0 && pendingStructs === null && pendingDs === null
   }
@@ -165,9 +165,6 @@ export class Text extends Field<string, readonly Uint8Array[]> {
         this[WRITER].values.warn('an update of a text could not be merged', error)
       }
     }
-  }
-  [SWEEP](): boolean {
-    return false
   }
 }
 
