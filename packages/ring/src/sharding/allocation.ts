@@ -133,19 +133,16 @@ export class ThreadAllocation {
 
   constructor(nodes: readonly ShardNode[], locations: Iterable<ShardLocation | undefined>) {
     for (const { name, threads } of nodes) this.#counts.set(name, new Map(threads.map(thread => [thread, 0])))
-    for (const location of locations) if (location !== undefined) this.#add(location, 1)
+    for (const location of locations) if (location !== undefined) this.#add(location)
   }
-  #add({ node, thread }: ShardLocation, count: number): void {
+  #add({ node, thread }: ShardLocation): void {
     const threads = this.#counts.get(node)
-    if (threads?.has(thread) === true) threads.set(thread, threads.get(thread)! + count)
+    if (threads?.has(thread) === true) threads.set(thread, threads.get(thread)! + 1)
   }
   /** Returns the thread for one more shard on `node`, and counts the shard there. */
   take(node: string): number {
     const [thread] = [...this.#counts.get(node)!].reduce((least, one) => (one[1] < least[1] ? one : least))
-    this.#add({ node, thread }, 1)
+    this.#add({ node, thread })
     return thread
-  }
-  leave(location: ShardLocation): void {
-    this.#add(location, -1)
   }
 }

@@ -104,9 +104,6 @@ export class Points implements Spans {
   nodeOf(point: number): number {
     return this.#nodes[point]!
   }
-  positionOf(point: number): number {
-    return this.#positions[point]!
-  }
 
   // ── as spans: one up to each point, and one from the last point to the end of the circle ──
   get count(): number {
