@@ -18,7 +18,11 @@ export interface TableCopy {
 }
 
 export interface Shard extends Router {
-  report(): ShardReport
+  /**
+   * Given `key`, a shard replies with the ref of that key's replicated actor. Given a key as `has`, a shard from
+   * release 9 on replies whether that key has an actor. A shard of release 8 replies with its location and load.
+   */
+  report(key?: string, has?: string): ShardReport
   gathered(): void
 }
 export interface ShardCoordinator {

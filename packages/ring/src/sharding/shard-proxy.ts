@@ -29,14 +29,13 @@ import {
   isGone,
   keyed,
   retry,
-  type Router,
   slotOf,
 } from '@troupe/actors/hosting'
-import { countActors, type ReportingShard } from './census.ts'
+import { countActors } from './census.ts'
 import { closingError } from './closed.ts'
 import type { UntypedRef } from './keyed-actor.ts'
 import { ANY, FIND_HOST, hostProxy, hostProxyName, NoShard, ONCE } from './host-proxy.ts'
-import { shardCoordinator } from './shard-coordinator.ts'
+import { type Shard, shardCoordinator } from './shard-coordinator.ts'
 import { NO_TABLE, type Table } from './shard-table.ts'
 
 interface State {
@@ -62,7 +61,7 @@ interface State {
 }
 type Ctx = Context<State, 'route' | 'routeOnce' | 'stopKey' | 'learned'>
 
-type ShardRouter = Ref<Required<Router>>
+type ShardRouter = Ref<Required<Shard>>
 /**
  * A handle to the local proxy for one key's replicated actor. `how` is ANY for an ordinary message, or ONCE for a
  * deduplicated tell.
@@ -200,11 +199,11 @@ function hostProxyOf(ctx: Ctx, key: string): HostProxy {
 function askForHost(ctx: Ctx, key: string): void {
   const router = routerOf(ctx, key)
   if (router === undefined) throw NoShard()
-  ctx.forward(router as unknown as Ref<{ report(key: string): unknown }>, 'report', key)
+  ctx.forward(router, 'report', key)
 }
 function census(ctx: Ctx, key: string, question: CensusQuestion): void | Promise<void> | Later<number> {
   if (question === 'count') return countActors(ctx, ctx.state.table)
-  return forward(ctx, key, router => ctx.forward(router as unknown as ReportingShard, 'report', undefined, key))
+  return forward(ctx, key, router => ctx.forward(router, 'report', undefined, key))
 }
 function routerOf(ctx: Ctx, key: string): ShardRouter | undefined {
   const { routers } = ctx.state.table

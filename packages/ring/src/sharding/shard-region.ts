@@ -58,8 +58,8 @@ export interface OpenableRegion {
    */
   opened(wanted: GroupWire): GroupWire | undefined
 }
-type Ctx = Context<State, 'seek' | 'opened' | 'write' | 'make' | 'invite'>
-interface Handlers extends Record<string, (ctx: Ctx, ...args: never[]) => unknown> {
+type Ctx = Context<State, keyof Handlers>
+type Handlers = {
   seek(ctx: Ctx): Promise<void>
   opened(ctx: Ctx, wanted: GroupWire): GroupWire | undefined | Later<GroupWire | undefined>
   write(ctx: Ctx, by: string, table: Table): boolean
@@ -81,7 +81,7 @@ export const shardRegion = composed<GroupSettings, Behavior<[], State, Handlers>
     started(ctx, why) {
       if (why === 'moved') return undefined
       if (ctx.state.node === '') ctx.state.node = sites(ctx)[0]!.id
-      ctx.self.tell.seek!()
+      ctx.self.tell.seek()
       // a node without the group's store must get no shards, even if it has the code
       return why === 'spawned' && persistentName(inner) !== undefined
         ? openStoreFor(ctx, inner, settings.group)

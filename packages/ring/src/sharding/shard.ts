@@ -80,21 +80,8 @@ interface State extends Colocation, HostNaming, SingletonStart {
 type ShardStateWire = Omit<State, 'live'> & {
   live: (Pick<KeyedActor, 'child' | 'isHosted' | 'resting' | 'used' | 'ending'> & { isNamed?: boolean; key: string })[]
 }
-type Names =
-  | 'opened'
-  | 'rest'
-  | 'route'
-  | 'routeOnce'
-  | 'stopKey'
-  | 'ended'
-  | 'sweep'
-  | 'report'
-  | 'abandoned'
-  | 'gather'
-  | 'gathered'
-  | 'came'
-type Ctx = Context<State, Names>
-interface Handlers extends Record<string, (ctx: Ctx, ...args: never[]) => unknown> {
+type Ctx = Context<State, keyof Handlers>
+type Handlers = {
   route(ctx: Ctx, key: string, method: string, ...args: unknown[]): unknown
   routeOnce(ctx: Ctx, key: string, from: string, number: number, method: string, ...args: unknown[]): unknown
   stopKey(ctx: Ctx, key: string, drain: boolean): unknown
@@ -121,7 +108,7 @@ export const shard = composed<GroupSettings, ShardBehavior>(import.meta, 'shard'
     if (why === 'moved') {
       unpipe(ctx)
       if (settings.isSingleton && !ctx.state.isScheduled) scheduleStarts(ctx)
-      return ctx.self.tell.gather!()
+      return ctx.self.tell.gather()
     }
     if (settings.isSingleton) ctx.after(0, 'sweep')
     if (persistentName(inner) === undefined) startSweeps(ctx, settings)
