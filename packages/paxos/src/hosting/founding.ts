@@ -33,7 +33,7 @@ export async function foundGroup(
   const { present, absent } =
     self === undefined
       ? { present: Array.from({ length: replicas }, () => ''), absent: [] }
-      : await chooseNodes(ctx, spec, asked as string[])
+      : await chooseNodes(ctx, spec, asked)
   const starting = present.map(node => newMember(node, ctx.random()))
   const vacancies = absent.map(node => newMember(node, ctx.random()))
   const founders = [...starting, ...vacancies]
@@ -130,6 +130,6 @@ export async function resumeFounding(ctx: Founder, kind: ReplicaKind, status: Gr
   const missing = unstartedFounders(spec.founders, names, decided).filter(
     member => spec.vacancies?.includes(member) !== true,
   )
-  if (!missing.every(member => nodesOf(ctx).includes(nodeOf(member) || undefined))) return
+  if (!missing.every(member => nodesOf(ctx).includes(nodeOf(member)))) return
   await Promise.all(missing.map(member => startReplica(ctx, kind, { ...spec, member, isNew: true })))
 }

@@ -55,7 +55,7 @@ export interface GroupStatus {
   readonly running: readonly string[]
   readonly lost: readonly string[]
   /** The nodes that were queried. Other nodes may have come up since. */
-  readonly asked: readonly (string | undefined)[]
+  readonly asked: readonly string[]
   /** Nodes that count as up but did not answer. */
   readonly silent: readonly string[]
   /** The leader of the latest epoch, if a replica reports that it leads. */
@@ -83,7 +83,7 @@ export async function groupStatus(
 ): Promise<GroupStatus> {
   const nodes = nodesOf(by)
   const found = await Promise.all(nodes.map(name => specsOf(by, name, group, waits, deadline)))
-  const silent = nodes.filter((_, at) => found[at] === undefined).map(name => name ?? '')
+  const silent = nodes.filter((_, at) => found[at] === undefined)
   const specs = new Map(found.flatMap(one => one ?? []).map(spec => [spec.member, spec]))
   const refs = new Map<string, Ref<ReplicaBehavior>>()
   const lookUp = async (member: string): Promise<void> => {
@@ -101,7 +101,7 @@ export async function groupStatus(
   const newest = leading ?? replicas.toSorted((a, b) => b.epoch - a.epoch || b.decided - a.decided)[0]
   const voters = newest?.voters ?? []
   await Promise.all(voters.filter(voter => !refs.has(voter)).map(lookUp))
-  const isAnswering = (name: string): boolean => nodes.some(one => (one ?? '') === name) && !silent.includes(name)
+  const isAnswering = (name: string): boolean => nodes.includes(name) && !silent.includes(name)
   const lost = voters.filter(voter => !refs.has(voter) && !specs.has(voter) && isAnswering(nodeOf(voter)))
   const spec = leading && specs.get(leading.member)
   return {
@@ -168,7 +168,7 @@ export async function findOrStartReplicas(
 /** Returns the specs of a group's running and stored replicas on one node. Undefined if the node does not answer. */
 async function specsOf(
   by: By,
-  name: string | undefined,
+  name: string,
   group: string,
   waits: boolean,
   deadline: number,
@@ -189,7 +189,7 @@ async function specsOf(
 /**
  * Starts a node's replica registry, with a timeout: a node whose only thread is blocked would never answer the spawn.
  */
-async function startRegistryInTime(by: By, name: string | undefined): Promise<Ref<NodeReplicas> | undefined> {
+async function startRegistryInTime(by: By, name: string): Promise<Ref<NodeReplicas> | undefined> {
   const first = await select({ started: settled(nodeReplicasOf(by, name)), late: after(NODE_START_DEADLINE_MS) })
   if (first.case === 'late') return undefined
   if (first.status === 'rejected') throw first.reason
@@ -249,5 +249,5 @@ export async function startStored(by: By, spec: ReplicaSpec): Promise<void> {
 /** Stops a replica, and deletes its data from its node. */
 export async function removeReplica(by: By, kind: ReplicaKind, member: string): Promise<void> {
   await (await by.lookup(kind, member))?.stop()
-  await (await findNodeReplicas(by, nodeOf(member) || undefined))?.ask.forget(member)
+  await (await findNodeReplicas(by, nodeOf(member)))?.ask.forget(member)
 }

@@ -355,7 +355,7 @@ function foreignMembers(ctx: SupervisorContext, spec: ReplicaSpec, members: read
   return foreign
 }
 const ensureRegistry = (ctx: SupervisorContext, node: string): Promise<boolean> =>
-  nodeReplicasOf(ctx, node || undefined).then(
+  nodeReplicasOf(ctx, node).then(
     () => true,
     () => false,
   )
@@ -363,7 +363,7 @@ const ensureRegistry = (ctx: SupervisorContext, node: string): Promise<boolean> 
  * True if every node answered, and so did every voter whose node is up. A node that comes up later causes a new check.
  */
 function isComplete({ asked, silent, report: { voters, replicas } }: GroupStatus): boolean {
-  const expected = voters.filter(voter => asked.includes(nodeOf(voter) || undefined))
+  const expected = voters.filter(voter => asked.includes(nodeOf(voter)))
   return silent.length === 0 && expected.every(voter => replicas.some(({ member }) => member === voter))
 }
 /**

@@ -215,7 +215,7 @@ async function finishRecovery(ctx: ReplicasContext, store: Store, dataDir: strin
   const pending = pendingRecovery(dataDir, 'replicas')
   if (pending === undefined) return
   const command = seal(ctx, ['recovered'] satisfies Command)
-  const deps = { node: environmentOf(ctx).node!, at: pending.at, command, random: () => ctx.random() }
+  const deps = { node: localNode(ctx), at: pending.at, command, random: () => ctx.random() }
   const groups = await recoverReplicas(store, deps)
   ctx.log.warn(recoveryText(groups), groups)
   pending.finish()
@@ -291,7 +291,7 @@ function forget({ state: { store, seats } }: ReplicasContext, member: string): v
  * group no longer waits for it. A missed removal is harmless.
  */
 async function announceEmpty(ctx: ReplicasContext): Promise<void> {
-  const remove = environmentOf(ctx).node!
+  const remove = localNode(ctx)
   const tell = async (name: string): Promise<unknown> => {
     const onNode = await findNodeReplicas(ctx, name)
     return onNode && (await askStore(onNode, { for: 'data nodes', remove }))
@@ -313,25 +313,24 @@ function toRefusal(self: object, member: string, error: unknown): Error {
 // ── finding a node's registry ───────────────────────────────────────────────────────────────────────────────────
 type By = Parameters<typeof spawnRoot>[0]
 
-const nameFor = (node: string | undefined): string => `keeper of ${node ?? 'this process'}`
+const nameFor = (node: string): string => `keeper of ${node || 'this process'}`
+/** Returns this node's name. Outside a cluster that is '', as in `sites` and in the names of members. */
+export const localNode = (by: Pick<Context, 'lookup'>): string => environmentOf(by).node ?? ''
 
 /** Returns a node's replica registry, or undefined if the node has none. */
-export function findNodeReplicas(
-  by: Pick<Opener, 'lookup'>,
-  name: string | undefined,
-): Promise<Ref<NodeReplicas> | undefined> {
+export function findNodeReplicas(by: Pick<Opener, 'lookup'>, name: string): Promise<Ref<NodeReplicas> | undefined> {
   return by.lookup(nodeReplicas, nameFor(name))
 }
 /** Returns a node's replica registry, and spawns it if there is none. Rejects as a spawn does. */
-export async function nodeReplicasOf(by: By, name: string | undefined): Promise<Ref<NodeReplicas>> {
-  const on = name === undefined ? {} : { on: node(name) }
+export async function nodeReplicasOf(by: By, name = localNode(by)): Promise<Ref<NodeReplicas>> {
+  const on = name === '' ? {} : { on: node(name) }
   return await findOrSpawn(
     () => findNodeReplicas(by, name),
     () => spawnRoot(by, nodeReplicas, undefined, { ...on, name: nameFor(name), pinned: true }),
   )
 }
 /** Returns the names of the nodes that are up and host actors, this one first. */
-export function nodesOf(by: Pick<Context, 'lookup'>): readonly (string | undefined)[] {
-  const { node, others, hosts } = environmentOf(by)
+export function nodesOf(by: Pick<Context, 'lookup'>): readonly string[] {
+  const { node = '', others, hosts } = environmentOf(by)
   return hosts === false ? others : [node, ...others]
 }

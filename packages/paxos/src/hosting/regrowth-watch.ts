@@ -55,7 +55,7 @@ async function haveAllRegrown(ctx: WatchContext): Promise<boolean> {
   return groups.length === 0
 }
 async function groupsToWatch(ctx: WatchContext): Promise<string[]> {
-  const onNode = await nodeReplicasOf(ctx, environmentOf(ctx).node)
+  const onNode = await nodeReplicasOf(ctx)
   if ((await askStore(onNode, { for: 'data nodes' }))?.list.isRegrown === true) return []
   return (await askStore(onNode, { for: 'schedule' })).map(({ spec }) => spec.group)
 }
@@ -65,7 +65,7 @@ async function groupsToWatch(ctx: WatchContext): Promise<string[]> {
  * otherwise.
  */
 async function isGrowing(ctx: WatchContext, group: string): Promise<boolean> {
-  const onNode = await nodeReplicasOf(ctx, environmentOf(ctx).node)
+  const onNode = await nodeReplicasOf(ctx)
   if (!(await askStore(onNode, { for: 'schedule', group })).some(({ at }) => at === 0)) return false
   const [replica] = await onNode.ask.running(group)
   const status = replica && (await statusOf(replica.ref as unknown as Ref<ReplicaBehavior>))

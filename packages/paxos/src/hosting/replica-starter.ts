@@ -80,7 +80,7 @@ declareTraits(replicaStarter, { label: 'replica starter', internal: true })
 startsWithNode(replicaStarter)
 
 async function loadSchedule(ctx: StarterContext): Promise<ScheduledStart[]> {
-  const onNode = await nodeReplicasOf(ctx, environmentOf(ctx).node)
+  const onNode = await nodeReplicasOf(ctx)
   return (await askStore(onNode, { for: 'schedule' })).toSorted((a, b) => b.at - a.at)
 }
 const startTime = (start: ScheduledStart | undefined): number => (start?.at ?? Infinity) - WAKE_AHEAD_MS
@@ -106,7 +106,7 @@ async function startDue(ctx: StarterContext, schedule: ScheduledStart[]): Promis
 async function tryStart(ctx: StarterContext, spec: ReplicaSpec): Promise<boolean> {
   try {
     // the node may have deleted the replica while the starter slept
-    const onNode = await nodeReplicasOf(ctx, environmentOf(ctx).node)
+    const onNode = await nodeReplicasOf(ctx)
     if ((await onNode.ask.seats(spec.group)).some(({ member }) => member === spec.member)) await startStored(ctx, spec)
     return true
   } catch (error) {
