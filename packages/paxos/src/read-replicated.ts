@@ -19,8 +19,7 @@ import type { Store } from './disk/store.ts'
 import { GroupRefused } from './hosting/group-errors.ts'
 import { replayStored } from './hosting/offline-replay.ts'
 import type { ReplicaSpec } from './hosting/replica-spec.ts'
-import { namesFrom, specName, storedSpecs } from './hosting/stored-values.ts'
-import { wakeName } from './hosting/wake-notes.ts'
+import { forgetReplica, namesFrom, storedSpecs } from './hosting/stored-values.ts'
 
 /**
  * The actors of one replicated group, or of all keys of a sharded one, in a data folder. Read them with `for await`.
@@ -88,8 +87,7 @@ async function remove(query: Query): Promise<void> {
   try {
     // replay all first, so that nothing is deleted from a group that a read would refuse
     const members = Array.from(replayAll(store, query), ({ member }) => member)
-    // delete each spec first, as a spec left without its log would count as a replica that has lost its data
-    for (const member of members) for (const name of [specName(member), member, wakeName(member)]) store.forget(name)
+    for (const member of members) forgetReplica(store, member)
     await store.sync()
   } finally {
     await store.close()

@@ -23,7 +23,7 @@ import {
 import { openStore } from '../disk/open-store.ts'
 import type { Store } from '../disk/store.ts'
 import { StoreError } from '../disk/store-error.ts'
-import type { Stored } from '../log/storage.ts'
+import { emptyStore, type Stored } from '../log/storage.ts'
 import type { Command } from './command.ts'
 import type { DataNodes } from './data-nodes.ts'
 import { GroupRefused } from './group-errors.ts'
@@ -32,9 +32,9 @@ import type { PackedEffect } from './packed-votes.ts'
 import { recoverReplicas, recoveryText } from './recovery.ts'
 import { nodeOf, type ReplicaSpec } from './replica-spec.ts'
 import { answerQuery, askStore, nodesWithQueries, type StoreQuery } from './store-queries.ts'
-import { firstRecords, resealedLog, specName, specRecord, storedSpecs } from './stored-values.ts'
+import { forgetReplica, recordsOf, resealedLog, specName, specRecord, storedSpecs } from './stored-values.ts'
 import type { Pauses } from './tell-pause.ts'
-import { wakeName, type WakeNote, writeWakeNote } from './wake-notes.ts'
+import { type WakeNote, writeWakeNote } from './wake-notes.ts'
 
 /**
  * A map by group, then by member, as a node may have thousands of groups that are queried often. It is plain data,
@@ -136,7 +136,7 @@ export const nodeReplicas = behavior(import.meta, {
         if (stored?.damage !== undefined) reportDataLoss(ctx, spec, `the votes up to slot ${stored.damage.upTo}`)
         if (stored?.isCopy === true) warnOfRestoredBackup(ctx, spec)
         if (stored === undefined && isNew) {
-          store.writeAll(firstRecords(spec))
+          store.writeAll(recordsOf(spec, emptyStore))
           await store.sync()
           put(ctx.state.seats, spec, { ...spec, isNew: false })
         } else if (!isSpecCurrent(ctx.state.seats.get(group)?.get(member), spec)) {
@@ -280,10 +280,7 @@ function reportDataLoss(ctx: ReplicasContext, { group, member, founders }: Repli
   )
 }
 function forget({ state: { store, seats } }: ReplicasContext, member: string): void {
-  // delete the replica's configuration (spec) first, as a spec left without its log could not be started
-  store?.forget(specName(member))
-  store?.forget(member)
-  store?.forget(wakeName(member))
+  if (store !== undefined) forgetReplica(store, member)
   remove(seats, member)
 }
 /**

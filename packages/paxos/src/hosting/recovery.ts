@@ -11,12 +11,11 @@ import type { Store } from '../disk/store.ts'
 import { StoreError } from '../disk/store-error.ts'
 import type { Entry } from '../log/messages.ts'
 import { NO_SESSION } from '../log/state-machine.ts'
-import type { Stored, StoreEffect } from '../log/storage.ts'
+import type { Stored } from '../log/storage.ts'
 import { founders, isVoter, type Members, successors } from '../membership.ts'
 import { NO_DATA_NODES, writeDataNodes } from './data-nodes.ts'
 import { newMember, nodeOf, type ReplicaSpec } from './replica-spec.ts'
-import { specName, specRecord, storedSpecs } from './stored-values.ts'
-import { wakeName } from './wake-notes.ts'
+import { forgetReplica, recordsOf, storedSpecs } from './stored-values.ts'
 
 /** The result of a recovery for one group. */
 export interface RecoveredGroup {
@@ -68,7 +67,7 @@ export async function recoverReplicas(store: Store, deps: RecoveryDeps): Promise
     for (const { member } of specs) {
       if (keeps && member === best.spec.member) continue
       unsyncedBytes += store.outline(member)?.bytes ?? 0
-      for (const name of [specName(member), member, wakeName(member)]) store.forget(name)
+      forgetReplica(store, member)
     }
     if (unsyncedBytes < MAX_UNSYNCED_BYTES) continue
     await store.sync()
@@ -109,8 +108,7 @@ function isOnlyVoter({ spec, log, members }: Candidate): boolean {
   return isAlone(members) && isAlone(membersAt(spec, log, log.decided)) && !log.isCopy && log.damage === undefined
 }
 
-function convert({ spec, log, members }: Candidate, deps: RecoveryDeps): Map<string, StoreEffect<Sealed>[]> {
-  const { snapshot, first } = log
+function convert({ spec, log, members }: Candidate, deps: RecoveryDeps): ReturnType<typeof recordsOf> {
   const member = newMember(deps.node, deps.random())
   const growsTo = members.growsTo ?? members.quorums.members.length
   const alone: Members = successors(members, [member])
@@ -120,13 +118,8 @@ function convert({ spec, log, members }: Candidate, deps: RecoveryDeps): Map<str
   ]
   const ballot = { epoch: alone.epoch, round: 1, node: member }
   const votes = [...log.votes, ...entries.map(value => ({ ballot, value }))]
-  const record = { promised: ballot, from: first, votes, decided: first + votes.length - 1 }
-  const effects: StoreEffect<Sealed>[] = snapshot === undefined ? [] : [{ do: 'snapshot', snapshot, first }]
   const { contacts: _contacts, vacancies: _vacancies, ...kept } = spec
-  return new Map([
-    [specName(member), [specRecord({ ...kept, member })]],
-    [member, [...effects, { do: 'persist', record }]],
-  ])
+  return recordsOf({ ...kept, member }, { ...log, promised: ballot, votes, decided: log.first + votes.length - 1 })
 }
 
 function describe({ spec, log, members }: Candidate, { node, at }: RecoveryDeps): RecoveredGroup {

@@ -13,18 +13,27 @@ import { founders } from '../membership.ts'
 import type { Snapshot } from '../log/state-machine.ts'
 import type { Stored, StoreEffect } from '../log/storage.ts'
 import type { ReplicaSpec } from './replica-spec.ts'
+import { wakeName } from './wake-notes.ts'
 
 const SPEC_PREFIX = 'seat of '
 export const specName = (member: string): string => `${SPEC_PREFIX}${member}`
 
 /**
- * Returns a new replica's records: its spec and an empty log. A spec without a log would mean that the log was lost.
+ * Returns the records of a whole replica, for `writeAll`: its spec and its log. A spec without a log would mean that
+ * the log was lost, so even an empty log has a record.
  */
-export function firstRecords(spec: ReplicaSpec): ReadonlyMap<string, readonly StoreEffect<never>[]> {
+export function recordsOf(spec: ReplicaSpec, log: Stored<Sealed>): ReadonlyMap<string, readonly StoreEffect<Sealed>[]> {
+  const { promised, snapshot, first, votes, decided } = log
+  const effects: StoreEffect<Sealed>[] = snapshot === undefined ? [] : [{ do: 'snapshot', snapshot, first }]
+  effects.push({ do: 'persist', record: { ...(promised && { promised }), from: first, votes, decided } })
   return new Map([
     [specName(spec.member), [specRecord(spec)]],
-    [spec.member, [{ do: 'persist', record: { decided: 0 } }]],
+    [spec.member, effects],
   ])
+}
+/** Deletes a replica. Its spec goes first, as a spec without a log would count as a replica that has lost its data. */
+export function forgetReplica(store: Store, member: string): void {
+  for (const name of [specName(member), member, wakeName(member)]) store.forget(name)
 }
 export function specRecord(spec: ReplicaSpec): StoreEffect<never> {
   const members = founders(spec.founders)
