@@ -7,6 +7,7 @@ import { withKey } from '@troupe/actors/hosting'
 import { CHANGE_DEADLINE_MS } from './hosting/inspection.ts'
 import { MEMBERS } from './hosting/replica-client.ts'
 import type { GroupReport } from './hosting/group-status.ts'
+import type { GroupSupervisor } from './hosting/group-supervisor.ts'
 
 /** Shows and changes the replicas of a group. Nodes are given by their names. */
 export interface Replicas {
@@ -19,17 +20,13 @@ export interface Replicas {
   /** Ends the replica of one node and starts one on another. With the same node twice, it gets a fresh replica. */
   replace(from: string, to: string): Promise<void>
 }
-interface Members {
-  inspect(): GroupReport
-  exchange(leaving: string | undefined, joining: string | undefined): void
-}
 
 /**
  * The replicas behind the ref of a replicated actor. Throws InvalidCall for another ref. The changes reject with
  * GroupRefused if they cannot be made.
  */
 export function replicas(ref: AnyRef): Replicas {
-  const members = withKey(ref, MEMBERS) as unknown as Ref<Members>
+  const members = withKey(ref, MEMBERS) as unknown as Ref<GroupSupervisor>
   const exchange = async (leaving: string | undefined, joining: string | undefined): Promise<void> => {
     for (const node of [leaving, joining])
       if (node !== undefined && (typeof node !== 'string' || node === ''))

@@ -27,7 +27,6 @@ import { BEGIN, CALL, groupProxy, STALE } from './hosting/replica-client.ts'
 import { isTransient } from './hosting/group-errors.ts'
 import { findReplicas } from './hosting/group-status.ts'
 import { replica } from './hosting/replica-actor.ts'
-import type { ReplicaPeer } from './hosting/replica-driver.ts'
 import type { GroupSpec } from './hosting/replica-spec.ts'
 import { supervisorOf } from './hosting/group-supervisor.ts'
 import './hosting/replica-starter.ts'
@@ -196,7 +195,5 @@ async function attempt(
  */
 async function allowReplay(system: Opener, group: string): Promise<void> {
   const running = await findReplicas(system, group)
-  await Promise.allSettled(
-    running.map(({ ref }) => (ref as unknown as Ref<ReplicaPeer>).ask.receive('', ACCEPT_REPLAY)),
-  )
+  await Promise.allSettled(running.map(({ ref }) => ref.ask.receive('', ACCEPT_REPLAY)))
 }

@@ -3,6 +3,7 @@
 // Invariant: a report is read from the replica's memory. So it needs no majority, and does not wake an idle group.
 import type { Ref } from '@troupe/actors'
 import { type Inspection, withKey } from '@troupe/actors/hosting'
+import type { GroupSupervisor } from './group-supervisor.ts'
 import { MEMBERS } from './replica-client.ts'
 import type { ReplicaDriver } from './replica-driver.ts'
 import { nodeOf, type ReplicaSpec } from './replica-spec.ts'
@@ -26,7 +27,7 @@ export const replicaInspection: Inspection<{ readonly spec: ReplicaSpec; readonl
       }
     },
     async replaceReplica({ ref }, from, to) {
-      const members = withKey(ref, MEMBERS) as unknown as Ref<{ exchange(leaving: string, joining: string): void }>
+      const members = withKey(ref, MEMBERS) as unknown as Ref<GroupSupervisor>
       await members.with({ deadline: CHANGE_DEADLINE_MS }).ask.exchange(from, to)
     },
   }

@@ -27,7 +27,7 @@ import { emptyStore, type Stored } from '../log/storage.ts'
 import type { Command } from './command.ts'
 import type { DataNodes } from './data-nodes.ts'
 import { GroupRefused } from './group-errors.ts'
-import type { ReplicaEndpoint } from './replica-driver.ts'
+import type { ReplicaBehavior } from './replica-actor.ts'
 import type { PackedEffect } from './packed-votes.ts'
 import { recoverReplicas, recoveryText } from './recovery.ts'
 import { nodeOf, type ReplicaSpec } from './replica-spec.ts'
@@ -47,7 +47,7 @@ export interface RunningReplica {
   readonly seat: ReplicaSpec
   /** The name of the replicated behavior. */
   readonly behavior: string
-  readonly ref: Ref<ReplicaEndpoint>
+  readonly ref: Ref<ReplicaBehavior>
   /** The names of the behavior's readonly handlers. */
   readonly readonly: readonly string[]
 }
@@ -55,7 +55,7 @@ export interface RunningReplica {
  * The state of a node's replica registry. A registry without a store moves when its node leaves, perhaps to another
  * release, so the field names are fixed.
  */
-interface State {
+export interface RegistryState {
   readonly running: ByGroup<RunningReplica>
   /** A cache of the replica specs in the store, which would otherwise read each from disk. */
   readonly seats: ByGroup<ReplicaSpec>
@@ -66,10 +66,12 @@ interface State {
   /** True once the warning that the store is a restored backup has been logged. */
   isCopyTold: boolean
   readonly recovery?: RecoveryRole
+  /** The list of the nodes that have replicas on disk, cached after the first read. */
   dataNodes?: DataNodes
+  /** The pauses of tells between groups that running backups hold on this node. Created by the first backup. */
   pauses?: Pauses
 }
-type ReplicasContext = Context<State, 'gone' | 'broken'>
+type ReplicasContext = Context<RegistryState, 'gone' | 'broken'>
 
 /** The name of the behavior that starts the replicas on a node's disk (replica-starter.ts). */
 export const STARTER_NAME = 'starter of replicas'
@@ -201,7 +203,7 @@ export type NodeReplicas = typeof nodeReplicas
 // the expendable calls may be dropped: the caller then looks for the other replicas
 declareTraits(nodeReplicas, { label: 'replica registry', internal: true, expendable: ['running', 'seats', 'thread'] })
 
-export function stateOf(store: Store | undefined, folder = ''): State {
+export function stateOf(store: Store | undefined, folder = ''): RegistryState {
   const seats: ByGroup<ReplicaSpec> = new Map()
   for (const spec of store === undefined ? [] : storedSpecs(store)) {
     put(seats, spec, spec)

@@ -5,13 +5,12 @@
 // Invariants:
 // - Each node stores the notice, which holds until the next recovery.
 // - A node that comes up later is notified, too.
-import { behavior, type Context, type Ref, type Timer, TroupeError } from '@troupe/actors'
+import { behavior, type Context, type Timer, TroupeError } from '@troupe/actors'
 import { declareTraits, environmentOf, pinToNode, sites } from '@troupe/actors/hosting'
 import { REGROWN } from './data-nodes.ts'
 import { syncDataNodes } from './founding.ts'
 import { statusOf } from './group-status.ts'
 import { nodeReplicasOf } from './node-replicas.ts'
-import type { ReplicaBehavior } from './replica-actor.ts'
 import { askStore } from './store-queries.ts'
 
 interface State {
@@ -68,7 +67,7 @@ async function isGrowing(ctx: WatchContext, group: string): Promise<boolean> {
   const onNode = await nodeReplicasOf(ctx)
   if (!(await askStore(onNode, { for: 'schedule', group })).some(({ at }) => at === 0)) return false
   const [replica] = await onNode.ask.running(group)
-  const status = replica && (await statusOf(replica.ref as unknown as Ref<ReplicaBehavior>))
+  const status = replica && (await statusOf(replica.ref))
   return typeof status !== 'object' || status.growsTo !== undefined
 }
 async function notifyNodes(ctx: WatchContext): Promise<void> {

@@ -68,10 +68,6 @@ export const BEGIN = 'begin'
  */
 export const MEMBERS = 'members'
 
-interface Supervised {
-  warden(): Ref<Record<string, (...args: unknown[]) => unknown>> | undefined
-}
-
 /** How often the proxy checks its waiting calls. */
 const TICK_INTERVAL_MS = 50
 /** If the leader is silent for this long, the proxy asks all replicas who leads. */
@@ -292,6 +288,7 @@ declareTraits(groupProxy, {
 const keyInGroup = (key: CallKey, handler: string): CallKey =>
   key.softDigest === undefined ? key : { ...key, key: `${handler}/${key.key}` }
 
+type Methods = Record<string, (...args: unknown[]) => unknown>
 /** Forwards a management call to the group's supervisor, whose ref any replica can supply. */
 function callSupervisor(ctx: ProxyContext, method: string, args: readonly unknown[]): Later<unknown> {
   const reply = ctx.later<unknown>()
@@ -299,8 +296,9 @@ function callSupervisor(ctx: ProxyContext, method: string, args: readonly unknow
   const { group } = ctx.state
   const go = async (): Promise<unknown> => {
     for (const { ref } of await findReplicas(ctx, group)) {
-      const supervisor = await (ref as unknown as Ref<Supervised>).ask.warden().catch(() => undefined)
-      if (supervisor !== undefined) return await supervisor.with({ deadline: end - clock(ctx) }).ask[method]!(...args)
+      const supervisor = await ref.ask.warden().catch(() => undefined)
+      const asks = supervisor?.with({ deadline: end - clock(ctx) }).ask as Methods | undefined
+      if (asks !== undefined) return await asks[method]!(...args)
     }
     throw new GroupRefused(`${group}: none of its replicas can be reached`)
   }

@@ -7,9 +7,10 @@ import { type RecoveryRole, type Sealed, sites } from '@troupe/actors/hosting'
 import type { Store } from '../disk/store.ts'
 import type { Stored } from '../log/storage.ts'
 import { type DataNodes, isSameList, readDataNodes, unionOf, withoutNode, writeDataNodes } from './data-nodes.ts'
+import type { RegistryState } from './node-replicas.ts'
 import type { ReplicaSpec } from './replica-spec.ts'
 import { resealedLog } from './stored-values.ts'
-import { applyPause, type PauseRequest, type Pauses, remainingPauseMs } from './tell-pause.ts'
+import { applyPause, type PauseRequest, remainingPauseMs } from './tell-pause.ts'
 import { storedWakeNote, type WakeNote, wakeTime } from './wake-notes.ts'
 
 /** A replica on disk, and when it has to start, in ms since 1970. */
@@ -44,19 +45,6 @@ interface Answers {
   pause: boolean
   /** The ms for which backups still pause the node's tells between groups. */
   'remaining pause': number
-}
-/**
- * The part of the state of a node's replica registry that queries use. `seats` has the stored replicas' configurations.
- */
-interface RegistryState {
-  readonly store: Store | undefined
-  readonly seats: ReadonlyMap<string, ReadonlyMap<string, ReplicaSpec>>
-  readonly running: ReadonlyMap<string, ReadonlyMap<string, { readonly seat: ReplicaSpec; readonly ref: object }>>
-  readonly recovery?: RecoveryRole
-  /** The list of the nodes that have replicas on disk, cached after the first read. */
-  dataNodes?: DataNodes
-  /** The pauses of tells between groups that running backups hold on this node. Created by the first backup. */
-  pauses?: Pauses
 }
 
 const FIRST_RELEASE_WITH_QUERIES = 9
