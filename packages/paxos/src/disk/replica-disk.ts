@@ -4,10 +4,10 @@
 // Invariants:
 // - A send is delivered only when all records before it are on disk.
 // - An incarnation ends when one of its records cannot be stored. After that it stores and delivers nothing.
+import { StoreError } from '@troupe/actors/hosting'
 import type { ReplicaEffect } from '../log/replica-events.ts'
 import { emptyStore, type Stored, type StoreEffect } from '../log/storage.ts'
 import type { Store } from './store.ts'
-import { StoreError } from './store-error.ts'
 
 type Other<Command, Reply> = Exclude<ReplicaEffect<Command, Reply>, StoreEffect<Command>>
 

@@ -19,10 +19,10 @@ import {
   seal,
   type Sealed,
   spawnRoot,
+  StoreError,
 } from '@troupe/actors/hosting'
 import { openStore } from '../disk/open-store.ts'
 import type { Store } from '../disk/store.ts'
-import { StoreError } from '../disk/store-error.ts'
 import { emptyStore, type Stored } from '../log/storage.ts'
 import type { Command } from './command.ts'
 import type { DataNodes } from './data-nodes.ts'

@@ -7,7 +7,7 @@
 // - Lookups of each replica are rate-limited.
 import type { AnyBehavior, AnyRef, Context, Ref } from '@troupe/actors'
 import { clock, isPlaceGone } from '@troupe/actors/hosting'
-import type { ReplicaEndpoint, ReplicaPeer } from './replica-driver.ts'
+import type { ReplicaPeer } from './replica-driver.ts'
 
 /** The minimum time between two lookups of the same replica. */
 const LOOKUP_INTERVAL_MS = 200
@@ -74,9 +74,6 @@ export class Peers {
     if (this.#known.get(member)?.id === ref.id) return
     this.#known.set(member, ref as unknown as Ref<ReplicaPeer>)
     if (member === this.#leader) this.follow(member)
-  }
-  found(member: string, ref: Ref<ReplicaEndpoint> | undefined): void {
-    if (ref !== undefined) this.remember(member, ref)
   }
   /** Looks up all known members again, as they may have restarted. */
   refresh(): void {

@@ -6,9 +6,8 @@
 // - No replica runs during the conversion, and no behavior is needed.
 // - The new member is written atomically before the old one is deleted, so an interrupted conversion can run again.
 // - Undecided entries are kept, as the lost replicas may have acknowledged them.
-import type { Sealed } from '@troupe/actors/hosting'
+import { type Sealed, StoreError } from '@troupe/actors/hosting'
 import type { Store } from '../disk/store.ts'
-import { StoreError } from '../disk/store-error.ts'
 import type { Entry } from '../log/messages.ts'
 import { NO_SESSION } from '../log/state-machine.ts'
 import type { Stored } from '../log/storage.ts'

@@ -18,7 +18,7 @@ test('a state that is too large for a link is given to nobody on another node, w
       const receive = (_: string, { kind }: LogMessage<Sealed>) => void told.push(`${kind} to ${member}`)
       return { tell: { receive } } as unknown as Ref<ReplicaPeer>
     },
-    warn: text => void warned.push(text),
+    log: (level, text) => void (level === 'warn' && warned.push(text)),
   } as Partial<ReplicaPort> as ReplicaPort
   const members = ['a!1', 'a!2', 'b!1']
   const spec: ReplicaSpec = {
