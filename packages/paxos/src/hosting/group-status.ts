@@ -95,10 +95,9 @@ export async function groupStatus(
   // a replica that failed to start does not count as running; the next attempt to start it gets the error
   for (const { member, status } of reports) if (status === 'ended') refs.delete(member)
   const replicas = reports.flatMap(({ status }) => (status === undefined || status === 'ended' ? [] : status))
-  const leading = replicas
-    .filter(({ role }) => role === 'leader')
-    .toSorted((a, b) => b.epoch - a.epoch || b.decided - a.decided)[0]
-  const newest = leading ?? replicas.toSorted((a, b) => b.epoch - a.epoch || b.decided - a.decided)[0]
+  const byProgress = replicas.toSorted((a, b) => b.epoch - a.epoch || b.decided - a.decided)
+  const leading = byProgress.find(({ role }) => role === 'leader')
+  const newest = leading ?? byProgress[0]
   const voters = newest?.voters ?? []
   await Promise.all(voters.filter(voter => !refs.has(voter)).map(lookUp))
   const isAnswering = (name: string): boolean => nodes.includes(name) && !silent.includes(name)
@@ -130,12 +129,13 @@ export async function findReplicas(
   const all = nodes.map(async (name, at) => {
     const onNode = await findNodeReplicas(by, name)
     found[at] = (await onNode?.with({ deadline: deadlineFor(by) }).ask.running(group)) ?? []
-    const some = distinct(found.flat())
-    if (wanted !== 'all' && some.length * 2 > (some[0]?.seat.founders.length ?? 0)) enough.resolve()
+    if (wanted !== 'all' && isMajority(distinct(found.flat()))) enough.resolve()
   })
   await Promise.race([enough.promise, Promise.allSettled(all)])
   return distinct(found.flat())
 }
+const isMajority = (found: readonly RunningReplica[]): boolean =>
+  found.length * 2 > (found[0]?.seat.founders.length ?? 0)
 /** Removes repeated entries: a replica without a disk stays registered on the nodes that it has moved away from. */
 function distinct(replicas: readonly RunningReplica[]): RunningReplica[] {
   return [...new Map(replicas.map(replica => [(replica.ref as AnyRef).id, replica])).values()]
@@ -151,8 +151,7 @@ export async function findOrStartReplicas(
   wanted?: 'all' | 'a majority',
 ): Promise<readonly RunningReplica[]> {
   const running = await findReplicas(by, group, wanted)
-  const hasMajority = running.length * 2 > (running[0]?.seat.founders.length ?? 0)
-  if (hasMajority || (running.length > 0 && nodesWithQueries(by).length === sites(by).length)) return running
+  if (isMajority(running) || (running.length > 0 && nodesWithQueries(by).length === sites(by).length)) return running
   const isStopped = ({ member }: ReplicaSpec): boolean => running.every(({ seat }) => seat.member !== member)
   const all = nodesOf(by).map(async name => {
     const onNode = await findNodeReplicas(by, name)
