@@ -14,9 +14,13 @@ export function reportStopped(ctx: ProxyContext, call: PendingWrite): void {
   const detail = `${ctx.state.group}: its sender's system has closed; it is not known whether the call will be applied`
   report(ctx, call, 'stopped', call.open === undefined ? undefined : { detail, ran: 'unknown' })
 }
-/** Reports a tell that the group rejected with NotBegun, or for its key. The leader reports all other errors. */
-export function reportRejected(ctx: ProxyContext, call: Partial<PendingWrite>, error: Error): void {
-  if (isNotBegun(error)) report(ctx, call, 'lost', { detail: error.message, ran: 'no' })
+/**
+ * Passes the group's rejection to an ask. Reports a tell that it rejected with NotBegun, or for its key. The leader
+ * reports all other errors of tells.
+ */
+export function rejectCall(ctx: ProxyContext, call: Partial<PendingWrite>, error: Error): void {
+  if (call.reply !== undefined) call.reply.reject(error)
+  else if (isNotBegun(error)) report(ctx, call, 'lost', { detail: error.message, ran: 'no' })
   else if (call.key !== undefined && error instanceof Refusal && error.ran !== 'yes')
     report(ctx, call, 'lost', { detail: error.message, ran: error.ran })
 }

@@ -49,7 +49,7 @@ import {
   searchMissingReplicas,
   handleRedirect,
 } from './leader-search.ts'
-import { reportGivenUp, reportRejected, reportStopped } from './lost-tells.ts'
+import { rejectCall, reportGivenUp, reportStopped } from './lost-tells.ts'
 import type { RunningReplica } from './node-replicas.ts'
 import { enqueueNumbered, takeProbe } from './numbered-tells.ts'
 import { admit, paceTells, reviewLoad } from './overload.ts'
@@ -104,7 +104,7 @@ export const groupProxy = behavior(import.meta, {
       const once = keyed && keyInGroup(keyed.key!, keyed.handler)
       if (keyed !== undefined) [method, ...args] = writeCall({ ...keyed, key: undefined })
       if (key === MEMBERS) return callSupervisor(ctx, method, args)
-      const handler = handlerOf(ctx, method, true)
+      const handler = handlerOf(ctx, method)
       const ms = remainingTime(ctx)
       const asked = ms < Infinity
       const isRead = asked && (key === STALE || (key === CALL && state.readonly.has(handler)))
@@ -112,8 +112,7 @@ export const groupProxy = behavior(import.meta, {
       else admit(state, 'write', asked ? Math.min(ms, TELL_TIMEOUT_MS) : Infinity)
       if (isIdle(state)) state.lastContactAt = clock(ctx)
       // log the entity key before the command that creates the state, as the initial state may depend on it
-      if (key === BEGIN && args[1] !== undefined)
-        enqueue(ctx, seal(ctx, ['key', args[1] as string] satisfies Command), undefined, TELL_TIMEOUT_MS)
+      if (key === BEGIN && args[1] !== undefined) enqueueOwn(ctx, ['key', args[1] as string])
       const call = ['call', method, args, ctx.sender, asked && once?.isTell !== true] as const
       const command: Command =
         key === BEGIN
@@ -219,14 +218,7 @@ export const groupProxy = behavior(import.meta, {
       const { state } = ctx
       state.isTickScheduled = false
       expireCalls(ctx)
-      if (state.receivedReplies.length > 0) {
-        enqueue(
-          ctx,
-          seal(ctx, ['heard', state.receivedReplies.splice(0)] satisfies Command),
-          undefined,
-          TELL_TIMEOUT_MS,
-        )
-      }
+      if (state.receivedReplies.length > 0) enqueueOwn(ctx, ['heard', state.receivedReplies.splice(0)])
       const now = clock(ctx)
       reviewLoad(ctx, now)
       // keep ticking even without waiting calls, to detect the end of sustained overload
@@ -325,6 +317,10 @@ function enqueue(
   const { state } = ctx
   const since = clock(ctx)
   state.pending.set(state.next++, { reply, since, until: since + ms, command, isSent: false, key })
+}
+/** Queues a command of the proxy itself, for which no caller waits. */
+function enqueueOwn(ctx: ProxyContext, command: Command): void {
+  enqueue(ctx, seal(ctx, command), undefined, TELL_TIMEOUT_MS)
 }
 
 // ── out ─────────────────────────────────────────────────────────────────────────────────────────────────────────
@@ -491,10 +487,8 @@ function deliverAnswer(
   else if ('late' in answer) {
     ctx.state.deferred.set(answer.late, waiting)
     ctx.state.leader?.tell.waits([answer.late])
-  } else if ('error' in answer) {
-    if (waiting.reply === undefined) reportRejected(ctx, waiting, answer.error)
-    else waiting.reply.reject(answer.error)
-  } else waiting.reply?.resolve(age === undefined ? answer.value : { value: answer.value, age })
+  } else if ('error' in answer) rejectCall(ctx, waiting, answer.error)
+  else waiting.reply?.resolve(age === undefined ? answer.value : { value: answer.value, age })
 }
 
 /**
@@ -519,9 +513,7 @@ function renewSession(ctx: ProxyContext, from: number, isSure: boolean): void {
 /** Rejects a repeated call with an idempotency key, when it is unknown whether the first attempt ran. */
 function rejectInDoubt(ctx: ProxyContext, call: PendingWrite): void {
   const message = `${ctx.state.group}: this call is a repeat, and it is not known whether the first one ran`
-  const error = new Refusal('in-doubt', undefined, { message, ran: 'unknown' })
-  if (call.reply === undefined) reportRejected(ctx, call, error)
-  else call.reply.reject(error)
+  rejectCall(ctx, call, new Refusal('in-doubt', undefined, { message, ran: 'unknown' }))
 }
 const NO_LEADER = 'none can win an election; if most have lost their data for good, see docs/operate/recovery.md'
 function fail(ctx: ProxyContext, call: WaitingCall & Partial<PendingWrite>): void {
