@@ -175,11 +175,9 @@ class Acquirer implements Mutex<PermitOptions> {
   }
   async using<T>(work: (lock: HeldLock) => T, options: PermitOptions = {}): Promise<Awaited<T>> {
     const lock = await this.acquire(options)
-    let isHeld = false
     try {
       const result = await work(lock)
-      isHeld = lock.remaining() > 0
-      if (isHeld) return result
+      if (lock.remaining() > 0) return result
       const { reason } = lock.signal
       if (!(LockLost.is(reason) && reason.data.why === 'released')) throw reason
       return result

@@ -6,6 +6,7 @@
 import { InvalidCall, Refusal } from '@troupe/actors'
 import { describeUnknownOption } from '@troupe/actors/hosting'
 import type { WaitStep } from './deadlock.ts'
+import { ALL } from './lock.ts'
 
 function lockError<Data>(code: string, text: (data: Data) => string) {
   return class extends Refusal<Data> {
@@ -101,7 +102,7 @@ export class NoToken extends lockError(
 ) {}
 
 const kindOf = (permits: number): string =>
-  permits === 1 ? 'one permit' : permits === 2 ** 30 ? 'readers and writers' : `${permits} permits`
+  permits === 1 ? 'one permit' : permits === ALL ? 'readers and writers' : `${permits} permits`
 
 function describeCycle(path: readonly WaitStep[]): string {
   return path

@@ -25,7 +25,16 @@ import {
   WaitTimeout,
 } from './lock-errors.ts'
 import { reportOf, type ServerReport } from './lock-report.ts'
-import { type Effect, LockTable, type RefusedBecause, snapshotOf, tableOf, type TableSnapshot } from './lock-table.ts'
+import {
+  type Asked,
+  type Effect,
+  LockTable,
+  type RefusedBecause,
+  snapshotOf,
+  tableOf,
+  type TableSnapshot,
+} from './lock-table.ts'
+import { ALL } from './lock.ts'
 import { WatchedClients } from './watched-clients.ts'
 
 /** The init of a lock server: `system.spawn(lockServer, { longest: 30_000 })`. */
@@ -144,11 +153,11 @@ export const lockServer = behavior(import.meta, {
       resetIfRecovered(ctx)
       const { state, sender } = ctx
       const { permits = 1, wants = 1, delay = 0, id = `#${++state.unnamed}`, owner = sender?.id } = more
-      checkRequest({ name, wait, lease, permits, wants, delay }, state.longest)
+      const asked: Asked = { id, name, permits, wants, wait, lease, delay, owner, client: sender?.id }
+      checkRequest(asked, state.longest)
       const now = ctx.elapsed()
       // expire first: otherwise the timeout of a request that is retried too late would be taken for the retry's answer
       carryOut(ctx, state.table.expire(now))
-      const asked = { id, name, permits, wants, wait, lease, delay, owner, client: sender?.id }
       const answer = carryOut(ctx, state.table.acquire(asked, now), { ...asked, sender })
       if (answer !== undefined) state.open.delete(id)
       if (answer instanceof Refusal) throw answer
@@ -267,7 +276,7 @@ function resetIfRecovered(ctx: Server): void {
 function carryOut(
   ctx: Server,
   effects: readonly Effect[],
-  current?: { id: string; name: string; permits: number; owner: string | undefined; sender: AnyRef | undefined },
+  current?: Asked & { readonly sender: AnyRef | undefined },
 ): Grant | Refusal | undefined {
   let answer: Grant | Refusal | undefined
   const { open, clients } = ctx.state
@@ -311,13 +320,7 @@ function takeOpenReply(open: Map<string, OpenReply>, id: string): OpenReply | un
   return found
 }
 
-function errorOf(
-  because: RefusedBecause,
-  lock: string,
-  waited: number,
-  { table }: State,
-  current?: { permits: number; owner: string | undefined },
-): Refusal {
+function errorOf(because: RefusedBecause, lock: string, waited: number, { table }: State, current?: Asked): Refusal {
   switch (because.why) {
     case 'busy':
       return new Busy({ lock })
@@ -350,20 +353,12 @@ function armTimer(ctx: Server): void {
   state.timerDue = due
 }
 
-interface Checked {
-  name: string
-  wait: number
-  lease: number
-  permits: number
-  wants: number
-  delay: number
-}
-function checkRequest({ name, wait, lease, permits, wants, delay }: Checked, longest: number): void {
+function checkRequest({ name, wait, lease, permits, wants, delay }: Asked, longest: number): void {
   if (typeof name !== 'string' || name === '' || name.length > MAX_NAME_LENGTH)
     throw invalid(`a lock's name must be a string of 1 to ${MAX_NAME_LENGTH} characters`)
   if (!(wait >= 0)) throw invalid(`lock '${name}': wait is ${String(wait)}; it must be a number of ms, 0 or more`)
   checkLease(name, lease, longest)
-  if (!(Number.isInteger(permits) && permits >= 1 && permits <= 2 ** 30))
+  if (!(Number.isInteger(permits) && permits >= 1 && permits <= ALL))
     throw invalid(`lock '${name}': permits is ${String(permits)}; it must be a whole number from 1 to 2^30`)
   if (!(Number.isInteger(wants) && wants >= 1 && wants <= permits))
     throw invalid(
