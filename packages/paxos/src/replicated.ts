@@ -2,35 +2,12 @@
 // implementation is in hosting/.
 //
 // Invariant: invalid options are refused here, before anything starts. Options do not change a group that exists.
-import {
-  ActorStopped,
-  type AnyBehavior,
-  type AnyRef,
-  type Behavior,
-  InvalidCall,
-  type ProtocolOf,
-  type Ref,
-  type ReplyOf,
-} from '@troupe/actors'
-import {
-  clock,
-  declareTraits,
-  describeUnknownOption,
-  hostedAs,
-  type HostOptions,
-  keyed,
-  type Opener,
-  retry,
-  withKey,
-} from '@troupe/actors/hosting'
-import { BEGIN, CALL, groupProxy, STALE } from './hosting/replica-client.ts'
-import { isTransient } from './hosting/group-errors.ts'
-import { findReplicas } from './hosting/group-status.ts'
-import { replica } from './hosting/replica-actor.ts'
+import { type Behavior, InvalidCall, type ProtocolOf, type Ref, type ReplyOf } from '@troupe/actors'
+import { describeUnknownOption, withKey } from '@troupe/actors/hosting'
+import { STALE } from './hosting/replica-client.ts'
+import { replicatedHost } from './hosting/replica-actor.ts'
 import type { GroupSpec } from './hosting/replica-spec.ts'
-import { supervisorOf } from './hosting/group-supervisor.ts'
 import './hosting/replica-starter.ts'
-import { ACCEPT_REPLAY } from './hosting/state-repair.ts'
 import { type QuorumSizes, quorumsOf } from './quorum.ts'
 import type { ReadMode } from './log/replica-events.ts'
 
@@ -99,7 +76,7 @@ export function replicated<I extends unknown[], S, H>(
     throw new InvalidCall(`replicated '${name}': ${(error as Error).message}`)
   }
   const spec: GroupSpec = { group: name, replicas, nodes, isDurable: durable, options: others }
-  return host(b, acceptReplay ? { ...spec, acceptReplay } : spec)
+  return replicatedHost(b, acceptReplay ? { ...spec, acceptReplay } : spec)
 }
 
 const OPTION_NAMES = ['name', 'replicas', 'nodes', 'durable', 'quorums', 'reads', 'electionTimeout', 'acceptReplay']
@@ -123,10 +100,6 @@ function findInvalidOption(options: Partial<Record<keyof ReplicatedOptions, unkn
   if (lease! > 0 && drift! >= 0 && drift! < 1) return undefined
   return `reads is 'quorum', or { lease, drift }: lease in ms above 0, drift from 0 to 1, such as 0.01 if clocks may run 1 % wrong`
 }
-/** The parameters of one spawn of a replicated actor. `acceptReplay` applies to this spawn only, and is not stored. */
-type Opening = GroupSpec & { readonly acceptReplay?: true }
-const host = hostedAs<Opening>(import.meta, 'replicated', open)
-declareTraits(host, { idempotencyKeys: true })
 
 /** The methods of a replicated actor, where each reply says how old it may be. */
 export type Stale<B> = {
@@ -141,59 +114,4 @@ export type Stale<B> = {
  */
 export function stale<B>(ref: Ref<B>): Stale<B> {
   return withKey(ref, STALE).ask as unknown as Stale<B>
-}
-
-/** The deadline for starting a group's replicas, and again for creating its state. Also limits the time for retries. */
-const OPEN_DEADLINE_MS = 30_000
-/** The delay between two attempts to open a group. */
-const OPEN_RETRY_DELAY_MS = 50
-
-async function open(
-  system: Opener,
-  b: AnyBehavior,
-  spec: Opening,
-  init: unknown,
-  { name: group = spec.group, on, key }: HostOptions,
-): Promise<AnyRef> {
-  if (on !== undefined)
-    throw new InvalidCall(
-      `replicated '${group}': leave out on, as its replicas run on several nodes; replicated(…, { nodes }) chooses them`,
-    )
-  const until = clock(system) + OPEN_DEADLINE_MS
-  const options = { ...spec.options, ...(key !== undefined && { isKeyed: true as const }) }
-  const opened = await retry({ every: OPEN_RETRY_DELAY_MS }, async () => {
-    try {
-      return await attempt(system, b, { ...spec, group, options }, init, key)
-    } catch (error) {
-      // retry if a node was lost meanwhile, as others take over, or if this key's replicas have just been stopped as
-      // idle
-      const mayRetry = isTransient(error) || (key !== undefined && error instanceof ActorStopped)
-      if (!mayRetry || clock(system) > until) throw error
-      return undefined
-    }
-  })
-  return opened!
-}
-async function attempt(
-  system: Opener,
-  b: AnyBehavior,
-  { acceptReplay, ...spec }: Opening,
-  init: unknown,
-  key: string | undefined,
-): Promise<AnyRef> {
-  const supervisor = await supervisorOf(system, replica(b, undefined), spec)
-  await supervisor.with({ deadline: OPEN_DEADLINE_MS }).ask.open(spec)
-  if (acceptReplay) await allowReplay(system, spec.group)
-  const refs = keyed(system, b, groupProxy, spec.group)
-  const first = refs.at(BEGIN) as unknown as Ref<{ begin(init: unknown, key?: string): boolean }>
-  await first.with({ deadline: OPEN_DEADLINE_MS }).ask.begin(init, key)
-  return refs.at(CALL)
-}
-/**
- * Allows all replicas, as any may become the leader, to keep the state from a log replay that gave other replies than
- * the original run (the `acceptReplay` option).
- */
-async function allowReplay(system: Opener, group: string): Promise<void> {
-  const running = await findReplicas(system, group)
-  await Promise.allSettled(running.map(({ ref }) => ref.ask.receive('', ACCEPT_REPLAY)))
 }

@@ -19,6 +19,7 @@ const TRAITS = [
   'expendable',
   'grantsLeases',
   'idempotencyKeys',
+  'tellBatches',
   'sessions',
   'census',
   'userKey',

@@ -2,7 +2,7 @@
 import type { AnyRef } from '../api/ref.ts'
 import { RoutedRef } from '../core/actors/keyed-ref.ts'
 import type { ActorRef } from '../core/actors/ref.ts'
-import { layersIn } from '../core/behaviors/traits.ts'
+import { layersIn, traitsOf } from '../core/behaviors/traits.ts'
 
 /**
  * A tell with a sequence number, so that the receiver can drop resent copies (`tellOnce`). Only a replicated receiver
@@ -11,7 +11,7 @@ import { layersIn } from '../core/behaviors/traits.ts'
 export type NumberedTell = readonly [number: number, method: string, args: readonly unknown[], sender?: AnyRef]
 /**
  * A reserved method name by which `tellOnce` passes an array of `NumberedTell` as one unit to the local proxy of a
- * group that supports it, such as a replicated actor. It never leaves the sender's thread.
+ * group with the trait `tellBatches`, such as a replicated actor. It never leaves the sender's thread.
  */
 export const TELL_BATCH = '~tells'
 
@@ -21,6 +21,8 @@ export interface Target {
   readonly behavior: string
   /** For a ref of a group: the name of its proxy, and that of its keys' `hostedAs` host, if any. Else empty. */
   readonly hosts: readonly string[]
+  /** Set if one of these has the trait `tellBatches`. */
+  readonly takesBatches?: true
 }
 /**
  * Returns the name of a ref's behavior and of the layers that run it, such as replication, without sending a message.
@@ -32,5 +34,7 @@ export function targetOf(ref: AnyRef): Target {
   if (routed === undefined) return { behavior, hosts: [] }
   const { name, traits } = layers[0]!
   const isHost = layers.length > 1 && (traits === undefined || traits.isHost === true)
-  return { behavior, hosts: isHost ? [routed.group.protocol.name, name] : [routed.group.protocol.name] }
+  const proxy = routed.group.protocol
+  const takesBatches = traitsOf(proxy)?.tellBatches === true || traits?.tellBatches === true
+  return { behavior, hosts: isHost ? [proxy.name, name] : [proxy.name], ...(takesBatches && { takesBatches }) }
 }

@@ -272,6 +272,7 @@ declareTraits(groupProxy, {
   router: true,
   internal: true,
   idempotencyKeys: true,
+  tellBatches: true,
   userKey: () => undefined,
   expendable: ['answers', 'settled'],
 })

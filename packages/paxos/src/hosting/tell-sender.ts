@@ -158,9 +158,8 @@ export class TellSender {
 }
 
 export function routeOf(to: AnyRef): Route {
-  const { hosts } = targetOf(to)
-  if (hosts.length === 0) return 'direct'
-  return hosts.includes('way to replicas') || hosts.includes('replicated') ? 'replicated' : 'keyed'
+  const { hosts, takesBatches } = targetOf(to)
+  return hosts.length === 0 ? 'direct' : takesBatches ? 'replicated' : 'keyed'
 }
 /**
  * Names the queue for a target. All refs of a replicated actor have one id. Other targets share a queue per behavior,

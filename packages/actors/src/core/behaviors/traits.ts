@@ -22,6 +22,8 @@ export interface Traits {
   readonly grantsLeases?: boolean
   /** Of a proxy or a `hostedAs` host: whether it runs a call with a `key` only once. @default false */
   readonly idempotencyKeys?: boolean
+  /** Of a proxy, and of its `hostedAs` host: whether `routeOnce` takes a `TELL_BATCH` as a whole. @default false */
+  readonly tellBatches?: boolean
   /** Of a proxy: whether it answers a call with a `session` by `{ value, seen }`. @default false */
   readonly sessions?: boolean
   /** Of a proxy: whether `route` answers `CENSUS`. @default false */

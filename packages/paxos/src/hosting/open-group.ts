@@ -1,0 +1,72 @@
+// What spawning `replicated(behavior)` does: it finds or starts the group's replicas, and creates the state once.
+//
+// Invariant: each step can be repeated, so an attempt that the loss of a node interrupts starts again from the top.
+import { ActorStopped, type AnyBehavior, type AnyRef, InvalidCall, type Ref } from '@troupe/actors'
+import { clock, type HostOptions, keyed, type Opener, retry } from '@troupe/actors/hosting'
+import { isTransient } from './group-errors.ts'
+import { findReplicas, type ReplicaKind } from './group-status.ts'
+import { supervisorOf } from './group-supervisor.ts'
+import { BEGIN, CALL, groupProxy } from './replica-client.ts'
+import type { GroupSpec } from './replica-spec.ts'
+import { ACCEPT_REPLAY } from './state-repair.ts'
+
+/** The parameters of one spawn of a replicated actor. `acceptReplay` applies to this spawn only, and is not stored. */
+export type Opening = GroupSpec & { readonly acceptReplay?: true }
+
+/** The deadline for starting a group's replicas, and again for creating its state. Also limits the time for retries. */
+const OPEN_DEADLINE_MS = 30_000
+/** The delay between two attempts to open a group. */
+const OPEN_RETRY_DELAY_MS = 50
+
+/** `kind` is the behavior of the replicas of `b`. */
+export async function openGroup(
+  system: Opener,
+  kind: ReplicaKind,
+  b: AnyBehavior,
+  spec: Opening,
+  init: unknown,
+  { name: group = spec.group, on, key }: HostOptions,
+): Promise<AnyRef> {
+  if (on !== undefined)
+    throw new InvalidCall(
+      `replicated '${group}': leave out on, as its replicas run on several nodes; replicated(…, { nodes }) chooses them`,
+    )
+  const until = clock(system) + OPEN_DEADLINE_MS
+  const options = { ...spec.options, ...(key !== undefined && { isKeyed: true as const }) }
+  const opened = await retry({ every: OPEN_RETRY_DELAY_MS }, async () => {
+    try {
+      return await attempt(system, kind, b, { ...spec, group, options }, init, key)
+    } catch (error) {
+      // retry if a node was lost meanwhile, as others take over, or if this key's replicas have just been stopped as
+      // idle
+      const mayRetry = isTransient(error) || (key !== undefined && error instanceof ActorStopped)
+      if (!mayRetry || clock(system) > until) throw error
+      return undefined
+    }
+  })
+  return opened!
+}
+async function attempt(
+  system: Opener,
+  kind: ReplicaKind,
+  b: AnyBehavior,
+  { acceptReplay, ...spec }: Opening,
+  init: unknown,
+  key: string | undefined,
+): Promise<AnyRef> {
+  const supervisor = await supervisorOf(system, kind, spec)
+  await supervisor.with({ deadline: OPEN_DEADLINE_MS }).ask.open(spec)
+  if (acceptReplay) await allowReplay(system, spec.group)
+  const refs = keyed(system, b, groupProxy, spec.group)
+  const first = refs.at(BEGIN) as unknown as Ref<{ begin(init: unknown, key?: string): boolean }>
+  await first.with({ deadline: OPEN_DEADLINE_MS }).ask.begin(init, key)
+  return refs.at(CALL)
+}
+/**
+ * Allows all replicas, as any may become the leader, to keep the state from a log replay that gave other replies than
+ * the original run (the `acceptReplay` option).
+ */
+async function allowReplay(system: Opener, group: string): Promise<void> {
+  const running = await findReplicas(system, group)
+  await Promise.allSettled(running.map(({ ref }) => ref.ask.receive('', ACCEPT_REPLAY)))
+}
