@@ -1,15 +1,19 @@
 // A user's behavior is an ordinary one, even if it has the name of one of Troupe's, or one that looks wrapped.
+import { mkdtempSync, rmSync } from 'node:fs'
+import { tmpdir } from 'node:os'
+import { join } from 'node:path'
 import { type AnyBehavior, behavior, createSystem, wrapper } from '@troupe/actors'
 import { inspect } from '@troupe/actors/dashboard'
 import { declareTraits, expendable, targetOf } from '@troupe/actors/hosting'
 import '@troupe/actors/nats'
 import { lockServer } from '@troupe/lock'
 import { replicated } from '@troupe/paxos'
-import { sharded } from '@troupe/ring'
-import { expect, test } from 'vitest'
+import { available, sharded } from '@troupe/ring'
+import { counter, mergeable } from '@troupe/ring/mergeable'
+import { expect, onTestFinished, test } from 'vitest'
 
 const handlers = { submit: () => 1, report() {}, answers() {}, join() {} }
-const named = (name: string) => behavior(import.meta, { name, state: () => ({}), handlers })
+const named = (name: string) => behavior(import.meta, { name, state: () => mergeable({ n: counter() }), handlers })
 const wrapperNamed = (name: string) =>
   wrapper(import.meta, { name, state: () => ({}), around: (_ctx, call, next) => next(call) })
 const [cart, note, legacy] = [named('cart'), named('note'), named('legacy')]
@@ -58,6 +62,22 @@ test('a host runs it, and does not take it for another host', async () => {
     expect(() => ref.with({ idempotencyKey: 'k' })).toThrow('would run a repeated call again')
   }
   expect(await (await system.spawn(replicated(cart, { replicas: 1, durable: false }))).ask.submit()).toBe(1)
+})
+
+test.for(['event store', 'shard gateway', 'keeper of replicas'])('hosts that go by names find %s', async name => {
+  const one = all.find(candidate => candidate.name === name)!
+  const dataDir = mkdtempSync(join(tmpdir(), 'troupe-names-'))
+  onTestFinished(() => rmSync(dataDir, { recursive: true }))
+  {
+    await using system = await createSystem({ threads: 0, dataDir, node: { name: 'a' } })
+    expect(await (await system.spawn(available(one, { name: 'copies' }))).ask.submit()).toBe(1)
+    const keys = await system.spawn(sharded(replicated(one, { replicas: 1 }), { name: 'keys' }))
+    expect(await keys.at('ann').ask.submit()).toBe(1)
+  }
+  // After a restart, the key's replica starts from the names on its disk.
+  await using system = await createSystem({ threads: 0, dataDir, node: { name: 'a' } })
+  const keys = await system.spawn(sharded(replicated(one, { replicas: 1 }), { name: 'keys' }))
+  expect(await keys.at('ann').ask.submit()).toBe(1)
 })
 
 test('a deprecated declaration holds for its name', async () => {

@@ -70,11 +70,12 @@ export function namesIn(behavior: AnyBehavior): BehaviorNames {
 }
 /**
  * Loads the behavior with this name, in the version that this thread would run. Rejects with BehaviorUnavailable if the
- * program has not imported it.
+ * program has not imported it. If a user's behavior has the name of an `internal` one with a `label`, a string finds the
+ * internal one, and the result of `namesIn` the user's.
  */
 export async function behaviorNamed(by: Sends, name: string | BehaviorNames): Promise<AnyBehavior> {
   const { core } = receiver(by)
-  const names = typeof name === 'string' ? { name } : name
+  const names = typeof name === 'string' ? { name, isInternal: true as const } : name
   const load = async (): Promise<AnyBehavior> => await core.platform.load(await findLocalSource(core, names))
   return await core.noted(load(), `the behavior '${names.name}'`)
 }

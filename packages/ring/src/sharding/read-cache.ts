@@ -47,7 +47,7 @@ export const readCache = behavior(import.meta, {
   name: 'copies of keyed actors',
   state: (name: string): State => ({ of: JSON.parse(name) as CacheSpec, inner: undefined, copies: new Map() }),
   async started(ctx) {
-    ctx.state.inner = await behaviorNamed(ctx, ctx.state.of.behavior)
+    ctx.state.inner = await behaviorNamed(ctx, { name: ctx.state.of.behavior })
     ctx.every(EVICT_AFTER_MS, 'sweep')
   },
   handlers: {

@@ -2,13 +2,15 @@
 //
 // Invariants:
 // - A name is looked up among the definitions that the main thread has imported.
+// - A name that both the program and a host define means the program's behavior, unless the host asks for its own.
 // - A behavior with an incompatible protocol (name, version, handler names) is refused.
 // - The options of a wrapped behavior are used as received.
 // - Worker threads keep a copy of the main thread's index, for use while the main thread is stalled.
-import { allDefined, allSources, type NamedSource, source, type Source, sourceNamed } from './definition.ts'
+import { allDefined, allSources, definitionCount, type NamedSource, source, type Source } from './definition.ts'
 import { BehaviorUnavailable, InvalidCall } from '../errors.ts'
 import { parseProtocol, type Protocol, protocolText } from './protocol.ts'
 import type { BehaviorThread } from './thread.ts'
+import { isInternalAt } from './traits.ts'
 
 /**
  * A behavior as it is described to another node: its name and wrappers without module URLs, and its protocol (version
@@ -62,11 +64,12 @@ export function findSourceOnMain(core: BehaviorThread, from: NamedSource, protoc
   // The protocol tells a host's behavior from a user's of the same name.
   const text = protocol === undefined ? undefined : core.platform.protocols.text(protocol)
   const exact = allDefined().filter(one => one.name === from.name && protocolText(one) === text)
-  return resolve(core, from, exact.length === 1 ? () => exact[0]![source].url : sourceNamed)
+  if (exact.length === 1 && core.upgrades.urlOf(from.name) === undefined) return exact[0]![source]
+  return resolve(core, from, sourceIndex())
 }
-function resolve(core: BehaviorThread, from: NamedSource, urlOf: typeof sourceNamed): Source {
-  const inner = 'inner' in from ? resolve(core, from.inner, urlOf) : undefined
-  const url = core.upgrades.urlOf(from.name) ?? urlOf(inner === undefined ? 'behavior' : 'wrapper', from.name)
+function resolve(core: BehaviorThread, from: NamedSource, index: SourceIndex): Source {
+  const inner = 'inner' in from ? resolve(core, from.inner, index) : undefined
+  const url = core.upgrades.urlOf(from.name) ?? urlIn(index, from)
   if (url === undefined) {
     const what = inner === undefined ? 'behavior or goroutine' : 'wrapper'
     const text = `this node has no ${what} named '${from.name}': import the module that defines it in the program of this node`
@@ -76,7 +79,21 @@ function resolve(core: BehaviorThread, from: NamedSource, urlOf: typeof sourceNa
   return { url, name: from.name, options: (from as { options: readonly unknown[] }).options, inner }
 }
 
-export type SourceIndex = ReturnType<typeof allSources>
+/** Returns the URL of the module that defines the outermost layer. Throws InvalidCall if that is ambiguous. */
+function urlIn(index: SourceIndex, from: NamedSource): string | undefined {
+  const all = index.filter(
+    ({ kind, name }) => name === from.name && kind === ('inner' in from ? 'wrapper' : 'behavior'),
+  )
+  // Hosts and programs both put wrappers around users' behaviors, so only a behavior can be told from its namesake.
+  const meant = 'inner' in from ? [] : all.filter(({ isInternal }) => isInternal === (from.isInternal === true))
+  const urls = (meant.length > 0 ? meant : all).map(({ url }) => url)
+  if (urls.length <= 1) return urls[0]
+  throw new InvalidCall(`several modules define '${from.name}': ${urls.join(', ')}; give each a name of its own`)
+}
+
+const sourceIndex = (): SourceIndex =>
+  allSources().map(([kind, name, url]) => ({ kind, name, url, isInternal: isInternalAt(url, name) }))
+export type SourceIndex = readonly { kind: 'behavior' | 'wrapper'; name: string; url: string; isInternal: boolean }[]
 
 /**
  * If the main thread is stalled and a worker's copy of its index lacks a behavior, the lookup waits this long before it
@@ -88,10 +105,7 @@ const UNKNOWN_SOURCE_WAIT_MS = 2_000
 export class Sources {
   readonly #core: BehaviorThread
   #index: SourceIndex = []
-  /**
-   * On the main thread: for each worker thread, how many entries the index of behavior modules had when last sent to
-   * it.
-   */
+  /** On the main thread: for each worker thread, how many definitions there were when it was last sent the index. */
   readonly #sent = new Map<number, number>()
 
   constructor(core: BehaviorThread) {
@@ -105,27 +119,20 @@ export class Sources {
   share(): void {
     const core = this.#core
     if (core.platform.thread !== 0 || core.platform.threads === 1) return
-    const index = allSources()
+    const count = definitionCount()
     for (const thread of core.others()) {
-      if (this.#sent.get(thread) === index.length) continue
-      this.#sent.set(thread, index.length)
-      core.calls.send(thread, 'sourceIndex', [index])
+      if (this.#sent.get(thread) === count) continue
+      this.#sent.set(thread, count)
+      core.calls.send(thread, 'sourceIndex', [sourceIndex()])
     }
   }
   learn(index: SourceIndex): void {
     this.#index = index
   }
-  /**
-   * Finds a behavior's module in this worker's copy of the index. Rejects with BehaviorUnavailable unless just one
-   * defines it.
-   */
+  /** Finds a behavior's module in this worker's copy of the index. Rejects as `findSourceOnMain` throws. */
   async find(from: NamedSource): Promise<Source> {
-    const urlOf: typeof sourceNamed = (kind, name) => {
-      const found = this.#index.filter(entry => entry[0] === kind && entry[1] === name)
-      return found.length === 1 ? found[0]![2] : undefined
-    }
     try {
-      return resolve(this.#core, from, urlOf)
+      return resolve(this.#core, from, this.#index)
     } catch (error) {
       await this.#core.sleep(UNKNOWN_SOURCE_WAIT_MS)
       throw error

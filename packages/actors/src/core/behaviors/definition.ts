@@ -173,7 +173,8 @@ export type Source =
 
 /** Identifies a behavior and its wrappers (middleware) to another node: by names and options, without module URLs. */
 export type NamedSource =
-  | { readonly name: string }
+  /** `isInternal` asks for a host's own behavior. It is never sent or stored. */
+  | { readonly name: string; readonly isInternal?: true }
   | { readonly name: string; readonly options: readonly unknown[]; readonly inner: NamedSource }
 
 export type Wrap = (inner: BehaviorValue, ...options: unknown[]) => BehaviorValue
@@ -237,16 +238,6 @@ export function defined(
   return wrap && inner && wrap(inner, ...from.options)
 }
 
-/** Returns the URL of the module that defines `name` on this thread. Throws if several modules do. */
-export function sourceNamed(kind: 'behavior' | 'wrapper', name: string): string | undefined {
-  const urls = [...modules].filter(([, { behaviors, wrappers }]) =>
-    (kind === 'behavior' ? behaviors : wrappers).has(name),
-  )
-  if (urls.length <= 1) return urls[0]?.[0]
-  throw new InvalidCall(
-    `several modules define '${name}': ${urls.map(([url]) => url).join(', ')}; give each a name of its own`,
-  )
-}
 /** The kind, name and module of everything that modules have defined on this thread. */
 export function allSources(): [kind: 'behavior' | 'wrapper', name: string, url: string][] {
   return [...modules].flatMap(([url, { behaviors, wrappers }]) => [
