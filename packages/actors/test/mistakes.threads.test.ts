@@ -63,7 +63,7 @@ describe('definitions', () => {
     [
       'an overflow that is none',
       () => any(behavior)(meta, { name: 'x', ...fine, mailbox: { overflow: 'drop' } }),
-      "behavior 'x': mailbox.overflow is drop; it must be one of refuse, dropOldest, dropNewest",
+      "behavior 'x': mailbox.overflow is the string 'drop'; it must be one of refuse, dropOldest, dropNewest",
     ],
     [
       'a capacity of nothing',
