@@ -263,6 +263,7 @@ const store = behavior(import.meta, {
   stopping: ctx => ctx.state.way?.close(),
 })
 declareTraits<Stores['state']>(store, {
+  label: 'durable event store',
   internal: true,
   userKey: () => undefined,
   inspection: { readers: async ({ state }) => (await state.way?.readers()) ?? [] },
