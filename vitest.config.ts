@@ -8,6 +8,7 @@ import { readFileSync } from 'node:fs'
 import { availableParallelism } from 'node:os'
 import { join } from 'node:path'
 import { defineConfig } from 'vitest/config'
+import { BaseSequencer, type TestSpecification } from 'vitest/node'
 import { grounds, withImports } from './test/harness/built.ts'
 import { kindOf, staysOnThread, tierOf } from './test/harness/kinds.ts'
 
@@ -93,7 +94,7 @@ const OF_WORKSPACE = { ...WAITING, maxConcurrency: 2, groupOrder: 3, testTimeout
 const GROUPS = {
   // a process for each of these files would take longer to start than its tests take
   unit: { ...ON_ONE_THREAD, isolate: false, testTimeout: 60_000 },
-  // these cannot share a worker: behaviors are registered by name, and several files define an `account`
+  // these cannot share a worker: several files define an `account`, and what is loaded changes the course of a seed
   computing: { ...ON_ONE_THREAD, ...LIGHT_WORKER, testTimeout: 120_000 },
   // Node.js's own loader does not replace the modules of built packages
   mocking: { ...ON_ONE_THREAD, experimental: {}, testTimeout: 120_000 },
@@ -137,6 +138,17 @@ function project(mode: Mode, group: Group, ground: (typeof grounds)[number], inc
   return { extends: false, test, ssr: { resolve: { conditions: [...conditions, 'node', 'development|production'] } } }
 }
 
+/** Starts a group with its tests of processes, which take longest, above all on the sources. Else a core idles at its end. */
+class ProcessesFirst extends BaseSequencer {
+  override async sort(files: TestSpecification[]): Promise<TestSpecification[]> {
+    const rank = ({ moduleId, project }: TestSpecification): number => {
+      const inGroup = kindOf(moduleId) !== 'processes' ? 2 : project.name.endsWith('on sources') ? 0 : 1
+      return 3 * project.config.sequence.groupOrder + inGroup
+    }
+    return (await super.sort(files)).toSorted((a, b) => rank(a) - rank(b))
+  }
+}
+
 export default defineConfig(({ mode: name }) => {
   const mode = MODES[/^(development|production)$/.test(name) ? 'test' : name] // knip reads this file in Vite's modes
   if (mode === undefined) throw new Error(`there is no mode '${name}'; there are ${Object.keys(MODES).join(', ')}`)
@@ -150,5 +162,6 @@ export default defineConfig(({ mode: name }) => {
   })
   // .ci/run reads the counts and the times from this report
   const reporters = process.env['CI'] ? ['default', 'json'] : ['default']
-  return { test: { reporters, outputFile: { json: `node_modules/.cache/vitest-${name}.json` }, projects } }
+  const outputFile = { json: `node_modules/.cache/vitest-${name}.json` }
+  return { test: { reporters, outputFile, projects, sequence: { sequencer: ProcessesFirst } } }
 })
