@@ -87,7 +87,7 @@ export class Recording implements EffectRecorder {
       this.core.stateChecks.warnOnce(this.cell, `${text}; pass an id as an argument, and let the receiver check it`)
     }
     const copiedArgs = this.core.copyFor(args, undefined, `${to.id}.${method}: arguments`) as unknown[]
-    this.effects.push({ do: 'tell', to: to.bound(undefined, undefined) as AnyRef, method, args: copiedArgs })
+    this.effects.push({ do: 'tell', to: to.bound(undefined, undefined), method, args: copiedArgs })
   }
   /** Records the resolution of a deferred reply. `thread` is negative if this actor created the reply itself. */
   reply(thread: number, number: number, answer: AskAnswer): void {

@@ -5,7 +5,7 @@
 // - A channel that no other thread has seen has no key.
 // - A channel that is `broken` by the loss of a thread stays broken for this thread.
 import { checkOptionKeys } from '../behaviors/definition.ts'
-import { type ActorId, type TroupeError } from '../errors.ts'
+import type { ActorId, TroupeError } from '../errors.ts'
 import { checkChoice, checkOption } from '../option-checks.ts'
 import type { Cell } from '../turns/cell.ts'
 import { DRAINED, Home, NOTHING } from './home.ts'
