@@ -1,5 +1,5 @@
 // `pnpm chaos`, as a command: what it prints, and how it ends. What it checks takes longer than a test may.
-import { execFile, spawn } from 'node:child_process'
+import { execFile } from 'node:child_process'
 import { once } from 'node:events'
 import { readFileSync, rmSync } from 'node:fs'
 import { tmpdir } from 'node:os'
@@ -8,6 +8,7 @@ import { promisify } from 'node:util'
 import { readHistory } from '@troupe/actors/testing'
 import { describe, expect, test } from 'vitest'
 import { hasPgBouncer } from '../../packages/actors/test/fixtures/postgres-server.ts'
+import { forkForTest } from '../harness/processes.ts'
 
 const MAIN = new URL('main.ts', import.meta.url).pathname
 
@@ -140,15 +141,10 @@ describe('pnpm chaos', { timeout: 60_000 }, () => {
     })
   })
   test('Ctrl-C ends it early, and it says what it has counted', async () => {
-    const child = spawn(process.execPath, [MAIN, 'moving', '--seconds', '60', '--seed', '1'])
-    let text = ''
-    child.stdout.on('data', (chunk: Buffer) => {
-      const begun = text === ''
-      text += chunk.toString()
-      if (begun) child.kill('SIGINT')
-    })
-    const [code] = await once(child, 'close')
-    expect({ code, text }).toEqual({
+    const child = forkForTest(MAIN, ['moving', '--seconds', '60', '--seed', '1'])
+    await child.printed()
+    await child.kill('SIGINT')
+    expect({ code: await child.ended, text: child.stdout }).toEqual({
       code: 0,
       text: expect.stringMatching(/moves .*\n[^]*nothing that must hold was broken/),
     })

@@ -1,6 +1,5 @@
 // The agent of docs/examples/agent as its user starts it, with the stand-in for a model. Its server is killed and
 // replaced while it answers: on both stores, and under a page in Chromium.
-import { type ChildProcess, spawn } from 'node:child_process'
 import { once } from 'node:events'
 import { mkdtempSync, rmSync } from 'node:fs'
 import type { Server, ServerResponse } from 'node:http'
@@ -12,6 +11,7 @@ import { afterAll, beforeAll, describe, expect, onTestFinished, test } from 'vit
 import { hasPostgres, PostgresServer } from '../../packages/actors/test/fixtures/postgres-server.ts'
 import { openBrowser } from '../harness/browser.ts'
 import { root } from '../harness/run.ts'
+import { TestProcess } from '../harness/processes.ts'
 
 type Pace = (chunk: number, last: { content: string }, response: ServerResponse) => Promise<unknown>
 const folder = join(root, 'docs/examples/agent')
@@ -28,13 +28,12 @@ const wholeAnswer = (question: string): RegExp =>
 
 class Agent {
   url = ''
-  errors = ''
   /** The last message of each call of the model. */
   readonly calls: string[] = []
   /** What happens to the next call of the model that reaches this chunk. */
   fault: { chunk: number; act(response: ServerResponse): unknown } | undefined
   #env: NodeJS.ProcessEnv = {}
-  #process: ChildProcess | undefined
+  readonly #processes: TestProcess[] = []
 
   static async start(env: NodeJS.ProcessEnv = {}): Promise<Agent> {
     const agent = new Agent()
@@ -57,19 +56,19 @@ class Agent {
     return agent
   }
 
+  get errors(): string {
+    return this.#processes.map(({ stderr }) => stderr).join('')
+  }
+
   async restart(): Promise<void> {
-    const child = spawn(process.execPath, [join(folder, 'main.ts')], { env: { ...process.env, ...this.#env } })
-    this.#process = child
-    child.stderr.on('data', text => (this.errors += text))
-    this.url = await new Promise((resolve, reject) => {
-      child.stdout.once('data', text => resolve(/http\S+/.exec(String(text))![0]))
-      child.once('close', () => reject(new Error(this.errors)))
-    })
+    const child = new TestProcess(join(folder, 'main.ts'), [], { env: this.#env, quiet: true })
+    this.#processes.push(child)
+    this.url = /http\S+/.exec((await child.printed())[0]!)![0]
     this.#env['PORT'] = new URL(this.url).port
   }
 
   async kill(signal: NodeJS.Signals): Promise<void> {
-    if (this.#process?.kill(signal)) await once(this.#process, 'close')
+    await this.#processes.at(-1)?.kill(signal)
   }
 
   /** Makes the next call of the model fall silent at a chunk, until its caller goes. */

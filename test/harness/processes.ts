@@ -1,7 +1,7 @@
 // Child processes of Node.js for tests, alone or as the nodes of a cluster.
 //
-// Invariants: messages are kept, so a test cannot miss one by listening late. Waiting for a message fails when the
-// process ends, with its standard error.
+// Invariants: messages are kept, so a test cannot miss one by listening late. Waiting for a message or for
+// output fails when the process ends, with its standard error.
 import { type ChildProcess, fork, type Serializable } from 'node:child_process'
 import { mkdtempSync, rmSync } from 'node:fs'
 import { tmpdir } from 'node:os'
@@ -50,20 +50,22 @@ export class TestProcess {
       execArgv,
       stdio: ['ignore', 'pipe', 'pipe', 'ipc'],
     })
-    this.#child.stdout!.setEncoding('utf8').on('data', (text: string) => (this.stdout += text))
+    this.#child.stdout!.setEncoding('utf8').on('data', (text: string) => {
+      this.stdout += text
+      this.#notify()
+    })
     this.#child.stderr!.setEncoding('utf8').on('data', (text: string) => {
       this.stderr += text
       if (quiet !== true) process.stderr.write(text)
     })
     this.onMessage(message => {
       this.#messages.push(message)
-      this.#changed.resolve()
-      this.#changed = Promise.withResolvers()
+      this.#notify()
     })
     this.ended = new Promise(resolve => {
       this.#child.once('close', (code, signal) => {
         this.hasEnded = true
-        this.#changed.resolve()
+        this.#notify()
         resolve(signal ?? code!)
       })
     })
@@ -85,8 +87,19 @@ export class TestProcess {
         const message = this.#messages[index] as T
         if (fits(message, index)) return message
       }
-      if (this.hasEnded) throw new Error(`${this.#program} has ended (${await this.ended})\n${this.stderr}`)
+      if (this.hasEnded) throw await this.#endedError()
     }
+  }
+
+  /** The whole lines of its standard output. */
+  get lines(): string[] {
+    return this.stdout.split('\n').slice(0, -1)
+  }
+
+  /** Resolves with `lines`, once there are at least `count` of them. */
+  async printed(count = 1): Promise<string[]> {
+    for (; this.lines.length < count; await this.#changed.promise) if (this.hasEnded) throw await this.#endedError()
+    return this.lines
   }
 
   /** Resolves with its messages, one for each call. */
@@ -113,6 +126,15 @@ export class TestProcess {
   async kill(signal: NodeJS.Signals = 'SIGKILL'): Promise<void> {
     this.signal(signal)
     await this.ended
+  }
+
+  #notify(): void {
+    this.#changed.resolve()
+    this.#changed = Promise.withResolvers()
+  }
+
+  async #endedError(): Promise<Error> {
+    return new Error(`${this.#program} has ended (${await this.ended})\n${this.stderr}`)
   }
 }
 

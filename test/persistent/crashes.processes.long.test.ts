@@ -1,13 +1,11 @@
 // A saga whose process gets SIGKILL at each of its points in turn has the same outcome as one that runs through.
 //
 // Its effects are the same too, each under one idempotency key. Only the steps that were under way are done again.
-import { spawn } from 'node:child_process'
-import { once } from 'node:events'
 import { join } from 'node:path'
-import { text } from 'node:stream/consumers'
 import { expect, test } from 'vitest'
 import { type Lab, onStores } from './lab.ts'
 import { World } from './world.ts'
+import { forkForTest } from '../harness/processes.ts'
 
 const OUTCOME = {
   outcome: { code: 'trip-cancelled', data: [['book hotel', 'book flight'], 'short', 'rain'] },
@@ -19,16 +17,11 @@ const MIN_POINTS = 4 * EFFECTS.length
 const BRANCHES = 2
 
 async function runProcess(lab: Lab, n: number): Promise<{ wasKilled: boolean; outcomes: unknown[] }> {
-  const args = [join(import.meta.dirname, 'trip-process.ts'), JSON.stringify([lab.database.store, lab.world.folder, n])]
-  const child = spawn(process.execPath, args, { stdio: ['ignore', 'pipe', 'pipe'] })
-  const [stdout, stderr, [code, signal]] = await Promise.all([
-    text(child.stdout),
-    text(child.stderr),
-    once(child, 'exit'),
-  ])
-  expect(signal ?? code, stderr).toBeOneOf(['SIGKILL', 0])
-  const lines = stdout.split('\n').slice(0, -1)
-  return { wasKilled: signal === 'SIGKILL', outcomes: lines.map(line => JSON.parse(line) as unknown) }
+  const args = [[lab.database.store, lab.world.folder, n]]
+  const child = forkForTest(join(import.meta.dirname, 'trip-process.ts'), args, { quiet: true })
+  const ended = await child.ended
+  expect(ended, child.stderr).toBeOneOf(['SIGKILL', 0])
+  return { wasKilled: ended === 'SIGKILL', outcomes: child.lines.map(line => JSON.parse(line) as unknown) }
 }
 
 /** Checks the effects of a run that has ended. Returns how many were done again. */

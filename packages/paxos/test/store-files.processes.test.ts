@@ -1,5 +1,4 @@
 // The store on real files: who may have it open, and what a killed process leaves.
-import { type ChildProcess, spawn } from 'node:child_process'
 import { once } from 'node:events'
 import { cpSync, mkdtempSync, rmSync } from 'node:fs'
 import { tmpdir } from 'node:os'
@@ -7,6 +6,7 @@ import { join } from 'node:path'
 import { Worker } from 'node:worker_threads'
 import { openStore, type Store, type StoreEffect } from '@troupe/paxos'
 import { afterEach, expect, test, vi } from 'vitest'
+import { TestProcess } from '../../../test/harness/processes.ts'
 
 /** What has been synced. What is published takes its functions out of Node's modules when it is loaded. */
 const synced = vi.hoisted(() => {
@@ -31,12 +31,10 @@ function directory(): string {
   ends.push(() => rmSync(made, { recursive: true, force: true }))
   return made
 }
-function processOn(at: string, mode: string): { child: ChildProcess; lines: () => string[]; first: Promise<unknown> } {
-  const child = spawn(process.execPath, [owner, at, mode], { stdio: ['ignore', 'pipe', 'inherit'] })
-  ends.push(() => child.kill('SIGKILL'))
-  let text = ''
-  child.stdout.on('data', (data: Buffer) => (text += data.toString()))
-  return { child, lines: () => text.split('\n').slice(0, -1), first: once(child.stdout, 'data') }
+function processOn(at: string, mode: string): TestProcess {
+  const child = new TestProcess(owner, [at, mode])
+  ends.push(() => child.kill())
+  return child
 }
 
 test('a store has one owner, in this thread, another one, or another process; a dead one has none', async () => {
@@ -46,17 +44,13 @@ test('a store has one owner, in this thread, another one, or another process; a 
   await expect(openStore(at)).rejects.toMatchObject({ code: 'in-use', message: expect.stringContaining(at) })
   const thread = new Worker(owner, { workerData: [at, 'hold'] })
   expect(await once(thread, 'message')).toEqual(['in-use'])
-  const other = processOn(at, 'hold')
-  await other.first
-  expect(other.lines()).toEqual(['in-use'])
+  expect(await processOn(at, 'hold').printed()).toEqual(['in-use'])
   await store.close()
 
   const second = processOn(at, 'hold')
-  await second.first
-  expect(second.lines()).toEqual(['open'])
+  expect(await second.printed()).toEqual(['open'])
   await expect(openStore(at)).rejects.toMatchObject({ code: 'in-use' })
-  second.child.kill('SIGKILL')
-  await once(second.child, 'exit')
+  await second.kill()
   const heir = new Worker(owner, { workerData: [at, 'hold'] })
   expect(await once(heir, 'message')).toEqual(['open'])
   await heir.terminate()
@@ -72,9 +66,7 @@ test('whoever has the store learns that another process has opened it since, bef
   cpSync(at, join(directory(), 'copy'), { recursive: true })
   store.write('r', [{ do: 'persist', record: { decided: 0 } }])
   await store.sync()
-  const other = processOn(at, 'hold')
-  await other.first
-  expect(other.lines()).toEqual(['open'])
+  expect(await processOn(at, 'hold').printed()).toEqual(['open'])
   store.write('r', [{ do: 'persist', record: { decided: 1 } }])
   await expect(store.sync()).rejects.toMatchObject({ code: 'in-use' })
 })
@@ -89,13 +81,11 @@ test('what a killed process has said to be on disk is there', async () => {
   const at = directory()
   let said = 0
   for (let life = 0; life < 2; life++) {
-    const { child, lines, first } = processOn(at, 'write')
-    await first
-    while (lines().length < 100) await once(child.stdout!, 'data')
-    child.kill('SIGKILL')
-    await once(child, 'exit')
-    expect(Number(lines()[1])).toBeGreaterThan(said)
-    said = Number(lines().at(-1))
+    const child = processOn(at, 'write')
+    await child.printed(100)
+    await child.kill()
+    expect(Number(child.lines[1])).toBeGreaterThan(said)
+    said = Number(child.lines.at(-1))
     const store = await openStore(at, { segment: 20_000, reserve: 0 })
     const { first: from, votes, decided } = store.load('r')!
     expect(votes.map(({ value }) => value.time)).toEqual(votes.map((_, n) => from + n))
