@@ -1,11 +1,11 @@
 // The options of `gateway`, and the check that they can work.
 //
 // Invariant: an option that is unknown, or can never work, is refused when the gateway is made. A wildcard in
-// `origins` is only warned of, because programs of 0.2.0 may have one beside origins that work.
+// `origins` and an unknown limit are only warned of, because programs of 0.2.0 may have one and work.
 import type { Identity } from '../api/identity.ts'
 import { InvalidCall, describeValue } from '../core/errors.ts'
 import { describeUnknownOption } from '../hosting/unknown-option.ts'
-import type { Limits } from './limits.ts'
+import { DEFAULT_LIMITS, type Limits } from './limits.ts'
 import { isOrigin } from './origins.ts'
 
 /** The facts about a caller that `identify` receives besides the request. */
@@ -70,14 +70,11 @@ export function checkOptions(options: GatewayOptions, doorNames: readonly string
     throw invalidOption(`base is ${describeValue(base)}; it is a path such as '/api', without a slash at its end`)
   for (const origin of origins) {
     if (!isOrigin(origin)) throw invalidOption(`'${origin}' is not an origin; write 'https://app.example'`)
-    if (origin.includes('*')) {
-      const advice = "list each origin in full, such as 'https://app.example'"
-      process.emitWarning(
-        `gateway: '${origin}' in origins matches no page, as there are no wildcards; ${advice}`,
-        'TroupeWarning',
-      )
-    }
+    const advice = "list each origin in full, such as 'https://app.example'"
+    if (origin.includes('*')) warn(`'${origin}' in origins matches no page, as there are no wildcards; ${advice}`)
   }
+  const unknownLimit = describeUnknownOption(options.limits ?? {}, Object.keys(DEFAULT_LIMITS))
+  if (unknownLimit !== undefined) warn(`limits: ${unknownLimit}`)
   if (!Number.isInteger(proxies) || proxies < 0)
     throw invalidOption(`proxies is ${describeValue(proxies)}; it is the number of proxies in front of the server`)
   if (typeof feedLifetime !== 'number' || !(feedLifetime >= MIN_FEED_LIFETIME_MS))
@@ -92,3 +89,4 @@ export function checkOptions(options: GatewayOptions, doorNames: readonly string
 }
 
 const invalidOption = (why: string): InvalidCall => new InvalidCall(`gateway: ${why}`)
+const warn = (why: string): void => process.emitWarning(`gateway: ${why}`, 'TroupeWarning')

@@ -34,7 +34,7 @@ export interface Limits {
   /** Calls with an Idempotency-Key in 5 minutes. Each takes up to 32 bytes for that time. @default 5,000,000 */
   idempotencyKeys?: number
 }
-const DEFAULTS: Required<Limits> = {
+export const DEFAULT_LIMITS: Required<Limits> = {
   body: 2 ** 20,
   rate: 100,
   keys: 300,
@@ -76,7 +76,7 @@ export class Limiter {
   constructor(limits: Limits) {
     // No comparison with undefined is true, so such a limit would let everything pass.
     const given = Object.entries(limits).filter(([, limit]) => limit !== undefined)
-    this.limits = { ...DEFAULTS, ...Object.fromEntries(given) }
+    this.limits = { ...DEFAULT_LIMITS, ...Object.fromEntries(given) }
     this.countFeed = openCounter('feeds', this.limits.feeds, 'no')
     this.countStream = openCounter('streams', this.limits.streams, 'yes')
   }

@@ -166,3 +166,9 @@ test('a wildcard in origins is warned of, and the origins beside it work', async
     (await api.fetch(new Request('http://localhost/openapi.json', { headers: { origin } }))).status
   expect([await statusFor('https://a.example.com'), await statusFor('https://app.example')]).toEqual([403, 200])
 })
+
+test('a misspelt limit is warned of', async () => {
+  const warned = once(process, 'warning')
+  gateway(the().system, {}, { limits: { rates: 5 } as never })
+  expect(String(await warned)).toContain("gateway: limits: there is no option 'rates'; there are body, rate,")
+})
