@@ -5,7 +5,10 @@ import { ActorRef } from '../core/actors/ref.ts'
 import { namesOf, findLocalSource } from '../core/behaviors/by-name.ts'
 import { receiver, type Sends } from './host.ts'
 import { nameOf } from '../core/peers/thread-ids.ts'
-import { RoutedRef } from '../core/actors/keyed-ref.ts'
+import { type RoutedCall, writeCall } from '../core/actors/call.ts'
+import { ROUTE_ONCE, RoutedRef } from '../core/actors/keyed-ref.ts'
+import { ValueHasher } from '../core/actors/value-hash.ts'
+import { handlerIn } from '../core/behaviors/built-in.ts'
 import { Sealed as SealedValue, sealedBy, unsealed } from '../core/values/sealed.ts'
 import type { AnyBehavior } from '../api/behavior.ts'
 import type { Events } from '../api/events.ts'
@@ -98,8 +101,8 @@ export async function spawnRoot<B extends AnyBehavior>(
 /**
  * Sends a tell that the receiver handles once, even if it is repeated or the receiver has moved. `from` names the
  * logical sender, for which several replicas may send, and `number` is that sender's increasing sequence number. For a
- * group with `routeOnce`, the returned promise settles when the router has replied. A group without it gets an ordinary
- * tell. For other refs, `ready()` confirms delivery.
+ * group with `routeOnce`, the returned promise settles when the router has replied. A group without it gets a tell with
+ * an idempotency key if it takes one, and so does a persistent actor. For other refs, `ready()` confirms delivery.
  */
 export function tellOnce(
   to: AnyRef,
@@ -109,13 +112,36 @@ export function tellOnce(
   args: readonly unknown[],
 ): Promise<void> | undefined {
   const ref: unknown = to
-  if (ref instanceof RoutedRef) return ref.tellOnce(from, number, method, args)
+  if (ref instanceof RoutedRef) {
+    const [outer, ...rest] = asRepeatable(ref, from, number, { handler: method, args })
+    return ref.tellOnce(from, number, outer, rest)
+  }
   if (ref instanceof ActorRef) {
     ;(ref.address.core as HostingThread).calls.once(ref.address, [from, number, method, args])
     return undefined
   }
   ;(to.tell as Record<string, (...args: readonly unknown[]) => void>)[method]!(...args)
   return undefined
+}
+
+/** Returns the message with what its group needs to recognize a repeat, or warns that the group cannot. */
+function asRepeatable(ref: RoutedRef, from: string, number: number, call: RoutedCall): [string, ...unknown[]] {
+  const { protocol, group } = ref
+  const handler = handlerIn(call.handler)
+  // A router's numbers are lost with it. That is enough unless its actors outlive it.
+  const isNumbered = group.protocol.methods.has(ROUTE_ONCE) && !protocol.isPersistent
+  if (isNumbered || handler.startsWith('~')) return writeCall(call)
+  if (ref.remembers) {
+    // A sender's name may be too long for a key, or no text. Its end is random, and the hash covers the rest.
+    const key = JSON.stringify([number, from.slice(-40), new ValueHasher(undefined).hash(from)])
+    return writeCall({ ...call, key: { key, age: undefined, isTell: true } })
+  }
+  if (!protocol.idempotent.has(handler)) {
+    const text = `the group '${group.name}' cannot recognize a repeated tell, so it may handle '${handler}' twice if a replicated sender changes its leader; make that handler safe to repeat, and declare it idempotent`
+    const line = { actor: ref.id, level: 'warn', text, data: undefined }
+    ;(group.core as HostingThread).stateChecks.logOnce(line)
+  }
+  return writeCall(call)
 }
 
 /**

@@ -10,8 +10,8 @@ import { layersIn, traitsOf } from '../core/behaviors/traits.ts'
  */
 export type NumberedTell = readonly [number: number, method: string, args: readonly unknown[], sender?: AnyRef]
 /**
- * A reserved method name by which `tellOnce` passes an array of `NumberedTell` as one unit to the local proxy of a
- * group with the trait `tellBatches`, such as a replicated actor. It never leaves the sender's thread.
+ * A reserved method name by which `tellOnce` passes an array of `NumberedTell` as one unit to the proxy or router of
+ * a group with the trait `tellBatches`, such as a replicated actor.
  */
 export const TELL_BATCH = '~tells'
 
