@@ -25,6 +25,8 @@ const notes = behavior(import.meta, {
     stamped: ctx => void ctx.state.all.push(new Stamp(Date.now())),
     matched: ctx => void ctx.state.all.push(new RegExp(String(Date.now()))),
     linked: (ctx, isDated: boolean) => void ctx.state.all.push({ list: ctx.state.all, at: isDated && Date.now() }),
+    awaits: async () => await Promise.resolve(),
+    starts: ctx => void ctx.channel(),
     luck: () => Math.random(),
     named: ctx => void ctx.state.ids.set(crypto.randomUUID(), 1),
   },
@@ -51,6 +53,9 @@ test.each([
   [['linked', true], /all\[1\]\.at is \d+/],
   [['luck'], /reply\[0\]\.value is 0\.33/],
   [['named'], /state\.ids\[0\]\[0\]/],
+  [['awaits'], /must be synchronous/],
+  [['starts'], /ctx\.channel/],
+  [['misspelt' as 'luck'], /misspelt/],
 ] as const)('%j is found', (call, text) => {
   const before = [Date, Math.random]
   expect(() => assertDeterministic(notes, undefined, [['add', 'a'], call])).toThrow(text)

@@ -8,7 +8,7 @@
 import { typeOf } from '../client/tags.ts'
 import { Core } from '../core/thread/core.ts'
 import { scopeOwner } from '../core/context/scope.ts'
-import { TroupeError } from '../core/errors.ts'
+import { TroupeError, UnknownMethod } from '../core/errors.ts'
 import { defaultLimits } from '../core/platform.ts'
 import { RoutedRef } from '../core/actors/keyed-ref.ts'
 import { ActorRef } from '../core/actors/ref.ts'
@@ -17,6 +17,7 @@ import { formatKey, serializerOf } from '../core/values/sendable.ts'
 import type { AnyBehavior, Behavior } from '../api/behavior.ts'
 import type { ArgumentsOf, ProtocolOf } from '../api/ref.ts'
 import { type Outcome, RecordedActor, recordingOf } from '../hosting/recorded-actor.ts'
+import { NotDeterministic } from '../hosting/recording.ts'
 import { ProbePlatform } from './probe-platform.ts'
 
 /** A call of one of a behavior's methods: `['add', 5]`. */
@@ -39,6 +40,7 @@ const START = 1_700_000_000_000
 /**
  * Runs the calls on two copies of a behavior that is to be replicated, and throws NotAlike if the copies differ. The
  * message says after which call, and what differs. Timers that come due between the calls, one second apart, run too.
+ * A call of an unknown handler, or one that does what a replica may not, throws that call's error.
  */
 export function assertDeterministic<I extends unknown[], S, H>(
   b: Behavior<I, S, H>,
@@ -93,7 +95,10 @@ class Run {
   }
 }
 function plain(answer: Outcome['answer']): object {
-  return 'error' in answer ? { error: answer.error.message } : answer
+  if (!('error' in answer)) return answer
+  // Both runs would fail alike, and the check would pass without having run the handler.
+  if (answer.error instanceof NotDeterministic || answer.error instanceof UnknownMethod) throw answer.error
+  return { error: answer.error.message }
 }
 
 /** Calls `run` with the global clocks and random number generators replaced by those of `variant`. */
@@ -159,4 +164,11 @@ function partsOf(value: object): Map<string | number, unknown> | undefined {
   return isRecord ? new Map(Object.entries(value)) : undefined
 }
 const isObject = (value: unknown): value is object => typeof value === 'object' && value !== null
-const describe = (value: unknown): string => (isObject(value) ? 'an object' : (JSON.stringify(value) ?? String(value)))
+const describe = (value: unknown): string =>
+  isObject(value)
+    ? 'an object'
+    : typeof value === 'string'
+      ? JSON.stringify(value)
+      : Object.is(value, -0)
+        ? '-0'
+        : String(value)
