@@ -140,7 +140,7 @@ describe.each(Object.entries(CORPUS))('%s', (name, { value, shown = value, refus
   test('into a door', async () => {
     const echo = async (): Promise<unknown> => await remote.near.ask.echo(nest(value))
     if (refusedBy === undefined) expect(await echo()).toStrictEqual(nest(shown))
-    else await expect(echo).rejects.toThrow('cannot be sent as JSON')
+    else await expect(echo).rejects.toThrow(/^arguments\[0\]\.list\[0\]: .* cannot be sent as JSON/)
   })
 })
 

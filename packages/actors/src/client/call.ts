@@ -54,14 +54,14 @@ export async function call(
   requests: Requests,
   path: string,
   [body, type, query]: CallBody,
-  { deadline = 5_000, signal }: CallOptions,
+  { deadline = 5_000, signal, idempotencyKey }: CallOptions,
   startedAt: number = performance.now(),
 ): Promise<unknown> {
   const remainingMs = (): number => startedAt + Math.min(deadline, MAX_DEADLINE_MS) - performance.now()
   const controller = new AbortController()
   const deadlineTimer = setTimeout(() => controller.abort(), remainingMs() + DEADLINE_GRACE_MS)
   const ended = signal ? AbortSignal.any([controller.signal, signal]) : controller.signal
-  const headers = { 'content-type': type, 'idempotency-key': newId() }
+  const headers = { 'content-type': type, 'idempotency-key': encodeURIComponent(idempotencyKey || newId()) }
   const target = query ? path + (path.includes('?') ? '&' : '?') + query : path
   let ran: Ran = 'no'
   const date = Date.now() // `performance.now()` may stop while the machine sleeps

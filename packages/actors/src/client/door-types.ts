@@ -30,6 +30,8 @@ export type FeedState = 'open' | 'waiting' | 'refused'
 export interface CallOptions {
   /** How long to wait for a reply, in ms. @default 5,000 */
   deadline?: number
+  /** Calls of one handler with this key run once within 5 minutes. @default a new key for each call */
+  idempotencyKey?: string
   /** A signal that ends the wait, or the feed, when it is aborted. @default none */
   signal?: AbortSignal
   /** Receives the error of a failed `tell` or feed. @default `problem` of the client */

@@ -16,9 +16,16 @@ export interface Encoding {
   readonly isNative?: (value: unknown) => boolean
 }
 
-/** Encodes a value as tagged JSON. Throws TypeError if a part of it cannot be encoded. */
-export function toJson(value: unknown): string {
-  return JSON.stringify(encodeTree(value, { replace: shownOf }))
+/** Encodes arguments as tagged JSON. Throws TypeError, with the path, if a part of them cannot be encoded. */
+export function toJson(value: unknown, path: string = 'arguments'): string {
+  try {
+    return JSON.stringify(encodeTree(value, { replace: shownOf }))
+  } catch (error) {
+    // the refused part throws first, with its own path; the limit ends the search in a cycle
+    for (const [key, part] of path.length < MAX_DEPTH ? Object.entries(value as object) : [])
+      toJson(part, Array.isArray(value) ? `${path}[${key}]` : `${path}.${key}`)
+    throw new TypeError(`${path}: ${(error as Error).message}`)
+  }
 }
 
 /** Decodes tagged JSON. Throws if the text is invalid, or nested deeper than `maxDepth`. */

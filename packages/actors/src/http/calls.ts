@@ -55,7 +55,7 @@ export class Calls {
   async answer(incoming: Incoming, request: AuthorizedRequest): Promise<HttpAnswer> {
     const { schemas, isRead } = request.handler!
     // a read is safe to repeat, so its Idempotency-Key is ignored
-    const key = isRead ? undefined : incoming.header('idempotency-key')
+    const key = isRead ? undefined : incoming.header('idempotency-key') || undefined
     const input = await readInput(incoming, request.query, schemas, this.#limiter.limits.body, key !== undefined)
     return await (key === undefined ? this.#call(incoming, request, input) : this.#once(incoming, request, input, key))
   }
@@ -104,7 +104,7 @@ export class Calls {
         return { status: 202, headers: {} }
       }
       // cancel on disconnect only for a long wait without an Idempotency-Key, as a retry may still need the reply
-      const isAbandonable = deadline > DEFAULT_WAIT_MS && incoming.header('idempotency-key') === undefined
+      const isAbandonable = deadline > DEFAULT_WAIT_MS && !incoming.header('idempotency-key')
       const signal = isAbandonable ? delayed(incoming.signal(), DEFAULT_WAIT_MS) : undefined
       const limits = { deadline, signal, caller: who }
       const before = incoming.header(SESSION_HEADER)
