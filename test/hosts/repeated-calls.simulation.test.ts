@@ -1,5 +1,6 @@
 // One table for calls with an idempotency key: each host by each way in.
 import { behavior, identity, type Ref, refusal, type System as RealSystem, takes } from '@troupe/actors'
+import { client } from '@troupe/actors/client'
 import { anyone, door, gateway } from '@troupe/actors/http'
 import { persistent, workflow } from '@troupe/actors/persistent'
 import { simulate } from '@troupe/actors/testing'
@@ -107,6 +108,11 @@ const throughNewDoors =
   async (system, to) =>
   async call =>
     (await throughDoor(query)(system, to))(call)
+const throughClient: Way = async (system, to) => {
+  const doors = { till: door(to, { calls: ['put', 'take'], allow: anyone }) }
+  const remote = client(gateway(system, doors, { identify: () => user('ann') })).till
+  return ([key, handler, coins]) => remote.with({ idempotencyKey: `${key} €` }).ask[handler](coins)
+}
 const asking: Way =
   async (_, to) =>
   ([idempotencyKey, handler, coins]) =>
@@ -144,6 +150,7 @@ const WAYS: [string, Way, object][] = [
   ['a tell', telling, { ...BY_REF, replies: NO_REPLIES }],
   ["a persistent actor's tell", storing, { ...BY_REF, replies: NO_REPLIES }],
   ['one door', throughDoor(''), BY_DOOR],
+  ['the client', throughClient, BY_DOOR],
   ['several doors', throughNewDoors(''), BY_DOOR],
   ['tells at several doors', throughNewDoors('?tell'), { ...BY_DOOR, replies: NO_REPLIES.with(2, REUSED) }],
 ]
@@ -172,6 +179,11 @@ describe.each(Object.entries(WITH_KEYS))('%s', (host, open) => {
       const { ask } = to.with({ idempotencyKey: 'a' })
       expect(await Promise.all([ask.put(5), ask.put(5), to.ask.put(1)])).toEqual([5, 5, 6])
     }))
+  test('a read is not replayed', () =>
+    withTill(open, async (_, to) => {
+      const { ask } = to.with({ idempotencyKey: 'a' })
+      expect([await ask.sum(), await ask.put(5), await ask.sum()]).toEqual([0, 5, 5])
+    }))
   test.each([1_000, 700_000])('a step that is repeated after %i ms', pause =>
     withTill(open, async (system, to) => {
       await system.sleep(1_000)
@@ -192,6 +204,12 @@ test.each(Object.entries(WITHOUT_KEYS))('%s: a door remembers calls, and a ref r
     expect(() => to.with({ idempotencyKey: 'a' })).toThrow('would run a repeated call again')
   }),
 )
+
+test('an empty Idempotency-Key is no key', () =>
+  withTill(WITH_KEYS.replicated, async (system, to) => {
+    const send = await throughDoor('')(system, to)
+    expect([await send(['', 'put', 5]), await send(['', 'put', 5])]).toEqual([5, 10])
+  }))
 
 test.each(['replicated', 'sharded(replicated)'] as const)(
   '%s: a stale read needs no key, and a replicated caller can send none',

@@ -25,7 +25,14 @@ import { KeyedRefs, ROUTE, RoutedRef } from '../core/actors/keyed-ref.ts'
 import { HostKeyRef } from '../core/actors/host-key-ref.ts'
 import { Intake } from '../core/turns/intake.ts'
 import { groupOf } from '../core/groups/groups.ts'
-import { type AnyBehavior, type Behavior, checkDefinition, type Definition, type InitOf } from '../api/behavior.ts'
+import {
+  type AnyBehavior,
+  type Behavior,
+  checkDefinition,
+  type Definition,
+  type InitOf,
+  type HandlerRules,
+} from '../api/behavior.ts'
 import { checkInner } from '../api/inner-behavior.ts'
 import type { RootSpawnOptions, Scope, SpawnArgs, SpawnOptions } from '../api/scope.ts'
 import type { AnyRef, Keyed, Ref } from '../api/ref.ts'
@@ -60,7 +67,7 @@ export interface Router {
   /**
    * Handles a message of `tellOnce`, which may arrive repeatedly. The sequence `number` only grows for each sender
    * `from`. The handler replies once the message can no longer be lost. Without this handler, such messages go to
-   * `route`.
+   * `route`, with an idempotency key if the host has the trait `idempotencyKeys`.
    */
   routeOnce?(key: string, from: string, number: number, method: string, ...args: unknown[]): unknown
 }
@@ -188,6 +195,10 @@ export function announceGroup(by: Sends, group: Keyed<AnyBehavior>): void {
   receiver(by).core.groups.spawned.announce(group as unknown as KeyedRefs)
 }
 
+/** Returns what a behavior's `options` say of a handler, such as `readonly`. */
+export function rulesOf(behavior: AnyBehavior, handler: string): HandlerRules | undefined {
+  return (behavior as unknown as BehaviorValue).options?.[handler]
+}
 /**
  * Returns `cart` for `persistent(cart)`, and undefined for a behavior that is not persistent. The store files a key
  * under the name of its group, so a host should use this name by default.

@@ -16,6 +16,7 @@ export {
   remainingTime,
   /** @deprecated Use `remainingTime`. */
   remainingTime as patience,
+  rulesOf,
   slotOf,
   withKey,
 } from './hosted.ts'

@@ -7,8 +7,7 @@
 //
 // Invariant: an envelope never leaves its thread. Its mark is random, so no user argument is mistaken for one.
 import type { AnyBehavior } from '@troupe/actors'
-import { readCall, type RoutedCall, writeCall } from '@troupe/actors/hosting'
-import { rulesOf } from '../sharding/definition.ts'
+import { readCall, type RoutedCall, writeCall, rulesOf } from '@troupe/actors/hosting'
 
 /** The methods of calls through `stated(ref)` and in sessions. A key's actor has a built-in handler for each. */
 export const BUILT_IN_METHODS: readonly string[] = [{ isStated: true }, { session: '' }].map(

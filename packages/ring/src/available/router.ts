@@ -5,11 +5,10 @@
 // Invariant: messages for a shard keep going to the same node until the preferred owner has caught up with it. So
 // callers do not see an older state when a node comes back.
 import { ActorStopped, type AnyBehavior, type Context, type Later, type Ref, SystemClosed } from '@troupe/actors'
-import { clock, detached, type LastingScope, readCall, remainingTime, slotOf } from '@troupe/actors/hosting'
+import { clock, detached, type LastingScope, readCall, remainingTime, slotOf, rulesOf } from '@troupe/actors/hosting'
 import type { Replica } from './protocol/replica.ts'
 import type { Reach } from './protocol/replicator.ts'
 import { copyOf, covers, type VersionVector } from '../mergeable/version-vector.ts'
-import { rulesOf } from '../sharding/definition.ts'
 import type { Envelopes } from './envelope.ts'
 import type { KeyActors } from './key-actors.ts'
 import type { AvailableSettings } from './settings.ts'

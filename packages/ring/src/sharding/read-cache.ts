@@ -8,8 +8,16 @@
 // - A handler that changes state or sends something affects only an entry that is discarded, and its caller gets an
 //   error.
 import { type AnyBehavior, behavior, type Context, InvalidCall, type Ref, refusal } from '@troupe/actors'
-import { behaviorNamed, clock, declareTraits, detached, handlerOf, keyed, RecordedActor } from '@troupe/actors/hosting'
-import { rulesOf } from './definition.ts'
+import {
+  behaviorNamed,
+  clock,
+  declareTraits,
+  detached,
+  handlerOf,
+  keyed,
+  RecordedActor,
+  rulesOf,
+} from '@troupe/actors/hosting'
 import { READ_STATE } from './passivation.ts'
 import { shardProxy } from './shard-proxy.ts'
 
