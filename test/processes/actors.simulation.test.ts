@@ -271,3 +271,59 @@ describe('twins', () => {
       expect([await added, await b.ask.get()]).toEqual([4, 4])
     }))
 })
+
+describe('a key that is taken back from a script', () => {
+  let callback: () => void
+  const diary = behavior(import.meta, {
+    name: 'diary',
+    state: (): { lines: string[]; draft?: string } => ({ lines: [], draft: '' }),
+    stopping: ctx => void ctx.state.lines.push('stopping'),
+    handlers: {
+      write: (ctx, line: string) => void ctx.state.lines.push(line),
+      dropDraft: ctx => delete ctx.state.draft,
+      arm(ctx, other: Ref<{ write(line: string): void }>) {
+        callback = () => (other.tell.write('told'), ctx.state.lines.push('callback'))
+      },
+      read: ctx => ctx.state.lines,
+    },
+    options: { read: { readonly: true } },
+  })
+  const diariesOf = (system: System) => system.spawn(sharded(persistent(diary), { shards: 4 }))
+  async function runScript(processes: Processes, key: string): Promise<void> {
+    const script = processes.start()
+    await (await diariesOf(script)).at(key).ask.write('script')
+    await script.close()
+  }
+
+  test('keeps what the script wrote if the server closes while it loads the state', () =>
+    withProcesses(async processes => {
+      const server = processes.start()
+      const { ask } = (await diariesOf(server)).at('k')
+      await ask.write('server')
+      await ask.dropDraft() // A read follows each claim, to see whether the missing field is new.
+      await runScript(processes, 'k')
+      ask.read().catch(() => {})
+      const release = await processes.holdClaim()
+      server.store.delay = 200
+      release()
+      await processes.sleep(150)
+      await server.close()
+      expect(await (await diariesOf(processes.start())).at('k').ask.read()).toEqual(['server', 'script', 'stopping'])
+    }))
+
+  test('keeps what the script wrote if a callback changes the old state meanwhile', () =>
+    withProcesses(async processes => {
+      const diaries = await diariesOf(processes.start())
+      const { ask } = diaries.at('k')
+      await ask.write('server')
+      await ask.arm(diaries.at('other'))
+      await runScript(processes, 'k')
+      const read = ask.read()
+      const release = await processes.holdClaim()
+      callback()
+      release()
+      const lines = ['server', 'script', 'stopping']
+      expect([await read, await diaries.at('other').ask.read()]).toEqual([lines, []])
+      expect(await (await diariesOf(processes.start())).at('k').ask.read()).toEqual(lines)
+    }))
+})

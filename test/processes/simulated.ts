@@ -69,6 +69,20 @@ export class Processes {
     return count
   }
 
+  /** Holds the next claim on its way to the store. Resolves then, with a function that lets it go on. */
+  holdClaim(): Promise<() => void> {
+    const { database } = this.cluster
+    const exchange = database.exchange.bind(database)
+    return new Promise(resolve => {
+      database.exchange = async batch => {
+        if (!batch.operations.some(({ kind }) => kind === 'claim')) return await exchange(batch)
+        database.exchange = exchange
+        await new Promise<void>(release => resolve(release))
+        return await exchange(batch)
+      }
+    })
+  }
+
   /** The logs besides the warning of another process. */
   get problems(): string[] {
     return this.logs.filter(text => !text.includes("node: 'auto'"))

@@ -378,9 +378,11 @@ export class Activation implements ActorTransactions, CommitOwner {
   async #reloaded(answer: Claimed): Promise<void> {
     const hasChanged = !this.storedState.equals(answer.state)
     this.#isReloading = false
-    this.commits.epoch = answer.epoch
     await this.storedState.load(answer)
     if (this.#phase !== 'claiming') return
+    // What `stopping` or a callback has made of the old state must not be stored under the new epoch.
+    if (!this.commits.areTurnsStored) return this.lose('another process has used the key')
+    this.commits.epoch = answer.epoch
     this.#phase = 'ready'
     if (hasChanged) this.isForgotten = answer.state === null
     this.#loadReceipts(answer)
