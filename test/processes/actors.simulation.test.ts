@@ -1,5 +1,6 @@
 // Persistent actors in processes that share a store, and form no cluster.
 import { after, behavior, type Keyed, type Ref, select, type System } from '@troupe/actors'
+import { environmentOf } from '@troupe/actors/hosting'
 import { forget, persistent, remind, transaction } from '@troupe/actors/persistent'
 import { sharded } from '@troupe/ring'
 import { describe, expect, test } from 'vitest'
@@ -285,6 +286,7 @@ describe('a key that is taken back from a script', () => {
         callback = () => (other.tell.write('told'), ctx.state.lines.push('callback'))
       },
       read: ctx => ctx.state.lines,
+      node: ctx => environmentOf(ctx).node,
     },
     options: { read: { readonly: true } },
   })
@@ -325,5 +327,26 @@ describe('a key that is taken back from a script', () => {
       const lines = ['server', 'script', 'stopping']
       expect([await read, await diaries.at('other').ask.read()]).toEqual([lines, []])
       expect(await (await diariesOf(processes.start())).at('k').ask.read()).toEqual(lines)
+    }))
+
+  test('stores nothing beside its next owner if the claim arrives after its node is expelled', () =>
+    withProcesses(async processes => {
+      const { cluster } = processes
+      const [a, b] = [await cluster.join(2), await cluster.join(2)]
+      const [diaries] = await Promise.all([diariesOf(a.system), diariesOf(b.system)])
+      await processes.sleep(3_000)
+      const { ask } = diaries.at('a')
+      expect(await ask.node()).toBe('b')
+      await ask.write('server')
+      await runScript(processes, 'a')
+      await processes.sleep(3_000)
+      ask.read().catch(() => {})
+      const release = await processes.holdClaim()
+      const expelled = cluster.expel(b)
+      await ask.read().catch(() => ask.read())
+      release()
+      await expelled
+      const { state } = (await cluster.database.peek({ group: 'diary', key: 'a' }))!
+      expect(JSON.parse(state)).toMatchObject({ lines: await ask.read() })
     }))
 })

@@ -227,9 +227,9 @@ export class Activation implements ActorTransactions, CommitOwner {
     this.#claim = undefined
     if (this.#phase !== 'claiming' || this.cell.status !== 'running') return
     if (answer.kind === 'failed') return this.#failStart(new NotStored(this.id, answer.reason))
+    if (!this.isLeased) return this.#repeatClaim()
     if (this.#isReloading) return void this.#reloaded(answer).catch(() => this.#restart())
     if (this.#hasStarted) return this.#claimedAgain(answer)
-    if (!this.isLeased) return this.#repeatClaim()
     this.inbox.answered()
     this.commits.epoch = answer.epoch
     this.#quorumOverrides = this.core.platform.quorumOverrides?.()
