@@ -43,6 +43,12 @@ test.each<[When, When, string, string]>([
   expect(nextTwoTimes(setAgain(setInJanuary(old), changed, now))).toBe(times)
 })
 
+test('a rule with very many times a day does not make up for the times that have moved to the past', () => {
+  const now = '01-10 12'
+  const afternoons = storedAs(setting(cron('* 13 * * *'), now))!
+  expect(textOf(setAgain(afternoons, cron('* 6 * * *'), now).due)).toBe('01-11 06')
+})
+
 test('a time that is due survives two changes', () => {
   const once = setAgain(setInJanuary(six), cron('0 10 1 * *'), '02-01 07')
   expect(nextTwoTimes(setAgain(once, nine, '02-01 11'))).toBe('02-01 06, 03-01 09')

@@ -342,6 +342,19 @@ test('close counts the commits that have not left, and a call that fails afterwa
   expect([await late, events]).toMatchObject([{ why: 'closed' }, []])
 })
 
+test('an answer that comes after close announces nothing', async () => {
+  const { world, store, connection, commits, events } = setUp()
+  const restore = store.backup()
+  await Promise.all([commits.send(create('a')), world.run()])
+  restore()
+  connection.delayMs = 100
+  const underWay = commits.send(create('b'))
+  await world.run(10)
+  commits.close()
+  await world.run()
+  expect([await underWay, events]).toMatchObject([{ why: 'unknown' }, []])
+})
+
 test("a caller's mistake is not tried again", async () => {
   const { store, commits } = setUp()
   await expect(commits.retrying(() => store.counts('\0'))).rejects.toMatchObject({ code: 'invalid-call' })

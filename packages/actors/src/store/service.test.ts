@@ -86,6 +86,16 @@ test('closing closes a store that is still opening, opens no other, and reports 
   expect([open.mock.calls.length, reported]).toEqual([1, []])
 })
 
+test('a closed service does not announce its process', async () => {
+  const { service, peek } = setUp()
+  await peek()
+  await service.close()
+  const answer = service.call('presence', [0, 0, false]).catch((error: unknown) => error)
+  await vi.advanceTimersByTimeAsync(100)
+  expect(vi.getTimerCount()).toBe(0)
+  expect(await answer).toMatchObject({ message: 'the store is closed' })
+})
+
 test('a simulated outage stores nothing new, and loses the answer of what is under way', async () => {
   const { store, writer } = setUp()
   store.delayMs = 10

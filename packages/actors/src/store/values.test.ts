@@ -100,6 +100,15 @@ test('an error comes back with its class and its fields, and without what cannot
   expect(back.cause).toMatchObject({ code: 'out', data: { left: 0 } })
 })
 
+test("a bug in a getter below an error's field is not hidden", () => {
+  const request = {
+    get url(): string {
+      throw new RangeError('bug')
+    },
+  }
+  expect(() => encode(Object.assign(new Error('no'), { request }))).toThrow(RangeError)
+})
+
 const cyclic = { list: [{}] }
 cyclic.list.push(cyclic)
 const nested = (depth: number, wrap: (inner: unknown) => unknown): unknown =>

@@ -1,15 +1,17 @@
-// Copies and backups between SQLite files. test/store/copy.processes.test.ts has those with PostgreSQL.
+// Copies, backups and reads of SQLite files. test/store/copy.processes.test.ts has those with PostgreSQL.
 import { mkdtempSync, rmSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { DatabaseSync } from 'node:sqlite'
 import { afterEach, beforeEach, expect, test } from 'vitest'
+import { Writer } from '../../../test/store/client.ts'
 import { expectSample, writeSample } from '../../../test/store/sample.ts'
 import type { StateStore } from '../contract.ts'
 import { sqlite, type SqliteDescription } from '../description.ts'
 import { backupStore } from './backup.ts'
 import { copyStore } from './copy.ts'
 import { openStore } from './open.ts'
+import { ReadOnlyStore } from './read-only.ts'
 
 let folder: string
 let from: SqliteDescription
@@ -59,8 +61,28 @@ test('neither a path nor an empty file is a store', async () => {
   await expect(copyStore(to, from)).rejects.toThrow(/there is no store|empty/)
 })
 
+test('a reader refuses a database that has no tables yet', async () => {
+  const database = new DatabaseSync(to.path)
+  database.exec('pragma journal_mode = wal')
+  database.close()
+  await expect(ReadOnlyStore.open(to)).rejects.toThrow('there is no store')
+})
+
 test('a backup has everything, and overwrites nothing', async () => {
   await backupStore(from, to.path)
   await expect(backupStore(from, to.path)).rejects.toThrow('exists already')
   await withStore(to, expectSample)
 })
+
+test('a reader sees one moment of a store that is in use', () =>
+  withStore(from, async store => {
+    const ann = { group: 'cart', key: 'ann' }
+    const reader = await ReadOnlyStore.open(from)
+    await reader.snapshot(async reads => {
+      const before = await reads.peek(ann)
+      await new Writer(store).commit(ann, before!.epoch, { state: '1' })
+      expect(await reads.peek(ann)).toEqual(before)
+    })
+    expect(await reader.snapshot(reads => reads.peek(ann))).toMatchObject({ state: '1' })
+    reader.close()
+  }))
