@@ -3,7 +3,7 @@ import { after, behavior, type Keyed, type Ref, select, type System } from '@tro
 import { environmentOf } from '@troupe/actors/hosting'
 import { forget, persistent, remind, transaction } from '@troupe/actors/persistent'
 import { sharded } from '@troupe/ring'
-import { describe, expect, test } from 'vitest'
+import { beforeEach, describe, expect, test } from 'vitest'
 import { gatewayTo } from '../../packages/actors/test/fixtures/follower.ts'
 import { type Processes, withProcesses } from './simulated.ts'
 
@@ -275,10 +275,16 @@ describe('twins', () => {
 
 describe('a key that is taken back from a script', () => {
   let callback: () => void
+  let stoppingMs: number
+  beforeEach(() => void (stoppingMs = 0))
   const diary = behavior(import.meta, {
     name: 'diary',
     state: (): { lines: string[]; draft?: string } => ({ lines: [], draft: '' }),
-    stopping: ctx => void ctx.state.lines.push('stopping'),
+    async stopping(ctx) {
+      const { lines } = ctx.state
+      if (stoppingMs > 0) await select({ later: after(stoppingMs) })
+      ctx.state.lines = [...lines, 'stopping']
+    },
     handlers: {
       write: (ctx, line: string) => void ctx.state.lines.push(line),
       dropDraft: ctx => delete ctx.state.draft,
@@ -297,7 +303,7 @@ describe('a key that is taken back from a script', () => {
     await script.close()
   }
 
-  test('keeps what the script wrote if the server closes while it loads the state', () =>
+  test.each([0, 500])('keeps what the script wrote if the server closes while it loads, in %i ms', ms =>
     withProcesses(async processes => {
       const server = processes.start()
       const { ask } = (await diariesOf(server)).at('k')
@@ -309,9 +315,12 @@ describe('a key that is taken back from a script', () => {
       server.store.delay = 200
       release()
       await processes.sleep(150)
+      stoppingMs = ms
       await server.close()
+      stoppingMs = 0
       expect(await (await diariesOf(processes.start())).at('k').ask.read()).toEqual(['server', 'script', 'stopping'])
-    }))
+    }),
+  )
 
   test('keeps what the script wrote if a callback changes the old state meanwhile', () =>
     withProcesses(async processes => {

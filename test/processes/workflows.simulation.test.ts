@@ -2,6 +2,7 @@
 import { beforeEach, expect, test } from 'vitest'
 import type { ActorRef } from '../../packages/actors/test/fixtures/internals.ts'
 import { gatewayTo } from '../../packages/actors/test/fixtures/follower.ts'
+import { rejectCommits } from '../../packages/actors/test/fixtures/rejected-commits.ts'
 import { type Ctx, deployed, done, reset, spawnJobs } from '../workflows/scripted.ts'
 import { type Processes, withProcesses } from './simulated.ts'
 
@@ -89,6 +90,31 @@ test('a visitor refuses a signal without a name, and a key that was used for ano
     await expect(ask.signal('')).rejects.toThrow('the name of a signal')
     expect(await signal('first')).toBe(true)
     await expect(signal('second')).rejects.toMatchObject({ code: 'idempotency-key-reused' })
+  }))
+
+test("a visitor's signal that the store rejects fails at once, with the reason", () =>
+  withProcesses(async processes => {
+    deployed.job = ctx => work(processes, ctx, 50_000)
+    const { ask } = (await ownerAndVisitor(processes)).visitor
+    rejectCommits(({ tells }) => tells !== undefined)
+    await expect(ask.signal('s')).rejects.toThrow('over a limit')
+  }))
+
+test('a process that gets a run while it prepares a visit runs its next step once', () =>
+  withProcesses(async processes => {
+    deployed.job = async ctx => {
+      await work(processes, ctx, 3_000)
+      await ctx.receive('s')
+      await work(processes, ctx, 6_000)
+    }
+    await (await start(processes)).ask.start()
+    const { ask } = await start(processes)
+    const { database } = processes.cluster
+    const peek = database.peek.bind(database)
+    database.peek = key => processes.sleep(4_000).then(() => peek(key))
+    await ask.signal('s')
+    await ask.result()
+    expect([done, processes.problems]).toEqual([['work', 'work'], []])
   }))
 
 /** Sends a signal with the terms that a step adds to its idempotency key. */

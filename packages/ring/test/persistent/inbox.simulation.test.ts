@@ -203,6 +203,21 @@ describe('durable events', () => {
       { pay },
     ))
 
+  test('are left to the next start if their key stops, which counts as no failure', () =>
+    scene(
+      async ({ sim, a }) => {
+        const logs: string[] = []
+        sim.on('log', ({ text }) => logs.push(text))
+        publish = () => sleep(500).then(() => (seen.length === 1 ? Promise.reject(new Error('down')) : undefined))
+        await a.ask.pay(1)
+        await sleep(100)
+        await a.stop()
+        await sleep(10_000)
+        expect([seen, logs, await storedMessages(sim)]).toEqual([[seen[0], seen[0]], [], []])
+      },
+      { pay },
+    ))
+
   test('are kept while the program does not declare them', () =>
     scene(async ({ sim }) => {
       await storeOf(sim).send({ kind: 'commit', group: 'script', key: 'a', epoch: 0, events: ['{"event":"gone"}'] })
@@ -254,6 +269,20 @@ describe('a call with a key, as a door sends it', () => {
       expect([await once(a, {}, 'state'), sim.store.commits]).toEqual([{ count: 1, log: [] }, 1])
       expect(await once(a, {}, 'gone')).toBe('unknown-method, ran: no')
     }))
+
+  test('is a dead letter and no fault if it is told, and has no handler', () =>
+    scene(async ({ sim, a, faults }) => {
+      sim.on('deadLetter', ({ method }) => seen.push(method))
+      ;(a as any).tellUnknown('~once', [{ key: 'k' }, 'gone'])
+      expect([await a.ask.add(1), await sleep(100).then(() => seen), faults]).toEqual([1, ['gone'], []])
+    }))
+
+  test.each([[[5]], [[null, 'add', 1]]])('fails alone if it is malformed: %j', args =>
+    scene(async ({ a }) => {
+      const answers = [outcome((a as any).askUnknown('~once', args)), once(a, {}, 'add', 1)]
+      expect(await Promise.all(answers)).toEqual([expect.stringContaining(', ran: '), 1])
+    }),
+  )
 
   test('runs once if it is repeated while its commit waits behind another', () =>
     scene(async ({ sim, a }) => {

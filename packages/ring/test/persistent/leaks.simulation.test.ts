@@ -1,5 +1,5 @@
 // Nothing leaks out of a persistent actor's transaction: no work of a turn that was taken back, and no early answer.
-import { behavior, goroutine, type Later, Refusal, wrapper } from '@troupe/actors'
+import { behavior, goroutine, type Later, offload, Refusal, wrapper } from '@troupe/actors'
 import { rows } from '@troupe/actors/persistent'
 import { groupOf } from '@troupe/ring'
 import { describe, expect, test } from 'vitest'
@@ -125,6 +125,23 @@ describe('work that outlives a turn that was taken back', () => {
       await Promise.all([a.ask.after(), a.ask.credit()])
       await sim.sleep(3_000)
       expect([(await a.ask.state()).count, (await group.at('b').ask.state()).count]).toEqual([-4, 4])
+    })
+  })
+
+  const slowly = offload(import.meta, 'slowly', () => sleep(1_000).then(() => 'done'))
+  test('includes its own offloaded calls, but not one that an earlier turn makes meanwhile', () => {
+    const results: unknown[] = []
+    const offloading = (ctx: Ctx): Promise<unknown> => outcome(ctx.run(slowly)).then(result => results.push(result))
+    const b = script({
+      before: ctx => void sleep(100).then(() => offloading(ctx)),
+      faulty: ctx => Promise.all([offloading(ctx), sleep(200).then(fail)]),
+    })
+    return run(b, async ({ sim, a }) => {
+      sleep = ms => sim.sleep(ms)
+      await a.ask.before()
+      await outcome(a.ask.faulty())
+      await sim.sleep(3_000)
+      expect(results).toEqual([expect.stringMatching(/^(aborted|turn-ended)/), 'done'])
     })
   })
 })

@@ -1,4 +1,4 @@
-// A key whose move fails in its `stopping` hook stays where it is, and must serve again.
+// Keys that move while they wait for the store. One whose move fails stays where it is, and must serve again.
 import { thread } from '@troupe/actors'
 import { environmentOf } from '@troupe/actors/hosting'
 import { expect, test } from 'vitest'
@@ -27,3 +27,19 @@ test.each([
     expect(await outcome(a.ask.add(1))).toBe(3)
   })
 })
+
+test('a key that moves while its claim is on the way does not fence its next thread', () =>
+  run(script({ thread: ctx => environmentOf(ctx).thread }), async ({ sim, a }) => {
+    await a.ask.add(1)
+    const elsewhere = thread((await a.ask.thread()) === 1 ? 2 : 1)
+    const { routers } = await (await sim.lookup(shardCoordinator, 'script'))!.ask.table(0)
+    await sim.sleep(180_000)
+    sim.store.delay = 2_000
+    const waiting = a.ask.add(1)
+    await sim.sleep(100)
+    sim.store.delay = 0
+    await Promise.all(routers.map(shard => shard.move(elsewhere)))
+    expect([await waiting, await a.ask.thread()]).toEqual([2, elsewhere.thread])
+    await sim.sleep(2_000)
+    expect(await outcome(a.ask.add(1))).toBe(3)
+  }))

@@ -1,8 +1,10 @@
 // A key whose store is slow, has lost commits, or knows another owner.
-import { behavior, Refusal, wrapper } from '@troupe/actors'
+import { behavior, createSystem, Refusal, wrapper } from '@troupe/actors'
 import { forget, importActors, keysOf, persistent, remind, rows } from '@troupe/actors/persistent'
 import type { Simulation } from '@troupe/actors/testing'
+import { sharded } from '@troupe/ring'
 import { describe, expect, test } from 'vitest'
+import { z } from 'zod'
 import { type Activation, activationOf, receiver } from '../../../actors/test/fixtures/activation-access.ts'
 import { storeOf } from '../../../actors/test/fixtures/store-access.ts'
 import { type AnyKey, type Ctx, outcome, run, script, witnessOf } from './script.ts'
@@ -85,6 +87,46 @@ describe('after the store has lost commits', () => {
     })
   })
 
+  test.each([true, false])('a slow check of the old state does not disturb the next start (it fits: %s)', fits => {
+    const gate = Promise.withResolvers<boolean>()
+    let [isSlow, starts] = [true, 0]
+    const schema = z.object({}).refine(async () => !isSlow || (await gate.promise))
+    return run(script(), async first => {
+      await first.a.ask.add(1)
+      const { sim, a, faults } = await first.restart(script({}, { schema, started: () => void starts++ }))
+      const restore = sim.store.backup()
+      await storeOf(sim).send({ kind: 'commit', ...A, key: 'b', epoch: 0, state: '1' })
+      const waiting = a.ask.add(1)
+      await sim.sleep(50)
+      isSlow = false
+      restore()
+      await storeOf(sim).send({ kind: 'claim', ...A, key: 'b' })
+      expect(await waiting).toBe(2)
+      gate.resolve(fits)
+      await sim.sleep(50)
+      expect([await a.ask.add(1), starts, faults]).toEqual([3, 1, []])
+    })
+  })
+
+  test('a started hook that finds out runs again before any message', () => {
+    let restoreOnce: (() => void) | undefined
+    async function started(ctx: Ctx): Promise<void> {
+      restoreOnce?.()
+      restoreOnce = undefined
+      await lines(ctx)
+        .get(1)
+        .catch(() => {})
+    }
+    return run(script({}, { started }), async ({ sim, a }) => {
+      await a.ask.add(1)
+      const restore = sim.store.backup()
+      await a.ask.add(10)
+      await sim.sleep(180_000)
+      restoreOnce = restore
+      expect((await a.ask.state()).count).toBe(1)
+    })
+  })
+
   test('an import says so', () => {
     const b = script()
     return run(b, async ({ sim }) => {
@@ -161,6 +203,11 @@ describe('mistakes', () => {
 
   test('persistent takes a behavior', () => {
     expect(() => persistent(behavior as never)).toThrow('persistent(…)')
+  })
+
+  test('a system without a store says how to get one', async () => {
+    await using system = await createSystem({ threads: 0 })
+    await expect(system.spawn(sharded(persistent(script())))).rejects.toThrow('give createSystem a `dataDir`')
   })
 
   test('an async upgrade is reported as a fault, and leaves the state', () =>

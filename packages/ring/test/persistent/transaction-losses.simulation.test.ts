@@ -116,6 +116,24 @@ describe('a store that', () => {
       expect(await balances(a, b)).toEqual([99, 101])
     }))
 
+  test('is slow gets time for a commit that begins just before the deadline, and no actor starts again', () =>
+    withBank(async ({ sim, a, group }) => {
+      const logs: string[] = []
+      sim.on('log', ({ text }) => logs.push(text))
+      const fresh = group.at('new')
+      const late = transaction(
+        sim,
+        [a, fresh],
+        async (x, y) => {
+          await Promise.all([x.ask.take(1), y.ask.add(1), sim.sleep(800)])
+          sim.store.delay = 500
+        },
+        { deadline: 1_000 },
+      )
+      expect(await outcome(late)).toBe('expired, ran: unknown')
+      expect([await balances(a, fresh), logs]).toEqual([[99, 1], []])
+    }))
+
   test('loses its answer stores once', () =>
     withBank(async ({ sim, a, b, both }) => {
       await both(() => sim.store.loseAnswers(2))

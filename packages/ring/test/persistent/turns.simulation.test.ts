@@ -467,6 +467,37 @@ describe('with other features', () => {
     })
   })
 
+  test('a tell from a callback arrives although its key has left memory and woken again', async () => {
+    let callback: () => void
+    const arm = (ctx: Ctx): void => {
+      const to = keyOf(ctx, 'b')
+      callback = () => to.tell.add(1)
+      ctx.state.count++
+    }
+    await run(script({ arm }), async ({ sim, a, group }) => {
+      await a.ask.arm()
+      await sim.sleep(180_000)
+      await a.ask.add(1)
+      callback()
+      await sim.sleep(500)
+      expect((await group.at('b').ask.state()).count).toBe(1)
+    })
+  })
+
+  test("one key hears another's events", () => {
+    const b = script({
+      listen: ctx => changed.follow(ctx, keyOf(ctx, 'b'), 'note'),
+      emit: (ctx, value: number) => changed.emit(ctx, value),
+    })
+    return run(b, async ({ sim, a, group }) => {
+      await a.ask.listen()
+      await sim.sleep(100)
+      await group.at('b').ask.emit(7)
+      await sim.sleep(100)
+      expect((await a.ask.state()).log).toEqual([7])
+    })
+  })
+
   test('a wrapper inside keeps its state, and a singleton starts without a message', async () => {
     const counted = wrapper(import.meta, {
       name: 'counted',
