@@ -203,6 +203,22 @@ describe('durable events', () => {
       { pay },
     ))
 
+  test('do not count as discarded if the next attempt has succeeded meanwhile', () =>
+    scene(
+      async ({ sim, a }) => {
+        publish = () => (seen.length === 1 ? Promise.reject(new Error('down')) : sleep(1))
+        await a.ask.pay(1)
+        await sleep(100)
+        const { name } = (await storedMessages(sim))[0]!
+        sim.store.delay = 1_200
+        const discarded = discardFailing(activation, name)
+        await sleep(700)
+        sim.store.delay = 0
+        expect(await discarded).toBe('not-failing')
+      },
+      { pay: (ctx: Ctx) => ((activation = activationOf(ctx)), pay(ctx, 1)) },
+    ))
+
   test('are left to the next start if their key stops, which counts as no failure', () =>
     scene(
       async ({ sim, a }) => {
@@ -321,6 +337,20 @@ describe('a started hook that meets a stored reminder', () => {
       { started: hourly },
     ),
   )
+
+  test('cancels it although it is due', () =>
+    scene(
+      async first => {
+        await first.a.ask.add(1)
+        await first.sim.restart().sleep(2 * HOUR)
+        const { sim } = await first.restart(script(handlers, { started: cancel }))
+        sim.on('log', ({ text }) => seen.push(text))
+        await sim.sleep(10_000)
+        expect([seen, await storedMessages(sim)]).toEqual([[], []])
+      },
+      {},
+      { started: hourly },
+    ))
 })
 
 test('a key that wakes handles its stored tells before the call that has woken it', () =>

@@ -64,3 +64,11 @@ test('a key starts again if the reminders of its started hook cannot be read, an
     expect(await a.ask.add(0)).toBe(12)
   })
 })
+
+test('a repeated call does not run again because its receipt could not be read', () =>
+  run(script(), async ({ a }) => {
+    const once = a.with({ idempotencyKey: 'k' })
+    await once.ask.add(1)
+    const accept = rejectOperations(({ kind }) => kind === 'receipt' && (accept(), true))
+    expect([await once.ask.add(1), await a.ask.add(0)]).toEqual([1, 1])
+  }))

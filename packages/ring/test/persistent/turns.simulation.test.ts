@@ -194,6 +194,20 @@ describe('faults', () => {
     })
   })
 
+  test('a listener of a turn that was cut off can send nothing', async () => {
+    const heard: unknown[] = []
+    let listener: () => void
+    const pay = (_ctx: Ctx, witness: AnyKey): Promise<void> =>
+      new Promise(resolve => (listener = () => resolve(witness.tell.hear('paid'))))
+    await run(script({ pay }, { options: { pay: { deadline: 100 } } }), async ({ sim, a }) => {
+      await outcome(a.ask.pay(await sim.spawn(witnessOf(heard))))
+      await sim.sleep(100)
+      listener()
+      await sim.sleep(100)
+      expect(heard).toEqual([])
+    })
+  })
+
   test('after a turn that was cut off, stopping stores no state without its tells', async () => {
     let sleep: (ms: number) => Promise<void>
     const stopping = (ctx: Ctx): void => keyOf(ctx, 'b').tell.note(ctx.state.log.splice(0))
