@@ -411,6 +411,28 @@ describe('the life of a key', () => {
       ])
     }))
 
+  test('a stored ref repeats an idempotent ask, also into a group with a name of its own', () => {
+    let sleep: (ms: number) => Promise<void>
+    const b = script(
+      { keep: ctx => void (ctx.state.held = keyOf(ctx, 'b')), slow: () => sleep(500).then(() => 'done') },
+      { options: { slow: { idempotent: true } } },
+    )
+    return run(
+      b,
+      async world => {
+        await world.a.ask.keep()
+        const { sim, a } = await world.restart()
+        sleep = ms => sim.sleep(ms)
+        sim.on('threadLost', () => {})
+        const answer = outcome((await a.ask.state()).held.ask.slow())
+        await sim.sleep(100)
+        for (const thread of [1, 2]) sim.loseThread(thread)
+        expect(await answer).toBe('done')
+      },
+      { name: 'renamed' },
+    )
+  })
+
   test('stored refs lead to their keys after a restart, also in a group that is not persistent', async () => {
     const heard: unknown[] = []
     const witness = witnessOf(heard)
