@@ -79,6 +79,10 @@ test('a key named __proto__ stays a key', () => {
   expect([Object.getPrototypeOf(back), Object.entries(back)]).toEqual([Object.prototype, [['__proto__', { $x: 1 }]]])
 })
 
+test('an object without a prototype, as from Object.groupBy, is stored like a plain one', () => {
+  expect(encode(Object.groupBy([1, 2], n => (n > 1 ? 'many' : 'one')))).toBe('{"one":[1],"many":[2]}')
+})
+
 test('values of another realm are stored like those of this one', () => {
   expect(encode(runInNewContext('({ list: [new Date(0)], map: new Map() })'))).toBe(
     encode({ list: [new Date(0)], map: new Map() }),
