@@ -1,7 +1,16 @@
 // How the failure of a run reaches somebody, and how runs are found, retried and deleted in numbers.
 import { inspect } from 'node:util'
 import { behavior, type Events, refusal } from '@troupe/actors'
-import { countKeys, deleteRuns, findKeys, keysOf, persistent, retryRuns, workflow } from '@troupe/actors/persistent'
+import {
+  countKeys,
+  deleteRuns,
+  findKeys,
+  keysOf,
+  persistent,
+  queueOf,
+  retryRuns,
+  workflow,
+} from '@troupe/actors/persistent'
 import { sharded } from '@troupe/ring'
 import { describe, expect, expectTypeOf, test } from 'vitest'
 import { deployed, done, isStuck, type Script } from './scripted.ts'
@@ -228,5 +237,19 @@ describe('the index of a workflow', () => {
       expect(await findKeys(after)).toMatchObject(filled)
       await after.at('1').ask.signal('other')
       expect(await findKeys(after)).toMatchObject(filled)
+    }))
+
+  test('follows new code also for a run that changes while it waits in its queue', () =>
+    inWorld(async world => {
+      const definition = { name: 'tagged', limit: { concurrency: 1 }, run: deployed.job }
+      const deploy = (index: (input: string) => { tag: string }) =>
+        world.sim.spawn(sharded(workflow(import.meta, { ...definition, index }), { shards: 1 }))
+      const before = await deploy(input => ({ tag: input }))
+      await queueOf(before).pause()
+      await before.at('1').ask.start('a')
+      await world.crash()
+      const after = await deploy(input => ({ tag: input.toUpperCase() }))
+      await after.at('1').ask.cancel()
+      expect((await findKeys(after)).items).toMatchObject([{ fields: { status: 'cancelled', tag: 'A' } }])
     }))
 })

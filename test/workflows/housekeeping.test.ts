@@ -13,6 +13,8 @@ const limit = { concurrency: 1 }
 const fail = (): Promise<never> => Promise.reject(new Error('broken'))
 const rowsOf = async ({ sim }: World, key = 'a'): Promise<string[]> =>
   (await storeOf(sim).rows({ group: 'job', key, limit: 100 })).items.map(([name]) => name)
+const noticesOf = async (world: World): Promise<string[]> =>
+  (await rowsOf(world)).filter(name => name.startsWith('notice/'))
 
 describe('600 calls are stored in commits of about 500 rows', () => {
   const many = (call: () => Promise<unknown>): Promise<unknown> => Promise.all(Array.from({ length: 600 }, call))
@@ -39,6 +41,35 @@ describe('600 calls are stored in commits of about 500 rows', () => {
       await expect(run().ask.run()).rejects.toThrow('broken')
       await run().ask.retry()
       await expect(run().ask.result()).rejects.toThrow('broken')
+    })
+    expect(rows).toBeCloseTo(500, -1)
+  })
+
+  test('when a failure cuts them off, and a retry makes them again', async () => {
+    const rows = await largestCommitOf(async ({ run, sleep }) => {
+      let pay: () => unknown = fail
+      deployed.job = ctx => Promise.all([many(() => ctx.sleep(DAY)), ctx.step('pay', pay, { attempts: 1 })])
+      await expect(run().ask.run()).rejects.toThrow('broken')
+      pay = () => {}
+      await run().ask.retry()
+      await sleep(500)
+      expect(await run().ask.timeline({ limit: 1_000 })).toHaveLength(601)
+    })
+    expect(rows).toBeCloseTo(500, -1)
+  })
+
+  test('when half as many children have ended while their parent was stuck', async () => {
+    const rows = await largestCommitOf(async ({ run, reach, sleep }) => {
+      const children = (ctx: Ctx): Promise<unknown[]> =>
+        Promise.all(Array.from({ length: 300 }, () => ctx.child(part, undefined, { key: 'shared' })))
+      deployed.part = ctx => ctx.sleep(2_000)
+      deployed.job = ctx => Promise.all([children(ctx), ctx.sleep(500).then(fail)])
+      await run().ask.start()
+      await reach(isStuck)
+      await sleep(3_000)
+      deployed.job = ctx => Promise.all([children(ctx), ctx.sleep(500)])
+      await run().ask.resume()
+      await run().ask.result()
     })
     expect(rows).toBeCloseTo(500, -1)
   })
@@ -104,6 +135,52 @@ test.for([0, 20, 40])('a grant that meets a terminate after %i ms goes back, and
     expect(await rowsOf(world)).toHaveLength(2)
   }),
 )
+
+test('a grant that comes while a run is about to get stuck goes back, and leaves no row', () =>
+  inWorld(async world => {
+    const { jobs, run, reach, sleep } = world
+    const queue = queueOf(jobs, 'work')
+    deployed.job = ctx =>
+      Promise.all([
+        ctx.step('work', () => done.push('work'), { limit }),
+        ctx.step('slow', () => sleep(2_000)),
+        ctx.sleep(200).then(fail),
+      ])
+    await queue.pause()
+    await run().ask.start()
+    await sleep(1_000)
+    await queue.resume()
+    await reach(isStuck)
+    await sleep(200)
+    expect([done, await noticesOf(world), await queue.status()]).toMatchObject([[], [], { active: 0, waiting: 0 }])
+  }))
+
+test('a grant for a step that loses its race at the same moment goes back, and leaves no row', () =>
+  inWorld(async world => {
+    const { sim, jobs, run, sleep } = world
+    const queue = queueOf(jobs, 'work')
+    deployed.job = ctx => Promise.race([ctx.step('work', () => done.push('work'), { limit }), ctx.receive('skip')])
+    await queue.pause()
+    await run().ask.start()
+    await sleep(3_000)
+    // both reach the run while it is read from the store
+    sim.store.delay = 100
+    await queue.resume()
+    await run().ask.signal('skip')
+    await sleep(3_000)
+    expect([done, await noticesOf(world), await queue.status()]).toMatchObject([[], [], { active: 0, waiting: 0 }])
+  }))
+
+test('a run that is stopped while its journal is read logs its first line once', () =>
+  inWorld(async ({ sim, run, sleep, logs }) => {
+    deployed.job = ctx => (ctx.log.warn('top'), ctx.receive('go'))
+    await run().ask.signal('go')
+    sim.store.delay = 100
+    await run().ask.start()
+    await run().stop()
+    await sleep(3_000)
+    expect([(await run().ask.status()).status, logs]).toEqual(['done', ['top']])
+  }))
 
 test('terminate cancels a child', () =>
   inWorld(async ({ run, sleep }) => {

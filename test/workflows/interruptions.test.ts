@@ -1,5 +1,5 @@
 // Runs that an operator, a deployment or the store interrupts, in simulated time.
-import { keysOf } from '@troupe/actors/persistent'
+import { keysOf, queueOf } from '@troupe/actors/persistent'
 import { describe, expect, test } from 'vitest'
 import { storeOf } from '../../packages/actors/test/fixtures/store-access.ts'
 import { act, type Ctx, deployed, done, isStuck, job, part, waitsFor } from './scripted.ts'
@@ -47,6 +47,36 @@ describe('terminate', () => {
       await run().ask.terminate()
       await sleep(1_000)
       expect(sim.store.commits - before).toBeLessThan(4)
+    }))
+
+  test('closes all open calls, though its actor is stopped between two commits', () =>
+    inWorld(async world => {
+      const { sim, run, sleep } = world
+      deployed.job = ctx => Promise.all(Array.from({ length: 600 }, () => ctx.sleep(DAY)))
+      await run().ask.terminate()
+      await run().ask.start()
+      await sleep(500)
+      sim.store.delay = 4_000
+      await Promise.all([run().ask.terminate(), sleep(100).then(() => run().stop())])
+      sim.store.delay = 0
+      await expect(run().ask.result()).rejects.toMatchObject({ code: 'cancelled' })
+      expect(await run().ask.timeline({ after: 599 })).toMatchObject([{ status: 'abandoned' }])
+    }))
+
+  test('keeps a run from getting stuck while that gives back its many permits', () =>
+    inWorld(async ({ sim, jobs, run, sleep, logs }) => {
+      const pay = (ctx: Ctx): Promise<void> => ctx.step('pay', () => {}, { limit: { concurrency: 1 } })
+      const bug = (ctx: Ctx): Promise<void> => ctx.step('check', () => sleep(900)).then(fail)
+      deployed.job = ctx => Promise.all([bug(ctx), ...Array.from({ length: 500 }, () => pay(ctx))])
+      await queueOf(jobs, 'pay').pause()
+      await run().ask.terminate()
+      await run().ask.start()
+      await sleep(500)
+      sim.store.delay = 500
+      await sleep(600)
+      await run().ask.terminate()
+      await expect(run().ask.result()).rejects.toMatchObject({ code: 'cancelled' })
+      expect(logs.filter(line => line.includes('stuck'))).toEqual([])
     }))
 
   test('ends a run that is stuck on a journal that cannot be read', () =>
@@ -259,6 +289,32 @@ describe('limits', () => {
       expect([await statusOf(world, 'b'), await statusOf(world, 'c')]).toEqual(['running', 'done'])
     }))
 
+  test('a step that is cancelled while a restarted limiter asks about it does not disturb its run', () =>
+    inWorld(async world => {
+      const { run, sleep } = world
+      deployed.job = ctx => ctx.step('pay', () => {}, { limit: { concurrency: 1 } }).catch(() => ctx.receive('go'))
+      await queueOf(world.jobs, 'pay').pause()
+      await run().ask.start()
+      await sleep(500)
+      await world.crash()
+      await run().ask.cancel()
+      await sleep(500)
+      expect([await statusOf(world), world.logs]).toEqual(['running', []])
+    }))
+
+  test('a limiter whose key another owner has claimed grants nothing that it could not store', () =>
+    inWorld(async ({ sim, jobs, run, sleep }) => {
+      deployed.limit = { concurrency: 1 }
+      deployed.job = ctx => act(ctx, 'ship')
+      await queueOf(jobs).pause()
+      await run().ask.start()
+      await sleep(500)
+      await storeOf(sim).send({ kind: 'claim', group: 'job', key: '~limit/job' })
+      await expect(queueOf(jobs).resume()).rejects.toMatchObject({ code: 'not-stored' })
+      await sleep(500)
+      expect([done, await queueOf(jobs).status()]).toMatchObject([[], { isPaused: true, waiting: 1 }])
+    }))
+
   test('a grant leaves no row behind', () =>
     inWorld(async ({ sim, run }) => {
       deployed.job = ctx => ctx.step('pay', () => {}, { limit: { concurrency: 1 } })
@@ -284,6 +340,16 @@ describe('a child that cannot start', () => {
     inWorld(async ({ run }) => {
       deployed.job = ctx => ctx.child(part, undefined, { key: '~limit/x' })
       await expect(run().ask.run()).rejects.toMatchObject({ code: 'reserved-key' })
+    }))
+
+  test('with its input makes its parent stuck, which can be terminated', () =>
+    inWorld(async world => {
+      deployed.job = ctx => ctx.child(part, fail)
+      await world.run().ask.start()
+      expect((await world.reach(isStuck)).why).toContain("child 'part' cannot start")
+      await world.run().ask.terminate()
+      await world.sleep(500)
+      expect([await statusOf(world), await stepsOf(world)]).toEqual(['cancelled', ['part abandoned']])
     }))
 
   test('is tried again if its code is at fault', () =>

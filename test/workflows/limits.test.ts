@@ -34,6 +34,15 @@ test('a rate holds in every window, and long steps do not lower it', () =>
     expect(gauge.starts.at(-1)! - gauge.starts[0]!).toBeLessThan(4_600)
   }))
 
+test('a rate counts runs that end without a step', () =>
+  inWorld(async ({ run, sleep }) => {
+    deployed.limit = { rate: { count: 2, per: 1_000 } }
+    deployed.job = async ctx => done.push(ctx.key)
+    for (const key of keys(5)) await run(key).ask.start()
+    await sleep(500)
+    expect(done.toSorted()).toEqual(['k0', 'k1'])
+  }))
+
 test('limits are apart by name, and two workflows can share one', () =>
   inWorld(async world => {
     const gauges = { ann: new Gauge(), bob: new Gauge(), all: new Gauge() }

@@ -1,5 +1,6 @@
 // Without a crash, a step is neither repeated nor run twice at once: through moves, stops, and its own deadline.
-import type { StepOptions } from '@troupe/actors/persistent'
+import { offload } from '@troupe/actors'
+import type { Step, StepOptions } from '@troupe/actors/persistent'
 import { simulate, simulateNodes, type Simulation } from '@troupe/actors/testing'
 import { sharded } from '@troupe/ring'
 import { describe, expect, test } from 'vitest'
@@ -10,6 +11,7 @@ const MINUTE = 60_000
 /** A step that ignores its signal, and records its start and its end. */
 const slow = (ctx: Ctx, sim: Simulation, ms: number, options?: StepOptions<unknown>, name = 'slow'): Promise<unknown> =>
   ctx.step(name, () => (done.push('start'), sim.sleep(ms).then(() => done.push('end'))), options)
+const compute = offload(import.meta, 'compute', () => done.push('computed'))
 const undo = (): unknown => done.push('undo')
 const count = (what: string): number => done.filter(one => one === what).length
 
@@ -137,6 +139,25 @@ describe('a close', () => {
     }))
 })
 
+test('a step without a deadline may take longer than the default one', () =>
+  inWorld(async ({ sim, run }) => {
+    deployed.job = ctx => slow(ctx, sim, 11 * MINUTE, { deadline: Infinity })
+    await run().ask.run()
+    expect(done).toEqual(['start', 'end'])
+  }))
+
+test('an attempt that throws cancels its offloaded calls, which end before the next attempt starts', () =>
+  inWorld(async ({ run }) => {
+    const work = (step: Step): unknown => {
+      if (step.attempt > 1) return done.push('again')
+      step.run(compute).catch(() => done.push('cancelled'))
+      throw new Error('broken')
+    }
+    deployed.job = ctx => ctx.step('render', work, { backoff: { first: 1 } })
+    await run().ask.run()
+    expect(done).toEqual(['cancelled', 'again'])
+  }))
+
 describe('a function that outlives its attempt', () => {
   test('ends before the next attempt and the undo start, though its run hears of the failure at once', () =>
     inWorld(async ({ sim, run }) => {
@@ -168,6 +189,27 @@ describe('a function that outlives its attempt', () => {
       expect([done, (await run().ask.timeline())[0]!.status]).toEqual([expected, 'abandoned'])
     }),
   )
+
+  test('is still awaited when another one of its run has ended', () =>
+    inWorld(async ({ sim, run, sleep }) => {
+      const options = { deadline: 1_000, attempts: 2 }
+      deployed.job = ctx => Promise.all([slow(ctx, sim, 3_000, options), slow(ctx, sim, 9_000, options)])
+      await run().ask.start()
+      await sleep(3_500)
+      expect(done).toEqual(['start', 'start', 'end', 'start'])
+    }))
+
+  test('cannot offload more work', () =>
+    inWorld(async ({ run, sleep }) => {
+      const work = (step: Step): Promise<unknown> =>
+        sleep(2_000)
+          .then(() => step.run(compute))
+          .catch((error: Error) => done.push(error.message))
+      deployed.job = ctx => ctx.step('slow', work, { deadline: 1_000, attempts: 1 })
+      await run().ask.start()
+      await sleep(3_000)
+      expect(done).toEqual([expect.stringContaining('has not ended within 1000 ms')])
+    }))
 
   test('is awaited by the next actor of its key', () =>
     inWorld(async ({ sim, run }) => {
@@ -231,6 +273,15 @@ describe('a run with a bug in one branch', () => {
       expect(await run().ask.resume()).toBe(true)
       await run().ask.result()
       expect(done).toEqual(['start', 'end'])
+    }))
+
+  test('gets stuck also if the results of the others need several commits', () =>
+    inWorld(async ({ run, sleep }) => {
+      const download = sleep(1_000).then(() => 'x'.repeat(2 ** 21))
+      deployed.job = ctx => Promise.all([...[1, 2, 3].map(() => ctx.step('get', () => download)), bug(ctx)])
+      await run().ask.start()
+      await sleep(2_000)
+      expect(await run().ask.status()).toMatchObject({ status: 'stuck', finished: 4 })
     }))
 
   test('can be cancelled meanwhile', () =>

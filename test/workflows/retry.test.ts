@@ -106,6 +106,17 @@ test.for<[string, Script, string, string]>([
   }),
 )
 
+test('a failure that the function has handled is thrown again, and its step is not repeated', () =>
+  inWorld(async world => {
+    deployed.job = async ctx => {
+      const card = await step(ctx, 'refuse card').catch(No.is)
+      await steps(ctx, 'invoice', 'ship')
+      return card
+    }
+    await fail(world, 'refuse card', 'ship')
+    expect([await retry(world), await world.run().ask.result()]).toEqual([['ship'], true])
+  }))
+
 test('a clean-up is not repeated when the failure recurs', () =>
   inWorld(async world => {
     deployed.job = cleaningUp(error => error, 'refund', 'mark lost')
@@ -222,6 +233,21 @@ test('retried runs wait for the limit of their workflow', () =>
     broken = []
     await Promise.all(runs.map(run => run.ask.retry().then(() => run.ask.result())))
     expect([gauge.peak, done]).toEqual([1, ['mail', 'mail', 'mail', 'pay', 'pay', 'pay']])
+  }))
+
+test('a retried run is queued at once, and does not bring back the limit under which it has failed', () =>
+  inWorld(async world => {
+    deployed.limit = { concurrency: 5 }
+    deployed.job = ctx => step(ctx, 'pay')
+    await fail(world, 'pay')
+    deployed.limit = { concurrency: 2 }
+    await queueOf(world.jobs).pause()
+    await world.run('b').ask.start()
+    await world.sleep(500)
+    await world.run().ask.retry()
+    expect(await world.run().ask.status()).toMatchObject({ status: 'queued' })
+    await world.sleep(500)
+    expect(await queueOf(world.jobs).status()).toMatchObject({ concurrency: 2, waiting: 2 })
   }))
 
 describe('idempotency keys', () => {
@@ -370,6 +396,17 @@ test('a run that has continued is retried in its last part, and forgets that pla
     await fail(world, 'pay 2')
     expect(await retry(world, 'pay 3')).toEqual(['pay 2', 'mail 3'])
     expect(await retry(world)).toEqual(['pay 3'])
+  }))
+
+test('a step that was done before a run continued does not count as done in the retry of a later part', () =>
+  inWorld(async world => {
+    deployed.job = async (ctx, isSecond?: boolean) => {
+      if (isSecond) return await steps(ctx, 'check', 'mail 2')
+      await steps(ctx, 'hold', 'mail 1', 'pay')
+      return await ctx.continueAsNew(true)
+    }
+    await fail(world, 'pay')
+    expect([await retry(world, 'check'), await retry(world)]).toEqual([['pay'], ['check', 'mail 2']])
   }))
 
 describe('children', () => {

@@ -271,6 +271,19 @@ describe('waits', () => {
       expect([await run().ask.result(), logs]).toEqual([3, []])
     }))
 
+  test('many callers get the result, though others have given up meanwhile', () =>
+    inWorld(async ({ run }) => {
+      deployed.job = ctx => ctx.receive('go')
+      await run().ask.start()
+      const patient: Promise<unknown>[] = []
+      for (let n = 0; n < 6; n++) {
+        patient.push(run().ask.result())
+        await expect(run().with({ deadline: 100 }).ask.result()).rejects.toThrow('100 ms')
+      }
+      await run().ask.signal('go', 7)
+      expect(await Promise.all(patient)).toEqual([7, 7, 7, 7, 7, 7])
+    }))
+
   test('a caller gets the result although the actor has stopped meanwhile', () =>
     inWorld(async ({ run, reach }) => {
       deployed.job = ctx => ctx.receive('x')

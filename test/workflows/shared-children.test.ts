@@ -40,6 +40,21 @@ test.for<[string, string, Record<string, string>]>([
   }),
 )
 
+test('a child that has ended stays done when a parent that has not heard of that is terminated', () =>
+  inWorld(async ({ run, sleep }) => {
+    deployed.job = async ctx => {
+      if (ctx.key === 'child') return await ctx.sleep(1_000).then(() => 'built')
+      const child = ctx.child(job, 0, { key: 'child' })
+      if (ctx.key === 'a') await ctx.sleep(100).then(() => Promise.reject(new Error('bug')))
+      return await child
+    }
+    await run('a').ask.start()
+    await sleep(2_000)
+    expect(await run('a').ask.terminate()).toBe(true)
+    await sleep(500)
+    expect(await run('b').ask.run()).toBe('built')
+  }))
+
 test('all parents get a result whose copies exceed one commit, through a cancel and a crash', () =>
   inWorld(async world => {
     const [size, keys] = [1_100_000, Array.from({ length: 47 }, (_, n) => `${n}`)]

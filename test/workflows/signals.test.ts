@@ -194,6 +194,20 @@ test.for<[string, Script, unknown]>([
   ],
 ])('a receive %s takes its signal without a warning', ([, script, result]) => expectAfterSignal(script, result))
 
+test('a run that awaits many signals at once is not replayed for each of them at its end', () =>
+  inWorld(async ({ run, sleep, logs }) => {
+    let executions = 0
+    deployed.job = ctx => {
+      executions++
+      return Promise.all([...Array.from({ length: 200 }, () => ctx.receive('x')), ctx.step('ask', ignore)])
+    }
+    await run().ask.start()
+    await sleep(100)
+    await Promise.all(Array.from({ length: 200 }, (_, n) => run().ask.signal('x', n)))
+    expect([await run().ask.result(), logs]).toEqual([expect.objectContaining({ length: 201 }), []])
+    expect(executions).toBeLessThan(150)
+  }))
+
 test('signals that wait at the end are reported, and so is a tell that comes later', () =>
   inWorld(async ({ run, sleep, logs }) => {
     deployed.job = ctx => ctx.receive('x')

@@ -158,6 +158,14 @@ test('a step is undone if its repeat learns that its call has run, and gets no r
     expect(failure).toMatchObject({ code: 'step-failed', data: { code: 'in-doubt' } })
   }))
 
+test('a call that cannot have run fails its attempt without a question to the actor', () =>
+  inWorld(async world => {
+    const call = (step: Step): unknown => step.group(account, 'absent').at('ann').with(step).ask.take(30, 0)
+    await start(world, call)
+    await world.sleep(10_000)
+    expect([(await world.run().ask.status()).status, done]).toEqual(['failed', ['undefined false']])
+  }))
+
 test('tookEffect refuses what is no persistent actor', () =>
   inWorld(async world => {
     const undo = (_: unknown, step: UndoStep): unknown =>
