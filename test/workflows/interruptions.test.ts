@@ -275,18 +275,33 @@ describe('limits', () => {
       expect(done.at(-1)).toBe('d')
     }))
 
-  test('a step that is cancelled far back in a long queue passes its turn on, while its run goes on', () =>
+  test('a step and a run that are cancelled far back in a long queue pass their turns on', () =>
     inWorld(async world => {
       const { run, sleep } = world
-      const limit = { concurrency: 1 }
+      const limit = { name: 'one', concurrency: 1 }
+      const queue = queueOf(world.jobs, 'one')
       deployed.job = (ctx, steps: number) => {
-        const all = Array.from({ length: steps }, () => ctx.step('pay', () => sleep(200), { limit }))
+        done.push(ctx.key)
+        const all = Array.from({ length: steps }, () => ctx.step('pay', () => {}, { limit }))
         return Promise.all(all).catch(() => ctx.receive('go'))
       }
-      for (const key of ['a', 'b', 'c']) await run(key).ask.start(key === 'a' ? 36 : 1)
-      await run('b').ask.cancel()
-      await sleep(15_000)
-      expect([await statusOf(world, 'b'), await statusOf(world, 'c')]).toEqual(['running', 'done'])
+      await queue.pause()
+      // a limiter has 512 waiters in memory
+      await run('first').ask.start(520)
+      await sleep(2_000)
+      await run('step').ask.start(1)
+      deployed.limit = limit
+      for (const key of ['run', 'last']) await run(key).ask.start(0)
+      for (const key of ['step', 'run']) await run(key).ask.cancel()
+      await sleep(500)
+      expect(await queue.status()).toMatchObject({ waiting: 523 })
+      await run('first').ask.terminate()
+      await sleep(2_000)
+      await queue.resume()
+      await sleep(2_000)
+      const statuses = await Promise.all(['step', 'run', 'last'].map(key => statusOf(world, key)))
+      expect(statuses).toEqual(['running', 'cancelled', 'done'])
+      expect(done).not.toContain('run')
     }))
 
   test('a step that is cancelled while a restarted limiter asks about it does not disturb its run', () =>
@@ -320,18 +335,6 @@ describe('limits', () => {
       deployed.job = ctx => ctx.step('pay', () => {}, { limit: { concurrency: 1 } })
       await run().ask.run()
       expect((await storeOf(sim).rows({ ...A, prefix: 'notice/', limit: 9 })).items).toEqual([])
-    }))
-
-  test('a run that is cancelled far back in a long queue passes its turn on', () =>
-    inWorld(async world => {
-      const { run, sleep } = world
-      deployed.limit = { concurrency: 1 }
-      deployed.job = async ctx => ctx.key === '0' && (await ctx.receive('go'))
-      for (let n = 0; n < 36; n++) await run(String(n)).ask.start()
-      await run('34').ask.cancel()
-      await run('0').ask.signal('go')
-      await sleep(5_000)
-      expect([await statusOf(world, '34'), await statusOf(world, '35')]).toEqual(['cancelled', 'done'])
     }))
 })
 
