@@ -58,9 +58,8 @@ export class LimiterHost implements LimiterDeps {
 
   /** Reads the holders of a stored limiter, and goes on where its last actor has stopped. */
   async activate(): Promise<void> {
-    const { activation, state } = this.#store
-    if (state.limiter === undefined) return
-    const rows = await activation.readRows(holderRows(state.limiter))
+    const { activation } = this.#store
+    const rows = await activation.readRows(holderRows(this.state))
     if (activation.isEnded) return
     const holders = rows.map(([, text]) => activation.decode(text) as Waiter)
     this.#limiter = new Limiter(this, holders)
