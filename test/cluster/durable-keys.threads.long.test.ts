@@ -2,7 +2,7 @@
 import { cpSync, mkdirSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { basename, join } from 'node:path'
-import { behavior, createSystem, type Ref, type System } from '@troupe/actors'
+import { behavior, createSystem, type Member, type Ref, type System } from '@troupe/actors'
 import { backup, replicas, replicated } from '@troupe/paxos'
 import { available, sharded } from '@troupe/ring'
 import { counter, mergeable } from '@troupe/ring/mergeable'
@@ -71,10 +71,9 @@ class Cluster {
     cpSync(join(from, name), join(this.folder, name), { recursive: true })
   }
   async #settled(): Promise<void> {
-    const seenBy = (system: System): number =>
-      system.nodes().filter(({ state }) => state !== 'down' && state !== 'left').length
     const all = [...this.#systems.values()]
-    await vi.waitUntil(() => all.every(one => seenBy(one) === all.length), SLOW)
+    const seesAll = (nodes: Member[]): boolean => nodes.length === all.length && nodes.every(one => one.state === 'up')
+    await vi.waitUntil(() => all.every(one => seesAll(one.nodes())), SLOW)
   }
 }
 async function accountsOf(system: System, count: number, name = 'accounts') {
