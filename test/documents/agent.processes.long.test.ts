@@ -149,7 +149,7 @@ describe.for(['SQLite', ...(hasPostgres ? ['PostgreSQL'] : [])])('on %s', { time
       await expect.poll(() => agent.calls.slice(before), PATIENCE).toContain(signal)
       await expectOneAnswer(agent, signal)
     }
-    expect(agent.errors).toBe('')
+    expect(agent.errors).toMatch(/^warn answer 'SIGTERM\/1' .*: a step has not ended in time for the stop.*\n$/)
   })
 })
 

@@ -17,7 +17,7 @@ afterEach(async () => {
 /** The first node, which is told to join nobody. */
 async function founder(options: SystemOptions): Promise<NodeProcess> {
   const made = new NodeProcess('first', { threads: 0, node: cluster.options('first', []), ...options })
-  cluster.processes.push(made)
+  cluster.set('first', made)
   await made.heard('ready')
   return made
 }
