@@ -12,9 +12,12 @@ import { insiders, outsiders } from '../harness/built.ts'
 import { pack, unpack } from '../harness/packed.ts'
 import { root } from '../harness/run.ts'
 
-/** The last four always run on what is published. */
 const OF_THE_WORKSPACE = globSync(
-  'test/{repository,documents}/{house,require,reference,package,examples,readme,documents}.*test.ts',
+  [
+    'test/{repository,documents}/{house,names,readme-commands,require,reference}.*test.ts',
+    'test/{repository,documents}/{package,examples,readme,documents}.*test.ts', // these pack the packages themselves
+    'packages/actors/test/http/oldest-ws.*test.ts',
+  ],
   { cwd: root },
 )
 const place = realpathSync(mkdtempSync(join(tmpdir(), 'troupe-published-')))
@@ -34,7 +37,7 @@ try {
   // without their package.json, what lies in packages/ is no package, and finds the installed one by its name
   const left = /(^|\/)(node_modules|dist|\.git|packages\/\w+\/package\.json)$/
   cpSync(root, place, { recursive: true, filter: path => !left.test(relative(root, path)) })
-  for (const folder of ['.', 'bench', ...globSync('{apps,packages}/*', { cwd: root })]) link(folder)
+  for (const folder of ['.', 'bench', 'test/openapi', ...globSync('{apps,packages}/*', { cwd: root })]) link(folder)
   const behind = [...new Set([...OF_THE_WORKSPACE, ...insiders])]
   for (const file of behind) rmSync(join(place, file))
   console.log(
