@@ -22,6 +22,8 @@ export class Referee {
   /** The releases whose limits may be in force. */
   releases: Release[] = []
   hasSeenCrash = false
+  /** True while one node closes and others go on. A step of a run that was moving there gets only 3 s. */
+  closesAlone = false
   /** The broken steps up to this id work again. */
   repairedUpTo = 0
   /** By run: the reasons of its `runProblem` events. */
@@ -66,6 +68,10 @@ export class Referee {
     this.#running.add(attempt)
     this.#checkLimits(attempt)
     if (action.fate === 'fine') this.#final.set(action.id, attempt)
+    step.signal.addEventListener('abort', () => {
+      const isStopped = String(step.signal.reason).includes('its actor stops')
+      if (isStopped && this.closesAlone && node.state !== 'stopping') this.#final.delete(action.id)
+    })
     try {
       await work(step)
       if (!node.hasEnded) this.effects.set(action.id, attempt)

@@ -167,8 +167,12 @@ class Week {
 
   async #scale(): Promise<void> {
     const [dice, fleet] = [this.#dice, this.#fleet]
-    if (fleet.nodes.length < dice.pick(2, 3)) await fleet.join()
-    else await fleet.stop(dice.pick(...fleet.nodes), this.#hasCrashes ? 'crash' : dice.pick('leave', 'close'))
+    if (fleet.nodes.length < dice.pick(2, 3)) return await fleet.join()
+    const node = dice.pick(...fleet.nodes)
+    const how = this.#hasCrashes ? 'crash' : dice.pick('leave', 'close')
+    this.#referee.closesAlone = how === 'close'
+    await fleet.stop(node, how)
+    this.#referee.closesAlone = false
   }
 
   async #deploy(release: Release): Promise<void> {
