@@ -1,6 +1,5 @@
 // `pnpm chaos`, as a command: what it prints, and how it ends. What it checks takes longer than a test may.
 import { execFile } from 'node:child_process'
-import { once } from 'node:events'
 import { readFileSync, rmSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
