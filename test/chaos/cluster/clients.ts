@@ -46,6 +46,19 @@ export class Clients {
     for (let run = 0; run < runs; run++) await this.#post(`deliveries/${run}/result`)
     return runs
   }
+  /** Reads each counter at each node once, and describes the reads that fail. It waits for the nodes' own deadline. */
+  async probe(): Promise<string[]> {
+    const read = async ({ url }: FleetNode, key: number): Promise<string[]> => {
+      const path = `${url}/counters/${key}/count`
+      try {
+        const response = await fetch(path, { signal: AbortSignal.timeout(TIMEOUT_MS.orderly) })
+        return response.ok ? [] : [`${path}: ${await response.text()}`]
+      } catch (error) {
+        return [`${path}: ${(error as Error).message}`]
+      }
+    }
+    return (await Promise.all(this.#fleet.nodes.flatMap(node => this.#written.map((_, key) => read(node, key))))).flat()
+  }
   stop(): void {
     this.#isStopped = true
   }

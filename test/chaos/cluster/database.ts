@@ -1,5 +1,5 @@
 // The PostgreSQL of `pnpm chaos cluster`: a primary with a synchronous standby, which can take over its address.
-import { PostgresServer } from '../../../packages/actors/test/fixtures/postgres-server.ts'
+import { PostgresServer, sql } from '../../../packages/actors/test/fixtures/postgres-server.ts'
 import { DATABASE_HOST } from './network.ts'
 
 const LISTEN = { listen_addresses: '*' }
@@ -18,6 +18,15 @@ export class Database {
     const primary = await PostgresServer.start({ settings: LISTEN })
     primary.authenticate('host all all samenet trust')
     return new Database(primary, await primary.startStandby())
+  }
+
+  /** What each session does and waits for, to explain a run that is stuck. */
+  sessions(): Promise<unknown[]> {
+    return sql(
+      this.url,
+      `select pid, client_addr, state, wait_event, pg_blocking_pids(pid) as blocked_by, xact_start, left(query, 200) as query
+        from pg_stat_activity where client_addr is not null order by client_addr`,
+    )
   }
 
   crash(): Promise<void> {

@@ -99,7 +99,8 @@ export async function cluster({ seconds, seed, only, signal }: Options): Promise
     }
     await checkRuns(clients, attemptsFile)
   } catch (error) {
-    clients.violations.unshift((error as Error).message)
+    clients.violations.unshift((error as Error).message, ...(await clients.probe()))
+    writeFileSync(join(folder, 'sessions.json'), JSON.stringify(await database.sessions().catch(String), null, 2))
   }
   clients.stop()
   await fleet.close()
