@@ -68,7 +68,7 @@ export function handlerOf(_ctx: Sends, method: string, _isRecorded?: boolean): s
 export function isGone(ctx: Sends, ref: AnyRef): boolean {
   const { core } = receiver(ctx)
   const address = core.routes.of((ref as unknown as ActorRef).address)
-  return address.present === undefined && core.unreachable(address) !== undefined
+  return address.present === undefined && (core.unreachable(address) !== undefined || core.groups.isGone(address))
 }
 /**
  * Returns a function that reports whether the system is closing, in which case a missing actor is not a fault. Unlike

@@ -11,6 +11,7 @@ import {
   after,
   behavior,
   type Context,
+  type Ended,
   InvalidCall,
   type Later,
   type Ref,
@@ -74,7 +75,7 @@ interface HostProxy {
 const LOOKUP_TIMEOUT_MS = 4_000
 /** The delay between two lookups of the coordinator. */
 const RETRY_DELAY_MS = 20
-/** How often a message that waits for a table checks whether the coordinator has been replaced. */
+/** How often a message that waits for a table checks whether its shard has been found. */
 const CHECK_INTERVAL_MS = 500
 
 export const shardProxy = behavior(import.meta, {
@@ -110,8 +111,13 @@ export const shardProxy = behavior(import.meta, {
     stopKey(ctx, key: string, drain: boolean): void | Promise<void> {
       return forward(ctx, key, router => ctx.forward(router, 'stopKey', key, drain))
     },
-    learned(ctx, table: Table | undefined) {
+    /**
+     * Takes a new table, or with `ended` the end of a coordinator. They share a handler because refs name the proxy's
+     * handlers, and nodes of release 8 refuse more of them.
+     */
+    learned(ctx, table: Table | undefined, ended?: Ended) {
       const { state } = ctx
+      if (ended !== undefined) return ended.actor === state.poll?.by ? state.poll.giveUp() : undefined
       const { news, group } = state
       if (table === undefined) {
         news.promise.catch(() => {}) // avoids an unhandled rejection if no message is waiting
@@ -160,12 +166,7 @@ async function waitForChange(ctx: Ctx): Promise<void> {
   const { state, signal } = ctx
   const news = state.news.promise
   const first = await select({ news: settled(news), late: after(CHECK_INTERVAL_MS) }, { signal })
-  if (first.case === 'news') return await news
-  // a coordinator that stops, as at the deadline of its node's leave, never answers the requests that it has deferred
-  void ctx.lookup(shardCoordinator, state.group).then(
-    current => current !== undefined && current.id !== state.poll?.by && state.poll?.giveUp(),
-    () => {}, // the next check asks again
-  )
+  if (first.case === 'news') await news
 }
 function tryForward(ctx: Ctx, key: string, toShard: ToShard, toHost: ToHost | undefined): boolean {
   if (toHost !== undefined && ctx.state.table.isHosted === true) {
@@ -236,6 +237,7 @@ async function nextTable(ctx: Ctx, last: ReceivedTable): Promise<ReceivedTable |
         const known = coordinator.id === last.by ? last.table.epoch : 0
         const { promise: givenUp, reject: giveUp } = Promise.withResolvers<never>()
         ctx.state.poll = { by: coordinator.id, giveUp } // throws if the proxy has ended, so it precedes the ask
+        ctx.watch(coordinator, 'learned', undefined) // a coordinator that stops never answers what it has deferred
         // no deadline: the table serves all messages, not only the ask that happens to be waiting
         const asked = detached(coordinator).with({ deadline: Infinity }).ask.table(known)
         return { by: coordinator.id, table: await Promise.race([asked, givenUp]) }

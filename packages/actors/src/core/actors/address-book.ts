@@ -1,11 +1,20 @@
 // The canonical Address object, on this thread, of each actor that has moved.
 //
 // Invariant: the table holds an address while its actor has a route here, or runs here but was spawned elsewhere.
+import type { ActorId } from '../errors.ts'
 import type { Address } from './address.ts'
 import { Serials } from './serials.ts'
 import type { ActorThread } from './thread.ts'
 
 const MAX_THREAD_IDS = 65_536
+/** An older loss is forgotten, and its actor is then reported as stopped. */
+const MAX_LOSSES = 65_536
+
+/** Where a moved actor was when it was lost. */
+interface Loss {
+  readonly threadId: number
+  readonly epoch: number
+}
 
 export class MovedAddresses {
   protected readonly core: ActorThread
@@ -16,6 +25,8 @@ export class MovedAddresses {
   readonly #table = new Map<number, Serials<Address>>()
   /** The number of addresses in the table. */
   size = 0
+  /** The actors that this thread was the origin of, and that were lost with another thread. The oldest comes first. */
+  readonly #losses = new Map<ActorId, Loss>()
   #lastQueried: Address | undefined = undefined
   #lastResult: Address | undefined = undefined
 
@@ -81,10 +92,21 @@ export class MovedAddresses {
     if (route === undefined) return this.core.peers.lastReplacement(home)
     return route.resident ? route.self : this.core.peers.lastReplacement(route.threadId)
   }
+  protected recordLoss({ id }: Address, { threadId, epoch }: Loss): void {
+    this.#losses.set(id, { threadId, epoch })
+    if (this.#losses.size > MAX_LOSSES) this.#losses.delete(this.#losses.keys().next().value!)
+  }
+  lossOf(address: Address): Loss | undefined {
+    return this.#losses.size === 0 ? undefined : this.#losses.get(address.id)
+  }
+  /** Returns why an actor has ended, on the thread that is its origin. */
+  endOf(address: Address): 'lost' | 'stopped' {
+    return this.core.peers.answersForLost(address.home) || this.lossOf(address) !== undefined ? 'lost' : 'stopped'
+  }
   /** Returns the id of the lost thread that hosted the actor, rather than the id of its replacement. */
   lostThreadOf(address: Address): number {
     const { route, home } = this.of(address)
-    const place = this.threadIdOf(address)
+    const place = this.lossOf(address)?.threadId ?? this.threadIdOf(address)
     return [place, route?.threadId ?? home, home].find(thread => this.core.peers.hasLost(thread)) ?? place
   }
 }

@@ -179,6 +179,7 @@ export class Revival {
       if (thread >= FIRST_REMOTE_THREAD) this.#noticed.delete(thread) // a local thread's entry may be needed again
     }
     this.#notifyOrigins()
+    if (lost[0]! < FIRST_REMOTE_THREAD) this.#notifyStandIns()
     const threads = threadNumbers(lost)
     for (const thread of core.nodes.everywhere) core.calls.send(thread, 'revived', [threads, names])
     this.#tasks.shift()
@@ -297,6 +298,20 @@ export class Revival {
       // `origin` is negative if the thread that spawned the actor was lost and has no replacement.
       if (origin < 0 || origin === self || !hasMovedAway(this.#core, route)) continue
       this.#core.outbound.handoff(origin, address, MOVED, 0, epoch, threadId)
+    }
+  }
+  /**
+   * Reports the actors here whose spawning node has departed. A new thread revives them before it learns which thread
+   * stands in for that node, and may not know even now. It then tells all.
+   */
+  #notifyStandIns(): void {
+    const { nodes, outbound, peers, platform, threadIds } = this.#core
+    const isMember = (thread: number): boolean => thread < FIRST_REMOTE_THREAD || nodes.knows(threadIds.node(thread))
+    for (const [address, epoch, threadId] of knownLocations(this.#core)) {
+      if (threadId !== platform.thread || address.local || isMember(address.home)) continue
+      const origin = peers.lastReplacement(address.home)
+      for (const thread of isMember(origin) ? [origin] : nodes.everywhere)
+        outbound.handoff(thread, address, MOVED, REVIVED, epoch, threadId)
     }
   }
 }

@@ -41,6 +41,11 @@ export class Group implements KeyedGroup {
   #proxy: Address | undefined = undefined
   #routers: readonly (GroupRouter | undefined)[] = []
   /**
+   * By actor id: those of `#routers` that have ended or were last seen on a lost node, with their last epoch. Without
+   * this, their messages would go to their origin, which may know nothing of the group and would drop them.
+   */
+  readonly #gone = new Map<ActorId, number>()
+  /**
    * The protocol (behavior name and handlers) last seen on a ref of this group, as a cache key; and the name of the
    * behavior inside its outermost wrapper.
    */
@@ -64,8 +69,26 @@ export class Group implements KeyedGroup {
     if (router === undefined) return this.proxy
     if (router instanceof Group) return router.firstHop(key)
     // If the key's router actor is gone, send to the group's local proxy, which finds the new one.
-    if (router.cell === undefined && this.core.unreachable(router) !== undefined) return this.proxy
-    return router
+    if (router.cell !== undefined) return router
+    return this.core.unreachable(router) !== undefined || (this.#gone.size > 0 && this.#gone.has(router.id))
+      ? this.proxy
+      : router
+  }
+  /** The routers that this thread sends to directly. */
+  get routers(): Address[] {
+    return this.#routers.filter(router => router !== undefined && !(router instanceof Group)) as Address[]
+  }
+  /** Returns false if the actor is none of `routers`. */
+  noteGone({ address, epoch }: LiveRoute): boolean {
+    if (!this.routers.some(router => router.equals(address))) return false
+    this.#gone.set(address.id, epoch)
+    return true
+  }
+  /** Returns the last epoch of a router that is gone, unless this thread knows of a later move. */
+  goneIn(router: Address): number | undefined {
+    const epoch = this.#gone.get(router.id)
+    const { present, route } = this.core.routes.of(router)
+    return epoch !== undefined && present === undefined && (route?.epoch ?? 0) <= epoch ? epoch : undefined
   }
   userKey(key: string): string | undefined {
     const keyOfGroup = traitsOf(this.protocol)?.userKey
@@ -118,6 +141,10 @@ export class Group implements KeyedGroup {
       if (router !== undefined && router !== before[slot] && !(router instanceof Group))
         this.core.groups.serves(router, this)
     }
+    if (this.#gone.size > 0) {
+      const gone = new Set(this.routers.filter(router => this.goneIn(router) !== undefined).map(({ id }) => id))
+      for (const id of this.#gone.keys()) if (!gone.has(id)) this.#gone.delete(id)
+    }
     return true
   }
 }
@@ -168,6 +195,23 @@ export class Groups {
    */
   serves({ id }: Address, group: Group): void {
     this.#routers.set(id, group)
+  }
+  /** The routers that this thread sends to, and whose spawning thread is gone. */
+  inheritedRouters(): Address[] {
+    const { peers } = this.#core
+    return [...this.#all.values()].flatMap(({ routers }) => routers.filter(({ home }) => peers.hasLost(home)))
+  }
+  /** Records that an actor has ended or was last seen on a lost node. If its actor is a router, the proxy takes its held and later messages. */
+  noteGone(route: LiveRoute): void {
+    const { address, held } = route
+    if (this.#routers.get(address.id)?.noteGone(route) !== true) return
+    for (const frame of route.release(held.length)) if (!this.takeOver(address, frame)) route.hold(frame)
+  }
+  /** True if a router is known to be gone. It may have left a lost node in time, so this also asks for its location. */
+  isGone(router: Address): boolean {
+    const epoch = this.#routers.get(router.id)?.goneIn(router)
+    if (epoch !== undefined) this.#core.routes.locate(router, epoch)
+    return epoch !== undefined
   }
   /**
    * True if the route leads to a keyed (virtual) actor or to a router of such actors. Asks to those wait, rather than

@@ -154,6 +154,9 @@ export class Handoffs {
     // was lost with its spawning thread.
     const back = route?.phase === 'away' && route.threadId === asker && route.epoch === epoch && takeover.isSettled
     if (!back && !routes.isGone(canonical)) return
+    // The asker fails its asks only if it learns that the actor was lost. One that has stopped may have passed them on.
+    const loss = routes.lossOf(canonical)
+    if (loss !== undefined && loss.epoch > epoch) reply(moveFrame.MOVED, loss.epoch, loss.threadId)
     reply(moveFrame.ENDED, 0, 0)
     if (back) routes.ended(canonical)
   }

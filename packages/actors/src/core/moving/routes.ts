@@ -157,6 +157,18 @@ export class Routes extends MovedAddresses {
     return takeover.keeps(home, heldFrame) || this.core.outbound.send(home, heldFrame, 0, false, mustDeliver)
   }
 
+  /**
+   * Asks the actor's origin where it is, without holding its frames. The answer updates the route as any news of a move
+   * does. `epoch`: the latest move that this thread knows of.
+   */
+  locate(anyAddress: Address, epoch?: number): void {
+    const { outbound, peers, platform } = this.core
+    const address = this.of(anyAddress)
+    const origin = peers.lastReplacement(address.home)
+    if (address.local || address.present !== undefined || peers.hasLost(origin)) return
+    outbound.handoff(origin, address, WHERE, 0, epoch ?? address.route?.epoch ?? 0, platform.thread)
+  }
+
   // ── effects of routes ────────────────────────────────────────────────────────────────────────────────────
 
   readonly effect = (effect: RouteEffect, of: Route<HeldFrame>): void => {
@@ -333,6 +345,10 @@ export class Routes extends MovedAddresses {
   ended(address: Address, reason: 'stopped' | 'lost' = 'stopped'): void {
     const route = routeOf(address)
     if (route !== undefined) {
+      const { peers } = this.core
+      const isLost = reason === 'lost' && peers.hasLost(route.threadId) && !peers.hasEnded(route.threadId)
+      if (isLost && address.local) this.recordLoss(address, route)
+      this.core.groups.noteGone(route)
       for (const heldFrame of route.held) if (isMessage(heldFrame)) this.core.inbound.undeliverable(heldFrame, reason)
       this.#drop(route)
       this.core.handoffs.arrivals.ended(route)

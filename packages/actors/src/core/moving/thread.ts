@@ -76,6 +76,8 @@ export interface MovingThread extends SupervisionThread {
   readonly groups: SupervisionThread['groups'] & {
     /** True if the route leads to a keyed actor (a virtual actor, addressed by key) or to a router of such actors. */
     isKeyed(route: LiveRoute): boolean
+    /** Records that the actor has ended or was last seen on a lost node, so that keyed messages wait if it is a router. */
+    noteGone(route: LiveRoute): void
   }
   readonly calls: SupervisionThread['calls'] & {
     move(address: Address, to: number, until: number): Promise<void>

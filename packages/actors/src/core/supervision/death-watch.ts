@@ -39,8 +39,9 @@ function cancel(watch: Watch): void {
 /** Adds a watcher to an actor. If the actor has already ended, notifies the watcher at once. */
 export function watched(core: SupervisionThread, address: Address, cell: Cell | undefined, watcher: Address): void {
   if (cell === undefined) {
-    const lost = core.peers.answersForLost(address.home) || core.peers.hasLost(core.routes.threadIdOf(address))
-    return core.calls.ended(watcher, lost ? lostWith(address, address.home) : { actor: address.id, why: 'stopped' })
+    const lost = core.routes.endOf(address) === 'lost' || core.peers.hasLost(core.routes.threadIdOf(address))
+    const thread = core.routes.lossOf(address)?.threadId ?? address.home
+    return core.calls.ended(watcher, lost ? lostWith(address, thread) : { actor: address.id, why: 'stopped' })
   }
   if (core.handoffs.departures.defers(cell, () => core.calls.watch(address, watcher))) return
   const more = cell.ensureExtra()

@@ -29,6 +29,7 @@ import { ThreadFeeds } from '../feeds/feeds.ts'
 import { Groups } from '../groups/groups.ts'
 import { Handoffs } from '../moving/moves.ts'
 import { Suspects } from '../failover/suspects.ts'
+import { locateTargets } from '../failover/lost-targets.ts'
 import { Takeover } from '../failover/takeover.ts'
 import { Inbound } from './inbound.ts'
 import { Mailbox } from '../turns/mailbox.ts'
@@ -298,6 +299,7 @@ export class Core extends Messaging implements BalanceThread {
     this.takeover.lost(thread)
     this.handoffs.lost(thread)
     loseThread(this, thread, reason, this.peers.hasEnded(thread))
+    if (!inOrder && !this.nodes.isDown(thread)) locateTargets(this) // `nodes.down` does it once for a node
     this.nodes.losses.lost(thread)
     this.retirements.lost(thread)
     this.feeds.lost()

@@ -234,8 +234,8 @@ export class Inbound {
 
     const source = asked ? new RemoteAsk(core, from, words[base + 5]!, sender, chain, until) : sender
     const mailHead = (method << METHOD_SHIFT) | (asked ? ASKED : 0)
-    const reason = why ?? (core.peers.answersForLost(address.home) ? 'lost' : 'stopped')
-    if (cell === undefined) return core.undeliverable(address, mailHead, source, reason, argumentsOf(words, base))
+    if (cell === undefined)
+      return core.undeliverable(address, mailHead, source, why ?? core.routes.endOf(address), argumentsOf(words, base))
     const wait = chain === undefined ? 'no' : checkCallChain(cell, method, chain)
     if (wait === 'cycle')
       return (source as RemoteAsk).fail(core.failures.cycle(address, core.platform.methods.text(method), chain!))

@@ -1,0 +1,169 @@
+// An actor is lost, or a way to it, while the asker's thread takes it to be elsewhere.
+import { behavior, type Ended, type Later, node, NodeLost, type Ref, thread, ThreadLost } from '@troupe/actors'
+import { simulate, type SimulatedNodes, simulateNodes } from '@troupe/actors/testing'
+import { expect, test } from 'vitest'
+
+const SEEDS = [1, 2, 3]
+/** Long enough for every thread to delete its idle routes. */
+const IDLE_MS = 5_000
+
+const desk = behavior(import.meta, {
+  name: 'desk',
+  state: () => ({ waiting: [] as Later<string>[] }),
+  checkpoint: 'turn',
+  handlers: {
+    wait(ctx): Later<string> {
+      const later = ctx.later<string>()
+      ctx.state.waiting.push(later)
+      return later
+    },
+    take: (ctx, later: Later<string>) => void ctx.state.waiting.push(later),
+    passOn(ctx, to: Ref<{ take(later: Later<string>): void }>) {
+      for (const later of ctx.state.waiting) to.tell.take(later)
+      ctx.stop()
+    },
+    answer: ctx => ctx.state.waiting.splice(0).forEach(later => later.resolve('answered')),
+    ping: () => 'pong',
+  },
+})
+const watcher = behavior(import.meta, {
+  name: 'watcher',
+  state: () => ({ why: 'alive' }),
+  handlers: {
+    watch: (ctx, ref: Ref<{ ping(): string }>) => ctx.watch(ref, 'ended'),
+    ended: (ctx, { why }: Ended) => void (ctx.state.why = why),
+    why: ctx => ctx.state.why,
+  },
+})
+
+/** Follows a promise, so that a test can look at it at a chosen time. */
+function outcomeOf(promise: Promise<unknown>): { value: unknown } {
+  const outcome = { value: 'open' as unknown }
+  const keep = (value: unknown): void => void (outcome.value = value)
+  promise.then(keep, keep)
+  return outcome
+}
+function quiet(cluster: SimulatedNodes): void {
+  for (const name of cluster.names)
+    for (const event of ['deadLetter', 'threadLost'] as const) cluster.system(name).on(event, () => {})
+}
+
+const cases = SEEDS.flatMap(seed => ['before', 'after'].map(when => ({ seed, when })))
+test.each(cases)('an ask fails with the node to which its actor moved $when the ask: seed $seed', ({ seed, when }) =>
+  simulateNodes(seed, async cluster => {
+    const a = cluster.system('a')
+    const ref = await a.spawn(desk, undefined, { on: node('b') })
+    if (when === 'before') await ref.move(node('c'))
+    const asked = outcomeOf(ref.with({ deadline: Infinity }).ask.wait())
+    if (when === 'after') await ref.move(node('c'))
+    await a.sleep(IDLE_MS)
+    cluster.kill('c')
+    await a.sleep(3_000)
+    expect(asked.value).toBeInstanceOf(NodeLost)
+    expect(asked.value).toMatchObject({ ran: 'unknown' })
+  }),
+)
+
+test.each(SEEDS)('an ask fails with the thread to which its actor had moved: seed %i', seed =>
+  simulate(
+    seed,
+    async system => {
+      system.on('threadLost', () => {})
+      const ref = await system.spawn(desk, undefined, { on: thread(1) })
+      await ref.move(thread(2))
+      const asked = outcomeOf(ref.with({ deadline: Infinity }).ask.wait())
+      await system.sleep(IDLE_MS)
+      system.loseThread(2)
+      await system.sleep(1_000)
+      expect(asked.value).toBeInstanceOf(ThreadLost)
+    },
+    { threads: 2 },
+  ),
+)
+
+test.each(SEEDS)('a main thread that was blocked during the loss fails its ask afterwards: seed %i', seed =>
+  simulateNodes(seed, async cluster => {
+    const [a, b] = [cluster.system('a'), cluster.system('b')]
+    await b.spawn(desk, undefined, { name: 'front', on: thread(1) }).then(ref => ref.move(node('c')))
+    const asked = outcomeOf((await a.lookup(desk, 'front'))!.with({ deadline: Infinity }).ask.wait())
+    await b.sleep(IDLE_MS)
+    const unblock = cluster.block('a')
+    cluster.kill('c')
+    await b.sleep(IDLE_MS)
+    unblock()
+    await b.sleep(1_000)
+    expect(asked.value).toBeInstanceOf(NodeLost)
+  }),
+)
+
+test.each(SEEDS)('a loss spares the asks of a live actor, and those that a stopped one passed on: seed %i', seed =>
+  simulateNodes(
+    seed,
+    async cluster => {
+      const a = cluster.system('a')
+      const spawn = () => a.spawn(desk, undefined, { on: node('b') })
+      const [live, stopped] = [await spawn(), await spawn()]
+      await Promise.all([live.move(node('d')), stopped.move(node('c'))])
+      const asked = [live, stopped].map(ref => ref.with({ deadline: Infinity }).ask.wait())
+      await stopped.ask.passOn(live)
+      await a.sleep(IDLE_MS)
+      cluster.kill('c')
+      await a.sleep(3_000)
+      live.tell.answer()
+      expect(await Promise.all(asked)).toEqual(['answered', 'answered'])
+    },
+    { nodes: 4 },
+  ),
+)
+
+test.each(SEEDS)('an actor that was lost after a move is reported as lost, not as stopped: seed %i', seed =>
+  simulateNodes(seed, async cluster => {
+    quiet(cluster)
+    const a = cluster.system('a')
+    const ref = await a.spawn(desk, undefined, { on: node('b') })
+    await ref.move(node('c'))
+    await a.sleep(IDLE_MS)
+    cluster.kill('c')
+    await a.sleep(3_000)
+    await expect(ref.ask.ping()).rejects.toMatchObject({ code: 'node-lost', ran: 'no' })
+    const late = await a.spawn(watcher)
+    await late.ask.watch(ref)
+    await a.sleep(1_000)
+    expect(await late.ask.why()).toBe('lost')
+  }),
+)
+
+test('an ask through a lost origin ends, though the actor is reported alive before the loss is known', async () => {
+  for (let seed = 1; seed <= 20; seed++) {
+    await simulateNodes(seed, async cluster => {
+      quiet(cluster)
+      const a = cluster.system('a')
+      const ref = await a.spawn(desk, undefined, { on: node('b') })
+      await ref.move(node('c'))
+      await a.sleep(IDLE_MS)
+      cluster.kill('b')
+      const asked = outcomeOf(ref.with({ deadline: Infinity }).ask.ping())
+      await a.sleep(3_000)
+      expect(asked.value).not.toBe('open')
+      expect(await ref.ask.ping()).toBe('pong')
+    })
+  }
+})
+
+test('an actor that is revived after its origin has left is not taken for lost', async () => {
+  for (let seed = 1; seed <= 10; seed++) {
+    await simulateNodes(seed, async cluster => {
+      quiet(cluster)
+      const a = cluster.system('a')
+      const ref = await a.spawn(desk, undefined, { on: node('b') })
+      await ref.move(node('c'))
+      await cluster.leave('b')
+      const onlooker = await a.spawn(watcher)
+      await onlooker.ask.watch(ref)
+      await a.sleep(IDLE_MS)
+      cluster.system('c').loseThread(1)
+      await a.sleep(IDLE_MS)
+      expect([await onlooker.ask.why(), await ref.ask.ping()]).toEqual(['alive', 'pong'])
+    })
+  }
+})
