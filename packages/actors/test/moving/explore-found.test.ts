@@ -47,6 +47,8 @@ test('what has been held for others and goes out is still on its way', () => {
   route.begin(0)
   route.offer()
   route.commit(1)
+  expect(route.send()).toBe(HOLD)
+  route.updateLocation(1, 1)
   expect(route.send()).toBe(1)
   route.updateLocation(2, 2)
   const { ticket } = effects.find(effect => effect.do === 'fence')!

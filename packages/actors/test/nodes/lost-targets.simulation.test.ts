@@ -1,9 +1,11 @@
-// An actor is lost, or a way to it, while the asker's thread takes it to be elsewhere.
+// An actor is lost, or a way to it, while the asker's thread takes it to be elsewhere. For the random search at
+// the end, SEEDS=5000 looks longer.
 import { behavior, type Ended, type Later, node, NodeLost, type Ref, thread, ThreadLost } from '@troupe/actors'
 import { simulate, type SimulatedNodes, simulateNodes } from '@troupe/actors/testing'
 import { expect, test } from 'vitest'
 
 const SEEDS = [1, 2, 3]
+const SEARCHED_SEEDS = Math.ceil(Number(process.env['SEEDS'] ?? 500) / 10)
 /** Long enough for every thread to delete its idle routes. */
 const IDLE_MS = 5_000
 
@@ -167,3 +169,71 @@ test('an actor that is revived after its origin has left is not taken for lost',
     })
   }
 })
+
+test.each(SEEDS)('messages that follow a move are handled if the move is undone: seed %i', async seed => {
+  let undone = 0
+  for (let blockAtMs = 0; blockAtMs < 60; blockAtMs += 4) {
+    await simulateNodes(seed, async cluster => {
+      quiet(cluster)
+      const a = cluster.system('a')
+      const ref = await a.spawn(desk, undefined, { on: node('c') })
+      await ref.move(node('b'))
+      await a.sleep(IDLE_MS)
+      const moved = outcomeOf(ref.move(node('c')))
+      await a.sleep(blockAtMs)
+      cluster.block('c', 1)
+      await a.sleep(200)
+      const asked = outcomeOf(ref.ask.ping())
+      await a.sleep(200)
+      cluster.kill('c')
+      await a.sleep(3_000)
+      if ((moved.value as { why?: string } | undefined)?.why !== 'gone') return
+      undone++
+      expect(asked.value).toBe('pong')
+    })
+  }
+  expect(undone).toBeGreaterThan(0)
+})
+
+async function askWhileNodesEnd(cluster: SimulatedNodes): Promise<void> {
+  const a = cluster.system('a')
+  const hosts = new Set(cluster.names.slice(1))
+  const pick = <T>(list: Iterable<T>): T => [...list][Math.floor(a.random() * [...list].length)]!
+  const refs = await Promise.all([...hosts].map(name => a.spawn(desk, undefined, { on: node(name) })))
+  const outcomes: { value: unknown }[] = []
+  const faults = { remaining: 5 }
+  const repeat = async (work: () => unknown): Promise<void> => {
+    for (; faults.remaining > 0; await a.sleep(a.random() * pick([20, 200, 2_000]))) await work()
+  }
+  const ask = () =>
+    outcomes.push(outcomeOf(pick(refs).with({ deadline: Infinity }).ask[pick(['wait', 'ping'] as const)]()))
+  const move = () => Promise.allSettled([pick(refs).move(node(pick(hosts)))])
+  const load = Promise.all([ask, ask, move, move].map(repeat))
+  for (; faults.remaining > 0; faults.remaining--) {
+    quiet(cluster)
+    await a.sleep(a.random() * 3_000)
+    const [name, fault] = [pick(hosts), pick(['thread', 'leave', 'leave', 'kill', 'freeze'])]
+    if (fault === 'thread') {
+      cluster.system(name).loseThread(1)
+      continue
+    }
+    hosts.delete(name)
+    if (fault === 'freeze') for (const number of [0, 1]) cluster.block(name, number)
+    await a.sleep(fault === 'freeze' ? 1_500 : 0)
+    await (fault === 'leave' ? cluster.leave(name) : cluster.kill(name))
+    const next = `n${faults.remaining}`
+    await cluster.join(next)
+    await a.sleep(100) // until this node knows the new one
+    hosts.add(next)
+    refs.push(await a.spawn(desk, undefined, { on: node(next) }))
+  }
+  await load
+  await Promise.allSettled(refs.map(ref => ref.ask.answer()))
+  await a.sleep(IDLE_MS)
+  expect(outcomes.filter(({ value }) => value === 'open')).toEqual([])
+}
+
+test.each(Array.from({ length: SEARCHED_SEEDS }, (_, n) => n + 1))(
+  'every ask ends without a deadline, however actors move and nodes end: seed %i',
+  seed => simulateNodes(seed, askWhileNodesEnd, { nodes: 4 }),
+)

@@ -6,7 +6,7 @@ import { type SimulatedNodes, simulateNodes, type Simulation } from '@troupe/act
 import { sharded } from '@troupe/ring'
 import { expect, test } from 'vitest'
 
-const SEEDS = Math.ceil(Number(process.env['SEEDS'] ?? 30) / 10)
+const SEEDS = Math.ceil(Number(process.env['SEEDS'] ?? 200) / 10)
 const FIRST_SEED = Number(process.env['FIRST_SEED'] ?? 1)
 const KEYS = Array.from({ length: 8 }, (_, key) => String(key))
 const HEAL_MS = 10_000

@@ -1,9 +1,14 @@
 // Finds the asks and routers that a loss affects although this thread takes their actors to be elsewhere. An ask that
 // is missed here waits until its deadline, and for ever if it has none.
+import type { Address } from '../actors/address.ts'
 import type { Ask } from '../actors/ask.ts'
 import { ASK, FIRST_SENDER, kindIn, wordsOf } from '../frames/frame.ts'
 import { routeOf } from '../moving/live-route.ts'
+import { failAsks } from '../supervision/shutdown.ts'
 import type { FailoverThread } from './thread.ts'
+
+/** Long enough for the sweeps to have checked an idle route (moving/routes.ts). */
+const RECHECK_DELAY_MS = 3_000
 
 /** Lists the asks that went to `thread` on their way to an actor that has moved on, and may not have arrived. */
 export function asksThrough({ asks, routes, platform }: FailoverThread, thread: number): Ask[] {
@@ -15,12 +20,31 @@ export function asksThrough({ asks, routes, platform }: FailoverThread, thread: 
 }
 
 /**
- * Asks the origins whether the actors that this thread waits for, or routes keys to, had moved to a thread that was just
- * lost. This thread may not know: an actor moves without telling its askers, and an idle route is deleted.
+ * Asks the origins whether the actors that this thread waits for, or routes keys to, had moved to a thread that was
+ * just lost. This thread may not know: an actor moves without telling its askers, and an idle route is deleted.
  */
-export function locateTargets({ asks, groups, routes, closing }: FailoverThread): void {
-  if (closing) return
-  const awaited = [...asks].map(({ target }) => target).filter(({ serial }) => serial > 0)
-  const targets = new Map([...awaited, ...groups.inheritedRouters()].map(address => [address.id, address]))
-  for (const address of targets.values()) routes.locate(address)
+export function locateTargets(core: FailoverThread): void {
+  if (core.closing) return
+  const open = [...core.asks].filter(({ target }) => target.serial > 0 && target.present === undefined)
+  locate(core, [...open.map(({ target }) => target), ...core.groups.inheritedRouters()])
+  if (open.length > 0) core.later(RECHECK_DELAY_MS, () => recheck(core, open))
+}
+
+/** Finds the actors that moved just before the loss, of which no origin knew at first. */
+function recheck(core: FailoverThread, asks: readonly Ask[]): void {
+  const { routes, closing } = core
+  const open = closing ? [] : asks.filter(({ settled }) => !settled)
+  for (const ask of open) {
+    const target = routes.of(ask.target)
+    if (target.present === undefined && core.unreachable(target) === 'lost')
+      failAsks(core, [ask], routes.lostThreadOf(target))
+  }
+  locate(
+    core,
+    open.map(({ target }) => target),
+  )
+}
+
+function locate({ routes }: FailoverThread, actors: readonly Address[]): void {
+  for (const address of new Map(actors.map(actor => [actor.id, actor])).values()) routes.locate(address)
 }

@@ -301,16 +301,17 @@ export class Revival {
     }
   }
   /**
-   * Reports the actors here whose spawning node has departed. A new thread revives them before it learns which thread
-   * stands in for that node, and may not know even now. It then tells all.
+   * Reports the actors here whose spawning thread, on another node, is gone. A new thread revives them before it learns
+   * which thread stands in for that one, and may not know even now. It then tells all.
    */
   #notifyStandIns(): void {
-    const { nodes, outbound, peers, platform, threadIds } = this.#core
-    const isMember = (thread: number): boolean => thread < FIRST_REMOTE_THREAD || nodes.knows(threadIds.node(thread))
+    const { nodes, outbound, peers, platform } = this.#core
+    const listed = new Set(nodes.listed)
+    const isLive = (thread: number): boolean => thread < FIRST_REMOTE_THREAD || listed.has(thread)
     for (const [address, epoch, threadId] of knownLocations(this.#core)) {
-      if (threadId !== platform.thread || address.local || isMember(address.home)) continue
+      if (threadId !== platform.thread || address.local || isLive(address.home)) continue
       const origin = peers.lastReplacement(address.home)
-      for (const thread of isMember(origin) ? [origin] : nodes.everywhere)
+      for (const thread of isLive(origin) ? [origin] : nodes.everywhere)
         outbound.handoff(thread, address, MOVED, REVIVED, epoch, threadId)
     }
   }

@@ -463,17 +463,13 @@ export class Departures {
     const isOurs = departure?.ticket === ticket && departure.request.to === from
     if (isOurs && route!.phase === 'given') route!.updateLocation(from, epoch)
   }
-  /**
-   * Holds frames for actors whose move to node `id` is unconfirmed while it is unreachable (`doubted`), and sends them
-   * when it is back.
-   */
+  /** Records whether node `id` is unreachable, which leaves the unconfirmed moves to it in doubt. */
   doubt(id: string, doubted: boolean): void {
     const { threadIds, routes } = this.#core
     for (const [route, { request }] of [...this.#departures]) {
       if (route.phase !== 'given' || threadIds.node(request.to) !== id) continue
       route.doubted = doubted
       if (doubted) routes.doubted(route)
-      else routes.flush(route)
     }
   }
   /**

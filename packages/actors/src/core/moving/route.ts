@@ -12,8 +12,8 @@ import type { FenceKind } from '../frames/move-frame.ts'
 // ── the states ───────────────────────────────────────────────────────────────────────────────────────────────
 //
 // In a move, the source offers a serialized actor and keeps filling its mailbox. The target prepares a copy. The source
-// sends the mailbox and then the commit, which alone makes the copy live. From then on the source forwards all frames
-// for the actor. README.md has the glossary, the table of messages, and the state diagram.
+// sends the mailbox and then the commit, which alone makes the copy live. Once that is confirmed, the source forwards
+// all frames for the actor. README.md has the glossary, the table of messages, and the state diagram.
 /**
  * The state of an actor on one thread.
  * - away: the actor is on another thread.
@@ -118,8 +118,7 @@ export class Route<Held = unknown> {
   /** The lost thread on the way to the actor, or -1. While set, frames are held until a new next hop is known. */
   blockedByLossOf = -1
   /**
-   * True if the actor's move was committed to a node that is now unreachable. Frames for the actor are held until it is
-   * known whether the move succeeded.
+   * True if the actor's move was committed to a node that is now unreachable, so asks for the actor fail at once.
    */
   doubted = false
   used = false // true if a frame was routed since the last sweep for unused routes
@@ -218,7 +217,8 @@ export class Route<Held = unknown> {
    * locally), or HOLD (buffer it for now).
    */
   send(): number {
-    if (this.fence !== 0 || this.blockedByLossOf >= 0 || this.doubted) return HOLD
+    // An unconfirmed move may be undone, and only its mailbox can be taken back.
+    if (this.fence !== 0 || this.blockedByLossOf >= 0 || this.phase === 'given') return HOLD
     const to = this.target
     // The actor's location is unknown: its thread is lost, or this thread replaces a lost one that the actor was only
     // about to move to.
@@ -337,7 +337,7 @@ export class Route<Held = unknown> {
   updateLocation(location: number, epoch: number): void {
     const isCommitted = this.phase === 'given'
     if (epoch < this.epoch || (epoch === this.epoch && !isCommitted && !this.guessed)) return
-    const { resident, doubted } = this
+    const { resident } = this
     this.#recordLocation(location, epoch)
     if (isCommitted || resident) {
       this.#step(isCommitted ? 'heard' : 'superseded')
@@ -346,7 +346,7 @@ export class Route<Held = unknown> {
     }
     this.#resumeAfterLoss()
     this.#followLocation()
-    if (doubted) this.#emit({ do: 'flush' }, this) // send the held frames before any later frame
+    if (isCommitted) this.#emit({ do: 'flush' }, this) // send the held frames before any later frame
   }
   /**
    * Handles evidence that the actor was on this thread after a move (`epoch`) that this route does not know. The actor
