@@ -3,6 +3,7 @@ import { Arrivals } from '../../src/core/moving/arrivals.ts'
 import { Departure } from '../../src/core/moving/departures.ts'
 import * as say from '../../src/core/frames/move-frame.ts'
 import type { HandoffFrame } from '../../src/core/moving/moves.ts'
+import { Route } from '../../src/core/moving/route.ts'
 import { Routes } from '../../src/core/moving/routes.ts'
 import type { LiveRoute } from '../../src/core/moving/live-route.ts'
 import type { Core } from '../../src/core/thread/core.ts'
@@ -34,6 +35,18 @@ export function confirmedTooEarly(): void {
       const { address } = this.cell
       const core = address.core as Core
       core.outbound.handoff(this.request.to, address, say.CONFIRMED, this.ticket, 0, core.platform.thread)
+    }
+  })
+}
+/** Frames follow a commit that is not confirmed, as they do from a node of release 8. */
+export function sentBeforeConfirmation(): void {
+  breaks(Route.prototype, 'send', old => {
+    return function (this: Route) {
+      if (this.phase !== 'given' || this.doubted) return old.call(this)
+      this.phase = 'away'
+      const to = old.call(this) as number
+      this.phase = 'given'
+      return to
     }
   })
 }

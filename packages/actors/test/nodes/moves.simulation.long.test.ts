@@ -22,7 +22,7 @@ import { Hub } from '../../src/runtime/hub/hub.ts'
 import { PathWriter } from '../../src/runtime/paths/writer.ts'
 import { SimLink } from '../../src/testing/simulation/link.ts'
 import { breaks } from '../breaking.ts'
-import { confirmedTooEarly, liveAtCommit, takenBackInDoubt } from './broken-moves.ts'
+import { confirmedTooEarly, liveAtCommit, sentBeforeConfirmation, takenBackInDoubt } from './broken-moves.ts'
 import { type Chances, runNodes } from './sim-program.ts'
 
 const SEEDS = Number(process.env['SEEDS'] ?? 50)
@@ -268,6 +268,7 @@ describe('a rule that is broken on purpose is found out', { timeout: 300_000 }, 
     expect(await shows(/./)).toBe(true)
   })
   test('calls and fences are taken in before the actor lives', async () => {
+    sentBeforeConfirmation()
     breaks(Arrivals.prototype, 'defers', () => () => false)
     expect(await shows(/was stopped, and lives|heard of its end: stopped/, { kills: false })).toBe(true)
   })
