@@ -8,7 +8,7 @@ import type { ActorThread } from './thread.ts'
 
 const MAX_THREAD_IDS = 65_536
 /** An older loss is forgotten, and its actor is then reported as stopped. */
-const MAX_LOSSES = 65_536
+const MAX_LOSSES = 10_000
 
 /** Where a moved actor was when it was lost. */
 interface Loss {

@@ -34,15 +34,12 @@ export function locateTargets(core: FailoverThread): void {
 function recheck(core: FailoverThread, asks: readonly Ask[]): void {
   const { routes, closing } = core
   const open = closing ? [] : asks.filter(({ settled }) => !settled)
-  for (const ask of open) {
-    const target = routes.of(ask.target)
+  const targets = open.map(({ target }) => routes.of(target))
+  for (const [at, target] of targets.entries()) {
     if (target.present === undefined && core.unreachable(target) === 'lost')
-      failAsks(core, [ask], routes.lostThreadOf(target))
+      failAsks(core, [open[at]!], routes.lostThreadOf(target))
   }
-  locate(
-    core,
-    open.map(({ target }) => target),
-  )
+  locate(core, targets)
 }
 
 function locate({ routes }: FailoverThread, actors: readonly Address[]): void {

@@ -68,11 +68,10 @@ export class Group implements KeyedGroup {
     const router = length === 0 ? undefined : this.#routers[slotOf(key, length)]
     if (router === undefined) return this.proxy
     if (router instanceof Group) return router.firstHop(key)
-    // If the key's router actor is gone, send to the group's local proxy, which finds the new one.
     if (router.cell !== undefined) return router
-    return this.core.unreachable(router) !== undefined || (this.#gone.size > 0 && this.#gone.has(router.id))
-      ? this.proxy
-      : router
+    // If the key's router actor is gone, send to the group's local proxy, which finds the new one.
+    const isGone = this.core.unreachable(router) !== undefined || (this.#gone.size > 0 && this.#gone.has(router.id))
+    return isGone ? this.proxy : router
   }
   /** The routers that this thread sends to directly. */
   get routers(): Address[] {

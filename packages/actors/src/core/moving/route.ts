@@ -117,9 +117,7 @@ export class Route<Held = unknown> {
   hasForwarded = false
   /** The lost thread on the way to the actor, or -1. While set, frames are held until a new next hop is known. */
   blockedByLossOf = -1
-  /**
-   * True if the actor's move was committed to a node that is now unreachable, so asks for the actor fail at once.
-   */
+  /** True if the actor's move was committed to a node that is now unreachable, so asks for the actor fail at once. */
   doubted = false
   used = false // true if a frame was routed since the last sweep for unused routes
   /**

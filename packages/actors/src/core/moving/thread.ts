@@ -76,7 +76,7 @@ export interface MovingThread extends SupervisionThread {
   readonly groups: SupervisionThread['groups'] & {
     /** True if the route leads to a keyed actor (a virtual actor, addressed by key) or to a router of such actors. */
     isKeyed(route: LiveRoute): boolean
-    /** Records that the actor has ended or was last seen on a lost node, so that keyed messages wait if it is a router. */
+    /** Records that the actor has ended or was last seen on a lost node. If it is a router, keyed messages wait. */
     noteGone(route: LiveRoute): void
   }
   readonly calls: SupervisionThread['calls'] & {
