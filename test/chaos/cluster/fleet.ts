@@ -9,6 +9,12 @@ export interface FleetNode {
   readonly url: string
 }
 
+/**
+ * Gives a process a network, and a TMPDIR that no other can see. Nodes that find each other's Unix sockets would talk
+ * past a cut.
+ */
+const ISOLATE = ['--net', '--mount', 'sh', '-c', 'mount -t tmpfs tmpfs "$TMPDIR" && exec "$@"', 'sh']
+
 export class Fleet {
   readonly #env: NodeJS.ProcessEnv
   readonly #started: TestProcess[] = []
@@ -32,7 +38,7 @@ export class Fleet {
     await Promise.all(Array.from({ length: Math.max(0, count - this.nodes.length) }, () => this.add()))
   }
   async add(): Promise<void> {
-    const options = { env: this.#env, quiet: true, execPath: 'unshare', execArgv: ['--net', process.execPath] }
+    const options = { env: this.#env, quiet: true, execPath: 'unshare', execArgv: [...ISOLATE, process.execPath] }
     const child = new TestProcess(new URL('process.ts', import.meta.url), [], options)
     const number = this.#started.push(child)
     await child.next()

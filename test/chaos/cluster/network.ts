@@ -21,7 +21,7 @@ export function enterNetwork(): void {
     const env = { ...process.env, [MARKER]: '1', PATH: `${process.env['PATH']}:/usr/sbin` }
     process.on('SIGINT', () => {}) // the child gets it too, and prints what it has found
     const { status, error } = spawnSync('unshare', [...asUser, '--net', ...process.argv], { env, stdio: 'inherit' })
-    if (error) console.error('chaos cluster needs Linux, with the programs unshare, nsenter and ip')
+    if (error) console.error('chaos cluster needs Linux, with the programs unshare, nsenter, mount and ip')
     process.exit(status ?? 1)
   }
   ip('link set lo up')

@@ -76,7 +76,13 @@ export async function cluster({ seconds, seed, only, signal }: Options): Promise
   const attemptsFile = join(folder, 'attempts')
   writeFileSync(attemptsFile, '')
   const database = await Database.start()
-  const fleet = new Fleet({ DATABASE_URL: database.url, CHAOS_ATTEMPTS: attemptsFile })
+  const ownFolder = mkdtempSync(join(folder, 'node-'))
+  const fleet = new Fleet({
+    DATABASE_URL: database.url,
+    CHAOS_ATTEMPTS: attemptsFile,
+    TMPDIR: ownFolder,
+    XDG_RUNTIME_DIR: ownFolder,
+  })
   const clients = new Clients(fleet, generator(seed + 1))
   const run = { fleet, database, clients, random: generator(seed) }
   const { orderly = [], faulty = [] } = Object.groupBy(only, name =>
