@@ -44,7 +44,7 @@ export function sentBeforeConfirmation(): void {
     return function (this: Route) {
       if (this.phase !== 'given' || this.doubted) return old.call(this)
       this.phase = 'away'
-      const to = old.call(this) as number
+      const to: unknown = old.call(this)
       this.phase = 'given'
       return to
     }

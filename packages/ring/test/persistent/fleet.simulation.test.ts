@@ -89,7 +89,7 @@ async function replaceAndLose(cluster: SimulatedNodes): Promise<void> {
     () => fleet.kill(pick(fleet.names), 0),
     () => fleet.kill(pick(fleet.names), 2_000),
     leaveWithoutTime,
-    () => cluster.system(pick(fleet.names)).loseThread(1),
+    async () => cluster.system(pick(fleet.names)).loseThread(1),
   ]
 
   let written = 0
