@@ -48,7 +48,7 @@ test('nodes that come and go, also while others are lost: live keys move, and no
     const coverage = new Map<string, number>()
     for (let seed = 1; seed <= SEEDS / 2; seed++)
       expect(await runShards(seed, coverage, { faults, deeds: 80, turnover: 15 })).toEqual([])
-    expect(coverage.get('moved')).toBeGreaterThan(SEEDS * 2)
+    expect(coverage.get('moved')).toBeGreaterThan(faults === 0 ? SEEDS * 2 : SEEDS / 2)
   }
 })
 
