@@ -8,12 +8,14 @@ import { available, sharded } from '@troupe/ring'
 import { counter, mergeable } from '@troupe/ring/mergeable'
 import { expect, onTestFinished, test, vi } from 'vitest'
 
+/** What the replicas have run. `ctx.log` is no witness: it drops the lines of a replica that does not lead just then. */
+const deposits: string[] = []
 const account = behavior(import.meta, {
   name: 'account',
   state: () => ({ balance: 0 }),
   handlers: {
     add(ctx, by: number) {
-      ctx.log.info(`${ctx.key} got ${by}`)
+      deposits.push(`${ctx.key} got ${by}`)
       return (ctx.state.balance += by)
     },
     addLater: (ctx, ms: number, by: number) => void ctx.after(ms, 'add', by),
@@ -37,6 +39,7 @@ class Cluster {
   readonly #systems = new Map<string, System>()
 
   constructor() {
+    deposits.length = 0
     onTestFinished(async () => {
       await this.close(...this.#systems.keys())
       rmSync(this.folder, { recursive: true, force: true })
@@ -89,9 +92,9 @@ test('after a restart a key wakes for its timer, and other keys sleep', async ()
   await before('soon').ask.addLater(1_500, 5)
   await cluster.close('a')
   cluster.ran.clear()
-  cluster.logged.length = 0
+  deposits.length = 0
   await cluster.start('a')
-  await expect.poll(() => cluster.logged, SLOW).toContain('soon got 5')
+  await expect.poll(() => deposits, SLOW).toContain('soon got 5')
   expect([...cluster.ran]).toEqual(['accounts/soon'])
 })
 
@@ -101,10 +104,10 @@ test('a key of three nodes wakes on two of them, sleeps again, and answers the n
   for (const name of ['b', 'c']) await cluster.start(name)
   await (await accountsOf(first, 3))('ann').ask.addLater(5_000, 5)
   await cluster.close('c', 'b', 'a')
-  cluster.logged.length = 0
+  deposits.length = 0
   await cluster.start('b')
   const c = await cluster.start('c')
-  await expect.poll(() => cluster.logged, SLOW).toContain('ann got 5')
+  await expect.poll(() => deposits, SLOW).toContain('ann got 5')
   const supervisor = { name: 'warden(replica(account))' } as typeof account
   expect(await c.lookup(supervisor, 'accounts/ann')).toBeDefined()
   await expect.poll(() => c.lookup(supervisor, 'accounts/ann'), SLOW).toBeUndefined()
@@ -120,7 +123,7 @@ test('a sleeping key fires its timer although a node is lost and another one joi
   for (const name of ['a', 'b', 'c']) await cluster.start(name)
   const d = await cluster.start('d')
   await cluster.close('a')
-  await expect.poll(() => cluster.logged, SLOW).toContain('ann got 5')
+  await expect.poll(() => deposits, SLOW).toContain('ann got 5')
   expect(await (await accountsOf(d, 3))('ann').ask.balance()).toBe(5)
 })
 
@@ -133,7 +136,7 @@ test('after a restart a key sends the tell that it owes, once the receiver can b
   const again = await cluster.start('a')
   await cluster.start('b')
   const later = await accountsOf(again, 2, 'payees')
-  await expect.poll(() => cluster.logged, SLOW).toContain('bob got 7')
+  await expect.poll(() => deposits, SLOW).toContain('bob got 7')
   expect(await later('bob').ask.balance()).toBe(7)
 })
 
