@@ -46,9 +46,10 @@ test(
 test('nodes that come and go, also while others are lost: live keys move, and nobody notices', async () => {
   for (const faults of [0, 5]) {
     const coverage = new Map<string, number>()
-    for (let seed = 1; seed <= SEEDS / 2; seed++)
+    const seeds = faults === 0 ? SEEDS / 2 : SEEDS // with faults, a seed moves only a third as many keys
+    for (let seed = 1; seed <= seeds; seed++)
       expect(await runShards(seed, coverage, { faults, deeds: 80, turnover: 15 })).toEqual([])
-    expect(coverage.get('moved')).toBeGreaterThan(faults === 0 ? SEEDS * 2 : SEEDS / 2)
+    expect(coverage.get('moved')).toBeGreaterThan(SEEDS * 2)
   }
 })
 

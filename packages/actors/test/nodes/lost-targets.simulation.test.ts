@@ -1,7 +1,7 @@
 // An actor is lost, or a way to it, while the asker's thread takes it to be elsewhere. For the random search at
 // the end, SEEDS=5000 looks longer.
 import { behavior, type Ended, type Later, node, NodeLost, type Ref, thread, ThreadLost } from '@troupe/actors'
-import { simulate, type SimulatedNodes, simulateNodes } from '@troupe/actors/testing'
+import { simulate, type SimulatedNodes, simulateNodes, type Simulation } from '@troupe/actors/testing'
 import { expect, test } from 'vitest'
 
 const SEEDS = [1, 2, 3]
@@ -44,6 +44,11 @@ function outcomeOf(promise: Promise<unknown>): { value: unknown } {
   const keep = (value: unknown): void => void (outcome.value = value)
   promise.then(keep, keep)
   return outcome
+}
+async function movedDesk(system: Simulation, origin: string, host: string) {
+  const ref = await system.spawn(desk, undefined, { on: node(origin) })
+  await ref.move(node(host))
+  return ref
 }
 function quiet(cluster: SimulatedNodes): void {
   for (const name of cluster.names)
@@ -122,8 +127,7 @@ test.each(SEEDS)('an actor that was lost after a move is reported as lost, not a
   simulateNodes(seed, async cluster => {
     quiet(cluster)
     const a = cluster.system('a')
-    const ref = await a.spawn(desk, undefined, { on: node('b') })
-    await ref.move(node('c'))
+    const ref = await movedDesk(a, 'b', 'c')
     await a.sleep(IDLE_MS)
     cluster.kill('c')
     await a.sleep(3_000)
@@ -140,8 +144,7 @@ test('an ask through a lost origin ends, though the actor is reported alive befo
     await simulateNodes(seed, async cluster => {
       quiet(cluster)
       const a = cluster.system('a')
-      const ref = await a.spawn(desk, undefined, { on: node('b') })
-      await ref.move(node('c'))
+      const ref = await movedDesk(a, 'b', 'c')
       await a.sleep(IDLE_MS)
       cluster.kill('b')
       const asked = outcomeOf(ref.with({ deadline: Infinity }).ask.ping())
@@ -157,8 +160,7 @@ test('an actor that is revived after its origin has left is not taken for lost',
     await simulateNodes(seed, async cluster => {
       quiet(cluster)
       const a = cluster.system('a')
-      const ref = await a.spawn(desk, undefined, { on: node('b') })
-      await ref.move(node('c'))
+      const ref = await movedDesk(a, 'b', 'c')
       await cluster.leave('b')
       const onlooker = await a.spawn(watcher)
       await onlooker.ask.watch(ref)
@@ -176,8 +178,7 @@ test.each(SEEDS)('messages that follow a move are handled if the move is undone:
     await simulateNodes(seed, async cluster => {
       quiet(cluster)
       const a = cluster.system('a')
-      const ref = await a.spawn(desk, undefined, { on: node('c') })
-      await ref.move(node('b'))
+      const ref = await movedDesk(a, 'c', 'b')
       await a.sleep(IDLE_MS)
       const moved = outcomeOf(ref.move(node('c')))
       await a.sleep(blockAtMs)

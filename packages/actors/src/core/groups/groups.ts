@@ -84,7 +84,7 @@ export class Group implements KeyedGroup {
     return true
   }
   /** Returns the last epoch of a router that is gone, unless this thread knows of a later move. */
-  goneIn(router: Address): number | undefined {
+  epochIfGone(router: Address): number | undefined {
     const epoch = this.#gone.get(router.id)
     const { present, route } = this.core.routes.of(router)
     return epoch !== undefined && present === undefined && (route?.epoch ?? 0) <= epoch ? epoch : undefined
@@ -141,7 +141,7 @@ export class Group implements KeyedGroup {
         this.core.groups.serves(router, this)
     }
     if (this.#gone.size > 0) {
-      const gone = new Set(this.routers.filter(router => this.goneIn(router) !== undefined).map(({ id }) => id))
+      const gone = new Set(this.routers.filter(router => this.epochIfGone(router) !== undefined).map(({ id }) => id))
       for (const id of this.#gone.keys()) if (!gone.has(id)) this.#gone.delete(id)
     }
     return true
@@ -200,7 +200,7 @@ export class Groups {
     const { peers } = this.#core
     return [...this.#all.values()].flatMap(({ routers }) => routers.filter(({ home }) => peers.hasLost(home)))
   }
-  /** Records that an actor has ended or was last seen on a lost node. If its actor is a router, the proxy takes its held and later messages. */
+  /** Hands a router's held and later messages to the proxy, as it has ended or was last seen on a lost node. */
   noteGone(route: LiveRoute): void {
     const { address, held } = route
     if (this.#routers.get(address.id)?.noteGone(route) !== true) return
@@ -208,7 +208,7 @@ export class Groups {
   }
   /** True if a router is known to be gone. It may have left a lost node in time, so this also asks for its location. */
   isGone(router: Address): boolean {
-    const epoch = this.#routers.get(router.id)?.goneIn(router)
+    const epoch = this.#routers.get(router.id)?.epochIfGone(router)
     if (epoch !== undefined) this.#core.routes.locate(router, epoch)
     return epoch !== undefined
   }
