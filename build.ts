@@ -55,7 +55,7 @@ const output: OutputOptions = {
       { name: 'core', test: /system[\\/]worker\.ts$/, priority: 3 },
       {
         name: 'api',
-        test: /src[\\/](api|hosting)[\\/](?!data-copy|backup)[\w-]+\.ts$|(announcements|gateways|policy|store[\\/]description)\.ts$/,
+        test: /src[\\/](api|hosting)[\\/](?!data-copy|backup)[\w\\/-]+\.ts$|(announcements|gateways|policy|store[\\/]description)\.ts$/,
         minShareCount: 2,
         priority: 2,
       },
@@ -63,7 +63,7 @@ const output: OutputOptions = {
       { name: 'system', test: /system[\\/]system\.ts$/, priority: 1 },
       // what each thread of a system with a store loads, and what only the databases need
       { name: 'store', test: /src[\\/]store[\\/][\w-]+\.ts$/, minShareCount: 2 },
-      { name: 'store-sql', test: /store[\\/]sql[\\/][\w-]+\.ts$/, minShareCount: 2 },
+      { name: 'store-sql', test: /store[\\/]sql[\\/][\w\\/-]+\.ts$/, minShareCount: 2 },
       // NATS and TLS between nodes would load the databases' code for this one file
       { name: 'secret-files', test: /secret-files\.ts$/, priority: 1 },
       // the hub and the hosts would load it for these

@@ -17,9 +17,9 @@ import {
 import { isSameFolder, openStoppedStore } from './disk/stopped-store.ts'
 import type { Store } from './disk/store.ts'
 import { GroupRefused } from './hosting/group-errors.ts'
-import { replayStored } from './hosting/offline-replay.ts'
+import { replayStored } from './hosting/storage/offline-replay.ts'
 import type { ReplicaSpec } from './hosting/replica-spec.ts'
-import { forgetReplica, namesFrom, storedSpecs } from './hosting/stored-values.ts'
+import { forgetReplica, namesFrom, storedSpecs } from './hosting/storage/stored-values.ts'
 
 /**
  * The actors of one replicated group, or of all keys of a sharded one, in a data folder. Read them with `for await`.

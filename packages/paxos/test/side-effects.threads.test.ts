@@ -3,10 +3,10 @@ import { createSystem } from '@troupe/actors'
 import { replicas, replicated } from '@troupe/paxos'
 import { simulateNodes } from '@troupe/actors/testing'
 import { expect, test, vi } from 'vitest'
-import type { Command } from '../src/hosting/command.ts'
+import type { Command } from '../src/hosting/machine/command.ts'
 import { groupProxy } from '../src/hosting/replica-client.ts'
-import type { GroupMachine, Outgoing } from '../src/hosting/machine.ts'
-import { SideEffects } from '../src/hosting/side-effects.ts'
+import type { GroupMachine, Outgoing } from '../src/hosting/machine/machine.ts'
+import { SideEffects } from '../src/hosting/effects/side-effects.ts'
 import { account } from './fixtures/replicated-actors.ts'
 
 test('what it has told is kept until the other group has decided it', async () => {

@@ -18,8 +18,8 @@ import { findStores, StoreImage } from '../disk/store-image.ts'
 import { RECOVERY_FILE } from '../disk/recovery-record.ts'
 import { declareTraits } from './declare-traits.ts'
 import { receiver, type Sends } from './host.ts'
-import { spawnRoot, environmentOf } from './recorded.ts'
-import { goneNodes, type Site, sites } from './routing.ts'
+import { spawnRoot, environmentOf } from './recording/recorded.ts'
+import { goneNodes, type Site, sites } from './routing/routing.ts'
 
 /** The result of `copyDataDirs`. */
 export interface DataCopy {

@@ -21,11 +21,11 @@ export {
   tellOnce,
   /** @deprecated Import it from '@troupe/actors/hosting'. */
   unseal,
-} from './recorded.ts'
+} from './recording/recorded.ts'
 export {
   /** @deprecated Import RecordedActor from '@troupe/actors/hosting'. */
   RecordedActor as Enactment,
-} from './recorded-actor.ts'
+} from './recording/recorded-actor.ts'
 export {
   /** @deprecated Import it from '@troupe/actors/hosting'. */
   composed,
@@ -57,7 +57,7 @@ export {
   sites,
   /** @deprecated Import it from '@troupe/actors/hosting'. */
   unpipe,
-} from './routing.ts'
+} from './routing/routing.ts'
 export {
   /** @deprecated Import detached from '@troupe/actors/hosting'. */
   detached as lasting,
@@ -69,19 +69,19 @@ export type {
   Answered,
   /** @deprecated Import it from '@troupe/actors/hosting'. */
   Wanted,
-} from './recording.ts'
+} from './recording/recording.ts'
 export type {
   /** @deprecated Import it from '@troupe/actors/hosting'. */
   Moment,
   /** @deprecated Import it from '@troupe/actors/hosting'. */
   Outcome,
-} from './recorded-actor.ts'
+} from './recording/recorded-actor.ts'
 export type {
   /** @deprecated Import it from '@troupe/actors/hosting'. */
   Sealed,
   /** @deprecated Import it from '@troupe/actors/hosting'. */
   Surroundings,
-} from './recorded.ts'
+} from './recording/recorded.ts'
 export type {
   /** @deprecated Import it from '@troupe/actors/hosting'. */
   Opener,
@@ -91,7 +91,7 @@ export type {
 export type {
   /** @deprecated Import it from '@troupe/actors/hosting'. */
   Site,
-} from './routing.ts'
+} from './routing/routing.ts'
 export type {
   /** @deprecated It is called `Scope`. */
   Scope as Hosting,

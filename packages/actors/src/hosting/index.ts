@@ -32,7 +32,7 @@ export {
   localNodeOf,
   simulatedTime,
 } from './detached.ts'
-export { sinceStateLoss } from './state-loss.ts'
+export { sinceStateLoss } from './keys/state-loss.ts'
 export { FLUSH, isWorking, PASSIVATE_IF_IDLE, stopIfIdle, stopsLast, watchAs } from './lifetime.ts'
 export type { SimulatedTime } from '../core/platform.ts'
 export {
@@ -49,16 +49,16 @@ export {
   tellAlike,
   tellOnce,
   unseal,
-} from './recorded.ts'
-export type { BehaviorNames, Sealed, Surroundings } from './recorded.ts'
+} from './recording/recorded.ts'
+export type { BehaviorNames, Sealed, Surroundings } from './recording/recorded.ts'
 export {
   RecordedActor,
   /** @deprecated Use `RecordedActor`. */
   RecordedActor as Enactment,
   recoveredAt,
-} from './recorded-actor.ts'
-export type { Call, Moment, Outcome } from './recorded-actor.ts'
-export type { Answered, Wanted } from './recording.ts'
+} from './recording/recorded-actor.ts'
+export type { Call, Moment, Outcome } from './recording/recorded-actor.ts'
+export type { Answered, Wanted } from './recording/recording.ts'
 export {
   stopOrphans,
   /** @deprecated Use `stopOrphans`. */
@@ -82,20 +82,20 @@ export {
   sites,
   stateOfParent,
   unpipe,
-} from './routing.ts'
+} from './routing/routing.ts'
 // oxlint-disable-next-line typescript/no-deprecated -- released programs import them
-export { replicasKnowKeys, replicasTakeRuns } from './routing.ts'
-export type { Site } from './routing.ts'
+export { replicasKnowKeys, replicasTakeRuns } from './routing/routing.ts'
+export type { Site } from './routing/routing.ts'
 export { backsUpWith, writeBackup } from './backup.ts'
 export { copyDataDirs, type DataCopy } from './data-copy.ts'
-export { handOver } from './hand-over.ts'
-export { turnAway } from './turn-away.ts'
-export { deadLetter } from './dead-letter.ts'
-export { servesKey } from './served-key.ts'
-export { registeredName } from './registered-name.ts'
+export { handOver } from './routing/hand-over.ts'
+export { turnAway } from './routing/turn-away.ts'
+export { deadLetter } from './routing/dead-letter.ts'
+export { servesKey } from './keys/served-key.ts'
+export { registeredName } from './nodes/registered-name.ts'
 export { perThread } from './per-thread.ts'
-export { CENSUS, type CensusQuestion } from './census.ts'
-export { RecentKeys, type StoredRecentKeys } from './recent-keys.ts'
+export { CENSUS, type CensusQuestion } from './keys/census.ts'
+export { RecentKeys, type StoredRecentKeys } from './keys/recent-keys.ts'
 export { declareTraits, type HostTraits } from './declare-traits.ts'
 // oxlint-disable-next-line typescript/no-deprecated -- released programs import them
 export { answersCensus, expendable, inspectable, keepsSessions } from './declare-traits.ts'
@@ -107,8 +107,8 @@ export {
   spawnOnWorker,
   /** @deprecated Use `spawnOnWorker`. */
   spawnOnWorker as spawnSheltered,
-} from './spawn-on-worker.ts'
-export { type NumberedTell, type Target, targetOf, TELL_BATCH } from './targets.ts'
+} from './nodes/spawn-on-worker.ts'
+export { type NumberedTell, type Target, targetOf, TELL_BATCH } from './routing/targets.ts'
 export { packStored } from '../disk/batch.ts'
 export type { Disk, DiskFile } from '../disk/disk.ts'
 export { namedFolder } from '../disk/named-folder.ts'
@@ -117,14 +117,14 @@ export { openStore, type StoreKind } from '../disk/open-store.ts'
 export { type PendingRecovery, pendingRecovery } from '../disk/pending-recovery.ts'
 export { type RecoveryRole, recoveryRole } from '../disk/recovery-record.ts'
 export { renameWithRetry } from '../disk/rename.ts'
-export { reportMajority } from './group-majority.ts'
+export { reportMajority } from './nodes/group-majority.ts'
 export { StoreError, type StoreErrorCode } from '../disk/store-error.ts'
 export { type Life, Store, type StoreOptions } from '../disk/store.ts'
 export type { LogEffect, LogRemains } from '../disk/stored-log.ts'
-export { whenExpelled } from './when-expelled.ts'
-export { startsWithNode } from './with-node.ts'
-export { interceptReply, type Reply, type ReplyInterceptor } from './intercept-reply.ts'
-export { holdMessage, isEnding, type LastingScope, lastingScope } from './local-actor.ts'
+export { whenExpelled } from './nodes/when-expelled.ts'
+export { startsWithNode } from './nodes/with-node.ts'
+export { interceptReply, type Reply, type ReplyInterceptor } from './routing/intercept-reply.ts'
+export { holdMessage, isEnding, type LastingScope, lastingScope } from './keys/local-actor.ts'
 export { copyValue, isEqualValue } from './values.ts'
 export type { InspectedActor, Inspection } from './inspectable.ts'
 export type {
@@ -134,8 +134,8 @@ export type {
   InspectedReplica,
   InspectedShardTable,
 } from './inspectable.ts'
-export { findOrSpawn } from './find-or-spawn.ts'
+export { findOrSpawn } from './nodes/find-or-spawn.ts'
 export { retry, type RetryOptions } from './retry.ts'
 export { describeUnknownOption } from './unknown-option.ts'
-export { type OuterGroup, ownGroup } from './own-group.ts'
-export type { StoredActor, StoredTimer } from './stored-actor.ts'
+export { type OuterGroup, ownGroup } from './keys/own-group.ts'
+export type { StoredActor, StoredTimer } from './keys/stored-actor.ts'

@@ -8,7 +8,7 @@ import type { AnyRef } from '../api/ref.ts'
 import type { Protocol } from '../core/behaviors/protocol.ts'
 import { traitsOf } from '../core/behaviors/traits.ts'
 import type { Sends } from './host.ts'
-import type { RecordedActor } from './recorded-actor.ts'
+import type { RecordedActor } from './recording/recorded-actor.ts'
 
 /** A running actor, as the hooks of an `Inspection` see it. */
 export interface InspectedActor<State, Options = undefined> {

@@ -2,8 +2,8 @@
 //
 // Invariant: a stream is read no faster than the caller takes it, and ends when the caller disconnects.
 import type { ServerResponse } from 'node:http'
-import { STALL_TIMEOUT_MS } from './event-sink.ts'
-import { closeIfBodyPending, discardHttp2Body } from './unread-body.ts'
+import { STALL_TIMEOUT_MS } from './feeds/event-sink.ts'
+import { closeIfBodyPending, discardHttp2Body } from './calls/unread-body.ts'
 
 interface Stream extends AsyncIterable<string | Uint8Array> {
   /** Set by the writer. The stream calls it to close the connection of a reader that does not read. */

@@ -5,8 +5,8 @@
 import type { Identity } from '../api/identity.ts'
 import { InvalidCall, describeValue } from '../core/errors.ts'
 import { describeUnknownOption } from '../hosting/unknown-option.ts'
-import { DEFAULT_LIMITS, type Limits } from './limits.ts'
-import { isOrigin } from './origins.ts'
+import { DEFAULT_LIMITS, type Limits } from './access/limits.ts'
+import { isOrigin } from './access/origins.ts'
 
 /** The facts about a caller that `identify` receives besides the request. */
 export interface CallerInfo {

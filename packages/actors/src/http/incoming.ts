@@ -6,7 +6,7 @@
 import type { IncomingMessage, ServerResponse } from 'node:http'
 import type { Http2ServerRequest } from 'node:http2'
 import { Readable } from 'node:stream'
-import { consumedError, readBody, parsedBodyOf, tooLarge, readNodeBody } from './body.ts'
+import { consumedError, readBody, parsedBodyOf, tooLarge, readNodeBody } from './calls/body.ts'
 import { Denied } from './problem.ts'
 
 export interface Incoming {

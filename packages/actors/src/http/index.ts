@@ -5,7 +5,7 @@ export type { Allowed, DoorOptions, SaysNotWhatItTakes, StaysInside } from './do
 export { gateway } from './gateway.ts'
 export type { Gateway } from './gateway.ts'
 export type { CallerInfo, GatewayOptions } from './gateway-options.ts'
-export type { Limits } from './limits.ts'
+export type { Limits } from './access/limits.ts'
 export { serve } from './serve.ts'
 export type { Fetching, Server } from './serve.ts'
 export type { AnyDoor, Door, Problem } from '../client/door-types.ts'

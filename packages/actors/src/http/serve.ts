@@ -12,9 +12,9 @@ import { gatewaysOf } from '../system/gateways.ts'
 import { GracefulShutdown } from './shutdown.ts'
 import { type Gateway, OpenGateway } from './gateway.ts'
 import { NodeIncoming } from './incoming.ts'
-import { LOOPBACK } from './origins.ts'
+import { LOOPBACK } from './access/origins.ts'
 import { Denied } from './problem.ts'
-import { isWebSocket, refuseUpgrade } from './upgrades.ts'
+import { isWebSocket, refuseUpgrade } from './feeds/upgrades.ts'
 
 /** An object that answers a Request with a Response: a gateway, or an application of Hono or a similar framework. */
 export interface Fetching {

@@ -2,7 +2,7 @@
 //
 // Invariant: an action is sent once, and never repeated. After a timeout nobody knows whether it has taken effect.
 import { messageOf } from '../core/errors.ts'
-import type { Discarded } from '../persistent/discard.ts'
+import type { Discarded } from '../persistent/messages/discard.ts'
 import { locate, type Located, nameOfTarget } from './actor-views.ts'
 import {
   type ActionInput,

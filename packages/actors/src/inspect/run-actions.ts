@@ -1,7 +1,7 @@
 // The actions on the runs of workflows: on one run, or on all that match a search.
 //
 // Invariant: only a run that the store has is called, so a misspelt key starts nothing.
-import { type BulkChange, changeAllPages } from '../workflow/bulk.ts'
+import { type BulkChange, changeAllPages } from '../workflow/retries/bulk.ts'
 import { callHandler, nameOfKey } from './actor-actions.ts'
 import { type ActionInput, type ActionResult, type Done, InspectError } from './api.ts'
 import type { Cluster } from './cluster.ts'

@@ -9,7 +9,7 @@ import { behavior } from '../api/behavior.ts'
 import { sample, type Sampler } from '../core/balance/sampling.ts'
 import { declareTraits } from '../hosting/declare-traits.ts'
 import { receiver } from '../hosting/host.ts'
-import { pinToNode } from '../hosting/routing.ts'
+import { pinToNode } from '../hosting/routing/routing.ts'
 import { scanActors, USERS_ACTORS } from '../inspect/probe/scan.ts'
 import type { ProbedThread } from '../inspect/probe/thread.ts'
 

@@ -7,7 +7,7 @@ import type { AnyRef } from '../api/ref.ts'
 import type { ActorRef } from '../core/actors/ref.ts'
 import { Refusal, messageOf } from '../core/errors.ts'
 import type { Sends } from '../hosting/host.ts'
-import { unseal } from '../hosting/recorded.ts'
+import { unseal } from '../hosting/recording/recorded.ts'
 import { eventsOf, LOAD, REMOVE, type UnhandledRow, UNHANDLED } from './event-store.ts'
 import { type UnhandledRecordWire, handlerOf, RETRY } from './feeder.ts'
 

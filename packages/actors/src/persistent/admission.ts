@@ -10,9 +10,9 @@ import type { Handler } from '../core/behaviors/definition.ts'
 import { METHOD_SHIFT, TIMED } from '../core/frames/message.ts'
 import type { Mailbox } from '../core/turns/mailbox.ts'
 import type { Activation } from './activation.ts'
-import { JOIN } from './dialogue.ts'
-import type { Delivery } from './inbox.ts'
-import { keyedCallAt } from './waiting-calls.ts'
+import { JOIN } from './transactions/dialogue.ts'
+import type { Delivery } from './messages/inbox.ts'
+import { keyedCallAt } from './idempotency/waiting-calls.ts'
 
 /** Stands in for the turn of a transaction's participant, which is admitted like a handler that awaits. */
 const AWAITING: Handler = async () => {}

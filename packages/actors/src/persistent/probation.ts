@@ -13,7 +13,7 @@ import { SUSPECT_CRASHES } from '../core/failover/suspects.ts'
 import type { Claimed, MessageChange, StoredMessage } from '../store/contract.ts'
 import type { Activation } from './activation.ts'
 import { Changes } from './changes.ts'
-import type { CallBody } from './message-body.ts'
+import type { CallBody } from './messages/message-body.ts'
 
 /** The name of the receipt. It sorts before those of calls, so it is in the claim's page. */
 const RECORD = '!crashes'

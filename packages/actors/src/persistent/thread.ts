@@ -15,11 +15,11 @@ import type { Failed } from '../store/group-commit.ts'
 import { idOf } from '../store/names.ts'
 import type { RefHooks } from '../store/values.ts'
 import { NotStored } from './errors.ts'
-import type { GroupIndex } from './group-index.ts'
+import type { GroupIndex } from './indexes/group-index.ts'
 import { Sharing } from './sharing.ts'
 import { storeOf } from './store-of.ts'
-import { StoredRefs } from './stored-refs.ts'
-import { Sweeper } from './sweeper.ts'
+import { StoredRefs } from './state/stored-refs.ts'
+import { Sweeper } from './messages/sweeper.ts'
 
 /** The services that persistent actors need from their thread: those of any group. The store comes from `storeOf`. */
 export type StoringThread = GroupThread

@@ -13,7 +13,7 @@ import { NotStorable } from '../store/errors.ts'
 import type { Activation } from './activation.ts'
 import { Changes, type Effect } from './changes.ts'
 import { NotStored } from './errors.ts'
-import type { Delivery } from './inbox.ts'
+import type { Delivery } from './messages/inbox.ts'
 import { disown, type Origin } from './late-work.ts'
 
 /** The size limit of a transaction without its state. With the state and pending turns, it fits the store's limit. */

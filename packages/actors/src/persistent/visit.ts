@@ -11,8 +11,8 @@ import type { Context } from '../core/context/context.ts'
 import type { JsonText, StoredTell } from '../store/contract.ts'
 import type { Activation } from './activation.ts'
 import { NotStored } from './errors.ts'
-import { bodyOf } from './message-body.ts'
-import { decodeReceipt, receiptName, type Replay, replayOf } from './receipts.ts'
+import { bodyOf } from './messages/message-body.ts'
+import { decodeReceipt, receiptName, type Replay, replayOf } from './idempotency/receipts.ts'
 import { runTurn } from './turn.ts'
 
 /** What a behavior that keeps its keys awake says about visits. */

@@ -8,7 +8,7 @@ import { InvalidCall } from '../core/errors.ts'
 import { makeDirectory, syncDirectory } from '../disk/node-disk.ts'
 import { type Backup, saveDataDirs, writeBackup } from '../hosting/backup.ts'
 import { receiver, type Sends } from '../hosting/host.ts'
-import { environmentOf } from '../hosting/recorded.ts'
+import { environmentOf } from '../hosting/recording/recorded.ts'
 import { STORE_FILE } from '../store/description.ts'
 import { backupStore } from '../store/sql/backup.ts'
 /** The system compares this class with its own, to detect a second instance of this package. */

@@ -2,7 +2,7 @@
 //
 // Invariant: a report expires unless its replica repeats it, so a replica that is lost with its thread leaves no stale
 // entry.
-import { MAJORITY_REPORT_TTL_MS, type MajorityReport } from '../hosting/group-majority.ts'
+import { MAJORITY_REPORT_TTL_MS, type MajorityReport } from '../hosting/nodes/group-majority.ts'
 
 /**
  * The maximum number of replica groups without a quorum that `system.health()` lists. A node may have thousands, and a

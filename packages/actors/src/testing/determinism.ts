@@ -16,8 +16,8 @@ import { ValueHasher } from '../core/actors/value-hash.ts'
 import { formatKey, serializerOf } from '../core/values/sendable.ts'
 import type { AnyBehavior, Behavior } from '../api/behavior.ts'
 import type { ArgumentsOf, ProtocolOf } from '../api/ref.ts'
-import { type Outcome, RecordedActor, recordingOf } from '../hosting/recorded-actor.ts'
-import { NotDeterministic } from '../hosting/recording.ts'
+import { type Outcome, RecordedActor, recordingOf } from '../hosting/recording/recorded-actor.ts'
+import { NotDeterministic } from '../hosting/recording/recording.ts'
 import { ProbePlatform } from './probe-platform.ts'
 
 /** A call of one of a behavior's methods: `['add', 5]`. */

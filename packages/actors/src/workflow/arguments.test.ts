@@ -2,7 +2,7 @@
 import { expect, test } from 'vitest'
 import type { WorkflowContext } from './context.ts'
 import { Execution, type RunFacts } from './execution.ts'
-import { timelineQuery } from './journal.ts'
+import { timelineQuery } from './journal/journal.ts'
 import { timelineSchema } from './schemas.ts'
 import { workflow } from './workflow.ts'
 

@@ -4,9 +4,9 @@
 // - The old journal is deleted when the next run is loaded (rewind.ts). Signals stay where they are.
 // - Each journal has its own id, so idempotency keys, children and permits of the old one cannot be taken for new ones.
 import type { JsonText } from '../store/contract.ts'
-import type { Reservation } from './children.ts'
-import { INPUT_ROW, RETRY_GUARD, RETRY_GUARD_ROW } from './journal.ts'
-import { runLimit } from './limits.ts'
+import type { Reservation } from './waiting/children.ts'
+import { INPUT_ROW, RETRY_GUARD, RETRY_GUARD_ROW } from './journal/journal.ts'
+import { runLimit } from './limits/limits.ts'
 import { indexRun } from './run-index.ts'
 import { newRunState, type RunState } from './run-state.ts'
 import { firstPermit, type RunStore } from './run-store.ts'

@@ -24,13 +24,13 @@ import {
   keyOfCall,
   type RunOutcome,
   toStored,
-} from './journal.ts'
+} from './journal/journal.ts'
 import { checkDuration, checkFunction, checkLabel, checkStepOptions } from './options.ts'
-import { tracked } from './races.ts'
+import { tracked } from './waiting/races.ts'
 import { Cancelled } from './status.ts'
-import type { UndoneStep } from './step-calls.ts'
+import type { UndoneStep } from './steps/step-calls.ts'
 import { describeError } from './thrown.ts'
-import { UnheardSignals } from './unheard-signals.ts'
+import { UnheardSignals } from './waiting/unheard-signals.ts'
 
 /** What the function asks for by one use of `ctx`. */
 export type Request =

@@ -6,7 +6,7 @@
 import type { RunningSteps } from '../core/turns/transactions.ts'
 import type { Run } from './run.ts'
 import type { RunStore } from './run-store.ts'
-import { stragglersOf } from './stragglers.ts'
+import { stragglersOf } from './steps/stragglers.ts'
 
 /** How long steps are held back for a move that was refused. A shard asks again after half a second. */
 const MOVE_RETRY_MS = 2_000

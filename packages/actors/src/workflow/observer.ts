@@ -3,7 +3,7 @@
 // Invariant: only simulated threads have an observer.
 import type { Step } from './context.ts'
 import type { WorkflowFunction } from './definition.ts'
-import type { CallId } from './journal.ts'
+import type { CallId } from './journal/journal.ts'
 import type { RunState } from './run-state.ts'
 import type { RunKey } from './status.ts'
 import type { StoringThread } from '../persistent/thread.ts'

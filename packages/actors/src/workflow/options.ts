@@ -6,7 +6,7 @@ import { checkOptionKeys } from '../core/behaviors/definition.ts'
 import { InvalidCall, describeValue } from '../core/errors.ts'
 import { checkName, MAX_GROUP_BYTES } from '../store/names.ts'
 import type { Limit, StepOptions } from './context.ts'
-import { MAX_CONCURRENCY, MAX_PRIORITY } from './limiter-protocol.ts'
+import { MAX_CONCURRENCY, MAX_PRIORITY } from './limits/limiter-protocol.ts'
 
 export const DEFAULT_ATTEMPTS = 5
 export const DEFAULT_DEADLINE_MS = 600_000

@@ -6,15 +6,15 @@
 // - A caller that waits for the result gets it from whichever actor the key has when the run ends.
 import type { Later } from '../api/behavior.ts'
 import type { Ref } from '../api/ref.ts'
-import { mayBeDeadlocked, searchDeadlock } from './deadlock.ts'
+import { mayBeDeadlocked, searchDeadlock } from './waiting/deadlock.ts'
 import { Handover } from './handover.ts'
-import { fromStored, type Notice, noticeRow } from './journal.ts'
-import { LimiterHost } from './limiter-host.ts'
-import { deployedAt } from './limits.ts'
-import { MAX_CRASHES, ReplayTrial } from './replay-trial.ts'
+import { fromStored, type Notice, noticeRow } from './journal/journal.ts'
+import { LimiterHost } from './limits/limiter-host.ts'
+import { deployedAt } from './limits/limits.ts'
+import { MAX_CRASHES, ReplayTrial } from './journal/replay-trial.ts'
 import { Run, type RunListener } from './run.ts'
 import { RunStore } from './run-store.ts'
-import { forgetOverdue } from './stragglers.ts'
+import { forgetOverdue } from './steps/stragglers.ts'
 
 /** The handler that takes over the waiting callers of the key's previous actor. */
 export const AWAIT_RESULT = '~awaitResult'

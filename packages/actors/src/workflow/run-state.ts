@@ -5,9 +5,9 @@
 // - This is a stored format: only add to it.
 import type { IndexFields } from '../api/behavior.ts'
 import type { TraceHeaders } from '../core/trace.ts'
-import type { ChildStart } from './children.ts'
-import type { RunOutcome } from './journal.ts'
-import type { LimiterState, LimitSettings, Permit } from './limiter-protocol.ts'
+import type { ChildStart } from './waiting/children.ts'
+import type { RunOutcome } from './journal/journal.ts'
+import type { LimiterState, LimitSettings, Permit } from './limits/limiter-protocol.ts'
 import type { OpenStep, RunInfo, RunKey, RunStatus } from './status.ts'
 
 /** A run that waits for another one to end. */

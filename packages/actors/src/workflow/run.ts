@@ -9,9 +9,9 @@
 import type { Log } from '../api/behavior.ts'
 import { NEVER } from '../store/contract.ts'
 import { storedError } from '../store/names.ts'
-import { Agenda } from './agenda.ts'
+import { Agenda } from './waiting/agenda.ts'
 import { continueAsNew } from './begin.ts'
-import { cancelChild, startChild } from './children.ts'
+import { cancelChild, startChild } from './waiting/children.ts'
 import { type Call, Execution, type RunFacts } from './execution.ts'
 import {
   describeCall,
@@ -22,22 +22,22 @@ import {
   RETRY_GUARD_ROW,
   type RunOutcome,
   toStored,
-} from './journal.ts'
-import { type Ending, Ledger, type Task } from './ledger.ts'
-import { adoptLimit } from './limits.ts'
+} from './journal/journal.ts'
+import { type Ending, Ledger, type Task } from './journal/ledger.ts'
+import { adoptLimit } from './limits/limits.ts'
 import { observers } from './observer.ts'
-import { notifySomeParents, serveNextParents } from './parents.ts'
-import { replay, type TryOut, tryOut } from './replay.ts'
-import { Retrace } from './retrace.ts'
-import { loadJournal } from './rewind.ts'
+import { notifySomeParents, serveNextParents } from './waiting/parents.ts'
+import { replay, type TryOut, tryOut } from './journal/replay.ts'
+import { Retrace } from './retries/retrace.ts'
+import { loadJournal } from './journal/rewind.ts'
 import { reindexerOf } from './run-index.ts'
 import type { RunStore } from './run-store.ts'
-import { countReceived } from './signals.ts'
+import { countReceived } from './waiting/signals.ts'
 import { Cancelled, ChildCancelled } from './status.ts'
-import { tookEffect } from './step-calls.ts'
-import { cancelled, interrupted, type StepOwner, Steps } from './steps.ts'
+import { tookEffect } from './steps/step-calls.ts'
+import { cancelled, interrupted, type StepOwner, Steps } from './steps/steps.ts'
 import { describeError, fromThrown } from './thrown.ts'
-import { findUnheard } from './unheard-signals.ts'
+import { findUnheard } from './waiting/unheard-signals.ts'
 
 /** A run that gets outcome after outcome lets the event loop run after this many. */
 const OUTCOMES_PER_YIELD = 1_000

@@ -3,7 +3,7 @@
 // Invariant: a door accepts only the signals that have a schema, and never shows the results of steps.
 import type { Handler } from '../core/behaviors/definition.ts'
 import { type DependentSchema, type Schema, takes, type Validated } from '../api/takes.ts'
-import { MAX_TIMELINE_ENTRIES } from './journal.ts'
+import { MAX_TIMELINE_ENTRIES } from './journal/journal.ts'
 
 function schema(validate: (value: unknown) => Validated<unknown> | Promise<Validated<unknown>>): Schema {
   return { '~standard': { version: 1, vendor: 'troupe', validate } }

@@ -1,7 +1,7 @@
 // What each store must do with indexes. The answers of queries are compared with a filter and a sort of plain values.
 import { assert, beforeEach, describe, expect, test } from 'vitest'
-import type { FindOptions } from '../../src/persistent/find-keys.ts'
-import { cursorOf, indexQueryOf } from '../../src/persistent/index-query.ts'
+import type { FindOptions } from '../../src/persistent/indexes/find-keys.ts'
+import { cursorOf, indexQueryOf } from '../../src/persistent/indexes/index-query.ts'
 import type { StateStore } from '../../src/store/contract.ts'
 import { INDEX_RETENTION_MS, type IndexId, type KeyStatus, type Repair } from '../../src/store/index-contract.ts'
 import { encodeFields } from '../../src/store/index-values.ts'

@@ -5,7 +5,7 @@ import type { ActorKey, StateStore } from '../../src/store/contract.ts'
 import { postgres, type PostgresOptions } from '../../src/store/description.ts'
 import { GroupCommit } from '../../src/store/group-commit.ts'
 import { openStore } from '../../src/store/sql/open.ts'
-import { migrationSql, POSTGRES_MIGRATIONS } from '../../src/store/sql/postgres-schema.ts'
+import { migrationSql, POSTGRES_MIGRATIONS } from '../../src/store/sql/postgres/schema.ts'
 import { TcpProxy } from '../fixtures/tcp-proxy.ts'
 import { realPlatform } from './client.ts'
 

@@ -24,8 +24,8 @@ import { GroupRefused } from './group-errors.ts'
 import { findNodeReplicas, type NodeReplicas, nodeReplicasOf, nodesOf, type RunningReplica } from './node-replicas.ts'
 import type { ReplicaBehavior, ReplicaReport } from './replica-actor.ts'
 import { nodeOf, type ReplicaSpec } from './replica-spec.ts'
-import { nodesWithQueries } from './store-queries.ts'
-import { namesFrom } from './stored-values.ts'
+import { nodesWithQueries } from './storage/store-queries.ts'
+import { namesFrom } from './storage/stored-values.ts'
 
 type By = Pick<Context, 'lookup'>
 /** The type of the behavior that a group's replica actors run. */

@@ -27,13 +27,13 @@ import {
   sites,
   spawnOnWorker,
 } from '@troupe/actors/hosting'
-import { foundGroup, noteDataNode, resumeFounding } from './founding.ts'
+import { foundGroup, noteDataNode, resumeFounding } from './placement/founding.ts'
 import { GroupRefused, isTransient } from './group-errors.ts'
 import { nodeReplicasOf, nodesOf } from './node-replicas.ts'
-import { isDone, type MemberChange, nextStep, type ReconfigurationStep } from './reconfiguration.ts'
-import { nodesToGrowOn } from './regrowth.ts'
+import { isDone, type MemberChange, nextStep, type ReconfigurationStep } from './placement/reconfiguration.ts'
+import { nodesToGrowOn } from './placement/regrowth.ts'
 import { type GroupSpec, newMember, nodeOf, type ReplicaSpec } from './replica-spec.ts'
-import { askStore, nodesWithQueries } from './store-queries.ts'
+import { askStore, nodesWithQueries } from './storage/store-queries.ts'
 import {
   removeReplica,
   type GroupReport,

@@ -8,7 +8,7 @@ import { findReplicas, type ReplicaKind } from './group-status.ts'
 import { supervisorOf } from './group-supervisor.ts'
 import { BEGIN, CALL, groupProxy } from './replica-client.ts'
 import type { GroupSpec } from './replica-spec.ts'
-import { ACCEPT_REPLAY } from './state-repair.ts'
+import { ACCEPT_REPLAY } from './machine/state-repair.ts'
 
 /** The parameters of one spawn of a replicated actor. `acceptReplay` applies to this spawn only, and is not stored. */
 export type Opening = GroupSpec & { readonly acceptReplay?: true }

@@ -7,11 +7,11 @@
 // - A node that comes up later is notified, too.
 import { behavior, type Context, type Timer, TroupeError } from '@troupe/actors'
 import { declareTraits, environmentOf, pinToNode, sites } from '@troupe/actors/hosting'
-import { REGROWN } from './data-nodes.ts'
-import { syncDataNodes } from './founding.ts'
+import { REGROWN } from './storage/data-nodes.ts'
+import { syncDataNodes } from './placement/founding.ts'
 import { statusOf } from './group-status.ts'
 import { nodeReplicasOf } from './node-replicas.ts'
-import { askStore } from './store-queries.ts'
+import { askStore } from './storage/store-queries.ts'
 
 interface State {
   /** The groups, rebuilt from one surviving disk, that may still lack a replica; undefined before the first check. */

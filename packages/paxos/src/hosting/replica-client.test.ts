@@ -1,8 +1,8 @@
 import type { Later, Ref } from '@troupe/actors'
 import { expect, test } from 'vitest'
-import { type ProxyContext, initialProxyState } from './calls.ts'
+import { type ProxyContext, initialProxyState } from './client/calls.ts'
 import { handleResponse } from './replica-client.ts'
-import { isBetterLeader } from './leader-search.ts'
+import { isBetterLeader } from './client/leader-search.ts'
 import type { ReplicaEndpoint } from './replica-driver.ts'
 
 const gateway = (): ProxyContext => ({ state: initialProxyState('g'), pipe() {} }) as unknown as ProxyContext

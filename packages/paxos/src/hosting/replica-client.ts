@@ -33,8 +33,8 @@ import {
   type PendingWrite,
   scheduleFlush,
   type WaitingCall,
-} from './calls.ts'
-import type { CallResult, Command } from './command.ts'
+} from './client/calls.ts'
+import type { CallResult, Command } from './machine/command.ts'
 import { GroupRefused, NoQuorum } from './group-errors.ts'
 import { findReplicas } from './group-status.ts'
 import {
@@ -48,11 +48,11 @@ import {
   searchReplicas,
   searchMissingReplicas,
   handleRedirect,
-} from './leader-search.ts'
-import { rejectCall, reportGivenUp, reportStopped } from './lost-tells.ts'
+} from './client/leader-search.ts'
+import { rejectCall, reportGivenUp, reportStopped } from './client/lost-tells.ts'
 import type { RunningReplica } from './node-replicas.ts'
-import { enqueueNumbered, takeProbe } from './numbered-tells.ts'
-import { admit, paceTells, reviewLoad } from './overload.ts'
+import { enqueueNumbered, takeProbe } from './client/numbered-tells.ts'
+import { admit, paceTells, reviewLoad } from './client/overload.ts'
 import type { ReplicaEndpoint, NumberedKey, ReplicaResponse } from './replica-driver.ts'
 
 /** The tag, passed in place of an entity key, that marks a message to a replicated actor as an ordinary call. */

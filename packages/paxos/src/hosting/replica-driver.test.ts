@@ -3,7 +3,7 @@ import type { Sealed } from '@troupe/actors/hosting'
 import { expect, test } from 'vitest'
 import type { LogMessage } from '../log/messages.ts'
 import { founders } from '../membership.ts'
-import type { GroupMachine } from './machine.ts'
+import type { GroupMachine } from './machine/machine.ts'
 import { type ReplicaPeer, ReplicaDriver, type ReplicaPort } from './replica-driver.ts'
 import type { ReplicaSpec } from './replica-spec.ts'
 

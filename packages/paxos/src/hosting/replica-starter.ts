@@ -20,7 +20,7 @@ import { startStored } from './group-status.ts'
 import { nodeReplicasOf, STARTER_NAME } from './node-replicas.ts'
 import { regrowthWatch } from './regrowth-watch.ts'
 import type { ReplicaSpec } from './replica-spec.ts'
-import { askStore, type ScheduledStart } from './store-queries.ts'
+import { askStore, type ScheduledStart } from './storage/store-queries.ts'
 
 interface State {
   /** The replicas still to start, the next one last. Undefined until the store has been read. */

@@ -1,4 +1,4 @@
-// Tells which actors the running code holds in a transaction (persistent/coordinator.ts). They answer no ask until it ends.
+// Tells which actors the running code holds in a transaction (persistent/transactions/coordinator.ts). They answer no ask until it ends.
 //
 // Invariant: the list travels in the async context, as the transaction's function runs in no turn, and has no call chain.
 import { type ActorId, AskCycle } from '../errors.ts'

@@ -124,7 +124,7 @@ export interface SenderFenceView extends FrameHolder {
   after(to: Address, run: () => void): void
 }
 
-/** Records the tells and replies of a replicated actor's turn instead of sending them (hosting/recording.ts). */
+/** Records the tells and replies of a replicated actor's turn instead of sending them (hosting/recording/recording.ts). */
 export interface EffectRecorder {
   tell(to: ActorRef, method: string, args: readonly unknown[]): void
   reply(thread: number, number: number, answer: AskAnswer): void

@@ -146,7 +146,7 @@ export interface Persistence {
   register(by: never, group: never): void
   /** Makes the caller's thread keep the group's index complete. */
   maintainIndex(by: never, group: string, init: unknown): Promise<void>
-  /** Returns the `Indexer` (persistent/indexer.ts) of a behavior that declares an index. */
+  /** Returns the `Indexer` (persistent/indexes/indexer.ts) of a behavior that declares an index. */
   indexer(): object | undefined
 }
 /** Copies a value for the actor that is being started. */

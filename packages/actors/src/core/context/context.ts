@@ -129,7 +129,7 @@ export class Context extends ActorScope {
     this[scopeOwner]()
     return (this.#lazyFields.abort ??= new AbortController()).signal
   }
-  /** True if handlers must return without awaiting, as in a replicated actor (hosting/recording-context.ts). */
+  /** True if handlers must return without awaiting, as in a replicated actor (hosting/recording/recording-context.ts). */
   get synchronous(): boolean {
     return false
   }

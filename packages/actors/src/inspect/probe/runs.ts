@@ -11,7 +11,7 @@ import {
   type Notice,
   NOTICE_PREFIX,
   timelineQuery,
-} from '../../workflow/journal.ts'
+} from '../../workflow/journal/journal.ts'
 import { type RunState, whyOf } from '../../workflow/run-state.ts'
 import { START_CHILD } from '../../workflow/run-store.ts'
 import type { RunStatus, StepStatus } from '../../workflow/status.ts'

@@ -6,7 +6,7 @@
 import { existsSync } from 'node:fs'
 import { receiver, type Sends } from '../../hosting/host.ts'
 import { storeOf } from '../../persistent/store-of.ts'
-import { listMessages, type MessageInfo } from '../../persistent/stored-messages.ts'
+import { listMessages, type MessageInfo } from '../../persistent/messages/stored-messages.ts'
 import { persistentGroups, PersistentThread } from '../../persistent/thread.ts'
 import type { JsonText, MessageQuery, Page } from '../../store/contract.ts'
 import { HIDDEN, valueText, withoutLogins } from '../value-text.ts'

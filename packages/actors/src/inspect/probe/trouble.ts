@@ -2,9 +2,9 @@
 //
 // Invariant: it needs a few queries, however many runs there are.
 import { receiver, type Sends } from '../../hosting/host.ts'
-import { groupIndex } from '../../persistent/group-index.ts'
+import { groupIndex } from '../../persistent/indexes/group-index.ts'
 import { storeOf } from '../../persistent/store-of.ts'
-import { limiterKey, PAUSED_STATUS } from '../../workflow/limiter-protocol.ts'
+import { limiterKey, PAUSED_STATUS } from '../../workflow/limits/limiter-protocol.ts'
 import { StepFailed } from '../../workflow/status.ts'
 import { parseConditions } from '../conditions.ts'
 import { MAX_PROBLEMS_OF_KIND } from '../problems.ts'

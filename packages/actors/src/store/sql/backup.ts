@@ -9,7 +9,7 @@ import { resolve } from 'node:path'
 import { InvalidCall } from '../../core/errors.ts'
 import { writeFromDraft } from '../../disk/copied-files.ts'
 import type { StoreDescription } from '../description.ts'
-import { SqliteFile } from './sqlite-file.ts'
+import { SqliteFile } from './sqlite/file.ts'
 
 /** Makes the backup copy all pages in one step, from one snapshot. A write between steps would restart it. */
 const PAGES_PER_STEP = 2 ** 31 - 1

@@ -6,11 +6,11 @@
 import { InvalidCall } from '../../core/errors.ts'
 import type { PostgresDescription, StoreDescription } from '../description.ts'
 import { type DirectConnection, fileConnection, serverConnection } from './direct-connection.ts'
-import { allowPublication, POSTGRES_MIGRATIONS, quoted } from './postgres-schema.ts'
-import { SESSION_REFRESH_MS } from './postgres-session.ts'
+import { allowPublication, POSTGRES_MIGRATIONS, quoted } from './postgres/schema.ts'
+import { SESSION_REFRESH_MS } from './postgres/session.ts'
 import type { SqlValue } from './queries.ts'
-import { isBusy, SqliteFile } from './sqlite-file.ts'
-import { SQLITE_MIGRATIONS } from './sqlite-schema.ts'
+import { isBusy, SqliteFile } from './sqlite/file.ts'
+import { SQLITE_MIGRATIONS } from './sqlite/schema.ts'
 
 /** Each process that uses the store refreshes a `session` row. A row this old belongs to a process that has ended. */
 const STALE_SESSION_MS = 3 * SESSION_REFRESH_MS

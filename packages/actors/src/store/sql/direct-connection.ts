@@ -3,13 +3,13 @@
 // Invariant: it starts no transaction by itself, so that of its caller spans all statements.
 import type { Page } from '../contract.ts'
 import type { PostgresDescription } from '../description.ts'
-import { PostgresConnection } from './postgres-pool.ts'
-import { quoted } from './postgres-schema.ts'
-import { serverAt } from './postgres-server.ts'
-import { locationOf, setUp } from './postgres-setup.ts'
-import { readPage } from './postgres.ts'
+import { PostgresConnection } from './postgres/pool.ts'
+import { quoted } from './postgres/schema.ts'
+import { serverAt } from './postgres/server.ts'
+import { locationOf, setUp } from './postgres/setup.ts'
+import { readPage } from './postgres/postgres.ts'
 import type { Database, PagedSelect, SqlValue, Statement } from './queries.ts'
-import { positional, type SqliteFile } from './sqlite-file.ts'
+import { positional, type SqliteFile } from './sqlite/file.ts'
 
 export interface DirectConnection extends Pick<Database, 'prefix'> {
   readonly id: string

@@ -8,11 +8,11 @@ import type { Socket } from 'node:net'
 import { applyCheckIn, type CheckIn, type NodeRow, type NodeTable } from '../../core/membership/node-table.ts'
 import type { PostgresDescription, StoreDescription } from '../description.ts'
 import { StoreUnusable } from '../errors.ts'
-import { Pool, type QueryOptions } from './postgres-pool.ts'
-import { quoted } from './postgres-schema.ts'
-import { type PostgresServer, serverAt } from './postgres-server.ts'
-import { ADMINISTRATOR, locationOf } from './postgres-setup.ts'
-import { SqliteFile } from './sqlite-file.ts'
+import { Pool, type QueryOptions } from './postgres/pool.ts'
+import { quoted } from './postgres/schema.ts'
+import { type PostgresServer, serverAt } from './postgres/server.ts'
+import { ADMINISTRATOR, locationOf } from './postgres/setup.ts'
+import { SqliteFile } from './sqlite/file.ts'
 
 /** Shorter than the wait before a takeover, so that a majority replaces a dead connection in time. */
 const CHECK_IN_TIMEOUT_MS = 2_000

@@ -3,11 +3,11 @@
 // Invariant: after success, the tables have a format that this release knows. After a failure, nothing stays open.
 import type { StateStore } from '../contract.ts'
 import type { StoreDescription } from '../description.ts'
-import { serverAt } from './postgres-server.ts'
-import { setUp } from './postgres-setup.ts'
-import { PostgresStore } from './postgres.ts'
-import { SqliteFile } from './sqlite-file.ts'
-import { SqliteStore } from './sqlite.ts'
+import { serverAt } from './postgres/server.ts'
+import { setUp } from './postgres/setup.ts'
+import { PostgresStore } from './postgres/postgres.ts'
+import { SqliteFile } from './sqlite/file.ts'
+import { SqliteStore } from './sqlite/sqlite.ts'
 
 /**
  * Opens a store, and creates or migrates its tables if needed. It does not retry: it rejects with StoreUnavailable if

@@ -8,7 +8,7 @@ import type { StoreDescription } from '../description.ts'
 import { StoreUnusable } from '../errors.ts'
 import { type DirectConnection, fileConnection, serverConnection } from './direct-connection.ts'
 import { SqlQueries } from './queries.ts'
-import { SqliteFile } from './sqlite-file.ts'
+import { SqliteFile } from './sqlite/file.ts'
 
 const STATEMENT_TIMEOUT_MS = 60_000
 

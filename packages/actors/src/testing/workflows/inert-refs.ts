@@ -14,7 +14,7 @@ export function inertDecoder(): (text: JsonText) => unknown {
       core ??= idleCore()
       const { none } = core.behaviors
       const group = new KeyedRefs(core.groups.get(none, name[0]!), none, undefined)
-      // persistent/stored-refs.ts has the forms of a name
+      // persistent/state/stored-refs.ts has the forms of a name
       return name.length % 2 === 0 ? group.at(name[1]!) : group
     },
   }

@@ -1,0 +1,156 @@
+// Functions for routers that distribute the keys of a group over nodes: which nodes are up, which actors have ended,
+// and which actors may run during a network partition.
+//
+// Invariant: all results reflect this thread's knowledge. Other threads may know newer facts, but an actor or node that
+// is reported as ended has ended.
+import type { AnyBehavior } from '../../api/behavior.ts'
+import type { ActorRef } from '../../core/actors/ref.ts'
+import { receiver, type Sends } from '../host.ts'
+import { endChildren } from '../../core/supervision/dependents.ts'
+import type { KeyedRefs } from '../../core/actors/keyed-ref.ts'
+import { groupOf } from '../../core/groups/groups.ts'
+import { handlerIn } from '../../core/behaviors/built-in.ts'
+import { nameOf } from '../../core/peers/thread-ids.ts'
+import { RELEASE_9 } from '../../core/peers/release.ts'
+import type { Site } from '../../core/peers/sites.ts'
+import type { Keyed } from '../hosted.ts'
+import type { AnyRef } from '../../api/ref.ts'
+
+export type { Site }
+export { ONCE } from '../../core/behaviors/built-in.ts'
+
+/**
+ * Returns this node, and then the others that host actors and have not left or gone down. The calling actor's handler
+ * `then` is called after each change, until the actor moves.
+ */
+export function sites(ctx: Sends, then?: string): Site[] {
+  const { core, cell } = receiver(ctx)
+  if (then !== undefined) core.sites.watch(cell!, cell!.methodNamed(then))
+  return core.sites.all
+}
+/**
+ * Returns the names of the nodes that this process has seen leave or go down, and that have not come back, most
+ * recently joined first. `state` limits the result to the nodes in that state.
+ */
+export function goneNodes(ctx: Sends, state?: 'down' | 'left'): string[] {
+  const { nodes, threadIds } = receiver(ctx).core
+  const liveNames = new Set([threadIds.self, ...nodes.others.map(({ id }) => id)].map(nameOf))
+  const lastStates = new Map(
+    nodes.all.filter(({ hosts }) => hosts !== false).map(node => [nameOf(node.id), node.state]),
+  )
+  return [...lastStates]
+    .flatMap(([name, lastState]) => (liveNames.has(name) || (state ?? lastState) !== lastState ? [] : [name]))
+    .toReversed()
+}
+/** @deprecated Always true: replicas of every supported release know their key. */
+export function replicasKnowKeys(_ctx: Sends, _nodes?: readonly string[]): boolean {
+  return true
+}
+/**
+ * True if all nodes pass the sender of a `NumberedTell` to its handler. Until then the sender must be left out: a
+ * replica of release 8 would ignore it, and its state would diverge.
+ */
+export function replicasKnowSenders(ctx: Sends): boolean {
+  return sites(ctx).every(({ release }) => release >= RELEASE_9)
+}
+/** @deprecated Always true: replicas of every supported release accept log entries in batches. */
+export function replicasTakeRuns(_by: Sends, _replicas: readonly AnyRef[]): boolean {
+  return true
+}
+/**
+ * Returns the name of the handler that `method` calls, without the caller's identity that `method` may encode. The
+ * other arguments are unused.
+ */
+export function handlerOf(_ctx: Sends, method: string, _isRecorded?: boolean): string {
+  return handlerIn(method)
+}
+/** True if this thread knows that the actor has ended or is lost, so that a message to it would not be delivered. */
+export function isGone(ctx: Sends, ref: AnyRef): boolean {
+  const { core } = receiver(ctx)
+  const address = core.routes.of((ref as unknown as ActorRef).address)
+  return address.present === undefined && (core.unreachable(address) !== undefined || core.groups.isGone(address))
+}
+/**
+ * Returns a function that reports whether the system is closing, in which case a missing actor is not a fault. Unlike
+ * the context, the function still works after the actor has ended.
+ */
+export function closing(ctx: Sends): () => boolean {
+  const { core } = receiver(ctx)
+  return () => core.closing
+}
+/**
+ * True if this thread knows that the actor's last known thread or node is lost. The actor may have moved or been
+ * revived elsewhere. A watch is definite but slower: it waits for a report from every node, and one of them may be
+ * stalled.
+ */
+export function isPlaceGone(ctx: Sends, ref: AnyRef): boolean {
+  const { core } = receiver(ctx)
+  return core.peers.hasLost(core.routes.threadIdOf((ref as unknown as ActorRef).address))
+}
+
+/**
+ * Registers the calling actor as a router of the group. Call it in each `started`. Messages that arrive after the
+ * router has ended go to this thread's proxy of the group. Neither the router nor the actors of its keys start a turn
+ * while other nodes may have declared this node down (docs/operate/lost-nodes.md), because those nodes may own the keys by
+ * then.
+ */
+export function registerRouter(ctx: Sends, group: Keyed<AnyBehavior>): void {
+  const { core, cell } = receiver(ctx)
+  core.leaseGate.bind(cell!)
+  core.groups.serves(cell!.address, groupOf((group as unknown as KeyedRefs).group))
+}
+
+/**
+ * Discards the calling actor's pending `ctx.pipe` promises: they call no handler, and their loss is not a fault. Meant
+ * for an actor that has moved and restarts its unfinished work.
+ */
+export function unpipe(ctx: Sends): void {
+  const { extra } = receiver(ctx).cell!
+  if (extra !== undefined) extra.pipes = undefined
+}
+
+/**
+ * Pins the calling actor to this node, because it holds something that cannot move, such as a file. Call it in each
+ * `started`. When the node is drained or leaves, the actor stays, is not reported as left behind, and stops after all
+ * other actors have moved or stopped. A pinned actor stops after the pinned actors that it watches.
+ */
+export function pinToNode(ctx: Sends): void {
+  receiver(ctx).cell!.ensureExtra().resident = true
+}
+
+/**
+ * Lets the calling actor's children keep running while this node is cut off from the majority, when other keyed actors
+ * pause. Meant for children whose replicas merge their states after the partition. Call it in each `started` of their
+ * parent.
+ */
+export function keepChildrenAvailable(ctx: Sends): void {
+  receiver(ctx).cell!.ensureExtra().merges = true
+}
+
+/**
+ * Returns the state object of the calling actor's parent, not a copy, so that a parent such as a shard can share
+ * objects with its children. Returns undefined if the parent is on another thread, or has ended.
+ */
+export function stateOfParent(ctx: Sends): unknown {
+  const { core, cell } = receiver(ctx)
+  return cell?.parent && core.directory.at(cell.parent)?.state
+}
+
+/**
+ * Stops the remaining children of parents that have ended, on all threads and nodes. Resolves when all have stopped.
+ */
+export async function stopOrphans(ctx: Sends, parents: readonly AnyRef[]): Promise<void> {
+  const { core } = receiver(ctx)
+  const refs = parents as unknown as ActorRef[]
+  const nodes = [...new Set(refs.map(({ address }) => core.threadIds.node(address.home)))]
+  const others = core.nodes.everywhere.map(thread => {
+    const ended = core.calls.ask(thread, 'bereft', [refs])
+    // Always wait for the thread that spawned a parent: the hub (the node's networking thread) cannot answer for it, as
+    // it does not know which actors its main thread has spawned locally.
+    if (refs.some(({ address }) => address.home === thread)) return ended
+    return core.stalls.unlessVouched(thread, { nodes }, ended, () => undefined)
+  })
+  // A child that is lost with its thread has ended, too.
+  const all = Promise.allSettled([endChildren(core, refs), ...others])
+  await core.noted(all, 'the end of what others have left behind')
+}

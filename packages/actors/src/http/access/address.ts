@@ -1,0 +1,61 @@
+// The address of a caller, also behind proxies.
+//
+// Invariant: a header counts only if a trusted proxy has sent the request, because any caller can write one.
+import { isIP } from 'node:net'
+import type { Incoming } from '../incoming.ts'
+
+/** Loopback, private, link-local and shared (RFC 6598) addresses. */
+const PRIVATE =
+  /^(127\.|10\.|192\.168\.|172\.(1[6-9]|2\d|3[01])\.|169\.254\.|100\.(6[4-9]|[7-9]\d|1[01]\d|12[0-7])\.|::1$|f[cd][\da-f]{2}:|fe80:)/
+
+/**
+ * Returns the caller's address. `proxies` is the number of proxies in front of the server. By default, every hop with a
+ * private address counts as a proxy. So does a peer without an address: a Unix socket, or a framework such as Next.js
+ * that only sets the header.
+ */
+export function callerAddress(incoming: Incoming, proxies: number | undefined): string | undefined {
+  const peer = incoming.address?.replace(IPV4_MAPPED, '')
+  if (proxies === 0 || (proxies === undefined && peer !== undefined && !PRIVATE.test(peer))) return peer
+  const hops = reportedHops(incoming)
+  if (hops === undefined) return peer
+  if (proxies !== undefined) return hops.at(-Math.min(proxies, hops.length)) ?? peer
+  // a hop that is not an address ends the search: the caller may have written the entries before it
+  const last = hops.findLastIndex(hop => hop === undefined || !PRIVATE.test(hop))
+  return hops[last] ?? hops[last + 1] ?? peer
+}
+
+/** The addresses that proxies report, the caller's first. An entry that is no address is undefined. */
+function reportedHops(incoming: Incoming): readonly (string | undefined)[] | undefined {
+  const list = incoming.header('x-forwarded-for') ?? incoming.header('x-real-ip')
+  if (list !== undefined) return list.split(',').map(parseAddress)
+  const elements = incoming.header('forwarded')?.split(',')
+  return elements?.map(element => parseAddress(forwardedParameter(element, 'for') ?? ''))
+}
+
+/** A parameter of one element of the `Forwarded` header (RFC 7239). */
+export function forwardedParameter(element: string, name: string): string | undefined {
+  const pair = element.split(';').find(part => part.trimStart().toLowerCase().startsWith(`${name}=`))
+  return pair
+    ?.slice(pair.indexOf('=') + 1)
+    .replaceAll('"', '')
+    .trim()
+}
+
+const IPV4_MAPPED = /^::ffff:(?=\d+\.)/
+
+/** Parses an IP address and drops its port, which some proxies add and which differs for each connection. */
+function parseAddress(entry: string): string | undefined {
+  const text = entry.trim().toLowerCase()
+  const [, bracketed, withPort] = /^\[(.*)\](?::\d+)?$|^([\d.]+):\d+$/.exec(text) ?? []
+  const address = (bracketed ?? withPort ?? text).replace(IPV4_MAPPED, '')
+  return isIP(address) === 0 ? undefined : address
+}
+
+/** Returns the network that the limits count as one caller. A public IPv6 caller can choose any address of its /64. */
+export function networkOf(address: string): string {
+  if (!address.includes(':') || isIP(address) !== 6 || PRIVATE.test(address)) return address
+  const [head = [], tail = []] = address.split('::').map(half => (half === '' ? [] : half.split(':')))
+  const groups = [...head, ...Array.from({ length: 8 - head.length - tail.length }, () => '0'), ...tail]
+  const prefix = groups.slice(0, 4).map(group => Number.parseInt(group, 16).toString(16))
+  return `${prefix.join(':')}::/64`
+}

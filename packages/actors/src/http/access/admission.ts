@@ -1,0 +1,166 @@
+// The only path to a door. Requests, event streams, WebSockets and NATS all pass these steps, in this order:
+// checkOrigin (once per connection), identify (authentication), and admit (routing, authorization and limits).
+//
+// Invariants:
+// - Only `admit` creates an AuthorizedRequest, and it accepts only a caller from `identify`. So no step can be skipped.
+// - If the application's `identify` throws, the caller is refused.
+// - The application sees the same path that is routed.
+import { hash } from 'node:crypto'
+import type { Identity } from '../../api/identity.ts'
+import { RoutedRef } from '../../core/actors/keyed-ref.ts'
+import { ActorQuota } from './actor-quota.ts'
+import { callerAddress, networkOf } from './address.ts'
+import type { OpenDoor } from '../door.ts'
+import { resolveRoute, IdentifyRefusal, type AuthorizedRequest } from './access-control.ts'
+import type { GatewayOptions } from '../gateway-options.ts'
+import type { Incoming } from '../incoming.ts'
+import type { Limiter } from './limits.ts'
+import { checkOrigin } from './origins.ts'
+import { closingDown, Denied, notFound, notRun } from '../problem.ts'
+import { keyOf } from '../values.ts'
+
+/** Matches the limit of Node.js on the head of a request. Other transports must not accept longer paths. */
+const MAX_PATH_LENGTH = 16_384
+/**
+ * If the request target is longer, its path is copied: a substring retains the whole string, and the actor key taken
+ * from it lives long.
+ */
+const MAX_SHARED_TARGET_LENGTH = 512
+/** `.` or `..` as a segment. A URL resolves these, so `identify` would see another path than the one that is routed. */
+const DOT_SEGMENT = /[/\\](?:\.|%2e){1,2}(?:[/\\]|$)/i
+/**
+ * Characters that URL parsing drops, or that end a path, and so are refused. An HTTP request line cannot contain them,
+ * but a WebSocket or NATS message could.
+ */
+const NOT_IN_PATH = /[\t\n\r#]/
+
+/** A caller that `identify` has not refused. */
+class IdentifiedCaller {
+  /** The caller's identity, or undefined for an anonymous caller. */
+  readonly identity: Identity | undefined
+  /** When `identify` was called, by `performance.now()`. */
+  readonly identifiedAt: number
+  readonly #json: string | undefined
+  constructor(identity: Identity | undefined, identifiedAt: number) {
+    this.identifiedAt = identifiedAt
+    this.identity = identity
+    this.#json = identity === undefined ? undefined : keyOf(identity)
+  }
+  /** The identity as JSON text. */
+  get json(): string | undefined {
+    return this.#json
+  }
+}
+export type { IdentifiedCaller }
+const ANONYMOUS = new IdentifiedCaller(undefined, Infinity)
+
+export class Admission {
+  /** True while the gateway closes. All requests are then refused with a 503. */
+  isClosing = false
+  readonly #doors: ReadonlyMap<string, OpenDoor>
+  readonly #options: GatewayOptions
+  readonly #base: string
+  readonly #origins: ReadonlySet<string>
+  readonly #limiter: Limiter
+  readonly #quota: ActorQuota
+  readonly #onIdentifyError: (error: unknown) => void
+
+  constructor(
+    doors: ReadonlyMap<string, OpenDoor>,
+    options: GatewayOptions,
+    limiter: Limiter,
+    onIdentifyError: (error: unknown) => void,
+  ) {
+    this.#doors = doors
+    this.#options = options
+    this.#base = options.base ?? ''
+    this.#origins = new Set(options.origins)
+    this.#limiter = limiter
+    this.#quota = new ActorQuota(limiter.limits.actors)
+    this.#onIdentifyError = onIdentifyError
+  }
+
+  /** Returns the path relative to the base, still percent-encoded, and the query. Throws Denied. */
+  pathOf({ target }: Incoming): [path: string, query: string | undefined] {
+    const queryStart = target.indexOf('?')
+    const path = queryStart < 0 ? target : target.slice(0, queryStart)
+    const base = this.#base
+    if (!path.startsWith(base) || (path.length > base.length && path[base.length] !== '/')) throw notFound()
+    if (path.length > MAX_PATH_LENGTH)
+      throw new Denied(414, 'uri-too-long', `the path has more than ${MAX_PATH_LENGTH} characters`)
+    if (DOT_SEGMENT.test(path) || NOT_IN_PATH.test(path))
+      throw new Denied(400, 'bad-request', 'the path is not a valid URL path')
+    const below = path.slice(base.length + 1)
+    const query = queryStart < 0 ? undefined : target.slice(queryStart + 1)
+    return [target.length > MAX_SHARED_TARGET_LENGTH ? structuredClone(below) : below, query]
+  }
+
+  /** Returns the CORS headers of the response. Throws Denied. */
+  checkOrigin(incoming: Incoming): Record<string, string> {
+    return checkOrigin(incoming, this.#origins)
+  }
+
+  /**
+   * Authenticates the caller. Rejects with Denied, which is an IdentifyRefusal if the application's `identify` has
+   * returned a Response.
+   */
+  async identify(incoming: Incoming): Promise<IdentifiedCaller> {
+    if (this.isClosing) throw closingDown()
+    const { identify } = this.#options
+    if (identify === undefined) return ANONYMOUS
+    const request = incoming.request()
+    const askedAt = performance.now()
+    const address = (): string | undefined => this.#addressOf(incoming)
+    let who: Identity | Response | undefined
+    try {
+      who = await identify(request, {
+        get address() {
+          return address()
+        },
+      })
+      // the application may return one Response for all callers, and a body can be read only once
+      if (who instanceof Response) who = who.clone()
+    } catch (error) {
+      this.#onIdentifyError(error)
+      throw new Denied(401, 'unauthorized', 'the server could not find out who calls', { retryAfter: 1 })
+    }
+    if (who instanceof Response) throw new IdentifyRefusal(who)
+    const caller = new IdentifiedCaller(who ?? undefined, askedAt)
+    incoming.callerTag = hash('sha256', caller.json ?? '', 'base64url').slice(0, 12)
+    return caller
+  }
+
+  /**
+   * Resolves the request to an exposed actor, applies its access rules, and counts the call against the limits. Rejects
+   * with Denied, or with what a rule throws.
+   */
+  async admit(incoming: Incoming, caller: IdentifiedCaller): Promise<AuthorizedRequest> {
+    try {
+      return await this.#admit(incoming, caller)
+    } catch (error) {
+      throw notRun(error)
+    }
+  }
+  async #admit(incoming: Incoming, caller: IdentifiedCaller): Promise<AuthorizedRequest> {
+    if (this.isClosing) throw closingDown()
+    const [path, query] = this.pathOf(incoming)
+    const who = caller.identity
+    const { name, door, key, handler, event, ref } = resolveRoute(this.#doors, path, who)
+    const limitKey = caller.json ?? this.#networkOf(incoming)
+    this.#limiter.countCall(limitKey, key)
+    if (key !== undefined && ref instanceof RoutedRef && !this.#quota.knows(ref)) {
+      if (limitKey === undefined && incoming.isLocal !== true) this.#limiter.newKeyOfUnknownCaller(key)
+      await this.#quota.admit(ref)
+    }
+    const parsed = query === undefined ? undefined : new URLSearchParams(query)
+    return { name, door, key, handler, event, ref, who, limitKey, identifiedAt: caller.identifiedAt, query: parsed }
+  }
+
+  #addressOf(incoming: Incoming): string | undefined {
+    return this.#options.address?.(incoming.request()) ?? callerAddress(incoming, this.#options.proxies)
+  }
+  #networkOf(incoming: Incoming): string | undefined {
+    const address = this.#addressOf(incoming)
+    return address === undefined ? undefined : networkOf(address)
+  }
+}

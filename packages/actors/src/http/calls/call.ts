@@ -1,0 +1,83 @@
+// Asks an actor's handler, and encodes its reply as an HTTP response.
+//
+// Invariant: if `takes` has a schema for the reply, callers get only the output of that schema.
+import { createHash } from 'node:crypto'
+import { hasToJson } from '../../client/value.ts'
+import type { CallKey } from '../../core/actors/call.ts'
+import { RoutedRef } from '../../core/actors/keyed-ref.ts'
+import type { ActorRef, AskLimits } from '../../core/actors/ref.ts'
+import { traitsOf } from '../../core/behaviors/traits.ts'
+import type { HttpAnswer } from '../answer.ts'
+import type { ExposedHandler } from '../door.ts'
+import type { Incoming } from '../incoming.ts'
+import { toMsgpack } from '../msgpack.ts'
+import { validateReply } from './reply-schema.ts'
+import { discardReply, isReceiver, streamedReply } from './streamed-reply.ts'
+import { jsonOf } from '../values.ts'
+
+type AskMethods = Record<string, (...args: readonly unknown[]) => Promise<unknown>>
+
+/** Asks the handler and returns its validated reply. */
+export async function askHandler(
+  ref: ActorRef,
+  handler: ExposedHandler,
+  args: readonly unknown[],
+  limits: AskLimits,
+): Promise<unknown> {
+  const to = ref.with({ ...limits, onLateReply: discardReply })
+  return await validateReply(ref, handler, await (to.ask as AskMethods)[handler.name]!(...args))
+}
+/**
+ * Like `askHandler`, with the caller's session token `before`. Returns the reply and the new token `seen`, which is
+ * undefined if the actor does not support sessions.
+ */
+export async function askInSession(
+  ref: ActorRef,
+  handler: ExposedHandler,
+  args: readonly unknown[],
+  limits: AskLimits,
+  { before = '', key }: { readonly before: string | undefined; readonly key: CallKey | undefined },
+): Promise<{ readonly reply: unknown; readonly seen: string | undefined }> {
+  const traits = ref instanceof RoutedRef ? traitsOf(ref.group.protocol) : undefined
+  const session = traits?.sessions ? before : undefined
+  if (session === undefined && key === undefined)
+    return { reply: await askHandler(ref, handler, args, limits), seen: undefined }
+  const call =
+    traits?.sessionMethod === undefined
+      ? { handler: handler.name, args, key, session }
+      : { handler: traits.sessionMethod, args: [before, handler.name, ...args] }
+  const answer = await (ref.with({ ...limits, onLateReply: discardReply }) as RoutedRef).askCall(call)
+  if (session === undefined) return { reply: await validateReply(ref, handler, answer), seen: undefined }
+  const { value, seen } = answer as { readonly value: unknown; readonly seen: string }
+  return { reply: await validateReply(ref, handler, value), seen }
+}
+
+/** Returns the timeout in ms that the header `Prefer: wait=…` requests, at most `maxMs`, or else `defaultMs`. */
+export function requestedTimeoutOf(incoming: Incoming, defaultMs: number, maxMs: number): number {
+  const wait = /(?:^|[\s,;])wait=(\d+(?:\.\d+)?)/.exec(incoming.header('prefer') ?? '')
+  return wait === null ? defaultMs : Math.max(1, Math.min(Number(wait[1]) * 1_000, maxMs))
+}
+
+/** Encodes a reply in the format that the caller accepts. `problem` converts an error into JSON for callers. */
+export function answerOf(incoming: Incoming, reply: unknown, problem: (error: unknown) => string): HttpAnswer {
+  if (reply === undefined) return { status: 204, headers: {} }
+  if (isReceiver(reply)) return streamedReply(reply, problem)
+  const accept = incoming.header('accept') ?? ''
+  if (accept.includes('application/msgpack')) return bodyAnswer(incoming, 'application/msgpack', toMsgpack(reply))
+  if (reply instanceof Uint8Array && !hasToJson(reply) && !accept.includes('application/json'))
+    return bodyAnswer(incoming, 'application/octet-stream', reply)
+  return bodyAnswer(incoming, 'application/json', jsonOf(reply, 'reply'))
+}
+
+function bodyAnswer(incoming: Incoming, type: string, content: string | Uint8Array): HttpAnswer {
+  const { method } = incoming
+  if (method !== 'GET' && method !== 'HEAD') return { status: 200, headers: { 'content-type': type }, body: content }
+  const etag = `"${createHash('sha1').update(content).digest('base64url')}"`
+  const headers = { etag, 'cache-control': 'private, no-cache', vary: 'accept' }
+  const isCached = incoming
+    .header('if-none-match')
+    ?.split(',')
+    .some(tag => tag.trim().replace(/^W\//, '') === etag)
+  if (isCached === true) return { status: 304, headers }
+  return { status: 200, headers: { ...headers, 'content-type': type }, body: content }
+}

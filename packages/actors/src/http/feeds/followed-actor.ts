@@ -1,0 +1,172 @@
+// A gateway's subscription to one actor, shared by all callers that follow the actor. It passes events to each event
+// feed, and change notices to live-answers.ts, which asks the actor again. pages.ts reports presence to the actor.
+//
+// Invariants:
+// - The subscription lasts while a feed holds it, even one that is still starting, or a page is present.
+// - An event is encoded as JSON once.
+// - An event that a feed does not get is reported to it as `missed`.
+import type { ActorRef } from '../../core/actors/ref.ts'
+import { InvalidCall, messageOf } from '../../core/errors.ts'
+import type { ThreadFeeds } from '../../core/feeds/feeds.ts'
+import type { Following, FeedUpdate } from '../../core/feeds/following.ts'
+import { type ResumePoint, MAX_RETAINED_EVENTS, type FeedEvent } from '../../core/feeds/history.ts'
+import { LiveAnswers, type SendMessage } from './live-answers.ts'
+import { Pages } from './pages.ts'
+import { jsonOf } from '../values.ts'
+
+/**
+ * After the actor has emitted this many events that a subscriber did not ask for, the subscriber is sent the newest
+ * event id anyway. Otherwise its resume point could drop out of the retained history before it reconnects.
+ */
+const MAX_SKIPPED_EVENTS = MAX_RETAINED_EVENTS / 4
+
+interface Listener {
+  readonly name: string
+  readonly send: SendMessage
+  /** The number of events with other names that were skipped since this listener was last sent an event id. */
+  skipped: number
+}
+
+export class FollowedActor {
+  readonly live: LiveAnswers
+  readonly pages: Pages
+  /**
+   * How often the actor has called `dismiss` to evict followers. If this changes while a feed starts, the feed's caller
+   * is checked again.
+   */
+  dismissals = 0
+  readonly #id: string
+  readonly #feeds: ThreadFeeds
+  readonly #following: Following
+  readonly #problem: (error: unknown) => string
+  readonly #onClose: () => void
+  /**
+   * The send functions of all clients that follow this actor, also those still starting. While there is one, the
+   * gateway keeps its shared subscription to the actor.
+   */
+  readonly #holders = new Set<SendMessage>()
+  readonly #listeners = new Set<Listener>()
+  readonly #texts = new WeakMap<FeedEvent, string | undefined>()
+  readonly #ready = Promise.withResolvers<void>()
+  #historyId = ''
+  #isClosed = false
+
+  /** `problem` logs an error, and turns it into the JSON that callers may see. */
+  constructor(feeds: ThreadFeeds, ref: ActorRef, problem: (error: unknown) => string, onClose: () => void) {
+    this.#id = ref.id
+    this.#feeds = feeds
+    this.#problem = problem
+    this.#onClose = onClose
+    this.#following = feeds.follow(
+      ref,
+      MAX_RETAINED_EVENTS,
+      update => this.#receive(update),
+      error => this.#fail(error),
+    )
+    this.live = new LiveAnswers(() => this.#following.arm(), problem)
+    this.pages = new Pages(this.#following, () => this.#closeIfUnused())
+    this.#ready.promise.catch(() => {}) // feeds that await `ready` still get the error
+    void this.#following.begin()
+  }
+
+  /** Resolves when the actor has confirmed the subscription. Rejects if it cannot be followed. */
+  get ready(): Promise<void> {
+    return this.#ready.promise
+  }
+  /** Keeps the subscription until the returned function is called. `send` gets the problem if the actor is lost. */
+  hold(send: SendMessage): () => void {
+    this.#holders.add(send)
+    return () => {
+      this.#holders.delete(send)
+      this.#closeIfUnused()
+    }
+  }
+  #closeIfUnused(): void {
+    if (this.#holders.size === 0 && this.pages.isEmpty) this.close()
+  }
+  #fail(error: Error): void {
+    this.#ready.reject(error)
+    // until the actor has confirmed the subscription, clients get the error through the `ready` promise instead
+    const data = this.#historyId === '' ? undefined : this.#problem(error)
+    if (data !== undefined) for (const send of [...this.#holders]) send({ event: 'problem', data })
+    this.close()
+  }
+  close(): void {
+    if (this.#isClosed) return
+    this.#isClosed = true
+    this.#ready.resolve()
+    this.#feeds.end(this.#following)
+    this.pages.dismiss(() => true)
+    this.#onClose()
+  }
+
+  // ── events ────────────────────────────────────────────────────────────────────────────────────────────────────
+
+  /** Sends the events of that name from `after` on, until the returned function is called. Await `ready` first. */
+  events(name: string, after: ResumePoint, send: SendMessage): () => void {
+    const history = this.#following.history!
+    const { number, missed } = history.since(typeof after === 'number' ? this.#distanceTo(name, after) : after)
+    const id = history.idOf(number)
+    const listener = { name, send, skipped: 0 }
+    send(missed ? { event: 'missed', id, data: 'true' } : { id })
+    this.#deliver(listener, history.after(number))
+    this.#listeners.add(listener)
+    return () => this.#listeners.delete(listener)
+  }
+  /** Returns how far to go back in the history, in events of any name, to include `count` events of this name. */
+  #distanceTo(name: string, count: number): number {
+    const { kept } = this.#following.history!
+    let at = kept.length
+    for (let left = count; left > 0 && at > 0; at--) if (kept[at - 1]![0] === name) left--
+    return kept.length - at
+  }
+  /**
+   * Sends the listener its events. `events` must be the newest ones of the history, because their ids follow from that.
+   */
+  #deliver(listener: Listener, events: readonly FeedEvent[]): void {
+    const history = this.#following.history!
+    for (const [at, event] of events.entries()) {
+      listener.skipped++
+      if (event[0] !== listener.name) continue
+      const id = history.idOf(history.last - events.length + at + 1)
+      const data = this.#textOf(event)
+      listener.skipped = 0
+      listener.send(data === undefined ? { event: 'missed', id, data: 'true' } : { id, data })
+    }
+    if (listener.skipped < MAX_SKIPPED_EVENTS) return
+    listener.skipped = 0
+    listener.send({ id: history.id })
+  }
+  /** Returns the JSON of an event, or undefined if it cannot be encoded. The reason is logged once. */
+  #textOf(event: FeedEvent): string | undefined {
+    if (this.#texts.has(event)) return this.#texts.get(event)
+    let text: string | undefined
+    try {
+      text = jsonOf(event[1], 'event')
+    } catch (error) {
+      this.#problem(new InvalidCall(`${this.#id}: pages have missed an event '${event[0]}': ${messageOf(error)}`))
+    }
+    this.#texts.set(event, text)
+    return text
+  }
+
+  #receive({ events, missed, changed, out, testedUpTo }: FeedUpdate): void {
+    const history = this.#following.history!
+    const isSuccessor = history.born !== this.#historyId
+    this.#historyId = history.born
+    this.#ready.resolve()
+    const id = history.idOf(history.last - events.length)
+    for (const listener of this.#listeners) {
+      if (missed) listener.send({ event: 'missed', id, data: 'true' })
+      else if (isSuccessor) listener.send({ id })
+      this.#deliver(listener, events)
+    }
+    if (out.length > 0 || testedUpTo !== undefined) {
+      this.dismissals++
+      const dismissed = new Set(out)
+      this.pages.dismiss(number => dismissed.has(number))
+      this.pages.interruptAbove(testedUpTo ?? Infinity)
+    }
+    if (changed || missed) this.live.changed()
+  }
+}

@@ -1,0 +1,87 @@
+// `findKeys` and `countKeys`: typed queries of a persistent group by the fields of its `index`, which wake no key.
+import type { IndexFields } from '../../api/behavior.ts'
+import type { Keyed } from '../../hosting/hosted.ts'
+import { type GroupIndex, groupIndex } from './group-index.ts'
+import { checkPersistentGroup } from '../keys.ts'
+import { PersistentThread, type StoringThread } from '../thread.ts'
+
+/** The fields of a behavior's index. Any are accepted if its type does not tell. */
+export type FieldsOf<B> = B extends { readonly '~fields'?: infer F }
+  ? unknown extends F
+    ? IndexFields
+    : F
+  : IndexFields
+type Stored<Value> = Value extends undefined ? null : Value
+
+/** For each field, the value that it must have, or a range. All must hold. A range never contains `null`. */
+export type Where<Fields = IndexFields> = {
+  readonly [F in keyof Fields]?:
+    | Stored<Fields[F]>
+    | {
+        readonly gt?: NonNullable<Fields[F]>
+        readonly gte?: NonNullable<Fields[F]>
+        readonly lt?: NonNullable<Fields[F]>
+        readonly lte?: NonNullable<Fields[F]>
+        readonly prefix?: [Extract<Fields[F], string>] extends [never] ? never : string
+      }
+}
+
+/** The options of `findKeys`. */
+export interface FindOptions<Fields = IndexFields> {
+  /** Such as `{ customer: 'ann', total: { gte: 100 } }`. @default all keys of the index */
+  readonly where?: Where<Fields> | undefined
+  /** The field to sort by. Keys with equal values are sorted by key. @default the first field with a range, or the key */
+  readonly orderBy?: (keyof Fields & string) | undefined
+  /** Lists the greatest first. @default `false` */
+  readonly reverse?: boolean | undefined
+  /** The size of a page, up to 1,000. @default 100 */
+  readonly limit?: number | undefined
+  /** The `next` of the previous page. @default the first page */
+  readonly after?: string | undefined
+}
+
+/** Says that an answer may lack keys, or show outdated fields. */
+export interface Incomplete {
+  /** About how many keys are still to be indexed. */
+  readonly remaining: number
+  /** For how many keys `index` throws. They are not found until their state or the code is mended. */
+  readonly failed: number
+  /** The reason, as a sentence. */
+  readonly why: string
+}
+
+/** A page of `findKeys`. */
+export interface FoundKeys<Fields = IndexFields> {
+  /** The keys, for `group.at(key)`, with their fields. */
+  readonly items: { readonly key: string; readonly fields: { readonly [F in keyof Fields]: Stored<Fields[F]> } }[]
+  /** Pass it as `after` to get the next page; it can stand in a URL. `undefined` on the last page. */
+  readonly next: string | undefined
+  /** `undefined` if the answer agrees with all stored states. */
+  readonly incomplete: Incomplete | undefined
+}
+
+/**
+ * Finds the stored keys of a persistent group by the fields of its `index`, and wakes none: `await findKeys(orders, {
+ * where: { customer: 'ann' }, orderBy: 'placedAt' })`. It waits while the store is down. Rejects with InvalidCall for an
+ * unknown field, or a value that no field can have.
+ */
+export async function findKeys<B>(
+  group: Keyed<B>,
+  options: FindOptions<FieldsOf<NoInfer<B>>> = {},
+): Promise<FoundKeys<FieldsOf<B>>> {
+  return (await query('findKeys', group, index => index.find(options as FindOptions))) as FoundKeys<FieldsOf<B>>
+}
+
+/** Counts the keys that `findKeys` would find. Its time grows with their number. */
+export async function countKeys<B>(
+  group: Keyed<B>,
+  options: Pick<FindOptions<FieldsOf<NoInfer<B>>>, 'where'> = {},
+): Promise<{ readonly count: number; readonly incomplete: Incomplete | undefined }> {
+  return await query('countKeys', group, index => index.count(options as FindOptions))
+}
+
+function query<T>(call: string, group: unknown, run: (index: GroupIndex) => Promise<T>): Promise<T> {
+  const { core, name } = checkPersistentGroup(call, group).group
+  const { store, scope } = PersistentThread.of(core as StoringThread)
+  return store.retrying(() => run(groupIndex(scope, name)))
+}

@@ -1,0 +1,159 @@
+// One thread's access to the index of a group: queries, and whether their answers are complete.
+//
+// Invariants:
+// - An answer is complete only if the index was so before and after the query, by the definition of this thread's code.
+// - Each call tries once, and rejects while the store is down.
+import { checkOptionKeys, persistence } from '../../core/behaviors/definition.ts'
+import { InvalidCall } from '../../core/errors.ts'
+import { receiver, type Sends } from '../../hosting/host.ts'
+import type { FieldRange, IndexStatus } from '../../store/index-contract.ts'
+import { decodeFields, typeOf, type ValueType } from '../../store/index-values.ts'
+import { checkName, MAX_GROUP_BYTES } from '../../store/names.ts'
+import type { FindOptions, FoundKeys, Incomplete } from './find-keys.ts'
+import { IndexFiller, remainingOf } from './index-filler.ts'
+import { cursorOf, indexQueryOf, rangesOf } from './index-query.ts'
+import type { Indexer } from './indexer.ts'
+import { PersistentThread } from '../thread.ts'
+
+const CHECK_INTERVAL_MS = 5_000
+
+/** An index as operators see it. A field's type is `'null'` while no key has a value for it. */
+export interface IndexDescription {
+  readonly fields: Readonly<Record<string, ValueType>>
+  readonly incomplete: Incomplete | undefined
+}
+
+export function groupIndex(by: Sends, group: string): GroupIndex {
+  const thread = PersistentThread.of(receiver(by).core)
+  return thread.indexes.get(group) ?? new GroupIndex(thread, checkName('the name of a group', group, MAX_GROUP_BYTES))
+}
+
+export class GroupIndex {
+  readonly #thread: PersistentThread
+  readonly #group: string
+  /** Set if the program has spawned the group on this thread. Only such a thread knows the init, which a state may need. */
+  #spawned: { readonly init: unknown } | undefined = undefined
+  #filler: IndexFiller | undefined = undefined
+  #checkAt = -Infinity
+
+  constructor(thread: PersistentThread, group: string) {
+    this.#thread = thread
+    this.#group = group
+  }
+
+  /** Keeps the index complete from now on, also one that only an upgrade brings. */
+  async maintain(init: unknown): Promise<void> {
+    this.#spawned = { init }
+    this.#thread.indexes.set(this.#group, this)
+    await this.check()
+  }
+
+  /** Looks for stale keys, unless it has just done so. */
+  async check(): Promise<void> {
+    const { platform } = this.#thread.core
+    if (platform.now() < this.#checkAt) return
+    this.#checkAt = Infinity
+    // The store reports its outages itself, and a query reports a store that can hold no index.
+    await this.#currentFiller()
+      ?.check()
+      .catch(() => {})
+    this.#checkAt = platform.now() + CHECK_INTERVAL_MS
+  }
+
+  async find(options: FindOptions = {}): Promise<FoundKeys> {
+    const query = indexQueryOf(this.#group, options)
+    this.#indexer?.checkWhere?.(options.where ?? {})
+    const { limit, ranges } = query
+    const [matches, incomplete] = await this.#answer(() =>
+      this.#thread.store.index.find({ ...query, limit: limit + 1 }),
+    )
+    if (matches.length === 0) await this.#checkFields(ranges, incomplete)
+    const items = matches.slice(0, limit).map(({ key, fields }) => ({ key, fields: decodeFields(fields) }))
+    return { items, next: matches.length > limit ? cursorOf(query, matches[limit - 1]!) : undefined, incomplete }
+  }
+
+  async count(
+    options: Pick<FindOptions, 'where'> = {},
+  ): Promise<{ count: number; incomplete: Incomplete | undefined }> {
+    checkOptionKeys('countKeys', options, ['where'])
+    const ranges = rangesOf(options.where)
+    this.#indexer?.checkWhere?.(options.where ?? {})
+    const [count, incomplete] = await this.#answer(() => this.#thread.store.index.count(this.#group, ranges))
+    if (count === 0) await this.#checkFields(ranges, incomplete)
+    return { count, incomplete }
+  }
+
+  /** Returns undefined if the group has no index, or the store cannot hold one. */
+  async describe(): Promise<IndexDescription | undefined> {
+    try {
+      return { incomplete: this.#incompleteOf(await this.#update()), fields: await this.#fields() }
+    } catch (error) {
+      if (error instanceof InvalidCall) return undefined
+      throw error
+    }
+  }
+
+  /** Null if the behavior has no index. Undefined if this thread does not have its code, and so trusts the store. */
+  get #indexer(): Indexer | null | undefined {
+    const { core, refs } = this.#thread
+    const protocol = refs.groups.get(this.#group)?.protocol
+    const behavior = protocol && core.behaviors.valueOf(protocol)
+    return behavior && ((core.upgrades.newest(behavior)[persistence]!.indexer() as Indexer | undefined) ?? null)
+  }
+
+  #currentFiller(): IndexFiller | undefined {
+    const indexer = this.#indexer
+    if (!indexer || !this.#spawned) return undefined
+    if (this.#filler?.indexer.definition === indexer.definition) return this.#filler
+    return (this.#filler = new IndexFiller(this.#thread, this.#group, indexer, this.#spawned.init))
+  }
+
+  /** Returns the status, after a repair if this thread can make one. Throws InvalidCall if there is no index. */
+  async #update(): Promise<IndexStatus | null> {
+    const filler = this.#currentFiller()
+    if (filler !== undefined) return await filler.update()
+    const indexer = this.#indexer
+    const status = indexer === null ? null : await this.#thread.store.index.status(this.#group)
+    if (indexer || status) return status
+    throw new InvalidCall(
+      `'${this.#group}' has no index; give its behavior one, such as index: state => ({ status: state.status })`,
+    )
+  }
+
+  async #answer<T>(query: () => Promise<T>): Promise<[answer: T, incomplete: Incomplete | undefined]> {
+    const before = this.#incompleteOf(await this.#update())
+    const answer = await query()
+    return [answer, before ?? this.#incompleteOf(await this.#thread.store.index.status(this.#group))]
+  }
+
+  #incompleteOf(status: IndexStatus | null): Incomplete | undefined {
+    const subject = `the index of '${this.#group}'`
+    if (status === null) return { remaining: 0, failed: 0, why: `${subject} waits for a node that spawns the group` }
+    const { failed, definition, error } = status
+    const remaining = remainingOf(status)
+    const because = (why: string): Incomplete => ({ remaining, failed, why: `${subject} ${why}` })
+    if (definition !== (this.#indexer?.definition ?? definition))
+      return because('follows the code of another node, as during a deployment')
+    if (remaining > 0) return because(`is being filled in; keys to go: about ${remaining}`)
+    return failed > 0 ? because(`fails for ${failed === 1 ? '' : `${failed} keys, such as `}${error}`) : undefined
+  }
+
+  async #fields(): Promise<IndexDescription['fields']> {
+    const stored = await this.#thread.store.index.fields(this.#group)
+    return Object.fromEntries([
+      ...(this.#indexer?.names ?? []).map(name => [name, 'null'] as const),
+      ...stored.map(({ field, value }) => [field, typeOf(value)] as const),
+    ])
+  }
+
+  /** Explains an empty answer by an unknown field. Only the keys may tell which there are, and only once all are indexed. */
+  async #checkFields(ranges: readonly FieldRange[], incomplete: Incomplete | undefined): Promise<void> {
+    const declared = this.#indexer?.names ?? []
+    if (ranges.every(({ field }) => declared.includes(field)) || incomplete) return
+    const stored = await this.#thread.store.index.fields(this.#group)
+    const names = [...new Set([...declared, ...stored.map(({ field }) => field)])]
+    const unknown = ranges.find(({ field }) => !names.includes(field))
+    if (unknown === undefined || stored.length === 0) return
+    throw new InvalidCall(`the index of '${this.#group}' has no field '${unknown.field}'; it has ${names.join(', ')}`)
+  }
+}

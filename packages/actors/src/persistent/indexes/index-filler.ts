@@ -1,0 +1,173 @@
+// Keeps one group's index complete, on a thread that has spawned the group. It computes the fields of stale keys from
+// their stored states, and wakes none.
+//
+// Invariants:
+// - The index follows the code that was spawned last. Other code takes it over only once nobody renews it, so the two
+//   sides of a rolling deployment do not undo each other's work.
+// - All progress is in the store. Nodes share the pages of a scan, and any of them may end at any time.
+// - It pauses after each page for as long as the page took, which leaves room for turns.
+import { type ActorId, messageOf } from '../../core/errors.ts'
+import { withTimeout } from '../../core/timeout.ts'
+import type { JsonText } from '../../store/contract.ts'
+import type { IndexedKey, IndexId, IndexStatus, KeyStatus, Repair, StoredFields } from '../../store/index-contract.ts'
+import { nextName, storedError } from '../../store/names.ts'
+import type { Indexer } from './indexer.ts'
+import type { PersistentThread } from '../thread.ts'
+
+const RENEW_AFTER_MS = 10_000
+const TAKE_OVER_AFTER_MS = 30_000
+const PAGE_KEYS = 200
+/** A query waits for the repair of up to so many keys, for up to so long. A larger repair is logged instead. */
+const MAX_AWAITED_KEYS = 1_000
+const MAX_WAIT_MS = 2_000
+
+export const remainingOf = ({ unscanned, stale }: IndexStatus): number => unscanned + stale
+
+export class IndexFiller {
+  readonly indexer: Indexer
+  readonly #thread: PersistentThread
+  readonly #id: IndexId
+  readonly #init: unknown
+  #opening: Promise<void> | undefined = undefined
+  #filling: Promise<void> | undefined = undefined
+  #verifyFrom: string | undefined = ''
+  #hasRetriedFailed = false
+  #hasLoggedFailure = false
+
+  constructor(thread: PersistentThread, group: string, indexer: Indexer, init: unknown) {
+    this.indexer = indexer
+    this.#thread = thread
+    this.#id = { group, definition: indexer.definition }
+    this.#init = init
+  }
+
+  /** Starts whatever work the index needs, waits for it if it is little, and returns the status. */
+  async update(): Promise<IndexStatus | null> {
+    const { core } = this.#thread
+    await (this.#opening ??= this.#open().catch((error: unknown) => {
+      this.#opening = undefined
+      throw error
+    }))
+    const status = await this.#hold()
+    if (status?.definition !== this.#id.definition) return status
+    this.#hasRetriedFailed ||= status.failed === 0
+    const work = remainingOf(status) + (this.#hasRetriedFailed ? 0 : status.failed)
+    if (work === 0) return status
+    this.#filling ??= this.#fill(work)
+      .catch(() => {}) // The store reports its outages itself, and the next update goes on.
+      .finally(() => (this.#filling = undefined))
+    if (work > MAX_AWAITED_KEYS) return status
+    await core.noted(withTimeout(core, MAX_WAIT_MS, this.#filling), 'the store')
+    return await this.#status()
+  }
+
+  /** The regular work, which no query waits for. */
+  async check(): Promise<void> {
+    if ((await this.update())?.definition === this.#id.definition) await this.#verifyPage()
+  }
+
+  /**
+   * Compares the next page of keys with their states, until it has seen all. That shows what the definition cannot: a
+   * change in a function that `index` calls.
+   */
+  async #verifyPage(): Promise<void> {
+    const { index } = this.#thread.store
+    const from = this.#verifyFrom
+    if (from === undefined) return
+    const { items, more } = await index.read({ group: this.#id.group, status: 'current', from, limit: PAGE_KEYS })
+    const repairs = await Promise.all(items.map(item => this.#repairOf(item)))
+    const changed = items.find(({ fields }, at) => !areEqual(fields, repairs[at]!.fields))
+    if (changed === undefined) return void (this.#verifyFrom = more ? nextName(items.at(-1)!.key) : undefined)
+    this.#log(
+      'warn',
+      `its index is built again, as key ${JSON.stringify(changed.key)} has other fields than are stored`,
+    )
+    await this.#reset()
+  }
+
+  async #open(): Promise<void> {
+    await ((await this.#status())?.definition === this.#id.definition ? this.#verifyPage() : this.#reset())
+  }
+
+  async #reset(): Promise<void> {
+    await this.#thread.store.index.reset(this.#id, this.#now())
+    this.#verifyFrom = undefined
+  }
+
+  /** Renews the index, or takes over one that is missing or abandoned. Returns its status. */
+  async #hold(): Promise<IndexStatus | null> {
+    const { index } = this.#thread.store
+    const status = await this.#status()
+    // A time in the future comes from a wrong clock, and must not hold the index until then.
+    const unusedMs = Math.abs(this.#now() - (status?.usedAt ?? Infinity))
+    if (status?.definition === this.#id.definition) {
+      // A store that can only be read still answers queries.
+      if (unusedMs >= RENEW_AFTER_MS) index.renew(this.#id, this.#now()).catch(() => {})
+    } else if (unusedMs >= TAKE_OVER_AFTER_MS) {
+      await this.#reset()
+      return await this.#status()
+    }
+    return status
+  }
+
+  async #fill(keys: number): Promise<void> {
+    if (keys > MAX_AWAITED_KEYS) this.#log('info', `indexing about ${keys} keys; until then, queries are incomplete`)
+    for (let from; (from = await this.#thread.store.index.scan(this.#id, PAGE_KEYS)) !== null;)
+      await this.#repairPage('stale', from)
+    // A function that `index` calls may have been mended since these keys failed.
+    if (!this.#hasRetriedFailed) await this.#repairAll('failed')
+    this.#hasRetriedFailed = true
+    await this.#repairAll('stale')
+  }
+
+  async #repairAll(status: KeyStatus): Promise<void> {
+    for (let from: string | undefined = ''; from !== undefined;) from = await this.#repairPage(status, from)
+  }
+
+  /** Returns where the next page starts, if there may be one. */
+  async #repairPage(status: KeyStatus, from: string): Promise<string | undefined> {
+    const { core, store } = this.#thread
+    const startedAt = core.platform.now()
+    const { items, more } = await store.index.read({ group: this.#id.group, status, from, limit: PAGE_KEYS })
+    const repairs = await Promise.all(items.map(item => this.#repairOf(item)))
+    await store.index.repair(this.#id, repairs)
+    const failed = repairs.find(({ error }) => error !== null)
+    if (failed !== undefined && !this.#hasLoggedFailure) {
+      this.#hasLoggedFailure = true
+      this.#log('error', `queries are incomplete, as its index fails for ${failed.error}`)
+    }
+    if (!more) return undefined
+    await core.sleep(core.platform.now() - startedAt)
+    return nextName(items.at(-1)!.key)
+  }
+
+  async #repairOf(item: IndexedKey): Promise<Repair> {
+    const { key, state, version } = item
+    if (state === null) return { ...item, fields: null, error: null }
+    const thread = this.#thread
+    const { group } = this.#id
+    const id = `${group}/${key}` as ActorId
+    const readRow = (name: string): Promise<JsonText | null> => thread.read({ kind: 'row', group, key, name }, id)
+    const owner = { id, group, thread, refs: thread.detachedRefs, readRow }
+    try {
+      const fields = await this.indexer.fieldsAtRest({ ...owner, init: this.#init, stored: { state, version } })
+      return { ...item, fields, error: null }
+    } catch (error) {
+      return { ...item, fields: null, error: storedError(`key ${JSON.stringify(key)}: ${messageOf(error)}`) }
+    }
+  }
+
+  #status(): Promise<IndexStatus | null> {
+    return this.#thread.store.index.status(this.#id.group)
+  }
+  #now(): number {
+    return Math.floor(this.#thread.core.platform.wall())
+  }
+  #log(level: 'info' | 'warn' | 'error', text: string): void {
+    this.#thread.core.platform.emit('log', { actor: this.#id.group, level, text, data: undefined })
+  }
+}
+
+function areEqual(a: StoredFields, b: StoredFields): boolean {
+  return Object.keys({ ...a, ...b }).every(name => a?.[name] === b?.[name])
+}

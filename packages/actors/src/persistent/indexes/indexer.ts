@@ -1,0 +1,101 @@
+// Computes the indexed fields of a behavior's states, and names the code that does so.
+//
+// Invariant: the same code has the same definition on all threads and nodes. It changes with the text of `index`, the
+// names of its fields, and the behavior's version.
+import type { IndexFields } from '../../api/behavior.ts'
+import type { BehaviorValue } from '../../core/behaviors/definition.ts'
+import { valueAt } from '../../core/values/fields.ts'
+import type { JsonText } from '../../store/contract.ts'
+import type { StoredFields } from '../../store/index-contract.ts'
+import { encodeFields } from '../../store/index-values.ts'
+import { decode } from '../../store/values.ts'
+import { innermostOf, type StateOwner, StoredState } from '../state/stored-state.ts'
+
+/** The index of a behavior of Troupe's own, such as a workflow. */
+export interface IndexHook<State = never> {
+  /** Identifies the code. When it changes, all keys are indexed again. */
+  readonly source: string
+  /** The fields that may be queried even if no key has them. */
+  readonly names: readonly string[]
+  /** For an index that leaves keys out: throws InvalidCall if the query could miss some. */
+  readonly checkWhere?: ((where: Readonly<Record<string, unknown>>) => void) | undefined
+  /** If it throws, the commit goes on, and leaves the key to `fieldsAtRest`. */
+  readonly fieldsOf: (state: State) => IndexFields | undefined
+  /** `readRow` gives a row's decoded value, or undefined. By default, `fieldsOf` is used. */
+  readonly fieldsAtRest?: (
+    state: State,
+    readRow: (name: string) => Promise<unknown>,
+  ) => Promise<IndexFields | undefined>
+}
+
+/** A stored key that is read without waking it. */
+export interface KeyAtRest extends Pick<StateOwner, 'id' | 'group' | 'thread' | 'refs' | 'readRow'> {
+  readonly init: unknown
+  readonly stored: { readonly state: JsonText; readonly version: number }
+}
+
+/** Its functions throw what the user's code throws, or InvalidCall for a value that cannot be indexed. */
+export interface Indexer extends Pick<IndexHook, 'checkWhere'> {
+  readonly definition: string
+  /** The fields that are known without a stored key. There may be more. */
+  readonly names: readonly string[]
+  fieldsOf(state: unknown): StoredFields
+  fieldsAtRest(key: KeyAtRest): Promise<StoredFields>
+}
+
+const indexers = new WeakMap<BehaviorValue, Indexer | undefined>()
+
+/** `behavior` is the one inside `persistent(…)`. Returns undefined if it has no index. */
+export function indexerOf(behavior: BehaviorValue, hook: IndexHook | undefined): Indexer | undefined {
+  if (!indexers.has(behavior)) indexers.set(behavior, hook === undefined ? usersIndexer(behavior) : hookIndexer(hook))
+  return indexers.get(behavior)
+}
+
+function usersIndexer(outer: BehaviorValue): Indexer | undefined {
+  const { behavior, path } = innermostOf(outer)
+  const { index, version } = behavior
+  if (index === undefined) return undefined
+  const names = namesOf(behavior)
+  const fieldsOf = (state: unknown): StoredFields => encodeFields(index(valueAt(state, path)))
+  return {
+    definition: definitionOf(`${version} ${names.join()} ${String(index)}`),
+    names,
+    fieldsOf,
+    async fieldsAtRest(key) {
+      const owner: StateOwner = { ...key, behavior: outer, state: undefined, isEnded: false }
+      await new StoredState(owner, key.init).load(key.stored)
+      return fieldsOf(owner.state)
+    },
+  }
+}
+
+function hookIndexer({ source, names, checkWhere, fieldsOf, fieldsAtRest }: IndexHook): Indexer {
+  return {
+    definition: definitionOf(source),
+    checkWhere,
+    names,
+    fieldsOf: state => encodeFields(fieldsOf(state as never)),
+    async fieldsAtRest({ stored, refs, readRow }) {
+      const decodedRow = (name: string): Promise<unknown> =>
+        readRow(name).then(text => (text === null ? undefined : decode(text, refs)))
+      return encodeFields(await (fieldsAtRest ?? fieldsOf)(decode(stored.state, refs) as never, decodedRow))
+    },
+  }
+}
+
+/** Returns the fields of a new actor. It passes no init, which not every thread knows, so it may find none. */
+function namesOf({ index, state }: BehaviorValue): string[] {
+  try {
+    return Object.keys(encodeFields(index!(state())) ?? {})
+  } catch {
+    return []
+  }
+}
+
+/** FNV-1a of 64 bits. The layout of the code does not count, as it differs between checkouts and compilers. */
+export function definitionOf(source: string): string {
+  let hash = 0xcbf29ce484222325n
+  for (const char of source.replaceAll(/\s+/g, ' '))
+    hash = BigInt.asUintN(64, (hash ^ BigInt(char.codePointAt(0)!)) * 0x100000001b3n)
+  return hash.toString(36)
+}

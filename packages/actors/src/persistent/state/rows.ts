@@ -1,0 +1,86 @@
+// `rows`: tables of one persistent actor, for data that grows.
+//
+// Invariants:
+// - A row's stored name is `table/#` and 16 digits for a number, or `table/=` and the text for a string. So numbers sort
+//   as numbers, and before strings. This is a stored format.
+// - A read sees all earlier turns, and what its own turn has written before the call.
+import type { Turn as AnyContext } from '../../api/identity.ts'
+import { checkOptionKeys } from '../../core/behaviors/definition.ts'
+import { describeValue, InvalidCall } from '../../core/errors.ts'
+import { checkName } from '../../store/names.ts'
+import { activationOf } from '../activation.ts'
+
+/** The id of a row: a string, or a whole number from 0 on. */
+export type RowId = string | number
+
+/** Which rows `list` returns. */
+export interface RowRange<Id extends RowId = RowId> {
+  /** Only rows with a greater id. @default from the first */
+  readonly after?: Id | undefined
+  /** Only rows with a smaller id. @default up to the last */
+  readonly before?: Id | undefined
+  /** The maximum number of rows. @default 100 */
+  readonly limit?: number | undefined
+  /** Starts with the greatest id. @default `false` */
+  readonly reverse?: boolean | undefined
+}
+
+/** A table of one persistent actor, from `rows`. */
+export interface Rows<T, Id extends RowId = RowId> {
+  /** Writes a row, together with the state of this turn. Throws a `not-storable` error. */
+  set(id: Id, value: T): void
+  /** Deletes a row, if there is one. */
+  delete(id: Id): void
+  /** Reads a row. Resolves with `undefined` if there is none. */
+  get(id: Id): Promise<T | undefined>
+  /** Reads rows in the order of their ids: numbers first, then strings by their code points. */
+  list(range?: RowRange<Id>): Promise<{ id: Id; value: T }[]>
+}
+
+const DEFAULT_LIMIT = 100
+/** The number of digits of the largest safe integer. */
+const NUMBER_DIGITS = 16
+
+/**
+ * In a handler of a persistent actor: returns its table of this name, for data that grows. Each row is read and written
+ * by itself, and commits together with the state: `rows<Line>(ctx, 'lines').set(7, line)`. Throws InvalidCall.
+ */
+export function rows<T, Id extends RowId = RowId>(ctx: AnyContext, table: string): Rows<T, Id> {
+  const activation = activationOf(ctx, 'rows')
+  if (typeof table !== 'string' || !/^[\w.-]+$/.test(table))
+    throw new InvalidCall(`rows: a table's name has letters, digits, '_', '.' and '-', unlike ${describeValue(table)}`)
+  const prefix = `${table}/`
+  const nameOf = (id: RowId): string => checkName("rows: the table's name with the id", prefix + encodeId(id))
+  return {
+    set(id, value) {
+      activation.refuseIfForgetting('rows.set')
+      activation.changesFor('rows.set', ctx).setRow(nameOf(id), activation.encode(value, 'the row'))
+    },
+    delete(id) {
+      activation.changesFor('rows.delete', ctx).setRow(nameOf(id), null)
+    },
+    async get(id) {
+      const text = await activation.readRow(nameOf(id))
+      return text === null ? undefined : (activation.decode(text) as T)
+    },
+    async list(range = {}) {
+      checkOptionKeys('rows.list', range, ['after', 'before', 'limit', 'reverse'] satisfies (keyof RowRange)[])
+      const { limit = DEFAULT_LIMIT, reverse } = range
+      if (!(limit >= 0 && (Number.isInteger(limit) || limit === Infinity)))
+        throw new InvalidCall(`rows.list: limit is ${describeValue(limit)}; it must be a whole number, 0 or more`)
+      const [after, before] = [range.after, range.before].map(id => (id === undefined ? undefined : nameOf(id)))
+      const found = await activation.readRows({ prefix, after, before, reverse, limit })
+      return found.map(([name, text]) => ({
+        id: decodeId(name.slice(prefix.length)) as Id,
+        value: activation.decode(text) as T,
+      }))
+    },
+  }
+}
+
+function encodeId(id: RowId): string {
+  if (typeof id === 'string') return `=${id}`
+  if (Number.isSafeInteger(id) && id >= 0) return `#${String(id).padStart(NUMBER_DIGITS, '0')}`
+  throw new InvalidCall(`rows: an id is a string, or a whole number from 0 on, and not ${describeValue(id)}`)
+}
+const decodeId = (text: string): RowId => (text.startsWith('#') ? Number(text.slice(1)) : text.slice(1))

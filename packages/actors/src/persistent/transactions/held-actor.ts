@@ -1,0 +1,61 @@
+// One participant of a transaction, as its coordinator sees it.
+//
+// Invariants:
+// - Orders leave one at a time, as they were given. After one has failed, so do all later ones.
+// - The release follows all orders, also if the actor joins only after the transaction has given up.
+import type { CallKey } from '../../core/actors/call.ts'
+import type { RoutedRef } from '../../core/actors/keyed-ref.ts'
+import type { LiveActor } from '../../core/actors/live-actor.ts'
+import { isLoss, UnknownMethod } from '../../core/errors.ts'
+import { Dialogue, JOIN, type Message, type Order, type Report } from './dialogue.ts'
+import type { StoringThread } from '../thread.ts'
+
+/** The pause before a key whose thread or node was lost is asked again, once, as for an idempotent ask. */
+const RETRY_DELAY_MS = 20
+
+/** What all participants of a transaction have in common. */
+export interface JoinTerms {
+  readonly core: StoringThread
+  /** The actor that runs the transaction. */
+  readonly cell: LiveActor | undefined
+  /** The deadline, by `platform.now()`. */
+  readonly until: number
+  readonly ids: readonly string[]
+}
+
+export class HeldActor {
+  /** Resolves when the actor is held. */
+  readonly joined: Promise<Report>
+  readonly #dialogue: Dialogue<Order, Report>
+  #last: Promise<Report>
+
+  constructor(terms: JoinTerms, ref: RoutedRef, key: CallKey) {
+    this.#dialogue = new Dialogue(terms.core, terms.cell, terms.until)
+    this.#last = this.joined = this.#join(terms, ref, key)
+  }
+
+  order(order: Order): Promise<Report> {
+    if (order.kind === 'prepare') this.#dialogue.beginCommit()
+    return (this.#last = this.#last.then(() => this.#dialogue.ask(order)))
+  }
+
+  release(order: Order): void {
+    const end = (): void => this.#dialogue.end(order)
+    this.#last.then(end, end)
+  }
+
+  async #join({ core, cell, until, ids }: JoinTerms, ref: RoutedRef, key: CallKey): Promise<Report> {
+    for (let losses = 0; ;) {
+      try {
+        const limits = { deadline: until - core.platform.now(), lasting: true }
+        const message = await ref.bound(cell, limits).askCall({ handler: JOIN, args: [ids], key })
+        if (message !== undefined) return this.#dialogue.receive(message as Message<Report>)
+      } catch (error) {
+        if (error instanceof UnknownMethod)
+          throw new UnknownMethod(`${ref.id} is on a node whose release has no transactions; update all nodes`, error)
+        if (!isLoss(error) || losses++ > 0) throw error
+        await core.sleep(RETRY_DELAY_MS)
+      }
+    }
+  }
+}

@@ -1,0 +1,115 @@
+// `transaction(…)`: checks a call, and gives its function the actors. coordinator.ts runs it.
+//
+// Invariant: a call that can never work is refused before any actor is held.
+import type { AnyRef, AskOptions } from '../../api/ref.ts'
+import { argumentList, type Identity } from '../../core/actors/caller.ts'
+import { refuseToWait } from '../../core/actors/gate.ts'
+import { heldActors } from '../../core/actors/held-actors.ts'
+import { RoutedRef } from '../../core/actors/keyed-ref.ts'
+import type { AskLimits, KeyedAsk } from '../../core/actors/ref.ts'
+import { calledAs } from '../../core/behaviors/built-in.ts'
+import { scopeOwner } from '../../core/context/scope.ts'
+import { InvalidCall, Refusal } from '../../core/errors.ts'
+import { receiver, type Sends } from '../../hosting/host.ts'
+import { compareNames } from '../../store/names.ts'
+import { Coordinator, type TransactionPlan } from './coordinator.ts'
+import { JOIN } from './dialogue.ts'
+import { JointReceipt } from './joint-receipt.ts'
+import type { StoringThread } from '../thread.ts'
+
+const MAX_ACTORS = 100
+
+/**
+ * Holds up to 100 persistent actors, and calls `work` with them, at most once. If it returns, all that their handlers
+ * have changed is stored together. If it throws, or a handler faults, nothing is. Transactions are serializable.
+ *
+ * `by` is the system, the `ctx` of an actor that is not persistent, or a workflow's `step`, whose idempotency key and
+ * signal then apply. The options mean what they do for an ask. An error with `ran: 'unknown'` leaves open whether the
+ * transaction is stored: repeat it with the same `idempotencyKey` and the same actors.
+ */
+export async function transaction<const Refs extends readonly AnyRef[], Result>(
+  by: Sends,
+  actors: Refs,
+  work: (...actors: { -readonly [At in keyof Refs]: Pick<Refs[At], 'id' | 'ask'> }) => Result,
+  options: AskOptions = {},
+): Promise<Awaited<Result>> {
+  const { core, cell } = checkedCaller(by)
+  const given = checkedRefs(core, actors)
+  if (typeof work !== 'function') throw invalid('the third argument must be a function')
+  const refs = given.toSorted(compareRefs).filter((ref, at, all) => at === 0 || compareRefs(ref, all[at - 1]!) !== 0)
+  const ids = refs.map(({ id }) => id)
+  const limits = limitsOf(by, options, given)
+  const { deadline = core.limits.askDeadline, signal, caller } = limits
+  // Like an ask, it does not outlast the ask that the current turn handles.
+  const until = Math.min(core.platform.now() + deadline, cell?.current?.asker?.until ?? Infinity)
+  const receipt = limits.idempotencyKey === undefined ? undefined : new JointReceipt({ core, cell, ids }, limits)
+  const plan = { core, cell, refs, ids, until, signal, receipt }
+  const coordinator = new Coordinator(plan)
+  const views = given.map(ref => {
+    const at = refs.findIndex(other => compareRefs(ref, other) === 0)
+    return { id: ref.id, ask: asksOf(ref, ref.limits?.caller ?? caller, coordinator.call.bind(coordinator, at)) }
+  })
+  // A node that leaves waits for the transactions under way, as for piped promises. Later ones could keep it for ever.
+  const awaited = core.leaving ? 0 : 1
+  core.piping += awaited
+  const reply = coordinator.run(() => work(...(views as never))).finally(() => (core.piping -= awaited))
+  return (await (limits['~followsAsk']?.(asKeyedAsk(plan, reply)) ?? reply)) as Awaited<Result>
+}
+
+const invalid = (why: string): InvalidCall => new InvalidCall(`transaction: ${why}`)
+
+const compareRefs = (a: RoutedRef, b: RoutedRef): number =>
+  compareNames(a.group.name, b.group.name) || compareNames(a.key, b.key)
+
+function checkedCaller(by: Sends): ReturnType<typeof receiver> {
+  if (!(scopeOwner in Object(by)))
+    throw invalid("the first argument must be the system, an actor's ctx, or in a workflow the argument of a step")
+  const { core, cell } = receiver(by)
+  refuseToWait(cell, 'transaction')
+  if (cell?.extra?.transactions !== undefined)
+    throw invalid('the turn of a persistent actor may still be taken back; start a workflow, and use one of its steps')
+  if (heldActors(core) !== undefined) throw invalid('transactions do not nest; name all actors in the outer one')
+  return { core, cell }
+}
+
+function checkedRefs(core: StoringThread, actors: unknown): RoutedRef[] {
+  if (!Array.isArray(actors) || actors.length === 0 || actors.length > MAX_ACTORS)
+    throw invalid(`the second argument must be an array of 1 to ${MAX_ACTORS} refs`)
+  const at = actors.findIndex(
+    ref => !(ref instanceof RoutedRef && ref.protocol.isPersistent && ref.group.core === core),
+  )
+  if (at >= 0) throw invalid(`actors[${at}] is not a persistent actor of this system, such as accounts.at('ann')`)
+  return actors as RoutedRef[]
+}
+
+/** Combines the options with those of a step, and checks them as `ref.with` does. */
+function limitsOf(by: Sends, options: AskOptions, refs: readonly RoutedRef[]): AskLimits {
+  const step: AskLimits = 'idempotencyKey' in by ? (by as AskLimits) : {}
+  const { idempotencyKey = step.idempotencyKey, signal = step.signal } = options
+  const limits = { ...step, ...options, idempotencyKey, signal }
+  refs[0]!.with(limits)
+  if (refs.some(ref => (ref.limits?.idempotencyKey ?? idempotencyKey) !== idempotencyKey))
+    throw invalid('the idempotency key of a ref has no effect here; give it to the transaction, in the fourth argument')
+  return limits
+}
+
+/** For a step with an undo, which must learn the outcome. The first actor joins again only when that is final. */
+function asKeyedAsk(plan: TransactionPlan, reply: Promise<unknown>): KeyedAsk {
+  const { core, refs, signal, receipt } = plan
+  const repeat = (): Promise<unknown> => {
+    const until = core.platform.now() + core.limits.askDeadline
+    receipt!.acceptAnyActors()
+    const lookup = new Coordinator({ ...plan, refs: refs.slice(0, 1), until, signal: undefined })
+    return lookup.run(() => Promise.reject(new Refusal('in-doubt', undefined, { ran: 'unknown' })))
+  }
+  return { actor: refs[0]!.id, handler: JOIN, isIdempotent: false, signal, reply, repeat, calls: () => receipt!.calls! }
+}
+
+type Call = (method: string, args: readonly unknown[]) => Promise<unknown>
+
+/** Returns an object like `ref.ask`, whose methods go to `call`. */
+function asksOf({ protocol }: RoutedRef, caller: Identity | undefined, call: Call): object {
+  const askUnknown: Call = caller === undefined ? call : (name, args) => call(calledAs(name), [caller, ...args])
+  const sendAsk: RoutedRef['sendAsk'] = (_, name, shape, argument) => askUnknown(name, argumentList(shape, argument))
+  return new protocol.Asks({ askUnknown, sendAsk } as RoutedRef)
+}

@@ -1,0 +1,269 @@
+// Sends batches to PostgreSQL, and tells a failure of one batch from a failure of the server.
+//
+// Invariants:
+// - An ordinary batch is one call of a procedure, in one round trip.
+// - A result comes only from a transaction whose wait for the synchronous standbys was not cancelled.
+// - Each way to send a batch goes through its writer's record, so any of them may follow a failure of another.
+import { commitAnswer } from '../../batches.ts'
+import { rejectionOf } from '../../checks.ts'
+import {
+  type BatchResult,
+  type Commit,
+  type Inbox,
+  type ReadInbox,
+  type StoreAnswer,
+  type StoreBatch,
+  type StoreOperation,
+  VOID_EPOCH,
+} from '../../contract.ts'
+import { StoreUnavailable } from '../../errors.ts'
+import { storedError } from '../../names.ts'
+import { REWOUND_CODE, STILL_RUNNING } from './format-1.ts'
+import { BLOCKED, writerRow } from './format-2.ts'
+import type { InboxCursors } from './inbox-cursors.ts'
+import { MAX_TIMER_MS, type Pool, PostgresFailure } from './pool.ts'
+import type { Session } from './session.ts'
+import { ADMINISTRATOR } from './setup.ts'
+import { confirmed } from './standby.ts'
+import type { SqlValue } from '../queries.ts'
+
+/** A batch gets the timeout once more for each so many characters, which buffers take in and the server stores silently. */
+const CHARS_PER_TIMEOUT = 2 ** 18
+const MAX_SIZE_FACTOR = 40
+const MAX_TIMEOUT_DOUBLINGS = 6
+/** A batch of several operations is cancelled after this share of its timeout. Three splits leave a slow one alone. */
+const CANCEL_TIMEOUT_SHARE = 1 / 3
+/**
+ * A statement that is given up may keep its session, as one does that waits for a standby. With this many, no other
+ * batch is sent, so that they do not use up the server's connections.
+ */
+const MAX_ABANDONED_BATCHES = 8
+/** A writer that has not tried again for this long, beyond the timeout, may have ended with its thread. */
+const WRITER_ENDED_AFTER_MS = 2_000
+/** From so many rows on, one statement for all costs less than one for each. */
+const MIN_BULK_ROWS = 8
+
+export interface BatchesDeps {
+  /** The schema's name, quoted for use in SQL. */
+  readonly schema: string
+  readonly pool: Pool
+  readonly session: Session
+  readonly cursors: InboxCursors
+  readonly timeoutMs: number
+}
+
+interface Attempt {
+  /** Leaves out the operations that meet a lock. That costs a subtransaction for each operation. */
+  readonly skipsBlocked: boolean
+  /** Uses a statement instead of a procedure, whose wait for a standby counts towards `statement_timeout`. */
+  readonly isPlain: boolean
+}
+
+export class PostgresBatches {
+  readonly #deps: BatchesDeps
+  /** For each writer whose current batch has met silence: how often, and when it was last taken to be running. */
+  readonly #abandoned = new Map<string, { readonly timeouts: number; readonly at: number }>()
+
+  constructor(deps: BatchesDeps) {
+    this.#deps = deps
+  }
+
+  /** As `StateStore.exchange`. */
+  async exchange(batch: StoreBatch): Promise<BatchResult> {
+    const { session, cursors } = this.#deps
+    const reason = rejectionOf(batch.operations)
+    if (reason !== undefined) return { kind: 'rejected', reason }
+    this.#checkRoomFor(batch)
+    try {
+      if (batch.follows?.length && (await this.#lacksFollowed(batch))) return this.#rewound()
+      // the procedures of format 1 do not wait for a standby after a read
+      const isPlain = session.isFormat1 && session.mayHaveStandby
+      const result = await this.#attempt(batch, { skipsBlocked: batch.isAside === true, isPlain })
+      this.#abandoned.delete(batch.writer)
+      return result
+    } catch (error) {
+      if (!(error instanceof PostgresFailure)) throw error
+      if (error.state === REWOUND_CODE) return this.#rewound()
+      if (error.kind === 'bad-data') return { kind: 'rejected', reason: error.reason }
+      if (error.kind === 'silent' || error.reason === STILL_RUNNING) {
+        const timeouts = (this.#abandoned.get(batch.writer)?.timeouts ?? 0) + Number(error.kind === 'silent')
+        this.#abandoned.set(batch.writer, { timeouts, at: performance.now() })
+      }
+      session.mayHaveStandby = true
+      cursors.clear()
+      if (await this.#isTooSlow(batch, error)) return { kind: 'slow', reason: error.reason }
+      throw error
+    }
+  }
+
+  #checkRoomFor({ writer }: StoreBatch): void {
+    if (this.#abandoned.size < MAX_ABANDONED_BATCHES || this.#abandoned.has(writer)) return
+    const since = performance.now() - this.#deps.timeoutMs - WRITER_ENDED_AFTER_MS
+    if ([...this.#abandoned.values()].filter(({ at }) => at > since).length < MAX_ABANDONED_BATCHES) return
+    throw new StoreUnavailable('the server has not finished earlier commits, as when a synchronous standby is down')
+  }
+
+  async #attempt(batch: StoreBatch, attempt: Attempt): Promise<BatchResult> {
+    const { skipsBlocked, isPlain } = attempt
+    try {
+      const result = skipsBlocked || isPlain ? undefined : await this.#commitStates(batch)
+      return result ?? (await this.#exchangeAny(batch, attempt))
+    } catch (error) {
+      const { kind, reason } = error as PostgresFailure
+      if (kind === 'unconfirmed' && !isPlain) return await this.#attempt(batch, { skipsBlocked, isPlain: true })
+      if (kind !== 'locked' || reason === STILL_RUNNING || skipsBlocked || this.#deps.session.isFormat1) throw error
+      return await this.#attempt(batch, { skipsBlocked: true, isPlain })
+    }
+  }
+
+  /** Returns true if the failure may lie with the batch's content, so that it is better withdrawn than sent again. */
+  async #isTooSlow(batch: StoreBatch, { kind, reason }: PostgresFailure): Promise<boolean> {
+    const { operations, isAside = false } = batch
+    if (kind === 'over-limit') return true
+    // a proxy ends the connection of a statement that is too large or too slow for it
+    if (operations.length === 1) return isAside && (kind === 'broken' || reason === STILL_RUNNING)
+    if (reason === STILL_RUNNING) return await this.#cancel(batch, this.#deps.timeoutMs)
+    return kind === 'locked' && this.#deps.session.isFormat1
+  }
+
+  /** Cancels the statement that has held the writer's lock for `minMs`, unless it awaits the log or a standby. */
+  async #cancel({ writer }: StoreBatch, minMs: number): Promise<boolean> {
+    const { schema, pool, timeoutMs } = this.#deps
+    const text = `select count(pg_cancel_backend(pid)) > 0 as result from pg_locks join pg_stat_activity using (pid)
+      where locktype = 'advisory' and granted and (classid::bigint << 32 | objid::bigint) = hashtextextended($1, 0)
+        and coalesce(wait_event, '') !~* '^(SyncRep|WAL)' and query_start < now() - $2 * interval '1 ms'`
+    // if this fails, the batch runs on, and is cancelled after its next attempt
+    return await pool.result<boolean>(text, [schema + writer, minMs], { timeoutMs }).catch(() => false)
+  }
+
+  /** Returns true if the database has lost one of the batches that this one follows. */
+  async #lacksFollowed(batch: StoreBatch): Promise<boolean> {
+    const stored = `select batch ${writerRow(this.#deps.schema, '(followed->>0)')}`
+    const text = `select json_build_array(count(*) > 0, pg_is_in_recovery()) as result
+      from jsonb_array_elements($1) followed where coalesce((${stored}), 0) < (followed->1)::bigint`
+    const [lacks, isStandby] = await this.#query<[boolean, boolean]>(batch, text, [JSON.stringify(batch.follows)])
+    if (!lacks || !isStandby) return lacks
+    this.#deps.pool.dropIdle()
+    throw new StoreUnavailable('this server is a standby that lags behind')
+  }
+
+  #rewound(): BatchResult {
+    this.#deps.cursors.clear()
+    return { kind: 'rewound' }
+  }
+
+  /**
+   * The fast path for a batch whose commits only replace state. Returns undefined, having written nothing, if the batch
+   * needs the general procedure.
+   */
+  async #commitStates(batch: StoreBatch): Promise<BatchResult | undefined> {
+    const { schema, session } = this.#deps
+    const { writer, number, after, now, operations } = batch
+    if (after === 0 || operations.length === 0 || !operations.every(replacesStateOnly)) return undefined
+    const states = operations.map(({ group, key, epoch, version = 0, status = null, state, index }) => [
+      group,
+      key,
+      epoch,
+      version,
+      status,
+      state,
+      ...(index ? [index] : []),
+    ])
+    const text = `call ${schema}.commit_states${session.isFormat1 ? '' : '_2'}($1, $2, $3, $4, $5)`
+    const verdicts = await this.#query<number[] | null>(batch, text, [
+      writer,
+      number,
+      after,
+      now,
+      JSON.stringify(states),
+    ])
+    return verdicts === null ? undefined : { kind: 'applied', answers: verdicts.map(commitAnswer), recorded: true }
+  }
+
+  async #exchangeAny(batch: StoreBatch, { skipsBlocked, isPlain }: Attempt): Promise<BatchResult> {
+    const { schema: s, session, cursors } = this.#deps
+    const { writer, number, after, now, operations } = batch
+    const { isFormat1 } = session
+    // the procedure of format 1 would store only the first part of a joint commit
+    if (isFormat1 && operations.some(operation => 'others' in operation))
+      return { kind: 'rejected', reason: `transactions need format 2 of the store; ${ADMINISTRATOR}` }
+    const prepared = operations.map(operation =>
+      cursors.prepare(operation.kind === 'commit' ? withStorableErrors(operation) : operation, now),
+    )
+    // a lock on one row would fail the statement that writes them all
+    const sent = JSON.stringify(isFormat1 || skipsBlocked ? prepared : withBulkRows(prepared))
+    const { settledName } = cursors
+    const suffix = isFormat1 ? '($1, $2, $3, $4, $5)' : `_2($1, $2, $3, $4, $5, ${skipsBlocked})`
+    const text = isPlain ? confirmed(s, `select ${s}.apply_batch${suffix} as result`) : `call ${s}.exchange${suffix}`
+    type Result = [verdicts: number[], answers: (StoreAnswer | null)[]]
+    const [verdicts, reads] = await this.#query<Result>(batch, text, [writer, number, after, now, sent])
+    const answers = verdicts.map((verdict, at) => reads[at] ?? answerOf(verdict))
+    if (isFormat1) await this.#readNamedMessages(batch, answers)
+    else cursors.advance(batch, answers, settledName)
+    return { kind: 'applied', answers, recorded: verdicts.some(verdict => verdict !== 0) }
+  }
+
+  /** Replaces the answers to reads of messages by name, which format 1 takes for reads of the inbox. */
+  async #readNamedMessages(batch: StoreBatch, answers: StoreAnswer[]): Promise<void> {
+    const reads = batch.operations.filter(
+      (operation): operation is ReadInbox => operation.kind === 'inbox' && operation.names !== undefined,
+    )
+    if (reads.length === 0) return
+    const messages = `select kind, name, body::text, due, rule, tries from ${this.#deps.schema}.message
+      where grp = op->>'group' and key = op->>'key' and name = any (array(select jsonb_array_elements_text(op->'names')))`
+    const text = `select json_agg(to_json(array(select m from (${messages}) m)) order by position) as result
+      from jsonb_array_elements($1) with ordinality as given(op, position)`
+    const found = await this.#query<Inbox['messages'][]>(batch, text, [JSON.stringify(reads)])
+    for (const [at, read] of reads.entries()) {
+      answers[batch.operations.indexOf(read)] = { kind: 'inbox', messages: found[at]!, more: false }
+    }
+  }
+
+  /** Runs a statement for a batch, and returns its column `result`. The last value is taken for its size. */
+  async #query<T>(batch: StoreBatch, text: string, values: readonly SqlValue[]): Promise<T> {
+    const { writer, isAside } = batch
+    const doublings = Math.min(MAX_TIMEOUT_DOUBLINGS, this.#abandoned.get(writer)?.timeouts ?? 0)
+    const sizeFactor = Math.min(MAX_SIZE_FACTOR, Math.ceil(String(values.at(-1)).length / CHARS_PER_TIMEOUT))
+    const timeoutMs = this.#deps.timeoutMs * sizeFactor * 2 ** doublings
+    const cancelMs = Math.min(MAX_TIMER_MS, timeoutMs * CANCEL_TIMEOUT_SHARE)
+    // a batch that has spent most of that time on its way to the server is not at fault
+    const timer = canSplit(batch) ? setTimeout(() => void this.#cancel(batch, cancelMs / 2), cancelMs) : undefined
+    try {
+      return await this.#deps.pool.result(text, values, { isAside, timeoutMs })
+    } finally {
+      clearTimeout(timer)
+    }
+  }
+}
+
+const answerOf = (verdict: number): StoreAnswer => (verdict === BLOCKED ? { kind: 'blocked' } : commitAnswer(verdict))
+
+/** A batch of void commits withdraws another one, and must be stored whole. */
+function canSplit({ operations }: StoreBatch): boolean {
+  return operations.length > 1 && operations.some(each => each.kind !== 'commit' || each.epoch !== VOID_EPOCH)
+}
+
+function replacesStateOnly(operation: StoreOperation): operation is Commit {
+  if (operation.kind !== 'commit' || operation.others) return false
+  const { epoch, state, forget, rows, receipts, messages, tells, events } = operation
+  const hasMore = forget || rows?.length || receipts?.length || messages?.length || tells?.length || events?.length
+  return epoch > 0 && state !== undefined && !hasMore
+}
+
+/** Renames the `rows` of commits that delete none to `bulkRows`, which the procedure writes in one statement. */
+function withBulkRows(operations: readonly StoreOperation[]): readonly object[] {
+  const setsRows = (operation: StoreOperation): operation is Commit =>
+    operation.kind === 'commit' && !operation.others && operation.rows?.every(([, value]) => value !== null) === true
+  if (operations.filter(setsRows).reduce((sum, { rows }) => sum + rows!.length, 0) < MIN_BULK_ROWS) return operations
+  return operations.map(operation =>
+    setsRows(operation) ? { ...operation, rows: undefined, bulkRows: [...new Map(operation.rows)] } : operation,
+  )
+}
+
+function withStorableErrors(commit: Commit): Commit {
+  if (!commit.others && !commit.messages?.some(({ kind }) => kind === 'fail')) return commit
+  const messages = commit.messages?.map(change =>
+    change.kind === 'fail' ? { ...change, error: storedError(change.error) } : change,
+  )
+  return { ...commit, messages, others: commit.others?.map(withStorableErrors) }
+}

@@ -1,0 +1,61 @@
+// Keeps this process's row in `session` fresh, by which `copyStore` detects that a PostgreSQL store is in use.
+//
+// Invariants:
+// - Each refresh also reads what may change under a running node: the store's routines, and the server's standbys.
+// - It waits for no standby, and ignores errors, because batches report an outage.
+import { randomUUID } from 'node:crypto'
+import type { Pool } from './pool.ts'
+import { ADMINISTRATOR } from './setup.ts'
+import { HAS_STANDBY } from './standby.ts'
+
+export const SESSION_REFRESH_MS = 5_000
+const WITHOUT_WAITING = `set_config('synchronous_commit', 'off', true)`
+
+export class Session {
+  /** True while this role has only the routines of format 1, as it may not migrate the store. */
+  isFormat1 = false
+  /** False if the latest refresh has found no synchronous standby, and no batch has failed since. */
+  mayHaveStandby = true
+  readonly #id = randomUUID()
+  readonly #schema: string
+  readonly #pool: Pool
+  readonly #location: string
+  #timer: NodeJS.Timeout | undefined
+  #refreshing: Promise<void> | undefined
+  #hasEnded = false
+
+  constructor(schema: string, pool: Pool, location: string) {
+    this.#schema = schema
+    this.#pool = pool
+    this.#location = location
+  }
+
+  /** Refreshes the row until `end`. Resolves after the first attempt. */
+  async keep(): Promise<void> {
+    await (this.#refreshing = this.#refresh().catch(() => {}))
+    if (!this.#hasEnded) this.#timer = setTimeout(() => void this.keep(), SESSION_REFRESH_MS).unref()
+  }
+
+  async end(): Promise<void> {
+    this.#hasEnded = true
+    clearTimeout(this.#timer)
+    await this.#refreshing
+    // if this delete fails, the row becomes stale after some seconds anyway
+    const text = `delete from ${this.#schema}.session where id = $1 returning ${WITHOUT_WAITING}`
+    await this.#pool.query({ text, values: [this.#id] }).catch(() => {})
+  }
+
+  async #refresh(): Promise<void> {
+    // the column `format` would not do: a logical replica gets its value, but not the routines
+    const text = `insert into ${this.#schema}.session values ($1, now()) on conflict (id) do update set seen = now()
+      returning ${WITHOUT_WAITING}, ${HAS_STANDBY} as "hasStandby",
+        has_function_privilege(to_regproc('${this.#schema}.exchange_2'), 'execute') is not true as "isFormat1"`
+    const [found] = await this.#pool.query<{ hasStandby: boolean; isFormat1: boolean }>({ text, values: [this.#id] })
+    if (found!.isFormat1 && !this.isFormat1) {
+      const problem = 'has the older format 1, in which locked rows and backlogs delay other keys'
+      process.emitWarning(`the store at ${this.#location} ${problem}; ${ADMINISTRATOR}`)
+    }
+    this.isFormat1 = found!.isFormat1
+    this.mayHaveStandby = found!.hasStandby
+  }
+}

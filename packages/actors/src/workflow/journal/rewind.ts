@@ -1,0 +1,58 @@
+// Loads the journal of a run, and first empties it if the run starts over. For a retry, a plan takes its place.
+//
+// Invariants:
+// - A journal may be too long for one commit. The state says which stage is due, and a stage can be repeated.
+// - The plan is stored completely before the first entry is deleted.
+import type { JsonText } from '../../store/contract.ts'
+import { earlierRow, isOutdatedRow, type Journal, noticeRow, readJournal, RETRY_GUARD_ROW } from './journal.ts'
+import { Ledger } from './ledger.ts'
+import type { TryOut } from './replay.ts'
+import { planRetry } from '../retries/retry-plan.ts'
+import type { RunStore } from '../run-store.ts'
+
+/** If the code does not fit the journal that a retry starts from, that journal stays, and `mismatch` says why. */
+export async function loadJournal(store: RunStore, tryOut: TryOut): Promise<Journal & { readonly mismatch?: string }> {
+  const { activation } = store
+  const rows = await activation.readRows({ limit: Infinity })
+  const { failure, isRewinding, retries = 0 } = store.state
+  const isPlanning = isRewinding === true && failure !== undefined
+  const journal = readJournal(rows, text => activation.decodeDetached(text), isPlanning ? retries - 1 : retries)
+  if (!isRewinding) return journal
+  if (isPlanning) {
+    const { calls, mustFit } = planRetry(journal, failure)
+    const mismatch = store.state.isCancelled ? undefined : (await tryOut({ ...journal, ended: mustFit })).mismatch
+    if (mismatch !== undefined) return { ...journal, mismatch }
+    const plan = calls.map(call => [earlierRow(retries, call.id), activation.encode(call)] as const)
+    await writeRows(store, plan, () => delete store.state.failure)
+  }
+  const outdated = [
+    ...rows.map(([name]) => name).filter(name => isOutdatedRow(name, retries)),
+    // the end of a child names an entry by its index, which the new journal gives to another
+    ...journal.notices.filter(([, { kind }]) => kind === 'child').map(([number]) => noticeRow(number)),
+    // a retry needs its guard until it has caught up
+    ...(retries === 0 ? [RETRY_GUARD_ROW] : []),
+  ]
+  const deletions = outdated.map(name => [name, null] as const)
+  await writeRows(store, deletions, () => delete store.state.isRewinding)
+  return await loadJournal(store, tryOut)
+}
+
+/** Writes rows in as many commits as that takes, and calls `finish` in the last one. */
+async function writeRows(
+  store: RunStore,
+  rows: readonly (readonly [name: string, text: JsonText | null])[],
+  finish: () => void,
+): Promise<void> {
+  const { activation } = store
+  const ledger = new Ledger(store, { input: undefined, ended: [], open: [], notices: [] })
+  const commit = (): Promise<void> => {
+    activation.transact(() => ledger.write())
+    return new Promise((resolve, reject) => activation.afterCommit(error => (error ? reject(error) : resolve())))
+  }
+  for (const [name, text] of rows) {
+    ledger.setRow(name, text)
+    if (ledger.isFull) await commit()
+  }
+  ledger.defer(finish)
+  await commit()
+}

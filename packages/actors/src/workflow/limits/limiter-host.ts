@@ -1,0 +1,247 @@
+// Runs a limiter (limiter.ts) on a key of a workflow's group: its requests, its messages to runs, and its alarm.
+//
+// Invariants:
+// - A request, the grants that it causes and the rows of the queue are one transaction. An offer leaves after its
+//   commit, and is repeated by the key's next actor unless it was confirmed. So a crash neither loses nor doubles a permit.
+// - No handler awaits, so many requests share a commit.
+import { Refusal } from '../../core/errors.ts'
+import { NEVER } from '../../store/contract.ts'
+import {
+  type Acquire,
+  effectiveSettings,
+  type Grant,
+  isSameSettings,
+  type LimiterRequest,
+  type LimiterState,
+  limitNameOf,
+  type LimitSettings,
+  newLimiter,
+  type PermitCheck,
+  type QueueRequest,
+  type Waiter,
+} from './limiter-protocol.ts'
+import { holderRows, type QueueEntry } from './limiter-queue.ts'
+import { Limiter, type LimiterDeps } from './limiter.ts'
+import { deployedAt, resolveLimit } from './limits.ts'
+import type { QueueStatus } from './queue.ts'
+import { PAGE_ROWS, type ReadRows } from './row-window.ts'
+import { ALARM, CHECK_PERMIT, GRANTED, LIMIT_DUE, type RunStore } from '../run-store.ts'
+import type { RunKey } from '../status.ts'
+
+/** The runs whose turn comes within about this time are loaded ahead. It is well below the time that they stay. */
+const PRELOAD_MS = 200
+/** After this time without an answer, an offer becomes a stored grant. */
+const OFFER_DEADLINE_MS = 10_000
+/** Numbers that go back and forth this often probably belong to two limits with one name. */
+const MAX_REVERSALS = 3
+
+export class LimiterHost implements LimiterDeps {
+  readonly #store: RunStore
+  #limiter: Limiter | undefined
+  #openOffers = 0
+  /** The number of grants in about the last PRELOAD_MS, as of a time. */
+  #pace = { grants: 0, at: 0 }
+  readonly #preloaded = new WeakSet<QueueEntry>()
+  #previousSettings: LimitSettings | undefined
+  #reversals = 0
+
+  constructor(store: RunStore) {
+    this.#store = store
+  }
+
+  get state(): LimiterState {
+    return this.#store.state.limiter!
+  }
+  get deployedAt(): number {
+    return deployedAt(this.#store)
+  }
+
+  /** Reads the holders of a stored limiter, and goes on where its last actor has stopped. */
+  async activate(): Promise<void> {
+    const { activation } = this.#store
+    const rows = await activation.readRows(holderRows(this.state))
+    if (activation.isEnded) return
+    const holders = rows.map(([, text]) => activation.decode(text) as Waiter)
+    this.#limiter = new Limiter(this, holders)
+    if (this.state.hasOffers) for (const holder of holders) this.offer(holder)
+    this.#advance()
+  }
+
+  /** Lets the next node load the limiter at once, as its code may have other numbers. */
+  stop(): void {
+    const { activation } = this.#store
+    const { leaving, closeStages } = activation.core
+    if ((leaving || closeStages.isActive) && this.#limiter?.queue.hasWaiters)
+      activation.transact(() => this.#setAlarm(activation.now()))
+  }
+
+  handle(request: LimiterRequest | QueueRequest): QueueStatus | RunKey | void {
+    if (request.kind === 'locate') return this.#locateRunLimit()
+    if (request.kind === 'status') return this.#status()
+    if (request.kind === 'control') return this.#control(request.change)
+    const limiter = this.#open()
+    if (request.kind === 'acquire' && !request.isStale) this.#warnOfCollision(request)
+    limiter.apply(request, this.#store.now())
+    this.#advance()
+  }
+
+  onDue(): void {
+    const store = this.#store
+    if (store.now() >= this.#open().obsoleteAt) {
+      this.#limiter = undefined
+      return store.activation.forget()
+    }
+    delete store.state.dueAt
+    this.state.hasOffers = this.#openOffers > 0
+    this.#advance()
+  }
+
+  // ── what the limiter does ─────────────────────────────────────────────────────────────────────────────────────
+
+  grant(waiter: Waiter): void {
+    this.#store.tell(waiter, GRANTED, this.#grantFor(waiter))
+  }
+
+  offer(waiter: Waiter): void {
+    this.#openOffers++
+    this.#ask(waiter, { ...this.#grantFor(waiter), purpose: 'offer' }, outcome => {
+      this.#openOffers--
+      if (outcome === 'released') this.#transact(() => this.handle({ kind: 'release', ticket: waiter.ticket }))
+      else if (outcome !== 'taken') this.#transact(() => this.#limiter!.offerFailed(waiter))
+    })
+  }
+
+  check(holder: Waiter): void {
+    this.#store.tell(holder, CHECK_PERMIT, this.#ticketOf(holder))
+  }
+
+  review(waiter: Waiter): void {
+    this.#store.tell(waiter, CHECK_PERMIT, { ...this.#grantFor(waiter), purpose: 'review' } satisfies PermitCheck)
+  }
+
+  setRow(name: string, entry: QueueEntry | null): void {
+    this.#store.activation.setRow(name, entry && JSON.stringify(entry))
+  }
+
+  readerOf(prefix: string): ReadRows<QueueEntry> {
+    const { activation } = this.#store
+    return (after, limit, onRows) => {
+      activation
+        .readRows({ prefix, after, limit })
+        .then(rows => {
+          onRows(rows.map(([name, text]) => [name, JSON.parse(text) as QueueEntry]))
+          this.#transact(() => this.#advance())
+        })
+        .catch(() => activation.lose('its queue cannot be read'))
+    }
+  }
+
+  #open(): Limiter {
+    this.#store.state.limiter ??= newLimiter(Math.max(this.deployedAt, this.#store.now()))
+    return (this.#limiter ??= new Limiter(this, []))
+  }
+
+  #advance(): void {
+    const now = this.#store.now()
+    const granted = this.#limiter!.advance(now)
+    if (granted > 0) this.#preload(granted, now)
+    this.#setAlarm(this.#limiter!.nextDue(now))
+  }
+
+  /** Loads the runs that are next, so that no permit lies idle while its run is read from the store. */
+  #preload(granted: number, now: number): void {
+    const recent = this.#pace.grants * Math.exp(-Math.abs(now - this.#pace.at) / PRELOAD_MS)
+    this.#pace = { grants: recent + granted, at: now }
+    const near = this.#limiter!.queue.upcoming.slice(0, Math.min(PAGE_ROWS, recent))
+    const from = near.findLastIndex(([, waiter]) => this.#preloaded.has(waiter)) + 1
+    for (const [, waiter] of near.slice(from)) {
+      this.#preloaded.add(waiter)
+      this.#ask(waiter, { ...this.#ticketOf(waiter), purpose: 'preload' })
+    }
+  }
+
+  /** Never postpones the reminder, because one that comes too early costs less than a write for each request. */
+  #setAlarm(at: number): void {
+    const { state, activation } = this.#store
+    if (at >= (state.dueAt ?? NEVER)) return
+    state.dueAt = Math.ceil(at)
+    activation.setReminder(ALARM, { method: LIMIT_DUE, due: state.dueAt })
+  }
+
+  #ticketOf({ ticket }: Waiter): Grant {
+    const { group, key } = this.#store.activation
+    return { limiter: { group, key }, ticket }
+  }
+
+  #grantFor(waiter: Waiter): Grant {
+    const { settings, setAt = 0 } = this.state
+    return { ...this.#ticketOf(waiter), settings, setAt, hasRate: effectiveSettings(this.state).rate !== undefined }
+  }
+
+  /** Asks a run once the open transaction is stored, unless the system closes. `then` gets the reply or the error. */
+  #ask({ group, key }: RunKey, check: PermitCheck, then: (outcome: unknown) => void = () => {}): void {
+    const { activation } = this.#store
+    activation.afterCommit(error => {
+      if (error !== undefined || activation.core.closeStages.isActive) return
+      const run = activation.refTo(group, key).with({ deadline: OFFER_DEADLINE_MS })
+      run.askUnknown(CHECK_PERMIT, [check]).then(then, then)
+    })
+  }
+
+  /** Makes a change between two turns, unless the limiter has ended here. */
+  #transact(change: () => void): void {
+    const { activation, state } = this.#store
+    if (!activation.isEnded && state.limiter !== undefined) activation.transact(change)
+  }
+
+  // ── operators ─────────────────────────────────────────────────────────────────────────────────────────────────
+
+  #locateRunLimit(): RunKey {
+    const { name, limit } = this.#store.definition
+    if (limit !== undefined)
+      return resolveLimit(typeof limit === 'function' ? {} : limit, this.#store.activation.group, name).limiter
+    const message = `the workflow '${name}' has no limit; give it one, or pass the name of a step's limit to queueOf`
+    throw new Refusal('no-limit', undefined, { message })
+  }
+
+  #control(change: Partial<LimiterState>): QueueStatus {
+    const { definition, activation } = this.#store
+    const { name, limit } = definition
+    const limitName = limitNameOf(activation.key)
+    const isDeclared = typeof limit === 'object' && (limit.name ?? name) === limitName
+    if (this.#limiter === undefined && !isDeclared && (change.isPaused || change.override))
+      activation.log(
+        'warn',
+        `no run or step has used the limit '${limitName}' lately; the change applies to those that will`,
+      )
+    this.#open()
+    Object.assign(this.state, change)
+    this.#advance()
+    return this.#status()
+  }
+
+  #status(): QueueStatus {
+    const { activation, state } = this.#store
+    const { limiter = newLimiter(0) } = state
+    return {
+      name: limitNameOf(activation.key),
+      active: this.#limiter?.active ?? 0,
+      waiting: this.#limiter?.queue.waiting ?? 0,
+      ...effectiveSettings(limiter),
+      isPaused: limiter.isPaused === true,
+      ...((limiter.heldUntil ?? 0) > activation.now() && { heldUntil: limiter.heldUntil! }),
+      isOverridden: Boolean(limiter.override),
+    }
+  }
+
+  #warnOfCollision({ settings }: Acquire): void {
+    const current = this.state.settings
+    if (isSameSettings(settings, current)) return
+    if (isSameSettings(settings, this.#previousSettings) && ++this.#reversals === MAX_REVERSALS) {
+      const both = `${JSON.stringify(current)} and ${JSON.stringify(settings)}`
+      const advice = 'unless a deployment is under way, give each limit its own name'
+      this.#store.activation.log('warn', `its requests alternate between ${both}; ${advice}`)
+    }
+    this.#previousSettings = current
+  }
+}

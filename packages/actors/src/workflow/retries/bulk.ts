@@ -1,0 +1,121 @@
+// `retryRuns` and `deleteRuns`: change all runs of a workflow that match a query, a page at a time.
+//
+// Invariants:
+// - Pages follow the order of the keys. So a run that fails again at once is not retried a second time.
+// - A run is changed only if it still has the status that was asked for.
+import type { KeyedRefs, RoutedRef } from '../../core/actors/keyed-ref.ts'
+import { checkOptionKeys } from '../../core/behaviors/definition.ts'
+import { InvalidCall, messageOf } from '../../core/errors.ts'
+import type { Keyed } from '../../hosting/hosted.ts'
+import type { FieldsOf, Where } from '../../persistent/indexes/find-keys.ts'
+import { groupIndex } from '../../persistent/indexes/group-index.ts'
+import { checkPersistentGroup } from '../../persistent/keys.ts'
+import { PersistentThread, type StoringThread } from '../../persistent/thread.ts'
+import type { RunChange } from './retry-handlers.ts'
+import { CHANGE_IF, START_CHILD } from '../run-store.ts'
+
+const PAGE_RUNS = 100
+const STATUSES = { retry: ['failed', 'stuck'], delete: ['failed', 'done', 'cancelled', 'stuck', 'queued'] }
+/** The handlers that end a run before it is deleted. A stuck one may have no code that could undo its steps. */
+const ENDED_BY: Readonly<Record<string, RunChange>> = { stuck: 'terminate', queued: 'cancel' }
+
+export type BulkChange = keyof typeof STATUSES
+
+/** The result of `retryRuns` and `deleteRuns`. */
+export interface ChangedRuns {
+  /** How many runs were retried or deleted. */
+  readonly count: number
+  /** Why some runs that match may be left: they did not answer, or the index is incomplete. Then call it again. */
+  readonly incomplete?: string | undefined
+}
+export interface ChangedPage extends ChangedRuns {
+  readonly next?: string | undefined
+}
+
+/**
+ * Retries the failed runs of a workflow, or those that match: `await retryRuns(orders, { where: { step: 'charge' } })`.
+ * With the status `'stuck'`, it resumes those. It does not wait for their ends. Rejects with InvalidCall.
+ */
+export function retryRuns<B>(
+  group: Keyed<B>,
+  options: { readonly where?: Where<FieldsOf<NoInfer<B>>> } = {},
+): Promise<ChangedRuns> {
+  return changeRuns(group, 'retry', options)
+}
+
+/**
+ * Deletes the runs of a workflow that match. `where` must name a status. Stuck runs are terminated first, queued ones
+ * cancelled, and running ones cannot be deleted. Rejects with InvalidCall.
+ */
+export function deleteRuns<B>(
+  group: Keyed<B>,
+  options: { readonly where: Where<FieldsOf<NoInfer<B>>> },
+): Promise<ChangedRuns> {
+  return changeRuns(group, 'delete', options)
+}
+
+async function changeRuns(group: unknown, change: BulkChange, options: { where?: object }): Promise<ChangedRuns> {
+  const refs = checkPersistentGroup(`${change}Runs`, group)
+  checkOptionKeys(`${change}Runs`, options, ['where'])
+  const { store } = PersistentThread.of(refs.group.core as StoringThread)
+  return await changeAllPages(after => store.retrying(() => changePage(refs, change, { ...options.where }, after)))
+}
+
+export async function changeAllPages(change: (after?: string) => Promise<ChangedPage>): Promise<ChangedRuns> {
+  let { count, incomplete, next } = await change()
+  while (next !== undefined) {
+    const page = await change(next)
+    count += page.count
+    incomplete ??= page.incomplete
+    next = page.next
+  }
+  return { count, incomplete }
+}
+
+export async function changePage(
+  refs: KeyedRefs,
+  change: BulkChange,
+  where: Where,
+  after?: string,
+): Promise<ChangedPage> {
+  const { name } = refs.group
+  if (!refs.protocol.methods.has(START_CHILD)) throw new InvalidCall(`'${name}' is no workflow`)
+  const { status = change === 'retry' ? 'failed' : undefined, ...others } = where
+  if (typeof status !== 'string' || !STATUSES[change].includes(status))
+    throw new InvalidCall(`name the status of the runs to ${change}; it must be one of ${STATUSES[change].join(', ')}`)
+  const { items, next, incomplete } = await findPage(refs, status, others, after)
+  let [count, why] = [0, incomplete?.why]
+  const changeOne = async ({ key }: { key: string }): Promise<void> => {
+    try {
+      if (await changeRun(refs.at(key), change, status)) count++
+    } catch (error) {
+      why = `${name}/${key} could not be changed: ${messageOf(error)}`
+    }
+  }
+  await Promise.all(items.map(changeOne))
+  return { count, next, incomplete: why }
+}
+
+async function findPage(
+  { group: { core, name: group } }: KeyedRefs,
+  status: string,
+  where: Where,
+  after: string | undefined,
+): Promise<{ items: readonly { key: string }[]; next: string | undefined; incomplete?: { why: string } | undefined }> {
+  const { store, scope } = PersistentThread.of(core as StoringThread)
+  const page = { after, limit: PAGE_RUNS }
+  if (Object.keys(where).length > 0)
+    return await groupIndex(scope, group).find({ where: { ...where, status }, orderBy: 'status', ...page })
+  const { items, more } = await store.keys({ group, status, ...page })
+  return { items, next: more ? items.at(-1)!.key : undefined }
+}
+
+async function changeRun(run: RoutedRef, change: BulkChange, status: string): Promise<boolean> {
+  const changeIf = async (...args: [string, RunChange]): Promise<boolean> =>
+    (await run.askUnknown(CHANGE_IF, args)) === true
+  const ending = change === 'delete' ? ENDED_BY[status] : undefined
+  if (ending === undefined) return await changeIf(status, change)
+  if (!(await changeIf(status, ending))) return false
+  await run.askUnknown('result', []).catch(() => {}) // it throws Cancelled
+  return await changeIf('cancelled', 'delete')
+}

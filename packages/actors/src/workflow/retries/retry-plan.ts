@@ -1,0 +1,134 @@
+// Decides from the journal of a failed run what its retry takes over, and what it does again. A pure function.
+//
+// Invariants:
+// - Work that is done and not undone keeps its outcome. A clean-up keeps it only for the case that its failure recurs.
+// - A step that may have taken effect, and was not undone, keeps its idempotency key. Any other gets a new one.
+// - The plan of the retry before is part of the next, so a retry that fails early forgets nothing.
+import { type EarlierCall, idempotencyKeyOf, type Journal, type JournalEntry, keyOfCall } from '../journal/journal.ts'
+import type { Failure } from '../run-state.ts'
+import { firstCallOf } from '../steps/step-keys.ts'
+
+export interface RetryPlan {
+  readonly calls: readonly EarlierCall[]
+  /** The entries up to the first failure. Today's code must come to them, or it might repeat them by other names. */
+  readonly mustFit: readonly JournalEntry[]
+}
+
+export function planRetry({ ended, earlier = [] }: Journal, failure: Failure): RetryPlan {
+  const history = new History(ended, failure)
+  const calls = new Map(earlier.map(call => [call.id, call]))
+  const offset = earlier.reduce((max, { id, rank = 0 }) => Math.max(max, id, rank), 0)
+  const idOf = (entry: JournalEntry): number => entry.redoes ?? offset + entry.index
+  for (const entry of history.entries) {
+    const previous = calls.get(idOf(entry))
+    if (previous !== undefined && hasNotStarted(entry)) continue
+    const cause = history.cleanUp.get(entry)
+    const isRepeated = history.repeated.has(entry)
+    const isOrdered = !isRepeated || history.leadsToLoop(entry)
+    calls.set(idOf(entry), {
+      id: idOf(entry),
+      kind: entry.kind,
+      name: entry.name,
+      rank: previous?.rank ?? (isOrdered ? offset + entry.order! : undefined),
+      after: history.restOfLoop.has(entry) ? idOf(history.triggerOf(entry)!) : previous?.after,
+      cleansUpFor: previous === undefined ? cause && idOf(cause) : previous.cleansUpFor,
+      child: entry.child,
+      ...fateOf(entry, history, idempotencyKeyOf(failure.id, entry)),
+    })
+  }
+  const firstFailure = history.entries.findIndex(entry => history.repeated.has(entry) || wasCutOff(entry))
+  return { calls: [...calls.values()], mustFit: history.entries.slice(0, firstFailure < 0 ? undefined : firstFailure) }
+}
+
+function fateOf(entry: JournalEntry, history: History, key: string): Partial<EarlierCall> {
+  const { status, value, error, thrown, calls, renewals = 0 } = entry
+  const isRepeated = history.repeated.has(entry)
+  const firstCall = firstCallOf(entry)
+  const keyed = { key, renewals, ...(firstCall && { firstCall }) }
+  const inherited = { ...keyed, ...(thrown && { thrown }), ...(calls && { calls }) }
+  if (!isRepeated && hasFailed(entry)) return { inherited, outcome: { status, error: error! } }
+  if (history.isUndone(entry)) return { isUndone: true }
+  if (!isRepeated) return { inherited, outcome: { status: 'done', value } }
+  // A step that refuses has had no effect, but for its calls of actors.
+  const hadNoEffect = entry.kind !== 'step' || (status === 'refused' && firstCall === undefined)
+  return hadNoEffect ? {} : { inherited: { ...keyed, renewals: renewals + 1 } }
+}
+
+/** The calls of a failed run, and how each relates to its failure. */
+class History {
+  /** In the order of their outcomes, without undos. */
+  readonly entries: readonly JournalEntry[]
+  /** The calls that lack a result, and whose failure the function has not got over. */
+  readonly repeated: ReadonlySet<JournalEntry>
+  /** The calls that the function has made between a failure and rethrowing it, each with the call that has failed. */
+  readonly cleanUp = new Map<JournalEntry, JournalEntry>()
+  /** The calls of a loop that has gone on to its next items after a failure. */
+  readonly restOfLoop = new Set<JournalEntry>()
+  readonly #undos: ReadonlySet<string>
+  readonly #loopTriggers: ReadonlySet<JournalEntry | undefined>
+
+  constructor(ended: readonly JournalEntry[], failure: Failure) {
+    this.entries = ended.filter(({ kind }) => kind !== 'undo')
+    this.#undos = new Set(ended.filter(({ kind, status }) => kind === 'undo' && status === 'done').map(keyOfCall))
+    const known = this.entries.findLast(({ index, error }) =>
+      failure.index === undefined ? error?.message === failure.message : index === failure.index,
+    )
+    const culprit = known ?? this.#likelyCulprit()
+    const isFatal = this.#fatalFailures(culprit, known === undefined)
+    this.repeated = new Set(this.entries.filter(entry => (wasCutOff(entry) ? !('value' in entry) : isFatal(entry))))
+    for (const [cause, followers] of this.#followers()) {
+      const isLoop = hasFailed(cause) && followers.some(({ name }) => name === cause.name)
+      if (isLoop) for (const entry of followers) this.restOfLoop.add(entry)
+      else if (known !== undefined) for (const entry of followers) this.cleanUp.set(entry, cause)
+    }
+    this.#loopTriggers = new Set(Array.from(this.restOfLoop, entry => this.triggerOf(entry)))
+  }
+
+  /** Returns the entry to whose outcome the function has reacted with this call. */
+  triggerOf({ round = 0 }: JournalEntry): JournalEntry | undefined {
+    return this.entries[round - 1]
+  }
+
+  leadsToLoop(entry: JournalEntry): boolean {
+    return this.#loopTriggers.has(entry)
+  }
+
+  isUndone({ kind, name, count }: JournalEntry): boolean {
+    return this.#undos.has(keyOfCall({ kind: 'undo', name: kind === 'step' ? name : `${kind} ${name}`, count }))
+  }
+
+  /** For a refusal of the function's own: the failure or timeout just before it, or before one last call. */
+  #likelyCulprit(): JournalEntry | undefined {
+    const last = this.entries.findLast(entry => !wasCutOff(entry))
+    if (last === undefined || hasFailed(last) || last.hasTimedOut) return last
+    const trigger = this.triggerOf(last)
+    return trigger && (hasFailed(trigger) || (trigger.kind === 'receive' && trigger.hasTimedOut)) ? trigger : undefined
+  }
+
+  /** A failure that the function has handled, as by a fallback, must stay one. Without a culprit, none counts as handled. */
+  #fatalFailures(culprit: JournalEntry | undefined, isGuess: boolean): (entry: JournalEntry) => boolean {
+    if (culprit === undefined) return hasFailed
+    const triggers = new Set(this.entries.map(entry => this.triggerOf(entry)))
+    const isBeside = (entry: JournalEntry): boolean => entry.order! > (culprit.round ?? 0) && !triggers.has(entry)
+    const isOfSameLoop = (entry: JournalEntry): boolean =>
+      entry.name === culprit.name && (isGuess || entry.round! >= culprit.order!)
+    return entry => entry === culprit || (hasFailed(entry) && (isBeside(entry) || isOfSameLoop(entry)))
+  }
+
+  /** Groups the calls that follow from a fatal failure or a cancel by the first such cause. */
+  #followers(): Map<JournalEntry, JournalEntry[]> {
+    const causes = new Map<JournalEntry, JournalEntry>()
+    for (const entry of this.entries) {
+      const trigger = this.triggerOf(entry)
+      if (trigger === undefined) continue
+      const cause = causes.get(trigger) ?? (this.repeated.has(trigger) || wasCutOff(trigger) ? trigger : undefined)
+      if (cause !== undefined) causes.set(entry, cause)
+    }
+    return Map.groupBy(causes.keys(), entry => causes.get(entry)!)
+  }
+}
+
+const hasFailed = ({ status }: JournalEntry): boolean => status === 'failed' || status === 'refused'
+const wasCutOff = ({ status }: JournalEntry): boolean => status === 'cancelled' || status === 'abandoned'
+const hasNotStarted = (entry: JournalEntry): boolean =>
+  wasCutOff(entry) && (entry.attempts ?? entry.child) === undefined

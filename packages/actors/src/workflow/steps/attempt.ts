@@ -1,0 +1,223 @@
+// One attempt of a step: it calls the step's function within a span and a deadline, and reports how that has ended.
+//
+// Invariants:
+// - `onEnd` is called at most once, and never after `abandon`.
+// - The function cannot be stopped. After its deadline its signal is aborted, it is a straggler, and whatever it still
+//   returns is ignored.
+// - Offloaded calls are cancelled when the function throws or is aborted. It counts as running until they have stopped.
+import type { AnyBehavior } from '../../api/behavior.ts'
+import type { AskLimits } from '../../core/actors/ref.ts'
+import { scopeOwner, SystemScope } from '../../core/context/scope.ts'
+import { Aborted, InvalidCall, TroupeError } from '../../core/errors.ts'
+import type { TraceHeaders } from '../../core/trace.ts'
+import { persistentName } from '../../hosting/hosted.ts'
+import type { Activation } from '../../persistent/activation.ts'
+import type { Step } from '../context.ts'
+import type { JournalEntry } from '../journal/journal.ts'
+import { observers } from '../observer.ts'
+import type { StepCalls } from './step-calls.ts'
+import { addStraggler } from './stragglers.ts'
+import { threadOf, type WorkflowThread } from '../thread.ts'
+
+export type AttemptEnd = { readonly value: unknown } | { readonly error: unknown }
+
+/** What an attempt needs in order to start. */
+export interface AttemptPlan {
+  readonly call: JournalEntry
+  readonly work: (step: Step) => unknown
+  readonly idempotencyKey: string
+  /** The number of the attempt, from 1. */
+  readonly number: number
+  readonly keyTerms: AskLimits['~keyTerms']
+  readonly deadlineMs: number
+  /** True if the attempt holds a permit. After its deadline it then waits for its function, so that the limit holds. */
+  readonly isLimited: boolean
+  /** Set if the step has an undo. */
+  readonly calls: StepCalls | undefined
+  readonly trace: TraceHeaders | undefined
+}
+
+export class Attempt {
+  /** When the function was called. Undefined while the commit that announces the attempt is under way. */
+  startedAt: number | undefined
+  calls: StepCalls | undefined
+  /** Made when first needed, because most steps never read their signal. */
+  #controller: AbortController | undefined
+  /** Cancels the calls of `step.run`. Made by the first one. */
+  #offloads: AbortController | undefined
+  #onEnd: ((end: AttemptEnd) => void) | undefined
+  #cancelDeadline: (() => void) | undefined
+  /** Lists the function as a straggler. Undefined once it has ended. */
+  #addStraggler: (() => Promise<void>) | undefined
+
+  constructor(onEnd: (end: AttemptEnd) => void) {
+    this.#onEnd = onEnd
+  }
+
+  get signal(): AbortSignal {
+    return (this.#controller ??= new AbortController()).signal
+  }
+
+  /** Implements `step.run`. */
+  run(core: WorkflowThread, work: unknown, args: readonly unknown[]): Promise<unknown> {
+    const offloads = (this.#offloads ??= new AbortController())
+    if (this.#controller?.signal.aborted === true) offloads.abort(this.signal.reason)
+    return core.offloads.run(work, args, undefined, offloads.signal)
+  }
+
+  start(activation: Activation, plan: AttemptPlan): void {
+    const { call, work, number, trace } = plan
+    const { group, key } = activation
+    const core = threadOf(activation)
+    this.startedAt = activation.now()
+    this.calls = plan.calls
+    const step = new StepScope(activation, this, plan) as unknown as Step
+    const span = { group, key, kind: call.kind, name: call.name, attempt: number }
+    const observer = observers.get(core)
+    // stored stacks end at the name of this function (thrown.ts)
+    const performStep = (): unknown => (observer ? observer.attempt(activation, call, step, work) : work(step))
+    const ended = core.inStepSpan(trace, span, () => this.#withDeadline(activation, plan, performStep))
+    ended.then(
+      value => this.#end({ value }),
+      (error: unknown) => this.#end({ error }),
+    )
+  }
+
+  /** Asks the function to stop. The attempt ends when it has. */
+  abort(reason: Error): void {
+    ;(this.#controller ??= new AbortController()).abort(reason)
+    this.#offloads?.abort(reason)
+  }
+
+  /** Asks the function to stop. The attempt fails when it has, or is overdue. */
+  dismiss(reason: Error): void {
+    void this.#addStraggler?.().then(() => this.#end({ error: reason }))
+    this.abort(reason)
+  }
+
+  /** Asks the function to stop, and ignores how it ends. */
+  abandon(reason: Error): void {
+    this.#onEnd = undefined
+    this.#cancelDeadline?.()
+    if (this.calls !== undefined) this.calls.isAbandoned = true
+    void this.#addStraggler?.()
+    this.abort(reason)
+  }
+
+  #withDeadline(activation: Activation, plan: AttemptPlan, work: () => unknown): Promise<unknown> {
+    const { call, deadlineMs } = plan
+    return new Promise((resolve, reject) => {
+      const result = this.#call(work)
+      if (typeof (result as Partial<PromiseLike<unknown>> | undefined)?.then !== 'function') return resolve(result)
+      let straggling: Promise<void> | undefined
+      const settling = (settle: (outcome: unknown) => void) => async (outcome: unknown) => {
+        if (settle === reject) this.#offloads?.abort(new Aborted('run: its step has failed'))
+        if (this.#offloads?.signal.aborted === true) await threadOf(activation).offloads.settled(this.#offloads.signal)
+        this.#addStraggler = undefined
+        if (straggling === undefined) settle(outcome)
+        else reject(this.signal.reason as Error)
+      }
+      const ended = Promise.resolve(result).then(settling(resolve), settling(reject))
+      this.#addStraggler = () => (straggling ??= addStraggler(activation, call, ended, deadlineMs))
+      if (deadlineMs === Infinity) return
+      this.#cancelDeadline = activation.core.later(deadlineMs, () => void this.#expire(activation, plan).then(reject))
+    })
+  }
+
+  /** Calls the function. If it throws after an offloaded call, the attempt must wait for that, as for a promise. */
+  #call(work: () => unknown): unknown {
+    try {
+      return work()
+    } catch (error) {
+      if (this.#offloads === undefined) throw error
+      return Promise.reject(error)
+    }
+  }
+
+  /** Aborts the function at its deadline. Resolves with the attempt's error when the run may go on. */
+  async #expire({ core }: Activation, { deadlineMs, isLimited, calls }: AttemptPlan): Promise<StepExpired> {
+    const error = new StepExpired(deadlineMs)
+    this.abort(error)
+    // a function that waits only for persistent actors still gets their replies, and then ends as usual
+    if (calls !== undefined && calls.open.size > 0) {
+      await Promise.allSettled(calls.open)
+      await core.sleep(0)
+    }
+    const straggling = this.#addStraggler?.()
+    if (isLimited) await straggling
+    return error
+  }
+
+  #end(end: AttemptEnd): void {
+    this.#cancelDeadline?.()
+    this.#onEnd?.(end)
+    this.#onEnd = undefined
+  }
+}
+
+/** The reason with which an attempt's signal is aborted at its deadline. */
+class StepExpired extends TroupeError {
+  constructor(ms: number) {
+    super('step-expired', `the attempt has not ended within ${ms} ms`, { ran: 'unknown' })
+  }
+}
+
+/** The argument of a step's function. Like a system, it acts in the name of no actor, so it holds up no turn. */
+class StepScope extends SystemScope {
+  readonly idempotencyKey: string
+  readonly attempt: number
+  readonly '~keyTerms': AskLimits['~keyTerms']
+  readonly '~followsAsk': AskLimits['~followsAsk']
+  readonly #activation: Activation
+  readonly #owner: Attempt
+  /** The calls that this attempt has made through `ref.with(step)`. */
+  #calls: Set<string> | undefined
+  /** `signal` is an own property, so that `{ ...step }` has it. */
+  static readonly #signal: PropertyDescriptor = {
+    enumerable: true,
+    get(this: StepScope) {
+      return this.#owner.signal
+    },
+  }
+
+  constructor(activation: Activation, owner: Attempt, { idempotencyKey, keyTerms, number }: AttemptPlan) {
+    super()
+    this.#activation = activation
+    this.idempotencyKey = idempotencyKey
+    this.#owner = owner
+    this.attempt = number
+    this['~keyTerms'] = keyTerms
+    this['~followsAsk'] = owner.calls?.follow.bind(owner.calls)
+    Object.defineProperty(this, 'signal', StepScope.#signal)
+  }
+
+  /** Refuses a second call of a handler under one key, which the actor would take for a repeat and drop in silence. */
+  readonly '~admitsKey' = (key: string, actor: string, method: string, isIdempotent: boolean): boolean => {
+    const call = JSON.stringify([key, actor, method])
+    this.#calls ??= new Set()
+    if (!this.#calls.has(call)) {
+      this.#calls.add(call)
+      return true
+    }
+    if (isIdempotent) return false
+    throw new InvalidCall(
+      `with(step): this step has called ${actor}.${method} already, and a second call would count as a repeat; give each call a step or an idempotencyKey of its own`,
+    )
+  }
+
+  protected get isClosing(): boolean {
+    return this.#activation.core.closing
+  }
+
+  [scopeOwner](): WorkflowThread {
+    return threadOf(this.#activation)
+  }
+
+  override run(work: unknown, ...args: unknown[]): Promise<unknown> {
+    return this.#owner.run(this[scopeOwner](), work, args)
+  }
+
+  group(behavior: AnyBehavior, name: string = persistentName(behavior) ?? behavior.name): unknown {
+    return this.#activation.refTo(name)
+  }
+}

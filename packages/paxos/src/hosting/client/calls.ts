@@ -1,0 +1,196 @@
+// The state of a group proxy: the unanswered calls from its thread to a replicated group, and the replica it sends to.
+//
+// Invariants:
+// - Calls are kept and numbered in arrival order, and their numbers have no gaps.
+// - A call that has not been sent to the current leader is sent soon.
+import type { Context, Later, Ref } from '@troupe/actors'
+import type { CallKey, Sealed } from '@troupe/actors/hosting'
+import type { Ballot } from '../../ballot.ts'
+import { Flood } from './flood.ts'
+import type { GroupRefused } from '../group-errors.ts'
+import type { ReplicaEndpoint } from '../replica-driver.ts'
+import { Throughput } from './throughput.ts'
+import { Window } from './window.ts'
+
+export interface WaitingCall {
+  readonly reply: Later<unknown> | undefined
+  /** The caller's deadline, in ms by `clock`. `since` is when the call arrived. */
+  readonly until: number
+  readonly since: number
+}
+export interface PendingWrite extends WaitingCall {
+  /** The serialized command. Undefined once the call is abandoned; only its number is still sent. */
+  command: Sealed | undefined
+  /** True if the call has been sent to the current leader. */
+  isSent: boolean
+  /**
+   * How many transmissions of this call a leader may still apply, which decides whether a failure can report that it
+   * did not run. Undefined if the call was never sent.
+   */
+  open?: number
+  /**
+   * True for a tell from another replicated actor. It is retried without a time limit, and the receiver drops
+   * duplicates by its sequence number.
+   */
+  readonly isNumbered?: boolean
+  /**
+   * Set on the last of a batch of tells from another replicated actor. Resolved when that tell has been applied, which
+   * acknowledges the batch to its sender.
+   */
+  readonly arrived?: Later<void> | undefined
+  /** The call's idempotency key. A caller may repeat such a call through any client. */
+  readonly key?: CallKey | undefined
+}
+/** A batch of tells from another replicated actor, with the one reply that acknowledges all of them to their sender. */
+export interface NumberedBatch {
+  readonly commands: readonly Sealed[]
+  readonly arrived: Later<void>
+}
+interface PendingRead extends WaitingCall {
+  /**
+   * True if the read only checks that the group's state has been initialized, before tells from other groups are
+   * forwarded (numbered-tells.ts).
+   */
+  readonly isProbe?: true
+  readonly query: Sealed
+  readonly isStale: boolean
+  /** The number of the first write that arrived after this read. Lower numbers must be sent before the read. */
+  next: number
+  isSent: boolean
+  /** For a stale read, which any replica may answer: how many replicas have failed to answer it. */
+  tries: number
+}
+export interface ProxyState {
+  readonly group: string
+  /** The known replicas, this node's first. `leader` is the replica that the proxy sends calls to. */
+  contacts: readonly Ref<ReplicaEndpoint>[]
+  leader: Ref<ReplicaEndpoint> | undefined
+  /** The leader's ballot, if a replica has reported it. */
+  ballot: Ballot | undefined
+  /** True if the proxy reaches the leader through another replica (relay.ts). */
+  isRelayed: boolean
+  /**
+   * True if the presumed leader did not answer this client. Until a leader answers directly, the client accepts a
+   * follower's offer to forward its calls.
+   */
+  isCutOff: boolean
+  /** By replica id: until when the proxy ignores other replicas' claims that this replica leads. */
+  readonly ruledOut: Map<string, number>
+  /** Identifies the leader's current run, so that a change reveals a restart; 0 before the leader's first answer. */
+  incarnation: number
+  /** The session's id; 0 until one is open. `isOpening` keeps the proxy from requesting a second one. */
+  session: number
+  isOpening: boolean
+  next: number
+  readonly pending: Map<number, PendingWrite>
+  readonly reading: Map<number, PendingRead>
+  readonly deferred: Map<number, WaitingCall>
+  /** Numbers of the deferred replies that have arrived. The proxy acknowledges them, so the group can drop them. */
+  receivedReplies: number[]
+  isFlushScheduled: boolean
+  /** True if calls wait in the proxy because the limit of calls in flight to the leader (the window) is reached. */
+  isHeld: boolean
+  isSearching: boolean
+  /** When the last search for replicas began. The next waits `searchDelayMs`. `size` is the expected replica count. */
+  searchedAt: number
+  searchDelayMs: number
+  size: number
+  /**
+   * When the leader last answered or, after an idle time, was first sent a call; in ms by `clock`. The timeout for a
+   * silent leader counts from here.
+   */
+  lastContactAt: number
+  /** When the proxy last asked all replicas who leads, in ms by `clock`. */
+  inquiredAt: number
+  isTickScheduled: boolean
+  /** Names of the readonly handlers. Calls to them need no log entry. */
+  readonly: ReadonlySet<string>
+  reads: number
+  readonly window: Window
+  readonly writeSpeed: Throughput
+  readonly readSpeed: Throughput
+  readonly flood: Flood
+  /** How many calls were refused for overload or have timed out. `refusal` caches the overload error. */
+  refused: number
+  refusal: GroupRefused | undefined
+  /** True once the proxy has taken a tell. Asks alone are refused at once if the queue is full. */
+  hasTells: boolean
+  /** Since when the queue of waiting calls has been full. */
+  fullSince: number | undefined
+  /**
+   * True if the proxy has warned that tells from other groups are stalled, and no write has been answered since.
+   * Prevents repeated warnings.
+   */
+  isStallLogged: boolean
+  /**
+   * Tells from other groups that wait until this group's state is known to be initialized. Undefined once that is
+   * known.
+   */
+  early: NumberedBatch[] | undefined
+}
+type Names = 'flush' | 'look' | 'sought' | 'ended'
+export type ProxyContext = Context<ProxyState, Names>
+
+/**
+ * Microtasks to wait before sending queued calls, so that callers that just got replies can add their next calls to the
+ * same batch.
+ */
+const FLUSH_DELAY_MICROTASKS = 16
+
+export function initialProxyState(group: string): ProxyState {
+  return {
+    group,
+    contacts: [],
+    leader: undefined,
+    ballot: undefined,
+    isRelayed: false,
+    isCutOff: false,
+    ruledOut: new Map(),
+    incarnation: 0,
+    session: 0,
+    isOpening: false,
+    next: 1,
+    pending: new Map(),
+    reading: new Map(),
+    deferred: new Map(),
+    receivedReplies: [],
+    isFlushScheduled: false,
+    isHeld: false,
+    isSearching: false,
+    searchedAt: 0,
+    searchDelayMs: 0,
+    size: 0,
+    lastContactAt: 0,
+    inquiredAt: 0,
+    isTickScheduled: false,
+    readonly: new Set(),
+    reads: 0,
+    window: new Window(),
+    writeSpeed: new Throughput(),
+    readSpeed: new Throughput(),
+    flood: new Flood(),
+    refused: 0,
+    refusal: undefined,
+    hasTells: false,
+    fullSince: undefined,
+    isStallLogged: false,
+    early: [],
+  }
+}
+export function isIdle({ pending, reading, deferred, receivedReplies, isOpening }: ProxyState): boolean {
+  return pending.size === 0 && reading.size === 0 && deferred.size === 0 && receivedReplies.length === 0 && !isOpening
+}
+
+/**
+ * Schedules a send of the waiting calls, after callers that were answered together have had time to call again.
+ * Otherwise the first call would get a disk write of its own, and all others would wait behind it.
+ */
+export function scheduleFlush(ctx: ProxyContext): void {
+  const { state } = ctx
+  if (state.isFlushScheduled) return
+  state.isFlushScheduled = true
+  ctx.pipe(yieldMicrotasks(), 'flush')
+}
+async function yieldMicrotasks(): Promise<void> {
+  for (let n = 0; n < FLUSH_DELAY_MICROTASKS; n++) await Promise.resolve()
+}

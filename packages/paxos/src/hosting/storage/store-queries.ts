@@ -1,0 +1,121 @@
+// The queries that a node's replica registry answers about its store, apart from the specs of a group.
+//
+// Invariant: a query is sent as the second argument of `seats`, because a new handler would change the protocol.
+// Release 8 would ignore it and answer with specs, so only the nodes of `nodesWithQueries` are asked.
+import type { Context, Ref } from '@troupe/actors'
+import { type RecoveryRole, type Sealed, sites } from '@troupe/actors/hosting'
+import type { Store } from '../../disk/store.ts'
+import type { Stored } from '../../log/storage.ts'
+import { type DataNodes, isSameList, readDataNodes, unionOf, withoutNode, writeDataNodes } from './data-nodes.ts'
+import type { RegistryState } from '../node-replicas.ts'
+import type { ReplicaSpec } from '../replica-spec.ts'
+import { resealedLog } from './stored-values.ts'
+import { applyPause, type PauseRequest, remainingPauseMs } from '../effects/tell-pause.ts'
+import { storedWakeNote, type WakeNote, wakeTime } from './wake-notes.ts'
+
+/** A replica on disk, and when it has to start, in ms since 1970. */
+export interface ScheduledStart {
+  readonly spec: ReplicaSpec
+  readonly at: number
+}
+/** The data on disk of a replica that is not running. */
+export interface StoredReplica {
+  readonly spec: ReplicaSpec
+  readonly log: Stored<Sealed>
+  readonly wake: WakeNote | undefined
+}
+export interface NodeData {
+  readonly list: DataNodes
+  readonly hasReplicas: boolean
+  readonly recovery?: RecoveryRole
+}
+export type StoreQuery =
+  | { readonly for: 'schedule'; readonly group?: string }
+  | { readonly for: 'logs'; readonly group: string }
+  | { readonly for: 'data nodes'; readonly add?: DataNodes; readonly remove?: string }
+  | ({ readonly for: 'pause' } & PauseRequest)
+  | { readonly for: 'remaining pause' }
+interface Answers {
+  schedule: ScheduledStart[]
+  /** The group's stored replicas. Undefined if one of them runs, is damaged, or is too large to send. */
+  logs: StoredReplica[] | undefined
+  /** This node's list of the nodes that have replicas on disk. Undefined if the node has no store. */
+  'data nodes': NodeData | undefined
+  /** True if the node's tells between groups have been paused for the backup without interruption. */
+  pause: boolean
+  /** The ms for which backups still pause the node's tells between groups. */
+  'remaining pause': number
+}
+
+const FIRST_RELEASE_WITH_QUERIES = 9
+/** The largest log that a query returns. It is small, as a backup fetches several groups at a time. */
+const MAX_LOG_BYTES = 2 * 2 ** 20
+
+/** Returns the names of the nodes that can answer a `StoreQuery`: those of release 9 or later. */
+export function nodesWithQueries(by: Pick<Context, 'lookup'>): string[] {
+  return sites(by).flatMap(({ name, release }) => (release >= FIRST_RELEASE_WITH_QUERIES ? [name] : []))
+}
+export function askStore<Q extends StoreQuery>(onNode: object, query: Q): Promise<Answers[Q['for']]> {
+  type Queried = Ref<{ seats(group: undefined, query: StoreQuery): unknown }>
+  return (onNode as Queried).ask.seats(undefined, query) as Promise<Answers[Q['for']]>
+}
+
+/** Answers a query. Runs in the node's replica registry. */
+export async function answerQuery(
+  by: Pick<Context, 'lookup'>,
+  registryState: RegistryState,
+  query: StoreQuery,
+): Promise<Answers[keyof Answers]> {
+  const { store, seats } = registryState
+  const specs = (): ReplicaSpec[] => [...seats.values()].flatMap(members => [...members.values()])
+  switch (query.for) {
+    case 'schedule':
+      return (query.group === undefined ? specs() : [...(seats.get(query.group)?.values() ?? [])])
+        .map(spec => ({ spec, at: wakeTime(store!, spec) }))
+        .filter(({ at }) => at < Infinity)
+    case 'logs':
+      return store === undefined ? [] : await logsOfStoppedGroup(store, registryState, query.group)
+    case 'data nodes': {
+      if (store === undefined) return undefined
+      const { add, remove } = query
+      const before = (registryState.dataNodes ??= readDataNodes(store, specs))
+      const list = remove === undefined ? unionOf([before, add ?? before]) : withoutNode(before, remove)
+      if (!isSameList(list, before)) {
+        writeDataNodes(store, list)
+        registryState.dataNodes = list
+        await store.sync()
+      }
+      const { recovery } = registryState
+      return { list, hasReplicas: seats.size > 0, ...(recovery && { recovery }) }
+    }
+    case 'pause':
+      return (
+        store === undefined ||
+        (await applyPause(by, (registryState.pauses ??= new Map()), durableRefs(registryState), query))
+      )
+    case 'remaining pause':
+      return registryState.pauses === undefined ? 0 : remainingPauseMs(by, registryState.pauses)
+    default:
+      return query satisfies never
+  }
+}
+function durableRefs({ running }: RegistryState): object[] {
+  const all = [...running.values()].flatMap(members => [...members.values()])
+  return all.filter(({ seat }) => seat.isDurable).map(({ ref }) => ref)
+}
+async function logsOfStoppedGroup(
+  store: Store,
+  { seats, running }: RegistryState,
+  group: string,
+): Promise<Answers['logs']> {
+  await store.ready()
+  if (running.has(group)) return undefined
+  const all: StoredReplica[] = []
+  for (const spec of seats.get(group)?.values() ?? []) {
+    const outline = store.outline(spec.member)
+    const log = outline === undefined || outline.bytes > MAX_LOG_BYTES ? undefined : store.load<Sealed>(spec.member)
+    if (log === undefined || log.damage !== undefined || log.isCopy === true) return undefined
+    all.push({ spec, log: resealedLog(log), wake: storedWakeNote(store, spec.member) })
+  }
+  return all
+}
