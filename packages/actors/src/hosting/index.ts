@@ -86,6 +86,7 @@ export {
 // oxlint-disable-next-line typescript/no-deprecated -- released programs import them
 export { replicasKnowKeys, replicasTakeRuns } from './routing/routing.ts'
 export type { Site } from './routing/routing.ts'
+export { supports } from '../core/peers/release.ts'
 export { backsUpWith, writeBackup } from './backup.ts'
 export { copyDataDirs, type DataCopy } from './data-copy.ts'
 export { handOver } from './routing/hand-over.ts'

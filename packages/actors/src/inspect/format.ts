@@ -127,7 +127,8 @@ export const DOWN_WITHOUT_MAJORITY =
  */
 export function troupeVersion(release: number): string {
   if (release === 0) return ''
-  return release >= RELEASE_9 ? '0.2.0+' : '0.1.0'
+  if (release > RELEASE_9) return '0.4.0'
+  return release === RELEASE_9 ? '0.2.0+' : '0.1.0'
 }
 
 const STRING_OR_NUMBER = /"(?:[^"\\]|\\.)*"|-?\d[\d.eE+-]*/g
