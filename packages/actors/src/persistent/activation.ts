@@ -7,23 +7,21 @@
 // - No data passes from one activation to the next, except the mailbox. The next one reads the store.
 // - A claim counts only if this node still has its lease after it. Any later owner's claim is then later, too.
 // - An activation that has lost its key stores and sends nothing more.
-import type { Turn as AnyContext } from '../api/identity.ts'
 import { Address } from '../core/actors/address.ts'
-import type { KeyedRefs, RoutedRef } from '../core/actors/keyed-ref.ts'
-import { FLUSH, isRetriedMethod, PASSIVATE_IF_IDLE } from '../core/behaviors/built-in.ts'
+import type { RoutedRef } from '../core/actors/keyed-ref.ts'
+import { isRetriedMethod } from '../core/behaviors/built-in.ts'
 import type { BehaviorValue, Handler, Started, Stopping } from '../core/behaviors/definition.ts'
 import type { Context } from '../core/context/context.ts'
-import { type ActorId, InvalidCall, SpawnFailed, TroupeError } from '../core/errors.ts'
+import { type ActorId, SpawnFailed, TroupeError } from '../core/errors.ts'
 import { beginStopping, reincarnate } from '../core/supervision/lifecycle.ts'
 import type { Cell } from '../core/turns/cell.ts'
 import type { Mailbox } from '../core/turns/mailbox.ts'
 import type { ActorTransactions, RunningSteps } from '../core/turns/transactions.ts'
 import * as turns from '../core/turns/turns.ts'
-import { receiver, type Sends } from '../hosting/host.ts'
-import { type Claimed, type JsonText, type Row, VOID_EPOCH } from '../store/contract.ts'
+import { type Claimed, type JsonText, VOID_EPOCH } from '../store/contract.ts'
 import type { Failed } from '../store/group-commit.ts'
-import { checkName, MAX_GROUP_BYTES } from '../store/names.ts'
-import { decode, encode, type RefHooks } from '../store/values.ts'
+import { checkName } from '../store/names.ts'
+import { encode, type RefHooks } from '../store/values.ts'
 import { Admission } from './admission.ts'
 import type { Changes, Effect } from './changes.ts'
 import { type CommitOwner, CommitQueue } from './commit-queue.ts'
@@ -32,10 +30,10 @@ import { NotStored } from './errors.ts'
 import { Inbox } from './messages/inbox.ts'
 import { indexerOf, type IndexHook } from './indexes/indexer.ts'
 import { follow, lateOrigin, rollbackSignal } from './late-work.ts'
-import { bodyOf, type CallBody, type EventBody } from './messages/message-body.ts'
+import { bodyOf, type EventBody } from './messages/message-body.ts'
 import { type Probation, probationOf } from './probation.ts'
 import { Receipts } from './idempotency/receipts.ts'
-import { changesWithin, readRows, type RowRangeQuery } from './state/row-reader.ts'
+import { KeyData } from './key-data.ts'
 import { StartReminders } from './reminders/start-reminders.ts'
 import { type Describe, StoredState } from './state/stored-state.ts'
 import { PersistentThread, type StoringThread } from './thread.ts'
@@ -52,23 +50,13 @@ export interface PersistenceHooks<State = never> {
   /** Lets another process serve calls while this one keeps the key awake. */
   readonly visits?: VisitRules
   /** Runs before `stopping`, outside any transaction. It is not called if the key is lost. */
-  readonly beforeStop?: (activation: Activation, why: Stopping) => Promise<void> | void
+  readonly beforeStop?: (keyData: KeyData, why: Stopping) => Promise<void> | void
 }
 
 /** The pause between two checks whether this node has its lease again, so that a key may be claimed. */
 const LEASE_POLL_MS = 50
 /** The reason of an ended activation's signal. The default one would capture a stack each time. */
 const ENDED = 'the activation has ended'
-
-/** Returns the activation of the actor whose context this is. Throws InvalidCall if the actor is not persistent. */
-export function activationOf(ctx: AnyContext | Context, call = 'this call'): Activation {
-  const { cell } = receiver(ctx as Sends)
-  const activation = cell?.extra?.transactions
-  if (activation !== undefined) return activation as Activation
-  throw new InvalidCall(
-    `${call} needs the ctx of a persistent actor: spawn sharded(persistent(…)), or singleton(persistent(…))`,
-  )
-}
 
 export class Activation implements ActorTransactions, CommitOwner {
   readonly cell: Cell
@@ -80,6 +68,7 @@ export class Activation implements ActorTransactions, CommitOwner {
   readonly key: string
   /** The hooks for values whose refs send in this actor's name. */
   readonly refs: RefHooks
+  readonly data: KeyData
   readonly storedState: StoredState
   readonly commits: CommitQueue
   readonly transactions = new Transactions(this)
@@ -100,8 +89,6 @@ export class Activation implements ActorTransactions, CommitOwner {
   hasRunawayTurn = false
   /** The thread's term (sharing.ts) in which the state was last known to be the stored one. */
   term = -1
-  /** The reads of rows in flight. A workflow's limiter makes them between its turns, and stores what follows. */
-  openReads = 0
   /** Set if another process keeps the key, so that this activation has not claimed it. */
   visit: Visit | undefined = undefined
   readonly #hooks: PersistenceHooks | undefined
@@ -115,7 +102,6 @@ export class Activation implements ActorTransactions, CommitOwner {
   /** True while a claim waits for other processes. */
   #awaitsLock = false
   #isReloading = false
-  #holds = 0
   /** The platform's `quorumOverrides` when the key was claimed. */
   #quorumOverrides: number | undefined = undefined
   #abort: AbortController | undefined = undefined
@@ -131,7 +117,8 @@ export class Activation implements ActorTransactions, CommitOwner {
     this.group = extra.as!.group.name
     this.key = extra.as!.key
     this.refs = this.thread.refs.hooks(cell)
-    this.storedState = new StoredState(this, cell.init, hooks?.describe, indexerOf(behavior, hooks?.index))
+    this.data = new KeyData(this)
+    this.storedState = new StoredState(this.data, cell.init, hooks?.describe, indexerOf(behavior, hooks?.index))
     this.commits = new CommitQueue(this, this.thread.store)
     this.commits.singleTurnCommits = previous?.commits.singleTurnCommits ?? 0
     this.outbox = new TransactionOutbox(this)
@@ -175,20 +162,6 @@ export class Activation implements ActorTransactions, CommitOwner {
     this.#abort ??= new AbortController()
     if (this.isEnded) this.#abort.abort(ENDED)
     return this.#abort.signal
-  }
-  /** The actor's state. Taking a transaction back replaces the object. */
-  get state(): unknown {
-    return this.cell.state
-  }
-  set state(state: unknown) {
-    this.cell.state = state
-  }
-  /** The wall-clock time in whole ms, as the store needs it. */
-  now(): number {
-    return Math.floor(this.core.platform.wall())
-  }
-  log(level: 'info' | 'warn' | 'error', text: string, data?: unknown): void {
-    this.core.log(this.cell, level, text, data)
   }
   handlerNamed(name: string | undefined): Handler | undefined {
     const { handlers } = this.behavior
@@ -268,7 +241,11 @@ export class Activation implements ActorTransactions, CommitOwner {
   }
   #loadReceipts(answer: Claimed): void {
     this.receipts = new Receipts(
-      { read: (...args) => this.#readReceipt(...args), upcoming: () => upcomingReceipts(this), now: () => this.now() },
+      {
+        read: (...args) => this.#readReceipt(...args),
+        upcoming: () => upcomingReceipts(this),
+        now: () => this.data.now(),
+      },
       answer,
     )
   }
@@ -278,7 +255,7 @@ export class Activation implements ActorTransactions, CommitOwner {
     const { started } = this.behavior
     this.#hasStarted = true
     if (started === undefined) {
-      if (this.storedState.isMigrated) this.transact(() => {})
+      if (this.storedState.isMigrated) this.data.transact(() => {})
       return then()
     }
     turns.hook(
@@ -357,7 +334,7 @@ export class Activation implements ActorTransactions, CommitOwner {
     return this.#phase === 'claiming' && this.#awaitsLock
   }
   get isKeptAwake(): boolean {
-    return this.#holds > 0
+    return this.data.holds > 0
   }
   get takesVisits(): boolean {
     return this.#hooks?.visits !== undefined
@@ -420,13 +397,13 @@ export class Activation implements ActorTransactions, CommitOwner {
     this.#cutOffOpenTurn()
     if (!this.isEnded) this.#phase = 'stopping'
     try {
-      if (this.#hasStarted && !this.isEnded) await this.#hooks?.beforeStop?.(this, reason)
+      if (this.#hasStarted && !this.isEnded) await this.#hooks?.beforeStop?.(this.data, reason)
       if (this.#hasStarted && stopping !== undefined && !ctx.isEnded) await runHook(this, () => stopping(ctx, reason))
     } finally {
       // A claim that arrives late would fence the next owner.
       if (!this.core.closeStages.isActive) await this.#claimAnswered()
       for (this.transactions.endImplicit(); this.commits.isBusy; this.transactions.endImplicit())
-        await this.stored().catch(() => {})
+        await this.data.stored().catch(() => {})
       this.#end()
     }
   }
@@ -466,7 +443,7 @@ export class Activation implements ActorTransactions, CommitOwner {
   onLost(why: string): void {
     if (this.isEnded) return
     this.#end()
-    if (!this.core.closing) this.log('warn', `it reads its state again: ${why}`)
+    if (!this.core.closing) this.data.log('warn', `it reads its state again: ${why}`)
     this.#reincarnateSoon(new NotStored(this.id, why))
   }
   /** Like `onLost`, and also gives up the changes that are not stored. */
@@ -478,7 +455,7 @@ export class Activation implements ActorTransactions, CommitOwner {
   // ── what the core and the commit queue call ───────────────────────────────────────────────────────────────────
 
   get hasWork(): boolean {
-    return !this.isReady || !this.commits.isStored || this.inbox.hasWork || this.#holds > 0
+    return !this.isReady || !this.commits.isStored || this.inbox.hasWork || this.data.holds > 0
   }
   get isStored(): boolean {
     return this.commits.isStored
@@ -494,7 +471,7 @@ export class Activation implements ActorTransactions, CommitOwner {
     const origin = lateOrigin(this.cell)
     if (origin === undefined) return false
     const text = 'a turn that was taken back has left work running, whose messages are dropped'
-    if (!origin.isReported) this.log('warn', text)
+    if (!origin.isReported) this.data.log('warn', text)
     return (origin.isReported = true)
   }
   refuseEarlyReply(call: string, value: unknown): void {
@@ -525,15 +502,11 @@ export class Activation implements ActorTransactions, CommitOwner {
     if (isRetriedMethod(method)) return false
     if (this.hasRunawayTurn || this.dropsLateWork()) return true
     if (!this.#hasStarted || (this.isEnded && this.transactions.open === undefined)) return false
-    this.#addTell(group.name, key, encode(bodyOf(method, args), this.refs, `the tell to ${id}: the call`))
+    this.data.addTell(group.name, key, encode(bodyOf(method, args), this.refs, `the tell to ${id}: the call`))
     return true
   }
-  #addTell(group: string, key: string, body: JsonText): void {
-    checkName('the key of a persistent actor', key)
-    this.transactions.current().changes.addTell({ group, key, body })
-  }
   emitting(event: string, data: unknown, isDurable: boolean): void {
-    const body = isDurable ? this.encode({ event, data } satisfies EventBody, `${event}: the event`) : undefined
+    const body = isDurable ? this.data.encode({ event, data } satisfies EventBody, `${event}: the event`) : undefined
     const { changes } = this.transactions.current()
     if (body !== undefined) changes.addEvent(body)
   }
@@ -560,136 +533,5 @@ export class Activation implements ActorTransactions, CommitOwner {
     }
     if (isOwn) this.commits.after(read)
     else read()
-  }
-
-  // ── what handlers and workflows call ──────────────────────────────────────────────────────────────────────────
-
-  /** Throws NotStorable, whose message calls the value `root`. */
-  encode(value: unknown, root?: string): JsonText {
-    return encode(value, this.refs, root)
-  }
-  /** The refs in the result send in this actor's name. */
-  decode(text: JsonText): unknown {
-    return decode(text, this.refs)
-  }
-  /** The refs in the result belong to no actor. */
-  decodeDetached(text: JsonText): unknown {
-    return decode(text, this.thread.detachedRefs)
-  }
-  /** Returns the handle of a persistent group, or the ref of one of its keys. It belongs to no actor. */
-  refTo(group: string): KeyedRefs
-  refTo(group: string, key: string): RoutedRef
-  refTo(group: string, key?: string): KeyedRefs | RoutedRef {
-    const handle = this.thread.refs.group(group)
-    return key === undefined ? handle : handle.at(key)
-  }
-
-  /** Returns the changes of the open transaction. Throws InvalidCall outside one, and in a readonly handler. */
-  changesFor(call: string, ctx?: AnyContext): Changes {
-    const { open } = this.transactions
-    // Reading `turn` throws if the context has ended.
-    const isReading = (ctx as Context | undefined)?.turn?.method.readonly === true
-    if (open !== undefined && !open.isImplicit && !isReading) return open.changes
-    const why = isReading
-      ? 'a readonly handler changes nothing'
-      : 'its turn has ended; await all work inside the handler'
-    throw new InvalidCall(`${this.id}: ${call}: ${why}`, { actor: this.id })
-  }
-  /** Throws InvalidCall if the open transaction forgets the key, as what it writes from now on would be dropped. */
-  refuseIfForgetting(call: string): void {
-    if (this.transactions.open?.forgets !== true) return
-    const why = 'forget deletes all that this turn writes; to begin again, tell the actor itself'
-    throw new InvalidCall(`${this.id}: ${call}: ${why}`, { actor: this.id })
-  }
-  /** Runs synchronous work as a transaction, or as part of the open one. An error takes its own transaction back. */
-  transact<T>(work: () => T): T {
-    const { transactions } = this
-    if (this.isEnded) throw new NotStored(this.id, 'the actor has ended here')
-    transactions.endImplicit()
-    if (transactions.open !== undefined) return work()
-    const transaction = transactions.begin(undefined)
-    try {
-      const result = work()
-      transactions.commit(transaction)
-      return result
-    } catch (error) {
-      transactions.abort(transaction, error)
-      throw error
-    }
-  }
-  /** Runs the effect after the commit of the open transaction, or with an error if there will be none. */
-  afterCommit(then: Effect): void {
-    this.transactions.hold(then)
-  }
-  /** Resolves once all ended transactions are stored. Rejects with NotStored. */
-  stored(): Promise<void> {
-    const { promise, resolve, reject } = Promise.withResolvers<void>()
-    this.commits.after(error => (error === undefined ? resolve() : reject(error)))
-    return this.core.noted(promise, 'the store')
-  }
-
-  setRow(name: string, value: JsonText | null): void {
-    this.changesFor('setRow').setRow(checkName('the name of a row', name), value)
-  }
-  /** Sets a reminder whose key is woken from `wake` on, and which is handled from `due` on. Null ends it. */
-  setReminder(
-    name: string,
-    reminder: { method: string; args?: readonly unknown[]; due: number; wake?: number } | null,
-  ): void {
-    const changes = this.changesFor('setReminder')
-    checkName('the name of a reminder', name)
-    if (reminder === null) return changes.changeMessage({ kind: 'delete', name })
-    const { method, args = [], due, wake = due } = reminder
-    const body = this.encode({ method, args } satisfies CallBody, 'the reminder')
-    changes.changeMessage({ kind: 'remind', name, body, due: Math.ceil(due), wake: Math.ceil(wake) })
-  }
-  /** Stores a tell to a key of a persistent group. */
-  tell(group: string, key: string, method: string, args: readonly unknown[]): void {
-    this.changesFor('tell')
-    checkName('the name of a persistent group', group, MAX_GROUP_BYTES)
-    this.#addTell(group, key, this.encode(bodyOf(method, args), `the tell to ${group}: the call`))
-  }
-  /** Makes the open transaction delete the key, whatever else it changes. */
-  forget(ctx?: AnyContext): void {
-    this.changesFor('forget', ctx)
-    this.transactions.open!.forgets = true
-  }
-
-  async readRow(name: string): Promise<JsonText | null> {
-    const changed = this.transactions.open?.changes.rows?.get(name)
-    if (changed !== undefined) return changed
-    await this.stored()
-    return await this.thread.read({ kind: 'row', group: this.group, key: this.key, name }, this.id)
-  }
-  /** `limit` may be Infinity. Waits while the store is down. */
-  async readRows(query: RowRangeQuery): Promise<Row[]> {
-    const overlay = changesWithin(this.transactions.open?.changes.rows, query)
-    await this.stored()
-    this.openReads++
-    const { store } = this.thread
-    const isWanted = (): boolean => !this.isEnded
-    const readPage: typeof store.rows = page => store.retrying(() => store.rows(page), isWanted)
-    return await readRows(readPage, { ...query, group: this.group, key: this.key }, overlay).finally(
-      () => this.openReads--,
-    )
-  }
-
-  /** Prevents passivation until the returned function is called. The actor may still move or stop. */
-  keepAwake(): () => void {
-    let isHeld = true
-    this.#holds++
-    return () => {
-      if (isHeld) this.#holds--
-      isHeld = false
-    }
-  }
-  /** Asks the host to passivate the actor once all is stored, if it is idle then. */
-  passivate(): void {
-    this.afterCommit(error => {
-      if (error !== undefined || !this.isReady || this.core.closeStages.isActive) return
-      this.refTo(this.group, this.key)
-        .askUnknown(FLUSH, [PASSIVATE_IF_IDLE])
-        .catch(() => {}) // The host's own idle time then applies.
-    })
   }
 }

@@ -21,6 +21,7 @@ function idleKey() {
     cell: { status: 'running', extra: { feed: { hasListeners: false } } },
     commits: { isBusy: false },
     inbox: {},
+    data: {},
     resume: vi.fn<() => void>(),
     reload: vi.fn<() => void>(),
   }

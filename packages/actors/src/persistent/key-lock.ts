@@ -163,9 +163,9 @@ export class KeyLock {
   }
 }
 
-function isBusy({ isReady, commits, cell, inbox, openReads }: Activation): boolean {
+function isBusy({ isReady, commits, cell, inbox, data }: Activation): boolean {
   const hasOpenTurn = cell.turn !== undefined || (cell.extra!.concurrentTurns?.size ?? 0) > 0
-  return !isReady || commits.isBusy || hasOpenTurn || inbox.isInFlight || openReads > 0
+  return !isReady || commits.isBusy || hasOpenTurn || inbox.isInFlight || data.openReads > 0
 }
 
 function isWatched({ cell: { extra } }: Activation): boolean {

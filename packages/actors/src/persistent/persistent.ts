@@ -28,10 +28,11 @@ import { InvalidCall } from '../core/errors.ts'
 import { declareTraits } from '../hosting/declare-traits.ts'
 import { receiver, type Sends } from '../hosting/host.ts'
 import { checkName, MAX_GROUP_BYTES } from '../store/names.ts'
-import { Activation, activationOf, type PersistenceHooks } from './activation.ts'
+import { Activation, type PersistenceHooks } from './activation.ts'
 import { groupIndex } from './indexes/group-index.ts'
 import { indexerOf } from './indexes/indexer.ts'
 import { runKeyedCall } from './idempotency/keyed-call.ts'
+import { activationOf, keyDataOf } from './key-data.ts'
 import { storeOf } from './store-of.ts'
 import { PersistentThread } from './thread.ts'
 import { runTurn } from './turn.ts'
@@ -65,7 +66,7 @@ export function persistent<B extends AnyBehavior>(behavior: B): B {
  * turn writes. The next message finds a new actor. Throws InvalidCall.
  */
 export function forget(ctx: AnyContext): void {
-  activationOf(ctx, 'forget').forget(ctx)
+  keyDataOf(ctx, 'forget').forget(ctx)
 }
 
 /**

@@ -77,7 +77,7 @@ export class Probation {
     if (culprit !== undefined) this.#putAside(culprit)
     const { until = 0 } = this.#setAside.get(STARTED) ?? {}
     // an operator's retry makes the hook's reminder ready early
-    if (until > activation.now() && !messages.some(({ name }) => name === STARTED)) {
+    if (until > activation.data.now() && !messages.some(({ name }) => name === STARTED)) {
       const text = `${activation.id} is set aside until ${new Date(until).toISOString()}: ${reasonFor(STARTED)}`
       throw new TroupeError('set-aside', text, { actor: activation.id, ran: 'no' })
     }
@@ -85,7 +85,7 @@ export class Probation {
       await new Promise<void>(done => this.#announce(STARTED, done))
     else if (this.#crashes < SUSPECT_CRASHES) {
       this.#store(this.#crashes + 1)
-      await activation.stored()
+      await activation.data.stored()
     }
     return messages.filter(({ name }) => name !== STARTED)
   }
@@ -139,19 +139,19 @@ export class Probation {
   #putAside(name: string): void {
     const activation = this.#activation
     const { times = 0 } = this.#setAside.get(name) ?? {}
-    const until = activation.now() + Math.min(MAX_PAUSE_MS, FIRST_PAUSE_MS * 2 ** times)
+    const until = activation.data.now() + Math.min(MAX_PAUSE_MS, FIRST_PAUSE_MS * 2 ** times)
     const error = reasonFor(name)
     const changes: MessageChange[] = [{ kind: 'fail', name, tries: MAX_CRASHES + times, error, retryAt: until }]
     const body = JSON.stringify({ method: 'started', args: [] } satisfies CallBody)
-    if (name === STARTED) changes.unshift({ kind: 'remind', name, body, due: activation.now() })
+    if (name === STARTED) changes.unshift({ kind: 'remind', name, body, due: activation.data.now() })
     this.#setAside.set(name, { times: times + 1, until })
     this.#store((this.#crashes = 0), undefined, changes)
     const what = name === STARTED ? 'the actor' : `the stored message '${name}'`
-    activation.log('error', `${what} is set aside until ${new Date(until).toISOString()}: ${error}`)
+    activation.data.log('error', `${what} is set aside until ${new Date(until).toISOString()}: ${error}`)
   }
 
   #store(crashes: number, suspect?: string, messages: readonly MessageChange[] = []): void {
-    const now = this.#activation.now()
+    const now = this.#activation.data.now()
     // a message that was discarded never gets its trial
     const setAside = [...this.#setAside].filter(([, { until }]) => until + RECORD_RETENTION_MS > now)
     const value = JSON.stringify({ crashes, suspect, setAside } satisfies CrashRecord)

@@ -160,7 +160,7 @@ class HandlerCall {
     const { isIntercepted, method } = this.#turn
     const fate = isIntercepted ? 'by a wrapper, and is tried again later' : 'and is deleted'
     const text = `a stored ${transaction.delivery!.message.kind} for '${method.name}' was refused ${fate}: ${messageOf(refusal)}`
-    this.#activation.log('warn', text)
+    this.#activation.data.log('warn', text)
     if (isIntercepted) this.#abort(transaction, refusal)
     return isIntercepted
   }

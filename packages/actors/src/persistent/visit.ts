@@ -45,7 +45,7 @@ export class Visit {
 
   async #endWhenIdle(): Promise<void> {
     const activation = this.#activation
-    while (!activation.isEnded) await activation.core.sleep(IDLE_CHECK_MS).then(() => activation.passivate())
+    while (!activation.isEnded) await activation.core.sleep(IDLE_CHECK_MS).then(() => activation.data.passivate())
   }
 
   /** Runs a call in the turn of `ctx`. */
@@ -105,7 +105,7 @@ async function relay(
   const sender = core.platform.store!.uniqueId()
   const call = given ?? { key: sender, age: undefined }
   const body = bodyOf(ONCE, [call, method, ...args])
-  const tell: StoredTell = { group, key, body: activation.encode(body, `the call to ${id}`) }
+  const tell: StoredTell = { group, key, body: activation.data.encode(body, `the call to ${id}`) }
   const earlier = given && (await readReplay(activation, method, given))
   if (earlier !== undefined) return earlier(ctx.log)
   const answer = await thread.store.send({ kind: 'commit', group: SENDER_GROUP, key: sender, epoch: 0, tells: [tell] })

@@ -18,11 +18,11 @@ const OF_RUN = ['startedAt', 'progress', 'trace', 'parent', 'watchers', 'owner',
 
 /** Stores a new run, and queues it if it has a limit. Otherwise the caller lets it go on. */
 export function begin(store: RunStore, input: JsonText, reserved?: Reservation): void {
-  const { state, activation, definition } = store
-  const limit = reserved?.limit ?? runLimit(definition, activation.group, () => activation.decodeDetached(input))
+  const { state, keyData, definition } = store
+  const limit = reserved?.limit ?? runLimit(definition, keyData.group, () => keyData.decodeDetached(input))
   indexRun(store, input)
   const id = reserved?.id ?? store.newRunId()
-  activation.setRow(INPUT_ROW, input)
+  keyData.setRow(INPUT_ROW, input)
   Object.assign(state, { status: 'running', version: definition.version ?? 1, id })
   state.startedAt ??= store.now()
   if (limit === undefined) return
@@ -41,10 +41,10 @@ export function continueAsNew(store: RunStore, input: unknown): void {
 
 /** Replaces the key's run, and with it the object `store.state`. */
 export function beginAgain(store: RunStore, input: unknown, fields: Partial<RunState>): void {
-  const { activation, state } = store
-  activation.state = { ...newRunState(state.version), ...fieldsOf(state, OF_KEY), ...fields, isRewinding: true }
-  activation.setRow(RETRY_GUARD_ROW, RETRY_GUARD)
-  begin(store, activation.encode(input, 'input'))
+  const { keyData, state } = store
+  keyData.state = { ...newRunState(state.version), ...fieldsOf(state, OF_KEY), ...fields, isRewinding: true }
+  keyData.setRow(RETRY_GUARD_ROW, RETRY_GUARD)
+  begin(store, keyData.encode(input, 'input'))
   // the old run may still be loaded, so the reminder loads the new one
   if (store.state.status === 'running') store.setAlarm(store.now(), true)
 }

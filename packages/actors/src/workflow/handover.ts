@@ -31,14 +31,14 @@ export class Handover implements RunningSteps {
 
   /** True if no attempt may start. A move that can wait does not hold up the branches beside a long step. */
   get holdsAttempts(): boolean {
-    if (this.finished !== undefined || !this.#store.activation.core.closeStages.startsSteps) return true
+    if (this.finished !== undefined || !this.#store.keyData.core.closeStages.startsSteps) return true
     return this.#move !== undefined && (this.#move.isUrgent || !this.#isWorking)
   }
 
   delaysMove(isUrgent: boolean): boolean {
     if (!this.#isWorking) return false
     this.#move?.cancel()
-    const cancel = this.#store.activation.core.later(MOVE_RETRY_MS, () => {
+    const cancel = this.#store.keyData.core.later(MOVE_RETRY_MS, () => {
       this.#move = undefined
       this.#run()?.wake()
     })
@@ -47,14 +47,14 @@ export class Handover implements RunningSteps {
   }
 
   finish(ms: number): Promise<void> {
-    this.#stragglersUntil = this.#store.activation.core.platform.now() + ms + CLEAN_UP_MS
+    this.#stragglersUntil = this.#store.keyData.core.platform.now() + ms + CLEAN_UP_MS
     return (this.finished = this.#run()?.endAttempts(ms) ?? Promise.resolve())
   }
 
   get #isWorking(): boolean {
-    const { activation, state } = this.#store
+    const { keyData, state } = this.#store
     if (this.#run()?.hasAttempts === true) return true
-    const hasStraggler = stragglersOf(activation).some(({ isOverdue }) => !isOverdue)
-    return hasStraggler && state.endedAt === undefined && activation.core.platform.now() < this.#stragglersUntil
+    const hasStraggler = stragglersOf(keyData).some(({ isOverdue }) => !isOverdue)
+    return hasStraggler && state.endedAt === undefined && keyData.core.platform.now() < this.#stragglersUntil
   }
 }

@@ -1,5 +1,5 @@
 import { afterEach, beforeEach, expect, test, vi } from 'vitest'
-import type { Activation } from '../persistent/activation.ts'
+import type { KeyData } from '../persistent/key-data.ts'
 import { REMEMBERED_MS, report, unlistedRuns } from './reports.ts'
 
 let lines: string[]
@@ -18,8 +18,8 @@ afterEach(() => void vi.useRealTimers())
 
 function fail(why: string, { isListed = true, isStored = true } = {}): void {
   const afterCommit = (then: (error?: Error) => void): void => then(isStored ? undefined : new Error('not stored'))
-  const activation = { core, cell: { address: { id: 'job#1' } }, group: 'job', key: 'a', afterCommit }
-  report(activation as unknown as Activation, { kind: 'failed', why, isListed })
+  const keyData = { core, cell: { address: { id: 'job#1' } }, group: 'job', key: 'a', afterCommit }
+  report(keyData as unknown as KeyData, { kind: 'failed', why, isListed })
 }
 const linesAfter = (ms: number): string[] => (vi.advanceTimersByTime(ms), lines.splice(0))
 

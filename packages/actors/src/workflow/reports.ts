@@ -6,7 +6,7 @@
 import type { Events } from '../api/events.ts'
 import { escapeControls, identify } from '../core/actors/keys.ts'
 import { resourcesOf } from '../core/resources.ts'
-import type { Activation } from '../persistent/activation.ts'
+import type { KeyData } from '../persistent/key-data.ts'
 import type { StoringThread } from '../persistent/thread.ts'
 import { fromThrown, toThrown } from './thrown.ts'
 
@@ -43,9 +43,9 @@ const WORDING = {
 const logsByThread = new WeakMap<object, Map<string, ReportLog>>()
 
 /** Reports a run once the open transaction is stored. */
-export function report(activation: Activation, { kind, why, error, isListed, key = activation.key }: Report): void {
-  const { core, cell, group } = activation
-  activation.afterCommit(notStored => {
+export function report(keyData: KeyData, { kind, why, error, isListed, key = keyData.key }: Report): void {
+  const { core, cell, group } = keyData
+  keyData.afterCommit(notStored => {
     if (notStored !== undefined) return
     const problem = { ...identify(cell.address), group, key, kind, why, error: core.failures.portable(error) }
     core.emit('runProblem', problem)

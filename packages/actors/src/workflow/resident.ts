@@ -53,9 +53,9 @@ export class Resident extends RunStore implements RunListener {
 
   /** Goes on with a run that was busy, and watches for the end of the activation. */
   activate(): Promise<void> | void {
-    this.activation.signal.addEventListener('abort', () => this.#onActivationEnd())
-    if (this.activation.visit !== undefined) return
-    this.activation.steps = this.handover
+    this.keyData.signal.addEventListener('abort', () => this.#onActivationEnd())
+    if (this.keyData.isVisiting) return
+    this.keyData.setSteps(this.handover)
     const { limiter, status, isBusy, endedAt } = this.state
     deployedAt(this)
     if (limiter !== undefined) return this.limiter.activate()
@@ -82,7 +82,7 @@ export class Resident extends RunStore implements RunListener {
 
   #recover(): void {
     const { state } = this
-    if (state.startedAt! < this.activation.core.suspects.lastCrashAt) state.crashes ??= 0
+    if (state.startedAt! < this.keyData.core.suspects.lastCrashAt) state.crashes ??= 0
     if ((state.crashes ?? 0) < MAX_CRASHES) return this.goOn()
     // after `resume`, one more crash is enough
     state.crashes = MAX_CRASHES - 1
@@ -105,7 +105,7 @@ export class Resident extends RunStore implements RunListener {
     this.#stayAwake()
     if (this.#run !== undefined) return this.#run.wake()
     const run = (this.#run = new Run(this))
-    if (fresh !== undefined) this.activation.afterCommit(error => error !== undefined && run.leave())
+    if (fresh !== undefined) this.keyData.afterCommit(error => error !== undefined && run.leave())
     if (state.crashes === undefined) return void run.open(fresh)
     this.#trial = new ReplayTrial(this)
     void this.#trial.admitted.then(() => run.open(fresh))
@@ -118,13 +118,13 @@ export class Resident extends RunStore implements RunListener {
 
   /** Stores a notice. A run that is under way goes on, and any other finds the notice when it does. */
   addNotice(notice: Notice): void {
-    const { activation, state } = this
-    const text = activation.encode(notice, notice.kind)
+    const { keyData, state } = this
+    const text = keyData.encode(notice, notice.kind)
     const number = ++state.notices
-    activation.setRow(noticeRow(number), text)
+    keyData.setRow(noticeRow(number), text)
     // a stuck run gets a grant only while it tries an undo again
     if (state.status === 'running' || state.isDeadlocked || notice.kind === 'grant') this.goOn()
-    this.#run?.notify(number, activation.decodeDetached(text) as Notice)
+    this.#run?.notify(number, keyData.decodeDetached(text) as Notice)
   }
 
   addWaiters(waiters: readonly ResultWaiter[]): void {
@@ -150,7 +150,7 @@ export class Resident extends RunStore implements RunListener {
     this.#limiter?.stop()
     this.offers.answerAll()
     const finished = this.handover.finished ?? this.handover.finish(STOP_GRACE_MS)
-    await this.activation.core.noted(finished, 'the steps of a run')
+    await this.keyData.core.noted(finished, 'the steps of a run')
     this.#run?.stop()
   }
 
@@ -165,8 +165,8 @@ export class Resident extends RunStore implements RunListener {
     this.#endTrial()
     this.#firstCommit?.resolve()
     this.#firstCommit = undefined
-    if (this.activation.isEnded) return
-    if (this.state.endedAt !== undefined) forgetOverdue(this.activation)
+    if (this.keyData.isEnded) return
+    if (this.state.endedAt !== undefined) forgetOverdue(this.keyData)
     this.answerWaiters()
     this.#linger()
   }
@@ -178,7 +178,7 @@ export class Resident extends RunStore implements RunListener {
 
   #stayAwake(): void {
     this.#cancelLinger?.()
-    this.#allowPassivation ??= this.activation.keepAwake()
+    this.#allowPassivation ??= this.keyData.keepAwake()
   }
 
   #linger(): void {
@@ -186,7 +186,7 @@ export class Resident extends RunStore implements RunListener {
     this.#allowPassivation = undefined
     this.#cancelLinger?.()
     const ms = Math.min(MAX_LINGER_MS, LINGER_MS + LINGER_MS_PER_ENTRY * (this.#run?.ledger.length ?? 0))
-    this.#cancelLinger = this.activation.core.later(ms, () => this.#unload())
+    this.#cancelLinger = this.keyData.core.later(ms, () => this.#unload())
   }
 
   /** Drops the run. The actor stops, too, unless somebody waits for the result or follows the status. */
@@ -195,24 +195,24 @@ export class Resident extends RunStore implements RunListener {
     this.#run?.leave()
     this.#cancelLinger?.()
     if (mayBeDeadlocked(this.state)) this.#checkForDeadlock()
-    else if (this.state.limiter === undefined) this.activation.passivate()
+    else if (this.state.limiter === undefined) this.keyData.passivate()
   }
 
   /** Makes the run stuck if it waits for itself. That frees its permit, so that the others can go on. */
   #checkForDeadlock(): void {
-    const { activation } = this
+    const { keyData } = this
     const { notices } = this.state
-    const search = searchDeadlock(activation, async why => {
+    const search = searchDeadlock(keyData, async why => {
       if (this.state.notices !== notices || this.state.isBusy || !mayBeDeadlocked(this.state)) return
-      activation.transact(() => {
+      keyData.transact(() => {
         this.goOn()
         this.#run!.getStuck(why, false)
         if (this.state.steps.some(({ kind }) => kind === 'child')) this.state.isDeadlocked = true
       })
-      await activation.stored()
+      await keyData.stored()
     })
     if (search === undefined) this.#linger()
-    else void search.then(() => activation.passivate())
+    else void search.then(() => keyData.passivate())
   }
 
   #prune(): void {
@@ -221,12 +221,12 @@ export class Resident extends RunStore implements RunListener {
   }
 
   #onActivationEnd(): void {
-    const { activation } = this
+    const { keyData } = this
     this.#run?.leave()
     this.#cancelLinger?.()
     this.#prune()
-    if (this.#waiters.length === 0 || activation.core.closing) return
-    const self = activation.refTo(activation.group, activation.key) as Ref<Record<string, (waiters: unknown) => void>>
+    if (this.#waiters.length === 0 || keyData.core.closing) return
+    const self = keyData.refTo(keyData.group, keyData.key) as Ref<Record<string, (waiters: unknown) => void>>
     self.tell[AWAIT_RESULT]!(this.#waiters.splice(0))
   }
 }

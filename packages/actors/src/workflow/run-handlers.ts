@@ -19,20 +19,20 @@ const cancelledOutcome = (): RunOutcome => ({ error: toStored(Cancelled()) })
 
 /** Starts the run, and returns false if it was started before. */
 export function start(run: Resident, input: unknown, trace: TraceHeaders | undefined, reserved?: Reservation): boolean {
-  const { state, activation } = run
+  const { state, keyData } = run
   refuseLimiterKey(run)
   if (state.status !== 'new') {
     // the caller relies on the run, too
     if (state.parent !== undefined) state.isIndependent = true
     return false
   }
-  const text = activation.encode(input, 'input')
+  const text = keyData.encode(input, 'input')
   begin(run, text, reserved)
   if (trace?.traceparent !== undefined) state.trace = trace
   if (state.limit === undefined) {
     // signals that have come before the start have set a time for their deletion, and must be read from the store
     run.setAlarm(Infinity, true)
-    run.goOn(state.notices === 0 ? { input: activation.decodeDetached(text) } : undefined)
+    run.goOn(state.notices === 0 ? { input: keyData.decodeDetached(text) } : undefined)
   }
   return true
 }
@@ -63,7 +63,7 @@ export function terminate(run: Resident): boolean {
 
 export function resume(run: Resident): boolean {
   if (run.state.status !== 'stuck') return false
-  forgetOverdue(run.activation)
+  forgetOverdue(run.keyData)
   run.goOn()
   return true
 }
@@ -72,7 +72,7 @@ export function resume(run: Resident): boolean {
 export function onDue(run: Resident): void {
   const { state } = run
   if (state.status === 'new') reportUnreceived(run)
-  if (state.status === 'new' || state.endedAt !== undefined) return run.activation.forget()
+  if (state.status === 'new' || state.endedAt !== undefined) return run.keyData.forget()
   // the reminder has been used up
   delete state.dueAt
   state.isBusy = false
@@ -82,7 +82,7 @@ export function onDue(run: Resident): void {
 export function onChildStart(run: Resident, request: ChildStart): void {
   const { input, parent, isAwaited, trace, reserved } = request
   // a start that has failed may have been passed by its grant, which has then gone back
-  const isLate = run.activation.transactions.open!.delivery!.message.tries > 0
+  const isLate = run.keyData.handling!.delivery!.message.tries > 0
   try {
     if (run.state.status === 'new' && start(run, input, trace, isLate ? undefined : reserved)) run.state.parent = parent
     addParent(run, request)
@@ -115,7 +115,7 @@ function endSoon(run: Resident): void {
   run.goOn()
 }
 
-function refuseLimiterKey({ activation: { key } }: Resident): void {
+function refuseLimiterKey({ keyData: { key } }: Resident): void {
   if (isLimiterKey(key))
     throw new Refusal('reserved-key', undefined, { message: `the key '${key}' is that of a limit` })
 }

@@ -58,15 +58,15 @@ export function runIndexOf(definition: AnyDefinition): IndexHook<RunState> {
 }
 
 /** Computes the workflow's own fields for a run. Throws what its `index` throws, or InvalidCall. */
-export function indexRun({ definition, state, activation }: RunStore, input: JsonText): void {
+export function indexRun({ definition, state, keyData }: RunStore, input: JsonText): void {
   if (definition.index === undefined) return
-  const fields = ownFields(definition, activation.decodeDetached(input), state.progress)
+  const fields = ownFields(definition, keyData.decodeDetached(input), state.progress)
   state.indexed = { source: sources.get(definition)!, fields }
 }
 
 /** Returns a function like `indexRun` that never throws. It keeps the input as it is, whatever the run does to it. */
 export function reindexerOf(store: RunStore, input: unknown): () => void {
-  const text = store.activation.encode(store.definition.index && input)
+  const text = store.keyData.encode(store.definition.index && input)
   return () => {
     try {
       indexRun(store, text)

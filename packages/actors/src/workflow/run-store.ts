@@ -4,7 +4,7 @@
 // - Each method needs an open transaction of the run's key, so a change and its messages are stored together.
 // - A run with work always has a reminder that wakes its key. That is all of recovery.
 // - Each request for a permit is followed by a release, at the latest when the run ends or gets stuck.
-import type { Activation } from '../persistent/activation.ts'
+import type { KeyData } from '../persistent/key-data.ts'
 import { type JsonText, NEVER, WAKE_AGAIN_MS } from '../store/contract.ts'
 import { storedError } from '../store/names.ts'
 import { type AnyDefinition, DEFAULT_KEEP_MS } from './definition.ts'
@@ -50,21 +50,21 @@ const newPermit = ({ limiter, settings }: ResolvedLimit, ticket: string): Permit
 export const firstPermit = (limit: ResolvedLimit, id: string): Permit => newPermit(limit, `${id}/0/run`)
 
 export class RunStore {
-  readonly activation: Activation
+  readonly keyData: KeyData
   readonly definition: AnyDefinition
   readonly offers: OpenOffers
   /** The input of a run that is queued, from which today's limit is chosen. */
   inputText: JsonText | undefined
 
-  constructor(activation: Activation, definition: AnyDefinition) {
-    this.activation = activation
+  constructor(keyData: KeyData, definition: AnyDefinition) {
+    this.keyData = keyData
     this.definition = definition
-    this.offers = new OpenOffers(activation.core)
+    this.offers = new OpenOffers(keyData.core)
   }
 
   /** The run's state. A rollback replaces the object, so do not keep it. */
   get state(): RunState {
-    return this.activation.state as RunState
+    return this.keyData.state as RunState
   }
 
   /** Why this code must not run the run's function, if the run has started with a later version. */
@@ -75,24 +75,24 @@ export class RunStore {
   }
 
   now(): number {
-    return this.activation.now()
+    return this.keyData.now()
   }
 
   /** Returns a value as the store would give it back. Throws NotStorable. */
   copy<T>(value: T, what: string): T {
-    return this.activation.decodeDetached(this.activation.encode(value, what)) as T
+    return this.keyData.decodeDetached(this.keyData.encode(value, what)) as T
   }
 
   newRunId(): string {
     const part = (): string =>
-      Math.floor(this.activation.core.platform.random() * 36 ** ID_PART_DIGITS)
+      Math.floor(this.keyData.core.platform.random() * 36 ** ID_PART_DIGITS)
         .toString(36)
         .padStart(ID_PART_DIGITS, '0')
     return part() + part()
   }
 
   tell({ group, key }: RunKey, method: string, ...args: unknown[]): void {
-    this.activation.tell(group, key, method, args)
+    this.keyData.tell(group, key, method, args)
   }
 
   /** Sets when the run wakes. A busy run is also woken, on any node, a few seconds after its own node has stopped. */
@@ -104,7 +104,7 @@ export class RunStore {
     if (due === NEVER) delete state.dueAt
     else state.dueAt = due
     const wake = isBusy ? Math.min(due, this.now() + WAKE_AGAIN_MS) : due
-    this.activation.setReminder(ALARM, wake === NEVER ? null : { method: DUE, due, wake })
+    this.keyData.setReminder(ALARM, wake === NEVER ? null : { method: DUE, due, wake })
   }
 
   /** Sets the time at which a key that is not, or no longer, under way is deleted. */
@@ -117,8 +117,7 @@ export class RunStore {
   /** Reports that the run needs attention, and lists it as a problem. It keeps its status. */
   warn(topic: string, reason: string, error?: unknown): void {
     const why = storedError(reason)
-    if (this.state.warning?.why !== why)
-      report(this.activation, { kind: 'warning', why, error, isListed: this.#isListed })
+    if (this.state.warning?.why !== why) report(this.keyData, { kind: 'warning', why, error, isListed: this.#isListed })
     this.state.warning = { topic, why }
   }
 
@@ -140,10 +139,10 @@ export class RunStore {
   }
 
   /** Requests a permit for this run, or for a child that it starts. */
-  acquire({ ticket }: Permit, limit: ResolvedLimit, isFirst: boolean, { group, key }: RunKey = this.activation): void {
+  acquire({ ticket }: Permit, limit: ResolvedLimit, isFirst: boolean, { group, key }: RunKey = this.keyData): void {
     const { limiter, settings, priority, isStale } = limit
     const waiter = { group, key, ticket }
-    warnIfMissing(this.activation, limiter)
+    warnIfMissing(this.keyData, limiter)
     this.#tellLimiter(limiter, {
       kind: 'acquire',
       waiter,
@@ -220,7 +219,7 @@ export class RunStore {
 
   async #readInput(): Promise<void> {
     const { id } = this.state
-    const text = await this.activation.readRow(INPUT_ROW)
+    const text = await this.keyData.readRow(INPUT_ROW)
     this.inputText = this.state.id === id && this.state.status === 'queued' ? text! : undefined
   }
 
@@ -255,7 +254,7 @@ export class RunStore {
     else delete state.why
     delete state.warning
     if (state.status === 'failed')
-      report(this.activation, { kind: 'failed', why: state.why!, error, isListed: this.#isListed })
+      report(this.keyData, { kind: 'failed', why: state.why!, error, isListed: this.#isListed })
     for (const watcher of state.watchers ?? []) this.notify(watcher, outcome)
     delete state.watchers
     reportUnreceived(this)
@@ -268,9 +267,9 @@ export class RunStore {
 
   /** Makes the run stuck. The caller has released the permits of its steps. */
   markStuck(reason: string, needsResume: boolean, error?: unknown): void {
-    const { state, activation } = this
+    const { state, keyData } = this
     const why = storedError(reason)
-    if (state.why !== why) report(activation, { kind: 'stuck', why, error, isListed: true })
+    if (state.why !== why) report(keyData, { kind: 'stuck', why, error, isListed: true })
     this.releaseRunPermit()
     state.permitEpoch++
     state.status = 'stuck'

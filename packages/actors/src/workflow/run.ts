@@ -107,7 +107,7 @@ export class Run implements StepOwner {
   }
 
   get isShuttingDown(): boolean {
-    const { closing, leaving, closeStages } = this.store.activation.core
+    const { closing, leaving, closeStages } = this.store.keyData.core
     return closing || leaving || !closeStages.startsSteps
   }
 
@@ -147,7 +147,7 @@ export class Run implements StepOwner {
 
   /** For a run that starts no more attempts: resolves when those under way have ended, or have been aborted after `ms`. */
   async endAttempts(ms: number): Promise<void> {
-    const { core } = this.store.activation
+    const { core } = this.store.keyData
     if (!this.#isLive || !(this.#isDriving || this.#steps.isRunning)) return
     const { promise, resolve } = (this.#idle ??= Promise.withResolvers())
     const cancel = ms === Infinity ? undefined : core.later(ms, resolve)
@@ -163,8 +163,8 @@ export class Run implements StepOwner {
   /** Stores what is known, and drops the run. Call `endAttempts` first. */
   stop(): void {
     const { store } = this
-    const { activation } = store
-    activation.transact(() => {
+    const { keyData } = store
+    keyData.transact(() => {
       if (this.#isLive) this.ledger.write()
       // a run with work is due at once, so that its next actor starts without delay
       if (store.state.isBusy || this.#isDriving) store.setAlarm(store.now(), true)
@@ -204,16 +204,16 @@ export class Run implements StepOwner {
       id,
       version,
       beganAt: beganAt!,
-      key: store.activation.key,
+      key: store.keyData.key,
       log: this.#log(),
-      asyncContext: store.activation.core.platform.asyncContext,
+      asyncContext: store.keyData.core.platform.asyncContext,
       isCancelled: () => store.state.isCancelled === true,
       progress: value => this.#setProgress(value),
       onFault: () => {
         this.#isMisused = true
         this.wake()
       },
-      tookEffect: (...call) => tookEffect(store.activation, ...call),
+      tookEffect: (...call) => tookEffect(store.keyData, ...call),
       copy: value => store.copy(value, 'result'),
     }
   }
@@ -227,8 +227,8 @@ export class Run implements StepOwner {
   async #replay(journal: Journal): Promise<void> {
     // only the first execution has nothing to repeat
     this.#isLive = journal.ended.length + journal.open.length === 0 && this.store.state.status !== 'stuck'
-    const { activation, definition, state } = this.store
-    const run = observers.get(activation.core)?.wrap(definition.run, activation, state) ?? definition.run
+    const { keyData, definition, state } = this.store
+    const run = observers.get(keyData.core)?.wrap(definition.run, keyData, state) ?? definition.run
     const mismatch = this.store.versionMismatch ?? (await replay(this.execution, run, journal, this.#quiet))
     if (mismatch !== undefined) this.getStuck(mismatch, false, this.execution.error)
     this.#isLive = true
@@ -237,7 +237,7 @@ export class Run implements StepOwner {
   readonly #tryOut: TryOut = journal => tryOut(this.#facts(), this.store.definition.run, journal, this.#quiet)
 
   readonly #quiet = (): Promise<void> => {
-    const { platform } = this.store.activation.core
+    const { platform } = this.store.keyData.core
     if (platform.afterMicrotasks !== undefined && ++this.#outcomesSinceYield < OUTCOMES_PER_YIELD)
       return platform.afterMicrotasks()
     this.#outcomesSinceYield = 0
@@ -258,7 +258,7 @@ export class Run implements StepOwner {
       if (execution.outcome !== undefined) return await this.#finish(execution.outcome)
       if (this.#needsPermit()) return this.#commitLast(() => store.enqueueAgain())
       // changes that wait for the store are merged into one commit, which must stay below the store's limit
-      if (store.activation.commits.isFull) {
+      if (store.keyData.isBacklogged) {
         await this.#stored()
         continue
       }
@@ -456,7 +456,7 @@ export class Run implements StepOwner {
   #stored(): Promise<unknown> {
     // a handler that has started the run may still hold the transaction open, and ends it now
     this.store.onCommit(false)
-    return new Promise(done => this.store.activation.afterCommit(done))
+    return new Promise(done => this.store.keyData.afterCommit(done))
   }
 
   #commit(hasMore: boolean): void {
@@ -476,7 +476,7 @@ export class Run implements StepOwner {
       const mustReport = state.isStartUnreported === true
       store.setAlarm(this.#agenda.nextTime, hasMore || mustReport || this.#steps.hasWork)
       if (startAttempts === undefined && !mustReport) return
-      store.activation.afterCommit(error => {
+      store.keyData.afterCommit(error => {
         if (error !== undefined) return
         startAttempts?.()
         if (mustReport) this.#reportStart()
@@ -501,7 +501,7 @@ export class Run implements StepOwner {
   }
 
   #transact(change: () => void): void {
-    this.store.activation.transact(() => {
+    this.store.keyData.transact(() => {
       this.ledger.write()
       change()
     })
@@ -601,9 +601,9 @@ export class Run implements StepOwner {
 
   /** Makes the run stuck without writing its journal. Its next replay starts from what the store has. */
   #giveUpRun(what: string, error: unknown, needsResume: boolean): void {
-    const { activation } = this.store
-    if (!activation.isEnded && !this.#hasLeft)
-      activation.transact(() => this.store.markStuck(`${what}: ${describeError(error)}`, needsResume, error))
+    const { keyData } = this.store
+    if (!keyData.isEnded && !this.#hasLeft)
+      keyData.transact(() => this.store.markStuck(`${what}: ${describeError(error)}`, needsResume, error))
     this.leave()
   }
 
@@ -619,7 +619,7 @@ export class Run implements StepOwner {
 
   #log(): Log {
     const writer = (level: keyof Log) => (text: string, data?: unknown) => {
-      if (this.#isLive) this.store.activation.log(level, text, data)
+      if (this.#isLive) this.store.keyData.log(level, text, data)
     }
     return { info: writer('info'), warn: writer('warn'), error: writer('error') }
   }

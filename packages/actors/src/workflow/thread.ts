@@ -1,7 +1,7 @@
 // The services that runs need from their thread, beyond those of any persistent actor.
 import type { StepSpan, TraceHeaders } from '../core/trace.ts'
 import { receiver } from '../hosting/host.ts'
-import type { Activation } from '../persistent/activation.ts'
+import type { KeyData } from '../persistent/key-data.ts'
 import type { StoringThread } from '../persistent/thread.ts'
 
 export interface WorkflowThread extends StoringThread {
@@ -11,4 +11,4 @@ export interface WorkflowThread extends StoringThread {
   inStepSpan(trace: TraceHeaders | undefined, step: StepSpan, work: () => Promise<unknown>): Promise<unknown>
 }
 
-export const threadOf = ({ thread }: Activation): WorkflowThread => receiver(thread.scope).core
+export const threadOf = ({ thread }: KeyData): WorkflowThread => receiver(thread.scope).core

@@ -8,7 +8,7 @@ import { type Schema, takes } from '../api/takes.ts'
 import type { Handler } from '../core/behaviors/definition.ts'
 import type { Module } from '../core/behaviors/module-url.ts'
 import { remainingTime } from '../hosting/hosted.ts'
-import { type Activation, activationOf } from '../persistent/activation.ts'
+import { type KeyData, keyDataOf } from '../persistent/key-data.ts'
 import { persistent, setPersistenceHooks } from '../persistent/persistent.ts'
 import { type AnyDefinition, checkWorkflow, registerWorkflow, type WorkflowDefinition } from './definition.ts'
 import { fromStored, timelineEntryOf, timelineQuery } from './journal/journal.ts'
@@ -93,8 +93,8 @@ export type Workflow<Input, Result, Signals = {}, Fields = {}> = Behavior<
 
 type Ctx = Context<RunState>
 
-const residents = new WeakMap<Activation, Resident>()
-const residentOf = (ctx: Ctx): Resident => residents.get(activationOf(ctx))!
+const residents = new WeakMap<KeyData, Resident>()
+const residentOf = (ctx: Ctx): Resident => residents.get(keyDataOf(ctx))!
 
 /**
  * Declares an async function that goes on after any crash. Call it at module level, and spawn it as a group:
@@ -113,9 +113,9 @@ export function workflow<Input = void, Result = void, Signals = {}, Fields = {}>
     state: () => newRunState(version),
     upgrade: (_from, old: RunState) => old,
     started(ctx) {
-      const activation = activationOf(ctx)
-      const resident = new Resident(activation, untyped)
-      residents.set(activation, resident)
+      const keyData = keyDataOf(ctx)
+      const resident = new Resident(keyData, untyped)
+      residents.set(keyData, resident)
       return resident.activate()
     },
     handlers: handlersOf(untyped),
@@ -141,7 +141,7 @@ export function workflow<Input = void, Result = void, Signals = {}, Fields = {}>
       check: (handler, [signal]) => handler === 'signal' && checkLabel('the name of a signal', signal),
     },
     index: runIndexOf(untyped),
-    beforeStop: activation => residents.get(activation)?.stop(),
+    beforeStop: keyData => residents.get(keyData)?.stop(),
   })
   const made = persistent(inner)
   registerWorkflow(made, untyped)
@@ -190,7 +190,7 @@ function handlersOf({ input, signals, run }: AnyDefinition): Record<string, Hand
 /** Starts the run, and waits until it has come to its first steps, so that one commit stores both. */
 async function start(ctx: Ctx, input: unknown): Promise<boolean> {
   const resident = residentOf(ctx)
-  const isNew = runs.start(resident, input, threadOf(resident.activation).traceHeaders())
+  const isNew = runs.start(resident, input, threadOf(resident.keyData).traceHeaders())
   if (isNew && ctx.state.notices === 0) await resident.firstCommit()
   return isNew
 }
@@ -207,6 +207,6 @@ function result(ctx: Ctx): unknown {
 }
 
 async function timeline(ctx: Ctx, options: TimelineOptions | undefined): Promise<TimelineEntry[]> {
-  const rows = await activationOf(ctx).readRows(timelineQuery(options))
+  const rows = await keyDataOf(ctx).readRows(timelineQuery(options))
   return rows.map(([, text]) => timelineEntryOf(text, options?.values))
 }

@@ -345,8 +345,8 @@ describe('work beside the turns of a key, as that of a workflow', () => {
       await a.ask.expose()
       for (const why of ['first', 'second']) activation.lose(why)
       expect(activation.signal.aborted).toBe(true)
-      expect(() => activation.transact(() => {})).toThrow('has ended')
-      await new Promise(resolve => activation.afterCommit(resolve))
+      expect(() => activation.data.transact(() => {})).toThrow('has ended')
+      await new Promise(resolve => activation.data.afterCommit(resolve))
       await sim.sleep(100)
       expect(logs).toEqual(['it reads its state again: first'])
     }))
@@ -355,19 +355,22 @@ describe('work beside the turns of a key, as that of a workflow', () => {
     run(b, async ({ a }) => {
       await a.ask.expose()
       const failing = (): never => {
-        activation.transact(() => activation.setRow('row', '1'))
-        activation.afterCommit(dropped.resolve)
+        activation.data.transact(() => activation.data.setRow('row', '1'))
+        activation.data.afterCommit(dropped.resolve)
         throw new Error('broken')
       }
       const dropped = Promise.withResolvers<unknown>()
-      expect(() => activation.transact(failing)).toThrow('broken')
-      expect([await dropped.promise, await activation.readRow('row')]).toMatchObject([{ code: 'not-stored' }, null])
+      expect(() => activation.data.transact(failing)).toThrow('broken')
+      expect([await dropped.promise, await activation.data.readRow('row')]).toMatchObject([
+        { code: 'not-stored' },
+        null,
+      ])
     }))
 
   test('keeps the key in memory until it lets go', () =>
     run(b, async ({ sim, a }) => {
       await a.ask.expose()
-      const release = activation.keepAwake()
+      const release = activation.data.keepAwake()
       await sim.sleep(180_000)
       expect(activation.isEnded).toBe(false)
       release()

@@ -53,7 +53,7 @@ export function runKeyedCall(
   if (replay !== undefined) return runTurn(activation, ctx, repeat, [replay])
 
   const receiptOf = (outcome: Outcome | undefined): Receipt =>
-    newReceipt(callKey, name, encodeReceipt(activation, outcome, callKey), activation.now())
+    newReceipt(callKey, name, encodeReceipt(activation, outcome, callKey), activation.data.now())
   interceptReply(ctx as unknown as Sends, {
     replied(value, caller, isDeferred) {
       if (!isDeferred || activation.isEnded) return caller.resolve(value)
@@ -74,10 +74,10 @@ const repeat = ((ctx: Context, replay: Replay): unknown => replay(ctx.log)) as H
 
 function encodeReceipt(activation: Activation, outcome: Outcome | undefined, key: CallKey): JsonText {
   try {
-    return activation.encode(receiptBody(key, outcome))
+    return activation.data.encode(receiptBody(key, outcome))
   } catch {
     // A reply such as a channel can be sent, but not stored. The call itself must still succeed.
-    return activation.encode(receiptBody(key))
+    return activation.data.encode(receiptBody(key))
   }
 }
 

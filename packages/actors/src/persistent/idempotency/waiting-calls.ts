@@ -52,7 +52,7 @@ export function upcomingReceipts(activation: Activation): string[] {
 
 function storedKeyedCall(activation: Activation, body: JsonText): WaitingCall | undefined {
   try {
-    const [method, args] = callOf(activation.decode(body) as CallBody)
+    const [method, args] = callOf(activation.data.decode(body) as CallBody)
     return method === ONCE ? keyedCall(args) : undefined
   } catch {
     return undefined

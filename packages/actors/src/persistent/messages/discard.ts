@@ -22,7 +22,7 @@ export async function discardFailing(activation: Activation, name: string): Prom
   for (const until = core.platform.now() + ATTEMPT_TIMEOUT_MS; ; await core.sleep(POLL_INTERVAL_MS)) {
     if (isFree()) {
       const { retries } = inbox
-      await activation.stored()
+      await activation.data.stored()
       const message = await findFailing(activation, name)
       if (message === undefined) return 'not-failing'
       // An attempt that has started meanwhile may have outdated what was read.
@@ -42,10 +42,10 @@ async function findFailing({ thread, group, key }: Activation, name: string): Pr
 }
 
 async function drop(activation: Activation, message: ListedMessage): Promise<Discarded> {
-  const change = skipped(message, activation.now())
+  const change = skipped(message, activation.data.now())
   const changes = new Changes()
   changes.changeMessage(change)
   activation.record(changes)
-  await activation.stored()
+  await activation.data.stored()
   return { nextAt: change.kind === 'remind' ? change.due : null }
 }

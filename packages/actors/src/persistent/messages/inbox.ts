@@ -260,7 +260,7 @@ export class Inbox {
   }
   #failureOf(message: StoredMessage, error: string): MessageChange {
     const { name, tries } = message
-    return { kind: 'fail', name, tries: tries + 1, error, retryAt: retryTime(message, this.#activation.now()) }
+    return { kind: 'fail', name, tries: tries + 1, error, retryAt: retryTime(message, this.#activation.data.now()) }
   }
   #recordBookkeeping(change: MessageChange): void {
     const changes = new Changes()
@@ -299,20 +299,23 @@ export class Inbox {
   #deliveryOf(message: StoredMessage): Delivery {
     const activation = this.#activation
     const reminder = message.kind === 'reminder' ? dueCall(message) : undefined
-    const call = activation.decode((reminder ?? message).body) as CallBody
+    const call = activation.data.decode((reminder ?? message).body) as CallBody
     if (!Object.hasOwn(activation.behavior.handlers, handlerIn(call.method)))
       throw new UnknownMethod(`'${activation.behavior.name}' has no handler '${call.method}'`)
     const [method, args] = callOf(call)
     return new Delivery(activation.core.platform.methods.intern(method), args, message, () => {
       if (reminder === undefined) return { kind: 'delete', name: message.name }
-      const { times, handled } = reminder.take(activation.now())
+      const { times, handled } = reminder.take(activation.data.now())
       args.push({ times })
       return handled
     })
   }
   /** Fails a message that has no turn, so that no `fault` event reports it. */
   #giveUpFor(message: StoredMessage, error: unknown): void {
-    this.#activation.log('error', `a stored ${message.kind} has failed, and is tried again later: ${messageOf(error)}`)
+    this.#activation.data.log(
+      'error',
+      `a stored ${message.kind} has failed, and is tried again later: ${messageOf(error)}`,
+    )
     this.failed(message, error)
   }
 

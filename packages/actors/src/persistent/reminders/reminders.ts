@@ -8,7 +8,7 @@ import { describeValue, InvalidCall } from '../../core/errors.ts'
 import type { MessageChange } from '../../store/contract.ts'
 import { checkName } from '../../store/names.ts'
 import { encode, type RefHooks } from '../../store/values.ts'
-import { activationOf } from '../activation.ts'
+import { activationOf } from '../key-data.ts'
 import type { CallBody } from '../messages/message-body.ts'
 import { firstTime, type When } from './schedule.ts'
 import { unlessOver } from './stored-reminder.ts'
@@ -48,10 +48,10 @@ export function remind<B, M extends HandlerName<B>, W extends ReminderOptions>(
 export function remind(context: unknown, then: string, when: ReminderOptions, ...args: unknown[]): void {
   const ctx = context as Context
   const activation = activationOf(ctx, 'remind')
-  const changes = activation.changesFor('remind', ctx)
+  const changes = activation.data.changesFor('remind', ctx)
   // A reminder may outlive its handler, so any name can be cancelled.
   if (!isCancellation(when)) {
-    activation.refuseIfForgetting('remind')
+    activation.data.refuseIfForgetting('remind')
     if (activation.handlerNamed(then) === undefined)
       throw new InvalidCall(`${activation.id}: remind: there is no handler '${then}'`, { actor: activation.id })
   }

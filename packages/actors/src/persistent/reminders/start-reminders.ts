@@ -92,7 +92,7 @@ export class StartReminders {
     const set = list.at(-1)!
     if (stored === undefined) return unlessOver(set).kind === 'delete' ? undefined : set
     if (set.kind !== 'remind') return set
-    const now = Math.max(this.#activation.now(), inbox.sweptAt)
+    const now = Math.max(this.#activation.data.now(), inbox.sweptAt)
     if (list[0]!.kind === 'delete' && stored.due > now) return unlessOver({ ...set, keepTime: false })
     try {
       const change = rearmed(stored, set, now)
@@ -101,7 +101,7 @@ export class StartReminders {
       return change
     } catch (error) {
       const text = `the stored rule of '${set.name}' cannot be read, so the new one takes its time: ${messageOf(error)}`
-      this.#activation.log('warn', text)
+      this.#activation.data.log('warn', text)
       return { ...set, due: Math.min(stored.due, set.due) }
     }
   }

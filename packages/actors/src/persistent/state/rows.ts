@@ -8,7 +8,7 @@ import type { Turn as AnyContext } from '../../api/identity.ts'
 import { checkOptionKeys } from '../../core/behaviors/definition.ts'
 import { describeValue, InvalidCall } from '../../core/errors.ts'
 import { checkName } from '../../store/names.ts'
-import { activationOf } from '../activation.ts'
+import { keyDataOf } from '../key-data.ts'
 
 /** The id of a row: a string, or a whole number from 0 on. */
 export type RowId = string | number
@@ -46,22 +46,22 @@ const NUMBER_DIGITS = 16
  * by itself, and commits together with the state: `rows<Line>(ctx, 'lines').set(7, line)`. Throws InvalidCall.
  */
 export function rows<T, Id extends RowId = RowId>(ctx: AnyContext, table: string): Rows<T, Id> {
-  const activation = activationOf(ctx, 'rows')
+  const keyData = keyDataOf(ctx, 'rows')
   if (typeof table !== 'string' || !/^[\w.-]+$/.test(table))
     throw new InvalidCall(`rows: a table's name has letters, digits, '_', '.' and '-', unlike ${describeValue(table)}`)
   const prefix = `${table}/`
   const nameOf = (id: RowId): string => checkName("rows: the table's name with the id", prefix + encodeId(id))
   return {
     set(id, value) {
-      activation.refuseIfForgetting('rows.set')
-      activation.changesFor('rows.set', ctx).setRow(nameOf(id), activation.encode(value, 'the row'))
+      keyData.refuseIfForgetting('rows.set')
+      keyData.changesFor('rows.set', ctx).setRow(nameOf(id), keyData.encode(value, 'the row'))
     },
     delete(id) {
-      activation.changesFor('rows.delete', ctx).setRow(nameOf(id), null)
+      keyData.changesFor('rows.delete', ctx).setRow(nameOf(id), null)
     },
     async get(id) {
-      const text = await activation.readRow(nameOf(id))
-      return text === null ? undefined : (activation.decode(text) as T)
+      const text = await keyData.readRow(nameOf(id))
+      return text === null ? undefined : (keyData.decode(text) as T)
     },
     async list(range = {}) {
       checkOptionKeys('rows.list', range, ['after', 'before', 'limit', 'reverse'] satisfies (keyof RowRange)[])
@@ -69,10 +69,10 @@ export function rows<T, Id extends RowId = RowId>(ctx: AnyContext, table: string
       if (!(limit >= 0 && (Number.isInteger(limit) || limit === Infinity)))
         throw new InvalidCall(`rows.list: limit is ${describeValue(limit)}; it must be a whole number, 0 or more`)
       const [after, before] = [range.after, range.before].map(id => (id === undefined ? undefined : nameOf(id)))
-      const found = await activation.readRows({ prefix, after, before, reverse, limit })
+      const found = await keyData.readRows({ prefix, after, before, reverse, limit })
       return found.map(([name, text]) => ({
         id: decodeId(name.slice(prefix.length)) as Id,
-        value: activation.decode(text) as T,
+        value: keyData.decode(text) as T,
       }))
     },
   }

@@ -21,7 +21,7 @@ import type { Claimed, JsonText } from '../../store/contract.ts'
 import type { IndexedState } from '../../store/index-contract.ts'
 import { decode, encode, type RefHooks } from '../../store/values.ts'
 import { AbsentFields, TRACKED_SUFFIX } from './absent-fields.ts'
-import type { Activation } from '../activation.ts'
+import type { KeyData } from '../key-data.ts'
 import type { Changes } from '../changes.ts'
 import { NotStored } from '../errors.ts'
 import type { Indexer } from '../indexes/indexer.ts'
@@ -34,7 +34,7 @@ export type Describe = (state: never) => { readonly status?: string | undefined;
 
 /** Whose state it is: an activation's, or that of a key which is read at rest, and so has no cell. */
 export type StateOwner = Pick<
-  Activation,
+  KeyData,
   'id' | 'group' | 'thread' | 'behavior' | 'refs' | 'state' | 'isEnded' | 'readRow'
 > & { readonly cell?: Cell }
 

@@ -118,7 +118,7 @@ class Participant implements Asker {
     }
     turn.method = cell.loaded!.methods[core.platform.methods.intern(method)]!
     turn.argument = args
-    activation.refuseIfForgetting(call.handler)
+    activation.data.refuseIfForgetting(call.handler)
     const until = core.platform.now() + (turn.method.limit ?? core.limits.turnLimit)
     core.timers.set(turn, until)
     try {
@@ -141,7 +141,7 @@ class Participant implements Asker {
     const transaction = this.#open()
     while (this.#failure === undefined && !commits.canHandOver) {
       commits.createKey()
-      await activation.stored().catch((error: TroupeError) => this.fail(error))
+      await activation.data.stored().catch((error: TroupeError) => this.fail(error))
     }
     if (this.#failure !== undefined) return
     for (const receipt of receipts) transaction.changes.addReceipt(receipt)

@@ -3,7 +3,7 @@
 // Invariants:
 // - An entry is encoded when it ends. The function gets a decoded copy, which is what a replay would give it.
 // - Messages to other keys are stored in the same commit as the entries that account for them.
-import type { Activation } from '../../persistent/activation.ts'
+import type { KeyData } from '../../persistent/key-data.ts'
 import type { JsonText } from '../../store/contract.ts'
 import type { Attempt } from '../steps/attempt.ts'
 import type { Call } from '../execution.ts'
@@ -101,9 +101,9 @@ export class Ledger {
 
   /** Ends an entry, and returns it as a replay will read it. Throws NotStorable, and then leaves the entry open. */
   end(task: Task, ending: Ending): JournalEntry {
-    const { activation } = this.#store
+    const { keyData } = this.#store
     const { entry } = task
-    const outcomeText = outcomeTextOf(ending, activation)
+    const outcomeText = outcomeTextOf(ending, keyData)
     entry.status = ending.status
     entry.order = this.#ended + 1
     entry.endedAt = this.#store.now()
@@ -116,7 +116,7 @@ export class Ledger {
     this.#rows.set(entryRow(entry.index), text)
     this.#unsavedChars += text.length
     const isPlain = ending.error === undefined && (typeof ending.value !== 'object' || ending.value === null)
-    return isPlain ? Object.assign(entry, ending) : (activation.decodeDetached(text) as JournalEntry)
+    return isPlain ? Object.assign(entry, ending) : (keyData.decodeDetached(text) as JournalEntry)
   }
 
   setRow(name: string, text: JsonText | null): void {
@@ -136,12 +136,12 @@ export class Ledger {
 
   /** Writes all changes into the open transaction. */
   write(): void {
-    const { activation, state } = this.#store
+    const { keyData, state } = this.#store
     const effects = this.#effects
     this.#effects = []
     for (const effect of effects) effect()
-    for (const { entry } of this.#changed) activation.setRow(entryRow(entry.index), JSON.stringify(entry))
-    for (const [name, text] of this.#rows) activation.setRow(name, text)
+    for (const { entry } of this.#changed) keyData.setRow(entryRow(entry.index), JSON.stringify(entry))
+    for (const [name, text] of this.#rows) keyData.setRow(name, text)
     this.#changed.clear()
     this.#rows.clear()
     this.#unsavedChars = 0
@@ -155,9 +155,9 @@ export class Ledger {
  * Returns the JSON properties of an entry's value and error. Only those need `encode`, which may throw. All other
  * fields are finite numbers and checked text.
  */
-function outcomeTextOf(ending: Ending, activation: Activation): string {
-  const value = 'value' in ending ? `,"value":${activation.encode(ending.value, 'result')}` : ''
-  return ending.error === undefined ? value : `${value},"error":${activation.encode(ending.error, 'refusal')}`
+function outcomeTextOf(ending: Ending, keyData: KeyData): string {
+  const value = 'value' in ending ? `,"value":${keyData.encode(ending.value, 'result')}` : ''
+  return ending.error === undefined ? value : `${value},"error":${keyData.encode(ending.error, 'refusal')}`
 }
 
 function toOpenStep({ entry: { kind, name, status, until } }: Task): OpenStep {

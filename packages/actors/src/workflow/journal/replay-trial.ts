@@ -15,20 +15,20 @@ export class ReplayTrial {
   #release: (() => void) | undefined
 
   constructor(store: RunStore) {
-    const { activation } = store
+    const { keyData } = store
     const { crashes = 0 } = store.state
     this.#store = store
     this.admitted = new Promise(admit => {
-      const start = (): void => admit(activation.transact(() => void (store.state.crashes = crashes + 1)))
+      const start = (): void => admit(keyData.transact(() => void (store.state.crashes = crashes + 1)))
       if (crashes < SUSPECT_CRASHES) start()
-      else this.#release = activation.core.suspects.admit(crashes, true, start)
+      else this.#release = keyData.core.suspects.admit(crashes, true, start)
     })
   }
 
   /** Takes the count back, because the run has committed or left. */
   end(): void {
-    const { activation } = this.#store
+    const { keyData } = this.#store
     this.#release?.()
-    if (!activation.isEnded) activation.transact(() => delete this.#store.state.crashes)
+    if (!keyData.isEnded) keyData.transact(() => delete this.#store.state.crashes)
   }
 }

@@ -12,17 +12,17 @@ import type { RunStore } from '../run-store.ts'
 
 /** If the code does not fit the journal that a retry starts from, that journal stays, and `mismatch` says why. */
 export async function loadJournal(store: RunStore, tryOut: TryOut): Promise<Journal & { readonly mismatch?: string }> {
-  const { activation } = store
-  const rows = await activation.readRows({ limit: Infinity })
+  const { keyData } = store
+  const rows = await keyData.readRows({ limit: Infinity })
   const { failure, isRewinding, retries = 0 } = store.state
   const isPlanning = isRewinding === true && failure !== undefined
-  const journal = readJournal(rows, text => activation.decodeDetached(text), isPlanning ? retries - 1 : retries)
+  const journal = readJournal(rows, text => keyData.decodeDetached(text), isPlanning ? retries - 1 : retries)
   if (!isRewinding) return journal
   if (isPlanning) {
     const { calls, mustFit } = planRetry(journal, failure)
     const mismatch = store.state.isCancelled ? undefined : (await tryOut({ ...journal, ended: mustFit })).mismatch
     if (mismatch !== undefined) return { ...journal, mismatch }
-    const plan = calls.map(call => [earlierRow(retries, call.id), activation.encode(call)] as const)
+    const plan = calls.map(call => [earlierRow(retries, call.id), keyData.encode(call)] as const)
     await writeRows(store, plan, () => delete store.state.failure)
   }
   const outdated = [
@@ -43,11 +43,11 @@ async function writeRows(
   rows: readonly (readonly [name: string, text: JsonText | null])[],
   finish: () => void,
 ): Promise<void> {
-  const { activation } = store
+  const { keyData } = store
   const ledger = new Ledger(store, { input: undefined, ended: [], open: [], notices: [] })
   const commit = (): Promise<void> => {
-    activation.transact(() => ledger.write())
-    return new Promise((resolve, reject) => activation.afterCommit(error => (error ? reject(error) : resolve())))
+    keyData.transact(() => ledger.write())
+    return new Promise((resolve, reject) => keyData.afterCommit(error => (error ? reject(error) : resolve())))
   }
   for (const [name, text] of rows) {
     ledger.setRow(name, text)

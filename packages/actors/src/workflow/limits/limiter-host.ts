@@ -58,10 +58,10 @@ export class LimiterHost implements LimiterDeps {
 
   /** Reads the holders of a stored limiter, and goes on where its last actor has stopped. */
   async activate(): Promise<void> {
-    const { activation } = this.#store
-    const rows = await activation.readRows(holderRows(this.state))
-    if (activation.isEnded) return
-    const holders = rows.map(([, text]) => activation.decode(text) as Waiter)
+    const { keyData } = this.#store
+    const rows = await keyData.readRows(holderRows(this.state))
+    if (keyData.isEnded) return
+    const holders = rows.map(([, text]) => keyData.decode(text) as Waiter)
     this.#limiter = new Limiter(this, holders)
     if (this.state.hasOffers) for (const holder of holders) this.offer(holder)
     this.#advance()
@@ -69,10 +69,10 @@ export class LimiterHost implements LimiterDeps {
 
   /** Lets the next node load the limiter at once, as its code may have other numbers. */
   stop(): void {
-    const { activation } = this.#store
-    const { leaving, closeStages } = activation.core
+    const { keyData } = this.#store
+    const { leaving, closeStages } = keyData.core
     if ((leaving || closeStages.isActive) && this.#limiter?.queue.hasWaiters)
-      activation.transact(() => this.#setAlarm(activation.now()))
+      keyData.transact(() => this.#setAlarm(keyData.now()))
   }
 
   handle(request: LimiterRequest | QueueRequest): QueueStatus | RunKey | void {
@@ -89,7 +89,7 @@ export class LimiterHost implements LimiterDeps {
     const store = this.#store
     if (store.now() >= this.#open().obsoleteAt) {
       this.#limiter = undefined
-      return store.activation.forget()
+      return store.keyData.forget()
     }
     delete store.state.dueAt
     this.state.hasOffers = this.#openOffers > 0
@@ -120,19 +120,19 @@ export class LimiterHost implements LimiterDeps {
   }
 
   setRow(name: string, entry: QueueEntry | null): void {
-    this.#store.activation.setRow(name, entry && JSON.stringify(entry))
+    this.#store.keyData.setRow(name, entry && JSON.stringify(entry))
   }
 
   readerOf(prefix: string): ReadRows<QueueEntry> {
-    const { activation } = this.#store
+    const { keyData } = this.#store
     return (after, limit, onRows) => {
-      activation
+      keyData
         .readRows({ prefix, after, limit })
         .then(rows => {
           onRows(rows.map(([name, text]) => [name, JSON.parse(text) as QueueEntry]))
           this.#transact(() => this.#advance())
         })
-        .catch(() => activation.lose('its queue cannot be read'))
+        .catch(() => keyData.lose('its queue cannot be read'))
     }
   }
 
@@ -162,14 +162,14 @@ export class LimiterHost implements LimiterDeps {
 
   /** Never postpones the reminder, because one that comes too early costs less than a write for each request. */
   #setAlarm(at: number): void {
-    const { state, activation } = this.#store
+    const { state, keyData } = this.#store
     if (at >= (state.dueAt ?? NEVER)) return
     state.dueAt = Math.ceil(at)
-    activation.setReminder(ALARM, { method: LIMIT_DUE, due: state.dueAt })
+    keyData.setReminder(ALARM, { method: LIMIT_DUE, due: state.dueAt })
   }
 
   #ticketOf({ ticket }: Waiter): Grant {
-    const { group, key } = this.#store.activation
+    const { group, key } = this.#store.keyData
     return { limiter: { group, key }, ticket }
   }
 
@@ -180,18 +180,18 @@ export class LimiterHost implements LimiterDeps {
 
   /** Asks a run once the open transaction is stored, unless the system closes. `then` gets the reply or the error. */
   #ask({ group, key }: RunKey, check: PermitCheck, then: (outcome: unknown) => void = () => {}): void {
-    const { activation } = this.#store
-    activation.afterCommit(error => {
-      if (error !== undefined || activation.core.closeStages.isActive) return
-      const run = activation.refTo(group, key).with({ deadline: OFFER_DEADLINE_MS })
+    const { keyData } = this.#store
+    keyData.afterCommit(error => {
+      if (error !== undefined || keyData.core.closeStages.isActive) return
+      const run = keyData.refTo(group, key).with({ deadline: OFFER_DEADLINE_MS })
       run.askUnknown(CHECK_PERMIT, [check]).then(then, then)
     })
   }
 
   /** Makes a change between two turns, unless the limiter has ended here. */
   #transact(change: () => void): void {
-    const { activation, state } = this.#store
-    if (!activation.isEnded && state.limiter !== undefined) activation.transact(change)
+    const { keyData, state } = this.#store
+    if (!keyData.isEnded && state.limiter !== undefined) keyData.transact(change)
   }
 
   // ── operators ─────────────────────────────────────────────────────────────────────────────────────────────────
@@ -199,18 +199,18 @@ export class LimiterHost implements LimiterDeps {
   #locateRunLimit(): RunKey {
     const { name, limit } = this.#store.definition
     if (limit !== undefined)
-      return resolveLimit(typeof limit === 'function' ? {} : limit, this.#store.activation.group, name).limiter
+      return resolveLimit(typeof limit === 'function' ? {} : limit, this.#store.keyData.group, name).limiter
     const message = `the workflow '${name}' has no limit; give it one, or pass the name of a step's limit to queueOf`
     throw new Refusal('no-limit', undefined, { message })
   }
 
   #control(change: Partial<LimiterState>): QueueStatus {
-    const { definition, activation } = this.#store
+    const { definition, keyData } = this.#store
     const { name, limit } = definition
-    const limitName = limitNameOf(activation.key)
+    const limitName = limitNameOf(keyData.key)
     const isDeclared = typeof limit === 'object' && (limit.name ?? name) === limitName
     if (this.#limiter === undefined && !isDeclared && (change.isPaused || change.override))
-      activation.log(
+      keyData.log(
         'warn',
         `no run or step has used the limit '${limitName}' lately; the change applies to those that will`,
       )
@@ -221,15 +221,15 @@ export class LimiterHost implements LimiterDeps {
   }
 
   #status(): QueueStatus {
-    const { activation, state } = this.#store
+    const { keyData, state } = this.#store
     const { limiter = newLimiter(0) } = state
     return {
-      name: limitNameOf(activation.key),
+      name: limitNameOf(keyData.key),
       active: this.#limiter?.active ?? 0,
       waiting: this.#limiter?.queue.waiting ?? 0,
       ...effectiveSettings(limiter),
       isPaused: limiter.isPaused === true,
-      ...((limiter.heldUntil ?? 0) > activation.now() && { heldUntil: limiter.heldUntil! }),
+      ...((limiter.heldUntil ?? 0) > keyData.now() && { heldUntil: limiter.heldUntil! }),
       isOverridden: Boolean(limiter.override),
     }
   }
@@ -240,7 +240,7 @@ export class LimiterHost implements LimiterDeps {
     if (isSameSettings(settings, this.#previousSettings) && ++this.#reversals === MAX_REVERSALS) {
       const both = `${JSON.stringify(current)} and ${JSON.stringify(settings)}`
       const advice = 'unless a deployment is under way, give each limit its own name'
-      this.#store.activation.log('warn', `its requests alternate between ${both}; ${advice}`)
+      this.#store.keyData.log('warn', `its requests alternate between ${both}; ${advice}`)
     }
     this.#previousSettings = current
   }

@@ -14,9 +14,9 @@ import type { RunKey } from '../status.ts'
 const deployments = perThread(() => new WeakMap<AnyDefinition, number>())
 
 /** Returns the time of the first call for this code on this thread. Each key calls it when it is loaded. */
-export function deployedAt({ activation, definition }: RunStore): number {
-  const times = deployments(activation.thread.scope)
-  if (!times.has(definition)) times.set(definition, activation.now())
+export function deployedAt({ keyData, definition }: RunStore): number {
+  const times = deployments(keyData.thread.scope)
+  if (!times.has(definition)) times.set(definition, keyData.now())
   return times.get(definition)!
 }
 
@@ -38,12 +38,9 @@ export function runLimit(
 }
 
 /** Like `runLimit`, for a stored run. If today's code cannot read its input, the run keeps its limit. */
-export function todaysLimit(
-  { definition, activation, state }: RunStore,
-  input: () => unknown,
-): ResolvedLimit | undefined {
+export function todaysLimit({ definition, keyData, state }: RunStore, input: () => unknown): ResolvedLimit | undefined {
   try {
-    return runLimit(definition, activation.group, input)
+    return runLimit(definition, keyData.group, input)
   } catch {
     return state.limit
   }
@@ -58,11 +55,11 @@ export function adoptLimit(store: RunStore, { input, open, ended }: Journal): vo
 }
 
 /** A step that is called like its workflow does not share the workflow's limit by that alone. */
-export function stepLimit({ definition, activation }: RunStore, limit: Limit, step: string): ResolvedLimit {
+export function stepLimit({ definition, keyData }: RunStore, limit: Limit, step: string): ResolvedLimit {
   const own = definition.limit
   const mayBeUnnamed = typeof own === 'function' || (own !== undefined && own.name === undefined)
   const isTaken = mayBeUnnamed && step === definition.name && limit.group === undefined
-  return resolveLimit(limit, activation.group, isTaken ? `step ${step}` : step)
+  return resolveLimit(limit, keyData.group, isTaken ? `step ${step}` : step)
 }
 
 /**

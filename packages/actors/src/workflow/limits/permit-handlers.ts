@@ -49,18 +49,18 @@ function onOffer(run: Resident, grant: Grant, later: () => Later<OfferReply>): L
 }
 
 function leaveQueue(run: Resident): void {
-  const { state, inputText, activation } = run
+  const { state, inputText, keyData } = run
   state.status = 'running'
   // the input is then the whole journal
   const isFresh = inputText !== undefined && state.beganAt === undefined && state.notices === 0 && !state.isRewinding
   run.dropInput()
-  run.goOn(isFresh ? { input: activation.decodeDetached(inputText) } : undefined)
+  run.goOn(isFresh ? { input: keyData.decodeDetached(inputText) } : undefined)
 }
 
 /** Puts the run under today's limit. Returns true if that costs it its ticket. */
 function followCode(run: Resident, grant: Grant, isGranted: boolean): boolean {
   const { state } = run
-  const today = todaysLimit(run, () => run.activation.decodeDetached(run.inputText!))
+  const today = todaysLimit(run, () => run.keyData.decodeDetached(run.inputText!))
   const change = changeOf(run, state.permit!, grant, today)
   if (change === 'numbers' && !isGranted) {
     run.revise(today!)

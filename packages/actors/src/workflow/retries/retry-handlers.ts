@@ -26,31 +26,31 @@ export function retry(run: Resident): boolean {
 
 export function deleteRun(run: Resident): boolean {
   if (run.state.endedAt === undefined) return false
-  run.activation.forget()
+  run.keyData.forget()
   return true
 }
 
 /** A retried parent needs this child again: from where it has failed, or from its start if the parent has undone it. */
 export function onChildRetry(run: Resident, start: ChildStart, isUndone: boolean): void {
-  const { state, activation } = run
+  const { state, keyData } = run
   const mustRun = state.endedAt !== undefined && (state.status !== 'done' || isUndone)
   if (state.parent?.group === start.parent.group && state.parent.key === start.parent.key) {
     state.parent = start.parent
     // the input may hold the results of steps that the parent has done again. A later part has an input of its own
     if (mustRun && (state.continued === undefined || isUndone))
-      activation.setRow(INPUT_ROW, activation.encode(start.input, 'input'))
+      keyData.setRow(INPUT_ROW, keyData.encode(start.input, 'input'))
   }
   if (mustRun) startOver(run)
   else if (state.status === 'new' && !isUndone) {
     const why = 'it was deleted before its parent was retried, so it repeats all its steps; give it a longer keep'
-    report(activation, { kind: 'warning', why })
+    report(keyData, { kind: 'warning', why })
   }
   onChildStart(run, start)
 }
 
 /** Lets a run that has ended go on with an empty journal. Unless it was done, it takes over what it can. */
 function startOver(run: Resident): void {
-  const { state, activation } = run
+  const { state, keyData } = run
   const outcome = state.outcome!
   // a retry that was cancelled in its queue has left the journal as it was
   if (!state.isRewinding) {
@@ -59,7 +59,7 @@ function startOver(run: Resident): void {
   }
   Object.assign(state, { id: run.newRunId(), status: 'running', isRewinding: true })
   for (const field of FIELDS_OF_END) delete state[field]
-  activation.setRow(RETRY_GUARD_ROW, RETRY_GUARD)
+  keyData.setRow(RETRY_GUARD_ROW, RETRY_GUARD)
   if (state.limit !== undefined) return run.enqueueAgain()
   run.setAlarm(Infinity, true)
   run.goOn()

@@ -11,7 +11,7 @@ import { scopeOwner, SystemScope } from '../../core/context/scope.ts'
 import { Aborted, InvalidCall, TroupeError } from '../../core/errors.ts'
 import type { TraceHeaders } from '../../core/trace.ts'
 import { persistentName } from '../../hosting/hosted.ts'
-import type { Activation } from '../../persistent/activation.ts'
+import type { KeyData } from '../../persistent/key-data.ts'
 import type { Step } from '../context.ts'
 import type { JournalEntry } from '../journal/journal.ts'
 import { observers } from '../observer.ts'
@@ -65,18 +65,18 @@ export class Attempt {
     return core.offloads.run(work, args, undefined, offloads.signal)
   }
 
-  start(activation: Activation, plan: AttemptPlan): void {
+  start(keyData: KeyData, plan: AttemptPlan): void {
     const { call, work, number, trace } = plan
-    const { group, key } = activation
-    const core = threadOf(activation)
-    this.startedAt = activation.now()
+    const { group, key } = keyData
+    const core = threadOf(keyData)
+    this.startedAt = keyData.now()
     this.calls = plan.calls
-    const step = new StepScope(activation, this, plan) as unknown as Step
+    const step = new StepScope(keyData, this, plan) as unknown as Step
     const span = { group, key, kind: call.kind, name: call.name, attempt: number }
     const observer = observers.get(core)
     // stored stacks end at the name of this function (thrown.ts)
-    const performStep = (): unknown => (observer ? observer.attempt(activation, call, step, work) : work(step))
-    const ended = core.inStepSpan(trace, span, () => this.#withDeadline(activation, plan, performStep))
+    const performStep = (): unknown => (observer ? observer.attempt(keyData, call, step, work) : work(step))
+    const ended = core.inStepSpan(trace, span, () => this.#withDeadline(keyData, plan, performStep))
     ended.then(
       value => this.#end({ value }),
       (error: unknown) => this.#end({ error }),
@@ -104,7 +104,7 @@ export class Attempt {
     this.abort(reason)
   }
 
-  #withDeadline(activation: Activation, plan: AttemptPlan, work: () => unknown): Promise<unknown> {
+  #withDeadline(keyData: KeyData, plan: AttemptPlan, work: () => unknown): Promise<unknown> {
     const { call, deadlineMs } = plan
     return new Promise((resolve, reject) => {
       const result = this.#call(work)
@@ -112,15 +112,15 @@ export class Attempt {
       let straggling: Promise<void> | undefined
       const settling = (settle: (outcome: unknown) => void) => async (outcome: unknown) => {
         if (settle === reject) this.#offloads?.abort(new Aborted('run: its step has failed'))
-        if (this.#offloads?.signal.aborted === true) await threadOf(activation).offloads.settled(this.#offloads.signal)
+        if (this.#offloads?.signal.aborted === true) await threadOf(keyData).offloads.settled(this.#offloads.signal)
         this.#addStraggler = undefined
         if (straggling === undefined) settle(outcome)
         else reject(this.signal.reason as Error)
       }
       const ended = Promise.resolve(result).then(settling(resolve), settling(reject))
-      this.#addStraggler = () => (straggling ??= addStraggler(activation, call, ended, deadlineMs))
+      this.#addStraggler = () => (straggling ??= addStraggler(keyData, call, ended, deadlineMs))
       if (deadlineMs === Infinity) return
-      this.#cancelDeadline = activation.core.later(deadlineMs, () => void this.#expire(activation, plan).then(reject))
+      this.#cancelDeadline = keyData.core.later(deadlineMs, () => void this.#expire(keyData, plan).then(reject))
     })
   }
 
@@ -135,7 +135,7 @@ export class Attempt {
   }
 
   /** Aborts the function at its deadline. Resolves with the attempt's error when the run may go on. */
-  async #expire({ core }: Activation, { deadlineMs, isLimited, calls }: AttemptPlan): Promise<StepExpired> {
+  async #expire({ core }: KeyData, { deadlineMs, isLimited, calls }: AttemptPlan): Promise<StepExpired> {
     const error = new StepExpired(deadlineMs)
     this.abort(error)
     // a function that waits only for persistent actors still gets their replies, and then ends as usual
@@ -168,7 +168,7 @@ class StepScope extends SystemScope {
   readonly attempt: number
   readonly '~keyTerms': AskLimits['~keyTerms']
   readonly '~followsAsk': AskLimits['~followsAsk']
-  readonly #activation: Activation
+  readonly #keyData: KeyData
   readonly #owner: Attempt
   /** The calls that this attempt has made through `ref.with(step)`. */
   #calls: Set<string> | undefined
@@ -180,9 +180,9 @@ class StepScope extends SystemScope {
     },
   }
 
-  constructor(activation: Activation, owner: Attempt, { idempotencyKey, keyTerms, number }: AttemptPlan) {
+  constructor(keyData: KeyData, owner: Attempt, { idempotencyKey, keyTerms, number }: AttemptPlan) {
     super()
-    this.#activation = activation
+    this.#keyData = keyData
     this.idempotencyKey = idempotencyKey
     this.#owner = owner
     this.attempt = number
@@ -206,11 +206,11 @@ class StepScope extends SystemScope {
   }
 
   protected get isClosing(): boolean {
-    return this.#activation.core.closing
+    return this.#keyData.core.closing
   }
 
   [scopeOwner](): WorkflowThread {
-    return threadOf(this.#activation)
+    return threadOf(this.#keyData)
   }
 
   override run(work: unknown, ...args: unknown[]): Promise<unknown> {
@@ -218,6 +218,6 @@ class StepScope extends SystemScope {
   }
 
   group(behavior: AnyBehavior, name: string = persistentName(behavior) ?? behavior.name): unknown {
-    return this.#activation.refTo(name)
+    return this.#keyData.refTo(name)
   }
 }

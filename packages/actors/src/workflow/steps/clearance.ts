@@ -38,7 +38,7 @@ export class Clearance {
 
   #waitsForStraggler({ entry }: Task): boolean {
     const run = this.#run
-    const straggler = stragglersOf(run.store.activation).find(
+    const straggler = stragglersOf(run.store.keyData).find(
       ({ call, isOverdue }) =>
         call.name === entry.name && call.count === entry.count && (!isOverdue || call.kind !== entry.kind),
     )
@@ -51,7 +51,7 @@ export class Clearance {
 
   #hasSlot(task: Task): boolean {
     if (this.#slots.has(task)) return this.#slots.get(task)!.isGranted
-    const release = this.#run.store.activation.core.suspects.admit(task.entry.crashes!, false, () => {
+    const release = this.#run.store.keyData.core.suspects.admit(task.entry.crashes!, false, () => {
       slot.isGranted = true
       this.#run.wake()
     })

@@ -3,21 +3,21 @@
 //
 // Invariant: a thread checks each group once, and only if it hosts no key of it.
 import { perThread } from '../../hosting/per-thread.ts'
-import type { Activation } from '../../persistent/activation.ts'
+import type { KeyData } from '../../persistent/key-data.ts'
 import type { RunKey } from '../status.ts'
 
 const checkedGroups = perThread(() => new Set<string>())
 
 /** Logs a warning if the key does not answer within the deadline of an ask. */
-export function warnIfMissing(activation: Activation, { group, key }: RunKey): void {
-  const { core, thread } = activation
+export function warnIfMissing(keyData: KeyData, { group, key }: RunKey): void {
+  const { core, thread } = keyData
   const checked = checkedGroups(thread.scope)
   if (thread.refs.groups.has(group) || checked.has(group)) return
   checked.add(group)
   const warn = (): void => {
     if (core.closing || core.closeStages.isActive) return
     const text = `it waits for the group '${group}', which does not answer; spawn that workflow too: sharded(…)`
-    activation.log('warn', text)
+    keyData.log('warn', text)
   }
-  activation.refTo(group, key).askUnknown('status', []).catch(warn)
+  keyData.refTo(group, key).askUnknown('status', []).catch(warn)
 }

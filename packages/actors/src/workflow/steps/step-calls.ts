@@ -7,7 +7,7 @@
 import { RoutedRef } from '../../core/actors/keyed-ref.ts'
 import type { KeyedAsk } from '../../core/actors/ref.ts'
 import { Aborted, describeValue, InvalidCall, Refusal, type TroupeError } from '../../core/errors.ts'
-import type { Activation } from '../../persistent/activation.ts'
+import type { KeyData } from '../../persistent/key-data.ts'
 import { inTransaction } from '../../persistent/transactions/dialogue.ts'
 import { isAnswer } from '../../persistent/errors.ts'
 import { type ReceiptBody, receiptName } from '../../persistent/idempotency/receipts.ts'
@@ -28,12 +28,12 @@ export class StepCalls {
   isAbandoned = false
   /** The refusals of the handlers. */
   readonly #refusals = new Set<unknown>()
-  readonly #activation: Activation
+  readonly #keyData: KeyData
   readonly #entry: JournalEntry
   readonly #onSilence: (why: string, error: unknown) => void
 
-  constructor(activation: Activation, entry: JournalEntry, onSilence: (why: string, error: unknown) => void) {
-    this.#activation = activation
+  constructor(keyData: KeyData, entry: JournalEntry, onSilence: (why: string, error: unknown) => void) {
+    this.#keyData = keyData
     this.#entry = entry
     this.#onSilence = onSilence
   }
@@ -77,7 +77,7 @@ export class StepCalls {
         }
         this.#onSilence(`waits to hear whether ${callName(ask.actor, ask.handler)} has run`, error)
       }
-      await this.#activation.core.sleep(RETRY_DELAY_MS)
+      await this.#keyData.core.sleep(RETRY_DELAY_MS)
     }
     throw failure
   }
@@ -95,7 +95,7 @@ export interface UndoneStep {
 
 /** Implements `UndoStep.tookEffect`. */
 export async function tookEffect(
-  activation: Activation,
+  keyData: KeyData,
   { key, calls }: UndoneStep,
   ref: unknown,
   handler: string,
@@ -103,7 +103,7 @@ export async function tookEffect(
   if (!(ref instanceof RoutedRef && ref.protocol.isPersistent))
     throw new InvalidCall(`tookEffect: ${describeValue(ref)} is not the ref of a persistent actor`)
   if (calls?.includes(callName(ref.id, handler)) === true) return true
-  const { id, thread } = activation
+  const { id, thread } = keyData
   // an attempt that a crash has cut off has listed nothing
   for (const called of [handler, inTransaction(handler)]) {
     const name = receiptName({ key, age: undefined }, called)

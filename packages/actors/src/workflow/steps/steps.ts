@@ -188,7 +188,7 @@ export class Steps {
     if (reason !== undefined) attempt?.abandon(reason)
     const freeSlot = this.#clearance.take(task)
     // until the end is stored, a crash by the next suspect would count against this one
-    if (freeSlot !== undefined) ledger.defer(() => store.activation.afterCommit(freeSlot))
+    if (freeSlot !== undefined) ledger.defer(() => store.keyData.afterCommit(freeSlot))
     task.attempt = task.grantNotice = undefined
     this.#ready.delete(task)
     this.#running.delete(task)
@@ -257,7 +257,7 @@ export class Steps {
       ledger.warn(task, what, error)
       this.#run.wake()
     }
-    attempt.start(store.activation, {
+    attempt.start(store.keyData, {
       call: entry,
       work,
       idempotencyKey: execution.idempotencyKeyOf(entry),
@@ -265,7 +265,7 @@ export class Steps {
       number: entry.attempts!,
       deadlineMs: options.deadline ?? DEFAULT_DEADLINE_MS,
       isLimited: options.limit !== undefined || store.state.limit !== undefined,
-      calls: hasUndo(task) ? new StepCalls(store.activation, entry, warn) : undefined,
+      calls: hasUndo(task) ? new StepCalls(store.keyData, entry, warn) : undefined,
       trace: store.state.trace,
     })
     if (execution.fateOf(task.call!) === 'cancel') attempt.abort(Cancelled())
@@ -304,7 +304,7 @@ export class Steps {
   #retryTime(task: Task, failed: number, error: unknown): number {
     const { store } = this.#run
     const now = store.now()
-    const random = (): number => store.activation.core.platform.random()
+    const random = (): number => store.keyData.core.platform.random()
     return Math.min(NEVER, now + Math.ceil(pauseAfter({ failed, error, now }, requestOf(task).options, random)))
   }
 

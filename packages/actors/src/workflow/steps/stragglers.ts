@@ -5,7 +5,7 @@
 // - They are listed by thread, so a run that is loaded again finds them.
 // - A function may never end. So it holds up an attempt or a move only until it is overdue.
 import { perThread } from '../../hosting/per-thread.ts'
-import type { Activation } from '../../persistent/activation.ts'
+import type { KeyData } from '../../persistent/key-data.ts'
 import { idOf } from '../../store/names.ts'
 import { type CallId, describeCall } from '../journal/journal.ts'
 import type { RunState } from '../run-state.ts'
@@ -24,12 +24,12 @@ export interface Straggler {
 
 const byRun = perThread(() => new Map<string, readonly Straggler[]>())
 
-export function stragglersOf(run: Activation): readonly Straggler[] {
+export function stragglersOf(run: KeyData): readonly Straggler[] {
   return byRun(run.thread.scope).get(idOf(run)) ?? []
 }
 
 /** Lists a function until `ended` resolves, and returns its `awaited`. */
-export function addStraggler(run: Activation, call: CallId, ended: Promise<void>, deadlineMs: number): Promise<void> {
+export function addStraggler(run: KeyData, call: CallId, ended: Promise<void>, deadlineMs: number): Promise<void> {
   const { promise: awaited, resolve } = Promise.withResolvers<void>()
   const straggler: Straggler = { call, awaited, isOverdue: false }
   const ms = Math.min(MAX_WAIT_MS, Math.max(MIN_WAIT_MS, DEADLINES_UNTIL_OVERDUE * deadlineMs))
@@ -52,11 +52,11 @@ export function addStraggler(run: Activation, call: CallId, ended: Promise<void>
 }
 
 /** Gives up on a run's overdue functions, because it has ended or an operator resumes it. */
-export function forgetOverdue(run: Activation): void {
+export function forgetOverdue(run: KeyData): void {
   retain(run, ({ isOverdue }) => !isOverdue)
 }
 
-function retain(run: Activation, fits: (straggler: Straggler) => boolean): void {
+function retain(run: KeyData, fits: (straggler: Straggler) => boolean): void {
   const rest = stragglersOf(run).filter(fits)
   if (rest.length > 0) byRun(run.thread.scope).set(idOf(run), rest)
   else byRun(run.thread.scope).delete(idOf(run))

@@ -39,22 +39,22 @@ export function startChild(store: RunStore, ledger: Ledger, task: Task, earlier?
   const { entry } = task
   const { kind, definition, input, options } = task.call!.request as Extract<Request, { kind: 'child' | 'start' }>
   const { id, trace } = store.state
-  const text = store.activation.encode(input, 'input')
+  const text = store.keyData.encode(input, 'input')
   const start: ChildStart = {
-    input: store.activation.decodeDetached(text),
+    input: store.keyData.decodeDetached(text),
     parent: watcherOf(store, task),
     isAwaited: kind === 'child',
     ...(trace !== undefined && { trace }),
   }
-  const parentKey = store.activation.key.slice(0, MAX_PARENT_KEY_CHARS).toWellFormed()
+  const parentKey = store.keyData.key.slice(0, MAX_PARENT_KEY_CHARS).toWellFormed()
   const child = {
     group: options.group ?? entry.name,
     key: options.key ?? earlier?.child?.key ?? `${parentKey}/${id}-${entry.index}`,
   }
-  if (kind === 'child' && child.group === store.activation.group && child.key === store.activation.key)
+  if (kind === 'child' && child.group === store.keyData.group && child.key === store.keyData.key)
     throw new InvalidCall('the run would wait for itself')
   entry.child = child
-  warnIfMissing(store.activation, child)
+  warnIfMissing(store.keyData, child)
   ledger.touch(task)
   if (earlier?.child?.key === child.key)
     return ledger.defer(() => store.tell(child, RETRY_CHILD, start, earlier.isUndone === true), text.length)
@@ -73,7 +73,7 @@ function reserve(
 ): Pick<ChildStart, 'reserved'> {
   let limit: ResolvedLimit | undefined
   try {
-    limit = runLimit(definition, child.group, () => store.activation.decodeDetached(input))
+    limit = runLimit(definition, child.group, () => store.keyData.decodeDetached(input))
   } catch {
     // the child's start fails in the same way, and reports it
   }
@@ -92,6 +92,6 @@ export function cancelChild(store: RunStore, ledger: Ledger, task: Task): void {
   ledger.defer(() => store.tell(child, CANCEL_CHILD, watcherOf(store, task)))
 }
 
-function watcherOf({ activation: { group, key }, state: { id } }: RunStore, { entry }: Task): Watcher {
+function watcherOf({ keyData: { group, key }, state: { id } }: RunStore, { entry }: Task): Watcher {
   return { group, key, id, index: entry.index }
 }

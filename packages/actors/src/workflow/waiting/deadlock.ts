@@ -3,7 +3,7 @@
 //
 // Invariant: a run is reported only if it waits for itself, and nothing that it waits for, however indirectly, can go on.
 import { perThread } from '../../hosting/per-thread.ts'
-import type { Activation } from '../../persistent/activation.ts'
+import type { KeyData } from '../../persistent/key-data.ts'
 import { readRows } from '../../persistent/state/row-reader.ts'
 import type { StoreClient } from '../../store/client.ts'
 import type { RowQuery } from '../../store/contract.ts'
@@ -46,7 +46,7 @@ export const mayBeDeadlocked = (state: RunState): boolean =>
  * Calls `onFound` with a description if the run is part of a deadlock. The searches of a thread take turns, so that they
  * put little load on the store, and each sees what the one before has resolved. Returns undefined if too many wait.
  */
-export function searchDeadlock(run: Activation, onFound: (why: string) => Promise<void>): Promise<unknown> | undefined {
+export function searchDeadlock(run: KeyData, onFound: (why: string) => Promise<void>): Promise<unknown> | undefined {
   const { store, scope } = run.thread
   const queue = searches(scope)
   if (queue.count >= MAX_WAITING_SEARCHES) return undefined

@@ -49,9 +49,9 @@ export function serveNextParents(store: RunStore): void {
 
 /** Commits the outcome to some parents ahead of the run's end, and returns false if the end has room for all. */
 export function notifySomeParents(store: RunStore, outcome: RunOutcome, commit: (change: () => void) => void): boolean {
-  const { activation, state } = store
+  const { keyData, state } = store
   const { watchers = [] } = state
-  const count = watchers.length > 1 ? Math.ceil(MAX_OUTCOME_CHARS / activation.encode(outcome).length) : 1
+  const count = watchers.length > 1 ? Math.ceil(MAX_OUTCOME_CHARS / keyData.encode(outcome).length) : 1
   if (watchers.length <= count) return false
   commit(() => {
     state.isEnding = true

@@ -13,11 +13,11 @@ const TOPIC = 'signals'
 
 /** Returns false if the run has ended. Throws a refusal if too many signals wait, unless the tell is a stored one. */
 export function addSignal(run: Resident, label: unknown, value: unknown): boolean {
-  const { state, activation } = run
-  const { turn, delivery } = activation.transactions.open!
+  const { state, keyData } = run
+  const { turn, delivery } = keyData.handling!
   const name = checkLabel('the name of a signal', label)
   const reportIfTold = (reason: string): void => {
-    if (turn!.asker === undefined) report(activation, { kind: 'warning', why: `a signal '${name}' is lost: ${reason}` })
+    if (turn!.asker === undefined) report(keyData, { kind: 'warning', why: `a signal '${name}' is lost: ${reason}` })
   }
   if (state.endedAt !== undefined) {
     reportIfTold('the run has ended')

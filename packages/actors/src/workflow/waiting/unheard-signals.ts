@@ -83,10 +83,10 @@ export async function findUnheard(
   outcome: RunOutcome,
   tryOut: TryOut,
 ): Promise<string | undefined> {
-  const { activation } = store
+  const { keyData } = store
   const endsAlike = async (journal: Journal): Promise<boolean> => {
     const trial = await tryOut(journal)
-    return trial.mismatch === undefined && activation.encode(trial.outcome) === activation.encode(outcome)
+    return trial.mismatch === undefined && keyData.encode(trial.outcome) === keyData.encode(outcome)
   }
   let outcomes = 0
   for (const suspect of suspects) {
