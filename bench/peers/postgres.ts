@@ -32,9 +32,9 @@ function serverUser(): ServeOptions['user'] {
   return { uid: idOf('-u', user), gid: idOf('-g', user) }
 }
 
-export async function startPostgres(programs: string): Promise<{ url: string; stop(): void }> {
+export async function startPostgres(programs: string, overrides: object = {}): Promise<{ url: string; stop(): void }> {
   const [port, user] = [await freePort(), serverUser()]
-  const settings = { port, listen_addresses: '127.0.0.1', unix_socket_directories: '' }
+  const settings = { port, listen_addresses: '127.0.0.1', unix_socket_directories: '', ...overrides }
   const initialize = (folder: string): string[] => {
     const options = ['--username=postgres', '--auth=trust', '--encoding=UTF8', '--locale=C', '--no-sync']
     execFileSync(join(programs, 'initdb'), [...options, folder], { ...user, cwd: folder })
