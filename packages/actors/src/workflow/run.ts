@@ -1,5 +1,6 @@
 // A run in memory. It replays the journal, and then drives the workflow's function with real steps, timers, signals and
-// children. It can be dropped whenever no step is running, because everything else is in the store.
+// children. It can be dropped whenever no step is running, because everything else is in the store. run-phase.ts has
+// its phases.
 //
 // Invariants:
 // - The function gets an outcome before it is stored, but what it asks for next starts only after the commit. So the
@@ -10,8 +11,8 @@ import type { Log } from '../api/behavior.ts'
 import { NEVER } from '../store/contract.ts'
 import { storedError } from '../store/names.ts'
 import { Agenda } from './waiting/agenda.ts'
-import { continueAsNew } from './begin.ts'
 import { cancelChild, startChild } from './waiting/children.ts'
+import { type EndingRun, Endings, type NextPhase, type Stuck } from './endings.ts'
 import { type Call, Execution, type RunFacts } from './execution.ts'
 import {
   describeCall,
@@ -20,24 +21,22 @@ import {
   type JournalEntry,
   type Notice,
   RETRY_GUARD_ROW,
-  type RunOutcome,
   toStored,
 } from './journal/journal.ts'
 import { type Ending, Ledger, type Task } from './journal/ledger.ts'
 import { adoptLimit } from './limits/limits.ts'
 import { observers } from './observer.ts'
-import { notifySomeParents, serveNextParents } from './waiting/parents.ts'
 import { replay, type TryOut, tryOut } from './journal/replay.ts'
 import { Retrace } from './retries/retrace.ts'
 import { loadJournal } from './journal/rewind.ts'
 import { reindexerOf } from './run-index.ts'
+import { awaitsWake, isLoading, type RunPhase, transition } from './run-phase.ts'
 import type { RunStore } from './run-store.ts'
 import { countReceived } from './waiting/signals.ts'
 import { Cancelled, ChildCancelled } from './status.ts'
 import { tookEffect } from './steps/step-calls.ts'
 import { cancelled, interrupted, type StepOwner, Steps } from './steps/steps.ts'
-import { describeError, fromThrown } from './thrown.ts'
-import { findUnheard } from './waiting/unheard-signals.ts'
+import { describeError } from './thrown.ts'
 
 /** A run that gets outcome after outcome lets the event loop run after this many. */
 const OUTCOMES_PER_YIELD = 1_000
@@ -52,20 +51,14 @@ export interface RunListener {
   onLeave(): void
 }
 
-interface Stuck {
-  readonly why: string
-  readonly needsResume: boolean
-  readonly error: unknown
-  /** Whether the run had been cancelled when it got stuck. */
-  readonly isCancelled: true | undefined
-}
-
-export class Run implements StepOwner {
+export class Run implements StepOwner, EndingRun {
   readonly store: RunStore & RunListener
   readonly execution: Execution
+  readonly steps: Steps = new Steps(this)
   ledger: Ledger
 
-  readonly #steps = new Steps(this)
+  #phase: RunPhase = 'reading'
+  readonly #endings = new Endings(this)
   readonly #agenda = new Agenda<Task>()
   /** The notices that have not been looked at, by number. */
   readonly #notices = new Map<number, Notice>()
@@ -81,14 +74,12 @@ export class Run implements StepOwner {
   /** Updates the fields of the workflow's `index`. */
   #reindex: (() => void) | undefined
   #outcomesSinceYield = 0
+  /** Why the run is to get stuck. */
   #stuck: Stuck | undefined
-  /** The warning of a signal that the run has taken for nothing. It is stored with the run's end. */
-  #unheard: string | undefined
-  #isLive = false
-  #isDriving = true
+  /** True while the function repeats what it has logged before. A replay goes on even if the run leaves. */
+  #isMuted = false
   /** True if the function has used `ctx` out of turn, so that a step may wait for it in vain. */
   #isMisused = false
-  #hasLeft = false
   #idle: PromiseWithResolvers<void> | undefined
 
   constructor(store: RunStore & RunListener) {
@@ -99,11 +90,11 @@ export class Run implements StepOwner {
 
   /** True if the run has stored all that it knows, and no step is running. */
   get isIdle(): boolean {
-    return !this.#isDriving && !this.#steps.hasWork
+    return awaitsWake(this.#phase) && !this.steps.hasWork
   }
 
   get hasAttempts(): boolean {
-    return this.#steps.isRunning
+    return this.steps.isRunning
   }
 
   get isShuttingDown(): boolean {
@@ -129,8 +120,7 @@ export class Run implements StepOwner {
     } catch (error) {
       if (this.store.state.isTerminated !== true) return this.#giveUpRun('its journal cannot be read', error, false)
     }
-    this.#isDriving = false
-    this.wake()
+    if (!this.#hasLeft) this.#startDriving()
   }
 
   /** Hands over a notice that has just been stored. */
@@ -140,23 +130,21 @@ export class Run implements StepOwner {
   }
 
   wake(): void {
-    if (this.#isDriving || this.#hasLeft) return
-    this.#isDriving = true
-    this.#drive().catch((error: unknown) => this.#giveUpRun('it cannot be stored', error, true))
+    if (awaitsWake(this.#phase)) this.#startDriving()
   }
 
   /** For a run that starts no more attempts: resolves when those under way have ended, or have been aborted after `ms`. */
   async endAttempts(ms: number): Promise<void> {
     const { core } = this.store.keyData
-    if (!this.#isLive || !(this.#isDriving || this.#steps.isRunning)) return
+    if (isLoading(this.#phase) || (awaitsWake(this.#phase) && !this.steps.isRunning)) return
     const { promise, resolve } = (this.#idle ??= Promise.withResolvers())
     const cancel = ms === Infinity ? undefined : core.later(ms, resolve)
     await core.noted(promise, 'the steps of a run')
     cancel?.()
-    this.#steps.takeEnded()
-    if (!this.#steps.isRunning) return
+    this.steps.takeEnded()
+    if (!this.steps.isRunning) return
     this.#log().warn('a step has not ended in time for the stop; it is aborted, and will be repeated')
-    this.#steps.interrupt('its actor stops')
+    this.steps.interrupt('its actor stops')
     this.wake()
   }
 
@@ -165,9 +153,9 @@ export class Run implements StepOwner {
     const { store } = this
     const { keyData } = store
     keyData.transact(() => {
-      if (this.#isLive) this.ledger.write()
+      if (!isLoading(this.#phase)) this.ledger.write()
       // a run with work is due at once, so that its next actor starts without delay
-      if (store.state.isBusy || this.#isDriving) store.setAlarm(store.now(), true)
+      if (store.state.isBusy || !awaitsWake(this.#phase)) store.setAlarm(store.now(), true)
     })
     this.leave()
   }
@@ -175,8 +163,8 @@ export class Run implements StepOwner {
   /** Drops the run without a commit. */
   leave(): void {
     if (this.#hasLeft) return
-    this.#hasLeft = true
-    this.#steps.interrupt('the run goes on elsewhere')
+    this.#enter('left')
+    this.steps.interrupt('the run goes on elsewhere')
     this.#idle?.resolve()
     this.store.onLeave()
   }
@@ -193,6 +181,14 @@ export class Run implements StepOwner {
 
   getStuck(why: string, needsResume: boolean, error?: unknown): void {
     this.#stuck ??= { why, needsResume, error, isCancelled: this.store.state.isCancelled }
+  }
+
+  get #hasLeft(): boolean {
+    return this.#phase === 'left'
+  }
+
+  #enter(phase: RunPhase): void {
+    this.#phase = transition(this.#phase, phase)
   }
 
   // ── from the store into memory ────────────────────────────────────────────────────────────────────────────────
@@ -219,22 +215,23 @@ export class Run implements StepOwner {
   }
 
   async #read(): Promise<Journal> {
-    const journal = await loadJournal(this.store, this.#tryOut)
+    const journal = await loadJournal(this.store, this.tryOut)
     if (journal.mismatch !== undefined) this.getStuck(`it cannot be retried: ${journal.mismatch}`, false)
     return journal
   }
 
   async #replay(journal: Journal): Promise<void> {
+    this.#enter('replaying')
     // only the first execution has nothing to repeat
-    this.#isLive = journal.ended.length + journal.open.length === 0 && this.store.state.status !== 'stuck'
+    this.#isMuted = journal.ended.length + journal.open.length > 0 || this.store.state.status === 'stuck'
     const { keyData, definition, state } = this.store
     const run = observers.get(keyData.core)?.wrap(definition.run, keyData, state) ?? definition.run
     const mismatch = this.store.versionMismatch ?? (await replay(this.execution, run, journal, this.#quiet))
     if (mismatch !== undefined) this.getStuck(mismatch, false, this.execution.error)
-    this.#isLive = true
+    this.#isMuted = false
   }
 
-  readonly #tryOut: TryOut = journal => tryOut(this.#facts(), this.store.definition.run, journal, this.#quiet)
+  readonly tryOut: TryOut = journal => tryOut(this.#facts(), this.store.definition.run, journal, this.#quiet)
 
   readonly #quiet = (): Promise<void> => {
     const { platform } = this.store.keyData.core
@@ -246,32 +243,55 @@ export class Run implements StepOwner {
 
   // ── driving the function ──────────────────────────────────────────────────────────────────────────────────────
 
+  #startDriving(): void {
+    this.#enter('driving')
+    this.#drive().catch((error: unknown) => this.#giveUpRun('it cannot be stored', error, true))
+  }
+
   async #drive(): Promise<void> {
     const { execution, store } = this
     // lets a handler that has woken the run finish first
     await Promise.resolve()
     while (!this.#hasLeft) {
-      if (store.state.isTerminated) return await this.#terminate()
-      if (this.#stuck === undefined) execution.advance()
-      if (execution.fault !== undefined) this.getStuck(execution.fault, false, execution.error)
-      if (this.#stuck !== undefined) return await this.#markStuck(this.#stuck)
-      if (execution.outcome !== undefined) return await this.#finish(execution.outcome)
-      if (this.#needsPermit()) return this.#commitLast(() => store.enqueueAgain())
+      const ending = this.#advance()
+      if (ending !== undefined) return await this.#endBy(ending)
       // changes that wait for the store are merged into one commit, which must stay below the store's limit
       if (store.keyData.isBacklogged) {
-        await this.#stored()
+        await this.stored()
         continue
       }
       this.#decide()
       if (this.#stuck !== undefined) continue
       if (this.ledger.isFull) {
-        await this.#catchUp()
+        await this.catchUp()
         continue
       }
       const next = this.#takeOutcome()
       if (next === undefined) return this.#pause()
       if (execution.settle(...next)) await this.#quiet()
     }
+  }
+
+  /** Takes note of what the function has done. Returns the ending that is due, if any. */
+  #advance(): (() => NextPhase) | undefined {
+    const { execution } = this
+    if (this.store.state.isTerminated) return () => this.#endings.terminate()
+    if (this.#stuck === undefined) execution.advance()
+    if (execution.fault !== undefined) this.getStuck(execution.fault, false, execution.error)
+    const stuck = this.#stuck
+    if (stuck !== undefined) return () => this.#endings.getStuck(stuck, this.#isMisused)
+    const { outcome } = execution
+    if (outcome !== undefined) return () => this.#endings.finish(outcome)
+    return this.#needsPermit() ? () => this.#endings.queueAgain() : undefined
+  }
+
+  async #endBy(ending: () => NextPhase): Promise<void> {
+    this.#enter('ending')
+    const result = ending()
+    const next = typeof result === 'string' ? result : await result
+    if (next === 'left' || this.#hasLeft) this.leave()
+    else if (next === 'driving') this.#startDriving()
+    else this.#enter(next)
   }
 
   /** True if the run gave up its permit when it got stuck, and must queue again. Undoing needs no permit. */
@@ -299,7 +319,7 @@ export class Run implements StepOwner {
       const task = this.#unjudged.pop()!
       if (ledger.tasks.has(task.entry.index)) this.#applyFate(task)
     }
-    this.#steps.takeEnded()
+    this.steps.takeEnded()
     for (const [number, notice] of this.#notices) {
       if (ledger.isFull) return
       this.#notices.delete(number)
@@ -344,7 +364,7 @@ export class Run implements StepOwner {
     switch (request.kind) {
       case 'step':
       case 'undo':
-        return stored === undefined ? this.#steps.schedule(task) : this.#steps.recover(task)
+        return stored === undefined ? this.steps.schedule(task) : this.steps.recover(task)
       case 'sleep': {
         const { time } = request
         return this.#waitUntil(task, typeof time === 'number' ? task.entry.startedAt + time : time.getTime(), stored)
@@ -382,28 +402,27 @@ export class Run implements StepOwner {
       // the limit of a step holds until its function has ended
       if (task.attempt?.startedAt !== undefined && task.entry.permit !== undefined)
         return task.attempt.dismiss(interrupted('the run has ended without it'))
-      this.#giveUp(task, 'the run has ended without it')
+      this.giveUp(task, 'the run has ended without it')
       this.end(task, { status: 'abandoned' })
-    } else if (kind === 'step') this.#steps.cancel(task)
+    } else if (kind === 'step') this.steps.cancel(task)
     else if (child !== undefined) cancelChild(this.store, this.ledger, task)
     else this.end(task, cancelled())
   }
 
-  /** Aborts the task's attempt and frees its permit, or cancels its child, without waiting for either. */
-  #giveUp(task: Task, why: string): void {
+  giveUp(task: Task, why: string): void {
     if (task.entry.kind === 'child') cancelChild(this.store, this.ledger, task)
-    else this.#steps.drop(task, interrupted(why))
+    else this.steps.drop(task, interrupted(why))
   }
 
   #takeNotice(number: number, notice: Notice): void {
     const { ledger } = this
     if (notice.kind === 'signal') return this.#agenda.addSignal({ ...notice, number })
     if (notice.kind === 'grant') {
-      if (!this.#steps.grant(notice.permit, number)) this.#refuseGrant(number, notice)
+      if (!this.steps.grant(notice.permit, number)) this.#refuseGrant(number, notice)
       return
     }
     ledger.deleteNotice(number)
-    if (notice.kind === 'review') return void this.#steps.followCode(notice.permit, false)
+    if (notice.kind === 'review') return void this.steps.followCode(notice.permit, false)
     const task = ledger.tasks.get(notice.index)
     if (task === undefined) return
     const { outcome } = notice
@@ -411,6 +430,10 @@ export class Run implements StepOwner {
     else if ('error' in outcome && outcome.error.code === Cancelled.code)
       this.end(task, { status: 'refused', error: toStored(ChildCancelled(task.entry.child!)) })
     else this.end(task, { status: 'value' in outcome ? 'done' : 'refused', ...outcome })
+  }
+
+  refuseGrants(): void {
+    for (const [number, notice] of this.#notices) if (notice.kind === 'grant') this.#refuseGrant(number, notice)
   }
 
   #refuseGrant(number: number, { permit }: Extract<Notice, { kind: 'grant' }>): void {
@@ -424,7 +447,7 @@ export class Run implements StepOwner {
     if (event === undefined) return false
     const { task, signal } = event
     const { request } = task.call!
-    if (request.kind === 'step' || request.kind === 'undo') this.#steps.schedule(task)
+    if (request.kind === 'step' || request.kind === 'undo') this.steps.schedule(task)
     else if (signal === undefined) {
       task.entry.hasTimedOut = true
       this.end(task, { status: 'done' })
@@ -441,19 +464,18 @@ export class Run implements StepOwner {
 
   /** Commits, because the function has all outcomes that there are. */
   #pause(): void {
-    this.#isDriving = false
+    this.#enter('paused')
     this.#commit(false)
-    if (!this.#steps.isRunning) this.#idle?.resolve()
-    this.store.onCommit(!this.#steps.hasWork)
+    if (!this.steps.isRunning) this.#idle?.resolve()
+    this.store.onCommit(!this.steps.hasWork)
   }
 
-  /** Commits because the commit is full, and waits for the store. */
-  async #catchUp(): Promise<void> {
+  async catchUp(): Promise<void> {
     this.#commit(true)
-    await this.#stored()
+    await this.stored()
   }
 
-  #stored(): Promise<unknown> {
+  stored(): Promise<unknown> {
     // a handler that has started the run may still hold the transaction open, and ends it now
     this.store.onCommit(false)
     return new Promise(done => this.store.keyData.afterCommit(done))
@@ -463,8 +485,8 @@ export class Run implements StepOwner {
     const { store, execution } = this
     // a step that is about to be cancelled or abandoned does not start
     const isUndecided = hasMore && (execution.isClosing || store.state.isCancelled === true)
-    const startAttempts = this.store.handover.holdsAttempts || isUndecided ? undefined : this.#steps.prepareAttempts()
-    this.#transact(() => {
+    const startAttempts = this.store.handover.holdsAttempts || isUndecided ? undefined : this.steps.prepareAttempts()
+    this.transact(() => {
       const { state } = store
       // a run whose undo keeps failing stays stuck while it tries again
       if (state.status !== 'stuck' || !this.#isRetryingUndo()) {
@@ -474,7 +496,7 @@ export class Run implements StepOwner {
       }
       if (execution.undoingFor !== undefined) state.isUndoing = true
       const mustReport = state.isStartUnreported === true
-      store.setAlarm(this.#agenda.nextTime, hasMore || mustReport || this.#steps.hasWork)
+      store.setAlarm(this.#agenda.nextTime, hasMore || mustReport || this.steps.hasWork)
       if (startAttempts === undefined && !mustReport) return
       store.keyData.afterCommit(error => {
         if (error !== undefined) return
@@ -500,103 +522,11 @@ export class Run implements StepOwner {
     return this.ledger.tasks.values().some(({ entry }) => entry.kind === 'undo' && entry.failed !== undefined)
   }
 
-  #transact(change: () => void): void {
+  transact(change: () => void): void {
     this.store.keyData.transact(() => {
       this.ledger.write()
       change()
     })
-  }
-
-  #commitLast(change: () => void): void {
-    if (this.#hasLeft) return
-    for (const [number, notice] of this.#notices) if (notice.kind === 'grant') this.#refuseGrant(number, notice)
-    this.#transact(() => {
-      change()
-      if (this.#unheard !== undefined) this.store.warn('unheard signal', this.#unheard)
-    })
-    this.leave()
-  }
-
-  async #finish(outcome: RunOutcome): Promise<void> {
-    let stored: RunOutcome
-    try {
-      stored =
-        'value' in outcome
-          ? { value: this.store.copy(outcome.value, 'result') }
-          : { error: this.store.copy(outcome.error, 'refusal') }
-    } catch (error) {
-      this.getStuck(`its code has ended, but ${describeError(error)}`, false)
-      return await this.#markStuck(this.#stuck!)
-    }
-    const suspects = this.execution.takeSuspectReceives()
-    if (suspects.length > 0 && !this.store.state.isCancelled) {
-      await this.#catchUp()
-      this.#unheard = await findUnheard(this.store, suspects, stored, this.#tryOut)
-      // a cancel may have come meanwhile
-      return await this.#drive()
-    }
-    const { failedEntry, error, continues } = this.execution
-    const failed = failedEntry && { failedIndex: failedEntry.index, failedStep: failedEntry.name }
-    this.ledger.defer(() => Object.assign(this.store.state, failed))
-    if (continues && 'value' in stored) return this.#commitLast(() => continueAsNew(this.store, stored.value))
-    while (!this.#hasLeft && notifySomeParents(this.store, stored, change => this.#transact(change)))
-      await this.#stored()
-    this.#commitEnd(stored, failedEntry?.thrown ? fromThrown(failedEntry.thrown) : error)
-  }
-
-  #commitEnd(outcome: RunOutcome, error?: unknown): void {
-    this.#commitLast(() => {
-      this.store.finish(outcome, error)
-      serveNextParents(this.store)
-    })
-  }
-
-  async #markStuck(stuck: Stuck): Promise<void> {
-    const { store } = this
-    this.#steps.takeEnded()
-    if (this.#steps.isRunning && !this.#isMisused) return await this.#awaitAttempts(stuck)
-    this.#steps.interrupt('the run is stuck')
-    await this.#forEachTask(task => task.entry.permit && this.#steps.drop(task))
-    if (store.state.isTerminated) return await this.#terminate()
-    this.#commitLast(() => {
-      store.clearWarning('stuck')
-      store.markStuck(stuck.why, stuck.needsResume, stuck.error)
-      // a cancel that has come meanwhile needs another try
-      if (store.state.isCancelled !== stuck.isCancelled) store.setAlarm(store.now(), false)
-    })
-  }
-
-  /** Pauses a run that is about to get stuck until its attempts have ended, as they would otherwise be repeated. */
-  async #awaitAttempts({ why, error }: Stuck): Promise<void> {
-    const { store, ledger, execution } = this
-    const { isFull } = ledger
-    for (const { attempt, call } of ledger.tasks.values())
-      if (attempt !== undefined && execution.fateOf(call!) === 'cancel') attempt.abort(Cancelled())
-    this.#transact(() => {
-      store.warn('stuck', `gets stuck when its steps have ended: ${why}`, error)
-      store.setAlarm(Infinity, true)
-    })
-    if (isFull) return await this.#stored().then(() => this.#drive())
-    this.#isDriving = false
-  }
-
-  async #terminate(): Promise<void> {
-    await this.#forEachTask(task => {
-      this.#giveUp(task, 'the run was terminated')
-      this.ledger.end(task, { status: 'abandoned' })
-    })
-    this.#commitEnd({ error: toStored(Cancelled()) })
-  }
-
-  /** Changes each open task, in as many commits as that takes. */
-  async #forEachTask(change: (task: Task) => void): Promise<void> {
-    for (const task of this.ledger.tasks.values()) {
-      if (this.#hasLeft) return
-      change(task)
-      if (!this.ledger.isFull) continue
-      this.#transact(() => {})
-      await this.#stored()
-    }
   }
 
   /** Makes the run stuck without writing its journal. Its next replay starts from what the store has. */
@@ -611,7 +541,7 @@ export class Run implements StepOwner {
 
   #setProgress(value: unknown): void {
     const progress = this.store.copy(value, 'progress')
-    if (!this.#isLive || this.#hasLeft) return
+    if (this.#isMuted || this.#hasLeft) return
     this.ledger.defer(() => (this.store.state.progress = progress))
     this.ledger.defer(this.#reindex!)
     this.wake()
@@ -619,7 +549,7 @@ export class Run implements StepOwner {
 
   #log(): Log {
     const writer = (level: keyof Log) => (text: string, data?: unknown) => {
-      if (this.#isLive) this.store.keyData.log(level, text, data)
+      if (!this.#isMuted) this.store.keyData.log(level, text, data)
     }
     return { info: writer('info'), warn: writer('warn'), error: writer('error') }
   }
