@@ -51,10 +51,10 @@ export class Admission {
     const handler = call?.handler === JOIN ? AWAITING : activation.handlerNamed(call?.handler ?? name)
     // The built-in handlers of feeds touch no state, and the core reports unknown methods.
     if (handler === undefined) return true
-    if (activation.renewIfOverridden() || activation.renewIfForgotten()) return false
+    if (activation.lifecycle.renewIfOutdated()) return false
     if (commits.isStored) {
       this.#isDraining = false
-      if (isMail && commits.epoch === 0 && this.covered <= 0) return activation.claimAgain()
+      if (isMail && activation.ownership.epoch === 0 && this.covered <= 0) return activation.lifecycle.recheck()
     } else if (commits.isFull || (this.#isDraining ||= this.#waitsForStore(handler, isMail))) return false
     return call?.receipt === undefined || activation.receipts.lookUp(call.receipt) !== undefined
   }

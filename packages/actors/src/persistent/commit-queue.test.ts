@@ -15,6 +15,7 @@ function setUp() {
     group: 'g',
     key: 'a',
     id: 'g/a' as never,
+    ownership: { epoch: 0 },
     onStored: () => void outcomes.push('stored'),
     proceed() {},
     onLost() {},

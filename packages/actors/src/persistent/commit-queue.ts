@@ -12,6 +12,7 @@ import type { ActorKey, Commit, Committed, Fenced } from '../store/contract.ts'
 import type { Failed } from '../store/group-commit.ts'
 import { Changes, type Effect } from './changes.ts'
 import { NotStored, ranOf } from './errors.ts'
+import type { Ownership } from './ownership.ts'
 
 /** How many turns of a key may wait for the store. */
 const MAX_TURNS_AHEAD = 1_000
@@ -20,6 +21,7 @@ const MAX_PENDING_CHARS = 4 * 2 ** 20
 
 export interface CommitOwner extends ActorKey {
   readonly id: ActorId
+  readonly ownership: Pick<Ownership, 'epoch'>
   /** Called for each stored commit, before its effects run. */
   onStored(changes: Changes): void
   /** Called after the effects of a stored commit, as more turns may start now. */
@@ -31,8 +33,6 @@ export interface CommitOwner extends ActorKey {
 }
 
 export class CommitQueue {
-  /** The fencing token that commits carry. It is 0 while the key is not stored. */
-  epoch = 0
   /** How many of the next commits hold a single turn, so that a rejection shows which turn has caused it. */
   singleTurnCommits = 0
   readonly #owner: CommitOwner
@@ -112,7 +112,7 @@ export class CommitQueue {
 
   /** A joint commit must not pass one of this queue, and a claim can fence it only for a key that is stored. */
   get canHandOver(): boolean {
-    return this.isStored && this.epoch !== 0
+    return this.isStored && this.#owner.ownership.epoch !== 0
   }
   /** Sends an empty commit, unless another is under way, so that the key gets an epoch. */
   createKey(): void {
@@ -157,7 +157,7 @@ export class CommitQueue {
   readonly #make = (): Commit | undefined => {
     this.#inFlight = this.#pending
     this.#pending = undefined
-    return this.#inFlight?.toCommit(this.#owner, this.epoch)
+    return this.#inFlight?.toCommit(this.#owner, this.#owner.ownership.epoch)
   }
   readonly #done = (outcome: Committed | Fenced | Failed): void => {
     const changes = this.#inFlight
@@ -168,7 +168,7 @@ export class CommitQueue {
       this.#owner.onLost(why)
       return this.fail(why, ranOf(outcome))
     }
-    this.epoch = outcome.epoch
+    this.#owner.ownership.epoch = outcome.epoch
     if (this.singleTurnCommits > 0) this.singleTurnCommits--
     this.#inFlight = undefined
     if (this.#pending !== undefined) this.#submit()

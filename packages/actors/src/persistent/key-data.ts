@@ -69,11 +69,11 @@ export class KeyData {
     return this.cell.extra!.as!.id
   }
   get isEnded(): boolean {
-    return this.#activation.isEnded
+    return this.#activation.ownership.phase === 'ended'
   }
   /** Aborted when the activation has ended. */
   get signal(): AbortSignal {
-    return this.#activation.signal
+    return this.#activation.lifecycle.signal
   }
   /** True if another process keeps the key, so that nothing can be stored under it. */
   get isVisiting(): boolean {

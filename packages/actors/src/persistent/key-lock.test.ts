@@ -13,8 +13,8 @@ function idleKey() {
   return {
     group: 'g',
     key: 'k',
-    epoch: 1,
-    term: 1,
+    ownership: { epoch: 1, term: 1 },
+    hooks: {},
     isReady: true,
     isKeptAwake: false,
     core: { platform, later: platform.later, sleep, directory: [] },
@@ -22,8 +22,7 @@ function idleKey() {
     commits: { isBusy: false },
     inbox: {},
     data: {},
-    resume: vi.fn<() => void>(),
-    reload: vi.fn<() => void>(),
+    lifecycle: { resume: vi.fn<() => void>(), reload: vi.fn<() => void>() },
   }
 }
 let key: ReturnType<typeof idleKey>
@@ -80,18 +79,18 @@ describe('a lock', () => {
     key.commits.isBusy = true
     poll({ isHeld: false })
     poll({ epoch: 2 })
-    expect([lock.permits(false), key.reload.mock.calls.length]).toEqual([false, 0])
+    expect([lock.permits(false), key.lifecycle.reload.mock.calls.length]).toEqual([false, 0])
     key.commits.isBusy = false
     poll({ epoch: 2 })
-    expect(key.reload).toHaveBeenCalledOnce()
+    expect(key.lifecycle.reload).toHaveBeenCalledOnce()
   })
 
   test('outlasts the other process until the state is known to be current', () => {
     sharing.mode = 'alone'
     key.commits.isBusy = true
-    expect([poll({ epoch: 2 }), lock.endIfNeedless(), key.term]).toEqual(['unlock', false, 1])
-    key.epoch = 2
-    expect([poll({ epoch: 2 }), lock.endIfNeedless(), key.term]).toEqual(['unlock', true, 2])
+    expect([poll({ epoch: 2 }), lock.endIfNeedless(), key.ownership.term]).toEqual(['unlock', false, 1])
+    key.ownership.epoch = 2
+    expect([poll({ epoch: 2 }), lock.endIfNeedless(), key.ownership.term]).toEqual(['unlock', true, 2])
   })
 })
 
@@ -123,7 +122,7 @@ describe('a thread', () => {
     const { lock, show, permits } = newThread()
     permits()
     await show('alone')
-    expect([key.resume.mock.calls.length, permits(), lock.mock.calls]).toEqual([1, true, []])
+    expect([key.lifecycle.resume.mock.calls.length, permits(), lock.mock.calls]).toEqual([1, true, []])
   })
 
   test('evicts nobody just after a lapsed view or a failed request, which it repeats after a pause', async () => {

@@ -57,18 +57,18 @@ export class KeyLock {
   /** In a process that is alone: lets the key go on, and returns true, if it has nothing to ask the store. */
   endIfNeedless(): boolean {
     const { activation } = this
-    const isCurrent = activation.isUnclaimed || activation.term === this.#sharing.term
+    const isCurrent = activation.ownership.isUnclaimed || activation.ownership.term === this.#sharing.term
     if (!isCurrent || this.#sent.action !== 'unlock') return false
-    activation.resume()
+    activation.lifecycle.resume()
     return true
   }
 
   request(): LockRequest {
-    const { group, key, epoch } = this.activation
+    const { group, key, ownership } = this.activation
     const action = this.#nextAction()
     if (action === 'unlock') this.#enter('free')
     else this.#isInDemand = false
-    this.#sent = { at: this.#now(), epoch, action }
+    this.#sent = { at: this.#now(), epoch: ownership.epoch, action }
     return { group, key, action }
   }
 
@@ -91,12 +91,12 @@ export class KeyLock {
     else if (action === 'unlock') this.#onFree(answer)
     else if (answer.isHeld) this.#onHeld(answer)
     else this.#onRefused(answer)
-    activation.resume()
+    activation.lifecycle.resume()
   }
 
   #onAlone({ epoch }: LockAnswer): void {
     if (!this.#catchUp(epoch)) return this.#poll()
-    this.activation.term = this.#sharing.term
+    this.activation.ownership.term = this.#sharing.term
     this.#enter('free')
     this.dueAt = Infinity
   }
@@ -104,7 +104,7 @@ export class KeyLock {
   #onFree({ epoch }: LockAnswer): void {
     if (this.#phase === 'waiting') return
     if (!isWatched(this.activation)) this.dueAt = Infinity
-    else if (epoch === this.activation.epoch) this.#pollEvery(WATCH_POLL_MS)
+    else if (epoch === this.activation.ownership.epoch) this.#pollEvery(WATCH_POLL_MS)
     else this.#wait()
   }
 
@@ -122,22 +122,22 @@ export class KeyLock {
 
   #onRefused({ epoch, isPinned }: LockAnswer): void {
     const { activation } = this
-    const mayVisit = isPinned && activation.takesVisits
+    const mayVisit = isPinned && activation.hooks.visits !== undefined
     this.#enter(mayVisit ? 'visiting' : 'waiting')
     this.#poll()
     if (activation.visit !== undefined) activation.visit.poll()
-    else if (activation.isUnclaimed) {
-      if (mayVisit) void activation.startVisit()
+    else if (activation.ownership.isUnclaimed) {
+      if (mayVisit) void activation.lifecycle.startVisit()
     } else if (mayVisit || activation.isKeptAwake) this.#catchUp(epoch)
   }
 
   /** Returns true if no turn would see an old state. Has the state read again if the store's epoch is another. */
   #catchUp(epoch: number): boolean {
     const { activation } = this
-    if (activation.isUnclaimed || epoch === activation.epoch) return true
+    if (activation.ownership.isUnclaimed || epoch === activation.ownership.epoch) return true
     // The key's own claim or commit may have changed the epoch.
-    if (isBusy(activation) || this.#sent.epoch !== activation.epoch) return false
-    activation.reload()
+    if (isBusy(activation) || this.#sent.epoch !== activation.ownership.epoch) return false
+    activation.lifecycle.reload()
     return true
   }
 

@@ -28,7 +28,8 @@ import { InvalidCall } from '../core/errors.ts'
 import { declareTraits } from '../hosting/declare-traits.ts'
 import { receiver, type Sends } from '../hosting/host.ts'
 import { checkName, MAX_GROUP_BYTES } from '../store/names.ts'
-import { Activation, type PersistenceHooks } from './activation.ts'
+import { Activation } from './activation.ts'
+import { type PersistenceHooks, USER_HOOKS } from './hooks.ts'
 import { groupIndex } from './indexes/group-index.ts'
 import { indexerOf } from './indexes/indexer.ts'
 import { runKeyedCall } from './idempotency/keyed-call.ts'
@@ -74,7 +75,7 @@ export function forget(ctx: AnyContext): void {
  * Another service can use it to refuse an old owner. It is 0 until the key is first stored.
  */
 export function fencingToken(ctx: AnyContext): number {
-  return activationOf(ctx, 'fencingToken').epoch
+  return activationOf(ctx, 'fencingToken').ownership.epoch
 }
 
 /** Gives a behavior of Troupe's own its hooks. Call it at module level, before `persistent(behavior)` runs an actor. */
@@ -127,10 +128,10 @@ function persistentValue(inner: BehaviorValue): BehaviorValue {
           `'${name}' is stored by its key: spawn sharded(persistent(…)), or singleton(persistent(…))`,
         )
       const current = cell.extra.transactions as Activation | undefined
-      if (current?.isStarting === true) return current.runStarted(ctx as Context)
-      return void new Activation(cell, inner, hooksByState.get(inner.state), why)
+      if (current?.isStarting === true) return current.lifecycle.runStarted(ctx as Context)
+      return void new Activation(cell, inner, hooksByState.get(inner.state) ?? USER_HOOKS, why)
     },
-    stopping: (ctx, why) => (activationIn(ctx) as Activation | undefined)?.stop(ctx as Context, why),
+    stopping: (ctx, why) => (activationIn(ctx) as Activation | undefined)?.lifecycle.stop(ctx as Context, why),
     [source]: { url: import.meta.url, name: NAME, options: [], inner: inner[source] },
     [remake]: remaking(wrap, inner),
     [persistence]: {

@@ -61,11 +61,11 @@ export class Sharing {
   }
 
   /**
-   * True if the key may be claimed, or start a turn. Otherwise `activation.resume` is called later. `isNested`: an open
+   * True if the key may be claimed, or start a turn. Otherwise `lifecycle.resume` is called later. `isNested`: an open
    * turn may be waiting for this one.
    */
   permits(activation: Activation, isNested: boolean): boolean {
-    if (this.isAlone && (activation.term === this.term || activation.isUnclaimed)) return true
+    if (this.isAlone && (activation.ownership.term === this.term || activation.ownership.isUnclaimed)) return true
     const lock = this.#lockOf(activation)
     const isPermitted = lock.permits(isNested)
     this.#schedule(lock.dueAt)

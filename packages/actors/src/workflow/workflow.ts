@@ -131,6 +131,11 @@ export function workflow<Input = void, Result = void, Signals = {}, Fields = {}>
     },
   })
   setPersistenceHooks(inner, {
+    // A run counts its own crashes and keeps its own alarm. Its steps outlive turns, and are not in its state.
+    suspectsStart: false,
+    comparesReminders: false,
+    followsWork: false,
+    reloadsInPlace: false,
     describe: ({ limiter, status, version: own }: RunState) =>
       limiter === undefined
         ? { status, version: own }

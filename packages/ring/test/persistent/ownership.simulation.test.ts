@@ -344,7 +344,7 @@ describe('work beside the turns of a key, as that of a workflow', () => {
       sim.on('log', ({ text }) => logs.push(text))
       await a.ask.expose()
       for (const why of ['first', 'second']) activation.lose(why)
-      expect(activation.signal.aborted).toBe(true)
+      expect(activation.data.signal.aborted).toBe(true)
       expect(() => activation.data.transact(() => {})).toThrow('has ended')
       await new Promise(resolve => activation.data.afterCommit(resolve))
       await sim.sleep(100)

@@ -255,7 +255,12 @@ export class Inbox {
    * commit of its own, ahead of the next claim. If it is lost, the message is only tried again sooner.
    */
   rejected(message: StoredMessage, why: string): void {
-    const { group, key, epoch, thread } = this.#activation
+    const {
+      group,
+      key,
+      ownership: { epoch },
+      thread,
+    } = this.#activation
     void thread.store.send({ kind: 'commit', group, key, epoch, messages: [this.#failureOf(message, why)] })
   }
   #failureOf(message: StoredMessage, error: string): MessageChange {
