@@ -1,19 +1,19 @@
-// Streams of durable events that this release shares with release 8.
+// Streams of durable events that this release shares with earlier ones.
 import { cpSync, mkdirSync, symlinkSync } from 'node:fs'
 import { join } from 'node:path'
 import { replicated } from '@troupe/paxos'
 import { describe, expect, test } from 'vitest'
 import { forkForTest, ON_SOURCES } from '../harness/processes.ts'
 import { hasNats, JETSTREAM, type NatsServer } from '../../packages/actors/test/fixtures/nats-server.ts'
-import { checkOut, missing, RELEASE_8 } from '../mixed/releases.ts'
+import { checkOut, missing, V0_1_0, V0_2_0 } from '../mixed/releases.ts'
 import { root } from '../harness/run.ts'
 import { archiving, author } from './actors.ts'
 import type { Request } from './earlier-node.ts'
-import { expectLine, expectNotes, newFolder, PATIENT, startNode, startServer } from './lab.ts'
+import { expectNotes, newFolder, PATIENT, startNode, startServer } from './lab.ts'
 
-async function startEarlier({ url }: NatsServer, name: string, dataDir: string) {
+async function startEarlier(commit: string, { url }: NatsServer, name: string, dataDir: string) {
   const folder = newFolder()
-  await checkOut(folder, RELEASE_8)
+  await checkOut(folder, commit)
   symlinkSync(join(root, 'node_modules/@nats-io'), join(folder, 'node_modules/@nats-io'))
   mkdirSync(join(folder, 'events'))
   for (const file of ['actors.ts', 'earlier-node.ts'])
@@ -23,10 +23,10 @@ async function startEarlier({ url }: NatsServer, name: string, dataDir: string) 
   return { ask: (...request: Request) => child.ask(request), kill: () => child.kill() }
 }
 
-describe.skipIf(!hasNats || (await missing()) !== undefined)('with release 8', () => {
-  test('its killed folder stores nothing twice, and its backup loses nothing', async () => {
+describe.skipIf(!hasNats || (await missing()) !== undefined)('with earlier releases', () => {
+  test('a killed folder of 0.1.0 stores nothing twice, and its backup loses nothing', async () => {
     const [server, folder] = [await startServer(), newFolder()]
-    const earlier = await startEarlier(server, 'a', join(folder, 'data'))
+    const earlier = await startEarlier(V0_1_0, server, 'a', join(folder, 'data'))
     await earlier.ask('note', 'a')
     await earlier.ask('backup', join(folder, 'backup'))
     for (const name of ['b', 'c', 'd']) await earlier.ask('note', name)
@@ -43,16 +43,16 @@ describe.skipIf(!hasNats || (await missing()) !== undefined)('with release 8', (
     }
   })
 
-  test('its readers get what this release stores, and parts wait until it has left', async () => {
+  test('readers of 0.2.0 get what this release stores, also in parts', async () => {
     const server = await startServer(`max_payload: 64KB\n${JETSTREAM}`)
-    const { system, log } = await startNode(server)
+    const { system } = await startNode(server)
     const group = await system.spawn(replicated(author, { replicas: 1, durable: false }))
-    const earlier = await startEarlier(server, 'b', newFolder())
+    const earlier = await startEarlier(V0_2_0, server, 'b', newFolder())
     await (await system.spawn(author)).ask.note('plain')
     await group.ask.note('replicated')
     await expect.poll(() => earlier.ask('notes'), PATIENT).toEqual(['plain', 'replicated'])
     await group.ask.note('large', 100_000)
-    await expectLine(log, /or update all nodes so that it can be stored in parts/)
+    await expect.poll(() => earlier.ask('notes'), PATIENT).toEqual(['plain', 'replicated', 'large:100000'])
     await earlier.ask('leave')
     await expectNotes(await system.spawn(archiving), ['plain', 'replicated', 'large:100000'])
   })

@@ -5,7 +5,7 @@ import { connect, inspect, type Inspector, markForRecovery } from '@troupe/actor
 import { afterEach, beforeEach, expect, test } from 'vitest'
 import { ProcessCluster, TestProcess } from '../harness/processes.ts'
 import { MixedCluster } from '../mixed/cluster.ts'
-import { checkOut, missing, RELEASE_8 } from '../mixed/releases.ts'
+import { checkOut, missing, PREVIOUS } from '../mixed/releases.ts'
 
 const patient = { timeout: 60_000, interval: 250 }
 let nodes: ProcessCluster
@@ -65,7 +65,7 @@ test('a node of the previous release is named as such, and is sent nothing that 
   if (why !== undefined) skip(why)
   const cluster = new MixedCluster(nodes.folder)
   try {
-    const old = await cluster.start('old', await checkOut(join(nodes.folder, 'previous'), RELEASE_8))
+    const old = await cluster.start('old', await checkOut(join(nodes.folder, 'previous'), PREVIOUS))
     const node = {
       name: 'new',
       cluster: 'mixed',
@@ -77,15 +77,10 @@ test('a node of the previous release is named as such, and is sent nothing that 
     system.on('log', () => {})
     const inspector = await inspect(system, { actions: true })
     for (const view of ['problems', 'nodes', 'actors', 'groups', 'locks', 'runs'] as const)
-      expect((await inspector.view(view)).unanswered).toMatchObject([{ node: 'old', thread: null, why: 'old-release' }])
-    expect(await Array.fromAsync(inspector.logs({ follow: false }))).toContainEqual(
-      expect.objectContaining({ node: 'old', kind: 'gap' }),
-    )
-    await expect(inspector.act('drain', { node: 'old' })).rejects.toThrow('a release that cannot be inspected')
-    await expect(inspector.act('down', { node: 'old' })).rejects.toThrow('end its process')
+      expect((await inspector.view(view)).unanswered).toEqual([])
     expect((await inspector.view('nodes')).nodes).toMatchObject([
-      { release: 9 },
-      { node: 'old', state: 'up', release: 8 },
+      { release: 10 },
+      { node: 'old', state: 'up', release: 9 },
     ])
     expect(old.stderr).not.toContain('was ended')
   } finally {

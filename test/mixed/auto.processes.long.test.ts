@@ -14,7 +14,7 @@ import {
 import { Authority } from '../../packages/actors/test/fixtures/link-certificates.ts'
 import { proxyTo } from '../../packages/actors/test/fixtures/internals.ts'
 import { ON_SOURCES, ProcessCluster, TestProcess } from '../harness/processes.ts'
-import { checkOut, missing, PREVIOUS, programs } from './releases.ts'
+import { checkOut, missing, V0_2_0, programs } from './releases.ts'
 
 const PATIENTLY = { timeout: 60_000, interval: 200 }
 const EXPELLED = 3
@@ -141,12 +141,10 @@ describe.skipIf(!hasPgBouncer)('on PostgreSQL', () => {
     await expect.poll(() => a.node.ask(['views']), PATIENTLY).toBe(2)
   })
 
-  test('a cluster of the previous release with join and tls moves over in two deployments, and back', async ({
-    skip,
-  }) => {
+  test('a cluster of 0.2.0 with join and tls moves over in two deployments, and back', async ({ skip }) => {
     skip((await missing()) !== undefined)
     const cluster = new Counting((await startServer()).url)
-    const previous = await checkOut(join(cluster.folder, 'previous'), PREVIOUS)
+    const previous = await checkOut(join(cluster.folder, 'previous'), V0_2_0)
     const authority = new Authority()
     onTestFinished(() => authority.close())
     const seeds = [`tcp://127.0.0.1:${await freePort()}`, `tcp://127.0.0.1:${await freePort()}`]

@@ -8,7 +8,7 @@ import { simulate } from '@troupe/actors/testing'
 import { readReplicated } from '@troupe/paxos'
 import { sharded, singleton } from '@troupe/ring'
 import { afterAll, describe, expect, test } from 'vitest'
-import { checkOut, missing, RELEASE_8 } from './releases.ts'
+import { checkOut, missing, V0_1_0 } from './releases.ts'
 import { cart, visits } from './stored-carts.ts'
 import { node } from '../harness/run.ts'
 
@@ -25,7 +25,7 @@ describe.skipIf((await missing()) !== undefined)('data of the last release', () 
   let released: Promise<string> | undefined
 
   test.each(['close', 'kill'])('after a %s', async end => {
-    const programs = await (released ??= checkOut(join(root, 'released'), RELEASE_8))
+    const programs = await (released ??= checkOut(join(root, 'released'), V0_1_0))
     const [oldDir, newDir] = [join(root, `old-${end}`), join(root, `new-${end}`)]
     const startedAt = Date.now()
     const written = node(['store-carts.ts', oldDir, end], { cwd: programs, timeout: 120_000 })

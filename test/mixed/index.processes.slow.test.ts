@@ -8,7 +8,7 @@ import { sharded } from '@troupe/ring'
 import { afterAll, expect, onTestFinished, test } from 'vitest'
 import { hasPostgres, PostgresServer } from '../../packages/actors/test/fixtures/postgres-server.ts'
 import { node } from '../harness/run.ts'
-import { checkOut, missing, PREVIOUS } from './releases.ts'
+import { checkOut, missing, V0_2_0 } from './releases.ts'
 
 const root = mkdtempSync(join(tmpdir(), 'troupe-index-'))
 afterAll(() => rmSync(root, { recursive: true, force: true }))
@@ -43,7 +43,7 @@ test.for(['PostgreSQL', 'SQLite'])('a rollback and a copy keep the index right o
   const store = server ? postgres(location) : sqlite(location)
   await ordersIn(store, ['changed', 'forgotten', 'kept'])
 
-  const cwd = await (released ??= checkOut(join(root, 'released'), PREVIOUS))
+  const cwd = await (released ??= checkOut(join(root, 'released'), V0_2_0))
   await node(['write-orders.ts', location], { cwd, timeout: 120_000 })
   const expected = ['ann kept', 'bob changed', 'bob created']
   expect(await ordersIn(store)).toEqual(expected)

@@ -4,10 +4,8 @@ import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { expect, test } from 'vitest'
 import { MixedCluster } from './cluster.ts'
-import { checkOut, missing, programs } from './releases.ts'
+import { checkOut, missing, programs, V0_2_0 } from './releases.ts'
 
-/** The last release whose log time stood still under load. */
-const LAGGING = 'e4ca077bf50145bd45f3bfbeadb821c4ecf9012e'
 const NODES = ['a', 'b', 'c']
 const LEASE_MS = 40_000
 
@@ -21,7 +19,7 @@ test.skipIf((await missing()) !== undefined).for(['one by one', 'all at once'])(
       await cluster.end()
       rmSync(folder, { recursive: true, force: true })
     })
-    const old = await checkOut(join(folder, 'release'), LAGGING)
+    const old = await checkOut(join(folder, 'release'), V0_2_0)
     const start = async (name: string, release: string): Promise<void> =>
       await (await cluster.start(name, release, undefined, 0)).do('loadLeases')
     const stop = async (name: string): Promise<void> => {

@@ -7,17 +7,17 @@ import { afterAll, beforeAll, describe, expect, test as basic } from 'vitest'
 import type { Findings } from './clients.ts'
 import { MixedCluster } from './cluster.ts'
 import { KEYS } from './options.ts'
-import { checkOut, missing, PREVIOUS, programs, RELEASE_8 } from './releases.ts'
+import { ADMITTED, checkOut, missing, PREVIEW, programs, V0_1_0 } from './releases.ts'
 
 const folder = mkdtempSync(join(tmpdir(), 'troupe-mixed-'))
 const why = await missing()
 /** Where each has the programs of its nodes. */
-const releases = { first: '', eighth: '', previous: '', this: programs }
+const releases = { preview: '', '0.1.0': '', '0.2.0': '', '0.3.0': '', this: programs }
 beforeAll(async () => {
   if (why !== undefined) return
-  releases.first = await checkOut(join(folder, 'first'))
-  releases.eighth = await checkOut(join(folder, 'eighth'), RELEASE_8)
-  releases.previous = await checkOut(join(folder, 'previous'), PREVIOUS)
+  releases.preview = await checkOut(join(folder, 'preview'), PREVIEW)
+  releases['0.1.0'] = await checkOut(join(folder, '0.1.0'), V0_1_0)
+  for (const { version, commit } of ADMITTED) releases[version] = await checkOut(join(folder, version), commit)
 })
 afterAll(() => rmSync(folder, { recursive: true, force: true }))
 
@@ -31,13 +31,12 @@ const test = basic.extend<{ cluster: MixedCluster }>({
 })
 const NAMES = ['a', 'b', 'c']
 const patient = { timeout: 120_000, interval: 200 }
+const UPDATES = ADMITTED.flatMap(({ version }) => [
+  { from: version, to: 'this' } as const,
+  { from: 'this', to: version } as const,
+])
 
-describe.for([
-  { from: 'previous', to: 'this' },
-  { from: 'this', to: 'previous' },
-  { from: 'eighth', to: 'this' },
-  { from: 'this', to: 'eighth' },
-] as const)('nodes of release "$from" give way to those of release "$to"', ({ from, to }) => {
+describe.for(UPDATES)('nodes of release "$from" give way to those of release "$to"', ({ from, to }) => {
   test('live actors go on, and no client notices', async ({ cluster }) => {
     for (const name of NAMES) await cluster.start(name, releases[from])
     await cluster.member('b').do('spawn', 'plain', 'a')
@@ -76,23 +75,21 @@ describe.for([
   })
 })
 
-test('wrapped actors keep their options as they move from several threads to a node of release 8', async ({
-  cluster,
-}) => {
+test('wrapped actors keep their options as they move from several threads to a node of 0.2.0', async ({ cluster }) => {
   const names = Array.from({ length: 100 }, (_, at) => `label ${at}`)
   const source = await cluster.start('a', releases.this, undefined, 3)
-  const target = await cluster.start('b', releases.eighth)
+  const target = await cluster.start('b', releases['0.2.0'])
   await target.do('labels', [])
   await source.do('spawnLabelled', names)
   await cluster.stop('a', 'leave')
   expect(await target.do('labels', names)).toEqual(names)
 })
 
-// An update in which nodes of this release restart again leaves the supervisors on a node of release 8 for longer.
+// An update in which nodes of this release restart again leaves the supervisors on an old node for longer.
 test.for([
   { from: 'this', to: 'this', order: 'cba' },
-  { from: 'eighth', to: 'this', order: 'cbcba' },
-  { from: 'this', to: 'eighth', order: 'cba' },
+  { from: '0.2.0', to: 'this', order: 'cbcba' },
+  { from: 'this', to: '0.3.0', order: 'cba' },
 ] as const)('replicated keys go on while nodes of $from leave, and start as $to', async (update, { cluster }) => {
   const { from, to, order } = update
   let writes = 0
@@ -109,18 +106,16 @@ test.for([
     await (await cluster.start(name, releases[to])).do('labels', [])
     await write(name)
   }
-  // release 8 cannot inspect the replicas of a key
-  if (to === 'this')
-    await expect
-      .poll(async () => new Set(await cluster.member('a').do('replicasOfKeys')).size, patient)
-      .toBe(NAMES.length * KEYS.length)
+  await expect
+    .poll(async () => new Set(await cluster.member('a').do('replicasOfKeys')).size, patient)
+    .toBe(NAMES.length * KEYS.length)
   await cluster.stop('b', 'kill')
   await write('a')
 })
 
 test('names stay known after the node that keeps them has computed for a while', async ({ cluster }) => {
   const keeper = await cluster.start('a', releases.this)
-  const other = await cluster.start('b', releases.eighth)
+  const other = await cluster.start('b', releases['0.2.0'])
   await other.do('spawn', 'plain', 'b')
   const computing = keeper.do('compute', 3_000)
   expect(await other.do('ask', 'plain')).toBe(1)
@@ -136,33 +131,41 @@ test('gateways of both releases know which calls have run', async ({ cluster }) 
     const next = await cluster.start(name, release)
     await expect.poll(() => next.do('isWhole'), patient).toBe(true)
   }
-  await cluster.start('c', releases.eighth)
+  await cluster.start('c', releases['0.2.0'])
   expect(await post('a', 'k')).toEqual([200, 1])
   for (const name of NAMES) expect(await post(name, 'k', '100')).toEqual([200, 1])
   expect(await post('c', 'l')).toEqual([200, 2])
   await replace('c', releases.this)
   expect(await post('a', 'm')).toEqual([200, 3])
   for (const name of ['b', 'c']) expect(await post(name, 'm', '100')).toEqual([200, 3])
-  await replace('c', releases.eighth)
+  await replace('c', releases['0.2.0'])
   await expect.poll(() => cluster.member('c').do('posted'), patient).toBe(3)
   expect(await post('c', 'n')).toEqual([200, 4])
 })
 
-test('a node of the first release is refused, and learns which version it needs', async ({ cluster }) => {
-  await cluster.start('a', releases.this)
-  await expect(cluster.start('b', releases.first, 5_000)).rejects.toThrow(
-    'it needs version 0.1.0 (not its preview) or newer',
-  )
-})
+test.for([
+  { version: 'preview', steps: '0.1.0, then 0.2.0' },
+  { version: '0.1.0', steps: '0.2.0' },
+] as const)(
+  '$version forms no cluster with this release, and the refusal names the way up',
+  async (row, { cluster }) => {
+    const refusal = `node old has too old a Troupe: it needs version 0.2.0 or newer. First update each node to ${row.steps}, or`
+    await cluster.start('new', releases.this)
+    await expect(cluster.start('old', releases[row.version], 5_000)).rejects.toThrow(refusal)
+    for (const name of cluster.names) await cluster.kill(name)
+    await cluster.start('old', releases[row.version])
+    await expect(cluster.start('newer', releases.this, 5_000)).rejects.toThrow(refusal)
+  },
+)
 
-test('a cluster of the first release is updated by way of release 8, and its keys get `ctx.key`', async ({
+test('a cluster of the preview is updated by way of 0.1.0 and 0.2.0, and its keys get `ctx.key`', async ({
   cluster,
 }) => {
-  for (const name of NAMES) await cluster.start(name, releases.first)
+  for (const name of NAMES) await cluster.start(name, releases.preview)
   for (const member of cluster.members) await member.do('begin', ['account'])
   expect(await cluster.member('a').do('key')).toBe('')
   const found: Findings[] = []
-  for (const release of [releases.eighth, releases.this]) {
+  for (const release of [releases['0.1.0'], releases['0.2.0'], releases.this]) {
     for (const name of NAMES) {
       found.push(await cluster.stop(name, 'kill'))
       const next = await cluster.start(name, release)
@@ -175,10 +178,7 @@ test('a cluster of the first release is updated by way of release 8, and its key
   await check(found, 'account', cluster)
 })
 
-test.for([
-  { from: 'eighth', to: 'this' },
-  { from: 'this', to: 'eighth' },
-] as const)('copies merge while nodes of $from give way to those of $to', async ({ from, to }, { cluster }) => {
+test.for(UPDATES)('copies merge while nodes of $from give way to those of $to', async ({ from, to }, { cluster }) => {
   const liked: string[] = []
   const like = async (name: string): Promise<void> => {
     const who = `${name} ${liked.length}`

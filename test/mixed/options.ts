@@ -1,7 +1,7 @@
 // Actors of one behavior that differ only in their options, for a mixed cluster: wrapped actors, and the supervisors of
 // replicated keys.
 //
-// Invariant: release 8 loads this file too, so it uses only what that release has.
+// Invariant: earlier releases load this file too, so it uses only what they have.
 import { type Ref, type System, wrapper } from '@troupe/actors'
 import { replicas, replicated } from '@troupe/paxos'
 import { sharded } from '@troupe/ring'

@@ -4,27 +4,27 @@ import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { expect, onTestFinished, test } from 'vitest'
 import { MixedCluster } from './cluster.ts'
-import { checkOut, missing, PREVIOUS, programs, RELEASE_8 } from './releases.ts'
+import { ADMITTED, checkOut, missing, programs } from './releases.ts'
 
-test.for([
-  { release: 'the previous release', commit: PREVIOUS },
-  { release: 'release 8', commit: RELEASE_8 },
-])('a node of $release joins, answers an ask, and hands its actor over as it leaves', async ({ commit }, { skip }) => {
-  const why = await missing()
-  if (why !== undefined) skip(why)
-  const folder = mkdtempSync(join(tmpdir(), 'troupe-previous-'))
-  const cluster = new MixedCluster(folder)
-  onTestFinished(async () => {
-    await cluster.end()
-    rmSync(folder, { recursive: true, force: true })
-  })
-  const [current, previous] = await Promise.all([
-    cluster.start('a', programs),
-    checkOut(join(folder, 'previous'), commit),
-  ])
-  await cluster.start('b', previous)
-  await current.do('spawn', 'plain', 'b')
-  expect(await current.do('ask', 'plain')).toBe(1)
-  await cluster.stop('b', 'leave')
-  expect(await current.do('ask', 'plain')).toBe(2)
-})
+test.for(ADMITTED)(
+  'a node of $version joins, answers an ask, and hands its actor over as it leaves',
+  async ({ commit }, { skip }) => {
+    const why = await missing()
+    if (why !== undefined) skip(why)
+    const folder = mkdtempSync(join(tmpdir(), 'troupe-previous-'))
+    const cluster = new MixedCluster(folder)
+    onTestFinished(async () => {
+      await cluster.end()
+      rmSync(folder, { recursive: true, force: true })
+    })
+    const [current, previous] = await Promise.all([
+      cluster.start('a', programs),
+      checkOut(join(folder, 'previous'), commit),
+    ])
+    await cluster.start('b', previous)
+    await current.do('spawn', 'plain', 'b')
+    expect(await current.do('ask', 'plain')).toBe(1)
+    await cluster.stop('b', 'leave')
+    expect(await current.do('ask', 'plain')).toBe(2)
+  },
+)

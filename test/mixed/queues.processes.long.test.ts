@@ -1,10 +1,10 @@
-// A backlog of the last release goes on within its limits while the nodes are updated, and then rolled back.
+// A backlog of an earlier release goes on within its limits while the nodes are updated, and then rolled back.
 import { readFileSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { expect, onTestFinished, test } from 'vitest'
 import { MixedCluster } from './cluster.ts'
 import { CONCURRENCY, type Line, QUEUES, RATE } from './queues.ts'
-import { checkOut, missing, PREVIOUS, programs } from './releases.ts'
+import { ADMITTED, checkOut, missing, programs } from './releases.ts'
 
 const PATIENTLY = { timeout: 90_000, interval: 500 }
 const STEPS = [
@@ -26,7 +26,7 @@ function peakOf(lines: readonly Line[]): number {
   )
 }
 
-test('limits hold, and every job ends', { timeout: 600_000 }, async ({ skip }) => {
+test.for(ADMITTED)('$version: limits hold, and every job ends', { timeout: 600_000 }, async ({ commit }, { skip }) => {
   const why = await missing()
   if (why !== undefined) skip(why)
   const cluster = new MixedCluster()
@@ -40,7 +40,7 @@ test('limits hold, and every job ends', { timeout: 600_000 }, async ({ skip }) =
       .slice(0, -1)
       .map(text => JSON.parse(text) as Line)
       .filter(line => line[1] === queue && line[0] === (event ?? line[0]))
-  const releases = { previous: await checkOut(join(cluster.folder, 'previous'), PREVIOUS), this: programs }
+  const releases = { previous: await checkOut(join(cluster.folder, 'previous'), commit), this: programs }
   for (const name of ['a', 'b', 'c'])
     await (await cluster.start(name, releases.previous, undefined, 0)).do('openQueues')
   const keys = await cluster.member('a').do('addJobs', log, 0)

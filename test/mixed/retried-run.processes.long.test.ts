@@ -1,17 +1,17 @@
-// A run that has failed under the previous release is retried, and a rollback repeats none of its steps.
+// A run that has failed under 0.2.0 is retried, and a rollback repeats none of its steps.
 import { mkdtempSync, rmSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { expect, onTestFinished, test } from 'vitest'
 import { run } from '../harness/run.ts'
-import { checkOut, missing, PREVIOUS, programs } from './releases.ts'
+import { checkOut, missing, V0_2_0, programs } from './releases.ts'
 
-test('the previous release leaves a retry alone until it is past the failed step', async ({ skip }) => {
+test('0.2.0 leaves a retry alone until it is past the failed step', async ({ skip }) => {
   const why = await missing()
   if (why !== undefined) skip(why)
   const folder = mkdtempSync(join(tmpdir(), 'troupe-retried-'))
   onTestFinished(() => rmSync(folder, { recursive: true, force: true }))
-  const previous = await checkOut(join(folder, 'previous'), PREVIOUS)
+  const previous = await checkOut(join(folder, 'previous'), V0_2_0)
   const on = async (cwd: string, mode: string): Promise<string> =>
     (await run(process.execPath, ['retried-run.ts', join(folder, 'data'), mode], { cwd })).stdout
       .trim()

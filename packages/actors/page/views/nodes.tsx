@@ -76,7 +76,7 @@ const NODE_COLUMNS: readonly Column<NodeRow>[] = [
   { title: 'State', width: 130, sortBy: row => row.state, cell: row => <NodeState node={row} /> },
   text('Zone', row => row.zone || null, { width: 96 }),
   text('Votes', row => (row.votes ? 'yes' : 'no'), { width: 64 }),
-  text('Troupe', row => troupeVersion(row.release) || null, { width: 76 }),
+  text('Troupe', row => troupeVersion(row.release) || null, { width: 96 }),
   figure('Threads', row => row.threads.length || null, count, 76),
   figure('Actors', row => totalsOf(row).actors, count, 88),
   figure('Turns/s', row => totalsOf(row).turnsPerSecond, amount, 80),

@@ -11,7 +11,6 @@
 import { behavior, type Context } from '../api/behavior.ts'
 import type { Ref } from '../api/ref.ts'
 import { BehaviorUnavailable, InvalidCall } from '../core/errors.ts'
-import { RELEASE_9 } from '../core/peers/release.ts'
 import { exists, isPartOf, readWhole, writeWithin } from '../disk/copied-files.ts'
 import { makeDirectory } from '../disk/node-disk.ts'
 import { findStores, StoreImage } from '../disk/store-image.ts'
@@ -118,10 +117,9 @@ function omittedDatabase(by: Sends): DataCopy['omitted'] {
 }
 
 async function copyNode(by: Sends, site: Site, folder: string, except: readonly string[]): Promise<DataCopy> {
-  const { name, release, state } = site
+  const { name, state } = site
   const skipped = (why: string): DataCopy => ({ nodes: [], stores: [], omitted: [{ path: name, why }] })
   if (state !== 'up' && state !== 'suspect') return skipped(`this node is ${state}`)
-  if (release < RELEASE_9) return skipped('this node has an earlier release of Troupe')
   if (site.blocked && site.threads.includes(0)) return skipped('the only thread of this node is blocked')
   let reader: Ref<typeof dataReader>
   try {

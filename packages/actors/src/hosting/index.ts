@@ -72,7 +72,6 @@ export {
   /** @deprecated Use `keepChildrenAvailable`. */
   keepChildrenAvailable as merges,
   ONCE,
-  replicasKnowSenders,
   pinToNode,
   /** @deprecated Use `pinToNode`. */
   pinToNode as resides,
@@ -84,7 +83,7 @@ export {
   unpipe,
 } from './routing/routing.ts'
 // oxlint-disable-next-line typescript/no-deprecated -- released programs import them
-export { replicasKnowKeys, replicasTakeRuns } from './routing/routing.ts'
+export { replicasKnowKeys, replicasKnowSenders, replicasTakeRuns } from './routing/routing.ts'
 export type { Site } from './routing/routing.ts'
 export { supports } from '../core/peers/release.ts'
 export { backsUpWith, writeBackup } from './backup.ts'

@@ -2,7 +2,6 @@
 // `npx troupe` both use it, so they write the same, and derive the same from a view.
 //
 // Invariant: a figure that is not known is a dash, never a zero.
-import { RELEASE_9 } from '../core/peers/release.ts'
 import type { ActionInput, ActorRow, LinkRow, LogLine, NodeRow, StepRow, Target, Unanswered, View } from './api.ts'
 
 const UNKNOWN = '–'
@@ -117,19 +116,11 @@ export function allUnanswered(...lists: readonly Pick<View, 'unanswered'>[]): Un
 /** Stands for an empty list if a node or the store did not answer, as that part may have what was asked for. */
 export const NOT_KNOWN = 'Not known: the answer is incomplete.'
 
+export { troupeVersion } from '../core/peers/release.ts'
+
 /** The warning before a node is declared down, if the node that answers has no majority. */
 export const DOWN_WITHOUT_MAJORITY =
   'There is no majority, so the cluster takes your word that this process has ended. If it still runs, singletons and keys run twice until the sides meet.'
-
-/**
- * The version of Troupe that a node's protocol `release` stands for, or '' if the node has not sent one. Several versions
- * can share a release, hence the plus.
- */
-export function troupeVersion(release: number): string {
-  if (release === 0) return ''
-  if (release > RELEASE_9) return '0.4.0'
-  return release === RELEASE_9 ? '0.2.0+' : '0.1.0'
-}
 
 const STRING_OR_NUMBER = /"(?:[^"\\]|\\.)*"|-?\d[\d.eE+-]*/g
 

@@ -2,7 +2,6 @@
 //
 // Invariant: all of it is read from the actors' states, without a message to them. So it is there when a group has no
 // majority, and a view adds nothing to a replicated log.
-import { RELEASE_9 } from '../core/peers/release.ts'
 import type { InspectedCopies, InspectedReplica } from '../hosting/inspectable.ts'
 import type { Cluster, ThreadPlace } from './cluster.ts'
 import { allUnanswered } from './format.ts'
@@ -25,7 +24,7 @@ const MAX_SUSPECTED_GROUPS = 500
 
 export async function groupsView(cluster: Cluster, query: ListQuery): Promise<Omit<GroupsView, 'at'>> {
   const { search = '', limit = DEFAULT_LIMIT } = query
-  const inspected = (await cluster.living()).filter(({ state, release }) => state !== 'suspect' && release >= RELEASE_9)
+  const inspected = (await cluster.living()).filter(({ state }) => state !== 'suspect')
   const nodes = inspected.map(({ node }) => node)
   const sick = await cluster.askAll('sickGroups', { search, limit, nodes })
   const named = sick.answers.flatMap(({ value }) => value.groups).toSorted((a, b) => b[1] - a[1] || compare(a[0], b[0]))

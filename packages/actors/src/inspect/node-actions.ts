@@ -55,11 +55,6 @@ export async function down(cluster: Cluster, node: string): Promise<Done> {
   const answer = hasEnded(member) ? undefined : await cluster.tryNode(member, 'down', { id })
   const isConfirmed = answer === undefined || 'value' in answer
   if (!isConfirmed && state !== 'suspect') {
-    if (answer.code === 'old-release')
-      throw new InspectError(
-        'failed',
-        `node ${node} runs a release that cannot be declared down while it answers: end its process`,
-      )
     if (!majority)
       throw new InspectError(
         'unanswered',

@@ -113,11 +113,6 @@ test('a sick group and a lost majority say what to do, and on which nodes', () =
   expect(adviceFor({ nodes: { ...nodes, majority: false, nodes: [node, ...others] } })).toContain('start b, c again')
 })
 
-test('replicas on nodes of the previous release are not taken for silent', () => {
-  const unanswered = ['b', 'c'].map(name => ({ node: name, thread: null, why: 'old-release', detail: '' }) as const)
-  expect(found({ nodes: { ...nodes, unanswered }, groups: [group(null, 'follower', 'silent', 'silent')] })).toEqual([])
-})
-
 test('a node that is down stops being a problem', () => {
   const withLoss = { ...nodes, nodes: [node, { ...node, node: 'b', id: 'b~1', state: 'down', self: false } as const] }
   expect(found({ nodes: withLoss })).toEqual(['warning silent-node'])

@@ -21,7 +21,6 @@ import type {
   Problem,
   ProblemKind,
   ReaderRow,
-  ReplicaRow,
   Subject,
 } from './views.ts'
 
@@ -77,7 +76,7 @@ export function problemsOf({
     kind === 'failed' && troubles.some(one => one.group === group && (one.errors ?? one.refused))
   const all = [
     ...nodes.nodes.filter(({ id }) => !longDown.has(id)).flatMap(node => [...ofNode(node, nodes)]),
-    ...groups.flatMap(group => ofGroup(group, nodes) ?? []),
+    ...groups.flatMap(group => ofGroup(group) ?? []),
     ...distinct.flatMap(actor => [...ofActor(actor, distinct, behaviors)]),
     ...locks.flatMap(lock => ofLock(lock) ?? []),
     ...floods.map(({ group, stuck }) => ofRuns('stuck-run', group, stuck!)),
@@ -139,13 +138,10 @@ function toRegainMajority({ nodes }: NodesView): string {
   return `Repair the network, or start ${names} again. If their processes have ended for good, declare each one down.`
 }
 
-function ofGroup({ group, leader, durable, replicas }: GroupRow, { unanswered }: NodesView): Problem | undefined {
+function ofGroup({ group, leader, durable, replicas }: GroupRow): Problem | undefined {
   const [name, subject] = [`The group ${shown(group)}`, { kind: 'group', group } as const]
   const voters = replicas.filter(({ votes }) => votes)
-  // A replica on a node that cannot be inspected may well work, and lead.
-  const isHidden = ({ node }: ReplicaRow): boolean =>
-    unanswered.some(one => one.node === node && one.why === 'old-release')
-  const silent = voters.filter(one => one.role === 'silent' && !isHidden(one)).map(({ node }) => node)
+  const silent = voters.filter(one => one.role === 'silent').map(({ node }) => node)
   const [where, lagging] = [silent.join(', '), replicas.find(({ lag }) => (lag ?? 0) > MAX_REPLICA_LAG)]
   if (silent.length > 0 && 2 * silent.length >= voters.length) {
     const left = [...new Set(replicas.filter(({ role }) => role !== 'silent').map(({ node }) => node))].join(', ')
@@ -154,7 +150,7 @@ function ofGroup({ group, leader, durable, replicas }: GroupRow, { unanswered }:
       : `It has no disk, so if those replicas have ended, its state is lost. For a new group, end ${left} with close(), not leave(), and start again.`
     return error('sick-group', `${name} has no majority: its replicas on ${where} do not answer`, subject, advice)
   }
-  if (leader === null && !voters.some(isHidden)) {
+  if (leader === null) {
     const advice = `If that lasts, check that ${voters.map(({ node }) => node).join(', ')} reach each other, and look in the log for failing disks.`
     return error('sick-group', `${name} has no leader`, subject, advice)
   }

@@ -36,7 +36,7 @@ export interface Unanswered {
   readonly node: string
   /** The silent thread, or null if the whole node is silent. */
   readonly thread: number | null
-  /** `'old-release'`: the node runs a release that cannot be inspected. `'store'`: the thread could not read the store. */
+  /** `'old-release'`: the node's release does not know the question. `'store'`: the thread could not read the store. */
   readonly why: 'blocked' | 'unreachable' | 'timeout' | 'old-release' | 'store' | 'failed'
   readonly detail: string
 }

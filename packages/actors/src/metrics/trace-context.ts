@@ -5,7 +5,6 @@
 //
 // Invariants:
 // - A malformed context is ignored, as the standard requires.
-// - Nodes of release 8 get no tail. The lanes to other nodes strip it (runtime/lanes).
 import {
   type Baggage,
   type Context,

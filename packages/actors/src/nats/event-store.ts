@@ -13,12 +13,10 @@ import type { AnyRef } from '../api/ref.ts'
 import { RoutedRef } from '../core/actors/keyed-ref.ts'
 import { STORE } from '../core/behaviors/built-in.ts'
 import { InvalidCall, SystemClosed, UnknownMethod } from '../core/errors.ts'
-import { RELEASE_9 } from '../core/peers/release.ts'
 import { declareTraits } from '../hosting/declare-traits.ts'
 import { keyed } from '../hosting/hosted.ts'
 import { receiver, type Sends } from '../hosting/host.ts'
 import { seal, unseal } from '../hosting/recording/recorded.ts'
-import { sites } from '../hosting/routing/routing.ts'
 import type { InspectedReader } from '../hosting/inspectable.ts'
 import { Feeder, handlerOf, type EventReferenceWire, type FeedRequestWire } from './feeder.ts'
 import type { NatsSettings } from './options.ts'
@@ -72,7 +70,6 @@ class ThreadEventStore {
     this.#writerDeps = {
       open: () => this.open(),
       pack: events => seal(ctx, events).bytes,
-      canReadParts: () => sites(ctx).every(({ release }) => release >= RELEASE_9),
       log: new FailureLog(text => ctx.log.error(text)),
     }
   }

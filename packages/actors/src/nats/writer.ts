@@ -40,8 +40,6 @@ export interface WaitingTurn extends EmittingTurn {
 export interface WriterDeps {
   readonly open: () => Promise<Streams>
   readonly pack: (events: readonly Uint8Array[]) => Uint8Array
-  /** Whether each node of the cluster can read a message that is stored in parts. */
-  readonly canReadParts: () => boolean
   readonly log: FailureLog
 }
 
@@ -111,8 +109,7 @@ export class Writer {
       if (stored > 0) return this.#confirm(stored)
     }
     const fits = sizeOf(first) <= limit.bytes
-    if (fits && (sizeOf(first) <= MAX_WHOLE_BYTES || !this.#deps.canReadParts()))
-      return await this.#storeBatch(streams, last, limit)
+    if (fits && sizeOf(first) <= MAX_WHOLE_BYTES) return await this.#storeBatch(streams, last, limit)
     if (fits || first.fail === undefined) return await this.#storeInParts(streams, last, limit)
     const current = await streams.refreshLimit(this.#stream) // an operator may have raised the limit
     if (sizeOf(first) <= current.bytes) return
@@ -133,10 +130,9 @@ export class Writer {
   async #storeInParts(streams: Streams, last: SentMessage, limit: SizeLimit): Promise<void> {
     const turn = this.#waiting[0]!
     const tooLarge = `a turn has emitted ${sizeOf(turn)} bytes, and ${describe(limit)}`
-    if (limit.bytes < MIN_PART_BYTES || !this.#deps.canReadParts()) {
+    if (limit.bytes < MIN_PART_BYTES) {
       if ((await streams.refreshLimit(this.#stream)).bytes > limit.bytes) return
-      const advice = limit.bytes < MIN_PART_BYTES ? '' : ', or update all nodes so that it can be stored in parts'
-      throw new Blocked(`${tooLarge}: raise that${advice}`)
+      throw new Blocked(`${tooLarge}: raise that`)
     }
     const body = this.#deps.pack(turn.events)
     const digest = createHash('sha256').update(body).digest('base64url').slice(0, 22)

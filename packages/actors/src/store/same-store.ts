@@ -3,8 +3,7 @@
 // Invariants:
 // - A node uses its store only after this check, so all stores that are in use have one id. One such node's answer decides.
 // - A node opens its store before it asks. So of two nodes that check at once, each sees the other's id.
-// - Nodes without a store, and nodes of protocol release 8, cannot run persistent actors, and do not count.
-import { RELEASE_9 } from '../core/peers/release.ts'
+// - Nodes without a store cannot run persistent actors, and do not count.
 import { nameOf } from '../core/peers/thread-ids.ts'
 import type { StoreIdentity } from '../core/platform.ts'
 import type { StoreInfo } from './contract.ts'
@@ -57,7 +56,7 @@ function askNodes(thread: NodeThread, withDataDirs: boolean): Promise<Answer[]> 
       const release = (): number | undefined => nodes.others.find(node => node.id === id)?.release
       // A node's release is 0 until this node has connected to it.
       await until(thread, () => release() !== 0 || isDecided())
-      if ((release() ?? 0) < RELEASE_9) return
+      if (!release()) return
       // A node that is lost or cannot open its store uses none. It makes this check itself before it does.
       const answer = await calls.ask(threadIds.number(`${id}/0`), 'identifyStore', [withDataDirs]).catch(() => {})
       if (isIdentity(answer)) answers.push({ ...answer, node: nameOf(id) })

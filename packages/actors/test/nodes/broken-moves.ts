@@ -38,7 +38,7 @@ export function confirmedTooEarly(): void {
     }
   })
 }
-/** Frames follow a commit that is not confirmed, as they do from a node of release 8. */
+/** Frames follow a commit that is not confirmed. */
 export function sentBeforeConfirmation(): void {
   breaks(Route.prototype, 'send', old => {
     return function (this: Route) {

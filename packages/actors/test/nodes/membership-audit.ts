@@ -4,7 +4,7 @@ import { expect } from 'vitest'
 import type { MembershipEffect } from '../../src/core/membership/events.ts'
 import { isQuorum, type NodeId } from '../../src/core/membership/membership-view.ts'
 import { MEMBERSHIP_TIMES } from '../../src/core/membership/times.ts'
-import { CURRENT, type SimNode, type World } from './membership-world.ts'
+import type { SimNode, World } from './membership-world.ts'
 
 export class Audit {
   readonly #world: World
@@ -108,8 +108,7 @@ export class Audit {
     const living = this.#world.concerned()
     const ids = new Set(living.map(({ id }) => id))
     if (ids.size === 0) return false
-    const { voters = 5, mayVote = () => true } = this.#world.settings
-    const most = living.every(({ release }) => release.forWire === CURRENT.forWire) ? voters : Infinity
+    const { voters: most = 5, mayVote = () => true } = this.#world.settings
     return living.every(({ membership, skew }) => {
       const members = membership.roster?.members ?? []
       const up = membership.members().filter(({ state }) => state === 'up')

@@ -1,5 +1,5 @@
-// Clusters of more than five nodes, of which five vote: what an idle node sends, who votes, and how a cluster goes over
-// to that while it is updated node by node. Simulated; membership-rules.simulation.long.test.ts has the faults.
+// Clusters of more than five nodes, of which five vote: what an idle node sends, who votes, and how a cluster is
+// updated node by node. Simulated; membership-rules.simulation.long.test.ts has the faults.
 import { expect, test } from 'vitest'
 import { nameOf } from '../../src/core/membership/membership-view.ts'
 import { earlierMembership, NO_HISTORY } from './earlier-membership.ts'
@@ -131,21 +131,19 @@ const earlier = await earlierMembership()
 test.for([
   { way: 'from', isBack: false },
   { way: 'back to', isBack: true },
-])('a cluster is updated node by node $way the release before, where all vote', ({ isBack }, { skip }) => {
+])('a cluster is updated node by node $way the release before', ({ isBack }, { skip }) => {
   if (earlier === undefined) return skip(NO_HISTORY)
   const [from, to] = isBack ? [CURRENT, earlier] : [earlier, CURRENT]
   const { world, audit } = formed(7, { release: (): Release => from })
   world.release = () => to
   const before = [...world.nodes]
-  for (const [at, node] of before.entries()) {
+  for (const node of before) {
     const join = world.living().flatMap(({ address }) => (address === node.address ? [] : [address]))
     world.leave(node, 100)
     world.run(200)
     world.start(nameOf(node.id), join.slice(0, 3), { addresses: [node.address] })
     expectAgreement(world, audit, 3_000)
-    // only where all are of this release some do not vote
-    const isMixed = at < before.length - 1
-    if (isMixed || to === CURRENT) expect(votersOf(world.living().at(-1)!)).toHaveLength(isMixed ? 7 : 5)
+    expect(votersOf(world.living().at(-1)!)).toHaveLength(5)
   }
   expect(alarms(world).filter(line => !line.includes('connection has closed'))).toEqual([])
 })

@@ -1,12 +1,12 @@
 // The random search of reboots with many seeds; and reboots in a cluster that has nodes of the previous release.
 import { expect, test } from 'vitest'
-import { membershipOf } from './earlier-membership.ts'
+import { earlierMembership } from './earlier-membership.ts'
 import { Fleet, searchReboots } from './membership-reboots.ts'
 import { CURRENT } from './membership-world.ts'
 
 const SEEDS = 300 * Number(process.env['MEMBERSHIP_RUNS'] ?? 1)
 const FIRST = Number(process.env['MEMBERSHIP_SEED'] ?? 1)
-const previous = await membershipOf('9861549')
+const previous = await earlierMembership()
 
 test('after reboots, replaced pods, lost folders and partitions, all nodes end up in one cluster', () => {
   const seeds = Array.from({ length: SEEDS }, (_, i) => FIRST + i)
@@ -14,14 +14,12 @@ test('after reboots, replaced pods, lost folders and partitions, all nodes end u
 }, 600_000)
 
 test.skipIf(previous === undefined).each([
-  // it stores no votes, so the survivor has to give up
   { survivor: 'current', others: 'previous', back: 'previous' },
   { survivor: 'current', others: 'previous', back: 'current' },
   { survivor: 'previous', others: 'current', back: 'current' },
   { survivor: 'previous', others: 'previous', back: 'current' },
 ] as const)('mixed: a $survivor survivor heals with two $others nodes that come back as $back ones', releases => {
-  // a survivor of the previous release refuses a name until it has seen its holder end
-  for (const newAddress of releases.survivor === 'current' ? [false, true] : [false]) {
+  for (const newAddress of [false, true]) {
     const fleet = new Fleet(1, 1)
     const use = (which: 'current' | 'previous'): void => {
       fleet.world.release = () => (which === 'current' ? CURRENT : previous!)

@@ -6,7 +6,7 @@ import { nameOf } from '../../src/core/membership/membership-view.ts'
 import { Random } from '../../src/testing/simulation/random.ts'
 import { Audit, describe } from './membership-audit.ts'
 import { FEW } from './membership-faults.ts'
-import { CURRENT, type SimNode, World } from './membership-world.ts'
+import { type SimNode, World } from './membership-world.ts'
 
 const JOIN_WITHIN_MS = 10_000
 const SUPERVISION_INTERVAL_MS = 250
@@ -95,7 +95,7 @@ export class Fleet {
       if (!node.alive || node.expelled || (!hasJoined && world.now >= startsAt + JOIN_WITHIN_MS)) {
         world.kill(node, true)
         machine.node = undefined
-      } else if (node.release === CURRENT) world.step(node, { kind: 'seeds', join })
+      } else world.step(node, { kind: 'seeds', join })
     }
     world.after(SUPERVISION_INTERVAL_MS, () => this.#supervise())
   }

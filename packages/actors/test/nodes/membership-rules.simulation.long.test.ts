@@ -1,5 +1,5 @@
 // Clusters in which a few vote for all, over a simulated network: what must hold under all faults, also beside nodes of
-// the release before, where all vote; and that breaking any one rule is noticed.
+// the release before; and that breaking any one rule is noticed.
 //
 // MEMBERSHIP_RUNS in the environment multiplies the seeds, MEMBERSHIP_SEED is the first.
 import { describe, expect, test } from 'vitest'
@@ -21,13 +21,12 @@ const earlier = await earlierMembership()
 
 test.for([
   { where: 'three vote', count: 40, release: undefined },
-  { where: 'all vote, while some are of the release before', count: 30, release: earlier },
+  { where: 'some are of the release before', count: 30, release: earlier },
 ])(
   'no two sides, one roster of each number, nobody declared down who has a lease, and the living agree; where $where',
   ({ where, count, release }, { skip }) => {
     if (where !== 'three vote' && release === undefined) skip(NO_HISTORY)
-    // of 1023 one of the release before passes on, to a new one, a roster of which not all vote
-    const outcomes = [...seeds(count), 1023].map(seed => [seed, outcomeOf(seed, true, release)] as const)
+    const outcomes = seeds(count).map(seed => [seed, outcomeOf(seed, true, release)] as const)
     expect(outcomes.filter(([, outcome]) => outcome !== 'agreed' && outcome !== 'stuck')).toEqual([])
     // voters of whom most end at once, unseen by the others, are not the rule
     expect(outcomes.filter(([, outcome]) => outcome === 'stuck').length).toBeLessThan((count / 4) * TIMES)

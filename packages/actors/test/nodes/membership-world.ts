@@ -7,7 +7,6 @@
 import type { MembershipEffect, MembershipEvent, MembershipSettings } from '../../src/core/membership/events.ts'
 import { forWire, membershipMessage } from '../../src/core/membership/messages.ts'
 import type { CheckIn } from '../../src/core/membership/node-table.ts'
-import type { Objection } from '../../src/core/membership/objections.ts'
 import { nameOf, type NodeId } from '../../src/core/membership/membership-view.ts'
 import { MEMBERSHIP_TIMES } from '../../src/core/membership/times.ts'
 import { type VoteRecord, withRecord } from '../../src/core/membership/vote-records.ts'
@@ -50,9 +49,6 @@ export interface Told {
   readonly node: SimNode
   readonly effect: MembershipEffect
 }
-
-const objectionOf = (node: SimNode, to: SimNode): Objection | undefined =>
-  node.membership.objection(to.id, to.release !== CURRENT)
 
 export class World {
   readonly random: Random
@@ -152,8 +148,7 @@ export class World {
       diskIdleAt: 0,
     }
     this.nodes.push(node)
-    if (settings.records !== undefined && release === CURRENT)
-      this.#store(node, { id: node.id, roster: null, accepted: null })
+    if (settings.records !== undefined) this.#store(node, { id: node.id, roster: null, accepted: null })
     if (!this.#byId.has(node.id)) this.#byId.set(node.id, node)
     this.#byAddress.set(address, node)
     const tick = (): void => {
@@ -286,15 +281,15 @@ export class World {
       }
       if (target.pausedUntil > this.now) return fail('unreachable', 100)
       if (id !== undefined && target.id !== id) return fail('replaced', this.#latency())
-      if (this.distrustsEnded && objectionOf(node, target)?.kind === 'expelled') {
-        const refusal = objectionOf(target, node)
+      if (this.distrustsEnded && node.membership.objection(target.id)?.kind === 'expelled') {
+        const refusal = target.membership.objection(node.id)
         if (refusal === undefined) this.step(target, { kind: 'failed', id: node.id, why: 'expelled' })
         if (refusal?.kind !== 'expelled' || !node.membership.isDeclared(target.id)) return fail('unreachable', 1)
       }
-      const objection = objectionOf(target, node) ?? objectionOf(node, target)
+      const objection = target.membership.objection(node.id) ?? node.membership.objection(target.id)
       if (objection !== undefined) {
         const why = objection.kind === 'expelled' ? 'expelled' : 'rejected'
-        const told = objectionOf(target, node) === undefined ? 'rejected' : why
+        const told = target.membership.objection(node.id) === undefined ? 'rejected' : why
         return this.after(1, () => this.step(node, { kind: 'failed', why: told, reason: objection.why, ...about }))
       }
       const reason = this.#refusal(target, node) ?? this.#refusal(node, target)
@@ -307,7 +302,7 @@ export class World {
     })
   }
   #refusal(node: SimNode, to: SimNode): string | undefined {
-    return node.release === CURRENT ? node.membership.refusal(to.id, to.hasOnlyKey, this.now + node.skew) : undefined
+    return node.membership.refusal(to.id, to.hasOnlyKey, this.now + node.skew)
   }
   /** A connection closes: both notice soon. */
   close(a: NodeId, b: NodeId): void {
@@ -335,8 +330,8 @@ export class World {
   pause(node: SimNode, ms: number): void {
     node.pausedUntil = Math.max(node.pausedUntil, this.now + ms)
   }
-  /** `waits`: until it may go, as `leave()` does. A system that is closed does not, nor one of an earlier release. */
-  leave(node: SimNode, ms: number, waits = node.release === CURRENT): void {
+  /** `waits`: until it may go, as `leave()` does. A system that is closed does not. */
+  leave(node: SimNode, ms: number, waits = true): void {
     this.step(node, { kind: 'leave' })
     const go = (): void => {
       if (waits && !node.membership.mayGo(this.now + node.skew)) return this.after(5, go)

@@ -19,12 +19,11 @@ import {
   SpawnFailed,
   thread,
 } from '@troupe/actors'
-import { behaviorNamed, sites, spawnRoot } from '@troupe/actors/hosting'
+import { behaviorNamed, spawnRoot } from '@troupe/actors/hosting'
 import { GroupRefused } from './group-errors.ts'
 import { findNodeReplicas, type NodeReplicas, nodeReplicasOf, nodesOf, type RunningReplica } from './node-replicas.ts'
 import type { ReplicaBehavior, ReplicaReport } from './replica-actor.ts'
 import { nodeOf, type ReplicaSpec } from './replica-spec.ts'
-import { nodesWithQueries } from './storage/store-queries.ts'
 import { namesFrom } from './storage/stored-values.ts'
 
 type By = Pick<Context, 'lookup'>
@@ -142,8 +141,7 @@ function distinct(replicas: readonly RunningReplica[]): RunningReplica[] {
 }
 /**
  * Like `findReplicas`, but if no replica runs, starts those that are stored on the nodes' disks. After a power failure
- * of all nodes, nothing else may start them. Beside nodes of release 8, it does so unless a majority runs: a supervisor
- * that has moved between two of them may look after another group.
+ * of all nodes, nothing else may start them.
  */
 export async function findOrStartReplicas(
   by: By,
@@ -151,11 +149,10 @@ export async function findOrStartReplicas(
   wanted?: 'all' | 'a majority',
 ): Promise<readonly RunningReplica[]> {
   const running = await findReplicas(by, group, wanted)
-  if (isMajority(running) || (running.length > 0 && nodesWithQueries(by).length === sites(by).length)) return running
-  const isStopped = ({ member }: ReplicaSpec): boolean => running.every(({ seat }) => seat.member !== member)
+  if (running.length > 0) return running
   const all = nodesOf(by).map(async name => {
     const onNode = await findNodeReplicas(by, name)
-    const stored = (await onNode?.with({ deadline: deadlineFor(by) }).ask.seats(group))?.filter(isStopped) ?? []
+    const stored = (await onNode?.with({ deadline: deadlineFor(by) }).ask.seats(group)) ?? []
     await Promise.allSettled(stored.map(spec => startStored(by, spec)))
     return stored.length
   })

@@ -33,7 +33,7 @@ import { nodeReplicasOf, nodesOf } from './node-replicas.ts'
 import { isDone, type MemberChange, nextStep, type ReconfigurationStep } from './placement/reconfiguration.ts'
 import { nodesToGrowOn } from './placement/regrowth.ts'
 import { type GroupSpec, newMember, nodeOf, type ReplicaSpec } from './replica-spec.ts'
-import { askStore, nodesWithQueries } from './storage/store-queries.ts'
+import { askStore } from './storage/store-queries.ts'
 import {
   removeReplica,
   type GroupReport,
@@ -317,12 +317,9 @@ function keyCheckDelay(state: State): number {
     ? KEY_CHECK_INTERVAL_MS
     : Math.min(DEGRADED_CHECK_INTERVAL_MS * 2 ** (state.calmLooks - 1), KEY_CHECK_INTERVAL_MS)
 }
-/**
- * True if a sharded entity that no program has spawned or called is idle on all replicas. False while any node runs
- * release 8, which would fail to reach an entity whose supervisor stops meanwhile.
- */
+/** True if a sharded entity that no program has spawned or called is idle on all replicas. */
 function canPassivate(ctx: SupervisorContext, { report: { replicas, decided } }: GroupStatus): boolean {
-  if (ctx.state.isOpened === true || nodesWithQueries(ctx).length < sites(ctx).length) return false
+  if (ctx.state.isOpened === true) return false
   return replicas.every(one => one.isIdle === true && one.decided === decided)
 }
 /**

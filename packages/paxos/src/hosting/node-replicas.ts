@@ -20,6 +20,7 @@ import {
   type Sealed,
   spawnRoot,
   StoreError,
+  sites,
 } from '@troupe/actors/hosting'
 import { openStore } from '../disk/open-store.ts'
 import type { Store } from '../disk/store.ts'
@@ -31,7 +32,7 @@ import type { ReplicaBehavior } from './replica-actor.ts'
 import type { PackedEffect } from './storage/packed-votes.ts'
 import { recoverReplicas, recoveryText } from './storage/recovery.ts'
 import { nodeOf, type ReplicaSpec } from './replica-spec.ts'
-import { answerQuery, askStore, nodesWithQueries, type StoreQuery } from './storage/store-queries.ts'
+import { answerQuery, askStore, type StoreQuery } from './storage/store-queries.ts'
 import { forgetReplica, recordsOf, resealedLog, specName, specRecord, storedSpecs } from './storage/stored-values.ts'
 import type { Pauses } from './effects/tell-pause.ts'
 import { type WakeNote, writeWakeNote } from './storage/wake-notes.ts'
@@ -76,7 +77,7 @@ type ReplicasContext = Context<RegistryState, 'gone' | 'broken'>
 /** The name of the behavior that starts the replicas on a node's disk (replica-starter.ts). */
 export const STARTER_NAME = 'starter of replicas'
 
-/** The replica registry's behavior. Do not add handlers: that changes its protocol, which release 8 would reject. */
+/** The replica registry's behavior. Do not add handlers: that changes its protocol, which other releases would reject. */
 export const nodeReplicas = behavior(import.meta, {
   name: 'keeper of replicas',
   state: () => stateOf(undefined),
@@ -295,7 +296,7 @@ async function announceEmpty(ctx: ReplicasContext): Promise<void> {
     const onNode = await findNodeReplicas(ctx, name)
     return onNode && (await askStore(onNode, { for: 'data nodes', remove }))
   }
-  await Promise.allSettled(nodesWithQueries(ctx).map(tell))
+  await Promise.allSettled(sites(ctx).map(({ name }) => tell(name)))
 }
 function storeFor({ state: { store } }: ReplicasContext, { group }: ReplicaSpec): Store {
   if (store !== undefined) return store

@@ -16,7 +16,6 @@ import {
   ONCE,
   readCall,
   remainingTime,
-  replicasKnowSenders,
   seal,
   type Sealed,
   TELL_BATCH,
@@ -151,9 +150,8 @@ export const groupProxy = behavior(import.meta, {
       if (isIdle(state)) state.lastContactAt = clock(ctx)
       const arrived = ctx.later<void>()
       const tells: NumberedTell[] = method === TELL_BATCH ? (args[0] as NumberedTell[]) : [[number, method, args]]
-      const hasSenders = replicasKnowSenders(ctx)
       const commands = tells.map(([tellNumber, name, values, sender]) =>
-        seal(ctx, ['once', from, tellNumber, name, values, hasSenders ? sender : undefined] satisfies Command),
+        seal(ctx, ['once', from, tellNumber, name, values, sender] satisfies Command),
       )
       enqueueNumbered(ctx, { commands, arrived })
       scheduleFlush(ctx)

@@ -89,8 +89,6 @@ const HANDSHAKE_TIMEOUT_MS = 3_000
 const MESSAGE_DELAY_MS = 200
 /** The default of the option `standIn`: how much a node stores for shards that it does not own. */
 const DEFAULT_STAND_IN_BYTES = 2 ** 30
-/** The first protocol release whose nodes accept a catch-up answer (missing changes) in parts of a limited size. */
-const STREAMED_ANSWERS = 9
 
 export class ReplicaGroup implements ReplicaActorHost {
   readonly settings: AvailableSettings
@@ -337,7 +335,7 @@ export class ReplicaGroup implements ReplicaActorHost {
   }
   #stream(to: string, shard: number, round: string, answer: string, content: CatchUpAnswerWire): boolean {
     const peer = this.#peerAt(to)
-    if (peer === undefined || this.#releaseOf(to) < STREAMED_ANSWERS || this.#isClosed) return false
+    if (peer === undefined || this.#isClosed) return false
     if (this.#streams.get(to)?.to !== peer.ref.id) {
       this.#streams.get(to)?.stream.close()
       const { ask } = detached(peer.ref).with({ deadline: Infinity })
@@ -381,9 +379,6 @@ export class ReplicaGroup implements ReplicaActorHost {
     return isReachable ? peer : undefined
   }
   /** Returns the protocol release of a node, or 0 if it is unknown. */
-  #releaseOf(name: string): number {
-    return this.#sites.get(name)?.release ?? 0
-  }
   #reach(shard: number): Reach {
     const isReachable = (name: string): boolean => name === this.node || this.#peerAt(name) !== undefined
     const members = this.#members.listOf(shard)

@@ -34,7 +34,6 @@ export interface GroupWire {
   readonly isHosted?: boolean | undefined
   /** An additional copy of the shard table, in an actor that the user provides. */
   readonly table?: Ref<TableCopy> | undefined
-  /** Regions of release 8 leave it out. */
   readonly isSingleton?: true
 }
 
@@ -67,8 +66,7 @@ export function describeDifference(existing: GroupWire, requested: GroupWire): s
 }
 
 /**
- * Like `describeDifference`, for a program that opens the group: a singleton also differs from a sharded group. The
- * coordinator cannot compare that, as it would turn away the regions of release 8.
+ * Like `describeDifference`, for a program that opens the group: a singleton also differs from a sharded group.
  */
 export function describeConflict(existing: GroupWire, requested: GroupWire): string | undefined {
   if (existing.isSingleton === requested.isSingleton) return describeDifference(existing, requested)

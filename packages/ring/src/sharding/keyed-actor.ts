@@ -16,11 +16,6 @@ export interface KeyedActor {
   child: UntypedRef
   isHosted: boolean
   /**
-   * True once the actor has been given its sharding key (`ctx.key`). False only for a replicated actor whose shard came
-   * from a node of release 8 (see open-host.ts).
-   */
-  isNamed: boolean
-  /**
    * Set during passivation: 'asked' once the state is requested, 'ended' if the actor stopped before the state arrived.
    */
   resting?: 'asked' | 'ended' | undefined

@@ -19,8 +19,8 @@ export interface TableCopy {
 
 export interface Shard extends Router {
   /**
-   * Given `key`, a shard replies with the ref of that key's replicated actor. Given a key as `has`, a shard from
-   * release 9 on replies whether that key has an actor. A shard of release 8 replies with its location and load.
+   * Given `key`, a shard replies with the ref of that key's replicated actor. Given a key as `has`, it replies whether
+   * that key has an actor.
    */
   report(key?: string, has?: string): ShardReport
   gathered(): void

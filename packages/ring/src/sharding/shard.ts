@@ -43,7 +43,7 @@ import { hasCheckpoint, passivatable, PASSIVATE, upgradeSavedState } from './pas
 import { type KeyedActor, resume, type UntypedRef, whenResumed } from './keyed-actor.ts'
 import { shardProxy } from './shard-proxy.ts'
 import { initialColocation, type Colocation, colocationHandlers } from './colocation.ts'
-import { failureLogger, type HostNaming, passKeyToNextHost, openHost, watchNodes } from './open-host.ts'
+import { failureLogger, openHost } from './open-host.ts'
 import type { GroupSettings } from './group.ts'
 import { shardInspection } from './inspection.ts'
 import { isRepeat, type SeenTells } from './seen-tells.ts'
@@ -60,7 +60,7 @@ export interface ShardReport {
 }
 
 /** A shard's state. It moves between nodes, so the field names are fixed. */
-interface State extends Colocation, HostNaming, SingletonStart {
+interface State extends Colocation, SingletonStart {
   passed: number
   readonly live: Map<string, KeyedActor>
   /** The states of passivated actors, by key. */
@@ -73,12 +73,14 @@ interface State extends Colocation, HostNaming, SingletonStart {
   seenTells?: SeenTells
   /**
    * For a persistent group: the timer of `sweep`. It runs only while there are actors to passivate, or a singleton to
-   * start, so that simulated months cost no steps. Other groups may move to release 8, which would not restart it.
+   * start, so that simulated months cost no steps. Protocol 9 would not restart it for other groups.
    */
   sweepTimer?: Timer | undefined
 }
+/** `isNamed` and `isNaming` tell a node of protocol 9 that each replicated actor has its key already. */
 type ShardStateWire = Omit<State, 'live'> & {
-  live: (Pick<KeyedActor, 'child' | 'isHosted' | 'resting' | 'used' | 'ending'> & { isNamed?: boolean; key: string })[]
+  isNaming: false
+  live: (Pick<KeyedActor, 'child' | 'isHosted' | 'resting' | 'used' | 'ending'> & { isNamed: true; key: string })[]
 }
 type Ctx = Context<State, keyof Handlers>
 type Handlers = {
@@ -98,16 +100,14 @@ type Handlers = {
 export type ShardBehavior = Behavior<[Ref<ShardCoordinator>], State, Handlers>
 
 export const shard = composed<GroupSettings, ShardBehavior>(import.meta, 'shard', (inner, settings) => ({
-  state: maker => ({ live: new Map(), kept: new Map(), passed: 0, isNaming: false, maker, ...initialColocation() }),
+  state: maker => ({ live: new Map(), kept: new Map(), passed: 0, maker, ...initialColocation() }),
   snapshot: toWire,
   restore: fromWire,
   upgrade: (from, old: ShardStateWire) => upgradeShard(inner, from, old),
   async started(ctx, why) {
     registerRouter(ctx, keyed(ctx, inner, shardProxy, settings.group))
-    if (isHosted(inner)) watchNodes(ctx)
     if (why === 'moved') {
       unpipe(ctx)
-      if (settings.isSingleton && !ctx.state.isScheduled) scheduleStarts(ctx)
       return ctx.self.tell.gather()
     }
     if (settings.isSingleton) ctx.after(0, 'sweep')
@@ -175,7 +175,7 @@ declareTraits(shard, {
 /**
  * Answers three queries: with `has`, whether that key has an actor; with `key`, the ref of its replicated actor;
  * otherwise the shard's location and load. They share one handler because a shard with an additional handler could not
- * move to a node of release 8.
+ * move to a node of protocol 9.
  */
 function report(ctx: Ctx, inner: AnyBehavior, settings: GroupSettings, key?: string, has?: string): unknown {
   if (has !== undefined) return ctx.state.live.has(has) || ctx.state.kept.has(has)
@@ -226,19 +226,10 @@ async function hostOf(
 }
 
 /** Handles the result of starting a key's replicated actor: releases the messages held for it, or fails them. */
-function opened(
-  { state, self }: Ctx,
-  { group }: GroupSettings,
-  key: string,
-  child: UntypedRef | Refusal | undefined,
-): void {
+function opened({ state }: Ctx, { group }: GroupSettings, key: string, child: UntypedRef | Refusal | undefined): void {
   const actor = state.live.get(key)!
   const isRefused = child instanceof Refusal
-  if (child !== undefined && !isRefused) {
-    // a node of release 8 started this actor without its sharding key, which `sweep` passes on
-    if (!actor.isNamed) self.tell.sweep()
-    return resume(Object.assign(actor, { child }))
-  }
+  if (child !== undefined && !isRefused) return resume(Object.assign(actor, { child }))
   state.live.delete(key)
   actor.gone?.reject(isRefused ? child : new ActorStopped(`${group}/${key}: it could not be opened`, { ran: 'no' }))
 }
@@ -247,8 +238,9 @@ function opened(
 function toWire({ live, ...rest }: State): ShardStateWire {
   return {
     ...rest,
-    live: [...live].map(([key, { child, isHosted, isNamed, resting, used, ending }]) => {
-      return { key, child, isHosted, isNamed, resting, used, ending }
+    isNaming: false,
+    live: [...live].map(([key, { child, isHosted, resting, used, ending }]) => {
+      return { key, child, isHosted, isNamed: true, resting, used, ending }
     }),
   }
 }
@@ -258,20 +250,14 @@ function upgradeShard(inner: AnyBehavior, from: number, old: ShardStateWire): St
   return fromWire({ ...old, kept: new Map(kept) })
 }
 function fromWire({ live, ...rest }: ShardStateWire): State {
-  const all = live.map(({ key, ...fields }): [string, KeyedActor] => [
-    key,
-    { isNamed: false, ...fields, waiting: 0, gone: undefined },
-  ])
-  return { ...rest, isNaming: false, live: new Map(all) }
+  const all = live.map(({ key, ...fields }): [string, KeyedActor] => [key, { ...fields, waiting: 0, gone: undefined }])
+  return { ...rest, live: new Map(all) }
 }
 
-/**
- * Passivates idle actors. Replicated actors are never passivated: for them it instead passes the sharding key to those
- * that a node of release 8 started without it. The shard of a singleton starts that actor if it is missing.
- */
+/** Passivates idle actors, but never replicated ones. The shard of a singleton starts that actor if it is missing. */
 function sweep(ctx: Ctx, inner: AnyBehavior, settings: GroupSettings): void | Promise<void> {
   if (settings.isSingleton) return startSingleton(ctx, inner, settings)
-  return isHosted(inner) ? passKeyToNextHost(ctx, inner, settings) : passivateIdle(ctx, settings)
+  if (!isHosted(inner)) passivateIdle(ctx, settings)
 }
 async function startSingleton(ctx: Ctx, inner: AnyBehavior, settings: GroupSettings): Promise<void> {
   const { live } = ctx.state
@@ -371,7 +357,7 @@ function hostActor(ctx: Ctx, inner: AnyBehavior, settings: GroupSettings, key: s
   })
   ctx.pipe(opened, 'opened', key)
   const none = { child: undefined!, waiting: 0, gone: undefined }
-  return { ...none, isHosted: true, isNamed: true, used: ctx.now(), ending: true }
+  return { ...none, isHosted: true, used: ctx.now(), ending: true }
 }
 /** Spawns a key's actor as a child, with its passivated state if there is one. */
 function spawnChild(ctx: Ctx, inner: AnyBehavior, { group, init }: GroupSettings, key: string): KeyedActor {
@@ -385,7 +371,7 @@ function spawnChild(ctx: Ctx, inner: AnyBehavior, { group, init }: GroupSettings
   ) as UntypedRef
   all.delete(key)
   ctx.watch(child, 'ended', key)
-  return { child, isHosted: false, isNamed: true, used: ctx.now(), ending: false, waiting: 0, gone: undefined }
+  return { child, isHosted: false, used: ctx.now(), ending: false, waiting: 0, gone: undefined }
 }
 
 /** Calls `pass` with the key's actor, after any held messages. Spawns the actor if there is none. */

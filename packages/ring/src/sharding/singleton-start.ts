@@ -14,7 +14,7 @@ const CHECK_INTERVAL_MS = 1_000
 export interface SingletonStart {
   /** True once the shard has found itself in a published table. It then stays the group's shard until it ends. */
   isPublished?: true
-  /** True once the shard has set its timer. One that a node of release 8 has spawned has none. */
+  /** True once the shard has set its timer. Without this, a node of protocol 9 would set a second one. */
   isScheduled?: true
 }
 

@@ -47,7 +47,6 @@ export interface ChannelState {
   readonly receivers: readonly PackedWaiter[]
   readonly peers: readonly PackedPeer[]
   readonly dropped: readonly string[]
-  /** Nodes of release 8 send neither `isShared` nor `stream`, so both are optional. */
   readonly isShared?: boolean
   readonly stream?: StreamStatus
 }

@@ -7,7 +7,7 @@
 // - Only the home changes the status. It sends the status to its peers on each change, when a peer registers, and after
 //   a move. A receiver therefore has the failure before it learns that the channel has ended.
 // - Each thread rejects its own sends. The home treats sends as usual.
-// - Notices are FAILED frames with an unused ticket. Release 8 ignores them, and so keeps Go's rules.
+// - Notices are FAILED frames with an unused ticket.
 import { ChannelClosed, type PackedError, packError, unpackError } from '../errors.ts'
 import { type ChannelKey, FAILED } from '../frames/channel-frame.ts'
 import type { Cell } from '../turns/cell.ts'

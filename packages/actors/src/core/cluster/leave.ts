@@ -11,7 +11,6 @@ import { isLoss, NodeRefused } from '../errors.ts'
 import { withTimeout } from '../timeout.ts'
 import type { NodeInfo } from '../peers/node-settings.ts'
 import { NOBODY } from '../peers/thread-ids.ts'
-import { RELEASE_9 } from '../peers/release.ts'
 import { MIN_STEP_MS } from './retire.ts'
 import { finishSteps, stopHookedActors } from '../supervision/close.ts'
 import { threadNumbers } from '../values/local-numbers.ts'
@@ -110,8 +109,7 @@ async function findReplacement(core: ClusterThread, threads: readonly number[]):
  * leaving node. The best come first: a worker thread beats a main thread, which the application may block.
  */
 function replacementCandidates({ nodes, threadIds, names, stalls }: ClusterThread): number[] {
-  const threadOf = ({ id, release, threads }: NodeInfo): number =>
-    threadIds.number(`${id}/${release >= RELEASE_9 ? (threads[0]?.[0] ?? 0) : 0}`)
+  const threadOf = ({ id, threads }: NodeInfo): number => threadIds.number(`${id}/${threads[0]?.[0] ?? 0}`)
   const rank = (thread: number): number => {
     const risk = stalls.isBlocked(thread) ? 4 : threadIds.isMain(thread) ? 2 : 0
     // The node with the name registry is the oldest, and so the likeliest to stay.

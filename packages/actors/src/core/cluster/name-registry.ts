@@ -10,7 +10,6 @@ import type { Address } from '../actors/address.ts'
 import { nameKey } from '../behaviors/protocol.ts'
 import { NameTaken, NodeRefused } from '../errors.ts'
 import { nameOf } from '../peers/thread-ids.ts'
-import { RELEASE_9 } from '../peers/release.ts'
 import type { ClusterThread } from './thread.ts'
 
 /** How often the registry reminds the nodes that have not reported their names. */
@@ -60,8 +59,7 @@ export class NameRegistry {
     if (this.#unreported.size === 0 || core.closing) return
     this.#cancelReminder = core.later(REMINDER_INTERVAL_MS, () => {
       for (const thread of this.#unreported) {
-        if (!core.peers.hasLost(thread) && core.nodes.releaseOf(thread) >= RELEASE_9)
-          core.calls.send(thread, 'reportNames', [])
+        if (!core.peers.hasLost(thread)) core.calls.send(thread, 'reportNames', [])
       }
       this.#remindLater()
     })

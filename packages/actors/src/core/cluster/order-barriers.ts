@@ -6,8 +6,6 @@
 // A moved actor normally waits until every thread has answered its old thread's flush (core/moving/sender-fence.ts). A
 // stalled thread does not answer, so the actor goes on, and the stalled thread restores the order itself later.
 // Invariant: frames behind a barrier are processed only after that flush, or after a thread involved is lost.
-import { RELEASE_9 } from '../peers/release.ts'
-import { FIRST_REMOTE_THREAD } from '../platform.ts'
 import { ThreadNumber } from '../values/local-numbers.ts'
 import type { ClusterThread } from './thread.ts'
 
@@ -53,8 +51,8 @@ export class OrderBarriers {
    * which no barrier orders.
    */
   excuse(main: number, ticket: number, targets: readonly number[], isAwaited: () => boolean, goOn: () => void): void {
-    const { calls, nodes, threadIds, stalls } = this.#core
-    if (targets.some(to => to === main || (to >= FIRST_REMOTE_THREAD && nodes.releaseOf(to) < RELEASE_9))) return
+    const { calls, threadIds, stalls } = this.#core
+    if (targets.includes(main)) return
     stalls.requestVouch(main, { nodes: [threadIds.node(main)] }, isAwaited, () => {
       for (const to of new Set(targets)) calls.send(to, 'sendBarrier', [new ThreadNumber(main), ticket])
       goOn()

@@ -8,7 +8,6 @@
 // - The main thread notifies its hub before it accepts an actor, so the hub never vouches for a thread that may host an
 //   affected actor.
 // - `isBlocked` may be stale, so it is used only to prefer one thread over another.
-import { RELEASE_9 } from '../peers/release.ts'
 import { FIRST_REMOTE_THREAD } from '../platform.ts'
 import type { ClusterThread } from './thread.ts'
 
@@ -100,7 +99,7 @@ export class Stalls {
       if (!isAwaited() || core.peers.hasLost(thread) || core.closing) return end()
       const args = [ticket, request.nodes, request.areGone === true]
       if (thread < FIRST_REMOTE_THREAD) core.calls.tellHub('vouch', args)
-      else if (core.nodes.releaseOf(thread) >= RELEASE_9) core.calls.send(thread, 'vouch', args)
+      else core.calls.send(thread, 'vouch', args)
       cancelTimer = core.later(delay, () => retry(Math.min(delay * RETRY_GROWTH, MAX_RETRY_MS)))
     }
     let cancelTimer = core.later(FIRST_RETRY_MS, () => retry(FIRST_RETRY_MS))

@@ -2,11 +2,10 @@
 //     all      0 magic (8) | 8 version (4) | 12 type (1), flags (1), 0 (2)
 //     HELLO    16 incarnation (8) | 24 expected incarnation, or the acceptor's release (8) | 32 nonce (32)
 //              | 64 cluster (64) | 128 name (64) | 192 expected name (64)
-//     PROOF    16 stamp (8) | 24 generation (8) | 32 mac (32) | 64 dialer's release (8) | 72 lineage (8), from release 9
+//     PROOF    16 stamp (8) | 24 generation (8) | 32 mac (32) | 64 dialer's release (8) | 72 lineage (8)
 //     GO       16 generation (8) | 24 received (8)            CONFIRM  16 stamp (8) | 24 received (8)
 //     REFUSE   16 reason (4) | 20 length of the text (4) | 32 mac (32) | 64 text (192)
 // Words are in the machine's byte order, so a peer with the other order reads another version. Unused bytes must be zero.
-// Release 1 sends 0 as its release and refuses one in a PROOF, so a dialer sends its own only if the acceptor has.
 import { isNodeName } from '../peers/node-settings.ts'
 import { LinkFailed, REFUSALS, type LinkRefusal, type NodeIdentity, type RefusalReason } from './errors.ts'
 

@@ -114,22 +114,15 @@ describe('releases', () => {
     expect(heard(both(releaseOf(5), releaseOf(7)))).toEqual([7, 5])
     expect(heard(both(releaseOf(7), releaseOf(5)))).toEqual([5, 7])
   })
-  test('the first one, which says nothing, is told nothing that it would refuse', () => {
-    const [a, b] = [new Side('dialer', 'a', releaseOf(7)), new Side('acceptor', 'b', releaseOf(0))]
-    const proofs: Uint8Array[] = []
-    talk(a, b, (bytes, from) => {
-      if (from === a) proofs.push(bytes)
-      return bytes
-    })
-    expect(heard([a, b])).toEqual([1, 1])
-    expect(proofs[1]!.subarray(64).every(byte => byte === 0)).toBe(true)
-    expect(heard(both(releaseOf(0), releaseOf(7)))).toEqual([7, 1])
-  })
-  test('one that is too old hears which version it needs, whoever dials', () => {
-    const needs = (old: string, other: string) =>
-      `node ${old} has too old a Troupe for node ${other}: it needs version 0.3.0 or newer`
-    expect(told(both(releaseOf(2), releaseOf(7, 3)))).toEqual([needs('a', 'b'), needs('a', 'b')])
-    expect(told(both(releaseOf(7, 3), releaseOf(2)))).toEqual([needs('b', 'a'), needs('b', 'a')])
+  test('one that is too old learns the way up, whoever dials', () => {
+    const needs = (old: string, steps = '0.3.0') =>
+      `node ${old} has too old a Troupe: it needs version 0.3.0 or newer. First update each node to ${steps}, or stop all to update`
+    expect(told(both(releaseOf(2), releaseOf(7, 3)))).toEqual([needs('a'), needs('a')])
+    expect(told(both(releaseOf(7, 3), releaseOf(2)))).toEqual([needs('b'), needs('b')])
+    const long = 'n'.repeat(63)
+    const [current, preview] = [new Side('dialer', 'a', releaseOf(7, 3)), new Side('acceptor', long, releaseOf(0))]
+    talk(current, preview)
+    expect(told([preview])).toEqual([needs(long, '0.1.0, then 0.3.0')])
     expect(outcomes(both(releaseOf(7, 3), releaseOf(0)))).toEqual(['version', 'version'])
   })
 })

@@ -10,7 +10,7 @@
 import { LinkFailed, nodeId, type LinkRefusal, type NodeIdentity, type RefusalReason } from './errors.ts'
 import { decodeMessage, encodeMessage, MAC, MESSAGE_BYTES } from './handshake-messages.ts'
 import type { Hello, HandshakeMessage, Proof, LinkState } from './handshake-messages.ts'
-import { FIRST_RELEASE, RELEASE, RELEASE_9, type Release } from '../peers/release.ts'
+import { RELEASE, type Release } from '../peers/release.ts'
 
 /** The cryptography that a handshake needs: nonces, the MAC and a safe comparison. */
 export interface HandshakeCrypto {
@@ -143,7 +143,7 @@ export class Handshake {
     if (role === 'acceptor') return WAITS
     const tooOld = this.#checkRelease(hello.from, hello.release)
     if (tooOld !== undefined) return this.refuse(tooOld.reason, tooOld.message)
-    this.#sendProof(standing(hello.from), hello.release)
+    this.#sendProof(standing(hello.from))
     return WAITS
   }
 
@@ -174,14 +174,15 @@ export class Handshake {
     return refusal('other-node', `node ${other} was asked for at this address, but here is ${nodeId(found)}`)
   }
 
-  /** Returns a refusal if the peer's release is older than the oldest supported one. */
+  /** Returns a refusal if the peer's release is older than the oldest supported one. The preview of 0.1.0 sends 0. */
   #checkRelease({ name }: NodeIdentity, release: number): LinkRefusal | undefined {
     const { number, version } = this.#release.oldest
-    if ((release || FIRST_RELEASE) >= number) return undefined
-    const { self } = this.#deps
+    if (release >= number) return undefined
+    const steps = release === 0 ? `0.1.0, then ${version}` : version
+    // A refusal has room for 192 bytes, including the longest name.
     return refusal(
       'version',
-      `node ${name} has too old a Troupe for node ${self.name}: it needs version ${version} or newer`,
+      `node ${name} has too old a Troupe: it needs version ${version} or newer. First update each node to ${steps}, or stop all to update`,
     )
   }
 
@@ -194,24 +195,23 @@ export class Handshake {
         `nodes ${this.#deps.self.name} and ${from.name} have different secrets (createSystem: node.secret)`,
       )
     }
-    const statedRelease = role === 'dialer' ? this.#peer!.release : proof.release
+    const release = role === 'dialer' ? this.#peer!.release : proof.release
     const by = seal.mac === undefined ? credentials.by : 'secret'
     const { lineage } = proof
-    const release = statedRelease || FIRST_RELEASE
     const peer: LinkPeer = { ...from, by, names: credentials.names, release, ...(lineage !== undefined && { lineage }) }
-    const refused = this.#checkRelease(from, statedRelease) ?? admit(peer)
+    const refused = this.#checkRelease(from, release) ?? admit(peer)
     if (refused !== undefined) return this.refuse(refused.reason, refused.message)
     if (role === 'acceptor') {
       this.#transcript.push(bytes.slice(0, MESSAGE_BYTES))
-      this.#sendProof(this.#deps.standing(from), statedRelease)
+      this.#sendProof(this.#deps.standing(from))
     }
     this.#isDone = true
     return { kind: 'known', peer, standing: { stamp: proof.stamp, generation: proof.generation } }
   }
 
-  #sendProof({ stamp, generation }: LinkState, peerRelease: number): void {
-    const release = this.#deps.role === 'dialer' && this.#peer!.release > 0 ? this.#release.number : 0
-    const lineage = peerRelease >= RELEASE_9 ? (this.#deps.lineage?.() ?? 0) : 0
+  #sendProof({ stamp, generation }: LinkState): void {
+    const release = this.#deps.role === 'dialer' ? this.#release.number : 0
+    const lineage = this.#deps.lineage?.() ?? 0
     const bytes = encodeMessage({ type: 'proof', stamp, generation, release, lineage })
     this.#sign(bytes, this.#transcript)
     this.#send(bytes)

@@ -7,7 +7,7 @@ function node(value: number, isAlone = false): { lineage: Lineage; calls: unknow
   return { lineage: new Lineage(value, isAlone, host), calls }
 }
 
-test('a recovered node refuses earlier lineages and release 8, and is alone until it admits a peer', () => {
+test('a recovered node refuses earlier lineages and peers without one, and is alone until it admits a peer', () => {
   const { lineage, calls } = node(500, true)
   for (const peer of [{ name: 'b' }, { name: 'b', lineage: 499 }])
     expect(lineage.admit(peer)?.reason).toBe('declared-down')

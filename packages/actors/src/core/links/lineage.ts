@@ -5,14 +5,11 @@
 //
 // Invariants:
 // - Two nodes link only if they have the same lineage, or one of them is blank.
-// - The node with the later lineage refuses, so the rule also holds against release 8, which has no lineages.
+// - The node with the later lineage refuses.
 // - A lineage is on disk before it is used.
 import type { LinkRefusal } from './errors.ts'
 
-/**
- * The lineage (recovery id) of a cluster that was never recovered from one disk, and of all nodes of protocol release
- * 8.
- */
+/** The lineage (recovery id) of a cluster that was never recovered from one disk. */
 export const NEVER_RECOVERED = 0
 /**
  * The lineage (id of the last recovery from disk) of a node that has no data yet. Such a node adopts that of the

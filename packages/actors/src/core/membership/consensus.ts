@@ -292,17 +292,13 @@ export class MembershipConsensus {
     return peer !== undefined && peer.connected && peer.at >= 0 && !peer.detector.suspected
   }
   /**
-   * Chooses the members that vote on membership. In a small cluster, all do that may. All do if an old or new member
-   * does not support non-voters (`canBeLed`). A voter keeps its vote unless a failure domain has no voter, or it is
-   * leaving and can be replaced: a deployment may end all voters at once.
+   * Chooses the members that vote on membership. In a small cluster, all do that may. A voter keeps its vote unless a
+   * failure domain has no voter, or it is leaving and can be replaced: a deployment may end all voters at once.
    */
   #electVoters(members: readonly NodeId[]): readonly NodeId[] {
-    const canBeLed = (id: NodeId): boolean => {
-      return id === this.self || (isLed(this.view!) && this.isMember(id)) || this.#peers.get(id)?.canBeLed === true
-    }
     const eligible = members.filter(this.mayVote)
     // None is eligible if an earlier release has made this node a voter, and all others have gone.
-    if (eligible.length === 0 || ![...this.view!.members, ...members].every(canBeLed)) return members
+    if (eligible.length === 0) return members
     if (eligible.length <= this.#maxVoters) return eligible
     const voters = eligible.filter(id => this.isVoter(id))
     const candidates = [

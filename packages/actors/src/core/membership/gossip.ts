@@ -24,7 +24,7 @@ export class Gossip {
    * and a joiner from its seeds. Otherwise every node would send every record to every other node.
    */
   relaysTo(peer: MemberPeer): boolean {
-    return peer.at >= 0 && (peer.lists || !peer.canBeLed || this.#consensus.isVoter(this.#self))
+    return peer.at >= 0 && (peer.lists || this.#consensus.isVoter(this.#self))
   }
   changesFor(peer: MemberPeer): { facts: MemberRecordWire[]; version: number } {
     if (this.relaysTo(peer)) {

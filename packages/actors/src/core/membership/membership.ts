@@ -144,12 +144,12 @@ export class Membership {
   /**
    * Returns why a handshake with a node must be refused, if it must. A member stays connected to a node whose name is
    * taken: that node may prove that the name's holder has ended, or belong to a second cluster, and it must not found
-   * one. A node of release 8 (`isRelease8`) would mistake that for an admission.
+   * one.
    */
-  objection(id: NodeId, isRelease8 = false): Objection | undefined {
+  objection(id: NodeId): Objection | undefined {
     if (this.#isExpelled) return { kind: 'refused', why: `node ${this.id} was expelled, and is about to end` }
     const objection = objectionTo(id, this.id, this.#members)
-    const mayWait = objection?.isNameTaken && this.#consensus.isMember(this.id) && (!isRelease8 || this.#isStalled)
+    const mayWait = objection?.isNameTaken && this.#consensus.isMember(this.id)
     return mayWait ? undefined : objection
   }
   /** Returns why the referee refuses a handshake with a node for now, if it does. `hasKey`: it has shown the store's key. */
@@ -267,10 +267,7 @@ export class Membership {
   #checkStranded(): void {
     if (this.#referee?.decides && this.#consensus.mayVote(this.id)) return
     const finding = this.#stranding.check(this.#isStalled, this.#now)
-    if (finding === undefined) return
-    const { why, stuck = [] } = finding
-    for (const to of stuck) this.#effects.push({ kind: 'send', to, message: { kind: 'expelled', by: this.id, why } })
-    this.#expel(this.id, why)
+    if (finding !== undefined) this.#expel(this.id, finding.why)
   }
   #announce(state: 'leaving' | 'left', why: string): void {
     this.#members.raise(this.id, state, why)
@@ -357,13 +354,10 @@ export class Membership {
     if (this.#isExpelled || message.isNameTaken || this.#refusesName(peer)) return
     peer.trust(message, this.#now)
     this.#consensus.quorum.heard(peer, this.#now)
-    // A sender that does not support non-voters relays a view as if all members voted, which is correct only if it is a
-    // member itself.
-    const isWhole = message.canBeLed || message.roster?.members.includes(from) === true
     // Ignore views between non-members: joiners could keep the view of a dead cluster alive for ever.
     const isHearsay =
       !this.#consensus.isMember(this.id) && !message.roster?.members.some(id => id === from || id === this.id)
-    if (message.roster !== null && isWhole && !isHearsay) this.#adopt(message.roster)
+    if (message.roster !== null && !isHearsay) this.#adopt(message.roster)
     if (this.#consensus.isLed && this.#consensus.isVoter(from)) this.#applyVoterReport(message, peer)
     for (const member of message.facts) this.#mergeRecord(member, from)
     if (this.#isExpelled) return
@@ -554,7 +548,7 @@ export class Membership {
    * acknowledgement.
    */
   #sendsRegularly(peer: MemberPeer): boolean {
-    const isStranger = this.#consensus.isLed && !this.#consensus.isMember(peer.id) && peer.canBeLed
+    const isStranger = this.#consensus.isLed && !this.#consensus.isMember(peer.id)
     return peer.at < 0 || peer.isNeeded || !(peer.isDistant || isStranger)
   }
   /**

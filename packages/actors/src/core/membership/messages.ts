@@ -23,7 +23,7 @@ export interface HeartbeatWire {
   readonly founds: boolean
   /** True if the receiver's address is one of the sender's seeds. */
   readonly lists: boolean
-  /** True if the sender supports views in which only some members vote. */
+  /** Always true. Without it, nodes of protocol 9 would make all members vote. */
   readonly canBeLed: boolean
   /** True if the receiver should reply, unless it sends regular heartbeats to the sender anyway. */
   readonly asks: boolean
@@ -54,7 +54,7 @@ export interface HeartbeatWire {
   readonly roster: MembershipView | null
   /** The state of the current vote on the next view, if there is one. */
   readonly motion: PaxosRoundWire | null
-  /** True if the sender wants the receiver to found the cluster. Release 8 sends none of the fields from here on. */
+  /** True if the sender wants the receiver to found the cluster. */
   readonly supports?: boolean | undefined
   /** True if the sender knows a cluster's membership, but has no quorum. */
   readonly isStalled?: boolean | undefined

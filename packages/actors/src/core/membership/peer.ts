@@ -60,8 +60,6 @@ export class MemberPeer {
   /** True once the peer has received a heartbeat from this node. */
   knows = false
   ages: ReadonlyMap<NodeId, number> = NO_AGES
-  /** True if the peer supports views in which only some members vote. */
-  canBeLed = false
   /** True if the peer knows a cluster's membership, but has no quorum. */
   isStalled = false
   /** When the peer last reported that it reaches the store. */
@@ -132,12 +130,11 @@ export class MemberPeer {
     this.number = beat.number
     this.cluster = beat.cluster
     this.founds = beat.founds
-    // a node of protocol release 8 backs no particular founder, so it counts for any
+    // a node that has a view backs no particular founder, so it counts for any
     this.supports = beat.supports ?? true
     this.lists = beat.lists
     this.knows ||= beat.heard >= 0
     this.ages = beat.ages.length === 0 ? NO_AGES : new Map(beat.ages)
-    this.canBeLed = beat.canBeLed
     this.isStalled = beat.isStalled === true
     if (beat.hasStore) this.hadStoreAt = now
     return true

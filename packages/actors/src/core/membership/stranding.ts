@@ -17,10 +17,6 @@ type Grounds = keyof MembershipTimes['stranded']
 export interface StrandedVerdict {
   readonly grounds: Grounds
   readonly why: string
-  /**
-   * Voters of release 8 that have lost their quorum. They never give up by themselves, so this node expels them too.
-   */
-  readonly stuck?: readonly NodeId[]
 }
 
 const CANNOT_RECOVER =
@@ -85,22 +81,11 @@ export class Stranding {
       const why = `this node has no majority, and node ${nameOf(rival.id)} is in another cluster of this name that has one: restart this node, so that it joins there`
       return { grounds: 'replaced', why }
     }
-    if (!this.#consensus.isMember(this.#consensus.self)) return this.#findStuck(heard)
+    if (!this.#consensus.isMember(this.#consensus.self)) return undefined
     const waiting = new Set(outsiders.filter(isWaiting).map(({ id }) => nameOf(id)))
     if (waiting.size === 0) return undefined
     const grounds = this.#canRecover(waiting) ? this.#weigh(waiting, heard.length) : 'hopeless'
     return grounds && { grounds, why: CANNOT_RECOVER }
-  }
-  /**
-   * Finds voters of protocol release 8 that have lost their quorum for good. They neither report that nor end
-   * themselves.
-   */
-  #findStuck(heard: readonly NodeId[]): StrandedVerdict | undefined {
-    const peers = heard.filter(id => this.#consensus.isVoter(id)).map(id => this.#peers.get(id)!)
-    const stuck = peers.filter(({ isStalled }) => !isStalled).map(({ id }) => id)
-    if (stuck.length === 0 || peers.some(({ quorum }) => quorum > 0)) return undefined
-    const mayRecover = isQuorum(this.#consensus.view!.voters, id => !this.#members.ended(id))
-    return mayRecover ? undefined : { grounds: 'hopeless', why: CANNOT_RECOVER, stuck }
   }
   #isHeard(id: NodeId): boolean {
     if (id === this.#consensus.self) return true

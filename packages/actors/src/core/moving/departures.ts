@@ -35,7 +35,6 @@ import type { HandoffFrame } from './moves.ts'
 import * as lifecycle from '../supervision/lifecycle.ts'
 import { isAlive } from '../supervision/lifecycle.ts'
 import * as turns from '../turns/turns.ts'
-import { ProtocolAliases } from './protocol-aliases.ts'
 import { upgradeInPlace } from './restore.ts'
 import { FIRST_REMOTE_THREAD } from '../platform.ts'
 import { toRemoteBehavior } from '../behaviors/by-name.ts'
@@ -164,7 +163,6 @@ function describeDelay({ core, extra }: Cell): string {
 export class Departures {
   readonly #core: MovingThread
   readonly #departures = new Map<LiveRoute, Departure>()
-  readonly #aliases: ProtocolAliases
   readonly loadable: LoadableBehaviors
   /** How many requests have followed their actors away. Their answers come back through this thread. */
   forwarded = 0
@@ -172,7 +170,6 @@ export class Departures {
 
   constructor(core: MovingThread) {
     this.#core = core
-    this.#aliases = new ProtocolAliases(core)
     this.loadable = new LoadableBehaviors(core)
   }
   /** The actors that have been offered to another thread and are not yet confirmed as live there. */
@@ -200,7 +197,6 @@ export class Departures {
     return new Promise((resolve, reject) => {
       const done = (error: TroupeError | undefined): void => {
         clear()
-        this.#aliases.ended(request)
         if (error === undefined) resolve()
         else reject(error)
       }
@@ -248,9 +244,7 @@ export class Departures {
       if (error === undefined) this.tryStartMove(cell)
       else this.#finishRequest(cell, request, notLoadable(cell, to, error))
     }
-    return this.#aliases.isNeeded(loaded, to)
-      ? this.#aliases.isAnnounced(loaded, request, onResult)
-      : this.loadable.has(loaded, to, onResult)
+    return this.loadable.has(loaded, to, onResult)
   }
 
   /** Completes one move request, and starts the next. */
@@ -328,7 +322,7 @@ export class Departures {
     }
     let snapshot: moveFrame.PackedActor
     try {
-      snapshot = pack(cell, request, this.#aliases.describe(cell.loaded!, request))
+      snapshot = pack(cell, request)
     } catch (error) {
       this.#finishRequest(cell, request, core.failures.toTroupeError(error))
       return this.#resume(cell)
@@ -489,7 +483,6 @@ export class Departures {
       else route.updateLocation(thread, route.epoch)
     }
     this.loadable.lost(thread)
-    this.#aliases.lost(thread)
   }
 }
 

@@ -73,15 +73,12 @@ const nonEmpty = <T extends readonly unknown[]>(list: T): T | undefined => (list
 
 // ── packing ───────────────────────────────────────────────────────────────────────────────────────────────────
 
-/**
- * Serializes an actor without changing it. `aliased` replaces the description of its behavior (protocol-aliases.ts).
- * Throws a MoveFailed that names the value that is not sendable.
- */
-export function pack(cell: Cell, { to, isAutomatic }: MoveRequest, aliased: RemoteBehavior | undefined): PackedActor {
+/** Serializes an actor without changing it. Throws a MoveFailed that names the value that is not sendable. */
+export function pack(cell: Cell, { to, isAutomatic }: MoveRequest): PackedActor {
   const { entries } = threadOf(cell).channels
   entries.begin()
   try {
-    const snapshot = packed(cell, to, aliased)
+    const snapshot = packed(cell, to)
     if (isAutomatic) refuseLoss(cell)
     return snapshot
   } catch (error) {
@@ -107,8 +104,8 @@ function copiedParts(behavior: BehaviorValue, state: unknown): unknown[] {
   const layers = state as Record<string, unknown>
   return [layers[OWN], ...copiedParts(inner, layers[INNER])]
 }
-function packed(cell: Cell, to: number, aliased: RemoteBehavior | undefined): PackedActor {
-  const rest = metadataOf(cell, to, aliased)
+function packed(cell: Cell, to: number): PackedActor {
+  const rest = metadataOf(cell, to)
   // For another node, encode in the wire format directly. Encoding twice would double the time for which the actor is
   // suspended.
   const write = to < FIRST_REMOTE_THREAD ? packPlain : packForRemoteNode
@@ -122,7 +119,7 @@ function packed(cell: Cell, to: number, aliased: RemoteBehavior | undefined): Pa
     `it has ${bytes} bytes; another node takes at most ${MAX_REMOTE_FRAME_BYTES}, so keep the state in several smaller actors`,
   )
 }
-function metadataOf(cell: Cell, to: number, aliased: RemoteBehavior | undefined): unknown[] {
+function metadataOf(cell: Cell, to: number): unknown[] {
   const { extra, loaded, turns, pinned, init, parent } = cell
   const from = loaded!.behavior[source]
   // The target has already loaded the behavior. Its protocol number identifies it only within this process, and only if
@@ -130,7 +127,7 @@ function metadataOf(cell: Cell, to: number, aliased: RemoteBehavior | undefined)
   const isSameNode = to < FIRST_REMOTE_THREAD
   const composed = 'inner' in from ? from : undefined
   const rest: SnapshotMetadata = [
-    isSameNode ? composed : (aliased ?? toRemoteBehavior(from, loaded!.protocol)),
+    isSameNode ? composed : toRemoteBehavior(from, loaded!.protocol),
     isSameNode ? loaded!.protocol.number : undefined,
     turns >>> 0, // other nodes reject a negative number here
     extra?.endedIncarnations ?? 0,
@@ -180,8 +177,8 @@ export function runtimeStateOf(cell: Cell): RuntimeStateWire {
 }
 
 /**
- * Encodes the actor's published events and its subscriptions as a call to a reserved method name. Nodes of protocol
- * release 8 accept such a call, and have no other field that could hold the data.
+ * Encodes the actor's published events and its subscriptions as a call to a reserved method name. That is where
+ * other releases look for them.
  */
 function feedOf(extra: Cell['extra']): CallData[] {
   if (extra?.feed === undefined && extra?.subscriptions === undefined) return []

@@ -2,16 +2,16 @@
 import { readFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { expect, test } from 'vitest'
-import { RELEASE } from './release.ts'
+import { RELEASE, troupeVersion } from './release.ts'
 
 const read = (path: string): string => readFileSync(join(import.meta.dirname, '../../../../..', path), 'utf8')
 
 test('docs/reference/compatibility.md lists this release, and the oldest one that it works with', () => {
   const { version } = JSON.parse(read('packages/actors/package.json')) as { version: string }
   const { number, oldest } = RELEASE
-  const [oldestVersion] = oldest.version.split(' ')
+  expect(troupeVersion(number)).toBe(version)
   const page = read('docs/reference/compatibility.md')
   expect(page).toContain(`\n| ${version} |`)
-  expect(page).toContain(`| | ${number} | ${oldestVersion} and later |`)
-  expect(page).toMatch(new RegExp(String.raw`\| ${oldestVersion} \| [\da-f]{7} \| ${oldest.number} \| all of these \|`))
+  expect(page).toContain(`| | ${number} | ${oldest.version} and later |`)
+  expect(page).toMatch(new RegExp(String.raw`\| ${oldest.version} \| [\da-f]{7} \| ${oldest.number} \|`))
 })

@@ -18,12 +18,10 @@ import { Expired, isLoss, MailboxFull, SystemClosed, type TroupeError } from '..
 import * as lifecycle from '../supervision/lifecycle.ts'
 import { receiveNumbered, type NumberedMessage } from '../messaging/once.ts'
 import type { CloseRequest } from '../supervision/close-stages.ts'
-import { FIRST_REMOTE_THREAD } from '../platform.ts'
 import { FLUSH } from '../behaviors/built-in.ts'
 import type { SlotRequest } from '../failover/suspects.ts'
 import { hasWork, stopIfIdle } from '../supervision/idle.ts'
 import { holdPipedResults, queuePipedResult } from '../turns/end-notices.ts'
-import { RELEASE_9 } from '../peers/release.ts'
 import type { RoutedRef } from '../actors/keyed-ref.ts'
 import { pipeOf } from '../turns/pipes.ts'
 import { waitForRoom, isAlive, requestStop, stopped } from '../supervision/lifecycle.ts'
@@ -146,7 +144,6 @@ const calls = {
   allPresent: byAll(['text', list('thread')], (core, [id, tellers]: [string, ThreadNumber[]], from) =>
     core.nodes.losses.allPresent(id, numbersOf(tellers), from),
   ),
-  // Only nodes of protocol release 9 or later understand the calls from here on.
   hasWork: byAll(['ref'], (core, [ref]: [ActorRef]) => {
     const cell = cellOf(core, ref)
     return cell !== undefined && hasWork(cell)
@@ -215,18 +212,13 @@ export class ActorCalls extends Calls<CallName, CalledThread> {
     calls[name].run(core, [ref(to), notice] as never, core.platform.thread)
   }
 
-  /** True if the thread's node runs protocol release 9 or later, and so understands the internal RPCs added in it. */
-  #isRelease9(thread: number): boolean {
-    return thread < FIRST_REMOTE_THREAD || this.core.nodes.releaseOf(thread) >= RELEASE_9
-  }
-
   /**
    * Resolves when the messages that `thread` has sent to the keyed (sharded) actor `ref` have arrived. They pass a
    * proxy and a router, so a direct notice could overtake them. Returns undefined if there is nothing to wait for.
    */
   #flushKey(thread: number, ref: RoutedRef | undefined): Promise<unknown> | undefined {
     const { core } = this
-    if (ref === undefined || core.closing || !this.#areAllRelease9) return undefined
+    if (ref === undefined || core.closing) return undefined
     const key = ref.bound(undefined)
     const flushed = thread === core.platform.thread ? key.askUnknown(FLUSH, []) : this.ask(thread, 'flushKey', [key])
     const { promise, resolve } = Promise.withResolvers<unknown>()
@@ -258,7 +250,6 @@ export class ActorCalls extends Calls<CallName, CalledThread> {
   async hasWork(address: Address): Promise<boolean> {
     const { cell, gone } = this.#locate(address)
     if (cell !== undefined || gone) return cell !== undefined && hasWork(cell)
-    if (!this.#reachesRelease9(address)) return true
     const until = this.core.platform.now() + this.core.limits.askDeadline
     return (await this.askActor(address, 'hasWork', [ref(address)], true, until).catch(() => true)) !== false
   }
@@ -266,7 +257,6 @@ export class ActorCalls extends Calls<CallName, CalledThread> {
   async hasEnded(address: Address): Promise<boolean> {
     const { cell, gone } = this.#locate(address)
     if (cell !== undefined || gone) return hasStopped(cell)
-    if (!this.#reachesRelease9(address)) return false
     const retry = (): Promise<boolean> => this.hasEnded(address)
     return (await this.askActor(address, 'hasEnded', [ref(address)], false, retry).catch(() => false)) === true
   }
@@ -279,23 +269,11 @@ export class ActorCalls extends Calls<CallName, CalledThread> {
     if (fenceTo(by, address) !== undefined) return false
     if (cell !== undefined && !this.#isDirect(address)) return false
     if (cell !== undefined || gone) return stopIfIdle(cell)
-    if (!this.#reachesRelease9(address)) return this.stop(address, true).then(() => true)
     const retry = (): Promise<boolean> => this.stopIfIdle(address, by)
     return (await this.askActor(address, 'stopIfIdle', [ref(address)], true, retry).catch(() => false)) === true
   }
-  /**
-   * True if every node that an internal RPC to this actor may reach runs protocol release 9 or later. The RPC follows a
-   * moving actor to any node.
-   */
-  #reachesRelease9(address: Address): boolean {
-    return this.core.routes.threadIdOf(address) < FIRST_REMOTE_THREAD || this.#areAllRelease9
-  }
-  get #areAllRelease9(): boolean {
-    return this.core.sites.all.every(({ release }) => release >= RELEASE_9)
-  }
   async openAsks(thread: number, numbers: readonly number[]): Promise<readonly number[]> {
     if (this.core.peers.hasLost(thread)) return []
-    if (!this.#isRelease9(thread)) return numbers
     const open = await this.ask(thread, 'openAsks', [numbers]).catch(() => numbers)
     return Array.isArray(open) ? (open as number[]) : numbers
   }

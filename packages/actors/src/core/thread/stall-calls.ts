@@ -1,6 +1,4 @@
 // The calls that let threads make progress while a main thread is blocked (core/cluster/stalls.ts).
-//
-// Invariant: these calls are sent only to nodes of release 9 or later.
 import type { SourceIndex } from '../behaviors/by-name.ts'
 import { numbersOf, type ThreadNumber } from '../values/local-numbers.ts'
 import { byAll, byNode, list } from './call-schemas.ts'

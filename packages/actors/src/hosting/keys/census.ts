@@ -23,7 +23,7 @@ export const hasCensus = (ref: RoutedRef): boolean => traitsOf(ref.group.protoco
 export async function countActors(ref: RoutedRef, timeoutMs: number): Promise<number> {
   return (await ask(ref, 'count', timeoutMs)) as number
 }
-/** True if the ref's key has an actor. A node of release 8 does not reply with a boolean, which counts as false. */
+/** True if the ref's key has an actor. */
 export async function hasActor(ref: RoutedRef, timeoutMs: number): Promise<boolean> {
   return (await ask(ref, 'has', timeoutMs)) === true
 }

@@ -2,7 +2,7 @@
 // `dictionary[name]` finds `constructor` and `valueOf`, so a replica that restores a snapshot would answer differently.
 //
 // Invariant: a snapshot lists these objects beside the state. Serialization keeps shared references, so the restored
-// list points at the restored objects, whose prototypes are then removed. Release 8 ignores the list.
+// list points at the restored objects, whose prototypes are then removed.
 
 /** Lists the null-prototype objects in a value, searching objects, arrays, maps and sets, but not class instances. */
 export function bareObjectsIn(root: unknown): object[] {

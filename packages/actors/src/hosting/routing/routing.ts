@@ -11,7 +11,6 @@ import type { KeyedRefs } from '../../core/actors/keyed-ref.ts'
 import { groupOf } from '../../core/groups/groups.ts'
 import { handlerIn } from '../../core/behaviors/built-in.ts'
 import { nameOf } from '../../core/peers/thread-ids.ts'
-import { RELEASE_9 } from '../../core/peers/release.ts'
 import type { Site } from '../../core/peers/sites.ts'
 import type { Keyed } from '../hosted.ts'
 import type { AnyRef } from '../../api/ref.ts'
@@ -46,12 +45,9 @@ export function goneNodes(ctx: Sends, state?: 'down' | 'left'): string[] {
 export function replicasKnowKeys(_ctx: Sends, _nodes?: readonly string[]): boolean {
   return true
 }
-/**
- * True if all nodes pass the sender of a `NumberedTell` to its handler. Until then the sender must be left out: a
- * replica of release 8 would ignore it, and its state would diverge.
- */
-export function replicasKnowSenders(ctx: Sends): boolean {
-  return sites(ctx).every(({ release }) => release >= RELEASE_9)
+/** @deprecated Always true: replicas of every supported release pass the sender of a `NumberedTell` to its handler. */
+export function replicasKnowSenders(_ctx: Sends): boolean {
+  return true
 }
 /** @deprecated Always true: replicas of every supported release accept log entries in batches. */
 export function replicasTakeRuns(_by: Sends, _replicas: readonly AnyRef[]): boolean {

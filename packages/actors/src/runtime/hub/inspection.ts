@@ -1,11 +1,9 @@
 // The hub's part in inspection: it carries an inspector's questions to other nodes, and answers for its own node. The
 // hub runs no code of users, so this works while any other thread is blocked. It is loaded at the first question.
 //
-// Invariants:
-// - A node of release 8 is never sent an INSPECT record, which would end its link.
-// - A question is not queued for a node without a connection, so no action takes effect long after its timeout.
+// Invariant: a question is not queued for a node without a connection, so no action takes effect long after its
+// timeout.
 import type { MemberState } from '../../core/membership/events.ts'
-import { RELEASE_9 } from '../../core/peers/release.ts'
 import { type Answer, answerOf, failure, OpenQuestions, type Question, valueOf } from '../inspection/endpoint.ts'
 import { type AgentQuestions, NodeAgent } from '../inspection/node-agent.ts'
 import type { Link } from '../net/link.ts'
@@ -65,7 +63,6 @@ export class HubInspection {
     if (node === this.#deps.shared.node!.id) return await this.#answer(question)
     const link = this.#deps.links.get(node as never)
     if (link?.attached !== true) throw failure('unreachable', 'this node has no connection to it')
-    if (link.peer.release < RELEASE_9) throw failure('old-release', 'it runs a release that cannot be inspected')
     if (link.full) throw failure('unreachable', 'the connection to it is full')
     return valueOf(await this.#questions.ask(question.timeoutMs, id => send(link, packRecord({ id, question }))))
   }

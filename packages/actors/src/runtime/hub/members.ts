@@ -19,7 +19,7 @@ import { forWire, membershipMessage } from '../../core/membership/messages.ts'
 import { type NodeId, nodeIdOf } from '../../core/membership/membership-view.ts'
 import type { VoteRecord } from '../../core/membership/vote-records.ts'
 import { nameOf } from '../../core/peers/thread-ids.ts'
-import { RELEASE, RELEASE_9 } from '../../core/peers/release.ts'
+import { RELEASE } from '../../core/peers/release.ts'
 import { AFTER_LAST_HANDOFF, type MemberNotification, type NodeInfo } from '../../core/peers/node-settings.ts'
 import { DECLARED_DOWN } from '../../core/membership/declarations.ts'
 import { assertNever } from '../../core/platform.ts'
@@ -48,7 +48,7 @@ export interface NodeMetadataWire {
   readonly zone: string
   /** True if the node's main thread is blocked. */
   readonly computes?: boolean
-  /** True if the node cannot reach some member (cut-detector.ts). Release 8 omits this. */
+  /** True if the node cannot reach some member (cut-detector.ts). */
   readonly isCutOff?: boolean
   /** Set if the node only calls actors. */
   readonly hosts?: false
@@ -209,7 +209,7 @@ export class HubMembers {
 
   admit(peer: LinkPeer): LinkRefusal | undefined {
     const id = nodeIdOf(peer.name, peer.incarnation)
-    const objection = this.#membership.objection(id, peer.release < RELEASE_9)
+    const objection = this.#membership.objection(id)
     const refusal =
       objection?.kind === 'expelled' ? undefined : this.#membership.refusal(id, peer.by === 'key', this.#deps.now())
     if (refusal !== undefined) return { reason: 'not-admitted', message: refusal }
@@ -400,7 +400,7 @@ export class HubMembers {
 
 /**
  * Picks the node for the name registry: the oldest whose main thread is not blocked, or else the oldest. A node that
- * reaches all members is preferred, unless a member has release 8, which would choose differently.
+ * reaches all members is preferred, once all members have reported whether they do.
  */
 export function seniorOf(members: readonly MemberStatus[]): MemberStatus | undefined {
   const admitted = members.filter(({ seniority }) => seniority !== undefined)

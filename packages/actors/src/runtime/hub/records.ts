@@ -15,7 +15,7 @@ export const FRAMES = 2
 export const THREADS = 3
 /** Record kind: asks the receiving node to pause or resume sending user frames to one of the sender's threads. */
 export const FLOW = 4
-/** Record kind: an inspector's question, or its answer. Only nodes of release 9 or later know it. */
+/** Record kind: an inspector's question, or its answer. */
 export const INSPECT = 5
 
 /** A thread that is gone. `inOrder`: it ended gracefully. `heir`: its replacement, -1 for none, 0 if not yet known. */

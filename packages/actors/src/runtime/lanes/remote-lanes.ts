@@ -63,11 +63,6 @@ export interface RemotePaths {
 export class RemoteLanes {
   /** This thread's direct connections to remote threads, if its node uses paths. */
   paths: RemotePaths | undefined
-  /**
-   * True if a thread's node accepts the optional tail of a trace context. If not, the tail is stripped, since release 8
-   * would close the link.
-   */
-  readsTraceTail: (thread: number) => boolean = () => true
   readonly #post: PostToHub
   readonly #codec: Codec
   readonly #limit: TransitLimit
@@ -91,9 +86,7 @@ export class RemoteLanes {
   }
 
   post(to: number, source: Uint8Array, length: number, system: boolean, mustDeliver: boolean): boolean {
-    let size = this.#write(source, length)
-    const trace = frame.traceAt(this.#words, 0)
-    if (trace >= 0 && !this.readsTraceTail(to)) size = this.#dropTraceTail(trace, size)
+    const size = this.#write(source, length)
     if (size + 8 > SESSION_LIMITS.record) {
       this.#resize(SCRATCH_BYTES)
       throw new NotSendable(
@@ -204,17 +197,6 @@ export class RemoteLanes {
     this.#words[1] =
       (head & 0xc000_0000) | ((size - to) << 28) | kept | (encoding === frame.FLAT ? frame.PACKED : encoding)
     return size
-  }
-  /**
-   * Strips the optional tail, which release 8 rejects, from the trace context at word `at`. Returns the new byte
-   * length.
-   */
-  #dropTraceTail(at: number, size: number): number {
-    const words = this.#words
-    const [tail, body] = [at + frame.TRACE_WORDS, at + frame.traceWords(words, at)]
-    words[tail - 1] = words[tail - 1]! & 255
-    words.copyWithin(tail, body, size >> 2)
-    return size - (body - tail) * 4
   }
   #copy(source: Uint8Array, length: number): number {
     this.#reserve(length)

@@ -44,7 +44,6 @@ import { NO_REPLACEMENT } from '../lanes/thread-table.ts'
 import type { WakePorts } from '../lanes/wake-ports.ts'
 import { wireNames } from '../codec/wire-tables.ts'
 import { emptyVault, recordsIn, VaultWriter } from '../lanes/vault.ts'
-import { RELEASE_9 } from '../../core/peers/release.ts'
 import { TransitLimit } from '../../core/transit.ts'
 import { isBareArray } from '../codec/bare-arrays.ts'
 
@@ -168,7 +167,6 @@ export class NodePlatform implements ThreadPlatform {
       this.#remoteLanes = new RemoteLanes(post, this.codec, this.#sharedNode.stops, this.transit)
       this.#paths = this.#openPaths?.(this, this.#sharedNode, core)
       this.#remoteLanes.paths = this.#paths
-      this.#remoteLanes.readsTraceTail = thread => core.nodes.releaseOf(thread) >= RELEASE_9
     }
     this.#loader = new ModuleLoader(this.codec)
     const { lanes } = this

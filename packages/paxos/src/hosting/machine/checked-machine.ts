@@ -47,8 +47,8 @@ const HASHING_MS_BURST = 50
 /** The minimum hashing cost charged per value, because a simulated clock does not advance during hashing. */
 const MIN_MS_PER_VALUE = 0.000_05
 /**
- * Limits the handler results kept for comparison with the leader's next checksum. They pile up under a leader of
- * release 8, which sends none.
+ * Limits the handler results kept for comparison with the leader's next checksum. They pile up while a log of
+ * 0.1.0 is replayed, which has none.
  */
 const MAX_UNCHECKED_TURNS = 20_000
 /** Limits the leader's checksums that wait for verification. They pile up while this replica's state has diverged. */
@@ -96,7 +96,7 @@ export class CheckedMachine implements Machine<Sealed, Sealed> {
   #trusted = 0
   /** Checksums of slots that are not applied yet, in slot order. */
   #expected: Checksum[] = []
-  /** False until a checksum arrives. Leaders of release 8 record none, so replicas must not wait for one. */
+  /** False until a checksum arrives. A log of 0.1.0 has none, so replicas must not wait for one. */
   #expectsChecksums = false
   /** The cached hash of the state. Each turn clears it. */
   #stateHash: number | undefined = undefined
@@ -284,7 +284,7 @@ export class CheckedMachine implements Machine<Sealed, Sealed> {
   }
   /**
    * Lets the state count as verified without the leader's checksums, when they are long overdue: the leader is
-   * unreachable, or runs release 8.
+   * unreachable.
    */
   stopWaiting(): void {
     this.#expectsChecksums = false

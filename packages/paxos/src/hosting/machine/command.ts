@@ -47,7 +47,7 @@ export type Command =
   | readonly ['arrived', upTo: number]
   /**
    * Records that clients have received the deferred replies with these numbers, so the group can drop them. A leader
-   * also sends its checksum in this command, with no numbers, because release 8 then ignores it.
+   * also sends its checksum in this command, with no numbers.
    */
   | readonly ['heard', late: readonly number[], checksum?: Checksum]
 

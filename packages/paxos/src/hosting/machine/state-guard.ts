@@ -123,7 +123,7 @@ export class StateGuard {
       readChecksums(entries, machine, checked)
     }
   }
-  /** Attaches the latest checksum to an outgoing `accept` of a group without disks. Release 8 ignores it. */
+  /** Attaches the latest checksum to an outgoing `accept` of a group without disks. */
   annotate(message: LogMessage<Sealed>): LogMessage<Sealed> | CheckedAccept {
     const { spec, checked } = this.#deps
     if (spec.isDurable || message.kind !== 'accept') return message

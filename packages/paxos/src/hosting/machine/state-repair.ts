@@ -4,7 +4,7 @@
 // Invariants:
 // - A diverged replica still votes and may lead, because its log is correct.
 // - Only a verified state is sent to other replicas, and never to older code.
-// - Repair messages are `fetch` and `install` with extra properties, so release 8 treats them as ordinary ones.
+// - Repair messages are `fetch` and `install` with extra properties.
 import type { Sealed } from '@troupe/actors/hosting'
 import type { Fetch, Install, LogMessage } from '../../log/messages.ts'
 import type { Replica } from '../../log/replica.ts'

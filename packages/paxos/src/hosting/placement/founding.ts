@@ -12,7 +12,7 @@ import { type GroupStatus, locationOf, type ReplicaKind, startReplica } from '..
 import { nodeReplicasOf, nodesOf } from '../node-replicas.ts'
 import { unstartedFounders } from './reconfiguration.ts'
 import { type GroupSpec, newMember, nodeOf, type ReplicaSpec } from '../replica-spec.ts'
-import { askStore, type NodeData, nodesWithQueries } from '../storage/store-queries.ts'
+import { askStore, type NodeData } from '../storage/store-queries.ts'
 
 type Founder = Pick<Context, 'lookup' | 'random'>
 
@@ -64,7 +64,7 @@ async function chooseNodes(
   spec: GroupSpec,
   up: readonly string[],
 ): Promise<{ readonly present: readonly string[]; readonly absent: readonly string[] }> {
-  const queried = spec.isDurable ? nodesWithQueries(ctx).filter(name => up.includes(name)) : []
+  const queried = spec.isDurable ? up : []
   const answers = new Map(await Promise.all(queried.map(async name => [name, await syncDataNodes(ctx, name)] as const)))
   const data = unionOf([...answers.values()].map(answer => answer?.list ?? NO_DATA_NODES))
   const zones = new Map(sites(ctx).map(({ name, zone }) => [name, zone]))
@@ -103,7 +103,7 @@ export async function syncDataNodes(
  * an existing durable group.
  */
 export async function noteDataNode(ctx: Founder, node: string): Promise<void> {
-  const up = nodesWithQueries(ctx).filter(name => nodesOf(ctx).includes(name))
+  const up = nodesOf(ctx)
   const answers = await Promise.allSettled(
     up.map(name => syncDataNodes(ctx, name, { ...NO_DATA_NODES, nodes: [node] })),
   )

@@ -14,7 +14,7 @@ const MAX_RETRY_DELAY_MS = 300_000
 type ReplicaContext = Pick<Context, 'lookup'> & { readonly self: object }
 
 export class HomeNode {
-  /** The id of the home node when the replica last ran there. Unknown if it has come from a node of release 8. */
+  /** The id of the home node when the replica last ran there. */
   lastId: string | undefined
   /** The name of the home node, while the replica is away from it. */
   #awayFrom: string | undefined = undefined

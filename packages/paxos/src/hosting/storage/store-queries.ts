@@ -1,9 +1,8 @@
 // The queries that a node's replica registry answers about its store, apart from the specs of a group.
 //
 // Invariant: a query is sent as the second argument of `seats`, because a new handler would change the protocol.
-// Release 8 would ignore it and answer with specs, so only the nodes of `nodesWithQueries` are asked.
 import type { Context, Ref } from '@troupe/actors'
-import { type RecoveryRole, type Sealed, sites } from '@troupe/actors/hosting'
+import type { RecoveryRole, Sealed } from '@troupe/actors/hosting'
 import type { Store } from '../../disk/store.ts'
 import type { Stored } from '../../log/storage.ts'
 import { type DataNodes, isSameList, readDataNodes, unionOf, withoutNode, writeDataNodes } from './data-nodes.ts'
@@ -47,14 +46,9 @@ interface Answers {
   'remaining pause': number
 }
 
-const FIRST_RELEASE_WITH_QUERIES = 9
 /** The largest log that a query returns. It is small, as a backup fetches several groups at a time. */
 const MAX_LOG_BYTES = 2 * 2 ** 20
 
-/** Returns the names of the nodes that can answer a `StoreQuery`: those of release 9 or later. */
-export function nodesWithQueries(by: Pick<Context, 'lookup'>): string[] {
-  return sites(by).flatMap(({ name, release }) => (release >= FIRST_RELEASE_WITH_QUERIES ? [name] : []))
-}
 export function askStore<Q extends StoreQuery>(onNode: object, query: Q): Promise<Answers[Q['for']]> {
   type Queried = Ref<{ seats(group: undefined, query: StoreQuery): unknown }>
   return (onNode as Queried).ask.seats(undefined, query) as Promise<Answers[Q['for']]>

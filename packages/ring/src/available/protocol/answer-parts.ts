@@ -3,7 +3,6 @@
 // Invariants:
 // - Parts are produced lazily, as the link accepts them, so only the last part carries the number of parts.
 // - A key is split between its fields, and between the entries of a field. A single value is never split.
-// - Only nodes from release 9 on understand such parts.
 import type { AnswerPart, KeyStateWire, CatchUpAnswerWire } from './messages.ts'
 
 /** Returns the serialized size of a value, in bytes. */
