@@ -174,7 +174,7 @@ describe('what is broken on purpose is found', () => {
   test('an actor that goes on after its end', async () => {
     breaks(Core.prototype, 'removed', old => {
       return function (this: Core, cell: Cell) {
-        if (this.closing) old.call(this, cell)
+        if (this.phase.isStoppingAll) old.call(this, cell)
         else cell.status = 'running'
       }
     })

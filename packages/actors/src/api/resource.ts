@@ -74,6 +74,6 @@ function valueOf(declared: DeclaredResource, by: unknown): Promise<unknown> {
   const recorded = cell?.extra?.recorded
   if (recorded !== undefined) throw recorded.refused(`resource '${name}'`, 'it may use nothing outside of its state')
   // Once the last stage of a close has begun, only the actors that are still stopping may open anything.
-  if (core.closing && cell === undefined) return Promise.reject(resourceClosedError(name))
+  if (core.phase.isStoppingAll && cell === undefined) return Promise.reject(resourceClosedError(name))
   return core.noted(resourcesOf(core).get(declared), `the resource '${name}'`)
 }

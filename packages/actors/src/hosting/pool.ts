@@ -195,7 +195,7 @@ function hostThreads(ctx: RouterContext): number[] {
 function replaceMember(ctx: RouterContext, behavior: AnyBehavior, slot: number, ended: Ended): void {
   const { state } = ctx
   const { core } = receiver(ctx)
-  if (core.closing || core.closeStages.isActive) return
+  if (core.phase.isStopping) return
   if (ended.why !== 'stopped') {
     const now = ctx.elapsed()
     state.failures = [...state.failures.filter(at => now - at < FAILURE_WINDOW_MS), now]

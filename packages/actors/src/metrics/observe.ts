@@ -82,7 +82,7 @@ export async function observe(
     }
   }
   const collect = async (result: BatchObservableResult): Promise<void> => {
-    if (core.closing) return
+    if (core.phase.isStoppingAll) return
     const { store } = system.health()
     const measure = (): Promise<StoreMeasurement> =>
       core.platform.store!.call('measure', []) as Promise<StoreMeasurement>

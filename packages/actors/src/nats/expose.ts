@@ -69,7 +69,7 @@ export async function expose(api: Gateway<unknown>): Promise<Exposed> {
   endpoints.add(doors)
   closers.add(close)
   try {
-    if (core.closing) throw new SystemClosed('expose: the system is closed')
+    if (core.phase.isStoppingAll) throw new SystemClosed('expose: the system is closed')
     await doors.open(names)
   } catch (error) {
     await close()

@@ -229,7 +229,7 @@ export class KeyData {
   /** Asks the host to passivate the actor once all is stored, if it is idle then. */
   passivate(): void {
     this.afterCommit(error => {
-      if (error !== undefined || !this.#activation.isReady || this.core.closeStages.isActive) return
+      if (error !== undefined || !this.#activation.isReady || this.core.phase.isStopping) return
       this.refTo(this.group, this.key)
         .askUnknown(FLUSH, [PASSIVATE_IF_IDLE])
         .catch(() => {}) // The host's own idle time then applies.

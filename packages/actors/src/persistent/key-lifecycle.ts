@@ -191,7 +191,7 @@ export class KeyLifecycle {
     const error = isOwn
       ? cause
       : core.failures.make(SpawnFailed, `${id} could not start`, cause, cell.address, 'started', 'no')
-    if (!core.closing)
+    if (!core.phase.isStoppingAll)
       core.emit('fault', {
         actor: cell.address.id,
         key,
@@ -284,7 +284,7 @@ export class KeyLifecycle {
       if (hasStarted && stopping !== undefined && !ctx.isEnded) await runHook(activation, () => stopping(ctx, reason))
     } finally {
       // A claim that arrives late would fence the next owner.
-      if (!core.closeStages.isActive) await (this.#answer && core.noted(this.#answer.promise, 'the store'))
+      if (!core.phase.isStopping) await (this.#answer && core.noted(this.#answer.promise, 'the store'))
       for (transactions.endImplicit(); commits.isBusy; transactions.endImplicit()) await data.stored().catch(() => {})
       this.end()
     }
@@ -305,7 +305,7 @@ export class KeyLifecycle {
     const { core, data, isEnded } = this.#activation
     if (isEnded) return
     this.end()
-    if (!core.closing) data.log('warn', `it reads its state again: ${why}`)
+    if (!core.phase.isStoppingAll) data.log('warn', `it reads its state again: ${why}`)
     this.#reincarnateSoon(why)
   }
   end(): void {

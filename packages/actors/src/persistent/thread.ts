@@ -81,8 +81,7 @@ export class PersistentThread {
 
   /** Tells the receivers of stored tells to read them. If that is lost, or the system closes, a sweep wakes them. */
   wake(tells: readonly StoredTell[]): void {
-    const { closing, closeStages } = this.core
-    if (closing || closeStages.isActive) return
+    if (this.core.phase.isStopping) return
     const receivers = tells.length === 1 ? tells : new Map(tells.map(tell => [idOf(tell), tell])).values()
     for (const { group, key } of receivers) this.refs.group(group).at(key).tellUnknown(WAKE, [])
   }

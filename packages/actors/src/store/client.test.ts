@@ -13,7 +13,7 @@ const SILENT = new Promise(() => {})
 function clientAmong(answers: unknown[], release = 9): StoreClient {
   const thread: ClientThread = {
     platform: { ...realPlatform, node: {} },
-    closing: false,
+    phase: { isStoppingAll: false },
     nodes: { areKnown: true, others: answers.map((_, at) => ({ id: `${at}~1`, release })) },
     threadIds: { number: name => Number.parseInt(name, 10) },
     calls: { ask: async at => answers[at] },

@@ -12,7 +12,7 @@ import { StoreUnusable } from './errors.ts'
 /** What the check needs of its thread. */
 export interface NodeThread {
   readonly platform: { readonly node?: unknown }
-  readonly closing: boolean
+  readonly phase: { readonly isStoppingAll: boolean }
   readonly nodes: {
     readonly areKnown: boolean
     readonly others: readonly { readonly id: string; readonly release: number }[]
@@ -67,7 +67,7 @@ function askNodes(thread: NodeThread, withDataDirs: boolean): Promise<Answer[]> 
 }
 
 async function until(thread: NodeThread, isDone: () => boolean): Promise<void> {
-  while (!isDone() && !thread.closing) await new Promise<void>(done => thread.later(MEMBERS_POLL_MS, done))
+  while (!isDone() && !thread.phase.isStoppingAll) await new Promise<void>(done => thread.later(MEMBERS_POLL_MS, done))
 }
 
 const isIdentity = (value: unknown): value is StoreIdentity =>

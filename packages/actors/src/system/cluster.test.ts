@@ -1,6 +1,7 @@
 // What becomes of a system that is no member of its cluster any more; and what it says of its health.
 import { expect, test } from 'vitest'
 import { Cluster, type HubHandle, type StartHub } from './cluster.ts'
+import { ThreadPhase } from '../core/thread-phase.ts'
 import type { Core } from '../core/thread/core.ts'
 
 const hub: HubHandle = { joined: async () => true, order() {}, close: async () => {} }
@@ -30,7 +31,11 @@ test.each<[string, (events: Parameters<StartHub>[0]) => void, object]>([
 
 test('its health says whether it is a member, has a majority, and is leaving', async () => {
   let leased = true
-  const core = { isClosed: false, threadIds: { self: 'a~1' }, platform: { leased: () => leased } } as unknown as Core
+  const core = {
+    phase: new ThreadPhase(),
+    threadIds: { self: 'a~1' },
+    platform: { leased: () => leased },
+  } as unknown as Core
   const cluster = new Cluster(
     core,
     () => {},
@@ -55,7 +60,7 @@ test('its health says whether it is a member, has a majority, and is leaving', a
   leased = false
   expect(health()).toEqual([true, false, false])
   leased = true
-  cluster.leave([], 0).catch(() => {}) // there is nothing behind this core that could
+  core.phase.depart('drain')
   becomes('leaving')
   expect(health()).toEqual([true, true, true])
   becomes('left')

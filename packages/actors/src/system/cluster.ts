@@ -1,17 +1,18 @@
-// A system's view of its cluster: the list of members, membership events, health, draining and leaving.
+// A system's view of its cluster: the list of members, membership events, and health.
 //
 // Invariants:
 // - Membership updates come from the hub, which users' code cannot block.
 // - The program receives membership events in the order in which they happened.
 // - An expelled node emits `expelled` and closes, because the other nodes have continued without it.
 import type { Core } from '../core/thread/core.ts'
-import { drainNode, type Drained, leaveNode } from '../core/cluster/leave.ts'
+import type { Drained } from '../core/cluster/leave.ts'
 import type { MemberState } from '../core/membership/events.ts'
 import { REFEREE_TIMES } from '../core/membership/times.ts'
 import { SystemClosed, TroupeError } from '../core/errors.ts'
 import { nameOf } from '../core/peers/thread-ids.ts'
 import type { HubNotification, HubCommand, Unconfirmed } from '../core/peers/node-settings.ts'
 import type { StoreHealth } from '../store/health.ts'
+import type { ClusterMember } from './shutdown.ts'
 
 /** A node of the cluster, as this node sees it. */
 export interface Member {
@@ -65,8 +66,10 @@ export interface Clustered {
    */
   drain(options?: { deadline?: number }): Promise<Drained>
   /**
-   * Drains this node, leaves the cluster and closes the system. Actors that could not move end. `deadline` as for
-   * `drain`. Outside a cluster it is `close({ deadline })`. A second call returns the result of the first.
+   * Drains this node, leaves the cluster and closes the system. Actors that could not move end. `deadline` is for all
+   * of that, `stopping` hooks included. By default it is 30,000 ms, and longer while hooks keep ending. Rejects with
+   * CloseIncomplete as `close` does.
+   * Outside a cluster it is `close({ deadline })`. A second call returns the result of the first.
    */
   leave(options?: { deadline?: number }): Promise<Drained>
   /** All nodes of the cluster, this one first. Empty if this process is no node. */
@@ -82,8 +85,8 @@ export interface Linked {
 }
 
 /** Returns the health of a process that is not a cluster node. */
-export function standaloneHealth({ isClosed }: Core, isClosing: boolean): Health {
-  return { member: !isClosed, majority: !isClosed, leaving: isClosing }
+export function standaloneHealth({ phase: { isClosed, isLeaving } }: Core, isClosing: boolean): Health {
+  return { member: !isClosed, majority: !isClosed, leaving: isClosing || isLeaving }
 }
 
 /** The main thread's handle on the hub, the thread that runs this node's connections and cluster membership. */
@@ -98,7 +101,7 @@ export type StartHub = (events: { news(update: HubNotification): void; failed(er
 const UNCONFIRMED =
   'the store cannot confirm that this node is still a member. If a new node reaches the store but no member, it starts a second cluster, and reads here may be old'
 
-export class Cluster {
+export class Cluster implements ClusterMember {
   readonly #core: Core
   readonly #emit: (event: string, data: unknown) => void
   readonly #onExpelled: () => void
@@ -113,7 +116,6 @@ export class Cluster {
   #pendingMeasurement: PromiseWithResolvers<readonly Unconfirmed[]> | undefined
   /** True once this node has left or closed. Updates about other nodes and links are then ignored. */
   #isClosed = false
-  #leaving = false
   /** True once the other nodes have declared this node down, or its hub (its networking thread) has failed. */
   #isExpelled = false
   #unconfirmedSince: number | undefined
@@ -150,45 +152,28 @@ export class Cluster {
     return this.#hub?.close()
   }
 
-  /**
-   * Moves all movable actors to other nodes, and resolves with a report. `threads` are the other threads of this
-   * process.
-   */
-  drain(threads: readonly number[], timeoutMs: number): Promise<Drained> {
-    this.#leave()
-    return drainNode(this.#core, threads, this.#core.platform.now() + timeoutMs)
+  announceLeaving(): void {
+    this.#hub!.order({ kind: 'leave' })
   }
-  /**
-   * Drains this node and leaves the cluster. Another node then takes responsibility for the actors that were spawned
-   * here.
-   */
-  async leave(threads: readonly number[], timeoutMs: number): Promise<Drained> {
-    this.#leave()
-    const drained = await leaveNode(this.#core, threads, this.#core.platform.now() + timeoutMs)
+  async announceLeft(): Promise<void> {
     await new Promise<void>(done => {
       this.#onFlushed = done
       this.#hub!.order({ kind: 'say' })
     })
     this.#hub!.order({ kind: 'left' })
     this.#isClosed = true
-    return drained
-  }
-
-  #leave(): void {
-    this.#leaving = true
-    this.#hub!.order({ kind: 'leave' })
   }
 
   /** Returns this node's health. `isClosing` is true if the system is closing, for any reason. */
   health(isClosing: boolean): Health {
-    const { threadIds, platform, isClosed } = this.#core
+    const { threadIds, platform, phase } = this.#core
     const state = this.#members.get(threadIds.self)
-    const isMember = !isClosed && !this.#isExpelled && (state === 'up' || state === 'leaving')
+    const isMember = !phase.isClosed && !this.#isExpelled && (state === 'up' || state === 'leaving')
     return {
       member: isMember,
       majority: isMember && platform.leased!(),
       ...(this.#unconfirmedSince !== undefined && { unconfirmedSince: this.#unconfirmedSince }),
-      leaving: !this.#isExpelled && (this.#leaving || isClosing),
+      leaving: !this.#isExpelled && (phase.isLeaving || isClosing),
     }
   }
   unconfirmed(): Promise<readonly Unconfirmed[]> {

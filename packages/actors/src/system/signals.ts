@@ -39,8 +39,11 @@ export interface SignalTarget {
   health(): Health
   /** Ends the running calls of the system's gateways, which take no new ones. */
   endRequests(): Promise<unknown>
-  /** Moves the actors to other nodes, if there are any, and leaves. Resolves with the actors that those did not take. */
-  handOver(deadline: number): Promise<readonly Left[]>
+  /**
+   * Moves the actors to other nodes within `moveMs`, if there are any, and leaves within `deadline`. Resolves with the
+   * actors that those nodes did not take.
+   */
+  handOver(deadline: number, moveMs: number): Promise<readonly Left[]>
   close(deadline: number): Promise<void>
   log(level: 'warn' | 'error', text: string): void
 }
@@ -122,8 +125,10 @@ export class SignalShutdown {
       await Promise.allSettled(ending)
       await Promise.all(ending)
     })
-    await this.#stage('leaving the cluster', lessReserve(this.#remainingMs), async ms => {
-      const [first, ...others] = await target.handOver(lessReserve(ms))
+    // Hooks get as long as outside a cluster. Half of the reserve is for reporting those that are cut off.
+    const ms = lessReserve(this.#remainingMs)
+    await this.#stage('leaving the cluster', (ms + this.#remainingMs) / 2, async () => {
+      const [first, ...others] = await target.handOver(ms, lessReserve(ms))
       const more = others.length > 0 ? `, nor could ${others.length} more` : ''
       if (first !== undefined) target.log('warn', `${first.actor} could not move (${first.why})${more}`)
     })

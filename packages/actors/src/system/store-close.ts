@@ -4,6 +4,7 @@
 // - The close's deadline holds while the database is down, and while a thread is blocked.
 // - A commit that the store has not confirmed is reported.
 import { CloseIncomplete } from '../core/errors.ts'
+import type { Deadline } from '../core/supervision/close.ts'
 import { withTimeout } from '../core/timeout.ts'
 import type { Core } from '../core/thread/core.ts'
 
@@ -15,16 +16,16 @@ const MIN_DRAIN_MS = 250
 const ANSWER_TIMEOUT_MS = 1_000
 
 /**
- * Drains and closes the store clients of this thread and of `others`. `until` is the close's deadline, if it has one, and
- * `incomplete` its error so far. Resolves with the error that the close must report.
+ * Drains and closes the store clients of this thread and of `others`. `incomplete` is the close's
+ * error so far. Resolves with the error that the close must report.
  */
 export async function drainStore(
   core: Core,
   others: readonly number[],
-  until: number | undefined,
+  { at, isFirm }: Deadline,
   incomplete: CloseIncomplete | undefined,
 ): Promise<CloseIncomplete | undefined> {
-  const remainingMs = until === undefined ? DRAIN_TIMEOUT_MS : until - core.platform.now()
+  const remainingMs = Math.max(at - core.platform.now(), isFirm ? 0 : DRAIN_TIMEOUT_MS)
   // A close that has cut hooks off has waited long enough.
   const ms = Math.max(MIN_DRAIN_MS, incomplete === undefined ? remainingMs : 0)
   const counts = await Promise.all([core.storeClient?.close(ms), ...others.map(thread => closeOn(core, thread, ms))])

@@ -1,9 +1,6 @@
 // The system: the user's handle, which connects the core to its runtime on the main thread.
 //
-// Invariants:
-// - An open system keeps the process alive, and a closed one leaves no handle open.
-// - Closing goes in this order: refuse new actors, stop all actors on all threads, wait for their commits, reject
-//   pending asks, end the threads, close the store.
+// Invariant: an open system keeps the process alive, and a closed one leaves no handle open.
 import { createRequire } from 'node:module'
 import { availableParallelism } from 'node:os'
 import { setImmediate } from 'node:timers' // Imported, so that a test's fake timers do not replace it.
@@ -15,11 +12,9 @@ import { reportUnhandledRejection } from '../core/supervision/lifecycle.ts'
 import type { Core } from '../core/thread/core.ts'
 import { type RejoinedNode, runLastHandoffs } from '../core/cluster/last-handoff.ts'
 import type { Drained } from '../core/cluster/leave.ts'
-import { checkCloseOptions, type CloseOptions, stopActors } from '../core/supervision/close.ts'
-import { rejectAsks } from '../core/supervision/shutdown.ts'
+import type { CloseOptions } from '../core/supervision/close.ts'
 import { NO_OTHER_NODE } from '../core/cluster/drain.ts'
 import { ActorStopped, InvalidCall, NodeRefused, SystemClosed } from '../core/errors.ts'
-import { withTimeout } from '../core/timeout.ts'
 import { scopeOwner, SystemScope } from '../core/context/scope.ts'
 import type { UnresolvedNodeSettings } from './node-options.ts'
 import { Quarantine } from '../core/failover/quarantine.ts'
@@ -53,10 +48,9 @@ import { Gateways, gateways } from './gateways.ts'
 import { GroupHealth } from './group-health.ts'
 import type { NodeStore } from './node-store.ts'
 import { type SignalOptions, SignalShutdown, type SignalTarget } from './signals.ts'
-import { drainStore } from './store-close.ts'
+import { type ClosingProcess, Shutdown } from './shutdown.ts'
 import { ProbePort, probePort, RECORDED_EVENT } from './probe-port.ts'
 import { type RemoteCluster, remoteCluster } from './remote.ts'
-import { checkTimeout } from '../core/option-checks.ts'
 import { type SystemSettings, checkSystemOptions, type SystemOptions } from './options.ts'
 import { coreMaker, FLUSH_SPANS_WITHIN_MS, type MakeCore } from './tracing.ts'
 /** `createSystem` compares this function with its own, to detect a second instance of this package. */
@@ -124,10 +118,6 @@ const NO_LOGICAL_THREADS = { lines: [] } as unknown as LogicalThreads
 
 /** The default time limit for joining a cluster. */
 const JOIN_TIMEOUT_MS = 10_000
-/** The default time limit for moving all actors off this node. */
-const DRAIN_TIMEOUT_MS = 30_000
-/** The deadline of an expelled node's close. Its keys run elsewhere, and nothing that it asks of other nodes is answered. */
-const EXPELLED_CLOSE_TIMEOUT_MS = 2_000
 /**
  * A process that was declared down rejoins the cluster as a temporary node, to hand off data that only it has. This is
  * that node's time limit for moving its actors away when it leaves again.
@@ -138,11 +128,6 @@ const HANDOFF_DRAIN_TIMEOUT_MS = 1_000
  * its data.
  */
 const SUPPRESSED_EVENTS = ['nodeChanged', 'minority', 'expelled', 'linkFailed', 'deadLetter', 'log', 'fault'] as const
-/**
- * At shutdown: how long worker threads get to exit by themselves after their actors have stopped, before they are
- * terminated.
- */
-const THREAD_EXIT_TIMEOUT_MS = 1_000
 
 /** Implements `createSystem`, except on the worker threads that a system starts for its actors. */
 export async function startSystem(given: SystemOptions<AnyNodeOptions>): Promise<System> {
@@ -196,11 +181,8 @@ class LocalSystem extends SystemScope implements Methods<System> {
   readonly #settings: SystemSettings
   readonly #makeCore: MakeCore
   #cluster: Cluster | undefined
-  #handingOver: Promise<Drained> | undefined
-  #leaving: Promise<Drained> | undefined
-  #closing: Promise<void> | undefined
   #signals: SignalShutdown | undefined
-  readonly #onClose = new Set<() => void>()
+  readonly #shutdown: Shutdown
   readonly #endListening: () => void
 
   constructor(
@@ -236,6 +218,7 @@ class LocalSystem extends SystemScope implements Methods<System> {
     this.#platform = new NodePlatform(parts, 0, emit, openPaths)
     this.#platform.store = this.#store
     this.#core = makeCore(this.#platform, limits)
+    this.#shutdown = new Shutdown(this.#core, this.#closingProcess())
     this[probePort] = new ProbePort(parts, this.#core, { system: this, isClosing: () => this.isClosing })
     this.#endListening = onStrayRejection(reason => this.#takeRejection(reason))
     this.#platform.start(this.#core, this.#wakePorts)
@@ -311,15 +294,13 @@ class LocalSystem extends SystemScope implements Methods<System> {
     store: NodeStore | undefined = this.#store,
   ): Promise<boolean> {
     const emit = (event: string, data: unknown): void => this.#emit(event, data)
-    // After an expulsion the system closes itself, so the program cannot catch an error of that close; report it as an
-    // event.
-    const report = (error: unknown): void => emit('unhandledRejection', { actor: undefined, thread: 0, error })
-    const expelled = (): void => (this.#signals ? this.#signals.onExpelled() : void this.close().catch(report))
+    const expelled = (): void => (this.#signals ? this.#signals.onExpelled() : void this.#shutdown.closeExpelled())
     this.#cluster = new Cluster(this.#core, emit, expelled, others => {
       const core = this.#core
-      if (core.lastHandoffs.size === 0 || this.#closing !== undefined) return undefined
+      if (core.lastHandoffs.size === 0 || this.isClosing) return undefined
       return runLastHandoffs(core, () => this.#rejoin(Hub, [...settings.join, ...others]))
     })
+    this.#shutdown.cluster = this.#cluster
     this.#announcements.hold()
     try {
       const { tls: source } = settings
@@ -368,21 +349,11 @@ class LocalSystem extends SystemScope implements Methods<System> {
       throw new NodeRefused('it was expelled again')
     return { system, leave: () => system.leave({ deadline: HANDOFF_DRAIN_TIMEOUT_MS }) }
   }
-  async drain({ deadline = DRAIN_TIMEOUT_MS }: { deadline?: number } = {}): Promise<Drained> {
-    const ms = timeToMove('drain', deadline)
-    return this.#asNode('drain', cluster => cluster.drain(this.#hosts?.living ?? [], ms))
+  drain(options?: CloseOptions): Promise<Drained> {
+    return this.#shutdown.drain(options)
   }
-  async leave({ deadline = DRAIN_TIMEOUT_MS }: { deadline?: number } = {}): Promise<Drained> {
-    return await (this.#leaving ??= this.#leave(timeToMove('leave', deadline)))
-  }
-  async #leave(deadline: number): Promise<Drained> {
-    if (this.#cluster === undefined) return await this.close({ deadline }).then(() => ({ moved: 0, left: [] }))
-    const drained = await this.#handOver(deadline)
-    await this.close()
-    return drained
-  }
-  #handOver(deadline: number): Promise<Drained> {
-    return (this.#handingOver ??= this.#asNode('leave', cluster => cluster.leave(this.#hosts?.living ?? [], deadline)))
+  leave(options?: CloseOptions): Promise<Drained> {
+    return this.#shutdown.leave(options)
   }
   async leaveOnSignal(options: SignalOptions = {}): Promise<void> {
     if (this.isClosing) throw new SystemClosed('leaveOnSignal: the system is closed')
@@ -390,10 +361,10 @@ class LocalSystem extends SystemScope implements Methods<System> {
     const target: SignalTarget = {
       health: () => this.health(),
       endRequests: () => this[gateways].endRequests(),
-      handOver: async deadline => {
+      handOver: async (deadline, moveMs) => {
         if (this.#cluster === undefined || this.isClosing) return []
         const isLast = this.nodes().length === 1
-        const { left } = await this.#handOver(deadline)
+        const { left } = await this.#shutdown.handOver(deadline, moveMs)
         // Nodes that stop together are all the last one: their actors are meant to end.
         return isLast ? [] : left.filter(({ why }) => why !== NO_OTHER_NODE)
       },
@@ -401,18 +372,6 @@ class LocalSystem extends SystemScope implements Methods<System> {
       log: (level, text) => this.#emit('log', { actor: 'shutdown', level, text, data: undefined }),
     }
     await (this.#signals = new SignalShutdown(target, options)).listen()
-  }
-  /** Runs a cluster operation. Rejects as soon as the system closes, because the operation would then never finish. */
-  #asNode<T>(what: string, work: (cluster: Cluster) => Promise<T>): Promise<T> {
-    return new Promise((resolve, reject) => {
-      if (this.#cluster === undefined)
-        throw new InvalidCall(`${what}: this process is not a node of a cluster (createSystem: node)`)
-      const closed = (): void => reject(new SystemClosed(`${what}: the system is closed`))
-      if (this.#closing !== undefined) return closed()
-      this.#onClose.add(closed)
-      const over = (): void => void this.#onClose.delete(closed)
-      void work(this.#cluster).finally(over).then(resolve, reject)
-    })
   }
   remote(cluster: string): RemoteCluster {
     const { node } = this.#settings
@@ -459,54 +418,51 @@ class LocalSystem extends SystemScope implements Methods<System> {
   }
 
   protected get isClosing(): boolean {
-    return this.#closing !== undefined
+    return this.#shutdown.isClosing
   }
-  close(options: CloseOptions = {}): Promise<void> {
-    try {
-      checkCloseOptions(options)
-    } catch (error) {
-      return Promise.reject(error)
-    }
-    const { deadline = this.#cluster?.isExpelled ? EXPELLED_CLOSE_TIMEOUT_MS : undefined } = options
-    return (this.#closing ??= this.#close({ deadline }))
+  close(options?: CloseOptions): Promise<void> {
+    return this.#shutdown.close(options)
   }
-  /** Closes the system. The error of an earlier `close` is ignored, because its caller has received it. */
   [Symbol.asyncDispose](): Promise<void> {
-    return this.#closing?.catch(() => {}) ?? this.close()
+    return this.#shutdown.dispose()
   }
 
-  async #close(options: CloseOptions): Promise<void> {
+  #closingProcess(): ClosingProcess {
     const core = this.#core
     const hosts = this.#hosts
-    const until = options.deadline === undefined ? undefined : core.platform.now() + options.deadline
-    for (const closed of this.#onClose) closed()
-    const answered = Array.from(this[gateways].endpoints, endpoint => endpoint.close())
-    // The actors of a script outlive it, so its last tells must not end with the proxies that still hold them.
-    if (this.#settings.node?.hosts === false && this.health().majority)
-      await withTimeout(core, (until ?? Infinity) - core.platform.now(), core.groups.end())
-    hosts?.close()
-    // A thread that a handler blocks does not reply. It is terminated below in any case.
-    let incomplete = await stopActors(core, hosts?.living ?? [], thread => hosts!.hooksOn(thread), options)
-    if (this.#store !== undefined) incomplete = await drainStore(core, hosts?.living ?? [], until, incomplete)
-    rejectAsks(core)
-    await core.offloads.close()
-    hosts?.expectEnd()
-    for (const thread of hosts?.living ?? []) core.calls.send(thread, 'end', undefined)
-    await hosts?.end(THREAD_EXIT_TIMEOUT_MS + (this.#settings.tracing === undefined ? 0 : FLUSH_SPANS_WITHIN_MS))
-    // A terminated thread has not announced its end. Mark all as lost, or later messages to them would wait forever.
-    for (const thread of hosts?.all ?? []) core.lostThread(thread)
-    await Promise.all(answered)
-    this.#platform.part()
-    await this.#cluster?.close() // first, as the hub may have a row to delete
-    await this.#store?.close()
-    core.deadLetters.publish()
-    core.isClosed = true
-    this[probePort].close()
-    this.#platform.close()
-    await new Promise(done => setImmediate(done)) // Node.js reports the most recent unhandled rejections only now.
-    this.#endListening()
-    this.#signals?.onClosed()
-    if (incomplete !== undefined) throw incomplete
+    let answered: Promise<void>[] = []
+    return {
+      threads: () => hosts?.living ?? [],
+      hooksOn: thread => hosts!.hooksOn(thread),
+      beginClose: () => {
+        answered = Array.from(this[gateways].endpoints, endpoint => endpoint.close())
+        // The actors of a script outlive it, so its last tells must not end with the proxies that still hold them.
+        return this.#settings.node?.hosts === false && this.health().majority ? core.groups.end() : undefined
+      },
+      stopReplacingThreads: () => hosts?.close(),
+      usesStore: () => this.#store !== undefined,
+      endThreads: async ms => {
+        if (hosts === undefined) return
+        hosts.expectEnd()
+        for (const thread of hosts.living) core.calls.send(thread, 'end', undefined)
+        await hosts.end(ms + (this.#settings.tracing === undefined ? 0 : FLUSH_SPANS_WITHIN_MS))
+        // A terminated thread has not announced its end. Mark all as lost, or later messages to them would wait forever.
+        for (const thread of hosts.all) core.lostThread(thread)
+      },
+      disconnect: async () => {
+        await Promise.all(answered)
+        this.#platform.part()
+        await this.#cluster?.close() // first, as the hub may have a row to delete
+        await this.#store?.close()
+      },
+      release: async () => {
+        this[probePort].close()
+        this.#platform.close()
+        await new Promise(done => setImmediate(done)) // Node.js reports the most recent unhandled rejections only now.
+        this.#endListening()
+        this.#signals?.onClosed()
+      },
+    }
   }
 
   #emit(event: string, data: unknown): void {
@@ -523,8 +479,7 @@ class LocalSystem extends SystemScope implements Methods<System> {
   #takeRejection(reason: unknown): boolean {
     if (isReaderLeft(reason) || takeHarmless(this.#platform, reason)) return true
     const hasListener = this.#events.listenerCount('unhandledRejection') > 0
-    const isCausedByClose =
-      this.#closing !== undefined && (reason instanceof SystemClosed || reason instanceof ActorStopped)
+    const isCausedByClose = this.isClosing && (reason instanceof SystemClosed || reason instanceof ActorStopped)
     if (!hasListener && !isCausedByClose && this.#core.scheduler.suspect === undefined) return false
     reportUnhandledRejection(this.#core, reason)
     return true
@@ -537,11 +492,4 @@ function blockedError(core: Core, { ms, turn }: BlockedReport): Error {
   const where = actor === undefined ? '' : ` in ${inMessage(actor, method)}`
   const hint = 'run long computations with run(), or raise endBlockedAfter'
   return new Error(`it was blocked for ${ms} ms${where} and ended; ${hint}`)
-}
-
-/** Programs compute a deadline from the time that is left, or read it from the environment. They must still leave. */
-function timeToMove(call: string, deadline: number): number {
-  const ms = Math.max(0, deadline)
-  checkTimeout(call, 'deadline', ms)
-  return ms
 }

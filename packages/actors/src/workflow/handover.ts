@@ -31,7 +31,7 @@ export class Handover implements RunningSteps {
 
   /** True if no attempt may start. A move that can wait does not hold up the branches beside a long step. */
   get holdsAttempts(): boolean {
-    if (this.finished !== undefined || !this.#store.keyData.core.closeStages.startsSteps) return true
+    if (this.finished !== undefined || !this.#store.keyData.core.phase.startsSteps) return true
     return this.#move !== undefined && (this.#move.isUrgent || !this.#isWorking)
   }
 

@@ -225,7 +225,7 @@ export class Resident extends RunStore implements RunListener {
     this.#run?.leave()
     this.#cancelLinger?.()
     this.#prune()
-    if (this.#waiters.length === 0 || keyData.core.closing) return
+    if (this.#waiters.length === 0 || keyData.core.phase.isStoppingAll) return
     const self = keyData.refTo(keyData.group, keyData.key) as Ref<Record<string, (waiters: unknown) => void>>
     self.tell[AWAIT_RESULT]!(this.#waiters.splice(0))
   }

@@ -98,8 +98,7 @@ export class Run implements StepOwner, EndingRun {
   }
 
   get isShuttingDown(): boolean {
-    const { closing, leaving, closeStages } = this.store.keyData.core
-    return closing || leaving || !closeStages.startsSteps
+    return !this.store.keyData.core.phase.isStaying
   }
 
   /** Reads the journal, replays it and goes on. A run that has just been started has `fresh` input instead. */

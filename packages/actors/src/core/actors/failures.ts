@@ -154,7 +154,8 @@ export class Failures {
         return new MoveInDoubt(text, about)
       }
       case 'lost':
-        if (this.#core.closing) return new SystemClosed(`${inMessage(id, method)}: the system is closed`, about)
+        if (this.#core.phase.isStoppingAll)
+          return new SystemClosed(`${inMessage(id, method)}: the system is closed`, about)
         return this.#core.nodes.lossOf(
           this.#core.routes.lostThreadOf(to),
           what => `${inMessage(id, method)}: ${what}`,

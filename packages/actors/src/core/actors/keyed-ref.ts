@@ -273,7 +273,7 @@ export class RoutedRef extends ActorRef {
   /** Asks the router's handler `method`. `name` is the method that error messages show. */
   #ask(method: string, name: string, args: unknown[], limits = this.limits): Promise<unknown> {
     const { core } = this.group
-    if (core.isClosed)
+    if (core.phase.isClosed)
       return Promise.reject(new SystemClosed(`${this.id}.${name}: the system is closed`, { actor: this.id }))
     const by = new RouterRef(method === STOP_KEY ? this.group.firstHop(this.key) : this.#firstHopOf(args), this, limits)
     return core.ask(by, core.platform.methods.intern(method), name, MANY_ARGUMENTS, args)

@@ -25,8 +25,6 @@ export interface ActorThread extends BehaviorThread {
   /** The one shared Address object, with its route, for each actor that is known to have moved between threads. */
   readonly routes: MovedAddresses
   readonly groups: { get(protocol: Protocol, name: string): KeyedGroup }
-  /** True once the system is closed, so no further reply can arrive. */
-  readonly isClosed: boolean
   /** The reusable turn. Unless it has ended, a handler of its actor is running synchronously. */
   readonly spare: { readonly ended: boolean; readonly cell: LiveActor }
 

@@ -99,9 +99,9 @@ class EagerBalancer implements Balancer {
     this.#colocation.record(cell, cost, (cell.turns - turnsBefore) | 0, sender)
   }
   #planAndRun(cell: Cell, cost: TurnCost, sender: Address | undefined): void {
-    const { scheduler, platform, closing } = this.#core
+    const { scheduler, platform, phase } = this.#core
     const sharing = this.#sharing
-    if (closing) return cell.run()
+    if (phase.isStoppingAll) return cell.run()
     sharing.busySince = scheduler.ready === 0 ? Infinity : Math.min(sharing.busySince, scheduler.now)
     if (!cost.isKnown && cell.status === 'placed' && !this.#runsAfterTrial(cell, cost)) return
     const isDividing = isNearRoot(cell, cost) && otherThreads(this.#core, 'idle').length > 0

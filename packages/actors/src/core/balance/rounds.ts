@@ -122,7 +122,7 @@ class Balancing {
   /** Starts a round by requesting samples from all threads. */
   readonly #startRound = (): void => {
     const core = this.#core
-    if (core.closing) return
+    if (core.phase.isStoppingAll) return
     this.#startEager()
     this.#samples.clear()
     this.#samples.set(core.platform.thread, sample(core))
@@ -142,7 +142,7 @@ class Balancing {
 
   readonly #decide = (): void => {
     const core = this.#core
-    if (core.closing) return
+    if (core.phase.isStoppingAll) return
     try {
       const snapshot = this.#buildView()
       const { moves, memory } = this.#settings.policy(snapshot.view, this.#memory, core.platform.now())

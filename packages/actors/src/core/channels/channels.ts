@@ -49,7 +49,7 @@ export class Channels {
   /** Creates a Go-style channel whose buffer is on this thread. Throws InvalidCall for invalid options. */
   make(options: { capacity?: number; overflow?: ChannelOverflow } = {}): Chan {
     const { capacity, overflow } = checkedChannel(options)
-    if (this.core.closing) throw new SystemClosed('channel: the system is closed')
+    if (this.core.phase.isStoppingAll) throw new SystemClosed('channel: the system is closed')
     return Chan.here(this.core, capacity, overflow)
   }
 

@@ -4,6 +4,7 @@ import { source } from '../behaviors/definition.ts'
 import type { Cell } from '../turns/cell.ts'
 import { Drain } from './drain.ts'
 import { MoveFailed } from '../errors.ts'
+import { ThreadPhase } from '../thread-phase.ts'
 import type { ClusterThread } from './thread.ts'
 
 /** Empties a node with one actor, of version 1; gives where it was to go, and how that ended. */
@@ -19,6 +20,7 @@ async function emptied(others: Record<string, string>, takes: string): Promise<u
   }
   const core = {
     directory,
+    phase: new ThreadPhase(),
     nodes: {
       hosting: Object.entries(others).map(([name, known]) => ({ id: `${name}~1`, state: 'up', behaviors: [known] })),
       threadOf: (name: string) => name,

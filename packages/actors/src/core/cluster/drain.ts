@@ -55,8 +55,8 @@ export class Drain {
    */
   constructor(core: ClusterThread, until: number, last: boolean) {
     this.#core = core
-    core.leaving = true
-    core.retired = last
+    core.phase.depart('drain')
+    if (last) core.phase.depart('retire')
     this.#until = until
     this.#startedAt = core.platform.now()
   }
@@ -79,7 +79,8 @@ export class Drain {
       // has moved.
       if (here.length === 0 && moving === 0 && this.#core.piping === 0) {
         // Wait until the other threads of this node have received what this thread sent, including spawns.
-        await Promise.all(this.#core.others().map(thread => handoffs.senders.flushed(thread)))
+        const flushed = Promise.all(this.#core.others().map(thread => handoffs.senders.flushed(thread)))
+        await withTimeout(this.#core, this.#until + COMMIT_GRACE_MS - platform.now(), flushed)
         if (this.#actorsToMove.every(cell => this.#staying.has(cell))) break
       }
       // A move that is committed has no deadline, and its target may be blocked.

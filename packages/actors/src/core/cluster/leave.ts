@@ -6,13 +6,15 @@
 // - The replacement does not leave before it has taken over, and a leaving node refuses to be a replacement. So
 //   replacements form no cycle.
 // - A thread that is unreachable until the deadline learns the replacement from other threads (node-down.ts).
+// - A thread of this node that is blocked or lost neither fails the leave, nor holds it up long past the deadline.
 import { Drain, type ThreadDrainResult, type Left } from './drain.ts'
 import { isLoss, NodeRefused } from '../errors.ts'
 import { withTimeout } from '../timeout.ts'
 import type { NodeInfo } from '../peers/node-settings.ts'
 import { NOBODY } from '../peers/thread-ids.ts'
 import { MIN_STEP_MS } from './retire.ts'
-import { finishSteps, stopHookedActors } from '../supervision/close.ts'
+import { Close, type Ending } from '../supervision/close.ts'
+import { CLOSE_GRACE_MS } from '../supervision/shutdown.ts'
 import { threadNumbers } from '../values/local-numbers.ts'
 import type { ClusterThread } from './thread.ts'
 
@@ -23,6 +25,10 @@ const REPLACEMENT_TIMEOUT_MS = 500
  * them.
  */
 const NOTICE_MS = 300
+/** How long actors get to stop if an earlier stage has used up the deadline. Their hooks may have data to save. */
+const OVERTIME_MS = 3_000
+/** How long past the deadline a drain waits for a thread's result. The thread itself may wait a second for a move. */
+const RESULT_MARGIN_MS = 1_500
 
 /** The result of `drain` and `leave`. */
 export interface Drained {
@@ -38,13 +44,13 @@ export interface Drained {
  */
 export async function drainNode(
   core: ClusterThread,
-  threads: readonly number[],
+  threads: () => readonly number[],
   until: number,
   last = false,
 ): Promise<Drained> {
   // An actor may move to, or spawn on, a thread that was already drained, so repeat until a round finds nothing.
   for (let moved = 0, round = 1; ; round++) {
-    const others = threads.map(thread => core.calls.ask(thread, 'drain', [until, last])) as Promise<ThreadDrainResult>[]
+    const others = threads().map(thread => drainThread(core, thread, until, last))
     const all = await Promise.all([new Drain(core, until, last).run(), ...others])
     for (const [count] of all) moved += count
     const isDone = (round > 1 && !all.some(([, , busy]) => busy)) || core.platform.now() > until
@@ -52,29 +58,76 @@ export async function drainNode(
   }
 }
 
+async function drainThread(
+  core: ClusterThread,
+  thread: number,
+  until: number,
+  last: boolean,
+): Promise<ThreadDrainResult> {
+  const result = core.calls.ask(thread, 'drain', [until, last]).catch(ignoreLoss) as Promise<
+    ThreadDrainResult | undefined
+  >
+  const ms = Math.max(0, until - core.platform.now()) + RESULT_MARGIN_MS
+  const drained = await withTimeout(core, ms, result)
+  if (drained !== undefined) return drained
+  // A lost thread's actors come back on its replacement, where the next round finds them.
+  await core.sleep(Math.min(MIN_STEP_MS, until - core.platform.now()))
+  return [0, [], true]
+}
+
+function ignoreLoss(error: unknown): undefined {
+  if (!isLoss(error)) throw error
+}
+
 /**
- * Drains this node for good, stops the remaining actors, and hands over to a replacement. After the deadline `until`,
- * the node leaves without waiting for threads that have not answered.
+ * Drains this node for good, stops the remaining actors, and hands over to a replacement. After `until`, no actor moves,
+ * and the node no longer waits for threads that have not answered.
  */
-export async function leaveNode(core: ClusterThread, threads: readonly number[], until: number): Promise<Drained> {
+export async function leaveNode(core: ClusterThread, ending: Ending, until: number): Promise<Drained> {
   const noticeEnd = core.platform.now() + NOTICE_MS
-  const stepsEnded = finishSteps(core, threads, until - core.platform.now())
-  const [first] = await Promise.all([drainNode(core, threads, until), stepsEnded])
-  const { moved, left } = await drainNode(core, threads, until, true)
-  if (left.length > 0) await stopHookedActors(core, threads)
-  await retire(core, threads, until, noticeEnd)
+  const stepsEnded = new Close(core, { ...ending, deadline: { at: until, isFirm: true } }).finishSteps()
+  const [first] = await Promise.all([drainNode(core, ending.threads, until), stepsEnded])
+  const { moved, left } = await drainNode(core, ending.threads, until, true)
+  grantOvertime(core, ending)
+  const close = new Close(core, ending)
+  if (left.length > 0) await close.stopHooked()
+  // A node that still has actors must not retire: the others would never report those as lost.
+  if (await stopRemaining(core, close, ending, until, noticeEnd)) await retire(core, ending.threads(), until)
   return { moved: first.moved + moved, left }
 }
-async function retire(
+
+function grantOvertime({ platform }: ClusterThread, { deadline }: Ending): void {
+  if (platform.now() >= deadline.at) deadline.at = platform.now() + OVERTIME_MS
+}
+
+/** Stops all actors of this node, and cuts off the hooks that outlast the deadline. Resolves with true if none is left. */
+async function stopRemaining(
   core: ClusterThread,
-  threads: readonly number[],
+  close: Close,
+  ending: Ending,
   until: number,
   noticeEnd: number,
-): Promise<void> {
+): Promise<boolean> {
+  const { calls, retirements, platform } = core
+  const remainingMs = ending.deadline.isFirm ? ending.deadline.at - platform.now() : Infinity
+  const times = [until, noticeEnd, Math.min(CLOSE_GRACE_MS, Math.max(MIN_STEP_MS, remainingMs))] as const
+  const emptying: Promise<unknown>[] = []
+  const empty = (thread: number): Promise<unknown> =>
+    (emptying[thread] ??=
+      thread === platform.thread ? retirements.empty(...times) : calls.ask(thread, 'empty', times).catch(ignoreLoss))
+  let isEmpty = await close.waitFor(empty)
+  await close.cutOff('selected')
+  if (isEmpty || close.hasSilentThread) return isEmpty
+  // Pinned actors, such as replicas, stop after those that were just cut off, and must still hand over their data.
+  grantOvertime(core, ending)
+  isEmpty = await close.waitFor(empty)
+  await close.cutOff('all')
+  return isEmpty || (await close.waitFor(empty))
+}
+
+async function retire(core: ClusterThread, threads: readonly number[], until: number): Promise<void> {
   const { calls, retirements, platform } = core
   const stepEnd = (): number => Math.max(until, platform.now() + MIN_STEP_MS)
-  const emptied = threads.map(thread => calls.ask(thread, 'empty', [until, noticeEnd]))
-  await Promise.all([retirements.empty(until, noticeEnd), ...emptied])
   const replacement = await withTimeout(
     core,
     stepEnd() - platform.now(),
@@ -82,7 +135,7 @@ async function retire(
   )
   if (replacement === undefined || replacement === NOBODY) return
   const partedBy = stepEnd()
-  const others = threads.map(thread => calls.ask(thread, 'retire', [replacement, partedBy]))
+  const others = threads.map(thread => calls.ask(thread, 'retire', [replacement, partedBy]).catch(ignoreLoss))
   // The replacement disconnects after all other threads, so it gets an extra `MIN_STEP_MS`.
   const parted = Promise.all([retirements.retire(replacement, partedBy), ...others])
   await withTimeout(core, partedBy + MIN_STEP_MS - platform.now(), parted)

@@ -56,7 +56,7 @@ export class NameRegistry {
   /** Keeps asking nodes to report their names. A node may have missed a brief move of the registry, or have stalled. */
   #remindLater(): void {
     const core = this.#core
-    if (this.#unreported.size === 0 || core.closing) return
+    if (this.#unreported.size === 0 || core.phase.isStoppingAll) return
     this.#cancelReminder = core.later(REMINDER_INTERVAL_MS, () => {
       for (const thread of this.#unreported) {
         if (!core.peers.hasLost(thread)) core.calls.send(thread, 'reportNames', [])

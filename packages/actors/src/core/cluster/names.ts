@@ -124,7 +124,8 @@ export class Names {
     return this.findFor(nameKey(behavior.name, name))
   }
   async findFor(key: string): Promise<Address | undefined> {
-    const { threadIds, isClosed } = this.#core
+    const { threadIds } = this.#core
+    const { isClosed } = this.#core.phase
     // A standalone process can still answer after closing: all names are free.
     if (isClosed && threadIds.self !== '') throw new SystemClosed('lookup: the system is closed')
     // A local name resolves even while the registry is unreachable.
@@ -300,7 +301,7 @@ export class Names {
     if (from < FIRST_REMOTE_THREAD) return this.findFor(key)
     const registry = this.#checkedRegistry
     // Do not throw SystemClosed: the caller would conclude that its own system is closed.
-    if (this.#core.isClosed)
+    if (this.#core.phase.isClosed)
       throw new NodeRefused('the node that has kept the names of the cluster is closed; try again')
     return registry.find(key)
   }
@@ -355,7 +356,7 @@ export class Names {
    * free the name.
    */
   async #releaseIfEnded({ name, address }: LocalName): Promise<void> {
-    if (!this.#core.closing && (await this.#core.calls.hasEnded(address))) await this.release(name, address)
+    if (!this.#core.phase.isStoppingAll && (await this.#core.calls.hasEnded(address))) await this.release(name, address)
   }
 }
 

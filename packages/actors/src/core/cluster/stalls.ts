@@ -96,7 +96,7 @@ export class Stalls {
       cancelTimer()
     }
     const retry = (delay: number): void => {
-      if (!isAwaited() || core.peers.hasLost(thread) || core.closing) return end()
+      if (!isAwaited() || core.peers.hasLost(thread) || core.phase.isStoppingAll) return end()
       const args = [ticket, request.nodes, request.areGone === true]
       if (thread < FIRST_REMOTE_THREAD) core.calls.tellHub('vouch', args)
       else core.calls.send(thread, 'vouch', args)

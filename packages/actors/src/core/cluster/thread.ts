@@ -24,8 +24,6 @@ export interface ClusterThread extends GroupThread {
   }
   /** By topic: the tasks to run after the cluster has declared this node down. */
   readonly lastHandoffs: Map<string, LastHandoff>
-  leaving: boolean
-  retired: boolean
   /**
    * Handles the end of another thread. `reason`: the cause, if known. `inOrder`: it ended gracefully, with no actors
    * left.

@@ -83,10 +83,14 @@ export class GoroutineRunner {
   /** Handles the end of the body. An undefined `error` means that the body returned `value`. */
   #onBodyEnded(error: unknown, value: unknown): void {
     const { cell } = this
-    const { failures, closing, scheduler } = cell.core
+    const { failures, phase, scheduler } = cell.core
     scheduler.balancer?.goroutineEnded(cell)
     if (error === undefined) this.#outcome = this.#result(value)
-    else if (this.stopped !== undefined || isReaderLeft(error) || (closing && error instanceof SystemClosed)) {
+    else if (
+      this.stopped !== undefined ||
+      isReaderLeft(error) ||
+      (phase.isStoppingAll && error instanceof SystemClosed)
+    ) {
       this.#outcome = { error: this.#stoppedBy(error) }
     } else if (error instanceof Refusal) this.#outcome = { error: failures.refusal(error, cell.address, 'body') }
     else return cell.fault(error, 'body', undefined)

@@ -194,7 +194,7 @@ export class Spawning {
   #check(call: Call, behavior: BehaviorValue, options: SpawnOptions, parent?: Cell): LoadedBehavior {
     const core = this.#core
     // A node that is leaving the cluster refuses spawns, except by actors that stay on it and serve until it has left.
-    if (core.closing || parent?.extra?.resident !== true) checkOpen(core, call)
+    if (core.phase.isStoppingAll || parent?.extra?.resident !== true) checkOpen(core, call)
     if (call === 'spawn') refuseGoroutine(call, behavior)
     if (typeof behavior !== 'object' || behavior === null || behavior[source] === undefined) {
       throw new InvalidCall(notABehavior('spawn', behavior))

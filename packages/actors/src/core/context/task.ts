@@ -112,7 +112,7 @@ export function go(by: ScopeOwner, what: unknown, rest: readonly unknown[]): { t
   const { cell } = by
   const { goroutine, args, options } = parseGoArguments(what, rest)
   cell?.extra?.transactions?.refuseEarlyReply('go', args)
-  if (core.closing) throw new SystemClosed('go: the system is closed')
+  if (core.phase.isStoppingAll) throw new SystemClosed('go: the system is closed')
   // The system's limit may be Infinity or fractional, but a channel needs an integer.
   const capacity = Math.min(Math.ceil((core.limits.paced ?? core.limits).capacity), Number.MAX_SAFE_INTEGER)
   const mailbox = new Channel(core.channels.make({ capacity }), cell)

@@ -24,7 +24,7 @@ export function asksThrough({ asks, routes, platform }: FailoverThread, thread: 
  * just lost. This thread may not know: an actor moves without telling its askers, and an idle route is deleted.
  */
 export function locateTargets(core: FailoverThread): void {
-  if (core.closing) return
+  if (core.phase.isStoppingAll) return
   const open = [...core.asks].filter(({ target }) => target.serial > 0 && target.present === undefined)
   locate(core, [...open.map(({ target }) => target), ...core.groups.inheritedRouters()])
   if (open.length > 0) core.later(RECHECK_DELAY_MS, () => recheck(core, open))
@@ -32,8 +32,8 @@ export function locateTargets(core: FailoverThread): void {
 
 /** Finds the actors that moved just before the loss, of which no origin knew at first. */
 function recheck(core: FailoverThread, asks: readonly Ask[]): void {
-  const { routes, closing } = core
-  const open = closing ? [] : asks.filter(({ settled }) => !settled)
+  const { routes, phase } = core
+  const open = phase.isStoppingAll ? [] : asks.filter(({ settled }) => !settled)
   const targets = open.map(({ target }) => routes.of(target))
   for (const [at, target] of targets.entries()) {
     if (target.present === undefined && core.unreachable(target) === 'lost')

@@ -200,7 +200,11 @@ export class Revival {
     const until = platform.now() + OTHER_NODES_TIMEOUT_MS
     const hasReported = (thread: number): boolean =>
       this.#others.has(thread) || this.#hasReported(thread) || stalls.isBlocked(thread)
-    while (!(nodes.areKnown && nodes.hosts.every(hasReported)) && platform.now() < until && !this.#core.closing)
+    while (
+      !(nodes.areKnown && nodes.hosts.every(hasReported)) &&
+      platform.now() < until &&
+      !this.#core.phase.isStoppingAll
+    )
       await this.#core.sleep(POLL_INTERVAL_MS)
   }
   #end(): void {

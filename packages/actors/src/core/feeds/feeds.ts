@@ -155,13 +155,13 @@ export class ThreadFeeds {
    */
   #unfollow(following: Following, tries: number): void {
     following.end().catch((error: unknown) => {
-      const isFinal = error instanceof ActorStopped || error instanceof UnknownMethod || this.#core.closing
+      const isFinal = error instanceof ActorStopped || error instanceof UnknownMethod || this.#core.phase.isStoppingAll
       if (!isFinal && tries > 1) this.#core.later(UNFOLLOW_RETRY_MS, () => this.#unfollow(following, tries - 1))
     })
   }
   #ensureListener(): ActorRef {
     const core = this.#core
-    if (core.closing) throw new SystemClosed('the system is closed, so nobody can be followed')
+    if (core.phase.isStoppingAll) throw new SystemClosed('the system is closed, so nobody can be followed')
     if (this.#listener?.address.cell !== undefined) return this.#listener
     const loaded = core.behaviors.load(listener)
     const address = core.directory.next(loaded.protocol, core.platform.thread)
@@ -221,7 +221,7 @@ export class ThreadFeeds {
   }
   #renewIn(ms: number): void {
     const due = this.#core.platform.now() + ms
-    if (due >= this.#due || this.#core.closing) return
+    if (due >= this.#due || this.#core.phase.isStoppingAll) return
     this.#cancel?.()
     this.#due = due
     this.#cancel = this.#core.later(ms, () => this.#renew())
@@ -229,7 +229,7 @@ export class ThreadFeeds {
   #renew(): void {
     this.#due = Infinity
     this.#cancel = undefined
-    if (this.#core.closing) return
+    if (this.#core.phase.isStoppingAll) return
     for (const following of this.#followings.values()) following.renew()
     for (const cell of this.#subscribingActors) {
       const { status, extra } = cell

@@ -224,7 +224,7 @@ export class Groups {
    * order. Returns false if the target is not a known router, or the frame is not such a message.
    */
   takeOver(to: Address, frame: HeldFrame): boolean {
-    if (this.#routers.size === 0 || this.#core.closing) return false
+    if (this.#routers.size === 0 || this.#core.phase.isStoppingAll) return false
     const group = this.#routers.get(to.id)
     const [, head, , , method] = wordsOf(frame)
     const kind = kindIn(head!)

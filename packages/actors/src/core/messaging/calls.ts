@@ -86,12 +86,12 @@ export abstract class Calls<Name extends string, Thread extends MessagingThread>
     deadlineOrRetry?: number | (() => Promise<unknown>),
   ): Promise<unknown> {
     const { core } = this
-    if (core.isClosed) return Promise.reject(new SystemClosed(`${operation}: the system is closed`))
+    if (core.phase.isClosed) return Promise.reject(new SystemClosed(`${operation}: the system is closed`))
     // Serial 0 addresses a thread, not an actor. Such a call is never redirected to a lost thread's replacement.
     const thread = to.serial > 0 ? core.routes.threadIdOf(to) : to.home
     if (thread >= FIRST_REMOTE_THREAD) core.nodes.meet(thread) // The thread's node may already be down.
     if (core.peers.hasLost(thread) && !(to.serial > 0 && core.peers.awaitsReplacement(thread))) {
-      const ended = core.closing
+      const ended = core.phase.isStoppingAll
         ? new SystemClosed(`${operation}: the system is closed`)
         : core.nodes.lossOf(thread, what => `${operation}: ${what}`, {})
       return Promise.reject(ended)

@@ -137,7 +137,7 @@ export abstract class Messaging implements RefReceiver {
   /** For an actor not hosted here: returns why a message cannot reach it, or undefined if the message can be sent. */
   unreachable(to: Address): 'stopped' | 'lost' | undefined {
     if (to.route === undefined && to.local) return this.routes.lossOf(to) === undefined ? 'stopped' : 'lost'
-    if (this.core.isClosed) return 'lost'
+    if (this.core.phase.isClosed) return 'lost'
     if (to.home >= FIRST_REMOTE_THREAD) this.nodes.meet(to.home) // The thread's node may already be down.
     if (!this.peers.someLost) return undefined
     const threadId = this.routes.threadIdOf(to)

@@ -62,7 +62,7 @@ export class Arrivals {
     if (core.routes.isGone(address)) return
     const route = core.routes.routeTo(address)
     const arrival: Arrival = { from, ticket, epoch, cell: undefined, subscribers: undefined, waiting: [] }
-    if (core.closing) {
+    if (core.phase.isStoppingAll) {
       return this.#refuse(
         route,
         arrival,
@@ -168,7 +168,7 @@ export class Arrivals {
     core.checkpoints.arrived(cell)
     lifecycle.arrive(cell, true)
     for (const frame of waiting) core.inbound.takeIn(frame, cell)
-    if (core.closing) void core.stop(cell.address, false)
+    if (core.phase.isStoppingAll) void core.stop(cell.address, false)
     if (core.peers.someLost) recheckRelatives(cell, from >= FIRST_REMOTE_THREAD)
   }
 

@@ -191,8 +191,11 @@ export class Departures {
     if (!isMovable(cell)) throw moveFailure(cell.address, 'pinned', 'it is pinned, so balancing does not move it')
     await this.request(cell, to, until, true)
   }
-  /** Moves an actor of this thread as soon as it can; rejects with MoveFailed, ActorStopped or SystemClosed. */
-  request(cell: Cell, to: number, until: number, isAutomatic = false): Promise<void> {
+  /**
+   * Moves an actor of this thread as soon as it can; rejects with MoveFailed, ActorStopped or SystemClosed. If its
+   * `stopping` hook is running at `until`, the move has time until `hookUntil`, as another attempt would repeat the hook.
+   */
+  request(cell: Cell, to: number, until: number, isAutomatic = false, hookUntil = until): Promise<void> {
     if (cell.status === 'moved') return forwardRequest(cell, { to, until, isAutomatic })
     return new Promise((resolve, reject) => {
       const done = (error: TroupeError | undefined): void => {
@@ -201,7 +204,11 @@ export class Departures {
         else reject(error)
       }
       const request: MoveRequest = { to, until, isAutomatic, done }
-      const clear = this.#core.later(until - this.#core.platform.now(), () => this.#onDeadline(cell, request))
+      let clear = this.#core.later(until - this.#core.platform.now(), () => {
+        const isInHook = cell.status === 'leaving' && cell.turn !== undefined
+        if (!isInHook || hookUntil <= until) return this.#onDeadline(cell, request)
+        clear = this.#core.later(hookUntil - until, () => this.#onDeadline(cell, request))
+      })
       ;(cell.ensureExtra().moves ??= []).push(request)
       this.tryStartMove(cell)
     })
@@ -229,7 +236,7 @@ export class Departures {
   #refusal({ address, loaded, extra, core }: Cell, to: number): TroupeError | undefined {
     if (body in loaded!.behavior) return moveFailure(address, 'pinned', 'a goroutine stays on its thread')
     if (extra!.stopping || extra!.draining) return moveFailure(address, 'pinned', 'it is being stopped')
-    if (core.closing)
+    if (core.phase.isStoppingAll)
       return new SystemClosed(`${inMessage(address.id)}: the system is closed`, { actor: address.id, method: 'move' })
     return core.peers.hasLost(to) ? moveFailure(address, 'gone', `${core.threadIds.describe(to)} has ended`) : undefined
   }
@@ -286,6 +293,7 @@ export class Departures {
     }
     cell.status = 'leaving'
     if (behavior.stopping === undefined) return this.#offer(cell, startedAt)
+    const { phase } = this.#core
     turns.hook(
       cell,
       'stopping',
@@ -304,6 +312,8 @@ export class Departures {
         // A persistent actor cannot resume, as its hook has ended its activation.
         if (cell.extra!.transactions !== undefined) lifecycle.reincarnate(cell, failure)
       },
+      // In a leave, its deadline bounds the hook in place of the turn limit.
+      phase.isLeaving && !phase.startsSteps ? Infinity : undefined,
     )
   }
 
@@ -416,7 +426,7 @@ export class Departures {
     const route = routeOf(address)
     const departure = route && this.#departures.get(route)
     if (departure?.ticket !== ticket || departure.request.to !== from || route!.phase !== 'leaving') return
-    if (op === moveFrame.READY && !this.#core.closing) return departure.commit(route!)
+    if (op === moveFrame.READY && !this.#core.phase.isStoppingAll) return departure.commit(route!)
     if (op === moveFrame.READY) {
       this.#core.outbound.handoff(from, address, moveFrame.CANCEL, ticket, 0, 0)
       const about = { actor: address.id, method: 'move' }

@@ -40,7 +40,13 @@ export async function moveAway(
       const to = cell.status === 'running' ? targetOf(cell) : undefined
       if (to === undefined) continue
       try {
-        await core.handoffs.departures.request(cell, to, Math.min(until, core.platform.now() + MOVE_TIMEOUT_MS))
+        await core.handoffs.departures.request(
+          cell,
+          to,
+          Math.min(until, core.platform.now() + MOVE_TIMEOUT_MS),
+          false,
+          until,
+        )
         moved++
       } catch (error) {
         if (cell.status !== 'moved' && !core.peers.hasLost(to) && !isTransient(error)) refused.push({ cell, to, error })

@@ -111,7 +111,7 @@ export class Offloads {
   #begin(work: unknown, args: readonly unknown[], owner: Cell | undefined, signal: AbortSignal | undefined): Run {
     const offload = checkedOffload(work)
     const core = this.#core
-    if (this.#closed || (core.closing && owner === undefined)) throw closedError(offload.name)
+    if (this.#closed || (core.phase.isStoppingAll && owner === undefined)) throw closedError(offload.name)
     const lists = owner === undefined ? [this.#open] : [this.#open, this.#runsOf(owner, offload.name)]
     if (signal !== undefined) lists.push(this.#runsUntil(signal))
     const job = jobOf(offload, args, core.platform.offloading.codec)

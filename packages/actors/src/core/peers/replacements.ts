@@ -21,7 +21,7 @@ export class Replacements {
   async settled(target: () => number, until: number): Promise<number> {
     const { platform } = this.#core
     let thread = target()
-    while (platform.awaited(thread) && platform.now() < until && !this.#core.closing) {
+    while (platform.awaited(thread) && platform.now() < until && !this.#core.phase.isStoppingAll) {
       await this.#nextChange(until)
       thread = target()
     }

@@ -151,11 +151,12 @@ export function threadOf(core: PeersThread, place: ThreadLocation, call: string)
 // Invariant: actors on a leaving node keep running, and may spawn there, until all of them have moved.
 /** Throws SystemClosed or NodeLost unless thread `by` may start an actor on this thread. */
 export function checkOpen(core: PeersThread, call: string, by: number = core.platform.thread): void {
-  if (core.closing) throw new SystemClosed(`${call}: the system is closed`)
-  if (core.retired && by === core.platform.thread) throw new SystemClosed(`${call}: this node has left the cluster`)
+  if (core.phase.isStoppingAll) throw new SystemClosed(`${call}: the system is closed`)
+  if (core.phase.isRetired && by === core.platform.thread)
+    throw new SystemClosed(`${call}: this node has left the cluster`)
   if (refusesFrom(core, by)) throw new NodeLost(`${call}: node ${nameOf(core.threadIds.self)} leaves the cluster`)
 }
 /** True if spawns and moves from `thread` are refused, because it is remote and this node is leaving. */
 export function refusesFrom(core: PeersThread, thread: number): boolean {
-  return core.leaving && thread >= FIRST_REMOTE_THREAD
+  return core.phase.isLeaving && thread >= FIRST_REMOTE_THREAD
 }

@@ -4,6 +4,7 @@
 import type { NodeInfo } from './node-settings.ts'
 import type { Peers } from './peers.ts'
 import type { ThreadIds } from './thread-ids.ts'
+import type { ThreadPhase } from '../thread-phase.ts'
 import type { Timers } from '../timers.ts'
 import type { ValueThread } from '../values/thread.ts'
 
@@ -20,11 +21,5 @@ export interface PeersThread extends ValueThread {
      */
     threadOf(name: string, thread: number | undefined, call: string): number
   }
-  /** True once the system has started to close. */
-  readonly closing: boolean
-  /**
-   * `leaving`: this node is leaving, and accepts no actors from other nodes. `retired`: no actor may start here at all.
-   */
-  readonly leaving: boolean
-  readonly retired: boolean
+  readonly phase: Readonly<ThreadPhase>
 }

@@ -36,13 +36,12 @@ export type CloseRequest =
    * messages.
    */
   | { readonly stage: 'passOn' }
-  /** The thread replies once all actors that earlier `stop` stages selected have stopped. */
-  | { readonly stage: 'await' }
   /** The thread replies once all its actors have stopped. The reply is true if it has resources to close. */
   | { readonly stage: 'finish'; readonly graceMs: number }
   /** The thread replies with a counter that grows while its close makes progress, to detect a stall. */
   | { readonly stage: 'progress' }
-  | { readonly stage: 'cutOff' }
+  /** Aborts the hooks of all actors, or only of those that `stop` stages selected. The reply lists those actors. */
+  | { readonly stage: 'cutOff'; readonly of: 'all' | 'selected' }
   | { readonly stage: 'resources'; readonly withinMs: number }
 
 export class CloseStages {
@@ -62,10 +61,6 @@ export class CloseStages {
   /** The actors whose `stopping` hooks must not run, because the close ran out of time before they started. */
   readonly #skipped = new WeakSet<Cell>()
   #progress = 0
-  /** True during a close, when its deadline, and not the turn limit, bounds how long a `stopping` hook may take. */
-  isActive = false
-  /** False once the system closes or its node leaves. */
-  startsSteps = true
 
   constructor(core: SupervisionThread) {
     this.#core = core
@@ -88,21 +83,23 @@ export class CloseStages {
   untrack(cell: Cell): void {
     if (this.#hooked.size === 0 || !this.#hooked.delete(cell)) return
     this.#core.platform.publishHooks?.(this.#hooked.size)
-    if (this.#hookedAtBegin.delete(cell) || this.#core.closing) this.#progress++
+    const { isStoppingAll, isRetired } = this.#core.phase
+    if (this.#hookedAtBegin.delete(cell) || isStoppingAll || isRetired) this.#progress++
   }
   /**
    * True if a keyed actor must not start because the close has already stopped the actors of its behavior. Its
    * `stopping` hook would find the stores that it needs stopped.
    */
   refusesStart(cell: Cell): boolean {
-    return this.isActive && cell.extra?.as !== undefined && this.#stoppedRanks.has(rankOf(cell))
+    return this.#core.phase.isStopping && cell.extra?.as !== undefined && this.#stoppedRanks.has(rankOf(cell))
   }
   /**
    * True if the deadline of the close bounds the actor's hook, in place of the turn limit. A run may be stopped during
    * the stage `steps` already, if its shard's node has closed first.
    */
   limitsHookOf({ extra }: Cell): boolean {
-    return this.isActive || (!this.startsSteps && extra?.transactions?.steps !== undefined)
+    const { isStopping, startsSteps } = this.#core.phase
+    return isStopping || (!startsSteps && extra?.transactions?.steps !== undefined)
   }
   skipsHook(cell: Cell): boolean {
     return this.#skipped.has(cell)
@@ -112,7 +109,7 @@ export class CloseStages {
    * its actor is reported as cut off.
    */
   hookFailed(cell: Cell, error: unknown): void {
-    if (this.isActive && error instanceof Expired) this.#failures.push(describe(cell, 'expired'))
+    if (this.#core.phase.isStopping && error instanceof Expired) this.#failures.push(describe(cell, 'expired'))
   }
 
   // ── the stages ────────────────────────────────────────────────────────────────────────────────────────────────
@@ -131,33 +128,39 @@ export class CloseStages {
         return this.#messages?.handled(new Set(request.senders))
       case 'passOn':
         return this.#messages?.passedOn()
-      case 'await':
-        return Promise.all(this.#stopping.values()).then(() => {})
       case 'finish':
         return this.#finish(request.graceMs)
       case 'progress':
         return this.#progress
       case 'cutOff':
-        return this.#cutOff()
+        return this.#cutOff(request.of)
       case 'resources':
         return resourcesOf(this.#core).close(request.withinMs)
     }
   }
 
   async #finishSteps(ms: number): Promise<void> {
-    this.startsSteps = false
+    this.#core.phase.advance('finishSteps')
     await Promise.all([...this.#hooked].flatMap(({ extra }) => extra?.transactions?.steps?.finish(ms) ?? []))
   }
 
-  #activate(): void {
-    this.isActive = true
+  /** Prepares for the stop of all remaining actors, by a close or by a leave. */
+  beginLastStage(): void {
+    this.#startHooks()
+    // Pinned actors of a leaving node serve for a while yet, and start keys for that.
+    if (this.#core.phase.isRetired) this.#stoppedRanks.clear()
+    this.#noteUnhandled()
+  }
+
+  #startHooks(): void {
+    this.#core.phase.advance('runHooks')
     for (const { turn, status } of this.#hooked) {
       if (status === 'stopping' && turn !== undefined && turn.slot >= 0) this.#core.timers.clear(turn)
     }
   }
 
   #begin(): Ranked[] {
-    this.#activate()
+    this.#startHooks()
     this.#stoppedRanks.clear()
     this.#hookedAtBegin = new WeakSet(this.#hooked)
     this.#messages = new HookMessages(this.#core, () => this.#progress++)
@@ -197,8 +200,7 @@ export class CloseStages {
   }
 
   async #finish(graceMs: number): Promise<boolean> {
-    this.#activate()
-    this.#noteUnhandled()
+    this.beginLastStage()
     await stopAll(this.#core, Math.min(CLOSE_GRACE_MS, graceMs))
     return !resourcesOf(this.#core).isEmpty
   }
@@ -208,9 +210,11 @@ export class CloseStages {
   }
 
   /** Aborts the `stopping` hooks that the close still waits for. Returns all actors whose work was cut off. */
-  #cutOff(): CutOff[] {
-    const isAwaited = (cell: Cell): boolean => this.#core.closing || this.#stopping.has(topOf(cell))
-    const cells = [...this.#hooked].filter(cell => cell.state !== NO_STATE && isAwaited(cell))
+  #cutOff(of: 'all' | 'selected'): CutOff[] {
+    const isAwaited = (cell: Cell): boolean => of === 'all' || this.#stopping.has(topOf(cell))
+    const cells = [...this.#hooked].filter(
+      cell => cell.state !== NO_STATE && !this.#skipped.has(cell) && isAwaited(cell),
+    )
     const running = new Set(cells.filter(({ turn, status }) => status === 'stopping' && turn?.after !== undefined))
     const cutOff = cells.map(cell => describe(cell, running.has(cell) ? 'running' : 'waiting'))
     for (const cell of cells) this.#skipped.add(cell)
@@ -219,7 +223,6 @@ export class CloseStages {
       revoke(cell, () => new SystemClosed(`${inMessage(cell.address.id)}: the system was closed`))
       after!(undefined, undefined)
     }
-    this.isActive = false
     this.#noteUnhandled()
     return [...this.#failures.splice(0), ...cutOff]
   }

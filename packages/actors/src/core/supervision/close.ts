@@ -7,7 +7,7 @@
 // - Only the last stage cuts hooks off.
 // - Every unfinished hook is reported: by its actor, or by a count if its thread does not answer.
 // - A system without hooks goes straight to the last stage.
-import { CloseIncomplete, type CutOff } from '../errors.ts'
+import { CloseIncomplete, type CutOff, SystemClosed } from '../errors.ts'
 import { checkTimeout } from '../option-checks.ts'
 import { checkOptionKeys } from '../behaviors/definition.ts'
 import { RESOURCE_CLOSE_TIMEOUT_MS } from '../resources.ts'
@@ -23,6 +23,27 @@ export interface CloseOptions {
    * Steps of workflows get the deadline less 2 s (less a fifth, if it is short), or 10 s by default.
    */
   readonly deadline?: number | undefined
+}
+
+/** When a shutdown must be over. */
+export interface Deadline {
+  /** By `platform.now()`. Only a leave that has run out of time moves it, by its overtime (core/cluster/leave.ts). */
+  at: number
+  /** False if the program has set no deadline. The shutdown then goes on past `at` while it makes progress. */
+  readonly isFirm: boolean
+}
+
+/** What the stages of one shutdown share. */
+export interface Ending {
+  readonly deadline: Deadline
+  /** The other living threads of this process. */
+  readonly threads: () => readonly number[]
+  /** Another thread's count of unfinished hooks, even if that thread is blocked or lost. */
+  readonly hooksOn: (thread: number) => number
+  /** The actors that the stages have cut off so far. */
+  readonly cutOff: CutOff[]
+  /** True once a close has taken over from this leave. */
+  readonly isOvertaken: () => boolean
 }
 
 /** Without a deadline, hooks are cut off when the close has made no progress for this long. */
@@ -51,30 +72,18 @@ export function checkCloseOptions(options: CloseOptions): void {
   checkTimeout('close', 'deadline', options.deadline)
 }
 
-/**
- * Stops the actors of this thread and of `others`, and closes their resources. `hooksOn` reads a thread's count of
- * unfinished hooks, even if that thread is blocked. Resolves with the error to report if a hook was cut off.
- */
-export async function stopActors(
-  core: SupervisionThread,
-  others: readonly number[],
-  hooksOn: (thread: number) => number,
-  { deadline }: CloseOptions,
-): Promise<CloseIncomplete | undefined> {
-  const close = new Close(core, others, deadline)
-  const pendingOn = (thread: number): number =>
-    thread === core.platform.thread ? core.closeStages.pendingHooks : hooksOn(thread)
-  const hasHooks = (): boolean => close.threads.some(thread => pendingOn(thread) > 0)
-  const hadHooks = hasHooks()
+/** Stops all actors, and closes their resources. Resolves with the error to report if a hook was cut off. */
+export async function stopActors(core: SupervisionThread, ending: Ending): Promise<CloseIncomplete | undefined> {
+  const close = new Close(core, ending)
+  const hadHooks = close.hasHooks
   if (hadHooks) {
     await close.finishSteps()
     await close.stopHooked()
   }
-  await close.finish(hasHooks, pendingOn)
-  const answers = hadHooks || hasHooks() ? await close.cutOff(pendingOn) : new Map<number, CutOff[]>()
-  const actors = [...core.cutOffByLeave, ...[...answers.values()].flat()]
-  const unnamed = close.threads.reduce((sum, thread) => sum + (answers.has(thread) ? 0 : pendingOn(thread)), 0)
+  await close.finish()
+  const unnamed = hadHooks || close.hasHooks ? await close.cutOff('all') : 0
   await close.closeResources()
+  const actors = ending.cutOff
   if (actors.length + unnamed === 0) return undefined
   return new CloseIncomplete(describeCutOff(actors, unnamed), actors, unnamed)
 }
@@ -90,31 +99,17 @@ function describeCutOff(actors: readonly CutOff[], unnamed: number): string {
   if (actors.length > names.length) names.push(`${actors.length - names.length} more`)
   if (unnamed > 0) names.push(`${unnamed} on threads that were blocked or lost`)
   const count = actors.length + unnamed
-  const advice = 'pass a longer deadline to close(), or find out what their stopping hooks wait for'
+  const advice = 'pass a longer deadline, or find out what their stopping hooks wait for'
   return `close: ${count === 1 ? '1 actor was' : `${count} actors were`} cut off: ${names.join(', ')}; ${advice}`
 }
 
-/**
- * Stops only the actors with `stopping` hooks, for a node that leaves the cluster with actors that could not move. A
- * later `close` reports the hooks that were cut off.
- */
-export async function stopHookedActors(core: SupervisionThread, others: readonly number[]): Promise<void> {
-  const close = new Close(core, others, undefined)
-  await close.stopHooked()
-  await close.awaitHooked()
-  for (const actors of (await close.cutOff(() => 0)).values()) core.cutOffByLeave = core.cutOffByLeave.concat(actors)
-}
+type GivesUp = (waitedMs: number, waiting: readonly number[]) => boolean
 
-/** For a node that leaves: starts no more steps of workflows, and aborts those that would outlast the deadline. */
-export function finishSteps(core: SupervisionThread, others: readonly number[], deadline: number): Promise<void> {
-  return new Close(core, others, deadline).finishSteps()
-}
-
-class Close {
+/** Runs stages on the threads that live when it is made. Once a leave is overtaken, they reject with SystemClosed. */
+export class Close {
   readonly #core: SupervisionThread
+  readonly #ending: Ending
   readonly threads: readonly number[]
-  /** The close's deadline, in ms of the platform's clock. Undefined if there is none. */
-  readonly #until: number | undefined
   /** Each thread's last reported progress counter. A change means that the close has not stalled. */
   readonly #progress = new Map<number, number>()
   /** For each thread, how long its answer to a progress query has been outstanding. */
@@ -127,17 +122,25 @@ class Close {
   /** For each thread that has finished the last stage: whether it has resources to close. */
   #hasResources = new Map<number, boolean>()
 
-  constructor(core: SupervisionThread, others: readonly number[], deadline: number | undefined) {
+  constructor(core: SupervisionThread, ending: Ending) {
     this.#core = core
-    this.threads = [core.platform.thread, ...others]
-    this.#until = deadline === undefined ? undefined : core.platform.now() + deadline
+    this.#ending = ending
+    this.threads = [core.platform.thread, ...ending.threads()]
+  }
+
+  get hasHooks(): boolean {
+    return this.threads.some(thread => this.#pendingOn(thread) > 0)
+  }
+  /** True if a living thread has not even answered in the time that it gets to cut off its hooks. */
+  get hasSilentThread(): boolean {
+    return [...this.#silentMs].some(([thread, ms]) => ms > CUT_OFF_TIMEOUT_MS && !this.#core.peers.hasLost(thread))
   }
 
   /** Lets the steps of workflows end while all actors that they may call still serve. */
   async finishSteps(): Promise<void> {
     const remainingMs = Math.max(0, this.#remainingMs)
     const reservedMs = Math.min(MAX_RESERVED_MS, remainingMs * RESERVED_SHARE)
-    const withinMs = this.#until === undefined ? STALL_TIMEOUT_MS : remainingMs - reservedMs
+    const withinMs = this.#isFirm ? remainingMs - reservedMs : STALL_TIMEOUT_MS
     // A blocked thread must not use up the time of the other threads' hooks. Its steps keep theirs.
     const silenceMs = Math.min(ANSWER_TIMEOUT_MS / 2, remainingMs / 10) + PROGRESS_INTERVAL_MS
     await this.#ask(
@@ -174,20 +177,25 @@ class Close {
     await this.#stage({ stage: 'passOn' })
   }
 
-  async awaitHooked(): Promise<void> {
-    await this.#ask(this.threads, { stage: 'await' }, () => this.#stalledMs >= STALL_TIMEOUT_MS)
+  /** Waits for each thread's `work`, which stops actors, until the deadline. Resolves with true if all of it has ended. */
+  async waitFor(work: (thread: number) => Promise<unknown>): Promise<boolean> {
+    const ended = await this.#gather(this.threads, work, waitedMs => {
+      if (waitedMs < MIN_LAST_STAGE_MS || this.#grantedMs > 0) return false
+      return this.#isFirm || this.#stalled(waitedMs, STALL_TIMEOUT_MS)
+    })
+    return ended.size === this.threads.length
   }
 
   /** Runs the close's last stage: stops all remaining actors, and waits for the unfinished `stopping` hooks. */
-  async finish(hasHooks: () => boolean, pendingOn: (thread: number) => number): Promise<void> {
+  async finish(): Promise<void> {
     const graceMs = Math.max(this.#remainingMs, MIN_LAST_STAGE_MS) / 3
     this.#hasResources = await this.#ask(this.threads, { stage: 'finish', graceMs }, (waitedMs, waiting) => {
       if (waitedMs < MIN_LAST_STAGE_MS) return false
       if (this.#remainingMs <= 0) return true
-      if (!hasHooks())
+      if (!this.hasHooks)
         return waiting.every(thread => this.#isBlocked(thread)) || this.#stalled(waitedMs, ANSWER_TIMEOUT_MS)
-      if (this.#until === undefined) return this.#stalled(waitedMs, STALL_TIMEOUT_MS)
-      return waiting.every(thread => this.#isBlocked(thread) && pendingOn(thread) === 0)
+      if (!this.#isFirm) return this.#stalled(waitedMs, STALL_TIMEOUT_MS)
+      return waiting.every(thread => this.#isBlocked(thread) && this.#pendingOn(thread) === 0)
     })
   }
   /**
@@ -198,15 +206,21 @@ class Close {
     return this.#stalledMs >= timeoutMs && waitedMs >= ANSWER_TIMEOUT_MS
   }
 
-  cutOff(pendingOn: (thread: number) => number): Promise<Map<number, CutOff[]>> {
-    const threads = this.threads.filter(thread => !this.#isBlocked(thread) || pendingOn(thread) > 0)
-    return this.#ask(threads, { stage: 'cutOff' }, waitedMs => waitedMs >= CUT_OFF_TIMEOUT_MS)
+  /** Aborts unfinished hooks, and records their actors. Resolves with the number of hooks on threads that stay silent. */
+  async cutOff(of: 'all' | 'selected'): Promise<number> {
+    const threads = this.threads.filter(thread => !this.#isBlocked(thread) || this.#pendingOn(thread) > 0)
+    const answers = await this.#ask<CutOff[]>(
+      threads,
+      { stage: 'cutOff', of },
+      waitedMs => waitedMs >= CUT_OFF_TIMEOUT_MS,
+    )
+    for (const actor of [...answers.values()].flat()) this.#ending.cutOff.push(actor)
+    return this.threads.reduce((sum, thread) => sum + (answers.has(thread) ? 0 : this.#pendingOn(thread)), 0)
   }
 
   /** Closes the resources of all threads, including those for offloaded functions. Each reports its own failures. */
   async closeResources(): Promise<void> {
-    const withinMs =
-      this.#until === undefined ? RESOURCE_CLOSE_TIMEOUT_MS : Math.max(this.#remainingMs, MIN_LAST_STAGE_MS)
+    const withinMs = Math.max(this.#grantedMs, this.#isFirm ? MIN_LAST_STAGE_MS : RESOURCE_CLOSE_TIMEOUT_MS)
     const threads = this.#responsive.filter(thread => this.#hasResources.get(thread) !== false)
     await Promise.all([
       this.#ask(threads, { stage: 'resources', withinMs }, waitedMs => waitedMs >= withinMs + REPLY_MARGIN_MS),
@@ -214,8 +228,19 @@ class Close {
     ])
   }
 
+  get #isFirm(): boolean {
+    return this.#ending.deadline.isFirm
+  }
+  /** The time that the stages have even without progress. */
+  get #grantedMs(): number {
+    return this.#ending.deadline.at - this.#core.platform.now()
+  }
+  /** The time that the stages have at most. */
   get #remainingMs(): number {
-    return (this.#until ?? Infinity) - this.#core.platform.now()
+    return this.#isFirm ? this.#grantedMs : Infinity
+  }
+  #pendingOn(thread: number): number {
+    return thread === this.#core.platform.thread ? this.#core.closeStages.pendingHooks : this.#ending.hooksOn(thread)
   }
   #isBlocked(thread: number): boolean {
     return (this.#silentMs.get(thread) ?? 0) >= ANSWER_TIMEOUT_MS - PROGRESS_INTERVAL_MS
@@ -230,24 +255,28 @@ class Close {
    */
   #stage<Answer>(request: CloseRequest): Promise<Map<number, Answer>> {
     return this.#ask(this.#responsive, request, waitedMs => {
-      const remainingMs = this.#remainingMs
-      const timeoutMs = Number.isFinite(remainingMs) ? remainingMs : ANSWER_TIMEOUT_MS
+      const grantedMs = Number.isFinite(this.#grantedMs) ? this.#grantedMs : ANSWER_TIMEOUT_MS
+      const timeoutMs = this.#isFirm ? grantedMs : Math.max(grantedMs, ANSWER_TIMEOUT_MS)
       return Math.min(waitedMs, this.#stalledMs) >= timeoutMs
     })
   }
 
-  /** Sends the request to the threads. Resolves with the answers once all have come, or `givesUp` returns true. */
-  async #ask<Answer>(
+  #ask<Answer>(threads: readonly number[], request: CloseRequest, givesUp: GivesUp): Promise<Map<number, Answer>> {
+    return this.#gather(threads, thread => this.#send(thread, request) as Promise<Answer>, givesUp)
+  }
+  /** Resolves with the threads' answers once all have come, or `givesUp` returns true. */
+  async #gather<Answer>(
     threads: readonly number[],
-    request: CloseRequest,
-    givesUp: (waitedMs: number, waiting: readonly number[]) => boolean,
+    ask: (thread: number) => Promise<Answer>,
+    givesUp: GivesUp,
   ): Promise<Map<number, Answer>> {
+    if (this.#ending.isOvertaken()) throw new SystemClosed('leave: the system is closed')
     const answers = new Map<number, Answer>()
     const waiting = new Set(threads)
     let wake = (): void => {}
     for (const thread of threads) {
-      void this.#send(thread, request)
-        .then(answer => answers.set(thread, answer as Answer))
+      void ask(thread)
+        .then(answer => answers.set(thread, answer))
         .catch(() => {}) // the thread has died; its count of unfinished `stopping` hooks is reported later
         .then(() => waiting.delete(thread) && waiting.size === 0 && wake())
     }

@@ -6,7 +6,7 @@ import type { Address } from '../actors/address.ts'
 import type { Cell } from '../turns/cell.ts'
 import type { ChannelThread } from '../channels/thread.ts'
 import type { CloseRequest, CloseStages } from './close-stages.ts'
-import type { CutOff, TroupeError } from '../errors.ts'
+import type { TroupeError } from '../errors.ts'
 import type { Ended } from '../turns/self-calls.ts'
 import type { Replacements } from '../peers/replacements.ts'
 
@@ -15,11 +15,6 @@ export interface SupervisionThread extends ChannelThread {
   /** Removes a stopped actor from the thread. */
   removed(cell: Cell): void
   readonly closeStages: CloseStages
-  /**
-   * On the main thread: the actors whose `stopping` hooks were aborted when the node left the cluster. The following
-   * `system.close` reports them.
-   */
-  cutOffByLeave: readonly CutOff[]
   /** Refuses new actors from now on. Resolves when the last actor has stopped. */
   lastStopped(): Promise<void>
   sleep(ms: number): Promise<void>

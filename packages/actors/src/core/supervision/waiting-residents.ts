@@ -37,7 +37,7 @@ export class WaitingResidents {
   async stopInOrder(): Promise<void> {
     const { platform } = this.#core
     let [fewest, changedAt] = [Infinity, 0]
-    while (this.#waiting.size > 0 && !this.#core.isClosed) {
+    while (this.#waiting.size > 0 && !this.#core.phase.isClosed) {
       const watched = new Map([...this.#waiting].map(cell => [cell, isAlive(cell) ? this.#watchedBy(cell) : []]))
       const all = [...watched.values()].flat()
       if (all.length < fewest) [fewest, changedAt] = [all.length, platform.now()]

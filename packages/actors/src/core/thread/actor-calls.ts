@@ -218,7 +218,7 @@ export class ActorCalls extends Calls<CallName, CalledThread> {
    */
   #flushKey(thread: number, ref: RoutedRef | undefined): Promise<unknown> | undefined {
     const { core } = this
-    if (ref === undefined || core.closing) return undefined
+    if (ref === undefined || core.phase.isStoppingAll) return undefined
     const key = ref.bound(undefined)
     const flushed = thread === core.platform.thread ? key.askUnknown(FLUSH, []) : this.ask(thread, 'flushKey', [key])
     const { promise, resolve } = Promise.withResolvers<unknown>()
@@ -297,7 +297,7 @@ export class ActorCalls extends Calls<CallName, CalledThread> {
     for (;;) {
       const { cell, gone } = this.#locate(address)
       if (gone || (cell !== undefined && this.#isDirect(address))) return waitForRoom(address, cell)
-      if (this.core.closing) throw new SystemClosed('ready: the system is closed')
+      if (this.core.phase.isStoppingAll) throw new SystemClosed('ready: the system is closed')
       try {
         // The call is ordered, so its reply proves that all earlier messages have been delivered.
         return void (await this.askActor(address, 'ready', [ref(address)], true, () => this.ready(address)))
@@ -405,7 +405,7 @@ function hasStopped(cell: Cell | undefined): boolean {
 
 /** Stops a child whose parent has ended. Does nothing during system shutdown, when the child's own thread stops it. */
 function stopChild(core: CalledThread, { address }: ActorRef): void {
-  if (!core.closing) void core.stop(address, false)
+  if (!core.phase.isStoppingAll) void core.stop(address, false)
 }
 
 /** Rethrows the error of a stop, unless the actor has ended with its thread or the system. */

@@ -21,7 +21,7 @@ import { DeadLetters, type DeadReason, type Undelivered } from '../actors/dead-l
 import { Directory } from '../turns/directory.ts'
 import { lifecycle } from '../supervision/lifecycle.ts'
 import { CloseStages } from '../supervision/close-stages.ts'
-import type { CutOff } from '../errors.ts'
+import { ThreadPhase } from '../thread-phase.ts'
 import type { LiveActor } from '../actors/live-actor.ts'
 import { loseThread } from '../supervision/shutdown.ts'
 import { Failures } from '../actors/failures.ts'
@@ -71,6 +71,7 @@ export class Core extends Messaging implements BalanceThread {
   readonly limits: SystemLimits
   readonly scheduler: Scheduler
   readonly timers: Timers
+  readonly phase: Readonly<ThreadPhase> = new ThreadPhase()
   readonly asks = new PendingAsks()
   readonly directory: Directory
   readonly lifecycle = lifecycle
@@ -112,14 +113,6 @@ export class Core extends Messaging implements BalanceThread {
   /** The reusable Turn object in which the next handler runs. */
   spare = new Turn()
   readonly closeStages = new CloseStages(this)
-  cutOffByLeave: readonly CutOff[] = []
-  /** True once system shutdown has reached its last stage. No actor may start after that. */
-  closing = false
-  /** True once the system is closed, so no further reply can arrive. */
-  isClosed = false
-  /** True while this node leaves the cluster: it accepts no actors from other nodes. Once `retired`, it starts none. */
-  leaving = false
-  retired = false
   /**
    * The number of unsettled promises passed to `ctx.pipe` (like Akka's pipeTo) on this thread. Their actors may have
    * moved since.
@@ -275,12 +268,12 @@ export class Core extends Messaging implements BalanceThread {
   }
   /** Lets a pending system shutdown proceed if no actor is left on this thread, or is moving to it. */
   checkClosed(): void {
-    if (this.closing && this.directory.size === 0 && this.handoffs.arrivals.size === 0) this.#closed?.()
+    if (this.phase.isStoppingAll && this.directory.size === 0 && this.handoffs.arrivals.size === 0) this.#closed?.()
   }
 
   /** Refuses new actors from now on. Resolves when the last actor has stopped. */
   lastStopped(): Promise<void> {
-    this.closing = true
+    this.phase.advance('stopAll')
     return new Promise(done => {
       this.#closed = done
       this.checkClosed()
@@ -293,7 +286,7 @@ export class Core extends Messaging implements BalanceThread {
    */
   lostThread(thread: number, reason?: unknown, inOrder = false): void {
     while (this.barriers.raised?.has(thread) === true) this.barriers.lift(thread)
-    if (!this.peers.lose(thread, inOrder && !this.closing)) return
+    if (!this.peers.lose(thread, inOrder && !this.phase.isStoppingAll)) return
     this.offloads.lostThread(thread)
     this.suspects.lostThread(thread, inOrder)
     this.takeover.lost(thread)
@@ -303,7 +296,7 @@ export class Core extends Messaging implements BalanceThread {
     this.nodes.losses.lost(thread)
     this.retirements.lost(thread)
     this.feeds.lost()
-    if (this.closing) this.setReplacement(thread, NOBODY)
+    if (this.phase.isStoppingAll) this.setReplacement(thread, NOBODY)
   }
   /** Records the thread that takes over from a lost one, or that no thread does. */
   setReplacement(lost: number, replacement: number): void {

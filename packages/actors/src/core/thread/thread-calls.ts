@@ -83,7 +83,7 @@ export const threadCalls = {
   /** Moves all movable actors of the receiving thread to other nodes, by the deadline `until`. */
   drain: byNode((core, [until, last]: [number, boolean]) => new Drain(core, until, last).run()),
   /** On a leaving node: stops the actors that could not be moved off the receiving thread. */
-  empty: byNode((core, [until, noticeEnd]: [number, number]) => core.retirements.empty(until, noticeEnd)),
+  empty: byNode((core, times: [until: number, noticeEnd: number, graceMs: number]) => core.retirements.empty(...times)),
   /** On a leaving node: has all remote threads disconnect from the receiving thread, and resolves when they have. */
   retire: byNode((core, [replacement, until]: [number, number]) => core.retirements.retire(replacement, until)),
   /**

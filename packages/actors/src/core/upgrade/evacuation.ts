@@ -60,7 +60,7 @@ export class Evacuation {
       const left = [...core.directory, ...core.handoffs.departures.leaving].filter(cell => this.#mustGo(cell))
       if (left.length === 0 && !core.takeover.isReviving) return this.#moved
       const now = core.platform.now()
-      if (core.closing) throw new SystemClosed('upgrade: the system is closed')
+      if (core.phase.isStoppingAll) throw new SystemClosed('upgrade: the system is closed')
       if (left.length > 0 && now > this.#limits.until) return this.#onDeadline(left)
       for (const cell of left) if (cell.extra?.run !== undefined) this.#endGoroutine(cell, now)
       const actors = left.filter(({ extra }) => extra?.run === undefined)
@@ -117,7 +117,7 @@ export async function leave(core: UpgradeThread): Promise<void> {
       if (isQuiet(core) && (await leaveChannels(core.channels, platform.current(platform.thread))) && isQuiet(core))
         break
     } catch (error) {
-      if (core.closing) return
+      if (core.phase.isStoppingAll) return
       core.emit('unhandledRejection', {
         actor: undefined,
         thread: platform.thread,
@@ -126,7 +126,7 @@ export async function leave(core: UpgradeThread): Promise<void> {
       await core.sleep(RETRY_DELAY_MS)
     }
     await core.sleep(EXIT_POLL_INTERVAL_MS)
-    if (core.closing) return
+    if (core.phase.isStoppingAll) return
   }
   rejectAsks(core)
   core.onEnd(true)

@@ -90,7 +90,7 @@ async function rollOut(
   logicalThreads: LogicalThreads,
   options: Required<UpgradeOptions>,
 ): Promise<Upgraded> {
-  if (core.closing) throw new SystemClosed('upgrade: the system is closed')
+  if (core.phase.isStoppingAll) throw new SystemClosed('upgrade: the system is closed')
   const behaviors = await core.platform.module!(url)
   if (behaviors.length === 0) throw new InvalidCall(`upgrade: ${url} defines no behavior at module level`)
   const upgraded = behaviors.map(behavior => ({
@@ -140,7 +140,7 @@ async function evacuateThread(core: UpgradeThread, thread: number, limits: Evacu
     return (await core.calls.ask(thread, 'evacuate', [limits])) as number
   } catch (error) {
     // The thread is lost, so its replacement revives its actors with the new code.
-    if (core.peers.hasLost(thread) && !core.closing) return 0
+    if (core.peers.hasLost(thread) && !core.phase.isStoppingAll) return 0
     throw error
   }
 }

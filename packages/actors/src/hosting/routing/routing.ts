@@ -72,7 +72,7 @@ export function isGone(ctx: Sends, ref: AnyRef): boolean {
  */
 export function closing(ctx: Sends): () => boolean {
   const { core } = receiver(ctx)
-  return () => core.closing
+  return () => core.phase.isStoppingAll
 }
 /**
  * True if this thread knows that the actor's last known thread or node is lost. The actor may have moved or been

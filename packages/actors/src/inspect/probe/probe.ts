@@ -97,7 +97,7 @@ class ProbeScope extends SystemScope {
     this.#core = core
   }
   protected get isClosing(): boolean {
-    return this.#core.closing
+    return this.#core.phase.isStoppingAll
   }
   [scopeOwner](): ProbedThread {
     return this.#core

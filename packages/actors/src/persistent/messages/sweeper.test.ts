@@ -1,11 +1,12 @@
 // The pace of sweeps.
 import { expect, test, vi } from 'vitest'
 import { elapse, fakeClock, sleep } from '../../../test/fixtures/fake-clock.ts'
+import { ThreadPhase } from '../../core/thread-phase.ts'
 import { Sweeper } from './sweeper.ts'
 
 /** Each sweep takes 10 ms and finds `due` keys, which answer after `answerMs`. */
 function newSweeper(due = 0, answerMs = 0) {
-  const core = { platform: fakeClock(), closing: false, leaving: false, closeStages: { isActive: false } }
+  const core = { platform: fakeClock(), phase: new ThreadPhase() }
   const sweptAt: number[] = []
   const items = Array.from({ length: due }, (_, key) => ({ group: 'g', key }))
   const sweep = (): Promise<object> => (sweptAt.push(Date.now()), sleep(10).then(() => ({ items, more: due > 0 })))
@@ -48,7 +49,7 @@ test('sweeps stop while too many keys have not answered', async () => {
 test('a node that leaves takes no keys', async () => {
   const { core, sweeper, sweptAt } = newSweeper()
   sweeper.start(true)
-  core.leaving = true
+  core.phase.depart('drain')
   await elapse(1_000)
   expect(sweptAt).toEqual([])
 })
@@ -57,7 +58,7 @@ test('closing during a sweep wakes no key, and leaves no timer', async () => {
   const { core, sweeper, wake } = newSweeper(1)
   sweeper.start(true)
   await elapse(255)
-  core.closing = true
+  core.phase.advance('stopAll')
   await elapse(10)
   expect([wake.mock.calls, vi.getTimerCount()]).toEqual([[], 0])
 })

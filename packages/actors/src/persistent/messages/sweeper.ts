@@ -53,7 +53,7 @@ export class Sweeper {
 
   #pause(ms: number): void {
     this.#cancelPause?.()
-    if (this.#core.closing) return
+    if (this.#core.phase.isStoppingAll) return
     this.#cancelPause = this.#store.scheduleSweep(ms, () => {
       this.#cancelPause = undefined
       void this.#sweep()
@@ -63,7 +63,7 @@ export class Sweeper {
   async #sweep(): Promise<void> {
     const now = Math.floor(this.#core.platform.wall())
     const due = await this.#takeDue(now)
-    if (due === undefined || this.#core.closing || this.#core.closeStages.isActive) return this.#pause(this.#intervalMs)
+    if (due === undefined || this.#core.phase.isStopping) return this.#pause(this.#intervalMs)
     this.afterSweep()
     const { items, more } = due
     let awaited = items.length < MIN_AWAITED_KEYS ? 0 : Math.ceil(items.length / 2)
@@ -75,8 +75,8 @@ export class Sweeper {
   }
 
   async #takeDue(now: number): Promise<Page<ActorKey> | undefined> {
-    const { platform, closing, leaving, closeStages } = this.#core
-    if (closing || leaving || closeStages.isActive || platform.leased?.() === false) return undefined
+    const { platform, phase } = this.#core
+    if (!phase.startsBackgroundWork || platform.leased?.() === false) return undefined
     const groups = [...this.#groups.keys()].filter(group => (this.#openWakes.get(group) ?? 0) < MAX_OPEN_WAKES)
     if (groups.length === 0) return undefined
     try {

@@ -50,7 +50,7 @@ export async function transaction<const Refs extends readonly AnyRef[], Result>(
     return { id: ref.id, ask: asksOf(ref, ref.limits?.caller ?? caller, coordinator.call.bind(coordinator, at)) }
   })
   // A node that leaves waits for the transactions under way, as for piped promises. Later ones could keep it for ever.
-  const awaited = core.leaving ? 0 : 1
+  const awaited = core.phase.isLeaving ? 0 : 1
   core.piping += awaited
   const reply = coordinator.run(() => work(...(views as never))).finally(() => (core.piping -= awaited))
   return (await (limits['~followsAsk']?.(asKeyedAsk(plan, reply)) ?? reply)) as Awaited<Result>

@@ -8,15 +8,15 @@
 // - A joining node knows all members at once, and its hub knows the recently ended nodes. The others learn of it later.
 import { type RejoinedNode, runLastHandoffs } from '../../core/cluster/last-handoff.ts'
 import { MIN_REMEMBERED_MEMBERS } from '../../core/membership/members.ts'
-import { type Drained, leaveNode } from '../../core/cluster/leave.ts'
+import type { Drained } from '../../core/cluster/leave.ts'
 import type { SystemScope } from '../../core/context/scope.ts'
 import { SimScheduler, type SimSchedulerOptions } from './scheduler.ts'
 import { type LinkLimits, SimLink } from './link.ts'
 import { SimPipes } from './pipe.ts'
 import { SimNode } from './node.ts'
 import { SimDatabase } from './store.ts'
-import type { SimThread } from './thread.ts'
-import { SimulationFailed } from './simulation.ts'
+import type { SimMember } from './closing-process.ts'
+import { SimulatedSystem, SimulationFailed } from './simulation.ts'
 import type { WorldOptions } from './world.ts'
 
 export interface SimClusterOptions
@@ -42,8 +42,6 @@ const MAX_EXPULSION_DELAY_MS = 60
 
 /** The time after which a node gives up the messages that it holds for a node that is not a member. */
 const UNKNOWN_NODE_TIMEOUT_MS = 1_000
-/** The default time limit for moving all actors off a leaving node. */
-const DRAIN_TIMEOUT_MS = 30_000
 /** How long a node that has left waits for others to acknowledge what it sent last, as a real node does. */
 const LINGER_MS = 500
 
@@ -53,6 +51,8 @@ export class SimCluster {
   readonly database: SimDatabase
   readonly #options: SimClusterOptions
   #registryNode = ''
+  /** True once the test is over. The nodes then close without noticing each other's end. */
+  #isEnding = false
 
   constructor(scheduler: SimScheduler, options: SimClusterOptions) {
     this.scheduler = scheduler
@@ -64,7 +64,9 @@ export class SimCluster {
   /** Adds a node, by default named a, b, …, z, a1, b1, …. A name that returns gets a new incarnation. */
   #add(count: number, name = nameOf(this.nodes.length)): SimNode {
     const incarnation = 1 + this.nodes.filter(node => node.name === name).length
-    const node = new SimNode(this.scheduler, `${name}~${incarnation}`, this.nodes.length, count, this.#options)
+    const node = new SimNode(this.scheduler, `${name}~${incarnation}`, this.nodes.length, count, this.#options, made =>
+      this.#memberOf(made),
+    )
     for (const other of this.members) this.#link(node, other)
     node.world.store.halt = () => this.kill(node)
     node.hub.onThread = () => {
@@ -216,7 +218,7 @@ export class SimCluster {
    * Makes the other nodes declare a running node down. It learns of that later, and closes. Resolves when it has ended.
    */
   async expel(node: SimNode): Promise<void> {
-    if (node.status !== 'runs') return
+    if (node.status !== 'runs' && node.status !== 'leaving') return
     node.status = 'expelled'
     node.world.leased = false // A node always loses its lease before it is declared down.
     this.#assignRegistry()
@@ -229,8 +231,7 @@ export class SimCluster {
     node.hub.hub.expelled()
     const { core } = node.world.threads[0]!
     if (core.lastHandoffs.size > 0) await runLastHandoffs(core, () => this.#rejoin(node))
-    await node.system.close()
-    node.stop()
+    await SimulatedSystem.closeExpelled(node.system)
   }
   /** Lets an expelled node's process rejoin as a temporary node, so that it can hand off its unreplicated data. */
   async #rejoin({ name }: SimNode): Promise<RejoinedNode> {
@@ -240,26 +241,41 @@ export class SimCluster {
 
   // ── leaving and joining ───────────────────────────────────────────────────────────────────────────────────────
 
-  /** Drains a node and removes it from the cluster, like `system.leave()`. */
-  async leave(node: SimNode, within = DRAIN_TIMEOUT_MS): Promise<Drained> {
-    node.status = 'leaving'
-    for (const other of this.#others(node))
-      void this.#afterDelay(MAX_GOSSIP_DELAY_MS, () => this.#updateView(other, node, 'up'))
-    const { threads } = node.world
-    const [{ core }] = threads as [SimThread]
-    const others = threads.flatMap(({ thread, gone }) => (gone || thread === 0 ? [] : [thread]))
-    const drained = await leaveNode(core, others, core.platform.now() + within)
+  /** Calls `system.leave()`. A test need not wait for it: a leave that the end of the test overtakes never settles. */
+  leave(node: SimNode, deadline?: number): Promise<Drained> {
+    return new Promise((resolve, reject) => {
+      node.system
+        .leave(deadline === undefined ? {} : { deadline })
+        .then(resolve, (error: unknown) => this.#isEnding || reject(error))
+    })
+  }
+  #memberOf(node: SimNode): SimMember {
+    return {
+      get isExpelled() {
+        return node.status === 'expelled'
+      },
+      announceLeaving: () => {
+        if (!this.members.includes(node)) return
+        node.status = 'leaving'
+        for (const other of this.#others(node))
+          void this.#afterDelay(MAX_GOSSIP_DELAY_MS, () => this.#updateView(other, node, 'up'))
+      },
+      announceLeft: () => this.#announceLeft(node),
+      exit: () => {
+        if (!this.#isEnding) node.stop()
+      },
+    }
+  }
+  async #announceLeft(node: SimNode): Promise<void> {
+    const isMember = (): boolean => !this.#isEnding && this.members.includes(node)
     const lingerEnd = this.scheduler.now + LINGER_MS
-    while (node.status === 'leaving' && node.hub.hub.pending && this.scheduler.now < lingerEnd)
+    while (isMember() && node.hub.hub.pending && this.scheduler.now < lingerEnd)
       await this.scheduler.after(1, undefined)
-    if (node.status !== 'leaving') return drained
+    if (!isMember()) return
     node.status = 'expelled'
     this.#assignRegistry()
     for (const other of this.#others(node))
       void this.#afterDelay(MAX_GOSSIP_DELAY_MS, () => this.#markDown(other, node, 'it has left', true))
-    await node.system.close()
-    node.stop()
-    return drained
   }
   /** Adds a node with `count` threads, and resolves when it knows all other members. */
   async join(count: number, name?: string): Promise<SimNode> {
@@ -297,6 +313,7 @@ export class SimCluster {
 
   /** Closes all nodes in an orderly way. */
   async close(): Promise<void> {
+    this.#isEnding = true
     for (const { world } of this.members) for (const thread of world.threads) thread.hangs = false
     await Promise.all(this.members.map(({ system }) => system.close()))
   }

@@ -34,7 +34,7 @@ export class SimCore extends Core {
   }
   override ask(ref: ActorRef, method: number, name: string, shape: number, argument: unknown): Promise<unknown> {
     // The test stands outside a process that has crashed, and must not wait for it.
-    if (this.isClosed && (this.platform as SimThread).state === 'lost' && currentScope()?.cell === undefined)
+    if (this.phase.isClosed && (this.platform as SimThread).state === 'lost' && currentScope()?.cell === undefined)
       return Promise.reject(new SystemClosed(`${name}: the simulated process has crashed`, { ran: 'no' }))
     return trackWait(`${ref.id}.${name}`, super.ask(ref, method, name, shape, argument))
   }

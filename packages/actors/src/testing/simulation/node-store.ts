@@ -52,7 +52,7 @@ export class SimNodeStore implements StoreUser {
   crash(): void {
     const { core } = this.#world.threads[0]!
     this.halt()
-    core.isClosed = true
+    core.phase.advance('crash')
     for (const ask of [...core.asks]) {
       const about = { actor: ask.target.id, method: ask.method, ran: 'unknown' } as const
       if (ask.sender === undefined)

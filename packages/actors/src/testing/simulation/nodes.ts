@@ -3,7 +3,7 @@
 // Invariants:
 // - Each node has its own system, its own threads, and its own clock offset.
 // - An unreachable node becomes suspect after a delay, and up again once it is reachable.
-// - A node is down only when the test kills or expels it.
+// - A node is down only when the test kills, expels or closes it, or lets it leave.
 import { InvalidCall, describeValue } from '../../core/errors.ts'
 import type { Drained } from '../../core/cluster/leave.ts'
 import { isNodeName } from '../../core/peers/node-settings.ts'

@@ -9,8 +9,7 @@ import { EventEmitter } from 'eventemitter3'
 import { balanceSettings, startBalancing } from '../../core/balance/rounds.ts'
 import { checkOptionKeys } from '../../core/behaviors/definition.ts'
 import type { Core } from '../../core/thread/core.ts'
-import { checkCloseOptions, type CloseOptions, stopActors } from '../../core/supervision/close.ts'
-import { rejectAsks } from '../../core/supervision/shutdown.ts'
+import type { CloseOptions } from '../../core/supervision/close.ts'
 import { InvalidCall, messageOf } from '../../core/errors.ts'
 import { scopeOwner, SystemScope } from '../../core/context/scope.ts'
 import { Rollout, type Upgraded, type UpgradeOptions } from '../../core/upgrade/rollout.ts'
@@ -27,7 +26,8 @@ import type { Methods, System } from '../../system/system.ts'
 import { SimScheduler, type SimSchedulerOptions } from './scheduler.ts'
 import { Gateways, gateways } from '../../system/gateways.ts'
 import { type Health, standaloneHealth } from '../../system/cluster.ts'
-import { drainStore } from '../../system/store-close.ts'
+import { Shutdown } from '../../system/shutdown.ts'
+import { closingProcess, type SimMember } from './closing-process.ts'
 import type { Drained } from '../../core/cluster/leave.ts'
 import { SimDatabase, type SimulatedStore } from './store.ts'
 import type { SimThread } from './thread.ts'
@@ -171,9 +171,6 @@ export async function runWorld<T>(
   }
 }
 
-/** How long threads get to exit during a close, as in a real system. */
-const THREAD_EXIT_TIMEOUT_MS = 1_000
-
 function refuseRestart(): Simulation {
   throw new InvalidCall('restart: a node starts again by cluster.join(name), and all nodes by cluster.restart()')
 }
@@ -188,9 +185,16 @@ export class SimulatedSystem extends SystemScope implements Methods<Simulation> 
   readonly #world: World
   readonly #events: EventEmitter
   readonly #rollout: Rollout
-  #closing: Promise<void> | undefined
+  readonly #shutdown: Shutdown
 
-  constructor(world: World, events: EventEmitter, seed: number, store: SimulatedStore, restart = refuseRestart) {
+  constructor(
+    world: World,
+    events: EventEmitter,
+    seed: number,
+    store: SimulatedStore,
+    restart = refuseRestart,
+    member?: SimMember,
+  ) {
     super()
     this.store = store
     this.restart = restart
@@ -198,6 +202,12 @@ export class SimulatedSystem extends SystemScope implements Methods<Simulation> 
     this.#events = events
     this.seed = seed
     this.#rollout = new Rollout(this.#core, world.logicalThreads)
+    this.#shutdown = new Shutdown(this.#core, closingProcess(world, member))
+    this.#shutdown.cluster = member
+  }
+
+  static closeExpelled(system: Simulation): Promise<void> {
+    return (system as unknown as SimulatedSystem).#shutdown.closeExpelled()
   }
 
   nodes(): [] {
@@ -205,15 +215,16 @@ export class SimulatedSystem extends SystemScope implements Methods<Simulation> 
   }
   health(): Health {
     const store = this.#world.store.health
-    return { ...standaloneHealth(this.#core, this.#closing !== undefined), ...(store && { store }) }
+    return { ...standaloneHealth(this.#core, this.#shutdown.isClosing), ...(store && { store }) }
   }
-  drain(): Promise<never> {
-    return Promise.reject(new InvalidCall('drain: a simulated system is not a node; use simulateNodes()'))
+  async drain(options?: CloseOptions): Promise<Drained> {
+    if (this.#world.node === undefined)
+      throw new InvalidCall('drain: a simulated system is not a node; use simulateNodes()')
+    return await trackWait('the drain of the node', this.#shutdown.drain(options))
   }
   async leave(options?: CloseOptions): Promise<Drained> {
-    if (this.#world.node !== undefined) throw new InvalidCall('leave: a simulated node leaves by cluster.leave(name)')
-    await this.close(options)
-    return { moved: 0, left: [] }
+    if (this.#hasCrashedOpen) return { moved: 0, left: [] }
+    return await trackWait('the leave of the system', this.#shutdown.leave(options))
   }
   /** A simulated process gets no signals, so a program's setup can run unchanged. */
   async leaveOnSignal(): Promise<void> {}
@@ -240,52 +251,17 @@ export class SimulatedSystem extends SystemScope implements Methods<Simulation> 
   }
 
   protected get isClosing(): boolean {
-    return this.#closing !== undefined || this.#world.store.hasCrashed
+    return this.#shutdown.isClosing || this.#world.store.hasCrashed
   }
-  close(options: CloseOptions = {}): Promise<void> {
-    try {
-      checkCloseOptions(options)
-    } catch (error) {
-      return Promise.reject(error)
-    }
-    return trackWait('the close of the system', (this.#closing ??= this.#close(options)))
+  /** True if the process has crashed before any close. Nothing is then left to end. */
+  get #hasCrashedOpen(): boolean {
+    return this.#world.store.hasCrashed && !this.#shutdown.isClosing
   }
-  /** Closes the system. The error of an earlier `close` is ignored, because its caller has received it. */
-  [Symbol.asyncDispose](): Promise<void> {
-    return this.isClosing ? this.close().catch(() => {}) : this.close()
+  async close(options?: CloseOptions): Promise<void> {
+    if (!this.#hasCrashedOpen) await trackWait('the close of the system', this.#shutdown.close(options))
   }
-  /** Closes the system in the same steps as a real one. */
-  async #close(options: CloseOptions): Promise<void> {
-    const world = this.#world
-    const core = this.#core
-    if (world.store.hasCrashed) return
-    const until = options.deadline === undefined ? undefined : core.platform.now() + options.deadline
-    world.logicalThreads.close()
-    const others = world.threads.slice(1).filter(({ gone }) => !gone)
-    const hooksOn = (thread: number): number => world.threads[thread]!.core.closeStages.pendingHooks
-    const numbers = others.map(({ thread }) => thread)
-    let incomplete = await stopActors(core, numbers, hooksOn, options)
-    const usesStore = world.threads.some(thread => thread.core.storeClient !== undefined)
-    if (usesStore) incomplete = await drainStore(core, numbers, until, incomplete)
-    rejectAsks(core)
-    await core.offloads.close()
-    const ended = others.map(
-      other =>
-        new Promise<void>(done => {
-          if (other.gone) return done()
-          other.core.onEnd = () => {
-            other.end('ended')
-            done()
-          }
-          core.calls.send(other.thread, 'end', undefined)
-        }),
-    )
-    await Promise.race([Promise.all(ended), core.sleep(THREAD_EXIT_TIMEOUT_MS)])
-    for (const other of others) other.end('ended')
-    if (usesStore) await world.store.close()
-    core.deadLetters.publish()
-    core.isClosed = true
-    if (incomplete !== undefined) throw incomplete
+  async [Symbol.asyncDispose](): Promise<void> {
+    if (!this.#world.store.hasCrashed) await trackWait('the close of the system', this.#shutdown.dispose())
   }
 
   get trace(): string {

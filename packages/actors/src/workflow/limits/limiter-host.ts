@@ -70,8 +70,8 @@ export class LimiterHost implements LimiterDeps {
   /** Lets the next node load the limiter at once, as its code may have other numbers. */
   stop(): void {
     const { keyData } = this.#store
-    const { leaving, closeStages } = keyData.core
-    if ((leaving || closeStages.isActive) && this.#limiter?.queue.hasWaiters)
+    const { phase } = keyData.core
+    if (!phase.startsBackgroundWork && this.#limiter?.queue.hasWaiters)
       keyData.transact(() => this.#setAlarm(keyData.now()))
   }
 
@@ -182,7 +182,7 @@ export class LimiterHost implements LimiterDeps {
   #ask({ group, key }: RunKey, check: PermitCheck, then: (outcome: unknown) => void = () => {}): void {
     const { keyData } = this.#store
     keyData.afterCommit(error => {
-      if (error !== undefined || keyData.core.closeStages.isActive) return
+      if (error !== undefined || keyData.core.phase.isStopping) return
       const run = keyData.refTo(group, key).with({ deadline: OFFER_DEADLINE_MS })
       run.askUnknown(CHECK_PERMIT, [check]).then(then, then)
     })

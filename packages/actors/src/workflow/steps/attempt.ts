@@ -206,7 +206,7 @@ class StepScope extends SystemScope {
   }
 
   protected get isClosing(): boolean {
-    return this.#keyData.core.closing
+    return this.#keyData.core.phase.isStoppingAll
   }
 
   [scopeOwner](): WorkflowThread {

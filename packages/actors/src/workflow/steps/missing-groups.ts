@@ -15,7 +15,7 @@ export function warnIfMissing(keyData: KeyData, { group, key }: RunKey): void {
   if (thread.refs.groups.has(group) || checked.has(group)) return
   checked.add(group)
   const warn = (): void => {
-    if (core.closing || core.closeStages.isActive) return
+    if (core.phase.isStopping) return
     const text = `it waits for the group '${group}', which does not answer; spawn that workflow too: sharded(…)`
     keyData.log('warn', text)
   }

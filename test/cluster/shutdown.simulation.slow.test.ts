@@ -1,0 +1,143 @@
+// One deadline for every way to end a system, whatever is slow, alone and in a cluster.
+import { behavior, CloseIncomplete, SystemClosed, thread } from '@troupe/actors'
+import { pinToNode } from '@troupe/actors/hosting'
+import { persistent, workflow } from '@troupe/actors/persistent'
+import { simulate, type SimulatedNodes, simulateNodes, type Simulation } from '@troupe/actors/testing'
+import { sharded } from '@troupe/ring'
+import { describe, expect, test } from 'vitest'
+
+/** Longer than the turn limit, and than the 10 s after which a close without a deadline gives up. */
+const SLOW_MS = 14_000
+/** What the stages that follow a missed deadline may take together. */
+const OVERTIME_MS = 5_000
+const OPTIONS = { threads: 1, turnLimit: 12_000 }
+let sim: Simulation
+let hasEnded: boolean
+
+const slowWork = (): Promise<boolean> => sim.sleep(SLOW_MS).then(() => (hasEnded = true))
+const buffer = behavior(import.meta, {
+  name: 'buffer',
+  state: () => ({}),
+  stopping: async () => void (hasEnded || (await slowWork())),
+  handlers: { pin: ctx => pinToNode(ctx) },
+})
+const counter = behavior(import.meta, {
+  name: 'counter',
+  state: () => ({ count: 0 }),
+  handlers: { add: ctx => ++ctx.state.count },
+})
+const job = workflow(import.meta, { name: 'job', run: ctx => ctx.step('work', slowWork) })
+
+const SLOW = {
+  hook: () => sim.spawn(buffer),
+  'hook of a pinned actor': async () => (await sim.spawn(buffer)).ask.pin(),
+  step: async () => (await sim.spawn(sharded(job, { shards: 1 }))).at('one').ask.start(),
+  async store() {
+    const one = (await sim.spawn(sharded(persistent(counter), { shards: 1 }))).at('one')
+    await one.ask.add()
+    const { store } = sim
+    const { commits } = store
+    store.isDown = true
+    one
+      .with({ deadline: 60_000 })
+      .ask.add()
+      .catch(() => {})
+    void sim.sleep(SLOW_MS).then(async () => {
+      store.isDown = false
+      while (store.commits === commits) await sim.sleep(5)
+      hasEnded = true
+    })
+  },
+}
+type Slow = keyof typeof SLOW
+const SLOWS = Object.keys(SLOW) as Slow[]
+
+async function begin(system: Simulation, slow: Slow): Promise<void> {
+  ;[sim, hasEnded] = [system, false]
+  sim.on('fault', () => {})
+  await SLOW[slow]()
+  await sim.sleep(100)
+}
+function inCluster(slow: Slow, others: string[], end: (cluster: SimulatedNodes) => Promise<void>): Promise<void> {
+  const run = async (cluster: SimulatedNodes): Promise<void> => {
+    await begin(cluster.system('a'), slow)
+    for (const name of others) await cluster.join(name)
+    await end(cluster)
+  }
+  return simulateNodes(1, run, { ...OPTIONS, nodes: 1 })
+}
+const PLACES: Record<string, (slow: Slow, end: () => Promise<void>) => Promise<void>> = {
+  'outside a cluster': (slow, end) => simulate(1, system => begin(system, slow).then(end), OPTIONS),
+  'on the last node': (slow, end) => inCluster(slow, [], end),
+  'beside another node': (slow, end) => inCluster(slow, ['b'], end),
+}
+
+async function timed(end: Promise<unknown>): Promise<{ ms: number; error: unknown }> {
+  const startedAt = sim.now()
+  const error = await end.then(
+    () => undefined,
+    (thrown: unknown) => thrown,
+  )
+  return { ms: sim.now() - startedAt, error }
+}
+
+describe.each(SLOWS)('a slow %s', slow => {
+  describe.each(Object.entries(PLACES))('%s', (_, place) => {
+    test.each([
+      ['close', { deadline: 60_000 }],
+      ['leave', { deadline: 60_000 }],
+      ['leave', {}],
+    ] as const)('ends before %s(%j) does', (way, options) =>
+      place(slow, async () => {
+        const { ms, error } = await timed(sim[way](options))
+        await sim.sleep(5)
+        expect([error, hasEnded]).toEqual([undefined, true])
+        expect(ms).toBeLessThan(SLOW_MS + OVERTIME_MS)
+      }),
+    )
+    test.each(['close', 'leave'] as const)('is cut off by a short deadline of %s', way =>
+      place(slow, async () => {
+        const { ms, error } = await timed(sim[way]({ deadline: 2_000 }))
+        // An aborted step is no loss: its run repeats it.
+        expect(error).toEqual(slow === 'step' ? undefined : expect.any(CloseIncomplete))
+        expect(ms).toBeLessThan(2_000 + OVERTIME_MS)
+        expect(sim.health().member).toBe(false)
+      }),
+    )
+  })
+
+  test.each(['expulsion', 'close'])('does not hold up the %s that overtakes a leave', way =>
+    inCluster(slow, ['b'], async cluster => {
+      const left = timed(sim.on('unhandledRejection', () => {}).leave({ deadline: 60_000 }))
+      await sim.sleep(1_000)
+      const { ms } = await timed(way === 'close' ? sim.close({ deadline: 2_000 }) : cluster.expel('a'))
+      expect(ms).toBeLessThan(4_000)
+      expect((await left).error).toBeInstanceOf(SystemClosed)
+    }),
+  )
+})
+
+test('a simulated node drains, stays open, and is gone for the others once it has closed', () =>
+  simulateNodes(1, async cluster => {
+    const a = cluster.system('a')
+    const ref = await a.spawn(counter, undefined, { name: 'one' })
+    await ref.ask.add()
+    expect(await a.drain()).toEqual({ moved: 1, left: [] })
+    expect([await ref.ask.add(), a.health().leaving]).toEqual([2, true])
+    await a.close()
+    const again = await cluster.join('a')
+    expect(await (await again.lookup(counter, 'one'))!.ask.add()).toBe(3)
+  }))
+
+test.each(['blocked', 'lost'])('a node leaves though one of its threads is %s', fate =>
+  simulateNodes(1, async cluster => {
+    sim = cluster.system('a')
+    await (await sim.spawn(counter, undefined, { name: 'one', on: thread(0) })).ask.add()
+    cluster.block('a', 1)
+    if (fate === 'lost') void sim.sleep(100).then(() => sim.loseThread(1))
+    const { ms, error } = await timed(sim.leave({ deadline: 2_000 }))
+    expect(error).toBeUndefined()
+    expect(ms).toBeLessThan(2_000 + 2 * OVERTIME_MS)
+    expect(await (await cluster.system('b').lookup(counter, 'one'))!.ask.add()).toBe(2)
+  }),
+)
