@@ -285,6 +285,8 @@ export interface Packed {
 export interface FrameCodec {
   /** Encodes a value as msgpack. The result is valid until the next call. Throws NotSendable. */
   pack(value: unknown): Packed
+  /** Like `pack`, for a list of arguments. Undefined unless all are small primitives or refs. */
+  packShort?(list: readonly unknown[]): Packed | undefined
   /** Like `pack`, but in the wire encoding for other nodes. Available only in a cluster node. */
   packWire(value: unknown): Packed
   decode(bytes: Uint8Array, start: number, end: number, to: unknown): unknown

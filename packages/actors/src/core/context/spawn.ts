@@ -33,6 +33,7 @@ import { sealedFor, unsealedFrom } from '../values/sealed.ts'
 import { beginStopping } from '../supervision/lifecycle.ts'
 import { FIRST_REMOTE_THREAD } from '../platform.ts'
 import { PendingStarts } from './pending-starts.ts'
+import { type NumberedSource, SourceNumbers } from './source-numbers.ts'
 import type { ContextThread } from './thread.ts'
 import { identify } from '../actors/keys.ts'
 
@@ -76,7 +77,7 @@ interface Started {
  * bytes, because the target may know their codecs only after it has loaded the behavior's module.
  */
 export type SpawnCall = [
-  source: Source | Uint8Array | RemoteBehavior,
+  source: NumberedSource | number | Uint8Array | RemoteBehavior,
   protocol: number,
   serial: number,
   init: unknown,
@@ -85,9 +86,13 @@ export type SpawnCall = [
   pinned?: boolean | undefined,
 ]
 
+/** Where the behavior of a spawn from another thread is defined. A wrapped behavior's source is still encoded. */
+type ReceivedSource = Source | Uint8Array | RemoteBehavior
+
 export class Spawning {
   readonly #core: ContextThread
   readonly #pendingStarts: PendingStarts
+  readonly #sourceNumbers = new SourceNumbers()
   constructor(core: ContextThread) {
     this.#core = core
     this.#pendingStarts = new PendingStarts(core)
@@ -249,13 +254,13 @@ export class Spawning {
     }
     const { protocol } = loaded
     this.checkDefined(behavior)
-    core.copyFor(init, core, rootOf(behavior)) // Throws NotSendable before a serial is allocated.
+    // The copy throws NotSendable before a serial is allocated.
+    if (init !== undefined) core.copyFor(init, core, rootOf(behavior))
     const address = core.directory.next(protocol, home)
     const parentRef = parent && new ActorRef(parent, undefined)
     const sealedInit = typeof init === 'object' && init !== null ? sealedFor(core, init, home) : init
     const from = behavior[source]
-    const localSource = 'inner' in from && home < FIRST_REMOTE_THREAD ? sealed(core, from) : from
-    const found = home < FIRST_REMOTE_THREAD ? localSource : toRemoteBehavior(from, protocol)
+    const found = this.#encodeSource(from, protocol, home)
     const args: SpawnCall = [found, protocol.number, address.serial, sealedInit]
     const pinned = pinnedBy(options)
     // Omit the optional spawn arguments if all are unset, as that is cheaper to encode. Other nodes always get all.
@@ -263,11 +268,18 @@ export class Spawning {
       args.push(parentRef, options.name, pinned)
     try {
       core.nodes.spawnedOn(home)
-      return { address, outcome: core.calls.begin(home, call, args, true, by?.address) }
+      const outcome = core.calls.begin(home, call, args, true, by?.address)
+      if (typeof found === 'object' && 'number' in found) this.#sourceNumbers.confirm(from, home, outcome)
+      return { address, outcome }
     } catch (error) {
       core.directory.takeBack(address)
       throw error
     }
+  }
+
+  #encodeSource(from: Source, protocol: Protocol, home: number): SpawnCall[0] {
+    if (home >= FIRST_REMOTE_THREAD) return toRemoteBehavior(from, protocol)
+    return 'inner' in from ? sealed(this.#core, from) : this.#sourceNumbers.encode(from, home)
   }
 
   #spawnHere(
@@ -307,7 +319,9 @@ export class Spawning {
 
   /** Handles a spawn from another thread. Resolves when the actor has started, or when the goroutine has ended. */
   receive(call: Call, spawned: SpawnCall, birth: number): Promise<unknown> {
-    const [from, number, serial, init, parent, name, pinned] = spawned
+    const [encoded, number, serial, init, parent, name, pinned] = spawned
+    const isNumbered = typeof encoded === 'number' || 'number' in encoded
+    const from = isNumbered ? this.#sourceNumbers.decode(encoded, birth) : encoded
     const core = this.#core
     const protocol = Array.isArray(from) ? protocolOf(core, from[1]) : core.behaviors.protocol(number)
     const address = core.directory.reach(protocol, birth, serial)
@@ -324,14 +338,14 @@ export class Spawning {
     try {
       checkOpen(core, call, birth)
       const loaded = this.#loadedFrom(from, protocol)
-      if (loaded === undefined) void this.#loadAndPlace(call, cell, spawned, protocol)
+      if (loaded === undefined) void this.#loadAndPlace(call, cell, from, init, protocol)
       else this.#placeReceived(call, cell, loaded, init)
     } catch (error) {
       this.#failReceived(call, cell, error)
     }
     return outcome
   }
-  async #loadAndPlace(call: Call, cell: Cell, [from, , , init]: SpawnCall, protocol: Protocol): Promise<void> {
+  async #loadAndPlace(call: Call, cell: Cell, from: ReceivedSource, init: unknown, protocol: Protocol): Promise<void> {
     const core = this.#core
     try {
       const loaded = Array.isArray(from)
@@ -356,7 +370,7 @@ export class Spawning {
   /**
    * Returns the behavior if this thread has loaded it from the same module, so a spawn needs no asynchronous import.
    */
-  #loadedFrom(from: SpawnCall[0], protocol: Protocol): LoadedBehavior | undefined {
+  #loadedFrom(from: ReceivedSource, protocol: Protocol): LoadedBehavior | undefined {
     const loaded = this.#core.upgrades.known(protocol)
     return 'url' in from && loaded?.behavior[source].url === from.url ? loaded : undefined
   }

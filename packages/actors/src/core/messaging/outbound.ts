@@ -194,7 +194,7 @@ export class Outbound {
     ordered: boolean,
     mustDeliver = false,
   ): boolean {
-    this.packed(frame.HEADER_WORDS * 4, args)
+    this.#list(frame.HEADER_WORDS * 4, args, 1)
     const words = this.words
     words[2] = words[3] = 0
     words[4] = operation
@@ -215,7 +215,7 @@ export class Outbound {
     holder?: FrameHolder,
   ): boolean {
     const flags = frame.ADDRESSED | (this.#isRouted(to, holder) ? frame.ROUTED : 0)
-    this.packed((frame.HEADER_WORDS + sectionWords(flags, undefined)) * 4, args)
+    this.#list((frame.HEADER_WORDS + sectionWords(flags, undefined)) * 4, args, 1)
     this.#routed(flags, this.core.platform.thread)
     this.#target(to, operation, number)
     return this.#send(to, frame.CALL, flags, holder, !ordered)
@@ -422,7 +422,7 @@ export class Outbound {
     const list = argument as unknown[]
     for (const item of list) {
       const end = list.length > MAX_PRIMITIVE_ARGUMENTS ? -1 : writePrimitive(item, this.bytes, this.at)
-      if (end < 0) return this.packed(at, list, 2)
+      if (end < 0) return this.#list(at, list, 2)
       this.at = end
     }
     this.count = list.length
@@ -476,6 +476,14 @@ export class Outbound {
     this.encoding = frame.FLAT
   }
 
+  /** Writes a list of arguments that Troupe has made, in one pass if it is short. */
+  #list(at: number, list: unknown, count: number): void {
+    const { platform, channels } = this.core
+    const short = this.isRemote || !Array.isArray(list) ? undefined : platform.codec.packShort?.(list)
+    if (short === undefined) return this.packed(at, list, count)
+    channels.entries.begin()
+    this.#copyIn(at, short, count)
+  }
   protected packed(at: number, value: unknown, count = 1): void {
     this.#copyIn(at, this.pack(value), count)
   }

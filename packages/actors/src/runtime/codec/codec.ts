@@ -19,6 +19,7 @@ import { TreeEncoder } from './encode-tree.ts'
 import { hasMarks, TreeDecoder } from './decode-tree.ts'
 import { RecordShapes } from './record-shapes.ts'
 import type { SharedTable } from './shared-table.ts'
+import { ShortLists } from './short-lists.ts'
 import { Encoder } from './tokens.ts'
 import { WireCodec } from './wire-codec.ts'
 import { WIRE } from './wire-scan.ts'
@@ -37,6 +38,7 @@ export class Codec {
   readonly #kinds: readonly Serializer<unknown>[]
   readonly #treeEncoder: TreeEncoder
   readonly #flat: FlatRecords
+  readonly #short: ShortLists
   readonly #encoder = new Encoder(true)
   readonly #decoder: Decoder
   readonly #wireDecoder = new Decoder()
@@ -52,6 +54,7 @@ export class Codec {
    */
   constructor(table: SharedTable, kinds: readonly Serializer<unknown>[], from?: unknown, names?: WireNames) {
     this.#kinds = kinds
+    this.#short = new ShortLists(kinds, from)
     const shapes = new RecordShapes(table)
     this.#flat = new FlatRecords(shapes)
     this.#treeEncoder = new TreeEncoder(kinds, from, { shapes })
@@ -79,6 +82,11 @@ export class Codec {
     if (Object.getPrototypeOf(value) !== Object.prototype) return this.pack(value)
     const result = this.#flat.writeOrRead(value, target, at)
     return typeof result === 'number' ? result : this.#encoder.tokens(this.#treeEncoder.encodeTree(value, result))
+  }
+
+  /** Like `pack`, but faster. Returns undefined unless the arguments are a few small primitives and refs. */
+  packShort(list: readonly unknown[]): Packed | undefined {
+    return this.#short.write(list)
   }
 
   /** Names the first part of a value that `pack` accepts but that would arrive changed, such as a getter. */
@@ -124,6 +132,8 @@ export class Codec {
   decode(bytes: Uint8Array, start: number, end: number, to: unknown): unknown {
     const primitive = readPrimitive(bytes, start)
     if (primitive !== NOT_PRIMITIVE) return this.#recordStats(primitive, end - start, 0)
+    const list = this.#short.read(bytes, start, to)
+    if (list !== undefined) return this.#recordStats(list, this.#short.heapBytes, this.#short.instances)
     const isWire = bytes[start] === WIRE
     const decoder = isWire ? this.#wireDecoder : this.#decoder
     const tree = this.#tree(decoder, bytes, isWire ? start + 1 : start, end)

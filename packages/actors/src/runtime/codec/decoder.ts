@@ -18,7 +18,7 @@ import type { RecordShapes } from './record-shapes.ts'
 
 const CACHED_KEYS = 512
 /** The average memory overhead of a value in bytes: a slot, and the header of a string or object. */
-const VALUE_BYTES = 24
+export const VALUE_BYTES = 24
 /**
  * Strings up to this length are sliced from a cached section of the input. V8 copies such slices, whereas a longer one
  * would keep the whole section alive.
