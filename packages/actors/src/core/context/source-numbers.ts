@@ -5,7 +5,7 @@
 // is refused or lost on its way affects no other.
 import type { Source } from '../behaviors/definition.ts'
 
-export type NumberedSource = Source & { readonly number: number }
+export type NumberedSource = Source & { readonly sourceNumber: number }
 
 interface SentSource {
   readonly source: NumberedSource
@@ -21,10 +21,10 @@ export class SourceNumbers {
   encode(source: Source, thread: number): NumberedSource | number {
     let sent = this.#sent.get(source)
     if (sent === undefined) {
-      sent = { source: { ...source, number: this.#sent.size }, isKnownBy: new Map() }
+      sent = { source: { ...source, sourceNumber: this.#sent.size }, isKnownBy: new Map() }
       this.#sent.set(source, sent)
     }
-    return sent.isKnownBy.get(thread) === true ? sent.source.number : sent.source
+    return sent.isKnownBy.get(thread) === true ? sent.source.sourceNumber : sent.source
   }
 
   /** Notes that the thread knows the source's number, if the spawn with this outcome succeeds. */
@@ -42,7 +42,7 @@ export class SourceNumbers {
     let sources = this.#received.get(sender)
     if (sources === undefined) this.#received.set(sender, (sources = []))
     if (typeof encoded === 'number') return sources[encoded]!
-    const { number, ...source } = encoded
-    return (sources[number] ??= source)
+    const { sourceNumber, ...source } = encoded
+    return (sources[sourceNumber] ??= source)
   }
 }

@@ -269,7 +269,7 @@ export class Spawning {
     try {
       core.nodes.spawnedOn(home)
       const outcome = core.calls.begin(home, call, args, true, by?.address)
-      if (typeof found === 'object' && 'number' in found) this.#sourceNumbers.confirm(from, home, outcome)
+      if (typeof found === 'object' && 'sourceNumber' in found) this.#sourceNumbers.confirm(from, home, outcome)
       return { address, outcome }
     } catch (error) {
       core.directory.takeBack(address)
@@ -320,7 +320,7 @@ export class Spawning {
   /** Handles a spawn from another thread. Resolves when the actor has started, or when the goroutine has ended. */
   receive(call: Call, spawned: SpawnCall, birth: number): Promise<unknown> {
     const [encoded, number, serial, init, parent, name, pinned] = spawned
-    const isNumbered = typeof encoded === 'number' || 'number' in encoded
+    const isNumbered = typeof encoded === 'number' || 'sourceNumber' in encoded
     const from = isNumbered ? this.#sourceNumbers.decode(encoded, birth) : encoded
     const core = this.#core
     const protocol = Array.isArray(from) ? protocolOf(core, from[1]) : core.behaviors.protocol(number)
