@@ -7,7 +7,7 @@
 import { readFileSync } from 'node:fs'
 import { availableParallelism } from 'node:os'
 import { join } from 'node:path'
-import { defineConfig } from 'vitest/config'
+import { defineConfig, type TestUserConfig } from 'vitest/config'
 import { BaseSequencer, type TestSpecification } from 'vitest/node'
 import { grounds, withImports } from './test/harness/built.ts'
 import { kindOf, staysOnThread, tierOf } from './test/harness/kinds.ts'
@@ -15,7 +15,7 @@ import { kindOf, staysOnThread, tierOf } from './test/harness/kinds.ts'
 // The compile cache halves the time in which the tests' threads and processes start.
 process.env['NODE_COMPILE_CACHE'] ??= `${import.meta.dirname}/node_modules/.cache/compiled`
 
-/** How far random searches go in `pnpm test`. Each file has a larger default, and the environment overrides both. */
+/** How far random searches go in `pnpm test:all`. Each file has a larger default, and the environment overrides both. */
 const SHORT_SEARCH = {
   SEEDS: '25',
   LEADERS: '2',
@@ -34,7 +34,7 @@ const SHORT_SEARCH = {
   REPEATS: '3',
   WEEKS: '2',
 }
-/** The same in `pnpm test:quick`. */
+/** The same in `pnpm test`. */
 const QUICK_SEARCH = {
   ...SHORT_SEARCH,
   SEEDS: '5',
@@ -46,16 +46,12 @@ const QUICK_SEARCH = {
 }
 
 const textOf = (file: string): string => readFileSync(join(import.meta.dirname, file), 'utf8')
-const isDefault = (file: string): boolean => tierOf(file) === 'default'
+const isQuick = (file: string): boolean => tierOf(file) === 'quick'
+const isDefault = (file: string): boolean => isQuick(file) || tierOf(file) === 'medium'
 const READS_COUNT = new RegExp(`process\\.env\\['(${Object.keys(SHORT_SEARCH).join('|')})'\\]`)
 /** Whether the environment says how far the file searches. */
 const isSearch = (file: string): boolean =>
   isDefault(file) && withImports(file).some(one => !one.includes('/src/') && READS_COUNT.test(textOf(one)))
-const usesStore = (file: string): boolean =>
-  withImports(file).some(one => !one.includes('/src/') && textOf(one).includes('@troupe/actors/persistent'))
-/** A simulation with fixed seeds cannot be cut short. Those with a store count, as little else tests stored data. */
-const isQuick = (file: string): boolean =>
-  isDefault(file) && staysOnThread(file) && (kindOf(file) === 'pure' || isSearch(file) || usesStore(file))
 
 interface Mode {
   runs(file: string): boolean
@@ -68,7 +64,11 @@ interface Mode {
 const NATS_SERVER = 'packages/actors/test/fixtures/nats-server.ts'
 const MODES: Record<string, Mode> = {
   quick: { runs: isQuick, counts: QUICK_SEARCH },
-  mutants: { runs: isQuick, counts: QUICK_SEARCH, loader: 'test/tools/mutant-loader.ts' },
+  mutants: {
+    runs: file => isDefault(file) && staysOnThread(file),
+    counts: QUICK_SEARCH,
+    loader: 'test/tools/mutant-loader.ts',
+  },
   test: { runs: isDefault, counts: SHORT_SEARCH },
   slow: { runs: file => tierOf(file) === 'slow' },
   search: { runs: isSearch },
@@ -118,7 +118,7 @@ function project(mode: Mode, group: Group, ground: (typeof grounds)[number], inc
     ...settings,
     ...(group === 'packages' && conditions.length === 0 && NATIVE), // each of these tests loads 300 files
     ...(mode.counts === undefined && { testTimeout: 600_000, maxWorkers: '100%', maxConcurrency: 2 }),
-    ...(mode.loader !== undefined && 'setupFiles' in settings && { setupFiles: [...settings.setupFiles, mode.loader] }),
+    setupFiles: ['setupFiles' in settings ? settings.setupFiles : [], 'test/harness/seed.ts', mode.loader ?? []].flat(),
     name: `${group} on ${ground.name}`,
     include,
     sequence: { groupOrder: mode.counts === undefined ? Math.min(groupOrder, 2) : groupOrder },
@@ -149,6 +149,8 @@ class ProcessesFirst extends BaseSequencer {
   }
 }
 
+const ONE_SCREEN: TestUserConfig = { reporters: ['test/harness/one-screen.ts'], experimental: { diagnostics: false } }
+
 export default defineConfig(({ mode: name }) => {
   const mode = MODES[/^(development|production)$/.test(name) ? 'test' : name] // knip reads this file in Vite's modes
   if (mode === undefined) throw new Error(`there is no mode '${name}'; there are ${Object.keys(MODES).join(', ')}`)
@@ -160,8 +162,10 @@ export default defineConfig(({ mode: name }) => {
     )
     return Array.from(groups, ([group, files]) => project(mode, group, ground, files))
   })
+  const sequence = { sequencer: ProcessesFirst }
+  if (name === 'quick') return { test: { ...ONE_SCREEN, projects, sequence } }
   // .ci/run reads the counts and the times from this report
   const reporters = process.env['CI'] ? ['default', 'json'] : ['default']
   const outputFile = { json: `node_modules/.cache/vitest-${name}.json` }
-  return { test: { reporters, outputFile, projects, sequence: { sequencer: ProcessesFirst } } }
+  return { test: { reporters, outputFile, projects, sequence } }
 })

@@ -46,4 +46,4 @@ jobs:
         with:
           node-version: 26
       - run: npx --yes pnpm@12.21.0 install --frozen-lockfile
-      - run: npx --yes pnpm@12.21.0 test:quick
+      - run: npx --yes pnpm@12.21.0 test

@@ -74,7 +74,7 @@ test.each(Object.entries(tasks))('two clicks from README.md: %s', (_, section) =
 })
 
 test('the pages that messages, comments and tests name exist', () => {
-  const files = [...tree].filter(([file]) => file !== 'test/repository/house.test.ts') // whose samples are made up
+  const files = [...tree].filter(([file]) => file !== 'test/repository/house.medium.test.ts') // whose samples are made up
   const named = files.flatMap(([file, text]) =>
     [...text.matchAll(/(?<![\w/])(docs\/[\w/-]+\.md)(?:#([\w-]+))?/g)].map(([, page, anchor]) => ({
       file,

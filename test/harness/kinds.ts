@@ -3,15 +3,16 @@
 
 /** `pure` and `simulation` start no thread and no process. test/harness/stay-on-thread.ts enforces that. */
 export type Kind = 'pure' | 'simulation' | 'threads' | 'processes'
-/** `default`: in `pnpm test`. `slow`: in each run of CI. `long`: in .ci/long. */
-export type Tier = 'default' | 'slow' | 'long'
+/** `quick`: in `pnpm test`. `medium`: added by `test:all`. `slow`: in each run of CI. `long`: in .ci/long. */
+export type Tier = 'quick' | 'medium' | 'slow' | 'long'
 
-const NAME = /(?:[./](simulation|threads|processes))?(?:\.(slow|long))?\.test\.ts$/
+const NAME = /(?:[./](simulation|threads|processes))?(?:\.(quick|medium|slow|long))?\.test\.ts$/
 
 export function kindOf(file: string): Kind {
   return (NAME.exec(file)?.[1] as Kind | undefined) ?? 'pure'
 }
+/** A file that is not pure joins `pnpm test` only by its name, so that this command does not grow slow unnoticed. */
 export function tierOf(file: string): Tier {
-  return (NAME.exec(file)?.[2] as Tier | undefined) ?? 'default'
+  return (NAME.exec(file)?.[2] as Tier | undefined) ?? (kindOf(file) === 'pure' ? 'quick' : 'medium')
 }
 export const staysOnThread = (file: string): boolean => kindOf(file) === 'pure' || kindOf(file) === 'simulation'

@@ -1,5 +1,5 @@
 // A setup file of Vitest. It fails a test file that starts a thread or a process although its name does not say so.
-// Otherwise `pnpm test:quick` would grow slow unnoticed.
+// Otherwise `pnpm test` would grow slow unnoticed.
 import { subscribe, unsubscribe } from 'node:diagnostics_channel'
 import { afterAll } from 'vitest'
 

@@ -1,4 +1,4 @@
-// The rules of the code, as pure functions over a tree of files (path → text). house.test.ts applies them to the
+// The rules of the code, as pure functions over a tree of files (path → text). house.medium.test.ts applies them to the
 // repository, and to samples that break each of them, so that no rule can pass by accident.
 //
 // ROOMS is the order of the whole code. A source file belongs to the first room whose pattern fits its path. It may

@@ -14,7 +14,7 @@ import { root } from '../harness/run.ts'
 
 const OF_THE_WORKSPACE = globSync(
   [
-    'test/{repository,documents}/{house,names,readme-commands,require,reference}.*test.ts',
+    'test/{repository,documents}/{house,names,readme-commands,require,reference,tiers}.*test.ts',
     'test/{repository,documents}/{package,examples,readme,documents}.*test.ts', // these pack the packages themselves
     'packages/actors/test/http/oldest-ws.*test.ts',
   ],

@@ -2,6 +2,7 @@
 import { mkdtempSync, rmSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
+import { setTimeout as sleep } from 'node:timers/promises'
 import { behavior, createSystem, type Ended, type Ref, type System } from '@troupe/actors'
 import { replicated } from '@troupe/paxos'
 import { expect, onTestFinished, test } from 'vitest'
@@ -33,9 +34,10 @@ test('a watch of one of them answers at once, and nothing is a dead letter', asy
 
   const [second, ref] = await open()
   await ref.ask.watch() // a watch from before the close would hear in that close that its actor has stopped
-  const begun = performance.now()
-  await expect.poll(() => ref.ask.left()).toEqual(['lost'])
-  expect(performance.now() - begun).toBeLessThan(4_000) // after 5,000 any unknown node is given up
+  // Any unknown node is given up after 5 s. These calls end long before, and slow down with the machine.
+  let left: unknown[] = []
+  for (let calls = 0; calls < 200 && left.length === 0; calls++) left = await sleep(5).then(() => ref.ask.left())
+  expect(left).toEqual(['lost'])
   expect(letters).toEqual([])
   await second.close()
 })

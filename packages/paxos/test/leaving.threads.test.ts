@@ -131,11 +131,10 @@ test('a replica on disk ends with its node in order, and goes on when that is ba
   const { leader } = await replicas(ref).inspect()
   // one that leads, and one that does not
   for (const name of ['b', 'c'].toSorted(one => (leader?.startsWith(one) === true ? -1 : 1))) {
-    const [begun, deadline] = [performance.now(), 40_000]
+    const deadline = 3_600_000 // a leave that waits for somebody in vain outlasts the test
     const leaving = systems[names.indexOf(name)]!.leave({ deadline })
     await deposited(leaving)
     expect(await leaving).toMatchObject({ left: [] })
-    expect(performance.now() - begun).toBeLessThan(deadline / 2) // nobody is waited for in vain
     await deposit()
     systems[names.indexOf(name)] = await start(name)
     await expect.poll(async () => (await replicas(ref).inspect()).replicas.length).toBe(3)

@@ -31,33 +31,27 @@ test('without a fault each message is handled once, in order, by one actor a key
   expect(await first(1, 1 + SEEDS / 4, { faults: 0, deeds: 60 })).toEqual([])
 })
 
-test(
-  'whatever is lost: one actor a key at any time, nothing twice, and all is reached again',
-  { timeout: 600_000 },
-  async () => {
-    const coverage = new Map<string, number>()
-    for (let seed = 1; seed <= SEEDS; seed++)
-      expect(await runShards(seed, coverage, { faults: 8, deeds: 60 })).toEqual([])
-    for (const what of ['taken over', 'cut', 'killed', 'declared down'])
-      expect(coverage.get(what), what).toBeGreaterThan(SEEDS / 4)
-  },
-)
+/** Runs at least `seeds` seeds, and goes on until each case has been met more often than its floor. */
+async function search(seeds: number, chances: Parameters<typeof runShards>[2], floors: Record<string, number>) {
+  const coverage = new Map<string, number>()
+  const unmet = (): string[] => Object.keys(floors).filter(name => (coverage.get(name) ?? 0) <= floors[name]!)
+  for (let seed = 1; seed <= seeds || (seed <= 4 * seeds && unmet().length > 0); seed++)
+    expect(await runShards(seed, coverage, chances)).toEqual([])
+  return unmet()
+}
+
+test('whatever is lost: one actor a key at any time, nothing twice, and all is reached again', async () => {
+  const floors = Object.fromEntries(['taken over', 'cut', 'killed', 'declared down'].map(name => [name, SEEDS / 4]))
+  expect(await search(SEEDS, { faults: 8, deeds: 60 }, floors)).toEqual([])
+})
 
 test('nodes that come and go, also while others are lost: live keys move, and nobody notices', async () => {
-  for (const faults of [0, 5]) {
-    const coverage = new Map<string, number>()
-    const seeds = faults === 0 ? SEEDS / 2 : SEEDS // with faults, a seed moves only a third as many keys
-    for (let seed = 1; seed <= seeds; seed++)
-      expect(await runShards(seed, coverage, { faults, deeds: 80, turnover: 15 })).toEqual([])
-    expect(coverage.get('moved')).toBeGreaterThan(SEEDS * 2)
-  }
+  for (const faults of [0, 5])
+    expect(await search(SEEDS / 2, { faults, deeds: 80, turnover: 15 }, { moved: SEEDS * 2 })).toEqual([])
 })
 
 test('keys that rest while their shards move, and nodes are lost, are reached again', async () => {
-  const coverage = new Map<string, number>()
-  for (let seed = 1; seed <= SEEDS / 2; seed++)
-    expect(await runShards(seed, coverage, { faults: 5, deeds: 80, turnover: 15, idle: 20 })).toEqual([])
-  expect(coverage.get('taken over')).toBeGreaterThan(SEEDS)
+  expect(await search(SEEDS / 2, { faults: 5, deeds: 80, turnover: 15, idle: 20 }, { 'taken over': SEEDS })).toEqual([])
 })
 
 /**

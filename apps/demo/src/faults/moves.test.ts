@@ -8,6 +8,12 @@ import { firstPlace, placementOf } from './placement.ts'
 
 type Arrive = (error?: Error) => void
 
+function seeded(): () => number {
+  const numbers = fc.sample(fc.noBias(fc.nat(999)), 1000)
+  let next = 0
+  return () => numbers[next++ % numbers.length]! / 1000
+}
+
 /** Airports that are where they have been moved to, as soon as they are told that they have arrived. */
 function scene(count: number, threads: number, wanted: number, random: () => number) {
   const placement = placementOf(threads)
@@ -44,7 +50,7 @@ test('each goes to another of the threads that airports are spread over, or to t
 })
 
 test('as large a part is begun as has been read of the flights, and only so many at once', async () => {
-  const { moves, under } = scene(40, 2, 100, Math.random)
+  const { moves, under } = scene(40, 2, 100, seeded())
   moves.begin(0.105)
   expect(under).toHaveLength(10)
   moves.begin(0.5)
@@ -58,7 +64,7 @@ test('as large a part is begun as has been read of the flights, and only so many
 })
 
 test('where nobody knows how many flights there are, a few are due each time, and no more than are wanted', async () => {
-  const { moves, under } = scene(40, 2, 20, Math.random)
+  const { moves, under } = scene(40, 2, 20, seeded())
   moves.begin(undefined)
   expect(under).toHaveLength(16)
   for (let batch = 0; batch < 5; batch++) moves.begin(undefined)
@@ -66,10 +72,10 @@ test('where nobody knows how many flights there are, a few are due each time, an
 })
 
 test('without airports, and without moves, nothing is begun', async () => {
-  const none = scene(0, 2, 20, Math.random)
+  const none = scene(0, 2, 20, seeded())
   none.moves.begin(1)
   expect(await none.moves.over()).toEqual({ wanted: 20, done: 0, failed: {} })
-  const unwanted = scene(3, 2, 0, Math.random)
+  const unwanted = scene(3, 2, 0, seeded())
   unwanted.moves.begin(undefined)
   unwanted.moves.begin(1)
   expect(unwanted.under).toHaveLength(0)
@@ -91,7 +97,7 @@ test('an airport is on one move at a time; one that has failed is where it was',
 })
 
 test('what fails is counted by its reason', async () => {
-  const { moves, under } = scene(9, 2, 4, Math.random)
+  const { moves, under } = scene(9, 2, 4, seeded())
   moves.begin(1)
   const late = new MoveFailed('late', 'stays', { actor: 'airport#1' as ActorId })
   for (const [n, arrive] of under.entries()) arrive([undefined, late, late, new Error('fog')][n])

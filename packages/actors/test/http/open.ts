@@ -1,8 +1,9 @@
 // A gateway over actors, for tests: each test file has one, on the loopback address.
-import { createSystem, type Ref, type System } from '@troupe/actors'
+import type { Ref, System } from '@troupe/actors'
 import { client } from '@troupe/actors/client'
 import { anyone, door, gateway, type GatewayOptions, serve } from '@troupe/actors/http'
 import { afterAll, beforeAll } from 'vitest'
+import { createTestSystem } from '../../../../test/harness/system.ts'
 import { room, said, shop, user } from '../fixtures/doors.ts'
 
 function doorsOf(one: Ref<typeof shop>, talk: Ref<typeof room>) {
@@ -40,7 +41,7 @@ export async function opened(system: System, options: GatewayOptions = {}): Prom
 export function open(options: GatewayOptions = {}): () => Opened {
   let all: Opened & { end(): Promise<void> }
   beforeAll(async () => {
-    const system = await createSystem({ threads: 1 })
+    const system = await createTestSystem({ threads: 1 })
     for (const event of ['fault', 'log'] as const) system.on(event, () => {}) // what these tests want to see
     const api = await opened(system, { limits: { rate: 100_000 }, ...options })
     const server = await serve(api, 0)

@@ -1,5 +1,5 @@
 // What becomes of a frame's words between two processes, by hand; frames as they are sent, and as they should not be,
-// are in test/nodes/wire-fuzz.test.ts.
+// are in test/nodes/wire-fuzz.medium.test.ts.
 import { Packr } from 'msgpackr'
 import { describe, expect, test } from 'vitest'
 import * as channel from '../../core/frames/channel-frame.ts'

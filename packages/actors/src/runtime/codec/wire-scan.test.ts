@@ -1,6 +1,6 @@
 // Bodies that no process of this version writes, by hand: each is refused at once, whatever decoding it would have
 // cost. That what is written passes is proved in test/values.conformance.test.ts; chance is in
-// test/nodes/wire-fuzz.test.ts.
+// test/nodes/wire-fuzz.medium.test.ts.
 import { describe, expect, test } from 'vitest'
 import { systemSerializers } from '../../core/thread/serializers.ts'
 import { BadFrame } from './wire-bytes.ts'

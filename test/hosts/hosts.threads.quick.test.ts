@@ -1,13 +1,14 @@
 // The packages together: hosts around hosts, and wrappers within them.
-import { createSystem, type System } from '@troupe/actors'
+import type { System } from '@troupe/actors'
 import { fenced, lockServer, mutex } from '@troupe/lock'
 import { replicated } from '@troupe/paxos'
 import { sharded } from '@troupe/ring'
 import { afterAll, beforeAll, expect, test } from 'vitest'
+import { createTestSystem } from '../harness/system.ts'
 import { account, counted } from '../fixtures/composed.ts'
 
 let system: System
-beforeAll(async () => void (system = await createSystem({ threads: 1 })))
+beforeAll(async () => void (system = await createTestSystem({ threads: 1 })))
 afterAll(async () => await system.close())
 const options = { durable: false }
 

@@ -1,8 +1,9 @@
 // Moves on real threads, under load: nothing is lost, doubled or overtaken, all asks end, and nothing is left of it.
 //
 // ROUNDS in the environment does more: ROUNDS=20000.
-import { createSystem, type Events, type Ref, thread } from '@troupe/actors'
+import { type Events, type Ref, thread } from '@troupe/actors'
 import { expect, test } from 'vitest'
+import { createTestSystem } from '../../../../test/harness/system.ts'
 import { eventually } from '../../../../test/harness/eventually.ts'
 import { type Heard, inspector, type Left, sender, target } from '../fixtures/restless.ts'
 
@@ -14,7 +15,7 @@ const SENDERS = 8
 const WIDTH = 6
 
 test('many senders and targets, all of which move', { timeout: 300_000 }, async () => {
-  await using system = await createSystem({ threads: THREADS - 1, askDeadline: 60_000 })
+  await using system = await createTestSystem({ threads: THREADS - 1 })
   const dead: Events['deadLetter'][] = []
   system.on('deadLetter', letter => dead.push(letter))
   const on = (n: number) => ({ on: thread(n % THREADS) })

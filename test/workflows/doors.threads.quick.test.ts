@@ -3,12 +3,13 @@ import { mkdtempSync, rmSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { trace } from '@opentelemetry/api'
-import { createSystem, type Keyed, type System, thread } from '@troupe/actors'
+import { type Keyed, type System, thread } from '@troupe/actors'
 import { client } from '@troupe/actors/client'
 import { anyone, door, gateway } from '@troupe/actors/http'
 import { prometheus, tracing } from '@troupe/actors/metrics'
 import { sharded } from '@troupe/ring'
 import { afterAll, beforeAll, expect, test } from 'vitest'
+import { createTestSystem } from '../harness/system.ts'
 import { collector, type Seen } from '../../packages/actors/test/fixtures/traced.ts'
 import { refund } from './refund.ts'
 
@@ -16,7 +17,7 @@ const dataDir = mkdtempSync(join(tmpdir(), 'troupe-workflows-'))
 let system: System
 let refunds: Keyed<typeof refund>
 async function open(): Promise<void> {
-  system = await createSystem({ threads: 1, dataDir, tracing })
+  system = await createTestSystem({ threads: 1, dataDir, tracing })
   refunds = await system.spawn(sharded(refund, { shards: 2 }))
 }
 beforeAll(open, 60_000)

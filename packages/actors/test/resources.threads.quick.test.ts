@@ -2,8 +2,9 @@
 import { mkdtempSync, readFileSync, rmSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
-import { createSystem, thread } from '@troupe/actors'
+import { thread } from '@troupe/actors'
 import { afterAll, expect, test } from 'vitest'
+import { createTestSystem } from '../../../test/harness/system.ts'
 import { client, useOffloaded, useStuck } from './fixtures/resources.ts'
 
 const folder = mkdtempSync(join(tmpdir(), 'troupe-resources-'))
@@ -12,8 +13,8 @@ const closedIn = (file: string): string[] => readFileSync(file, 'utf8').trim().s
 
 test('each thread of each system has its own, and a close ends exactly those of its system', async () => {
   const file = join(folder, 'closed')
-  await using first = await createSystem({ threads: 1 })
-  await using second = await createSystem({ threads: 0 })
+  await using first = await createTestSystem({ threads: 1 })
+  await using second = await createTestSystem({ threads: 0 })
   const names = [
     await (await first.spawn(client, undefined, { on: thread(0) })).ask.use(file),
     await (await first.spawn(client, undefined, { on: thread(1) })).ask.use(file),
@@ -32,7 +33,7 @@ test('each thread of each system has its own, and a close ends exactly those of 
 })
 
 test('a resource of an offloaded function that hangs does not hold up the close, and is reported', async () => {
-  const system = await createSystem({ threads: 0 })
+  const system = await createTestSystem({ threads: 0 })
   const errors: unknown[] = []
   system.on('unhandledRejection', ({ error }) => errors.push(error))
   await system.run(useStuck)

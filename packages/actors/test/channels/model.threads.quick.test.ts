@@ -3,9 +3,10 @@
 // several cases of a select are ready; the model follows that choice.
 //
 // CHANNEL_RUNS in the environment multiplies the runs.
-import { type Case, type Channel, createSystem, select, type System, trySelect } from '@troupe/actors'
+import { type Case, type Channel, select, type System, trySelect } from '@troupe/actors'
 import fc from 'fast-check'
 import { afterAll, beforeAll, expect, test } from 'vitest'
+import { createTestSystem } from '../../../../test/harness/system.ts'
 import { Model, type Operation, type Result } from './model.ts'
 
 const RUNS = Number(process.env['CHANNEL_RUNS'] ?? 1)
@@ -129,7 +130,7 @@ function resultOf(at: number, { value, done }: { value?: number | undefined; don
 }
 
 let system: System
-beforeAll(async () => void (system = await createSystem({ threads: 0 })))
+beforeAll(async () => void (system = await createTestSystem({ threads: 0 })))
 afterAll(() => system.close())
 
 test('each operation does what the model does', { timeout: 60_000 * Math.max(1, RUNS) }, async () => {

@@ -1,7 +1,8 @@
 // What a fence keeps when its actor does not.
-import { behavior, createSystem } from '@troupe/actors'
+import { behavior } from '@troupe/actors'
 import { fenced } from '@troupe/lock'
 import { expect, test } from 'vitest'
+import { createTestSystem } from '../../../test/harness/system.ts'
 import { thrown } from './ways-of-hosting.ts'
 
 let starts = 0
@@ -20,7 +21,7 @@ const fragile = behavior(import.meta, {
 })
 
 test('who was refused before a fault is refused after it, also where the first restart fails', async () => {
-  await using system = await createSystem({ threads: 0 })
+  await using system = await createTestSystem({ threads: 0 })
   system.on('fault', () => {})
   const ref = await system.spawn(fenced(fragile))
   expect(await ref.ask.set(6n, 1)).toBe(1)

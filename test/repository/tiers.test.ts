@@ -1,0 +1,23 @@
+// Each test file runs in the tier that its name says, and `pnpm test` reaches every package.
+import { expect, test } from 'vitest'
+import { grounds } from '../harness/built.ts'
+import { tierOf } from '../harness/kinds.ts'
+import { treeOf } from '../tools/house.ts'
+
+const configured = grounds.flatMap(ground => ground.tests)
+
+test('the runner knows every test file', () => {
+  const files = [...treeOf().keys()].filter(
+    file => /\.(test|spec)\.\w+$/.test(file) && !/^test\/outside\/|\/template\//.test(file),
+  )
+  expect(configured.toSorted()).toEqual(files.toSorted())
+})
+
+test('no name has its tier where the runner does not read it', () => {
+  expect(configured.filter(file => /\.(quick|medium|slow|long)\.(?!test\.ts$)/.test(file))).toEqual([])
+})
+
+test.each(['packages/actors', 'packages/paxos', 'packages/ring', 'packages/lock', 'apps/demo'])(
+  'the quick tier has tests of %s',
+  folder => expect(configured.some(file => file.startsWith(folder) && tierOf(file) === 'quick')).toBe(true),
+)
