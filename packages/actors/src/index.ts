@@ -67,6 +67,7 @@ export {
   TurnExpired,
   UnknownMethod,
   UpgradeFailed,
+  WorkCut,
 } from './core/errors.ts'
 export type { ActorId, CutOff, Ran, RefusalKind } from './core/errors.ts'
 export type { SignalOptions } from './system/signals.ts'

@@ -7,7 +7,7 @@
 // - The lease of a returned lock counts from an ask that did not wait.
 // - One ask waits at most POLL_INTERVAL_MS, so a dead client leaves the queue when it fails to ask again.
 import { Expired, InvalidCall, MailboxFull, MoveInDoubt, NodeLost, type Ref, ThreadLost } from '@troupe/actors'
-import { detached, lifeOf, localNodeOf } from '@troupe/actors/hosting'
+import { detached, lifeOf, localNodeOf, trackLock } from '@troupe/actors/hosting'
 import type { AcquireMore, Grant } from './lock-server.ts'
 import { type LockPlatform, platformOf } from './client-platform.ts'
 import { HeldLock, RENEWAL_SHARE } from './held-lock.ts'
@@ -163,7 +163,12 @@ class Acquirer implements Mutex<PermitOptions> {
     if (!(wait >= 0)) throw new InvalidCall(`lock '${this.name}': wait is ${String(wait)}; it must be a number of ms`)
     const target = this.#target
     const wants = target.all ? target.permits : permits
-    return await new Acquisition(target, wants, wait, lease, signal).run()
+    const untrack = trackLock(target.locks)
+    try {
+      return await new Acquisition(target, wants, wait, lease, signal).run()
+    } finally {
+      untrack?.()
+    }
   }
   async tryAcquire(options: Omit<PermitOptions, 'wait'> = {}): Promise<HeldLock | undefined> {
     try {

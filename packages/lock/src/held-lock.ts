@@ -7,6 +7,7 @@
 // - A suspended process detects the loss at its first use of `signal`, `remaining` or a guarded ref, without timers.
 // - A lock ends with the incarnation of the actor that acquired it, as no other actor would release it.
 import type { Ref } from '@troupe/actors'
+import { trackLock } from '@troupe/actors/hosting'
 import type { Grant, LockServer } from './client.ts'
 import type { LockPlatform } from './client-platform.ts'
 import type { Pass } from './fenced.ts'
@@ -58,6 +59,7 @@ export class HeldLock implements AsyncDisposable {
    */
   readonly pass: Pass
   readonly #granted: Granted
+  readonly #untrack: (() => void) | undefined
   #controller: AbortController | undefined = undefined
   /** Why the lock is no longer held; undefined while it is held. */
   #lossReason: LossReason | undefined = undefined
@@ -69,6 +71,7 @@ export class HeldLock implements AsyncDisposable {
   constructor(granted: Granted) {
     const { name, token, oldest, sent, lease, actorSignal } = granted
     this.#granted = granted
+    this.#untrack = trackLock(granted.locks)
     this.name = name
     this.token = token
     this.pass = token === oldest ? token : { token, oldest }
@@ -143,6 +146,7 @@ export class HeldLock implements AsyncDisposable {
   #end(why: LossReason): void {
     if (this.#lossReason !== undefined) return
     this.#lossReason = why
+    this.#untrack?.()
     this.#clearEnd?.()
     this.#clearRenewal?.()
     this.#granted.actorSignal?.removeEventListener('abort', this.#onActorEnd)

@@ -45,7 +45,7 @@ const definition = {
       return reply
     },
     timers(ctx: Ctx) {
-      ctx.after(WORK, 'note')
+      ctx.after(2 * 3_600_000, 'note')
       ctx.every(IDLE / 2, 'tick')
     },
     tick: () => sim.sleep(IDLE),
@@ -105,7 +105,7 @@ describe.each([
     }
   })
 
-  test('timers keep nobody awake, not even one whose turns never pause', async () => {
+  test('distant and repeating timers keep nobody awake, not even one whose turns never pause', async () => {
     expect(await lifetime(kind, 1, ref => ref.ask.timers())).toBeLessThan(WORK)
   })
 })

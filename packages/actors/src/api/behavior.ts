@@ -179,8 +179,8 @@ export interface Context<State = any, Names extends string = string> extends Sco
   /** The key of an actor of a sharded group; otherwise `undefined`. `keyOf(ctx)` of `@troupe/ring` gives a `string`. */
   readonly key: string | undefined
   /**
-   * An AbortSignal to pass to operations that the handler awaits. It is aborted when the actor stops or restarts, or
-   * when this turn takes too long.
+   * An AbortSignal to pass to operations that the handler awaits. It is aborted when the actor stops, restarts or
+   * has moved, or when this turn takes too long.
    */
   readonly signal: AbortSignal
   /** Writes lines for the system's `log` event. */

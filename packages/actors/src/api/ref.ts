@@ -95,6 +95,7 @@ export interface Ref<B> {
   with(options: AskOptions): Ref<B>
   /**
    * Moves the actor, with its state, mailbox, timers and watches, to another thread or node after its current turn.
+   * It waits half of its deadline for work under way, such as piped promises and locks (docs/actors/moving.md).
    * Resolves when it has arrived. All refs stay valid. Rejects with MoveFailed when the actor stays where it is, with
    * ActorStopped, and with InvalidCall when there is no such node.
    */

@@ -33,6 +33,11 @@ export class UnknownMethod extends coded('unknown-method') {}
 export class AskCycle extends coded('ask-cycle') {}
 /** A context was used after its turn or its actor had ended. */
 export class TurnEnded extends coded('turn-ended') {}
+/**
+ * An actor's background work did not end in time for a move, a leave or an upgrade, and was cut. The actor keeps its
+ * state.
+ */
+export class WorkCut extends coded('work-cut') {}
 /** A turn took longer than its limit. */
 export class TurnExpired extends coded('turn-expired') {}
 /** The thread of the actor, goroutine or channel has ended. */
@@ -116,6 +121,20 @@ export function isLoss(error: unknown): error is TroupeError {
   return error instanceof ThreadLost || error instanceof NodeLost
 }
 
+/** A chain of causes may be a cycle. */
+const MAX_CAUSES = 16
+
+/** True if the error is a WorkCut, or has one among its causes. */
+export function isCut(error: unknown): boolean {
+  try {
+    for (let depth = 0; depth < MAX_CAUSES && error instanceof Error; depth++, error = error.cause)
+      if (error instanceof WorkCut) return true
+  } catch {
+    // A user's getter threw.
+  }
+  return false
+}
+
 const ASK_ERRORS = [
   Expired,
   Aborted,
@@ -130,6 +149,7 @@ const ASK_ERRORS = [
 const OTHER_ERRORS = [
   CheckpointFailed,
   UpgradeFailed,
+  WorkCut,
   ThreadLost,
   NodeLost,
   MoveInDoubt,

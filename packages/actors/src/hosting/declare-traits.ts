@@ -17,6 +17,7 @@ const TRAITS = [
   'internal',
   'router',
   'expendable',
+  'resumesWork',
   'grantsLeases',
   'idempotencyKeys',
   'tellBatches',

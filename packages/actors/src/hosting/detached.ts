@@ -6,6 +6,7 @@ import type { Cell } from '../core/turns/cell.ts'
 import { nameOf } from '../core/peers/thread-ids.ts'
 import type { SimulatedTime } from '../core/platform.ts'
 import type { AnyRef, Ref } from '../api/ref.ts'
+import { beginWork, endWork } from '../core/turns/under-way.ts'
 
 /**
  * Returns a copy of the ref whose asks end only at their own deadline. They do not end with the ask that the current
@@ -47,4 +48,15 @@ export function lifeOf(ref: AnyRef): AbortSignal | undefined {
   const owner = (ref as unknown as ActorRef).owner as Cell | undefined
   if (owner === undefined || owner.extra?.run !== undefined) return undefined
   return (owner.context ??= owner.core.contextOf(owner, undefined)).signal
+}
+
+/**
+ * Records that the ref's holder holds or awaits a lock, until the returned function is called. Moves wait for that, and
+ * the actor is not idle. Returns undefined if the holder is not an actor.
+ */
+export function trackLock(ref: AnyRef): (() => void) | undefined {
+  const owner = (ref as unknown as ActorRef).owner as Cell | undefined
+  if (owner === undefined || owner.extra?.run !== undefined) return undefined
+  const work = beginWork(owner.core, owner, 'lock')
+  return () => void endWork(work)
 }

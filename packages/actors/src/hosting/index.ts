@@ -31,9 +31,10 @@ export {
   lifeOf,
   localNodeOf,
   simulatedTime,
+  trackLock,
 } from './detached.ts'
 export { sinceStateLoss } from './keys/state-loss.ts'
-export { FLUSH, isWorking, PASSIVATE_IF_IDLE, stopIfIdle, stopsLast, watchAs } from './lifetime.ts'
+export { FLUSH, isWorking, PASSIVATE_IF_IDLE, stopAsIdle, stopIfIdle, stopsLast, watchAs } from './lifetime.ts'
 export type { SimulatedTime } from '../core/platform.ts'
 export {
   announce,

@@ -6,13 +6,14 @@ import type { AnyRef } from '../api/ref.ts'
 import type { ActorRef } from '../core/actors/ref.ts'
 import type { Context } from '../core/context/context.ts'
 import type { RoutedRef } from '../core/actors/keyed-ref.ts'
-import { hasWork } from '../core/supervision/idle.ts'
+import { hasWork, WAS_IDLE } from '../core/supervision/idle.ts'
 import { receiver, type Sends } from './host.ts'
+import { warnOfDropped } from '../core/supervision/standing-work.ts'
 
 export { FLUSH, PASSIVATE_IF_IDLE } from '../core/behaviors/built-in.ts'
 
 /**
- * True if an actor has work in progress: messages, pipes, offloaded runs, goroutines, event subscribers, pending
+ * True if an actor has work in progress: messages, pipes, runs, locks, goroutines, event subscribers, pending
  * replies, or a child with any of these. Without `ref`, it checks the calling actor and ignores the current turn. Call
  * it at regular intervals, because work on other threads shows one call later. Returns false for an actor on another
  * thread; use `stopIfIdle` there.
@@ -28,6 +29,12 @@ export function isWorking(ctx: Sends, ref?: AnyRef): boolean {
 export function stopIfIdle(ctx: Sends, ref: AnyRef): Promise<boolean> {
   const { core, cell } = receiver(ctx)
   return core.calls.stopIfIdle((ref as unknown as ActorRef).address, cell)
+}
+
+/** Like `ctx.stop()`, for an idle actor. It warns of the timers, watches and children that a message has asked for. */
+export function stopAsIdle(ctx: Sends): void {
+  warnOfDropped(receiver(ctx).cell!, WAS_IDLE)
+  ;(ctx as unknown as Context).stop()
 }
 
 /**

@@ -14,7 +14,7 @@ import { type RejoinedNode, runLastHandoffs } from '../core/cluster/last-handoff
 import type { Drained } from '../core/cluster/leave.ts'
 import type { CloseOptions } from '../core/supervision/close.ts'
 import { NO_OTHER_NODE } from '../core/cluster/drain.ts'
-import { ActorStopped, InvalidCall, NodeRefused, SystemClosed } from '../core/errors.ts'
+import { ActorStopped, InvalidCall, isCut, NodeRefused, SystemClosed } from '../core/errors.ts'
 import { scopeOwner, SystemScope } from '../core/context/scope.ts'
 import type { UnresolvedNodeSettings } from './node-options.ts'
 import { Quarantine } from '../core/failover/quarantine.ts'
@@ -480,7 +480,7 @@ class LocalSystem extends SystemScope implements Methods<System> {
     if (isReaderLeft(reason) || takeHarmless(this.#platform, reason)) return true
     const hasListener = this.#events.listenerCount('unhandledRejection') > 0
     const isCausedByClose = this.isClosing && (reason instanceof SystemClosed || reason instanceof ActorStopped)
-    if (!hasListener && !isCausedByClose && this.#core.scheduler.suspect === undefined) return false
+    if (!hasListener && !isCausedByClose && !isCut(reason) && this.#core.scheduler.suspect === undefined) return false
     reportUnhandledRejection(this.#core, reason)
     return true
   }

@@ -22,7 +22,7 @@ test('between threads', async () => {
       sim.on('threadLost', () => {}).on('fault', ({ method, error }) => faults.push([method, error]))
       const ref = await sim.spawn(piper, undefined, { on: thread(1) })
       await Promise.all([ref.ask.pipe(100, 'soon'), ref.ask.pipe(900, 'late')])
-      await ref.move(thread(2))
+      await ref.with({ deadline: 100 }).move(thread(2))
       await ref.ask.pipe(900, 'from here')
       await sim.sleep(300)
       expect(await ref.ask.heard()).toEqual(['soon'])

@@ -9,7 +9,7 @@
 // - The wrapper has no checkpoint: an actor lost with its thread must not revive beside the one that its shard
 //   respawns.
 import type { AnyBehavior, Behavior, Context } from '@troupe/actors'
-import { composed, declareTraits, isWorking } from '@troupe/actors/hosting'
+import { composed, declareTraits, isWorking, stopAsIdle } from '@troupe/actors/hosting'
 import { definitionOf } from './definition.ts'
 
 /** The init of a passivatable actor. The field names are fixed, as the init moves between nodes with the actor. */
@@ -59,7 +59,7 @@ export const passivatable = composed<undefined, Behavior<[PassivatableInit], unk
         [PASSIVATE](ctx: Context) {
           if (isWorking(ctx)) return undefined
           const state = toPlain(ctx.state)
-          ctx.stop()
+          stopAsIdle(ctx)
           return { state }
         },
         [READ_STATE]: (ctx: Context) => toPlain(ctx.state),

@@ -9,12 +9,13 @@
 // - A failed move is not reported. The rounds report an actor that should move and cannot.
 import type { Protocol } from '../behaviors/protocol.ts'
 import { type ActorId, isLoss, MoveFailed } from '../errors.ts'
-import { isMovable } from '../moving/departures.ts'
+import { isMovable, type MoveTerms } from '../moving/departures.ts'
 import type { Cell } from '../turns/cell.ts'
 import { LONG_TURN_MS } from './cost-model.ts'
 import { isWorthMoving } from './move-cost.ts'
 import type { Parting } from './notices.ts'
 import type { BalanceThread } from './thread.ts'
+import { hasWorkUnderWay } from '../turns/under-way.ts'
 
 /**
  * The time limit of a move that a thread starts on its own, between balancing rounds. It limits how long the actor is
@@ -37,6 +38,8 @@ const RETRY_DELAY_PER_ESTIMATE = 100
 /** A move that did not pay is tried again only for turns that are this many times as long. */
 const RETRY_TURN_FACTOR = 2
 const MAX_REMEMBERED_PARTINGS = 4_096
+
+const EAGER: MoveTerms = { isAutomatic: true, cutAt: Infinity, isRetried: true }
 
 /** The time at which an actor arrived on this thread, and its counts of moves and turns at that time. */
 interface Arrival {
@@ -130,7 +133,7 @@ export class EagerMoves {
     const { handoffs, lifecycle, platform } = this.#core
     if (cell.status === 'placed') lifecycle.proceed(cell)
     if (cell.status !== 'running') return
-    const moved = handoffs.departures.request(cell, to, platform.now() + MOVE_DEADLINE_MS, true)
+    const moved = handoffs.departures.request(cell, to, platform.now() + MOVE_DEADLINE_MS, EAGER)
     if (cell.extra!.departing) cell.attend()
     try {
       await moved
@@ -152,13 +155,12 @@ function remember(partings: Map<ActorId, Parting>, parting: Parting): void {
  */
 function canMoveUnnoticed(cell: Cell): boolean {
   const { status, extra } = cell
-  if ((status !== 'running' && status !== 'placed') || !isMovable(cell)) return false
+  if ((status !== 'running' && status !== 'placed') || !isMovable(cell) || hasWorkUnderWay(cell)) return false
   const { started, stopping } = cell.loaded!.behavior
   if (started !== undefined || stopping !== undefined) return false
   if (extra === undefined) return true
   const isHosted = extra.as !== undefined || extra.leased || extra.resident || extra.merges
-  const isWaiting =
-    (extra.concurrentTurns?.size ?? 0) > 0 || (extra.pipes?.size ?? 0) > 0 || extra.waits?.isWaiting === true
+  const isWaiting = (extra.concurrentTurns?.size ?? 0) > 0
   const isUnsettled = extra.moves !== undefined || extra.senderFence !== undefined || extra.stopping || extra.draining
   return !isHosted && !isWaiting && !isUnsettled
 }

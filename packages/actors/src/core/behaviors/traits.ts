@@ -13,6 +13,8 @@ export interface Traits {
   readonly internal?: boolean
   /** Whether its actors pass messages on, so that their mailboxes need room for those of many others. @default false */
   readonly router?: boolean
+  /** Whether it begins its piped work again after a move, so that no move waits for that. @default `internal` */
+  readonly resumesWork?: boolean
   /** The handlers whose messages the host repeats, so that an ended actor causes no dead letter. @default none */
   readonly expendable?: readonly string[]
   /**

@@ -41,6 +41,7 @@ export class RemoteWaiter extends Waiter {
   }
   ended(): void {
     discard(this.home.core, this.value)
+    if (this.home.peers !== undefined) this.home.peers.hasSentEnd = true
     this.tell(frame.ENDED)
   }
   removed(): void {

@@ -151,6 +151,12 @@ export class Stream {
     if (!closed && core.channels.closed === undefined && !isReaderLeft(error))
       this.report({ death: this.#packed(error) })
   }
+  /** Reports that Troupe has cut the producer. All receivers get the error after the values that were sent. */
+  producerCut(error: unknown): void {
+    if (this.#chan.closed) return
+    this.report({ failure: this.#packed(error) })
+    this.producerDied(error)
+  }
   #packed(error: unknown): PackedError {
     return packError(this.#chan.core.failures.portable(error ?? new Error('the channel has failed')))
   }

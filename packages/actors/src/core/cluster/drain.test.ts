@@ -30,11 +30,11 @@ async function emptied(others: Record<string, string>, takes: string): Promise<u
     others: () => [],
     peers: { hasLost: () => false },
     threadIds: { node: (name: string) => `${name}~1` },
-    piping: 0,
+    work: new Set(),
     later: () => () => {},
     sleep: async () => {},
   } as unknown as ClusterThread
-  const [moved, left] = await new Drain(core, 1_000, true).run()
+  const [moved, left] = await new Drain(core, { until: 1_000, cutAt: 500, stage: 'drain' }).run()
   return [asked, moved, left]
 }
 

@@ -14,6 +14,8 @@ import { isGroupProxy } from '../groups/groups.ts'
 import { moveAway } from '../moving/evacuation.ts'
 import { nameOf } from '../peers/thread-ids.ts'
 import type { ClusterThread } from './thread.ts'
+import type { Cut } from '../supervision/cuts.ts'
+import { type DrainOrder, RemainingWork } from './remaining-work.ts'
 
 /** The pause between two checks for remaining actors. */
 const POLL_INTERVAL_MS = 5
@@ -32,13 +34,14 @@ export interface Left {
 }
 
 /** The result of draining one thread. `busy`: the thread had a movable actor, or a move was in progress. */
-export type ThreadDrainResult = [moved: number, left: Left[], busy: boolean]
+export type ThreadDrainResult = [moved: number, left: Left[], busy: boolean, cut?: Cut[]]
 
 export class Drain {
   readonly #core: ClusterThread
   /** The start of the drain, by `platform.now()`. */
   readonly #startedAt: number
-  readonly #until: number
+  readonly #order: DrainOrder
+  readonly #work: RemainingWork
   /** Actors that can never move, each with the reason. */
   readonly #staying = new Map<Cell, string>()
   /** For each actor, by node id: why that node's code refused the actor. */
@@ -49,15 +52,13 @@ export class Drain {
   #sawMove = false
   #nextTarget = 0
 
-  /**
-   * Marks the thread as leaving. `until` is the deadline. `last`: this is the final drain, so no actor may start here
-   * any more.
-   */
-  constructor(core: ClusterThread, until: number, last: boolean) {
+  /** Marks the thread as leaving. */
+  constructor(core: ClusterThread, order: DrainOrder) {
+    this.#work = new RemainingWork(core, order)
     this.#core = core
     core.phase.depart('drain')
-    if (last) core.phase.depart('retire')
-    this.#until = until
+    if (order.stage === 'last') core.phase.depart('retire')
+    this.#order = order
     this.#startedAt = core.platform.now()
   }
 
@@ -68,30 +69,38 @@ export class Drain {
 
   /** Resolves when all movable actors have left, or at the deadline. */
   async run(): Promise<ThreadDrainResult> {
+    const core = this.#core
+    const cuts = (core.cuts = [])
+    core.handoffs.departures.evacuations++
+    try {
+      await this.#empty()
+      if (this.#order.stage === 'last') this.#work.cut()
+    } finally {
+      core.handoffs.departures.evacuations--
+      core.cuts = undefined
+    }
+    const left = this.#actorsToMove.map(cell => this.#describeLeftover(cell))
+    return [this.#moved, left, this.#sawMove || this.#seen.size > this.#staying.size, cuts]
+  }
+  async #empty(): Promise<void> {
     const { handoffs, platform } = this.#core
+    const { until } = this.#order
     for (;;) {
       const here = this.#actorsToMove.filter(cell => !this.#staying.has(cell))
       const moving = handoffs.departures.leaving.length + handoffs.arrivals.size
-      if (platform.now() > this.#until) break
+      if (platform.now() > until) break
       for (const cell of here) this.#seen.add(cell)
       if (moving > 0) this.#sawMove = true
-      // Also wait for piped promises that started here: their results are sent from this thread, even if their actor
-      // has moved.
-      if (here.length === 0 && moving === 0 && this.#core.piping === 0) {
+      if (here.length === 0 && moving === 0 && !this.#work.isAwaited) {
         // Wait until the other threads of this node have received what this thread sent, including spawns.
         const flushed = Promise.all(this.#core.others().map(thread => handoffs.senders.flushed(thread)))
-        await withTimeout(this.#core, this.#until + COMMIT_GRACE_MS - platform.now(), flushed)
+        await withTimeout(this.#core, until + COMMIT_GRACE_MS - platform.now(), flushed)
         if (this.#actorsToMove.every(cell => this.#staying.has(cell))) break
       }
       // A move that is committed has no deadline, and its target may be blocked.
-      await withTimeout(this.#core, this.#until + COMMIT_GRACE_MS - this.#core.platform.now(), this.#moveAll(here))
+      await withTimeout(this.#core, until + COMMIT_GRACE_MS - this.#core.platform.now(), this.#moveAll(here))
       await this.#core.sleep(POLL_INTERVAL_MS)
     }
-    return [
-      this.#moved,
-      this.#actorsToMove.map(cell => this.#describeLeftover(cell)),
-      this.#sawMove || this.#seen.size > this.#staying.size,
-    ]
   }
   #describeLeftover(cell: Cell): Left {
     return {
@@ -101,7 +110,14 @@ export class Drain {
   }
 
   async #moveAll(cells: readonly Cell[]): Promise<void> {
-    const { moved, refused } = await moveAway(this.#core, cells, cell => this.#pickTarget(cell), this.#until)
+    const { until, cutAt } = this.#order
+    const { moved, refused } = await moveAway(
+      this.#core,
+      cells,
+      cell => this.#pickTarget(cell),
+      until,
+      () => cutAt,
+    )
     this.#moved += moved
     for (const { cell, to, error } of refused) {
       const isCodeMismatch = error instanceof MoveFailed && (error.why === 'behavior' || error.why === 'upgrade')

@@ -17,6 +17,9 @@ import { Close, type Ending } from '../supervision/close.ts'
 import { CLOSE_GRACE_MS } from '../supervision/shutdown.ts'
 import { threadNumbers } from '../values/local-numbers.ts'
 import type { ClusterThread } from './thread.ts'
+import { type Cut, listOf } from '../supervision/cuts.ts'
+import { workLimitOf } from '../supervision/settling.ts'
+import type { DrainOrder } from './remaining-work.ts'
 
 /** How long a leaving node waits for a remote thread to agree to replace it, before it also asks the next candidate. */
 const REPLACEMENT_TIMEOUT_MS = 500
@@ -36,43 +39,45 @@ export interface Drained {
   readonly moved: number
   /** The actors that could not move, each as `{ actor, why }`. */
   readonly left: readonly Left[]
+  /** The work that did not end in time, each as `{ actor, work }`. Absent if there is none. */
+  readonly cut?: readonly Cut[]
 }
 
 /**
  * Drains the current thread and `threads`, the other threads of this node. `until`: the deadline, by `platform.now()`.
- * `last`: no actor may start on this node any more.
  */
 export async function drainNode(
   core: ClusterThread,
   threads: () => readonly number[],
   until: number,
-  last = false,
+  stage: DrainOrder['stage'] = 'drain',
+  cutAt = cutTimeOf(core, until),
 ): Promise<Drained> {
+  const order: DrainOrder = { until, cutAt, stage }
+  const cut: Cut[] = []
   // An actor may move to, or spawn on, a thread that was already drained, so repeat until a round finds nothing.
   for (let moved = 0, round = 1; ; round++) {
-    const others = threads().map(thread => drainThread(core, thread, until, last))
-    const all = await Promise.all([new Drain(core, until, last).run(), ...others])
+    const others = threads().map(thread => drainThread(core, thread, order))
+    const all = await Promise.all([new Drain(core, order).run(), ...others])
     for (const [count] of all) moved += count
+    for (const [, , , cuts = []] of all) for (const one of cuts) cut.push(one)
     const isDone = (round > 1 && !all.some(([, , busy]) => busy)) || core.platform.now() > until
-    if (isDone) return { moved, left: all.flatMap(([, left]) => left) }
+    if (isDone) return { moved, left: all.flatMap(([, left]) => left), ...listOf(cut) }
   }
 }
 
-async function drainThread(
-  core: ClusterThread,
-  thread: number,
-  until: number,
-  last: boolean,
-): Promise<ThreadDrainResult> {
-  const result = core.calls.ask(thread, 'drain', [until, last]).catch(ignoreLoss) as Promise<
-    ThreadDrainResult | undefined
-  >
-  const ms = Math.max(0, until - core.platform.now()) + RESULT_MARGIN_MS
+async function drainThread(core: ClusterThread, thread: number, order: DrainOrder): Promise<ThreadDrainResult> {
+  const result = core.calls.ask(thread, 'drain', [order]).catch(ignoreLoss) as Promise<ThreadDrainResult | undefined>
+  const ms = Math.max(0, order.until - core.platform.now()) + RESULT_MARGIN_MS
   const drained = await withTimeout(core, ms, result)
   if (drained !== undefined) return drained
   // A lost thread's actors come back on its replacement, where the next round finds them.
-  await core.sleep(Math.min(MIN_STEP_MS, until - core.platform.now()))
+  await core.sleep(Math.min(MIN_STEP_MS, order.until - core.platform.now()))
   return [0, [], true]
+}
+
+function cutTimeOf({ platform }: ClusterThread, until: number): number {
+  return platform.now() + workLimitOf(until - platform.now())
 }
 
 function ignoreLoss(error: unknown): undefined {
@@ -86,14 +91,15 @@ function ignoreLoss(error: unknown): undefined {
 export async function leaveNode(core: ClusterThread, ending: Ending, until: number): Promise<Drained> {
   const noticeEnd = core.platform.now() + NOTICE_MS
   const stepsEnded = new Close(core, { ...ending, deadline: { at: until, isFirm: true } }).finishSteps()
-  const [first] = await Promise.all([drainNode(core, ending.threads, until), stepsEnded])
-  const { moved, left } = await drainNode(core, ending.threads, until, true)
+  const cutAt = cutTimeOf(core, until)
+  const [first] = await Promise.all([drainNode(core, ending.threads, until, 'leave', cutAt), stepsEnded])
+  const { moved, left, cut = [] } = await drainNode(core, ending.threads, until, 'last', cutAt)
   grantOvertime(core, ending)
   const close = new Close(core, ending)
   if (left.length > 0) await close.stopHooked()
   // A node that still has actors must not retire: the others would never report those as lost.
   if (await stopRemaining(core, close, ending, until, noticeEnd)) await retire(core, ending.threads(), until)
-  return { moved: first.moved + moved, left }
+  return { moved: first.moved + moved, left, ...listOf([...(first.cut ?? []), ...cut]) }
 }
 
 function grantOvertime({ platform }: ClusterThread, { deadline }: Ending): void {

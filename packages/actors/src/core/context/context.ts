@@ -17,13 +17,14 @@ import { UserTimer } from '../turns/self-calls.ts'
 import { alreadyForwarded, forward } from '../messaging/forward.ts'
 import { ActorScope, scopeOwner } from './scope.ts'
 import { DeferredReply } from '../actors/deferred-reply.ts'
-import { queuePipedResult } from '../turns/end-notices.ts'
-import * as pipes from '../turns/pipes.ts'
+import { pipe } from './pipe.ts'
 import type { ThreadLocation } from '../peers/thread-ids.ts'
 import type { Turn } from '../turns/turn.ts'
-import { INCARNATION_ENDED } from '../turns/waits.ts'
+import { INCARNATION_ENDED, movedOnError } from '../turns/waits.ts'
 import * as deathWatch from '../supervision/death-watch.ts'
 import { threadOf } from './thread.ts'
+import { handlesMessage, noteOrigin } from '../supervision/standing-work.ts'
+import { recordOf } from '../turns/under-way.ts'
 
 /** The fields of a context that are created on first use. */
 interface LazyFields {
@@ -32,6 +33,8 @@ interface LazyFields {
   layers: Map<string, Context> | undefined
   /** The actor, after `guard`. It takes the place of `#cell`, so that other contexts pay for no check. */
   guarded: Cell | undefined
+  /** Set from `suspend` on. It becomes 'interrupted' once any code may have noticed. */
+  move: 'unnoticed' | 'interrupted' | undefined
 }
 
 /** The remaining time reported for an ask without a deadline. It is the longest delay that a timer accepts. */
@@ -49,12 +52,22 @@ export class Context extends ActorScope {
   }
 
   get #lazyFields(): LazyFields {
-    return (this.#lazy ??= { self: undefined, abort: undefined, layers: undefined, guarded: undefined })
+    return (this.#lazy ??= {
+      self: undefined,
+      abort: undefined,
+      layers: undefined,
+      guarded: undefined,
+      move: undefined,
+    })
   }
   [scopeOwner](): Cell {
     return this.#cell ?? this.#guardedOwner()
   }
   #guardedOwner(): Cell {
+    if (this.#lazy?.move !== undefined) {
+      this.noteInterrupted()
+      throw movedOnError()
+    }
     const cell = this.#lazy?.guarded
     if (cell === undefined || cell.extra!.transactions!.isLateWork) {
       throw new TurnEnded(
@@ -84,6 +97,31 @@ export class Context extends ActorScope {
     this.#lazy?.abort?.abort(new TurnEnded(INCARNATION_ENDED))
     this.#lazy?.layers?.forEach(layer => layer.revoke())
     this.end()
+  }
+  suspend(): void {
+    const lazy = this.#lazyFields
+    this.#cell = lazy.guarded = undefined
+    lazy.move = 'unnoticed'
+    lazy.layers?.forEach(layer => layer.suspend())
+  }
+  reopen(cell: Cell): void {
+    this.#cell = cell
+    this.#lazy!.move = undefined
+    this.#lazy!.layers?.forEach(layer => layer.reopen(cell))
+    if (cell.extra!.transactions !== undefined) this.guard()
+  }
+  cut(): void {
+    this.#lazy?.layers?.forEach(layer => layer.cut())
+    if (this.#lazy?.abort === undefined) return
+    this.noteInterrupted()
+    this.#lazy.abort.abort(movedOnError())
+  }
+  get hasInterrupted(): boolean {
+    const lazy = this.#lazy
+    return lazy?.move === 'interrupted' || lazy?.layers?.values().some(layer => layer.hasInterrupted) === true
+  }
+  noteInterrupted(): void {
+    this.#lazyFields.move = 'interrupted'
   }
   /**
    * Aborts the signal because the actor is about to stop. Creates the signal if needed, so later readers see the abort.
@@ -124,9 +162,10 @@ export class Context extends ActorScope {
   get key(): string | undefined {
     return this[scopeOwner]().extra?.as?.key
   }
-  /** Aborted when the actor stops or restarts, or when its turn exceeds its time limit. */
+  /** Aborted when the actor stops, restarts or has moved, or when its turn exceeds its time limit. */
   get signal(): AbortSignal {
-    this[scopeOwner]()
+    const cell = this[scopeOwner]()
+    if (cell.turn?.method.name === 'started') recordOf(cell).isBegunByStarted = true
     return (this.#lazyFields.abort ??= new AbortController()).signal
   }
   /** True if handlers must return without awaiting, as in a replicated actor (hosting/recording/recording-context.ts). */
@@ -161,6 +200,7 @@ export class Context extends ActorScope {
       cell.methodNamed(then),
       args.map(arg => cell.core.copyFor(arg, cell)),
     )
+    if (cell.extra!.as !== undefined) noteOrigin(cell, then, this.turn)
   }
   unwatch(ref: ActorRef): void {
     const cell = this[scopeOwner]()
@@ -188,6 +228,9 @@ export class Context extends ActorScope {
     const copies = args.map(arg => core.copyFor(arg, cell))
     const timer = new UserTimer(cell, ++extra.timerCount, cell.methodNamed(then), copies, period)
     ;(extra.timers ??= new Map()).set(timer.number, timer)
+    // Only children are passivated.
+    timer.isAwaited = period === undefined && cell.parent !== undefined && handlesMessage(cell, this.#turn ?? cell.turn)
+    if (extra.as !== undefined) noteOrigin(cell, then, this.turn)
     extra.touch()
     core.timers.set(timer, core.platform.now() + ms)
     return { timer: timer.number }
@@ -205,34 +248,8 @@ export class Context extends ActorScope {
   /** Calls the handler `then` with `args` and the promise's value. A rejection is a fault of the actor. */
   pipe(work: Promise<unknown>, then: string, ...args: unknown[]): void {
     const cell = this[scopeOwner]()
-    const method = cell.methodNamed(then)
-    // An interleaved turn's context ends with that turn, but a pipe lasts as long as the incarnation.
-    const actorContext = (cell.context ??= cell.core.contextOf(cell, undefined))
-    const core = threadOf(cell)
-    const { address } = cell
-    const incarnation = cell.extra?.endedIncarnations ?? 0
-    const number = pipes.begin(cell, then)
-    const isAlive = (): boolean => !actorContext.isEnded
-    const isAway = (): boolean => cell.status === 'leaving' || cell.status === 'moved' || !isAlive()
-    // A node that leaves the cluster waits for pending `ctx.pipe` promises, except those of actors that stay on it.
-    const awaited = cell.extra?.resident === true ? 0 : 1
-    core.piping += awaited
-    const rollback = cell.extra!.transactions?.rollbackSignal()
-    void work
-      .then(value => {
-        const results = [...args, value]
-        if (isAway()) return core.calls.piped(address, incarnation, number, results)
-        const copies = results.map(arg => core.copyFor(arg, cell))
-        pipes.end(cell, number)
-        queuePipedResult(cell, method, copies)
-      })
-      .catch((error: unknown) => {
-        if (isAway()) return core.calls.pipeFailed(address, incarnation, number, error)
-        pipes.end(cell, number)
-        // A run that is cancelled with its turn is no second fault.
-        if (rollback?.aborted !== true || error !== rollback.reason) cell.fault(error, then, undefined)
-      })
-      .then(() => (core.piping -= awaited))
+    pipe(cell, work, then, args)
+    if (cell.extra!.as !== undefined) noteOrigin(cell, then, this.turn)
   }
   /** Forwards this turn's message to another actor, which then replies to the asker. */
   forward(ref: ActorRef, method: string, ...args: unknown[]): void {

@@ -9,7 +9,7 @@
 // - All of them end with the actor whose turn started the first one, or with the system.
 import { type BehaviorValue, body } from '../behaviors/definition.ts'
 import type { Cell } from '../turns/cell.ts'
-import { Channel, producerDied, Sender } from '../channels/ends.ts'
+import { Channel, End, producerDied, Sender } from '../channels/ends.ts'
 import { isReaderLeft } from '../channels/stream.ts'
 import { CLOSE_GRACE_MS } from '../supervision/shutdown.ts'
 import { ActorStopped, InvalidCall, Refusal, SystemClosed, type TroupeError, TurnEnded } from '../errors.ts'
@@ -21,6 +21,7 @@ import { threadOf } from './thread.ts'
 import { Alarm } from '../timers.ts'
 import * as turns from '../turns/turns.ts'
 import { abandon } from '../turns/waits.ts'
+import { birthOf } from '../frames/channel-frame.ts'
 
 /** Throws InvalidCall unless a received start request is consistent: `go` for a goroutine, `spawn` for an actor. */
 export function checkStart(call: 'spawn' | 'go', behavior: BehaviorValue, init: unknown): void {
@@ -45,6 +46,11 @@ export class GoroutineRunner {
   /** The goroutines that this one has started and that are still running. */
   readonly #started = new Set<Task>()
   #outcome: GoroutineOutcome | undefined = undefined
+  /** Set if Troupe stops the goroutine, because its thread or its code is replaced. */
+  #cut: TroupeError | undefined = undefined
+  /** True if a handler has started the goroutine. What a hook starts, it may start again on the same channels. */
+  readonly #servesMessage: boolean
+  #senders: readonly Sender[] | undefined = undefined
   #grace: Alarm | undefined = undefined
   #resolve!: (value: unknown) => void
   #reject!: (error: TroupeError) => void
@@ -52,6 +58,7 @@ export class GoroutineRunner {
   constructor(cell: Cell, by: Cell | undefined) {
     this.cell = cell
     this.#by = by
+    this.#servesMessage = cell.parent !== undefined && by?.turn?.after === undefined
     this.ended = new Promise((resolve, reject) => {
       this.#resolve = resolve
       this.#reject = reject
@@ -66,14 +73,17 @@ export class GoroutineRunner {
     const args = cell.init as unknown[]
     cell.init = undefined // The body owns the arguments from now on.
     const mailbox = args.pop() as Channel
-    const senders = args.filter(arg => arg instanceof Sender)
+    const senders = (this.#senders = args.filter(arg => arg instanceof Sender))
     const run = cell.loaded!.behavior[body]!
     turns.hook(
       cell,
       'body',
       ctx => run(new GoContext(ctx as Context, this, mailbox), ...args),
       (error, value) => {
-        if (error !== undefined) producerDied(senders, error)
+        if (error !== undefined) {
+          this.#failCutStreams()
+          producerDied(senders, error)
+        }
         this.#onBodyEnded(error, value)
       },
       Infinity,
@@ -87,7 +97,7 @@ export class GoroutineRunner {
     scheduler.balancer?.goroutineEnded(cell)
     if (error === undefined) this.#outcome = this.#result(value)
     else if (
-      this.stopped !== undefined ||
+      (this.stopped ?? this.#cut) !== undefined ||
       isReaderLeft(error) ||
       (phase.isStoppingAll && error instanceof SystemClosed)
     ) {
@@ -112,7 +122,7 @@ export class GoroutineRunner {
     const { stopped } = this
     if (stopped !== undefined && (error === stopped || error instanceof TurnEnded)) return stopped
     const { id } = this.cell.address
-    const cause = this.cell.core.failures.portable(error)
+    const cause = this.#cut ?? this.cell.core.failures.portable(error)
     return new ActorStopped(`${id} was stopped`, { actor: id, method: 'body', ran: 'yes', cause })
   }
 
@@ -124,8 +134,14 @@ export class GoroutineRunner {
     if (this.stopped !== undefined || cell.status !== 'running') return
     const core = threadOf(cell)
     const { address } = cell
-    const stopped = new ActorStopped(`${address.id} was stopped`, { actor: address.id, method: 'body', ran: 'unknown' })
+    const stopped = new ActorStopped(`${address.id} was stopped`, {
+      actor: address.id,
+      method: 'body',
+      ran: 'unknown',
+      cause: this.#cut,
+    })
     this.stopped = stopped
+    this.#failCutStreams()
     this.#grace = new Alarm(() => beginStopping(cell, 'stopped', undefined))
     core.timers.set(this.#grace, core.platform.now() + CLOSE_GRACE_MS)
     // A goroutine that awaits `ctx.run` or another goroutine will notice the stop, because the stop rejects those too.
@@ -134,6 +150,18 @@ export class GoroutineRunner {
     for (const task of this.#started) void task.stop()
     cell.context?.abort(stopped)
     if (!notified) core.channels.waitsOf(cell).due = stopped
+  }
+
+  cut(cause: TroupeError): boolean {
+    return (this.#cut ??= cause) === cause
+  }
+  /** Fails the replies that a cut goroutine streams. A channel that was made elsewhere may have other producers. */
+  #failCutStreams(): void {
+    if (this.#cut === undefined || !this.#servesMessage) return
+    for (const chan of this.#senders?.map(sender => End.chanOf(sender)) ?? []) {
+      const isOwn = chan.key === undefined || birthOf(chan.key) === this.cell.address.birth
+      if (isOwn) chan.ensureStream().producerCut(this.#cut)
+    }
   }
 
   /** Settles `ended` after the actor has stopped. `error` is the cause of the stop, if there is one. */

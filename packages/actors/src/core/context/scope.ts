@@ -18,6 +18,7 @@ import type { RootSpawnOptions, SpawnOptions } from './spawn.ts'
 import { go, type Task } from './task.ts'
 import { type ScopeOwner, threadOf } from './thread.ts'
 import type { ThreadLocation } from '../peers/thread-ids.ts'
+import { childLabel, noteOrigin } from '../supervision/standing-work.ts'
 
 type LogLevel = 'info' | 'warn' | 'error'
 
@@ -107,12 +108,14 @@ export abstract class ActorScope extends Scope {
       throw new InvalidCall(text, { actor: cell.address.id })
     }
     cell.extra?.transactions?.refuseEarlyReply('spawn', init)
-    if (options === undefined)
+    const isKeyed = cell.extra?.as !== undefined
+    if (options === undefined && !isKeyed)
       return new ActorRef(threadOf(cell).spawning.child(cell, behavior, init, NO_OPTIONS), cell)
-    const { as, ...rest } = options
+    const { as, ...rest } = options ?? {}
     const routed = as === undefined ? undefined : checkedRoute(cell, as, rest)
     const core = threadOf(cell)
     const address = core.spawning.child(cell, behavior, init, rest)
+    if (isKeyed) noteOrigin(cell, childLabel(address))
     if (routed !== undefined) {
       const child = core.directory.at(address)!
       child.ensureExtra().as = routed

@@ -18,8 +18,6 @@ export interface ContextThread extends FailoverThread {
     run(work: unknown, args: readonly unknown[], owner: Cell | undefined, signal?: AbortSignal): Promise<unknown>
     settled(signal: AbortSignal): Promise<unknown>
   }
-  /** The number of unsettled `ctx.pipe` promises on this thread. Their actors may have moved away since. */
-  piping: number
   log(cell: Cell, level: string, text: string, data: unknown): void
   readonly groups: FailoverThread['groups'] & {
     readonly spawned: { handle(behavior: BehaviorValue, name: string | undefined, owner: Cell): KeyedRefs }

@@ -10,6 +10,7 @@ import type { FeedUpdateWire, FollowRequestWire } from './feed.ts'
 import type { SubscriptionWire } from '../turns/actor-feed.ts'
 import { MAX_RETAINED_EVENTS, parseEventId } from './history.ts'
 import { threadOf } from './thread.ts'
+import { noteOrigin } from '../supervision/standing-work.ts'
 
 /** An actor's subscription as plain data, for moves and checkpoints. */
 export type SubscriptionData = readonly [token: number, hearing: SubscriptionWire]
@@ -34,6 +35,7 @@ export function follow(cell: Cell, subscription: SubscriptionWire): void {
   cell.methodNamed(subscription.method) // throws if there is no such handler
   const token = ++more.timerCount
   ;(more.subscriptions ??= new Map()).set(token, subscription)
+  if (more.as !== undefined) noteOrigin(cell, subscription.method)
   more.touch()
   threadOf(cell).feeds.hears(cell)
   sendRequest(cell, token, subscription, { begin: true, after: 0 })

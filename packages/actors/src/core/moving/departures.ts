@@ -5,6 +5,7 @@
 // - A move either completes, or the actor continues here and the requester gets a MoveFailed.
 // - The moves of one actor run in request order. Requests that are still queued follow the actor.
 // - While an offer is outstanding, the actor starts no turn and calls for it wait.
+// - A move waits for work under way (core/supervision/settling.ts). Only its commit cuts what is left.
 // - A commit is undone only if the target is lost before it reads the commit.
 // - A move to the actor's own thread upgrades it, if newer code is loaded (core/behaviors/registry.ts).
 import { inMessage } from '../actors/display-names.ts'
@@ -39,6 +40,16 @@ import { upgradeInPlace } from './restore.ts'
 import { FIRST_REMOTE_THREAD } from '../platform.ts'
 import { toRemoteBehavior } from '../behaviors/by-name.ts'
 import type { LoadedBehavior } from '../behaviors/protocol.ts'
+import { cutContext } from '../supervision/cuts.ts'
+import {
+  DEFAULT_WORK_LIMIT_MS,
+  endSettling,
+  isSettling,
+  settle,
+  SETTLE_POLL_MS,
+  workLimitOf,
+} from '../supervision/settling.ts'
+import { hasWorkUnderWay } from '../turns/under-way.ts'
 
 // ── one outgoing move ────────────────────────────────────────────────────────────────────────────────────────
 //
@@ -70,6 +81,7 @@ export class Departure {
     const { address, extra } = cell
     const { subscribers } = route
     const { to } = request
+    cutContext(cell)
     cell.status = 'moved'
     core.left(cell)
     this.sendAhead(route, extra?.interleavedQueue)
@@ -131,6 +143,11 @@ export class Departure {
   }
 }
 
+/** How a move treats its actor's work under way. */
+export type MoveTerms = Pick<MoveRequest, 'isAutomatic' | 'cutAt' | 'isRetried'>
+/** Balancing waits for a moment without work, and never cuts any. */
+const BALANCING: MoveTerms = { isAutomatic: true, cutAt: Infinity, isRetried: false }
+
 /** Forwards a move request to an actor that has left this thread. */
 function forwardRequest(cell: Cell, { to, until, isAutomatic }: Omit<MoveRequest, 'done'>): Promise<void> {
   const { calls, handoffs } = threadOf(cell)
@@ -150,8 +167,12 @@ export function isMovable({ pinned, extra }: Cell): boolean {
   return pinned !== true && extra?.run === undefined
 }
 
+const WORK_UNDER_WAY = 'its work has not ended'
+
 /** Describes why a requested move did not start before its deadline. */
-function describeDelay({ core, extra }: Cell): string {
+function describeDelay(cell: Cell): string {
+  const { core, extra } = cell
+  if (isSettling(cell)) return WORK_UNDER_WAY
   const { senderFence, departing } = extra!
   if (senderFence !== undefined)
     return `${core.threadIds.describe(senderFence.from)}, where it was last, has not answered yet`
@@ -166,6 +187,8 @@ export class Departures {
   readonly loadable: LoadableBehaviors
   /** How many requests have followed their actors away. Their answers come back through this thread. */
   forwarded = 0
+  /** How many drains and upgrades are emptying this thread. */
+  evacuations = 0
   #tickets = 0
 
   constructor(core: MovingThread) {
@@ -183,27 +206,31 @@ export class Departures {
   async move({ id }: Address, cell: Cell | undefined, to: number, until: number): Promise<void> {
     if (!isAlive(cell)) throw new ActorStopped(`${inMessage(id)} has stopped`, { actor: id, method: 'move' })
     cell.pinned ??= true
-    await this.request(cell, to, until)
+    const now = this.#core.platform.now()
+    // A key follows its shard, which asks again. Where a drain or an upgrade empties the thread, that sets the limit.
+    const isRetried = cell.extra?.as !== undefined
+    const limit = isRetried ? (this.evacuations > 0 ? Infinity : DEFAULT_WORK_LIMIT_MS) : workLimitOf(until - now)
+    await this.request(cell, to, until, { isAutomatic: false, cutAt: now + limit, isRetried })
   }
   /** Moves an actor for automatic balancing. Rejects if the actor is pinned or is a goroutine (a Go-style task). */
   async shift({ id }: Address, cell: Cell | undefined, to: number, until: number): Promise<void> {
     if (!isAlive(cell)) throw new ActorStopped(`${inMessage(id)} has stopped`, { actor: id, method: 'move' })
     if (!isMovable(cell)) throw moveFailure(cell.address, 'pinned', 'it is pinned, so balancing does not move it')
-    await this.request(cell, to, until, true)
+    await this.request(cell, to, until, BALANCING)
   }
   /**
    * Moves an actor of this thread as soon as it can; rejects with MoveFailed, ActorStopped or SystemClosed. If its
    * `stopping` hook is running at `until`, the move has time until `hookUntil`, as another attempt would repeat the hook.
    */
-  request(cell: Cell, to: number, until: number, isAutomatic = false, hookUntil = until): Promise<void> {
-    if (cell.status === 'moved') return forwardRequest(cell, { to, until, isAutomatic })
+  request(cell: Cell, to: number, until: number, terms: MoveTerms, hookUntil = until): Promise<void> {
+    if (cell.status === 'moved') return forwardRequest(cell, { to, until, ...terms })
     return new Promise((resolve, reject) => {
       const done = (error: TroupeError | undefined): void => {
         clear()
         if (error === undefined) resolve()
         else reject(error)
       }
-      const request: MoveRequest = { to, until, isAutomatic, done }
+      const request: MoveRequest = { to, until, ...terms, done }
       let clear = this.#core.later(until - this.#core.platform.now(), () => {
         const isInHook = cell.status === 'leaving' && cell.turn !== undefined
         if (!isInHook || hookUntil <= until) return this.#onDeadline(cell, request)
@@ -255,13 +282,14 @@ export class Departures {
   }
 
   /** Completes one move request, and starts the next. */
-  #finishRequest(cell: Cell, request: MoveRequest, error: TroupeError | undefined): void {
+  #finishRequest(cell: Cell, request: MoveRequest, error: TroupeError | undefined, keepsSettling = false): void {
     const { extra } = cell
     const at = extra?.moves?.indexOf(request) ?? -1
     if (at < 0) return
     extra!.moves!.splice(at, 1)
     if (extra!.moves!.length === 0) extra!.moves = undefined
     if (at === 0) extra!.departing = false
+    if (at === 0 && !keepsSettling) endSettling(cell)
     request.done(error)
     this.tryStartMove(cell)
   }
@@ -278,19 +306,55 @@ export class Departures {
       const late = moveFailure(address, 'late', `${core.threadIds.describe(request.to)} did not answer in time`)
       return this.#abort(route!, departure, late)
     }
-    this.#finishRequest(cell, request, moveFailure(address, 'late', `the deadline has passed: ${describeDelay(cell)}`))
+    this.#finishRequest(
+      cell,
+      request,
+      moveFailure(address, 'late', `the deadline has passed: ${describeDelay(cell)}`),
+      request.isRetried,
+    )
     core.scheduler.enqueue(cell)
   }
 
-  /** Starts the move once the actor's turns have ended: runs its `stopping` hook, then offers it to the target. */
-  depart(cell: Cell): void {
+  /** Starts the move of an actor whose turns have ended. Returns false if its work keeps it, so that it must go on. */
+  depart(cell: Cell): boolean {
+    const extra = cell.extra!
+    const request = extra.moves![0]!
+    // A step may take hours. Meanwhile its run must answer, and the moves behind this one must go on.
+    if (extra.transactions?.steps?.delaysMove(false) === true) {
+      this.#finishRequest(cell, request, moveFailure(cell.address, 'late', 'its step has not ended'))
+      return false
+    }
+    if (!settle(cell, request.cutAt, () => this.#followShard(cell, request))) {
+      this.#postpone(cell, request)
+      return false
+    }
+    if (extra.underWay !== undefined) endSettling(cell)
+    this.#leave(cell)
+    return true
+  }
+  #postpone(cell: Cell, request: MoveRequest): void {
+    const extra = cell.extra!
+    const yields = request.isRetried || (request.isAutomatic && extra.moves!.length > 1)
+    if (yields)
+      return this.#finishRequest(cell, request, moveFailure(cell.address, 'late', WORK_UNDER_WAY), !request.isAutomatic)
+    for (const { cutAt } of extra.moves!) settle(cell, cutAt)
+    extra.departing = false
+    this.#core.later(SETTLE_POLL_MS, () => this.tryStartMove(cell))
+  }
+  /** Moves a key as soon as its work has ended. It is held from then on, and its shard may not ask again at once. */
+  #followShard(cell: Cell, request: MoveRequest): void {
+    const { platform, limits } = this.#core
+    const { as, moves } = cell.extra!
+    if (as === undefined || moves !== undefined || this.evacuations > 0) return
+    const { to, isAutomatic, cutAt } = request
+    // If this fails, the shard's next request learns why.
+    this.request(cell, to, platform.now() + limits.askDeadline, { isAutomatic, cutAt, isRetried: true }).catch(() => {})
+  }
+
+  /** Runs the actor's `stopping` hook, then offers it to the target. */
+  #leave(cell: Cell): void {
     const { behavior } = cell.loaded!
     const startedAt = this.#core.platform.now()
-    // A step may take hours. Meanwhile its run must answer, and the moves behind this one must go on.
-    if (cell.extra!.transactions?.steps?.delaysMove(false) === true) {
-      this.#finishRequest(cell, cell.extra!.moves![0]!, moveFailure(cell.address, 'late', 'its step has not ended'))
-      return this.#core.scheduler.enqueue(cell)
-    }
     cell.status = 'leaving'
     if (behavior.stopping === undefined) return this.#offer(cell, startedAt)
     const { phase } = this.#core
@@ -321,7 +385,7 @@ export class Departures {
     const core = this.#core
     const { address, extra } = cell
     const request = extra!.moves?.[0]
-    turns.endContext(cell)
+    cell.context?.suspend() // what work changed from now on would be missing from the snapshot
     const route = core.routes.routeTo(address)
     // Give up the move if its deadline passed during the `stopping` hook, or if the actor is being stopped.
     if (request === undefined || !extra!.departing || extra!.stopping || extra!.draining) return this.#resume(cell)
@@ -352,7 +416,12 @@ export class Departures {
     cell.extra!.departing = false
     // The actor stays here. If its `stopping` hook has run or it was upgraded, run its arrival hook so that it can set
     // up again.
-    lifecycle.arrive(cell, renewed || cell.loaded!.behavior.stopping !== undefined)
+    const runsHook = renewed || cell.loaded!.behavior.stopping !== undefined
+    // Its work goes on, unless the hook would begin that a second time.
+    if (renewed || (runsHook && (cell.extra!.underWay?.isBegunByStarted === true || !hasWorkUnderWay(cell))))
+      cutContext(cell)
+    else cell.context?.reopen(cell)
+    lifecycle.arrive(cell, runsHook)
   }
 
   /** Aborts an uncommitted move, and resumes the actor on this thread. */

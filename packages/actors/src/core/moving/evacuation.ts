@@ -5,13 +5,12 @@
 import type { Cell } from '../turns/cell.ts'
 import { ActorStopped, isLoss, MoveFailed } from '../errors.ts'
 import type { MovingThread } from './thread.ts'
+import { isSettling, settle, SETTLE_POLL_MS } from '../supervision/settling.ts'
 
 /** The maximum number of concurrent moves. */
 const MAX_CONCURRENT_MOVES = 64
 /** The time limit of one attempt to move an actor. */
 const MOVE_TIMEOUT_MS = 5_000
-/** The pause before the caller's next round, if actors wait for their steps. */
-const STEP_POLL_MS = 20
 
 export interface RefusedMove {
   readonly cell: Cell
@@ -21,30 +20,32 @@ export interface RefusedMove {
 
 /**
  * Moves the given actors to other threads. `targetOf` returns each actor's target, or undefined to skip it. `until` is
- * the deadline, on the clock that all threads share.
+ * the deadline, on the clock that all threads share. `cutAtOf` returns the time until which an actor's work keeps it.
  */
 export async function moveAway(
   core: MovingThread,
   cells: readonly Cell[],
   targetOf: (cell: Cell) => number | undefined,
   until: number,
+  cutAtOf: (cell: Cell) => number,
 ): Promise<{ moved: number; refused: RefusedMove[] }> {
   const refused: RefusedMove[] = []
   let moved = 0
   let next = 0
-  const free = cells.filter(cell => !waitsForStep(cell))
+  const free = cells.filter(cell => !isKept(cell, cutAtOf(cell)))
   const moveRemaining = async (): Promise<void> => {
     while (next < free.length) {
       const cell = free[next++]!
       // The actor may have stopped or left while earlier actors were moved.
       const to = cell.status === 'running' ? targetOf(cell) : undefined
       if (to === undefined) continue
+      const terms = { isAutomatic: false, cutAt: cutAtOf(cell), isRetried: true }
       try {
         await core.handoffs.departures.request(
           cell,
           to,
           Math.min(until, core.platform.now() + MOVE_TIMEOUT_MS),
-          false,
+          terms,
           until,
         )
         moved++
@@ -54,13 +55,14 @@ export async function moveAway(
     }
   }
   await Promise.all(Array.from({ length: Math.min(MAX_CONCURRENT_MOVES, free.length) }, moveRemaining))
-  if (free.length < cells.length) await core.sleep(STEP_POLL_MS)
+  if (free.length < cells.length) await core.sleep(SETTLE_POLL_MS)
   return { moved, refused }
 }
 
-/** True if the actor is a run whose step is under way. It then starts no other, so that it can soon leave its thread. */
-function waitsForStep({ extra }: Cell): boolean {
-  return extra?.transactions?.steps?.delaysMove(true) === true
+/** True if a request to move the actor would fail now. A run that is kept by its step starts no other. */
+function isKept(cell: Cell, cutAt: number): boolean {
+  if (cell.extra?.transactions?.steps?.delaysMove(true) === true) return true
+  return isSettling(cell) && !settle(cell, cutAt)
 }
 
 /** True if a retry of the move may succeed. */

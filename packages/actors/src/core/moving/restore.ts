@@ -27,6 +27,7 @@ import type { Packed } from '../platform.ts'
 import type { LoadedBehavior, Protocol } from '../behaviors/protocol.ts'
 import { stateFrom, UpgradeRefused } from '../behaviors/registry.ts'
 import { type MovingThread, threadOf } from './thread.ts'
+import { restoreStandingWork, type StandingWorkData } from '../supervision/standing-work.ts'
 
 /**
  * Restores an arriving actor as a cell that is not yet live. Returns synchronously if its behavior is already loaded.
@@ -172,8 +173,11 @@ export function restoreRuntimeState(
   if (watching.length > 0) more.watching = new Map(watching.map(data => [data[0].id, Watch.of(cell, data)]))
   for (const call of calls) {
     const [what] = call
-    if (what === FEED) threadOf(cell).feeds.take(cell, call[1] as never, isOld)
-    else if (call.length === 2) cell.notify(cell.core.platform.methods.intern(call[0]), call[1])
+    if (what === FEED) {
+      threadOf(cell).feeds.take(cell, call[1] as never, isOld)
+      const standing = call[1]![2] as StandingWorkData | undefined
+      if (standing !== undefined) restoreStandingWork(cell, standing)
+    } else if (call.length === 2) cell.notify(cell.core.platform.methods.intern(call[0]), call[1])
     else if (typeof what === 'number') cell.remind(more.timers!.get(what)!)
     else queueEnd(cell, more.watching!.get((what as ActorRef).id)!)
   }

@@ -22,6 +22,7 @@ import type { RoutedRef } from '../actors/keyed-ref.ts'
 import { Moment } from '../values/local-numbers.ts'
 import { METHOD_SHIFT, TIMED } from '../frames/message.ts'
 import { threadOf } from './thread.ts'
+import { standingWorkOf } from '../supervision/standing-work.ts'
 
 /** A pending call of an actor to itself: a due timer, the end of a watched actor, or the result of a piped promise. */
 type CallData = [timer: number] | [watched: ActorRef] | [method: string, args: unknown[]]
@@ -167,7 +168,7 @@ export function runtimeStateOf(cell: Cell): RuntimeStateWire {
     timers: [...(extra?.timers?.values() ?? [])].map(timer => timer.data()),
     watching: [...(extra?.watching?.values() ?? [])].map(watch => watch.data()),
     calls: [
-      ...feedOf(extra),
+      ...feedOf(cell),
       ...callsOf(cell, extra?.systemQueue),
       ...callsOf(cell, extra?.interleavedSystemQueue),
       ...endNoticesOf(cell),
@@ -180,9 +181,13 @@ export function runtimeStateOf(cell: Cell): RuntimeStateWire {
  * Encodes the actor's published events and its subscriptions as a call to a reserved method name. That is where
  * other releases look for them.
  */
-function feedOf(extra: Cell['extra']): CallData[] {
-  if (extra?.feed === undefined && extra?.subscriptions === undefined) return []
-  return [[FEED, [extra.feed?.data(), [...(extra.subscriptions ?? [])]]]]
+function feedOf(cell: Cell): CallData[] {
+  const { extra, parent } = cell
+  const standing = parent !== undefined && extra?.hasRareFields === true ? standingWorkOf(cell) : undefined
+  if (extra?.feed === undefined && extra?.subscriptions === undefined && standing === undefined) return []
+  const data = [extra!.feed?.data(), [...(extra!.subscriptions ?? [])]]
+  // Nodes of protocol 9 ignore a third item, but would refuse a new field.
+  return [[FEED, standing === undefined ? data : [...data, standing]]]
 }
 export const FEED = '~feed'
 

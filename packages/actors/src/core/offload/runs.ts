@@ -10,7 +10,7 @@
 // - A thread's runs are numbered and arrive in order, but a cancel may overtake its run. From the number, thread 0 can
 //   tell whether an unknown run has yet to arrive.
 import type { Cell } from '../turns/cell.ts'
-import { Aborted, ActorStopped, SystemClosed, type TroupeError } from '../errors.ts'
+import { Aborted, ActorStopped, isCut, SystemClosed, type TroupeError } from '../errors.ts'
 import { type Job, jobOf, type JobOutcome, resultOf } from './job.ts'
 import { checkedOffload } from './offload.ts'
 import { type QueuedRun, RunQueue } from './queue.ts'
@@ -134,12 +134,12 @@ export class Offloads {
   #runsOf(owner: Cell, name: string): Set<Run> {
     const context = (owner.context ??= owner.core.contextOf(owner, undefined))
     const { signal } = context
-    if (signal.aborted) throw ownerEndedError(name, owner)
+    if (signal.aborted) throw ownerEndedError(name, owner, signal.reason)
     let runs = this.#runsByIncarnation.get(context)
     if (runs === undefined) {
       const created = new Set<Run>()
       this.#runsByIncarnation.set(context, (runs = created))
-      signal.addEventListener('abort', () => this.#cancelRunsOf(owner, created), { once: true })
+      signal.addEventListener('abort', () => this.#cancelRunsOf(owner, created, signal.reason), { once: true })
     }
     return runs
   }
@@ -171,9 +171,9 @@ export class Offloads {
     return runs !== undefined && runs.size > 0
   }
 
-  #cancelRunsOf(owner: Cell, runs: Set<Run>): void {
+  #cancelRunsOf(owner: Cell, runs: Set<Run>, cause: unknown): void {
     for (const run of runs) {
-      this.#end(run, ownerEndedError(run.name, owner))
+      this.#end(run, ownerEndedError(run.name, owner, cause))
       run.userPromise.catch(() => {}) // avoids an unhandled rejection if no code awaits it
     }
   }
@@ -249,6 +249,11 @@ export class Offloads {
 
 const closedError = (name: string): TroupeError =>
   new SystemClosed(`run '${name}': the system is closed`, { method: name })
-const ownerEndedError = (name: string, { address: { id } }: Cell): TroupeError =>
-  new ActorStopped(`run '${name}': ${id} has stopped or restarted`, { actor: id, method: name, ran: 'unknown' })
+const ownerEndedError = (name: string, { address: { id } }: Cell, cause: unknown): TroupeError =>
+  new ActorStopped(`run '${name}': ${id} has ${isCut(cause) ? 'moved' : 'stopped or restarted'}`, {
+    actor: id,
+    method: name,
+    ran: 'unknown',
+    cause,
+  })
 const cancelledError = (): TroupeError => new Aborted('run: the caller no longer waits for it')

@@ -1,7 +1,7 @@
 // Decides whether an actor has work in progress, and stops it only if it has none. Hosts use this to passivate actors.
 //
-// Work is a queued or running message, a piped promise, an offloaded job, a channel wait, an awaited reply, a follower,
-// a goroutine, a commit, or any work of a child. Timers and watches do not count, because they may continue for ever.
+// Work is a queued or running message, work under way (core/turns/under-way.ts), an awaited reply, a follower, a
+// goroutine, a commit, or any work of a child. Most timers and all watches do not count (standing-work.ts).
 // The timer of a behavior that grants leases does, as the leases would end with the actor.
 //
 // Invariants:
@@ -14,6 +14,10 @@ import { TIMED } from '../frames/message.ts'
 import { UserTimer } from '../turns/self-calls.ts'
 import type { Turn } from '../turns/turn.ts'
 import { threadOf } from './thread.ts'
+import { hasWorkUnderWay } from '../turns/under-way.ts'
+import { awaitsTimer, warnOfDropped } from './standing-work.ts'
+
+export const WAS_IDLE = 'it was idle'
 
 /** True if the actor has work in progress. `asking` is the actor's turn that makes the check, which does not count. */
 export function hasWork(cell: Cell, asking?: Turn): boolean {
@@ -35,10 +39,9 @@ function hasOwnWork(cell: Cell, asking: Turn | undefined): boolean {
   if (status !== 'running' || mailbox?.count) return true
   if ([turn, ...(extra?.concurrentTurns ?? [])].some(open => open !== undefined && open !== asking && !isOwnCall(open)))
     return true
-  if (threadOf(cell).offloads.has(cell)) return true
+  if (hasWorkUnderWay(cell)) return true
   if (extra === undefined) return false
-  if (extra.run !== undefined || extra.interleavedQueue?.count || extra.pipes?.size || extra.waits?.isWaiting)
-    return true
+  if (extra.run !== undefined || extra.interleavedQueue?.count || extra.pipes?.size || awaitsTimer(cell)) return true
   if (extra.feed?.hasListeners === true || extra.transactions?.hasWork === true) return true
   if (extra.timers?.size && grantsLeases(cell.address.protocol)) return true
   const isResult = (argument: unknown): boolean => !(argument instanceof UserTimer)
@@ -106,6 +109,7 @@ export function decideIdleStop(cell: Cell): boolean {
   const extra = cell.extra!
   const stops = !hasWork(cell)
   if (stops && isInTurn(cell)) return true
+  if (stops && !extra.stopping) warnOfDropped(cell, WAS_IDLE)
   extra.stopping ||= stops
   extra.idleStop!(extra.stopping)
   extra.idleStop = undefined

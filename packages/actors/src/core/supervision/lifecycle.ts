@@ -20,6 +20,7 @@ import { isDispatcher } from '../behaviors/dispatcher.ts'
 import {
   ActorStopped,
   InvalidCall,
+  isCut,
   NameTaken,
   type Ran,
   SpawnFailed,
@@ -215,7 +216,8 @@ function decide(cell: Cell, error: unknown, method: string, ended: boolean): voi
   }
   const more = cell.ensureExtra()
   const now = core.platform.now()
-  const { decision, restarts } = supervise(cell.loaded!.supervision, more.restarts, error, now, !ended)
+  const isResumable = !ended && more.run === undefined
+  const { decision, restarts } = supervise(cell.loaded!.supervision, more.restarts, error, now, isResumable)
   more.restarts = restarts
   core.emit('fault', { actor, ...keyed, method, error: core.failures.portable(error), decision: decision.kind })
   act(cell, decision, error, method)
@@ -278,7 +280,8 @@ function restart(cell: Cell, error: unknown, delay: number, times: number): void
  */
 export function reportUnhandledRejection(core: SupervisionThread, reason: unknown): void {
   if (isReaderLeft(reason) || takeHarmless(core.platform, reason)) return
-  const cell = core.scheduler.suspect
+  // The actor whose work was cut has left, so the suspect is another one.
+  const cell = isCut(reason) ? undefined : core.scheduler.suspect
   const identity = cell === undefined ? { actor: undefined } : identify(cell.address)
   core.emit('unhandledRejection', { ...identity, thread: core.platform.thread, error: core.failures.portable(reason) })
   if (cell !== undefined && cell.status === 'running') fault(cell, reason, 'unhandled rejection', undefined)
@@ -339,12 +342,19 @@ function attend(cell: Cell): boolean {
     for (const done of onRoom) done(undefined)
   }
   if (extra.idleStop !== undefined && decideIdleStop(cell)) return true
-  extra.attention = extra.stopping || extra.draining || extra.departing || extra.onRoom !== undefined || extra.leased
+  const settling = extra.underWay?.settling
+  extra.attention =
+    extra.stopping ||
+    extra.draining ||
+    extra.departing ||
+    extra.onRoom !== undefined ||
+    extra.leased ||
+    settling !== undefined
   const inTurn = cell.turn !== undefined || (extra.concurrentTurns?.size ?? 0) > 0
   if (!extra.stopping && !(extra.draining && extra.isDrained(mailbox))) {
-    if (!extra.departing || inTurn) return extra.leased && !threadOf(cell).leaseGate.allows(cell)
-    threadOf(cell).handoffs.departures.depart(cell)
-    return true
+    if (extra.departing && !inTurn && threadOf(cell).handoffs.departures.depart(cell)) return true
+    if (!inTurn && settling?.holdsTurns() === true) return true
+    return extra.leased && !threadOf(cell).leaseGate.allows(cell)
   }
   if (!inTurn) beginStopping(cell, 'stopped', undefined)
   return true

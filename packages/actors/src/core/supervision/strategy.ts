@@ -4,6 +4,8 @@
 // - An actor restarts at most `max` times in any `within` ms. The next fault stops it and escalates to its parent.
 // - The delay doubles with each restart in that window, so a crash loop uses less and less time.
 // - If `onFault` throws or returns an invalid value, the fault escalates.
+// - Work that Troupe has cut is not the actor's fault. It resumes, unless an `onFault` function decides otherwise.
+import { isCut } from '../errors.ts'
 import { assertNever } from '../platform.ts'
 import type { OnFault, Supervision } from '../behaviors/definition.ts'
 
@@ -31,7 +33,8 @@ export function supervise(
   now: number,
   resumable = true,
 ): { decision: SupervisionDecision; restarts: Restarts } {
-  const requested = requestedAction(rules, error)
+  const isExcused = resumable && typeof rules.onFault !== 'function' && isCut(error)
+  const requested = isExcused ? 'resume' : requestedAction(rules, error)
   const action = requested === 'resume' && !resumable ? 'restart' : requested
   switch (action) {
     case 'resume':

@@ -9,6 +9,7 @@ import type { CloseRequest, CloseStages } from './close-stages.ts'
 import type { TroupeError } from '../errors.ts'
 import type { Ended } from '../turns/self-calls.ts'
 import type { Replacements } from '../peers/replacements.ts'
+import type { Cut } from './cuts.ts'
 
 export interface SupervisionThread extends ChannelThread {
   readonly core: SupervisionThread
@@ -18,11 +19,10 @@ export interface SupervisionThread extends ChannelThread {
   /** Refuses new actors from now on. Resolves when the last actor has stopped. */
   lastStopped(): Promise<void>
   sleep(ms: number): Promise<void>
-  readonly offloads: {
-    /**
-     * True if the actor is waiting for a function that it passed to `ctx.run`, which runs outside the actors' threads.
-     */
-    has(cell: Cell): boolean
+  /** Set while a drain or an upgrade collects the work that is cut on this thread. */
+  cuts: Cut[] | undefined
+  readonly stateChecks: ChannelThread['stateChecks'] & { warnOnce(cell: Cell, text: string): void }
+  readonly offloads: ChannelThread['offloads'] & {
     /** Closes the resources of the threads that run such functions. */
     closeResources(withinMs: number): Promise<void>
   }
@@ -83,8 +83,8 @@ export interface SupervisionThread extends ChannelThread {
 interface DeparturesForSupervision {
   /** Starts the actor's next requested move, if there is one and it can start now. */
   tryStartMove(cell: Cell): void
-  /** Starts the actor's move, now that its turns have ended. */
-  depart(cell: Cell): void
+  /** Starts the actor's move, now that its turns have ended. Returns false if its work keeps it. */
+  depart(cell: Cell): boolean
   /**
    * If the actor has been offered to another thread and the move is undecided, returns true and runs `later` once it is
    * decided. Otherwise returns false.

@@ -61,6 +61,8 @@ import { ASKED, METHOD_SHIFT } from '../frames/message.ts'
 import { identify } from '../actors/keys.ts'
 import { userTargetOf } from '../groups/routed-message.ts'
 import type { HeaderOf, StepSpan, TraceHeaders } from '../trace.ts'
+import type { Cut } from '../supervision/cuts.ts'
+import type { Work } from '../turns/under-way.ts'
 
 const POOLED_MAILBOXES = 1024
 /** The number of large mailboxes to keep in the pool. Each can take up to 2 MB. */
@@ -113,11 +115,8 @@ export class Core extends Messaging implements BalanceThread {
   /** The reusable Turn object in which the next handler runs. */
   spare = new Turn()
   readonly closeStages = new CloseStages(this)
-  /**
-   * The number of unsettled promises passed to `ctx.pipe` (like Akka's pipeTo) on this thread. Their actors may have
-   * moved since.
-   */
-  piping = 0
+  readonly work = new Set<Work>()
+  cuts: Cut[] | undefined = undefined
   /**
    * Called when the thread may exit: after system shutdown, or with `inOrder` true after it has handed its actors to a
    * replacement thread.

@@ -10,7 +10,7 @@ import type { ChannelState, ForwardingRecord } from '../channels/relocation.ts'
 import { behaviorSchema, byAll, byHub, byNode, endingCall, list, spawnSchemas } from './call-schemas.ts'
 import type { CloseRequest } from '../supervision/close-stages.ts'
 import { Drain } from '../cluster/drain.ts'
-import { Evacuation, type EvacuationLimits, leave } from '../upgrade/evacuation.ts'
+import { evacuate, type EvacuationLimits } from '../upgrade/evacuation.ts'
 import { rejectAsks } from '../supervision/shutdown.ts'
 import {
   type RemoteBehavior,
@@ -25,6 +25,7 @@ import { endChildren } from '../supervision/dependents.ts'
 import { sample } from '../balance/sampling.ts'
 import type { SpawnCall } from '../context/spawn.ts'
 import { numbersOf, type ThreadNumber } from '../values/local-numbers.ts'
+import type { DrainOrder } from '../cluster/remaining-work.ts'
 
 export const threadCalls = {
   spawn: byAll(spawnSchemas, (core, call: SpawnCall, from) => core.spawning.receive('spawn', call, from)),
@@ -75,13 +76,9 @@ export const threadCalls = {
     for (const entry of all) core.channels.entries.takeOverForwarding(entry)
   }),
   /** To a thread that is being replaced: moves its actors to the replacement, returns their number, and then ends. */
-  evacuate: byNode(async (core, [limits]: [EvacuationLimits]) => {
-    const moved = await new Evacuation(core, limits).run()
-    void leave(core)
-    return moved
-  }),
-  /** Moves all movable actors of the receiving thread to other nodes, by the deadline `until`. */
-  drain: byNode((core, [until, last]: [number, boolean]) => new Drain(core, until, last).run()),
+  evacuate: byNode((core, [limits]: [EvacuationLimits]) => evacuate(core, limits)),
+  /** Moves all movable actors of the receiving thread to other nodes. */
+  drain: byNode((core, [order]: [DrainOrder]) => new Drain(core, order).run()),
   /** On a leaving node: stops the actors that could not be moved off the receiving thread. */
   empty: byNode((core, times: [until: number, noticeEnd: number, graceMs: number]) => core.retirements.empty(...times)),
   /** On a leaving node: has all remote threads disconnect from the receiving thread, and resolves when they have. */

@@ -22,6 +22,7 @@ import type { KeyedGroup, RoutedRef } from '../actors/keyed-ref.ts'
 import type { Turn } from './turn.ts'
 import type { Waits } from './waits.ts'
 import type { Watchers } from './watchers.ts'
+import type { UnderWay } from './under-way.ts'
 
 // ── children ─────────────────────────────────────────────────────────────────────────────────────────────────────
 // An actor's local children form a doubly linked list through their cells. A Set would cost more than a cell's entry in
@@ -53,6 +54,10 @@ export interface MoveRequest {
   readonly until: number
   /** True if rebalancing, not the program, requested the move. It must then not alter the state in any way. */
   readonly isAutomatic: boolean
+  /** From then on, work under way does not keep the actor (core/supervision/settling.ts). */
+  readonly cutAt: number
+  /** True if the requester tries again, so that the request fails at once while work keeps the actor. */
+  readonly isRetried: boolean
   readonly done: (error: TroupeError | undefined) => void
 }
 
@@ -61,9 +66,14 @@ interface Body {
   begin(): void
   /** Asks the goroutine to stop. */
   interrupt(): void
+  /** Makes the coming stop Troupe's doing, with this cause. Returns false if it was cut before. */
+  cut(cause: TroupeError): boolean
   /** Called after the goroutine's actor has stopped. `error` is the cause of the stop, if there is one. */
   finish(error: TroupeError | undefined): void
 }
+
+/** Who has made an actor set up a timer, a watch, a subscription or a child (core/supervision/standing-work.ts). */
+export type WorkOrigin = 'started' | 'message'
 
 const NONE: readonly number[] = []
 
@@ -123,6 +133,8 @@ class RareFields {
   idleStop: ((stops: boolean) => void) | undefined = undefined
   /** The ids of the children on other threads that had no work at the last idle check. */
   idleChildren: Set<string> | undefined = undefined
+  /** For a keyed actor: the origins of its timers, watches, subscriptions and children, by name. */
+  origins: Map<string, WorkOrigin> | undefined = undefined
   owedReplies: OwedReplies | undefined = undefined
 }
 
@@ -219,6 +231,7 @@ export class Extra extends (WithRareFields as unknown as new () => RareFields & 
   }
   /** The channel operations and sleeps that the actor's code is waiting for. */
   waits: Waits | undefined = undefined
+  underWay: UnderWay | undefined = undefined
   stopping = false
   draining = false
   /**

@@ -5,6 +5,7 @@
 import { inMessage } from '../actors/display-names.ts'
 import type { Cell } from './cell.ts'
 import { ThreadNumber } from '../values/local-numbers.ts'
+import { WorkCut } from '../errors.ts'
 
 export interface Pipe {
   /** The thread that holds the promise. */
@@ -36,7 +37,7 @@ export function end({ extra }: Cell, number: number): Pipe | undefined {
 export function pipeOf(cell: Cell, incarnation: number, number: number): Pipe | undefined {
   return (cell.extra?.endedIncarnations ?? 0) === incarnation ? end(cell, number) : undefined
 }
-/** Faults the actor for each pipe whose promise was on a lost thread. */
+/** Faults the actor for each pipe whose promise was on a lost thread. An orderly end of the thread is a cut. */
 export function endLost(cell: Cell): void {
   const { core, extra, address, status } = cell
   // A moving actor is checked again on the thread where it ends up.
@@ -45,7 +46,9 @@ export function endLost(cell: Cell): void {
     if (!core.peers.hasLost(thread) || end(cell, number) === undefined) continue
     const text = (what: string): string =>
       `${inMessage(address.id)}: the promise that was piped to '${method}' is lost, as ${what}`
-    cell.fault(core.nodes.lossOf(thread, text, { actor: address.id, method }), method, undefined)
+    const about = { actor: address.id, method }
+    const loss = core.nodes.lossOf(thread, text, about)
+    cell.fault(core.peers.hasEnded(thread) ? new WorkCut(loss.message, about) : loss, method, undefined)
   }
 }
 

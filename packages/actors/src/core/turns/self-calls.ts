@@ -42,6 +42,8 @@ export class UserTimer extends TimerNode implements SelfCall {
   /** The ms between two calls; undefined for a one-shot timer. */
   readonly #period: number | undefined
   cancelled = false
+  /** True if the timer keeps its actor from being passivated (core/supervision/standing-work.ts). */
+  isAwaited = false
   #waiting = false
   constructor(cell: Cell, number: number, method: number, args: unknown[], period: number | undefined) {
     super()

@@ -16,6 +16,7 @@ import type { HeldFrame } from '../frames/frame.ts'
 import type { Mailbox } from './mailbox.ts'
 import type { Scheduler } from './scheduler.ts'
 import type { Turn, TurnContext } from './turn.ts'
+import type { Work } from './under-way.ts'
 
 export interface TurnThread extends ActorThread {
   readonly core: TurnThread
@@ -23,6 +24,10 @@ export interface TurnThread extends ActorThread {
   readonly directory: Directory
   readonly lifecycle: Lifecycle
   readonly deadLetters: DeadLetters
+  /** The work that is under way on this thread. Its actors may have moved since. */
+  readonly work: Set<Work>
+  /** `has` is true if the actor has a call of `run` that has not settled. */
+  readonly offloads: { has(cell: Cell): boolean }
   readonly checkpoints: {
     /**
      * Writes or schedules the actor's checkpoint after a turn that returned or threw a Refusal. Returns the error if it

@@ -20,6 +20,14 @@ export interface TurnContext {
   end(): void
   /** Invalidates the context and aborts its signal, to notify a handler that may still be running. */
   revoke(): void
+  /** Invalidates the context while its actor is offered to another thread. `reopen` undoes that. */
+  suspend(): void
+  reopen(cell: Cell): void
+  /** Aborts the signal of a suspended context, as its actor goes on without it. */
+  cut(): void
+  /** True if a move has aborted the signal, or has failed any code of this context. */
+  readonly hasInterrupted: boolean
+  noteInterrupted(): void
   /** Aborts the signal because the actor is about to stop. Later readers of the signal see the abort too. */
   abort(reason: Error): void
   /** Aborted when the actor stops or restarts, or when its turn exceeds its time limit. */

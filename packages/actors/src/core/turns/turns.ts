@@ -23,6 +23,7 @@ import { abandon, INCARNATION_ENDED } from './waits.ts'
 import { ASKED, MANY_ARGUMENTS, METHOD_SHIFT, ONE_ARGUMENT, PARCEL, TIMED, UNBOUND } from '../frames/message.ts'
 import type { Parcel } from '../frames/frame.ts'
 import { identify } from '../actors/keys.ts'
+import { forgetWork } from './under-way.ts'
 
 /** Runs turns until none can start, or the batch or the time slice is over. */
 export function run(cell: Cell): void {
@@ -378,6 +379,7 @@ export function revoke(cell: Cell, error: () => TroupeError): void {
 export function endContext(cell: Cell): void {
   cell.context?.revoke()
   cell.context = undefined
+  if (cell.extra?.underWay !== undefined) forgetWork(cell)
   if (cell.extra?.waits !== undefined) abandon(cell, new TurnEnded(INCARNATION_ENDED))
 }
 

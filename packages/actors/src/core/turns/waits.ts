@@ -3,15 +3,25 @@
 //
 // Invariant: a wait is in its owner's list from its start until its end. The order does not matter.
 import type { Cell } from './cell.ts'
+import { TurnEnded, WorkCut } from '../errors.ts'
 
 /** The error message for work that is cut off when its actor's incarnation ends. */
 export const INCARNATION_ENDED = 'the actor has stopped, or its turn took too long'
+
+/** Builds the error for work that needs the `ctx` of an actor that has moved. */
+export function movedOnError(): TurnEnded {
+  const cause = new WorkCut('the work did not end in time for a move or an upgrade', { ran: 'unknown' })
+  return new TurnEnded('this context is no longer valid: its actor has moved; a move waits only for piped work', {
+    cause,
+  })
+}
 
 /** A pending channel operation or sleep, as a node in its actor's linked list of waits. */
 export interface WaitNode {
   listed: Waits | undefined
   prior: WaitNode | undefined
   later: WaitNode | undefined
+  readonly sends?: boolean
   /** Rejects the wait because its owner is stopping or has ended. */
   abandon(error: Error): void
 }
@@ -46,10 +56,11 @@ export class Waits {
     return true
   }
 
-  /** Rejects all waits. Returns true if there were any. */
-  abandon(error: Error): boolean {
+  /** Rejects all waits, or all but plain sends. Returns true if there were any. */
+  abandon(error: Error, keepsSends = false): boolean {
     const all: WaitNode[] = []
-    for (let wait = this.#first; wait !== undefined; wait = wait.later) all.push(wait)
+    for (let wait = this.#first; wait !== undefined; wait = wait.later)
+      if (!keepsSends || wait.sends !== true) all.push(wait)
     for (const wait of all) wait.abandon(error)
     return all.length > 0
   }

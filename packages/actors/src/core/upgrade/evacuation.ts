@@ -1,10 +1,12 @@
 // Empties a thread that an upgrade has replaced (rollout.ts). Its actors move to the replacement a few at a time, and
-// are upgraded as they are unpacked (core/behaviors/registry.ts). Actors that arrive meanwhile follow. Goroutines
-// cannot move: their signals are aborted, and they are stopped after a grace period. The thread then hands over its
-// channels, and exits once nothing depends on it.
+// are upgraded as they are unpacked (core/behaviors/registry.ts). Actors that arrive meanwhile follow. The thread
+// then hands over its channels, and exits once nothing depends on it.
 //
 // Invariants:
 // - An actor that cannot move stays alive, and keeps this thread alive.
+// - The work and the goroutines of an upgraded actor are cut at the limit. Those of other actors keep this thread alive,
+//   and the upgrade does not wait for them.
+// - A goroutine that must end has its signal aborted, and is stopped after a grace period.
 // - The main thread cannot be replaced, so its actors are upgraded in place.
 import type { Cell } from '../turns/cell.ts'
 import { leaveChannels } from '../channels/relocation.ts'
@@ -15,6 +17,11 @@ import { moveAway } from '../moving/evacuation.ts'
 import { requestStop } from '../supervision/lifecycle.ts'
 import { RESOURCE_CLOSE_TIMEOUT_MS, resourcesOf } from '../resources.ts'
 import type { UpgradeThread } from './thread.ts'
+import type { Address } from '../actors/address.ts'
+import { layersIn } from '../behaviors/traits.ts'
+import { type Cut, cutGoroutine, cutLeftWork } from '../supervision/cuts.ts'
+import { isSettling, settle, SETTLE_POLL_MS } from '../supervision/settling.ts'
+import { managesOwnWork } from '../turns/under-way.ts'
 
 /** The poll interval while actors are leaving. */
 const POLL_INTERVAL_MS = 1
@@ -26,19 +33,49 @@ const EXIT_POLL_INTERVAL_MS = 50
  */
 const RETRY_DELAY_MS = 5_000
 
-/**
- * The deadline for moving all actors off a thread that an upgrade replaces, and the time until which goroutines may run
- * there, on the clock that all threads share.
- */
+const THREAD_ENDS = 'its thread is about to end, for an upgrade'
+
+/** What an upgrade asks of a thread. */
 export interface EvacuationLimits {
+  /** The deadline for moving the actors, on the clock that all threads share. */
   readonly until: number
-  readonly goroutinesUntil: number
+  /** How long the work of an upgraded actor may keep it. */
+  readonly workMs: number
+  /** How long a goroutine may continue after its signal was aborted. */
+  readonly graceMs: number
+  /** The names of the upgraded behaviors. */
+  readonly names: readonly string[]
+  /** True if the thread must end, so that the limits apply to all work. */
+  readonly isForced: boolean
+}
+export type Evacuated = [moved: number, cut: Cut[]]
+
+/** For each replaced thread that has not ended yet: what all upgrades since then ask of it. */
+const limitsByThread = new WeakMap<UpgradeThread, EvacuationLimits>()
+
+/** Empties this thread of old code. A replaced thread then ends as soon as it can. */
+export async function evacuate(core: UpgradeThread, limits: EvacuationLimits): Promise<Evacuated> {
+  const { platform, handoffs } = core
+  const earlier = limitsByThread.get(core)
+  const cuts = (core.cuts = [])
+  handoffs.departures.evacuations++
+  try {
+    const moved = await new Evacuation(core, limits).run()
+    if (platform.current(platform.thread) === platform.thread) return [moved, cuts]
+    limitsByThread.set(core, { ...limits, until: Infinity, names: [...(earlier?.names ?? []), ...limits.names] })
+    if (earlier === undefined) void leave(core)
+    return [moved, cuts]
+  } finally {
+    handoffs.departures.evacuations--
+    core.cuts = undefined
+  }
 }
 
-export class Evacuation {
+class Evacuation {
   readonly #core: UpgradeThread
   readonly #limits: EvacuationLimits
   readonly #inPlace: boolean
+  readonly #startedAt: number
   readonly #aborted = new Set<Cell>()
   #moved = 0
 
@@ -46,6 +83,7 @@ export class Evacuation {
     this.#core = core
     this.#limits = limits
     this.#inPlace = this.#target === core.platform.thread
+    this.#startedAt = core.platform.now()
   }
   /** The thread that currently replaces this one. */
   get #target(): number {
@@ -55,20 +93,25 @@ export class Evacuation {
   /** Resolves with the number of moved actors once none with old code is left here. Rejects if an actor cannot move. */
   async run(): Promise<number> {
     const core = this.#core
+    const { until, workMs, isForced } = this.#limits
+    const cutAt = this.#startedAt + workMs
+    const cutAtOf = (cell: Cell): number => (this.#isUpgraded(cell.address) ? cutAt : Infinity)
     for (;;) {
+      const now = core.platform.now()
       // Include actors that are leaving: they come back if their target is lost.
       const left = [...core.directory, ...core.handoffs.departures.leaving].filter(cell => this.#mustGo(cell))
-      if (left.length === 0 && !core.takeover.isReviving) return this.#moved
-      const now = core.platform.now()
+      if (left.length === 0 && !core.takeover.isReviving && !(isForced && now < cutAt && hasUsersWork(core))) break
       if (core.phase.isStoppingAll) throw new SystemClosed('upgrade: the system is closed')
-      if (left.length > 0 && now > this.#limits.until) return this.#onDeadline(left)
+      if (left.length > 0 && now > until) return this.#onDeadline(left)
       for (const cell of left) if (cell.extra?.run !== undefined) this.#endGoroutine(cell, now)
       const actors = left.filter(({ extra }) => extra?.run === undefined)
-      const { moved, refused } = await moveAway(core, actors, () => this.#target, this.#limits.until)
+      const { moved, refused } = await moveAway(core, actors, () => this.#target, until, cutAtOf)
       this.#moved += moved
       if (refused.length > 0) throw refused[0]!.error
-      await core.sleep(POLL_INTERVAL_MS)
+      await core.sleep(actors.length > 0 ? POLL_INTERVAL_MS : SETTLE_POLL_MS)
     }
+    if (isForced) cutLeftWork(core, THREAD_ENDS)
+    return this.#moved
   }
   /** Runs do not fail an upgrade: they follow when their steps have ended. On a replaced thread, `leave` sees to that. */
   #onDeadline(left: readonly Cell[]): number {
@@ -79,18 +122,30 @@ export class Evacuation {
     return this.#moved
   }
   #mustGo(cell: Cell): boolean {
-    const { loaded, extra } = cell
-    if (!this.#inPlace) return !isGroupProxy(cell)
-    return loaded !== undefined && extra?.run === undefined && this.#core.upgrades.replaces(loaded)
+    const { loaded, extra, address, parent } = cell
+    if (this.#inPlace) return loaded !== undefined && extra?.run === undefined && this.#core.upgrades.replaces(loaded)
+    if (isGroupProxy(cell)) return false
+    if (this.#isUpgraded(address)) return true
+    if (extra?.run !== undefined) return parent === undefined || this.#isUpgraded(parent)
+    return !isSettling(cell) || settle(cell, Infinity)
+  }
+  #isUpgraded({ protocol }: Address): boolean {
+    const { names, isForced } = this.#limits
+    return isForced || this.#inPlace || layersIn(protocol).some(({ name }) => names.includes(name))
   }
 
+  /** A goroutine of the program is aborted at once, so that the program can start it again. An actor's may finish. */
   #endGoroutine(cell: Cell, now: number): void {
-    const { id } = cell.address
+    const { workMs, graceMs } = this.#limits
+    const { address, parent } = cell
+    const abortAt = this.#startedAt + (parent === undefined ? 0 : Math.max(0, workMs - graceMs))
+    if (now < abortAt) return
     if (!this.#aborted.has(cell)) {
       this.#aborted.add(cell)
-      cell.context?.abort(new ActorStopped(`${id}: its thread is about to end, for an upgrade`, { actor: id }))
+      const cause = parent && cutGoroutine(cell, THREAD_ENDS)
+      cell.context?.abort(new ActorStopped(`${address.id}: ${THREAD_ENDS}`, { actor: address.id, cause }))
     }
-    if (now > this.#limits.goroutinesUntil) requestStop(cell, false)
+    if (now > abortAt + graceMs) requestStop(cell, false)
   }
 }
 
@@ -105,17 +160,13 @@ function deadlineError(left: readonly Cell[]): UpgradeFailed {
 }
 
 /** Ends a thread that an upgrade has replaced and emptied of actors, as soon as nothing depends on it. */
-export async function leave(core: UpgradeThread): Promise<void> {
+async function leave(core: UpgradeThread): Promise<void> {
   const { platform } = core
+  core.handoffs.departures.evacuations++
   for (;;) {
-    const forever: EvacuationLimits = { until: Infinity, goroutinesUntil: platform.now() }
     try {
-      await new Evacuation(core, forever).run()
-      await core.groups.end() // no actor is left here to use or create group proxies
-      const resources = resourcesOf(core)
-      if (!resources.isEmpty) await resources.release(RESOURCE_CLOSE_TIMEOUT_MS)
-      if (isQuiet(core) && (await leaveChannels(core.channels, platform.current(platform.thread))) && isQuiet(core))
-        break
+      await new Evacuation(core, limitsByThread.get(core)!).run()
+      if (!hasUsersWork(core) && [...core.directory].every(isGroupProxy) && (await release(core))) break
     } catch (error) {
       if (core.phase.isStoppingAll) return
       core.emit('unhandledRejection', {
@@ -130,6 +181,19 @@ export async function leave(core: UpgradeThread): Promise<void> {
   }
   rejectAsks(core)
   core.onEnd(true)
+}
+
+function hasUsersWork({ work }: UpgradeThread): boolean {
+  return work.values().some(({ cell }) => cell === undefined || !managesOwnWork(cell))
+}
+
+/** Gives up the proxies, resources and channels that no code is left to use. True if the thread may exit. */
+async function release(core: UpgradeThread): Promise<boolean> {
+  const { platform, groups, channels } = core
+  await groups.end()
+  const resources = resourcesOf(core)
+  if (!resources.isEmpty) await resources.release(RESOURCE_CLOSE_TIMEOUT_MS)
+  return isQuiet(core) && (await leaveChannels(channels, platform.current(platform.thread))) && isQuiet(core)
 }
 
 function isQuiet(core: UpgradeThread): boolean {

@@ -9,14 +9,18 @@
 import { type BehaviorValue, checkOptionKeys, source } from '../behaviors/definition.ts'
 import { InvalidCall, describeValue, SystemClosed, UpgradeFailed, messageOf } from '../errors.ts'
 import { checkTimeout } from '../option-checks.ts'
-import { Evacuation, type EvacuationLimits } from './evacuation.ts'
+import { evacuate, type Evacuated, type EvacuationLimits } from './evacuation.ts'
 import { type ProtocolData, protocolText } from '../behaviors/protocol.ts'
 import type { Upgrade } from '../behaviors/registry.ts'
 import { layersIn, traitsOf } from '../behaviors/traits.ts'
 import type { UpgradeThread } from './thread.ts'
+import { type Cut, listOf } from '../supervision/cuts.ts'
+import { workLimitOf } from '../supervision/settling.ts'
 
 const DEFAULT_DEADLINE_MS = 60_000
 const DEFAULT_GOROUTINE_GRACE_MS = 5_000
+/** How many replaced threads of one logical thread may stay for their work. Each takes a place in shared memory. */
+const MAX_LINGERING_THREADS = 2
 
 /**
  * The logical worker threads. Users address a logical thread by a stable number, while its real thread may be replaced.
@@ -36,7 +40,7 @@ export interface LogicalThreads {
 
 /** The options of `system.upgrade`. */
 export interface UpgradeOptions {
-  /** How long the actors of each thread may take to leave it, in ms. @default 60,000 */
+  /** How long the actors of each thread may take to leave it, in ms. Their work gets half. @default 60,000 */
   deadline?: number
   /** How long goroutines may continue after their signals were aborted, in ms. @default 5,000 */
   goroutines?: number
@@ -47,6 +51,8 @@ export interface Upgraded {
   readonly behaviors: readonly { readonly name: string; readonly from: number | undefined; readonly to: number }[]
   /** How many actors run the new code now. */
   readonly actors: number
+  /** The work that did not end in time, each as `{ actor, work }`. Absent if there is none. */
+  readonly cut?: readonly Cut[]
 }
 
 /** Runs the upgrades of a system, one at a time. */
@@ -99,23 +105,26 @@ async function rollOut(
     to: behavior.version,
   }))
   const upgrades = behaviors.map(({ name, version, [source]: from }): Upgrade => ({ name, version, source: from }))
-  const limits = (): EvacuationLimits => {
-    const now = core.platform.now()
-    return { until: now + options.deadline, goroutinesUntil: now + options.goroutines }
+  const limits = (): EvacuationLimits => ({
+    until: core.platform.now() + options.deadline,
+    workMs: workLimitOf(options.deadline),
+    graceMs: options.goroutines,
+    names: behaviors.map(({ name }) => name),
+    isForced: false,
+  })
+  const results: Evacuated[] = []
+  for (const logicalThread of logicalThreads.lines) {
+    const replace = (): Promise<Evacuated[]> => replaceThread(core, logicalThread, logicalThreads, upgrades, limits)
+    results.push(...(await attributeFailureTo(logicalThread, replace)))
   }
-  let actors = 0
-  for (const logicalThread of logicalThreads.lines)
-    actors += await attributeFailureTo(logicalThread, () =>
-      replaceThread(core, logicalThread, logicalThreads, upgrades, limits),
-    )
   await core.upgrades.begin(upgrades)
-  actors += await attributeFailureTo(0, () => new Evacuation(core, limits()).run())
-  return { behaviors: upgraded, actors }
+  results.push(await attributeFailureTo(0, () => evacuate(core, limits())))
+  const actors = results.reduce((sum, [moved]) => sum + moved, 0)
+  return { behaviors: upgraded, actors, ...listOf(results.flatMap(([, cuts]) => cuts)) }
 }
 
 /**
- * Starts a thread with the new code for a stable thread number, and moves the actors off its earlier threads. Resolves
- * with the number of moved actors.
+ * Starts a thread with the new code for a stable thread number, and moves the actors off its earlier threads.
  */
 async function replaceThread(
   core: UpgradeThread,
@@ -123,7 +132,7 @@ async function replaceThread(
   logicalThreads: LogicalThreads,
   upgrades: readonly Upgrade[],
   limits: () => EvacuationLimits,
-): Promise<number> {
+): Promise<Evacuated[]> {
   const thread = await logicalThreads.start(logicalThread, upgrades)
   try {
     await core.calls.ask(thread, 'upgraded', undefined)
@@ -132,15 +141,15 @@ async function replaceThread(
     throw error
   }
   const old = await logicalThreads.adopt(logicalThread, thread)
-  const emptied = await Promise.all(old.map(oldThread => evacuateThread(core, oldThread, limits())))
-  return emptied.reduce((sum, moved) => sum + moved, 0)
+  const forced = old.slice(0, -MAX_LINGERING_THREADS)
+  return await Promise.all(old.map(one => evacuateThread(core, one, { ...limits(), isForced: forced.includes(one) })))
 }
-async function evacuateThread(core: UpgradeThread, thread: number, limits: EvacuationLimits): Promise<number> {
+async function evacuateThread(core: UpgradeThread, thread: number, limits: EvacuationLimits): Promise<Evacuated> {
   try {
-    return (await core.calls.ask(thread, 'evacuate', [limits])) as number
+    return (await core.calls.ask(thread, 'evacuate', [limits])) as Evacuated
   } catch (error) {
     // The thread is lost, so its replacement revives its actors with the new code.
-    if (core.peers.hasLost(thread) && !core.phase.isStoppingAll) return 0
+    if (core.peers.hasLost(thread) && !core.phase.isStoppingAll) return [0, []]
     throw error
   }
 }

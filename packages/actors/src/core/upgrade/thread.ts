@@ -14,7 +14,7 @@ export interface UpgradeThread extends ClusterThread {
   readonly calls: ClusterThread['calls'] & {
     /** Resolves when a new thread has loaded the code of all upgrades. */
     ask(thread: number, operation: 'upgraded', args: undefined): Promise<unknown>
-    /** Moves all actors off a replaced thread. Resolves with the number of moved actors. */
+    /** Moves all actors off a replaced thread. Resolves with the number of moved actors, and the cuts. */
     ask(thread: number, operation: 'evacuate', args: [EvacuationLimits]): Promise<unknown>
   }
 }

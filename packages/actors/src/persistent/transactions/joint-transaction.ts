@@ -16,6 +16,7 @@ import { Coordinator, type TransactionPlan } from './coordinator.ts'
 import { JOIN } from './dialogue.ts'
 import { JointReceipt } from './joint-receipt.ts'
 import type { StoringThread } from '../thread.ts'
+import { beginWork, endWork } from '../../core/turns/under-way.ts'
 
 const MAX_ACTORS = 100
 
@@ -49,10 +50,8 @@ export async function transaction<const Refs extends readonly AnyRef[], Result>(
     const at = refs.findIndex(other => compareRefs(ref, other) === 0)
     return { id: ref.id, ask: asksOf(ref, ref.limits?.caller ?? caller, coordinator.call.bind(coordinator, at)) }
   })
-  // A node that leaves waits for the transactions under way, as for piped promises. Later ones could keep it for ever.
-  const awaited = core.phase.isLeaving ? 0 : 1
-  core.piping += awaited
-  const reply = coordinator.run(() => work(...(views as never))).finally(() => (core.piping -= awaited))
+  const entry = beginWork(core, cell, 'transaction')
+  const reply = coordinator.run(() => work(...(views as never))).finally(() => endWork(entry))
   return (await (limits['~followsAsk']?.(asKeyedAsk(plan, reply)) ?? reply)) as Awaited<Result>
 }
 

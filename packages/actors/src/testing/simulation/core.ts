@@ -44,8 +44,8 @@ export class SimCore extends Core {
   override stop(address: Address, drain: boolean, by?: LiveActor): Promise<void> {
     return trackWait(`the end of ${address.id}`, super.stop(address, drain, by))
   }
-  override move(address: Address, to: number): Promise<void> {
-    return trackWait(`the move of ${address.id}`, super.move(address, to))
+  override move(address: Address, to: number, within?: number): Promise<void> {
+    return trackWait(`the move of ${address.id}`, super.move(address, to, within))
   }
   override ready(address: Address): Promise<void> {
     return trackWait(`room in the mailbox of ${address.id}`, super.ready(address))

@@ -1,0 +1,89 @@
+// The work that remains on a drained thread when its actors have moved: promises, transactions, goroutines, unread
+// channels, and the work of actors that stay.
+//
+// Invariants:
+// - Promises of moved actors, and transactions, get nearly all the time. All else is often endless, and gets half.
+// - Only a leave waits for that other work and cuts it, since a drained node keeps running.
+import type { Home } from '../channels/home.ts'
+import { FIRST_REMOTE_THREAD } from '../platform.ts'
+import { cutGoroutine, cutLeftWork, reportCut } from '../supervision/cuts.ts'
+import type { Cell } from '../turns/cell.ts'
+import { hasWorkUnderWay, managesOwnWork, type Work, workOf } from '../turns/under-way.ts'
+import type { ClusterThread } from './thread.ts'
+
+/** The share of a deadline's second half that no work gets, so that the node can still leave in time. */
+const RESERVED_SHARE = 0.2
+const NODE_LEAVES = 'its node leaves the cluster'
+
+/** The limits of a drain, by `platform.now()`. */
+export interface DrainOrder {
+  readonly until: number
+  /** From then on, work does not keep an actor from moving. */
+  readonly cutAt: number
+  /** A leave drains twice. From the `last` drain on, no actor may start on the node. */
+  readonly stage: 'drain' | 'leave' | 'last'
+}
+
+export class RemainingWork {
+  readonly #core: ClusterThread
+  readonly #order: DrainOrder
+  /** The program's transactions from before the drain. Later ones could keep the node for ever. */
+  readonly #earlier: ReadonlySet<Work>
+
+  constructor(core: ClusterThread, order: DrainOrder) {
+    this.#core = core
+    this.#order = order
+    this.#earlier = new Set(core.work.values().filter(({ kind }) => kind === 'transaction' && !core.phase.isLeaving))
+  }
+
+  /** True if the drain should go on waiting, although no actor is left to move. */
+  get isAwaited(): boolean {
+    const { work, platform, directory, channels } = this.#core
+    const { until, cutAt, stage } = this.#order
+    const isEarly = platform.now() < cutAt
+    const lastCall = until === Infinity ? cutAt : until - (until - cutAt) * RESERVED_SHARE
+    if (platform.now() >= lastCall) return false
+    if (work.values().some(entry => this.#earlier.has(entry) || isOwedElsewhere(entry))) return true
+    if (!isEarly || stage === 'drain') return false
+    if (work.values().some(({ cell, kind }) => kind === 'piped promise' && isUsersActor(cell!))) return true
+    if (!this.#clusterGoesOn) return false
+    return [...directory].some(isAtWork) || [...channels.entries].some(({ known }) => isStillRead(known?.home))
+  }
+  get #clusterGoesOn(): boolean {
+    return this.#core.nodes.hosting.some(({ state }) => state === 'up')
+  }
+
+  /** Cuts what is left when the node is about to stop its remaining actors. */
+  cut(): void {
+    if (!this.#clusterGoesOn) return // all actors stop with their work, as in a close
+    cutLeftWork(this.#core, NODE_LEAVES)
+    for (const cell of [...this.#core.directory].filter(isAtWork)) {
+      if (cell.extra?.run !== undefined) cutGoroutine(cell, NODE_LEAVES)
+      else for (const kind of workOf(cell)) reportCut(cell, kind)
+    }
+  }
+}
+
+/** What is pinned to the node serves until the end, and may never be without work. Keys get no more messages. */
+function isUsersActor(cell: Cell): boolean {
+  return !managesOwnWork(cell) && (cell.extra?.resident !== true || cell.extra.as !== undefined)
+}
+
+/** True for the work of an actor that has moved, and of a proxy, which passes on the messages of others. */
+function isOwedElsewhere({ cell }: Work): boolean {
+  return cell?.status === 'moved' || cell?.extra?.group !== undefined
+}
+
+/** A goroutine that this node's own program has started ends with that program. */
+function isAtWork(cell: Cell): boolean {
+  if (cell.extra?.run !== undefined) return cell.parent !== undefined || cell.address.birth >= FIRST_REMOTE_THREAD
+  return hasWorkUnderWay(cell) && isUsersActor(cell)
+}
+
+/** True if another node has an end of the channel, and has yet to receive its values or its end. */
+function isStillRead(home: Home | undefined): boolean {
+  const remote = home?.peers?.all.filter(({ thread }) => thread >= FIRST_REMOTE_THREAD) ?? []
+  if (home === undefined || remote.length === 0) return false
+  if (home.buffer.count > 0) return true
+  return home.state !== 'open' && !home.peers!.hasSentEnd && remote.some(({ received }) => received)
+}

@@ -1,0 +1,57 @@
+// Implements `ctx.pipe`: brings the outcome of a promise to its actor, wherever that is by then.
+//
+// Invariant: a promise that rejects after Troupe has cut its work fails with WorkCut, whatever its own error is. Code
+// may have replaced the error that the cut gave it.
+import { DeferredReply } from '../actors/deferred-reply.ts'
+import { inMessage } from '../actors/display-names.ts'
+import { isCut, messageOf, WorkCut } from '../errors.ts'
+import type { Cell } from '../turns/cell.ts'
+import { queuePipedResult } from '../turns/end-notices.ts'
+import * as pipes from '../turns/pipes.ts'
+import { beginWork, endWork } from '../turns/under-way.ts'
+import { threadOf } from './thread.ts'
+
+export function pipe(cell: Cell, promise: Promise<unknown>, then: string, args: readonly unknown[]): void {
+  const method = cell.methodNamed(then)
+  const core = threadOf(cell)
+  // An interleaved turn's context ends with that turn, but a pipe lasts as long as the incarnation.
+  const context = (cell.context ??= core.contextOf(cell, undefined))
+  const { address } = cell
+  const incarnation = cell.extra?.endedIncarnations ?? 0
+  const rollback = cell.extra?.transactions?.rollbackSignal()
+  const isAway = (): boolean => cell.status === 'leaving' || cell.status === 'moved' || context.isEnded
+
+  const deliver = (value: unknown): void => {
+    const results = [...args, value]
+    if (isAway()) core.calls.piped(address, incarnation, number, results)
+    else {
+      const copies = results.map(arg => core.copyFor(arg, cell))
+      if (pipes.end(cell, number) !== undefined) queuePipedResult(cell, method, copies)
+    }
+    endWork(work)
+  }
+  const fail = (reason: unknown): void => {
+    const wasCut = endWork(work) && (context.hasInterrupted || isCut(reason))
+    const error = wasCut ? asCut(cell, then, reason) : reason
+    if (wasCut) rejectReplies(args, error as WorkCut)
+    if (isAway()) return core.calls.pipeFailed(address, incarnation, number, error)
+    if (pipes.end(cell, number) === undefined) return
+    // A run that is cancelled with its turn is no second fault.
+    if (rollback?.aborted !== true || reason !== rollback.reason) cell.fault(error, then, undefined)
+  }
+  void promise.then(deliver).catch(fail)
+  const number = pipes.begin(cell, then)
+  const work = beginWork(core, cell, 'piped promise', fail)
+}
+
+function asCut({ address: { id }, core }: Cell, method: string, cause: unknown): WorkCut {
+  if (cause instanceof WorkCut) return cause
+  const text = `${inMessage(id)}: the work that was piped to '${method}' was cut: ${messageOf(cause)}`
+  return new WorkCut(text, { actor: id, method, ran: 'unknown', cause: core.failures.portable(cause) })
+}
+
+/** Fails the asks that the pipe's handler was to answer: those among its arguments, or among their fields. */
+function rejectReplies(args: readonly unknown[], error: WorkCut): void {
+  const fields = args.flatMap((arg): unknown[] => (arg?.constructor === Object ? Object.values(arg) : [arg]))
+  for (const value of fields) if (value instanceof DeferredReply) value.reject(error)
+}

@@ -1,0 +1,75 @@
+// Cuts the work that Troupe can neither carry nor wait for (settling.ts), and says so.
+//
+// Invariants:
+// - Each error that a cut causes has a WorkCut among its causes, so supervision keeps the actor's state.
+// - The log has one warning for each behavior and kind of work. A drain, a leave and an upgrade list all their cuts.
+import { layersIn } from '../behaviors/traits.ts'
+import { type ActorId, WorkCut } from '../errors.ts'
+import type { Cell } from '../turns/cell.ts'
+import { movedOnError } from '../turns/waits.ts'
+import { endWork, hasWorkUnderWay, managesOwnWork, type WorkKind, workOf } from '../turns/under-way.ts'
+import { type SupervisionThread, threadOf } from './thread.ts'
+
+/** Work that was cut, because it did not end in time. */
+export interface Cut {
+  readonly actor: ActorId
+  readonly work: WorkKind
+}
+
+/** Returns the field `cut` of a result: each actor and kind once, and nothing if all work has ended in time. */
+export function listOf(cuts: readonly Cut[]): { cut?: Cut[] } {
+  const distinct = new Map(cuts.map(cut => [`${cut.actor} ${cut.work}`, cut]))
+  return distinct.size === 0 ? {} : { cut: [...distinct.values()] }
+}
+
+/** Ends the `ctx` of an actor that goes on elsewhere or with newer code, and the work that is tied to that `ctx`. */
+export function cutContext(cell: Cell): void {
+  const { context, extra } = cell
+  const record = extra!.underWay
+  const kinds = hasWorkUnderWay(cell) ? workOf(cell) : undefined
+  cell.context = undefined
+  context?.cut()
+  if (kinds !== undefined) {
+    // A piped producer takes nothing from others, so it may go on. But `started` would begin a second one.
+    const keepsSends = kinds.has('piped promise') && !record!.isBegunByStarted
+    if (extra!.waits?.abandon(movedOnError(), keepsSends) !== true) kinds.delete('channel wait')
+    // Promises and transactions go on. A promise suffers only through the other kinds, or through `ctx.signal`.
+    kinds.delete('transaction')
+    if (kinds.size > 1 || context?.hasInterrupted !== true) kinds.delete('piped promise')
+    if (kinds.size > 0) context?.noteInterrupted()
+    for (const kind of kinds) reportCut(cell, kind)
+  }
+  if (record !== undefined) record.isBegunByStarted = false
+}
+
+/** Cuts the work that moved actors have left on a thread that is about to end. */
+export function cutLeftWork(core: SupervisionThread, why: string): void {
+  for (const work of [...core.work]) {
+    const { cell, kind } = work
+    if (cell?.status !== 'moved' || managesOwnWork(cell)) continue
+    work.cut?.(cutError(cell, kind, why))
+    endWork(work)
+    cutContext(cell)
+    reportCut(cell, kind)
+  }
+}
+
+/** Marks an actor's goroutine as cut, before it is stopped. Returns the cause. */
+export function cutGoroutine(cell: Cell, why: string): WorkCut {
+  const error = cutError(cell, 'goroutine', why)
+  if (cell.extra!.run!.cut(error)) reportCut(cell, 'goroutine')
+  return error
+}
+
+function cutError({ address: { id } }: Cell, kind: WorkKind, why: string): WorkCut {
+  return new WorkCut(`${id}: a ${kind} was cut, as ${why}`, { actor: id, ran: 'unknown' })
+}
+
+export function reportCut(cell: Cell, work: WorkKind): void {
+  if (managesOwnWork(cell)) return
+  const { cuts, stateChecks } = threadOf(cell)
+  const owner = work === 'goroutine' ? (cell.parent ?? cell.address) : cell.address
+  cuts?.push({ actor: cell.extra?.as?.id ?? owner.id, work })
+  const what = `a ${work} of '${layersIn(owner.protocol).at(-1)!.name}' did not end in time for a move, a leave or an upgrade, and was cut`
+  stateChecks.warnOnce(cell, `${what}; give that a longer deadline, or begin the work again in started()`)
+}

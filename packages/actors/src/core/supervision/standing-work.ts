@@ -1,0 +1,70 @@
+// An actor's timers, watches, subscriptions and children may last for ever, so they end when its key is passivated.
+// This file knows which of them a message has asked for, since `started` will not set those again.
+//
+// Invariants:
+// - Only a timer of `ctx.after` that a message has set keeps a key awake, and only within MAX_AWAKE_MS of its time.
+// - Work is known by the name of the handler that it calls, and a child by its behavior's. So the record is bounded.
+// - What a timer, a watch or a piped result sets has the origin of that call.
+import { layersIn } from '../behaviors/traits.ts'
+import type { Address } from '../actors/address.ts'
+import type { Cell } from '../turns/cell.ts'
+import { MESSAGES, type WorkOrigin } from '../turns/extra.ts'
+import type { Turn } from '../turns/turn.ts'
+import { managesOwnWork } from '../turns/under-way.ts'
+import { threadOf } from './thread.ts'
+
+const MAX_AWAKE_MS = 3_600_000
+
+/** What moves with an actor: the origins of its work, and the numbers of the timers that keep it awake. */
+export type StandingWorkData = [origins: [name: string, origin: WorkOrigin][], awaitedTimers: number[]]
+
+export const childLabel = ({ protocol }: Address): string => `child '${layersIn(protocol).at(-1)!.name}'`
+
+/** True if the turn handles a message, and is neither a hook nor a call of the actor to itself. */
+export function handlesMessage({ extra }: Cell, turn: Turn | undefined): boolean {
+  return turn !== undefined && turn.after === undefined && (turn.from !== undefined || extra!.last === MESSAGES)
+}
+
+/** Records who has made a keyed actor set up the work of this name. */
+export function noteOrigin(cell: Cell, name: string, turn = cell.current): void {
+  const origins = (cell.extra!.origins ??= new Map())
+  if (origins.get(name) === 'started' || turn === undefined) return
+  const inherited = turn.after === undefined ? origins.get(turn.method.name) : 'started'
+  const origin = handlesMessage(cell, turn) ? 'message' : inherited
+  if (origin !== undefined) origins.set(name, origin)
+}
+
+export function awaitsTimer({ core, extra }: Cell): boolean {
+  const horizon = core.platform.now() + MAX_AWAKE_MS
+  return extra?.timers?.values().some(({ isAwaited, due }) => isAwaited && due <= horizon) === true
+}
+
+/** Warns, once for each behavior and kind, of what ends with a keyed actor that its host stops. */
+export function warnOfDropped(cell: Cell, why: string): void {
+  const extra = cell.ensureExtra()
+  const { origins } = extra
+  if (origins === undefined || managesOwnWork(cell)) return
+  const { platform, stateChecks } = threadOf(cell)
+  const check = (name: string, what: string, advice = ''): void => {
+    if (origins.get(name) !== 'message') return
+    const text = `a key of '${layersIn(cell.address.protocol).at(-1)!.name}' has lost its ${what}, as ${why}`
+    stateChecks.warnOnce(cell, `${text}; note it in the state and set it up again in started()${advice}`)
+  }
+  for (const { method } of extra.timers?.values() ?? [])
+    check(platform.methods.text(method), 'timer', ', or use a reminder of a persistent actor')
+  for (const { method } of extra.watching?.values() ?? []) check(platform.methods.text(method), 'watch')
+  for (const { method } of extra.subscriptions?.values() ?? []) check(method, 'subscription')
+  const children = [...extra.children().map(({ address }) => address), ...(extra.remoteChildren?.values() ?? [])]
+  for (const label of children.map(childLabel)) check(label, label)
+}
+
+/** Returns undefined if there is nothing to carry. */
+export function standingWorkOf({ extra }: Cell): StandingWorkData | undefined {
+  const awaited = [...(extra!.timers?.values() ?? [])].filter(({ isAwaited }) => isAwaited)
+  if (extra!.origins === undefined && awaited.length === 0) return undefined
+  return [[...(extra!.origins ?? [])], awaited.map(({ number }) => number)]
+}
+export function restoreStandingWork({ extra }: Cell, [origins, awaitedTimers]: StandingWorkData): void {
+  extra!.origins = new Map(origins)
+  for (const number of awaitedTimers) extra!.timers!.get(number)!.isAwaited = true
+}
