@@ -5,7 +5,7 @@
 import { describe, expect, test } from 'vitest'
 import { MembershipConsensus } from '../../src/core/membership/consensus.ts'
 import type { PaxosRoundWire } from '../../src/core/membership/votes.ts'
-import { MemberPeer } from '../../src/core/membership/peer.ts'
+import { PeerLeases } from '../../src/core/membership/peer/leases.ts'
 import { Quorum } from '../../src/core/membership/quorum.ts'
 import { Votes } from '../../src/core/membership/votes.ts'
 import { breaks } from '../breaking.ts'
@@ -110,12 +110,12 @@ describe('what breaking a rule does', () => {
   })
   test('a lease lasts longer than the quorum of the voter that gave it', () => {
     breaks(
-      MemberPeer.prototype,
+      PeerLeases.prototype,
       'trust',
       old =>
-        function (this: MemberPeer, ...args: Parameters<MemberPeer['trust']>) {
+        function (this: PeerLeases, ...args: Parameters<PeerLeases['trust']>) {
           old.apply(this, args)
-          this.quorum = this.lease
+          this.quorumUntil = this.heldUntil
         },
     )
     expect(caught(60, /has a quorum/)).toBeDefined()

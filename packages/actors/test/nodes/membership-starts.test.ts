@@ -1,7 +1,7 @@
 // How a cluster begins, in the simulation: nodes that end just after another one has come, and come back themselves.
 import { expect, test } from 'vitest'
 import type { HeartbeatWire } from '../../src/core/membership/messages.ts'
-import { MemberPeer } from '../../src/core/membership/peer.ts'
+import { PeerLeases } from '../../src/core/membership/peer/leases.ts'
 import { nameOf } from '../../src/core/membership/membership-view.ts'
 import { Random } from '../../src/testing/simulation/random.ts'
 import { breaks } from '../breaking.ts'
@@ -51,7 +51,7 @@ test('two that were told of each other only found one cluster, also where both h
 
 test('a member that never finds a majority says so, and who comes to it hears why nobody is admitted', () => {
   // as with one of an earlier release, which gives a newcomer no lease at first
-  breaks(MemberPeer.prototype, 'trust', () => () => {})
+  breaks(PeerLeases.prototype, 'trust', () => () => {})
   const world = new World(new Random(1))
   const join = ['at-n0', 'at-n1']
   const first = world.start('n0', join)

@@ -4,7 +4,7 @@
 // MEMBERSHIP_RUNS in the environment multiplies the seeds, MEMBERSHIP_SEED is the first.
 import { describe, expect, test } from 'vitest'
 import { type MemberRecordWire, Members } from '../../src/core/membership/members.ts'
-import { MemberPeer } from '../../src/core/membership/peer.ts'
+import { MemberPeer } from '../../src/core/membership/peer/peer.ts'
 import { Quorum } from '../../src/core/membership/quorum.ts'
 import { nameOf } from '../../src/core/membership/membership-view.ts'
 import { Seeds } from '../../src/core/membership/seeds.ts'

@@ -8,7 +8,7 @@
 // has had contact with it while this node was in contact with a quorum.
 import type { MembershipSettings } from './events.ts'
 import { type Members, hasEnded } from './members.ts'
-import type { MemberPeer } from './peer.ts'
+import type { MemberPeer } from './peer/peer.ts'
 import { Quorum } from './quorum.ts'
 import { chooseVoters, isLed, nameOf, type NodeId, type MembershipView, nextView } from './membership-view.ts'
 import type { MembershipTimes } from './times.ts'
@@ -129,7 +129,7 @@ export class MembershipConsensus {
       if (id === this.self || id === peer.id) continue
       const silence = this.#peers.get(id)?.silence(now) ?? Infinity
       // A receiver treats an unlisted member as just heard. So keep listing one that the peer has reported as silent.
-      if (silence < 1.5 * this.#times.every && !peer.ages.has(id)) continue
+      if (silence < 1.5 * this.#times.every && !peer.last.ages.has(id)) continue
       ages.push([id, Math.min(this.age(id, now), Number.MAX_SAFE_INTEGER / 4)])
     }
     return ages
@@ -139,7 +139,7 @@ export class MembershipConsensus {
   readonly #granted = (now: number) => (next: MembershipView) => {
     const longest = this.#times.lease + this.#times.margin
     const late = longest - 3 * this.#times.every
-    const left = (id: NodeId): number => Math.max(0, (this.#peers.get(id)?.granted ?? 0) - now)
+    const left = (id: NodeId): number => Math.max(0, (this.#peers.get(id)?.leases.grantedUntil ?? 0) - now)
     const quiet = this.#leaseHolders(next).filter(id => id !== this.self && left(id) <= late)
     return { quiet, wait: Math.max(0, ...quiet.map(left)) }
   }
@@ -180,7 +180,8 @@ export class MembershipConsensus {
    * heartbeat, so a newcomer can continue even if the node that admitted it ends at once.
    */
   mayGrant(peer: MemberPeer): boolean {
-    const { id, number, cluster } = peer
+    const { id } = peer
+    const { number, cluster } = peer.last
     if (!this.isVoter(this.self) || !this.isMember(id) || number > this.number) return false
     if (cluster !== '' && cluster !== this.view!.cluster) return false
     return this.isVoter(id) ? this.votes.mayGrant(id) : this.votes.mayKeep(id)
@@ -224,7 +225,7 @@ export class MembershipConsensus {
   #isReachable(id: NodeId): boolean {
     if (id === this.self) return true
     const peer = this.#peers.get(id)
-    return peer !== undefined && peer.at >= 0 && !peer.detector.suspected && !this.#members.ended(id)
+    return peer !== undefined && peer.last.at >= 0 && !peer.detector.suspected && !this.#members.ended(id)
   }
   #isCoordinator(): boolean {
     return this.view!.voters.find(id => this.#isReachable(id)) === this.self
@@ -289,7 +290,7 @@ export class MembershipConsensus {
   }
   #isReady(id: NodeId): boolean {
     const peer = this.#peers.get(id)
-    return peer !== undefined && peer.connected && peer.at >= 0 && !peer.detector.suspected
+    return peer !== undefined && peer.connected && peer.last.at >= 0 && !peer.detector.suspected
   }
   /**
    * Chooses the members that vote on membership. In a small cluster, all do that may. A voter keeps its vote unless a

@@ -7,7 +7,7 @@ import type { MembershipConsensus } from './consensus.ts'
 import type { MembershipEffect, NotConnected } from './events.ts'
 import { hasEnded, type MemberRecordWire, type Members } from './members.ts'
 import type { NodeId } from './membership-view.ts'
-import type { MemberPeer } from './peer.ts'
+import type { MemberPeer } from './peer/peer.ts'
 import type { MembershipTimes } from './times.ts'
 
 /** The `why` of a declared member's record. Other nodes recognize the declaration by it, so the text is fixed. */

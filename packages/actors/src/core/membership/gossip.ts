@@ -4,7 +4,7 @@
 import type { MembershipConsensus } from './consensus.ts'
 import { hasEnded, type MemberRecordWire, type Members } from './members.ts'
 import type { NodeId } from './membership-view.ts'
-import type { MemberPeer } from './peer.ts'
+import type { MemberPeer } from './peer/peer.ts'
 
 export class Gossip {
   readonly #self: NodeId
@@ -24,25 +24,25 @@ export class Gossip {
    * and a joiner from its seeds. Otherwise every node would send every record to every other node.
    */
   relaysTo(peer: MemberPeer): boolean {
-    return peer.at >= 0 && (peer.lists || this.#consensus.isVoter(this.#self))
+    return peer.last.at >= 0 && (peer.last.lists || this.#consensus.isVoter(this.#self))
   }
   changesFor(peer: MemberPeer): { facts: MemberRecordWire[]; version: number } {
     if (this.relaysTo(peer)) {
-      const { facts, version } = this.#members.since(peer.ackedVersion)
+      const { facts, version } = this.#members.since(peer.last.ackedVersion)
       if (!this.#consensus.isMember(this.#self))
         return { facts: facts.flatMap(member => this.#vouchedFor(member)), version }
       return { facts: [...facts, ...this.#relayedTo(peer, facts)], version }
     }
     const areMembers = this.#consensus.isMember(this.#self) && this.#consensus.isMember(peer.id)
-    return this.#members.firstHandSince(this.#self, peer.ackedVersion, areMembers && peer.at >= 0)
+    return this.#members.firstHandSince(this.#self, peer.last.ackedVersion, areMembers && peer.last.at >= 0)
   }
   /**
    * Relays the records of members that the peer cannot reach, since otherwise each member reports only on itself. This
    * applies only if all members vote. `sent`: the records that the peer gets anyway.
    */
   #relayedTo(peer: MemberPeer, sent: readonly MemberRecordWire[]): MemberRecordWire[] {
-    if (this.#consensus.isLed || peer.ages.size === 0) return []
-    const heard = [...peer.ages.keys()].filter(id => this.#peers.get(id)?.connected === true)
+    if (this.#consensus.isLed || peer.last.ages.size === 0) return []
+    const heard = [...peer.last.ages.keys()].filter(id => this.#peers.get(id)?.connected === true)
     return heard.flatMap(id => (sent.some(member => member.id === id) ? [] : (this.#members.get(id) ?? [])))
   }
   /**

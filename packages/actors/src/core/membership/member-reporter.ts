@@ -6,7 +6,7 @@
 import type { MembershipConsensus } from './consensus.ts'
 import type { MemberStatus, MembershipEffect, MemberState } from './events.ts'
 import { type MemberRecordWire, hasEnded, type Members } from './members.ts'
-import type { MemberPeer } from './peer.ts'
+import type { MemberPeer } from './peer/peer.ts'
 import { incarnationOf, nameOf, type NodeId } from './membership-view.ts'
 import type { MembershipTimes } from './times.ts'
 

@@ -11,17 +11,17 @@
 import { MembershipConsensus } from './consensus.ts'
 import { DECLARED_DOWN, Declarations, isDeclared } from './declarations.ts'
 import type { MemberStatus, MembershipEffect, MembershipEvent, MembershipSettings } from './events.ts'
-import { Gossip } from './gossip.ts'
+import { isHearsay, judgeHeartbeat } from './heartbeat-verdict.ts'
+import { Heartbeats } from './heartbeats.ts'
 import { type MemberRecordWire, hasEnded, Members } from './members.ts'
 import type { HeartbeatWire, MembershipMessage } from './messages.ts'
-import { type Objection, objectionTo, objectionToHeartbeat } from './objections.ts'
-import { evidenceOfEnd, MemberPeer } from './peer.ts'
+import { type Objection, objectionTo } from './objections.ts'
+import { MemberPeer, peersOf } from './peer/peer.ts'
 import { nameOf, type NodeId, nodeIdOf, type MembershipView } from './membership-view.ts'
 import type { NodeTable } from './node-table.ts'
 import { CANNOT_CHECK, Referee } from './referee.ts'
 import { Seeds } from './seeds.ts'
-import { applySilences, packSilences } from './silences.ts'
-import { Sponsors } from './sponsors.ts'
+import { applySilences } from './silences.ts'
 import { Stranding } from './stranding.ts'
 import { MEMBERSHIP_TIMES, type MembershipTimes } from './times.ts'
 import { MemberReporter } from './member-reporter.ts'
@@ -33,20 +33,6 @@ const MAX_MEMBERS = 1_024
 export const JOINER_TIMEOUT_MS = 10_000
 /** The longest time that a leaving voter waits for another member to take over its vote. */
 const VOTE_HANDOVER_TIMEOUT_MS = 2_000
-/** The minimum step between heartbeat timestamps, which must increase strictly because peers ignore older ones. */
-const MIN_TIMESTAMP_STEP_MS = 1 / 1_024
-/**
- * The most peers to which membership changes are pushed at once. With more, only voters get a push, and the others
- * learn with their next heartbeat reply or the next view.
- */
-const MAX_PUSH_PEERS = 32
-
-/** The sender's quorum and founder choice, computed once for all heartbeats that one protocol step sends. */
-interface Status {
-  readonly quorum: number
-  readonly isStalled: boolean
-  readonly favorite: NodeId | undefined
-}
 
 export class Membership {
   readonly id: NodeId
@@ -54,7 +40,6 @@ export class Membership {
   readonly #members = new Members()
   readonly #peers = new Map<NodeId, MemberPeer>()
   readonly #consensus: MembershipConsensus
-  readonly #gossip: Gossip
   readonly #seeds: Seeds
   readonly #reporter: MemberReporter
   readonly #stranding: Stranding
@@ -62,22 +47,10 @@ export class Membership {
   readonly #referee: Referee | undefined
   /** The seeds from `join`, as opposed to those from the store. */
   #join: readonly string[]
-  /**
-   * The vote records that this node's earlier incarnations stored. They can give a peer without a quorum its quorum
-   * back.
-   */
-  readonly #records: readonly VoteRecord[]
   readonly #refusals = new Set<string>()
   #effects: MembershipEffect[] = []
-  /** The peers that get a heartbeat at the end of this step. */
-  readonly #urgent = new Set<NodeId>()
-  /** The peers whose heartbeats have asked for a reply. */
-  readonly #answers = new Set<NodeId>()
-  readonly #sponsors: Sponsors
+  readonly #heartbeats: Heartbeats
   #now: number
-  #beatAt: number
-  /** The timestamp of the last heartbeats. It increases strictly. */
-  #at = 0
   #leavesSince = Infinity
   #left = false
   #isExpelled = false
@@ -87,8 +60,6 @@ export class Membership {
     this.id = nodeIdOf(name, incarnation)
     this.#times = { ...MEMBERSHIP_TIMES, ...settings.times }
     this.#consensus = new MembershipConsensus(this.id, this.#members, this.#peers, this.#times, settings)
-    this.#gossip = new Gossip(this.#consensus, this.#members, this.#peers)
-    this.#sponsors = new Sponsors(this.id, 3 * this.#times.every)
     this.#reporter = new MemberReporter(this.#members, this.#peers, this.#consensus, this.#times)
     this.#seeds = new Seeds(this.id, settings, this.#times, now)
     this.#stranding = new Stranding(this.#consensus, this.#members, this.#peers, this.#times, settings.expect)
@@ -96,10 +67,16 @@ export class Membership {
     const state = { consensus: this.#consensus, members: this.#members, peers: this.#peers, times: this.#times }
     this.#referee = settings.referee && new Referee(settings.referee, state, now)
     this.#join = settings.join
-    this.#records = records
+    const node = {
+      seeds: this.#seeds,
+      referee: this.#referee,
+      records,
+      quorumUntil: (at: number) => this.quorumUntil(at),
+      isStalled: () => this.#isStalled,
+    }
+    this.#heartbeats = new Heartbeats(state, node, now)
     this.#members.merge({ id: this.id, state: 'joining', why: 'it starts', addresses, about, version: 1 }, true)
     this.#now = now
-    this.#beatAt = now
   }
 
   // ── queries ─────────────────────────────────────────────────────────────────────────────────────────────────
@@ -206,7 +183,7 @@ export class Membership {
       case 'declared':
         if (event.id === this.id) return this.#expel(this.id, DECLARED_DOWN)
         this.#declarations.add(event.id, this.#now)
-        return this.#members.raise(event.id, 'down', DECLARED_DOWN, true) && this.#spread()
+        return this.#members.raise(event.id, 'down', DECLARED_DOWN, true) && this.#heartbeats.spread()
       case 'received':
         return this.#receive(event.from, event.message)
       case 'deaf':
@@ -221,7 +198,7 @@ export class Membership {
         this.#join = event.join
         return this.#updateSeeds()
       case 'stored':
-        return this.#consensus.stored(event.record, this.#now) ? this.#spreadVote() : undefined
+        return this.#consensus.stored(event.record, this.#now) ? this.#heartbeats.spreadVote() : undefined
       case 'about':
         return this.#members.publish(this.id, event.about)
       case 'leave':
@@ -258,7 +235,7 @@ export class Membership {
     if (this.#consensus.isMember(this.id)) this.#effects.push({ kind: 'tookOver' })
     const why = `the store has let ${nameOf(this.id)} go on alone`
     for (const peer of this.#peers.values())
-      if (this.#consensus.view !== undefined || peer.cluster !== '') this.#members.raise(peer.id, 'down', why)
+      if (this.#consensus.view !== undefined || peer.last.cluster !== '') this.#members.raise(peer.id, 'down', why)
     this.#begin({ cluster, number: this.#consensus.number + 1, members: [this.id], voters: [this.id], by: this.id })
   }
   #obeys(by: NodeId): boolean {
@@ -271,21 +248,7 @@ export class Membership {
   }
   #announce(state: 'leaving' | 'left', why: string): void {
     this.#members.raise(this.id, state, why)
-    for (const id of this.#peers.keys()) this.#urgent.add(id)
-  }
-  /** Sends the latest changes at once to the voters and, if `toAll`, to all peers that rely on this node for them. */
-  #spread(toAll = this.#peers.size <= MAX_PUSH_PEERS): void {
-    for (const id of this.#consensus.view?.voters ?? []) this.#urgent.add(id)
-    if (toAll) for (const { id, lists } of this.#peers.values()) if (this.#isRelay || lists) this.#urgent.add(id)
-  }
-  /** True if this node relays the member records of others to all peers, as voters do. */
-  get #isRelay(): boolean {
-    return this.#consensus.isVoter(this.id)
-  }
-  /** Sends the current state of the vote to all voters at once. */
-  #spreadVote(): void {
-    const { isLed, view } = this.#consensus
-    for (const id of isLed ? view!.voters : this.#peers.keys()) this.#urgent.add(id)
+    for (const id of this.#peers.keys()) this.#heartbeats.sendTo(id)
   }
 
   #connected(id: NodeId): void {
@@ -293,7 +256,8 @@ export class Membership {
     if (objection !== undefined) return this.#turnAway(id, objection)
     this.#peerOf(id).connect(this.#now)
     // A non-voting member lets a newcomer send the first heartbeat, because the reply depends on its content.
-    if (this.#isRelay || !this.#consensus.isMember(this.id) || this.#consensus.isMember(id)) this.#urgent.add(id)
+    if (this.#heartbeats.isRelay || !this.#consensus.isMember(this.id) || this.#consensus.isMember(id))
+      this.#heartbeats.sendTo(id)
   }
   #turnAway(id: NodeId, { kind, why }: Objection): void {
     const mayReturn = kind === 'refused'
@@ -317,9 +281,9 @@ export class Membership {
     if (why === 'rejected') this.#refused(undefined, reason ?? 'the other node gave no reason')
     const peer = id === undefined ? undefined : this.#peers.get(id)
     if (peer === undefined) return
-    peer.failed(this.#now)
-    const cause = evidenceOfEnd(peer, why)
-    if (cause !== undefined && this.#members.raise(peer.id, 'down', cause, true)) this.#spread()
+    peer.link.failed(this.#now)
+    const cause = peer.link.evidenceOfEnd(why)
+    if (cause !== undefined && this.#members.raise(peer.id, 'down', cause, true)) this.#heartbeats.spread()
   }
   #refused(by: NodeId | undefined, why: string): void {
     if (this.#members.get(this.id)!.state !== 'joining' || this.#refusals.has(why)) return
@@ -336,41 +300,45 @@ export class Membership {
       if (message.isFinal && this.#cannotBeAdmitted(from)) return this.#expel(from, message.why)
       return this.#refused(message.by, message.why)
     }
-    const isForeign = message.cluster !== '' && message.cluster !== this.#consensus.view?.cluster
-    const objection =
-      this.objection(from) ??
-      objectionToHeartbeat(from, message, this.#consensus.view, this.#members, isForeign && this.#isStalled)
-    if (objection !== undefined) {
-      if (objection.kind === 'expelled') this.#members.raise(from, 'down', objection.why)
-      return this.#turnAway(from, objection)
-    }
+    this.#receiveHeartbeat(from, message)
+  }
+  #receiveHeartbeat(from: NodeId, message: HeartbeatWire): void {
     const peer = this.#peers.get(from)
-    if (peer === undefined || !peer.connected || !peer.onHeartbeat(message, this.#now)) return
+    const receiver = { view: this.#consensus.view, members: this.#members, peer, isStalled: () => this.#isStalled }
+    const verdict = this.objection(from) ?? judgeHeartbeat(from, message, receiver)
+    if (typeof verdict === 'object') {
+      if (verdict.kind === 'expelled') this.#members.raise(from, 'down', verdict.why)
+      return this.#turnAway(from, verdict)
+    }
+    if (verdict === 'stale') return
+    peer!.onHeartbeat(message, this.#now)
     if (message.lists) this.#seeds.listedBy(from)
-    // The peer belongs to another cluster. Take nothing from its heartbeats until one of the two clusters has yielded.
-    if (this.#consensus.view !== undefined && isForeign) return
-    if (message.asks && this.#owesAnswer(peer)) this.#answers.add(from)
+    if (verdict === 'foreign') return
+    if (message.asks) this.#heartbeats.answer(peer!)
     for (const record of message.records ?? []) this.#takeOverVote(record, from)
-    if (this.#isExpelled || message.isNameTaken || this.#refusesName(peer)) return
-    peer.trust(message, this.#now)
+    // The name is checked only now, as a vote record proves that its former holder has ended.
+    if (!this.#isExpelled && !message.isNameTaken && !this.#refusesName(peer!)) this.#mergeHeartbeat(peer!, message)
+  }
+  /** Takes the lease, the view, the member records and the vote from a heartbeat that counts. */
+  #mergeHeartbeat(peer: MemberPeer, message: HeartbeatWire): void {
+    const { id: from } = peer
+    const { roster: view } = message
+    peer.leases.trust(message, this.#now)
     this.#consensus.quorum.heard(peer, this.#now)
-    // Ignore views between non-members: joiners could keep the view of a dead cluster alive for ever.
-    const isHearsay =
-      !this.#consensus.isMember(this.id) && !message.roster?.members.some(id => id === from || id === this.id)
-    if (message.roster !== null && !isHearsay) this.#adopt(message.roster)
+    if (view !== null && (this.#consensus.isMember(this.id) || !isHearsay(view, from, this.id))) this.#adopt(view)
     if (this.#consensus.isLed && this.#consensus.isVoter(from)) this.#applyVoterReport(message, peer)
     for (const member of message.facts) this.#mergeRecord(member, from)
     if (this.#isExpelled) return
     if (message.since <= peer.mergedVersion) peer.mergedVersion = message.version
     if (message.motion !== null && this.#consensus.mergeRound(message.motion, this.#now)) {
       const { by } = message.motion.ballot
-      this.#urgent.add(this.#peers.get(by)?.connected === true ? by : from)
+      this.#heartbeats.sendTo(this.#peers.get(by)?.connected === true ? by : from)
     }
   }
   /** True if this node is waiting to join, and no cluster with a quorum can admit it after node `ended` has quit. */
   #cannotBeAdmitted(ended: NodeId): boolean {
     const mayAdmit = (peer: MemberPeer): boolean =>
-      peer.id !== ended && peer.connected && peer.cluster !== '' && !peer.isStalled
+      peer.id !== ended && peer.connected && peer.last.cluster !== '' && !peer.last.isStalled
     return !this.#consensus.isMember(this.id) && ![...this.#peers.values()].some(mayAdmit)
   }
   /**
@@ -399,7 +367,7 @@ export class Membership {
     if (view !== null) this.#adopt(view)
     if (this.#isExpelled || !this.#consensus.isMember(id)) return
     this.#consensus.takeOverVote(record, this.#now)
-    if (this.#members.raise(id, 'down', `${successor} has started with its dataDir`, true)) this.#spread()
+    if (this.#members.raise(id, 'down', `${successor} has started with its dataDir`, true)) this.#heartbeats.spread()
   }
   /** Applies a voter's report of when it last heard the members that this node does not monitor itself. */
   #applyVoterReport({ number, silences, ages, quorum }: HeartbeatWire, voter: MemberPeer): void {
@@ -408,7 +376,7 @@ export class Membership {
       if (number === view!.number) applySilences(silences, view!.members, this.#peers, this.#now)
       return
     }
-    this.#sponsors.answered(voter.id, quorum > 0, this.#now)
+    this.#heartbeats.sponsors.answered(voter.id, quorum > 0, this.#now)
     if (quorum === 0) return
     const silent = new Map(ages)
     for (const peer of this.#peers.values())
@@ -427,7 +395,7 @@ export class Membership {
       const change = this.#members.merge(member, isLed ? !isVoter : member.id === from)
       if (change === undefined || hasEnded(member.state)) return
       this.#peerOf(member.id)
-      if (member.id === from && (!isLed || isVoter)) this.#spread()
+      if (member.id === from && (!isLed || isVoter)) this.#heartbeats.spread()
     }
   }
   #expel(by: NodeId, why: string): void {
@@ -466,16 +434,16 @@ export class Membership {
   #begin(view: MembershipView): void {
     const before = this.#consensus.view
     const members = new Set(view.members)
-    const [wasRelay, wasMember] = [this.#isRelay, this.#consensus.isMember(this.id)]
+    const [wasRelay, wasMember] = [this.#heartbeats.isRelay, this.#consensus.isMember(this.id)]
     this.#consensus.begin(view, this.#now)
-    if ((this.#isRelay && !wasRelay) || (members.has(this.id) && !wasMember)) this.#members.renew()
+    if ((this.#heartbeats.isRelay && !wasRelay) || (members.has(this.id) && !wasMember)) this.#members.renew()
     for (const id of members) this.#members.raise(id, 'up', `admitted by ${view.by}`)
     for (const id of members) if (id !== this.id && !this.#members.ended(id)) this.#peerOf(id)
     for (const id of before?.members ?? []) {
       if (!members.has(id)) this.#members.raise(id, 'down', `not heard for too long, says ${view.by}`)
     }
     for (const peer of this.#peers.values()) {
-      if (peer.setDistant(this.#isDistant(peer.id), this.#now)) this.#urgent.add(peer.id)
+      if (peer.setDistant(this.#isDistant(peer.id), this.#now)) this.#heartbeats.sendTo(peer.id)
     }
   }
 
@@ -484,28 +452,29 @@ export class Membership {
     if (this.#consensus.view === undefined) this.#mayFound()
     const { touched } = this.#members
     if (subject !== undefined) touched.add(subject)
-    for (const peer of subject === undefined ? this.#peers.values() : this.#peersOf(touched)) this.#checkPeer(peer)
+    for (const peer of subject === undefined ? this.#peers.values() : peersOf(this.#peers, touched))
+      this.#checkPeer(peer)
     const linked = (id: NodeId): boolean => this.#peers.get(id)?.connected === true
     this.#effects.push(...this.#seeds.dial(linked, this.#consensus.isMember(this.id), this.#now))
     for (;;) {
-      const view = this.#consensus.govern(this.#now, () => this.#spreadVote())
+      const view = this.#consensus.govern(this.#now, () => this.#heartbeats.spreadVote())
       if (view === undefined) break
       const spreads = this.#consensus.votes.round?.ballot.by === this.id
       this.#adopt(view)
       if (this.#isExpelled) return
-      if (spreads) this.#spread(true)
+      if (spreads) this.#heartbeats.spread(true)
     }
     const record = this.#consensus.nextRecord()
     if (record !== undefined) this.#effects.push({ kind: 'store', record })
     this.#effects.push(...this.#reporter.changes(this.#now))
     if (!this.#left) this.#effects.push(...this.#reporter.quorum(this.quorumUntil(this.#now), this.#now))
-    this.#beat()
+    this.#heartbeats.flush(this.#effects, this.#now)
   }
   #mayFound(): void {
     if (this.#referee?.allowsFounding === false) return
     if (!this.#seeds.mayFound(this.#peers, id => this.#members.ended(id), this.#now)) return
     this.#adopt({ cluster: this.id, number: 1, members: [this.id], voters: [this.id], by: this.id })
-    this.#spread(true)
+    this.#heartbeats.spread(true)
   }
   #checkPeer(peer: MemberPeer): void {
     const { id } = peer
@@ -523,8 +492,7 @@ export class Membership {
     const { state, addresses } = this.#members.get(id) ?? { state: 'joining', addresses: [] }
     if (state === 'joining' && !this.#consensus.isMember(id) && peer.silence(this.#now) > JOINER_TIMEOUT_MS)
       return this.#giveUp(peer)
-    if (peer.connected || peer.dialing || this.#now < peer.retryAt || addresses.length === 0) return
-    peer.dial()
+    if (addresses.length === 0 || !peer.link.tryDial(this.#now)) return
     this.#effects.push({ kind: 'connect', id, addresses: this.#referee?.addressesOf(id) ?? addresses })
   }
 
@@ -543,98 +511,7 @@ export class Membership {
     const { isLed } = this.#consensus
     return isLed && this.#consensus.isMember(id) && !(this.#consensus.isVoter(this.id) && this.#consensus.isVoter(id))
   }
-  /**
-   * True if this node sends the peer regular heartbeats. That includes peers that have not answered yet, or owe an
-   * acknowledgement.
-   */
-  #sendsRegularly(peer: MemberPeer): boolean {
-    const isStranger = this.#consensus.isLed && !this.#consensus.isMember(peer.id)
-    return peer.at < 0 || peer.isNeeded || !(peer.isDistant || isStranger)
-  }
-  /**
-   * True if a peer's heartbeat needs an immediate reply. Regular heartbeats make that needless, except between voters:
-   * non-voters rely on the remaining time of a voter's quorum, so voters renew each other's leases at once.
-   */
-  #owesAnswer(peer: MemberPeer): boolean {
-    return !this.#sendsRegularly(peer) || (this.#consensus.isLed && this.#consensus.isVoter(peer.id))
-  }
-  #beat(): void {
-    const due = this.#now >= this.#beatAt
-    if (due) this.#beatAt = this.#now + this.#times.every
-    this.#at = Math.max(this.#now, this.#at + MIN_TIMESTAMP_STEP_MS)
-    const asked = due ? this.#sponsorsToAsk() : []
-    if (!due && this.#urgent.size === 0 && this.#answers.size === 0) return
-    const quorum = Math.max(0, this.#lentUntil() - this.#now)
-    const isStalled = quorum === 0 && this.#isStalled
-    const favorite = this.#consensus.view === undefined ? this.#seeds.favorite(this.#peers, this.#now) : undefined
-    const status = { quorum, isStalled, favorite }
-    const recipients = due ? undefined : this.#urgent.union(this.#answers)
-    for (const peer of recipients === undefined ? this.#peers.values() : this.#peersOf(recipients)) {
-      const asks = (due && this.#sendsRegularly(peer)) || this.#urgent.has(peer.id) || asked.includes(peer.id)
-      if (!peer.connected || !(asks || this.#answers.has(peer.id))) continue
-      this.#effects.push({ kind: 'send', to: peer.id, message: this.#beatFor(peer, asks, status) })
-    }
-    this.#urgent.clear()
-    this.#answers.clear()
-  }
-  *#peersOf(ids: ReadonlySet<NodeId>): Iterable<MemberPeer> {
-    for (const id of ids) {
-      const peer = this.#peers.get(id)
-      if (peer !== undefined) yield peer
-    }
-  }
-  #sponsorsToAsk(): NodeId[] {
-    const { isLed, view } = this.#consensus
-    if (!isLed || this.#consensus.isVoter(this.id)) return []
-    return this.#sponsors.next(view!, id => this.#peers.get(id)?.connected === true, this.#now)
-  }
-  /** Until when other members may rely on this node's quorum; 0 unless it is a voter and will remain one. */
-  #lentUntil(): number {
-    const { view, views, quorum } = this.#consensus
-    return view !== undefined && quorum.votes(views) ? this.quorumUntil(this.#now) : 0
-  }
-  /** The votes of this node's earlier incarnations, if they may give that peer its quorum back. */
-  #recordsFor(peer: MemberPeer): VoteRecord[] {
-    if (!peer.isStalled || this.#consensus.isMember(this.id)) return []
-    return this.#records.filter(({ roster: view }) => view === null || view.cluster === peer.cluster)
-  }
-  #beatFor(peer: MemberPeer, asks: boolean, { quorum, isStalled, favorite }: Status): HeartbeatWire {
-    const { view, number, votes, isLed } = this.#consensus
-    const isNameTaken = !this.#consensus.isMember(peer.id) && objectionTo(peer.id, this.id, this.#members)?.isNameTaken
-    const records = this.#recordsFor(peer)
-    if (this.#consensus.mayGrant(peer)) peer.grant(this.#now)
-    peer.onSent(this.#at)
-    const areVoters = this.#consensus.isVoter(this.id) && this.#consensus.isVoter(peer.id)
-    const isOther = peer.cluster === '' ? !this.#consensus.isMember(peer.id) : peer.cluster !== view?.cluster
-    return {
-      kind: 'beat',
-      cluster: view?.cluster ?? '',
-      founds: view === undefined && this.#seeds.founds(this.#now),
-      lists: this.#seeds.has(peer.id),
-      canBeLed: true,
-      asks,
-      number,
-      at: this.#at,
-      heard: peer.at,
-      echo: peer.echo,
-      quorum,
-      since: peer.ackedVersion,
-      seen: peer.mergedVersion,
-      ...(isNameTaken ? { facts: [], version: peer.ackedVersion } : this.#gossip.changesFor(peer)),
-      ages: this.#consensus.ages(peer, this.#now),
-      silences: isLed && areVoters ? packSilences(view!.members, this.#peers, this.#now) : NO_SILENCES,
-      // Send the view to another cluster too, so that it can compare the sizes.
-      roster: view !== undefined && (isOther || (this.#gossip.relaysTo(peer) && peer.number < number)) ? view : null,
-      motion: isLed && !areVoters ? null : (votes.round ?? null),
-      ...(view === undefined && { supports: favorite === peer.id }),
-      ...(isStalled && { isStalled }),
-      ...(this.#referee?.contact.isCurrent(this.#now) && { hasStore: true }),
-      ...(isNameTaken && { isNameTaken }),
-      ...(records.length > 0 && { records }),
-    }
-  }
 }
-const NO_SILENCES = new Uint8Array()
 
 function subjectOf(event: MembershipEvent): NodeId | undefined {
   return event.kind === 'received' ? event.from : 'id' in event ? event.id : undefined

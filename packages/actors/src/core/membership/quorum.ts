@@ -5,7 +5,7 @@
 // learned of the end may do so; any other may have missed decisions, and needs the voter's record (vote-records.ts).
 //
 // Invariant: if two nodes have a quorum at the same time, the sets of voters whose leases they hold overlap.
-import type { MemberPeer } from './peer.ts'
+import type { MemberPeer } from './peer/peer.ts'
 import { isLed, isQuorum, type NodeId, type MembershipView } from './membership-view.ts'
 import type { MembershipTimes } from './times.ts'
 
@@ -37,7 +37,7 @@ export class Quorum {
 
   /** True if this node holds a lease from member `id` at time `at`. */
   holds(id: NodeId, at: number): boolean {
-    return id === this.#self || (this.#peers.get(id)?.lease ?? 0) > at
+    return id === this.#self || (this.#peers.get(id)?.leases.heldUntil ?? 0) > at
   }
   /**
    * True if the voters that satisfy `has` form a quorum, after excluding the ended voters that this node may exclude.
@@ -65,8 +65,8 @@ export class Quorum {
 
   /** Records a heartbeat from a peer. If the peer has a quorum, a lease from it gives this node a quorum too. */
   heard(peer: MemberPeer, now: number): void {
-    if (peer.quorum <= now || this.#lenders.has(peer)) return
-    for (const one of this.#lenders) if (one.quorum <= now) this.#lenders.delete(one)
+    if (peer.leases.quorumUntil <= now || this.#lenders.has(peer)) return
+    for (const one of this.#lenders) if (one.leases.quorumUntil <= now) this.#lenders.delete(one)
     this.#lenders.add(peer)
   }
   /**
@@ -130,13 +130,16 @@ export class Quorum {
   #directUntil(views: readonly MembershipView[], now: number): number {
     if (!this.#hasDirectQuorum(views, now)) return 0
     const longest = now + this.#times.lease
-    const ends = views[0]!.voters.map(id => this.#peers.get(id)?.lease ?? 0).filter(end => end > now && end < longest)
+    const ends = views[0]!.voters
+      .map(id => this.#peers.get(id)?.leases.heldUntil ?? 0)
+      .filter(end => end > now && end < longest)
     return ends.toSorted((a, b) => a - b).find(end => !this.#hasDirectQuorum(views, end)) ?? longest
   }
   #borrowedUntil(now: number): number {
     let until = 0
     for (const peer of this.#lenders) {
-      const { id, lease, quorum } = peer
+      const { id } = peer
+      const { heldUntil: lease, quorumUntil: quorum } = peer.leases
       if (lease > now && quorum > now && this.#peers.get(id) === peer) until = Math.max(until, Math.min(lease, quorum))
     }
     return until

@@ -7,7 +7,7 @@
 import type { MembershipEffect, RefereeSettings } from './events.ts'
 import { incarnationOf, nameOf, type NodeId, nodeIdOf } from './membership-view.ts'
 import { type CheckIn, EMPTY_TABLE, isMemberRow, type NodeRow, type NodeTable, type Role } from './node-table.ts'
-import type { MemberPeer } from './peer.ts'
+import type { MemberPeer } from './peer/peer.ts'
 import { StoreContact } from './store-contact.ts'
 import { type MembershipState, Tenure } from './tenure.ts'
 import { REFEREE_TIMES } from './times.ts'
@@ -251,7 +251,7 @@ export class Referee {
   checkLeftOut(now: number): string | undefined {
     const { consensus } = this.#state
     const othersHaveStore = this.#hears(
-      peer => consensus.isMember(peer.id) && now - peer.hadStoreAt < REFEREE_TIMES.lease,
+      peer => consensus.isMember(peer.id) && now - peer.last.hadStoreAt < REFEREE_TIMES.lease,
     )
     if (!this.contact.isLeftOut(othersHaveStore, now)) return undefined
     return `other nodes reach the store, and this one has not for ${REFEREE_TIMES.storeless / 1_000} s: ${this.contact.why}`

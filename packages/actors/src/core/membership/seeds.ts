@@ -9,7 +9,7 @@
 //   candidate.
 // - With an expected size, a node founds a cluster only while that many nodes support it.
 import type { MembershipEffect, MembershipSettings, NotConnected } from './events.ts'
-import type { MemberPeer } from './peer.ts'
+import type { MemberPeer } from './peer/peer.ts'
 import { compareIds, nameOf, type NodeId } from './membership-view.ts'
 import type { MembershipTimes } from './times.ts'
 
@@ -142,18 +142,18 @@ export class Seeds {
     for (const peer of peers.values()) {
       if (ended(peer.id)) continue
       // A peer that has this node as a seed, and is a seed of this node, is about to learn that it may found a cluster.
-      const founds = peer.founds || (peer.lists && this.has(peer.id))
-      if (peer.cluster !== '' || (founds && compareIds(peer.id, this.#self) < 0)) return false
+      const founds = peer.last.founds || (peer.last.lists && this.has(peer.id))
+      if (peer.last.cluster !== '' || (founds && compareIds(peer.id, this.#self) < 0)) return false
     }
     if (this.#expect > 1) {
-      const supporters = [...peers.values()].filter(peer => peer.supports && isInTouch(peer))
+      const supporters = [...peers.values()].filter(peer => peer.last.supports && isInTouch(peer))
       if (this.#isPledged(now) || this.#countWith(supporters) < this.#expect) return false
     }
     const late = now - this.#addedAt >= this.#times.found
     for (const seed of this.#seeds.values()) {
       if (seed.absent || (late && seed.id === undefined)) continue
       const peer = seed.id === undefined ? undefined : peers.get(seed.id)
-      if (peer === undefined || !(peer.at >= 0 && peer.knows)) return false
+      if (peer === undefined || !(peer.last.at >= 0 && peer.last.knows)) return false
     }
     return true
   }
@@ -166,7 +166,8 @@ export class Seeds {
     if (!this.#mayVote) return undefined
     let oldest = this.founds(now) ? this.#self : undefined
     for (const peer of peers.values()) {
-      if (peer.founds && isInTouch(peer) && (oldest === undefined || compareIds(peer.id, oldest) < 0)) oldest = peer.id
+      if (peer.last.founds && isInTouch(peer) && (oldest === undefined || compareIds(peer.id, oldest) < 0))
+        oldest = peer.id
     }
     if (oldest === undefined || oldest === this.#self) return undefined
     if (oldest !== this.#supported?.id && this.#isPledged(now)) return undefined
@@ -188,25 +189,25 @@ export class Seeds {
       return `${address}: ${id === undefined ? reason : obstacleAt(peers.get(id), nameOf(id))}`
     })
     if (!this.#mayVote) return [...all, ONLY_JOINS].join('; ')
-    const met = [...peers.values()].filter(({ at }) => at >= 0)
-    const isStuck = met.length > 0 && !this.isEligible && !met.some(({ cluster, founds }) => cluster !== '' || founds)
+    const met = [...peers.values()].filter(({ last: { at } }) => at >= 0)
+    const isStuck = met.length > 0 && !this.isEligible && !met.some(({ last }) => last.cluster !== '' || last.founds)
     const count = this.#countWith(met.filter(isInTouch))
-    if (count < this.#expect && met.every(({ cluster }) => cluster === ''))
+    if (count < this.#expect && met.every(({ last }) => last.cluster === ''))
       all.push(`only ${count} of the ${this.#expect} nodes that expect asks for are in touch, so none starts a cluster`)
     return [...all, ...(isStuck ? [NO_FOUNDER] : [])].join('; ')
   }
 }
 
-const isInTouch = (peer: MemberPeer): boolean => peer.connected && peer.knows && !peer.detector.suspected
+const isInTouch = (peer: MemberPeer): boolean => peer.connected && peer.last.knows && !peer.detector.suspected
 
 const ONLY_JOINS = 'this node has hosts: false, so it needs a running node that hosts actors'
 const NO_FOUNDER =
   'none of these nodes may start a cluster: start one node without join, or give each of them the addresses of all, including its own'
 
 function obstacleAt(peer: MemberPeer | undefined, name: string): string {
-  if (peer === undefined || peer.at < 0) return `node ${name} has not said anything yet`
-  if (peer.cluster === '') return `node ${name} is not in a cluster itself yet`
-  if (peer.quorum === 0)
+  if (peer === undefined || peer.last.at < 0) return `node ${name} has not said anything yet`
+  if (peer.last.cluster === '') return `node ${name} is not in a cluster itself yet`
+  if (peer.leases.quorumUntil === 0)
     return `node ${name} is not in touch with a majority of its cluster, and admits no node until it is`
   return `node ${name} has not admitted this one yet`
 }

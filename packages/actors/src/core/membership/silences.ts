@@ -3,7 +3,7 @@
 //
 // Invariant: second-hand reports are relayed only once. Otherwise each hop would shorten a silence by its latency, and
 // two voters could keep a dead node alive for each other.
-import type { MemberPeer } from './peer.ts'
+import type { MemberPeer } from './peer/peer.ts'
 import type { NodeId } from './membership-view.ts'
 
 const STEP_MS = 10

@@ -8,7 +8,7 @@
 // waits.
 import type { MembershipConsensus } from './consensus.ts'
 import type { Members } from './members.ts'
-import type { MemberPeer } from './peer.ts'
+import type { MemberPeer } from './peer/peer.ts'
 import { isQuorum, nameOf, type NodeId } from './membership-view.ts'
 import type { MembershipTimes } from './times.ts'
 
@@ -75,8 +75,8 @@ export class Stranding {
     if (members.every(id => this.#members.ended(id) || !this.#consensus.mayVote(id)))
       return { grounds: 'hopeless', why: 'no node that hosts actors is left: restart this node once one runs' }
     const outsiders = [...this.#peers.values()].filter(({ id }) => !this.#consensus.isMember(id) && this.#isHeard(id))
-    const isWaiting = (peer: MemberPeer): boolean => peer.cluster === '' || peer.cluster === cluster
-    const rival = outsiders.find(peer => !isWaiting(peer) && !peer.isStalled)
+    const isWaiting = (peer: MemberPeer): boolean => peer.last.cluster === '' || peer.last.cluster === cluster
+    const rival = outsiders.find(peer => !isWaiting(peer) && !peer.last.isStalled)
     if (rival !== undefined) {
       const why = `this node has no majority, and node ${nameOf(rival.id)} is in another cluster of this name that has one: restart this node, so that it joins there`
       return { grounds: 'replaced', why }
@@ -90,7 +90,9 @@ export class Stranding {
   #isHeard(id: NodeId): boolean {
     if (id === this.#consensus.self) return true
     const peer = this.#peers.get(id)
-    return peer !== undefined && peer.connected && peer.at >= 0 && !peer.detector.suspected && !this.#members.ended(id)
+    return (
+      peer !== undefined && peer.connected && peer.last.at >= 0 && !peer.detector.suspected && !this.#members.ended(id)
+    )
   }
   /**
    * True if the lost quorum can be regained in the best case: each silent voter answers again, and each ended one

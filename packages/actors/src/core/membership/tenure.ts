@@ -8,7 +8,7 @@ import type { MembershipConsensus } from './consensus.ts'
 import type { Members } from './members.ts'
 import type { NodeId } from './membership-view.ts'
 import { isMemberRow, type NodeRow } from './node-table.ts'
-import type { MemberPeer } from './peer.ts'
+import type { MemberPeer } from './peer/peer.ts'
 import { type MembershipTimes, REFEREE_TIMES } from './times.ts'
 
 /** The state of the membership protocol, which the referee only reads. */
@@ -54,6 +54,6 @@ export class Tenure {
     const peer = peers.get(id)
     if (peer === undefined) return -Infinity
     // A non-voter grants no leases. But its wait for a takeover starts only when it has lost touch with the voters.
-    return consensus.isVoter(id) ? peer.lease : now - peer.silence(now) + REFEREE_TIMES.lease
+    return consensus.isVoter(id) ? peer.leases.heldUntil : now - peer.silence(now) + REFEREE_TIMES.lease
   }
 }

@@ -1,69 +1,30 @@
-// This node's state for one other node: the connection, the times of contact, and the leases in both directions.
-//
-// While a lease lasts, its grantor decides nothing without its holder. For the holder it starts when the requesting
-// heartbeat was sent. For the grantor it starts on receipt, and lasts a margin longer. So it expires for the holder
-// first, if the clocks drift by less than the margin. A "distant" peer is monitored only through the voters' reports.
+// This node's state for one other node: its link, leases and last heartbeat, and the times of contact by which it is
+// judged. A "distant" peer is monitored only through the voters' reports.
 //
 // Invariants:
-// - Leases run in real time, even while this process is paused. Only silence is excused.
 // - A peer that does not receive this node's heartbeats counts as silent, since nothing can be decided with it.
 // - After a pause, this node reads the pending messages before it counts any peer as silent.
-import type { NotConnected } from './events.ts'
-import { FailureDetector } from './failure-detector.ts'
-import type { MembershipTimes } from './times.ts'
-import type { HeartbeatWire } from './messages.ts'
-import { compareIds, type NodeId } from './membership-view.ts'
-
-const NO_AGES: ReadonlyMap<NodeId, number> = new Map()
+import { FailureDetector } from '../failure-detector.ts'
+import type { MembershipTimes } from '../times.ts'
+import type { HeartbeatWire } from '../messages.ts'
+import { compareIds, type NodeId } from '../membership-view.ts'
+import { type LastHeartbeat, NO_HEARTBEAT, readHeartbeat } from './last-heartbeat.ts'
+import { PeerLeases } from './leases.ts'
+import { PeerLink } from './link.ts'
 
 export class MemberPeer {
   readonly id: NodeId
   readonly #times: MembershipTimes
   readonly detector: FailureDetector
-  connected = false
-  /** True if this incarnation was ever connected. If its address then refuses a connection, it has ended. */
-  wasConnected = false
-  dialing = false
-  /** When to dial the peer again. */
-  retryAt: number
-  #backoff = 0
-  /** The timestamp of the peer's newest heartbeat, on its clock; and when that arrived here. */
-  at = -1
-  #receivedAt = 0
-  /** True if this node has granted the peer a lease in answer to its newest heartbeat. */
-  #grants = false
+  readonly link: PeerLink
+  readonly leases: PeerLeases
+  last: LastHeartbeat = NO_HEARTBEAT
   /** When this node sent the newest heartbeat that the peer has received. */
   reached: number
   /** Since when the peer's heartbeats have arrived without a gap. */
   #steadySince: number
-  /** When the lease that this node holds from the peer expires; and when the lease granted to the peer expires. */
-  lease = 0
-  granted = 0
-  /**
-   * When the majority of leases that the peer holds expires, by this node's clock; 0 if it has none. Until then, this
-   * node may count the peer's quorum as its own.
-   */
-  quorum = 0
-  /**
-   * Gossip progress: the last of the peer's member table changes that this node has merged, and the last of this node's
-   * that the peer has, as sequence numbers.
-   */
+  /** The sequence number of the last change of the peer's member table that this node has merged. */
   mergedVersion = 0
-  ackedVersion = 0
-  number = 0
-  cluster: NodeId = ''
-  founds = false
-  /** True if the peer supports this node as the founder of a new cluster, and so counts toward the `expect` setting. */
-  supports = false
-  /** True if this node's address is one of the peer's seeds. */
-  lists = false
-  /** True once the peer has received a heartbeat from this node. */
-  knows = false
-  ages: ReadonlyMap<NodeId, number> = NO_AGES
-  /** True if the peer knows a cluster's membership, but has no quorum. */
-  isStalled = false
-  /** When the peer last reported that it reaches the store. */
-  hadStoreAt = -Infinity
   /** True once the peer has been notified that its name is taken. */
   wasRefused = false
   /** True if this node and the peer exchange no regular heartbeats, because at least one of them does not vote. */
@@ -77,7 +38,6 @@ export class MemberPeer {
   /** Since when the peer has owed an acknowledgement for data sent to it. */
   #neededSince: number | undefined
 
-  /** The younger node dials first, so that there is only one connection. The older node dials if none arrives. */
   constructor(id: NodeId, self: NodeId, times: MembershipTimes, now: number) {
     this.id = id
     this.#times = times
@@ -85,15 +45,16 @@ export class MemberPeer {
     this.reached = now
     this.#steadySince = now
     this.directContact = this.reportedContact = this.#lastKnownContact = now
-    this.retryAt = compareIds(self, id) > 0 ? now : now + times.retry[1]
+    this.link = new PeerLink(times, compareIds(self, id) > 0, now) // the younger node dials first
+    this.leases = new PeerLeases(times)
   }
 
+  get connected(): boolean {
+    return this.link.isConnected
+  }
   connect(now: number): void {
-    if (!this.wasConnected) this.#resetSilence(now)
-    this.connected = true
-    this.wasConnected = true
-    this.dialing = false
-    this.#backoff = 0
+    if (!this.link.wasConnected) this.#resetSilence(now)
+    this.link.connect()
   }
   #resetSilence(now: number): void {
     this.detector.heard(now)
@@ -101,43 +62,18 @@ export class MemberPeer {
   }
   close(now: number): void {
     if (this.connected) this.detector.cut()
-    this.connected = false
-    if (!this.dialing) this.retryAt = now
-  }
-  dial(): void {
-    this.dialing = true
-  }
-  failed(now: number): void {
-    const [first, longest] = this.#times.retry
-    this.dialing = false
-    this.#backoff = Math.min(longest, this.#backoff === 0 ? first : 2 * this.#backoff)
-    this.retryAt = now + this.#backoff
+    this.link.close(now)
   }
 
-  /** Records a heartbeat from the peer. Returns false if it is older than the last one. */
-  onHeartbeat(beat: HeartbeatWire, now: number): boolean {
-    if (beat.at <= this.at) return false
-    this.at = beat.at
-    this.#receivedAt = now
-    this.#grants = false
+  /** Records a heartbeat from the peer, which must be newer than the last one. */
+  onHeartbeat(beat: HeartbeatWire, now: number): void {
+    this.last = readHeartbeat(this.last, beat, now)
     if (this.detector.silence(now) >= this.detector.limit) this.#steadySince = now
     this.detector.heard(now)
     this.reached = Math.max(this.reached, Math.min(beat.heard, now))
     if (beat.heard >= (this.#unconfirmedSince ?? 0)) this.#unconfirmedSince = undefined
     this.directContact = Math.max(this.directContact, now - Math.max(0, this.#unreached(now)))
     this.#lastKnownContact = Math.max(this.#lastKnownContact, this.directContact)
-    this.ackedVersion = beat.seen
-    this.number = beat.number
-    this.cluster = beat.cluster
-    this.founds = beat.founds
-    // a node that has a view backs no particular founder, so it counts for any
-    this.supports = beat.supports ?? true
-    this.lists = beat.lists
-    this.knows ||= beat.heard >= 0
-    this.ages = beat.ages.length === 0 ? NO_AGES : new Map(beat.ages)
-    this.isStalled = beat.isStalled === true
-    if (beat.hasStore) this.hadStoreAt = now
-    return true
   }
   /** Records that a voter had contact with the peer at time `at`. `isFirstHand`: the reporting voter itself had it. */
   onReport(at: number, isFirstHand: boolean): void {
@@ -175,27 +111,10 @@ export class MemberPeer {
   get isNeeded(): boolean {
     return this.#neededSince !== undefined
   }
-  /**
-   * Records, from the heartbeat of a peer in this cluster, the lease that it grants this node, and how long its own
-   * quorum lasts.
-   */
-  trust({ echo, heard, quorum }: HeartbeatWire, now: number): void {
-    if (echo >= 0) this.lease = Math.max(this.lease, Math.min(echo, now) + this.#times.lease)
-    this.quorum = quorum > 0 && heard >= 0 ? Math.min(heard, now) + quorum : 0
-  }
-  /**
-   * Grants a lease for the peer's newest heartbeat, provided that the peer receives this node's. A lease is never
-   * revoked.
-   */
+  /** Grants a lease for the peer's newest heartbeat, provided that the peer receives this node's. */
   grant(now: number): void {
     const unheard = this.isDistant ? now - (this.#unconfirmedSince ?? now) : now - this.reached
-    if (this.#grants || unheard >= this.#times.lease) return
-    this.#grants = true
-    this.granted = this.#receivedAt + this.#times.lease + this.#times.margin
-  }
-  /** The timestamp to echo to the peer, which grants it a lease for its newest heartbeat; -1 if no lease is granted. */
-  get echo(): number {
-    return this.#grants ? this.at : -1
+    if (unheard < this.#times.lease) this.leases.grant(this.last)
   }
 
   excuse(ms: number): void {
@@ -222,7 +141,7 @@ export class MemberPeer {
    */
   absence(now: number): number {
     const unanswered =
-      this.isDistant && this.#neededSince !== undefined ? now - Math.max(this.#receivedAt, this.#neededSince) : 0
+      this.isDistant && this.#neededSince !== undefined ? now - Math.max(this.last.receivedAt, this.#neededSince) : 0
     return Math.max(this.silence(now), unanswered)
   }
   /**
@@ -246,12 +165,14 @@ export class MemberPeer {
   }
   /** The ms since the peer last had contact with the voter `id`, as far as this node knows. */
   age(id: NodeId, now: number): number {
-    return (this.ages.get(id) ?? 0) + this.detector.silence(now)
+    return (this.last.ages.get(id) ?? 0) + this.detector.silence(now)
   }
 }
 
-/** Returns the reason for which a failed `connect` proves that a peer has ended, if it does. */
-export function evidenceOfEnd({ connected, wasConnected }: MemberPeer, why: NotConnected): string | undefined {
-  if (connected || !(why === 'replaced' || (why === 'refused' && wasConnected))) return undefined
-  return `its connection closed, and ${why === 'refused' ? 'nobody' : 'another'} answers there`
+/** The known peers among these nodes. */
+export function* peersOf(peers: ReadonlyMap<NodeId, MemberPeer>, ids: ReadonlySet<NodeId>): Iterable<MemberPeer> {
+  for (const id of ids) {
+    const peer = peers.get(id)
+    if (peer !== undefined) yield peer
+  }
 }
