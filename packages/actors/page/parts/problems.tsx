@@ -27,6 +27,7 @@ const TITLES: Readonly<Record<ProblemKind, string>> = {
   'run-warning': 'Run warning',
   'paused-queue': 'Paused queue',
   'failing-index': 'Failing index',
+  'unspawned-group': 'Unspawned group',
   'failing-message': 'Failing message',
   'lagging-reader': 'Lagging reader',
 }

@@ -95,7 +95,7 @@ export interface Definition<Init extends unknown[], State, Names extends string,
   /**
    * For a persistent actor: a Standard Schema, such as one of zod, that is applied to the stored state when its key
    * wakes. It can give older keys defaults. A key whose state does not fit refuses to start
-   * (docs/durable/changing-state.md).
+   * (docs/durable/changing-state.md), and a turn that writes such a state fails.
    * @default the state is not validated
    */
   schema?: Schema<any, any>

@@ -218,6 +218,7 @@ export class ClusterInspector implements Inspector {
       stuckRuns: stored.stuckRuns,
       troubles: stored.troubles,
       unlisted: unlisted.answers.flatMap(({ value }) => value),
+      storedGroups: stored.storedGroups,
       failing: stored.failing,
     })
     return { problems, unanswered: allUnanswered(nodes, behaviors, groups, locks, readers, stored, ...lists) }

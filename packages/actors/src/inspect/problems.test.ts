@@ -43,6 +43,7 @@ function problems(symptoms: Partial<Symptoms>): Problem[] {
     groups: [],
     locks: [],
     stuckRuns: [],
+    storedGroups: [],
     troubles: [],
     unlisted: [],
     failing: [],

@@ -3,6 +3,7 @@
 // Invariants:
 // - A healthy system has no problems, also under even load.
 // - Each problem names a subject that a view shows and an action takes.
+import { withoutWrappers } from '../persistent/renamed-groups.ts'
 import type { UnlistedRuns } from '../workflow/reports.ts'
 import { duration, percent } from './format.ts'
 import { describeBlock } from './node-views.ts'
@@ -51,6 +52,9 @@ export interface Symptoms {
   readonly groups: readonly GroupRow[]
   readonly locks: readonly LockRow[]
   readonly stuckRuns: readonly StuckRun[]
+  /** The groups that have keys in the store. */
+  readonly storedGroups: readonly string[]
+  /** One for each persistent group that a node has spawned. */
   readonly troubles: readonly TroubleWire[]
   readonly unlisted: readonly UnlistedRuns[]
   readonly failing: readonly MessageRow[]
@@ -65,6 +69,7 @@ export function problemsOf({
   groups,
   locks,
   stuckRuns,
+  storedGroups,
   troubles,
   unlisted,
   failing,
@@ -83,6 +88,8 @@ export function problemsOf({
     ...stuckRuns.filter(run => !floods.some(({ group }) => group === run.group)).map(ofRun),
     ...troubles.flatMap(trouble => [...problemsOfGroup(trouble)]),
     ...problemsOfUnlisted(unlisted.filter(runs => !isListed(runs))),
+    // A silent node may have spawned any group.
+    ...(nodes.unanswered.length > 0 ? [] : storedGroups).flatMap(group => ofStoredGroup(group, troubles) ?? []),
     ...failing.map(ofMessage),
     ...readers.flatMap(reader => ofReader(reader) ?? []),
   ]
@@ -207,6 +214,15 @@ function ofLock({ server, lock, holders, waiters, waiterCount }: LockRow): Probl
 function ofRun({ group, key, reason }: StuckRun): Problem {
   const what = `The run ${shown(`${group}/${key}`)} is stuck`
   return error('stuck-run', reason === null ? what : `${what}: ${shown(reason)}`, { kind: 'run', group, key })
+}
+
+function ofStoredGroup(group: string, spawned: readonly TroubleWire[]): Problem | undefined {
+  if (spawned.some(one => one.group === group)) return undefined
+  const alike = spawned.find(one => withoutWrappers(one.group) === withoutWrappers(group))
+  const cause = alike === undefined ? 'If its behavior was renamed' : `If ${shown(alike.group)} has taken its place`
+  const advice = `${cause}, spawn that with { name: '${shown(group)}' }. If no program needs these keys, forget them.`
+  const text = `The store has keys of ${shown(group)}, which no node has spawned`
+  return warning('unspawned-group', text, { kind: 'group', group, isStored: true }, advice)
 }
 
 function ofMessage({ group, key, name, kind, handler, tries, error: why }: MessageRow): Problem {

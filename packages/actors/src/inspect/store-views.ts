@@ -39,7 +39,7 @@ const NOT_SEARCHED = { next: null, searchable: [], incomplete: null }
 
 /** Where a page starts. `key` is the cursor within the list of `group` and `status`, and empty at its start. */
 type Position = KeyTarget & { readonly status?: string; readonly now?: unknown }
-type SickKeys = Pick<Symptoms, 'stuckRuns' | 'failing' | 'troubles'>
+type SickKeys = Pick<Symptoms, 'stuckRuns' | 'failing' | 'troubles' | 'storedGroups'>
 type Taken<V> = Promise<Omit<V, 'at'>>
 
 export class StoreViews {
@@ -171,10 +171,12 @@ export class StoreViews {
       })
       const failing = ask('storedMessages', { query: { failing: true, limit }, maxChars: 0 })
       const ofGroups = Promise.all(groups.map(group => ask('trouble', { group }, group)))
-      const [{ items }, troubles, ...stuckRuns] = await Promise.all([failing, ofGroups, ...stuck])
-      return { stuckRuns: stuckRuns.flat(), failing: items, troubles }
+      // A node of 0.3.0 or earlier does not know this question.
+      const names = ask('storedGroups', null).catch(() => [])
+      const [{ items }, troubles, stored, ...stuckRuns] = await Promise.all([failing, ofGroups, names, ...stuck])
+      return { stuckRuns: stuckRuns.flat(), failing: items, troubles, storedGroups: stored }
     }
-    return this.#reader.read({ stuckRuns: [], failing: [], troubles: [] }, read, SICK_TIMEOUT_MS)
+    return this.#reader.read({ stuckRuns: [], failing: [], troubles: [], storedGroups: [] }, read, SICK_TIMEOUT_MS)
   }
 
   async retry(message: MessageTarget): Promise<Done> {

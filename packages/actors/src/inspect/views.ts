@@ -108,6 +108,7 @@ export type ProblemKind =
   | 'run-warning'
   | 'paused-queue'
   | 'failing-index'
+  | 'unspawned-group'
   | 'failing-message'
   | 'lagging-reader'
 /** What a problem is about, with the fields that its view and its actions take. */

@@ -34,6 +34,7 @@ import { groupIndex } from './indexes/group-index.ts'
 import { indexerOf } from './indexes/indexer.ts'
 import { runKeyedCall } from './idempotency/keyed-call.ts'
 import { activationOf, keyDataOf } from './key-data.ts'
+import { warnIfRenamed } from './renamed-groups.ts'
 import { storeOf } from './store-of.ts'
 import { PersistentThread } from './thread.ts'
 import { runTurn } from './turn.ts'
@@ -141,7 +142,10 @@ function persistentValue(inner: BehaviorValue): BehaviorValue {
         checkName('the name of a persistent group', group, MAX_GROUP_BYTES)
         await storeOf(by).ready()
         const { core, cell } = receiver(by)
-        if (cell === undefined) await PersistentThread.of(core).sharing.admitted
+        if (cell !== undefined) return
+        const thread = PersistentThread.of(core)
+        await thread.sharing.admitted
+        if (!hooksByState.has(inner.state)) await warnIfRenamed(thread, group)
       },
       register(by: Sends, group: KeyedRefs) {
         const { core, cell } = receiver(by)

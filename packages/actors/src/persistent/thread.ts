@@ -18,6 +18,7 @@ import { NotStored } from './errors.ts'
 import type { GroupIndex } from './indexes/group-index.ts'
 import { Sharing } from './sharing.ts'
 import { storeOf } from './store-of.ts'
+import type { ComputedNames } from './state/computed-names.ts'
 import { StoredRefs } from './state/stored-refs.ts'
 import { Sweeper } from './messages/sweeper.ts'
 
@@ -38,7 +39,7 @@ export class PersistentThread {
   /** For each handler that has returned on this thread: true if it has ever returned a promise. */
   readonly awaits = new Map<Handler, boolean>()
   /** For each group: the fields of a new actor, and the `state` function that has made them. An upgrade replaces it. */
-  readonly fields = new Map<string, { readonly state: unknown; readonly fields: Fields }>()
+  readonly fields = new Map<string, { readonly state: unknown; readonly fields: Fields; computed?: ComputedNames }>()
   /** The indexes of the groups that the program has spawned on this thread. */
   readonly indexes = new Map<string, GroupIndex>()
   readonly #sweeper: Sweeper

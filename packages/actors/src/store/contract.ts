@@ -411,6 +411,9 @@ export interface StateStore {
    */
   peek(key: ActorKey): Promise<StoredState | null>
 
+  /** Returns the names of the groups that have a key with state, in order. It reads one index entry for each. */
+  groups(): Promise<string[]>
+
   /** Counts the keys that have state, by group and status (null first). It reads an index entry for each of them. */
   counts(group?: string): Promise<KeyCount[]>
 

@@ -14,6 +14,7 @@ const QUERIES: Readonly<Record<StoreQuery, 'read' | 'long read' | 'write'>> = {
   rows: 'read',
   keys: 'long read',
   peek: 'read',
+  groups: 'long read',
   counts: 'long read',
   statistics: 'long read',
   messages: 'long read',
@@ -43,6 +44,7 @@ export abstract class QueryForwarder implements Pick<StateStore, StoreQuery> {
   readonly rows: StateStore['rows'] = (...args) => this.forward('rows', args)
   readonly keys: StateStore['keys'] = (...args) => this.forward('keys', args)
   readonly peek: StateStore['peek'] = (...args) => this.forward('peek', args)
+  readonly groups: StateStore['groups'] = (...args) => this.forward('groups', args)
   readonly counts: StateStore['counts'] = (...args) => this.forward('counts', args)
   readonly statistics: StateStore['statistics'] = (...args) => this.forward('statistics', args)
   readonly messages: StateStore['messages'] = (...args) => this.forward('messages', args)

@@ -124,6 +124,10 @@ export class MemoryStore implements StateStore {
     return actor?.state ? { ...actor.state, epoch: actor.epoch } : null
   }
 
+  async groups(): Promise<string[]> {
+    return [...new Set((await this.counts()).map(({ group }) => group))]
+  }
+
   async counts(onlyGroup?: string): Promise<KeyCount[]> {
     const counts = new Map<string, KeyCount>()
     for (const { group, actor } of this.#keysOf(onlyGroup)) {

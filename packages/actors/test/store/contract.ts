@@ -163,6 +163,7 @@ export function storeContract(storeOf: () => StateStore): void {
       expect(claimed).toMatchObject({ state: null, status: null, receipts: [{ name: 'call' }] })
       expect(claimed.inbox.messages.map(({ kind }) => kind)).toEqual(['event', 'tell'])
       expect([await rowsOf(a), await store.peek(a), await store.counts(group)]).toEqual([[], null, []])
+      expect(await store.groups()).not.toContain(group)
       await writer.commit(a, claimed.epoch, { state: '"again"' })
       expect((await store.keys({ group, limit: 9 })).items).toEqual([{ key: 'a', version: 0, status: null }])
       expect(await store.counts(group)).toEqual([{ group, status: null, count: 1 }])
@@ -484,6 +485,7 @@ export function storeContract(storeOf: () => StateStore): void {
         { group, status: 'open', count: 2 },
       ]
       expect(await store.counts(group)).toEqual(counts)
+      expect(await store.groups()).toEqual([...new Set((await store.counts()).map(count => count.group))])
       expect((await store.counts()).filter(count => count.group === group)).toEqual(counts)
     })
 

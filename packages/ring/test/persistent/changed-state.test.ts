@@ -118,6 +118,36 @@ describe('fields', () => {
         expect(await service.stateUnder(release(state))).toStrictEqual({ orders: 1 })
     }))
 
+  const giftOf = (name: string): object => ({ [name]: 100 })
+  const COMPUTED: Record<string, (name: string) => () => object> = {
+    nested: name => () => ({ credits: { [name]: 100 } }),
+    'at the top': name => () => ({ orders: 0, [name]: 100 }),
+    'beside a field': name => () => ({ credits: { total: 0, [name]: 100 } }),
+    'by another function': name => () => ({ credits: giftOf(name) }),
+    'with a year': name => () => ({ orders: 0, ...giftOf(`${name} 2027`) }),
+    'under a condition': name => () => ({ orders: 0, ...(name === 'June' && { gift: 100 }) }),
+  }
+  test.for(Object.entries(COMPUTED))('a name that state() computes is no gained field: %s', ([, stateIn]) => {
+    const state = { ...stateIn('May')(), orders: 1 }
+    return stored(release({}, { state: stateIn('May') }), state, async service => {
+      expect(await service.stateUnder(release({}, { state: stateIn('June') }))).toStrictEqual(state)
+      expect(service.warnings).toEqual([])
+    })
+  })
+
+  test('a field is gained beside a computed name', () =>
+    stored(first, { credits: { May: 1 } }, async service => {
+      const state = (month = 'June'): object => ({ credits: { [month]: 100, total: 0 } })
+      expect(await service.stateUnder(release({}, { state }))).toStrictEqual({ credits: { May: 1, total: 0 } })
+    }))
+
+  test('a constant that upgrade spreads is not changed by its keys', () =>
+    stored(first, { orders: 1 }, async service => {
+      const empty = { items: [] }
+      const rest = { version: 2, upgrade: () => ({ ...empty }), started: (ctx: Context) => ctx.state.items.push(1) }
+      expect([await service.stateUnder(release({}, rest)), empty]).toEqual([{ items: [1] }, { items: [] }])
+    }))
+
   test('a field that another writer has left out is reported once, until the advice is followed', () =>
     stored(first, { orders: 1 }, async service => {
       const keys = Array.from({ length: 12 }, (_, at) => `old ${at}`)
@@ -194,6 +224,25 @@ describe('schema', () => {
       expect(await service.group.at('bob').ask.get()).toEqual({ orders: 0 })
       expect(await service.stateUnder(first)).toEqual({ orders: 'many' })
     }))
+
+  test.for([false, true])('fails the turn that breaks it; wrapped: %s', isWrapped => {
+    const bare = release({ orders: 0 }, { schema: z.object({ orders: z.int() }) })
+    const code = isWrapped ? (counted(bare) as never) : bare
+    return stored(code, { orders: 1 }, async service => {
+      const ann = service.group.at('ann').ask
+      await expect(ann.put({ orders: 0.5 })).rejects.toThrow(/does not fit its schema \(state\.orders: /)
+      expect([await ann.get(), await service.stateUnder(code)]).toEqual([{ orders: 1 }, { orders: 1 }])
+    })
+  })
+
+  test('reports the turn that breaks it, once, if it is asynchronous', () => {
+    const schema = z.object({ orders: z.number().refine(async count => count >= 0) })
+    return stored(release({ orders: 0 }, { schema }), { orders: 1 }, async service => {
+      for (const orders of [-1, -2]) await service.group.at('ann').ask.put({ orders })
+      await service.sim.sleep(100)
+      expect(service.warnings).toEqual([expect.stringMatching(/ann does not fit its schema \(state\.orders: /)])
+    })
+  })
 
   test('must be a Standard Schema', () => {
     expect(() => release({}, { schema: {} })).toThrow(/schema: .* is not a schema/)

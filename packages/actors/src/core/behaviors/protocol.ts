@@ -136,6 +136,8 @@ export class LoadedBehavior {
   readonly interleaves: boolean
   /** True for a router or proxy of a pool or group, whose mailbox is only a stage on the way to other mailboxes. */
   readonly isRouter: boolean
+  /** How many first states may still pass unchecked (core/groups/first-states.ts). */
+  statesUntilCheck = 0
 
   constructor(core: BehaviorThread, protocol: Protocol, behavior: BehaviorValue) {
     this.protocol = protocol

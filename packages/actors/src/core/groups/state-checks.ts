@@ -56,6 +56,8 @@ export class StateChecks {
    */
   compareFields(cell: Cell): void {
     const { behavior, protocol } = cell.loaded!
+    // `upgrade` and `restore` may spread a constant, as `state()` may.
+    if (--cell.loaded!.statesUntilCheck < 0) this.#core.firstStates.check(cell)
     // With `restore`, the behavior builds its state itself, and `state()` may open something.
     if (behavior.restore !== undefined || this.#compared.has(behavior.name)) return
     this.#compared.add(behavior.name)

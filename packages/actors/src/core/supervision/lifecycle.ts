@@ -91,6 +91,7 @@ function begin(cell: Cell, why: Started): void {
         `the state of '${behavior.name}' is a promise; return the state itself, and do asynchronous work in started()`,
       )
     }
+    if (--cell.loaded!.statesUntilCheck < 0) core.firstStates.check(cell)
   } catch (error) {
     return startFailed(cell, why, error)
   } finally {

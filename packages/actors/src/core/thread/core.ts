@@ -53,6 +53,7 @@ import { Sources } from '../behaviors/by-name.ts'
 import { OrderBarriers } from '../cluster/order-barriers.ts'
 import { Stalls } from '../cluster/stalls.ts'
 import { Spawning } from '../context/spawn.ts'
+import { FirstStates } from '../groups/first-states.ts'
 import { StateChecks } from '../groups/state-checks.ts'
 import { LeaseGate } from '../groups/lease-gate.ts'
 import { Alarm, Timers } from '../timers.ts'
@@ -94,6 +95,7 @@ export class Core extends Messaging implements BalanceThread {
   readonly barriers = new OrderBarriers(this)
   readonly sources = new Sources(this)
   readonly leaseGate = new LeaseGate(this)
+  readonly firstStates = new FirstStates(this)
   readonly stateChecks = new StateChecks(this)
   readonly channels = new Channels(this)
   readonly claims: Claims

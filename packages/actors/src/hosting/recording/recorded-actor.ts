@@ -125,10 +125,12 @@ export class RecordedActor {
 
   /** Creates the state and runs `started`. A thrown error becomes the outcome. */
   begin(init: unknown, at: Moment): Outcome {
-    const { cell, behavior } = this.#recording
+    const { core, cell, behavior } = this.#recording
     this.#recording.origin = at.time
     return this.#turn({ method: 'started', args: [], asked: false }, at, ctx => {
       cell.state = stateOf(behavior, this.#copy, this.#copy(init), undefined)
+      // It is never sampled, as all replicas must do the same.
+      core.firstStates.check(cell)
       return behavior.started?.(ctx, 'spawned')
     })
   }

@@ -204,6 +204,9 @@ export class ProbeQuestions {
   storeAccess(): Promise<StoreAccessWire> {
     return storeAccess(this.#by, this.#storeLink)
   }
+  storedGroups(): Promise<string[]> {
+    return storeOf(this.#by).groups()
+  }
   storedCounts(): Promise<KeyCount[]> {
     return this.#counts.get('', () => storeOf(this.#by).counts())
   }

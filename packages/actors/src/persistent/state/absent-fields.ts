@@ -46,9 +46,11 @@ export class AbsentFields {
   async load(
     missing: readonly FieldPath[],
     isTracked: boolean,
+    computed: readonly FieldPath[],
     readRow: (name: string) => Promise<JsonText | null>,
   ): Promise<FieldPath[]> {
     const explain = async (path: FieldPath): Promise<Absence> => {
+      if (computed.includes(path)) return { path, why: DELETED, hasRow: false }
       const row = isName(rowOf(path)) ? await readRow(rowOf(path)) : UNKNOWN
       return { path, why: row ?? (isTracked ? null : UNKNOWN), hasRow: row !== null }
     }

@@ -2,10 +2,26 @@
 //
 // Invariant: a field that the schema does not know is kept. Most validators strip it, which would delete what newer code
 // has stored as soon as a deployment is rolled back. Only a field that the schema converts, as in a rename, is dropped.
-import type { Schema, Validated } from '../../api/takes.ts'
-import { isRecord, setField } from '../../core/values/fields.ts'
+import { keysOfIssue, type Schema, type Validated } from '../../api/takes.ts'
+import { messageOf } from '../../core/errors.ts'
+import { isPromise } from '../../core/turns/turns.ts'
+import { formatPath, isRecord, setField } from '../../core/values/fields.ts'
 import type { JsonText } from '../../store/contract.ts'
 import { decode, encode, type RefHooks } from '../../store/values.ts'
+
+const MAX_SHOWN_ISSUES = 3
+
+export function describeIssues(issues: NonNullable<Validated<unknown>['issues']>): string {
+  const shown = issues.slice(0, MAX_SHOWN_ISSUES)
+  return shown.map(issue => `${formatPath(keysOfIssue(issue))}: ${issue.message}`).join('; ')
+}
+
+/** Returns why the schema rejects a state, or undefined if it fits. The schema may change the value that it is given. */
+export function misfitOf(schema: Schema, state: unknown): string | undefined | Promise<string | undefined> {
+  const reasonsOf = ({ issues }: Validated<unknown>): string | undefined => issues && describeIssues(issues)
+  const result = schema['~standard'].validate(state)
+  return isPromise(result) ? Promise.resolve(result).then(reasonsOf, messageOf) : reasonsOf(result)
+}
 
 /** A field of `input` that its counterpart `output` lacks. */
 interface DroppedField {

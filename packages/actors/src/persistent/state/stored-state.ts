@@ -3,7 +3,7 @@
 // Invariants:
 // - `#text` is the state after the last ended transaction, whether that is stored yet or not.
 // - A key whose state is still that of a new actor is not stored, unless it has rows or reminders.
-import { keysOfIssue, type Schema, type Validated } from '../../api/takes.ts'
+import type { Schema, Validated } from '../../api/takes.ts'
 import { type BehaviorValue, INNER, OWN, plainOf, stateOf, wraps } from '../../core/behaviors/definition.ts'
 import { InvalidCall, messageOf } from '../../core/errors.ts'
 import type { Cell } from '../../core/turns/cell.ts'
@@ -25,9 +25,8 @@ import type { KeyData } from '../key-data.ts'
 import type { Changes } from '../changes.ts'
 import { NotStored } from '../errors.ts'
 import type { Indexer } from '../indexes/indexer.ts'
-import { applySchema } from './state-schema.ts'
-
-const MAX_SHOWN_ISSUES = 3
+import { ComputedNames } from './computed-names.ts'
+import { applySchema, describeIssues, misfitOf } from './state-schema.ts'
 
 /** Returns the columns that are stored beside a state. The version is that of the behavior by default. */
 export type Describe = (state: never) => { readonly status?: string | undefined; readonly version?: number | undefined }
@@ -45,6 +44,9 @@ export class StoredState {
   readonly #refs: RefHooks
   readonly #describe: Describe | undefined
   readonly #indexer: Indexer | undefined
+  readonly #schema: Schema | undefined
+  /** True if an asynchronous schema has rejected the latest state that it has answered for. */
+  #isMisfit = false
   #text: JsonText = ''
   /** The version under which the state is stored; undefined if the key has no state in the store. */
   #version: number | undefined = undefined
@@ -60,6 +62,7 @@ export class StoredState {
     this.#behavior = owner.behavior
     this.#refs = owner.refs
     this.#describe = describe
+    this.#schema = innermostOf(owner.behavior).behavior.schema as Schema | undefined
   }
 
   /**
@@ -86,9 +89,9 @@ export class StoredState {
     let missing = this.#absent?.missingIn(plain) ?? []
     // What `upgrade` has removed counts as deleted.
     if (version < own) missing = missing.filter(path => valueAt(decode(stored, this.#refs), path) === undefined)
-    if (missing.length > 0 || innermostOf(this.#behavior).behavior.schema !== undefined)
-      return this.#migrate(missing, state.endsWith(TRACKED_SUFFIX))
+    if (missing.length > 0 || this.#schema !== undefined) return this.#migrate(missing, state.endsWith(TRACKED_SUFFIX))
     if (version >= own) this.#owner.state = this.#restored(plain)
+    if (version < own || this.#behavior.restore !== undefined) this.#unshare()
   }
   /** Loads a workflow's state, which needs no migration, so that a turn that leaves it unchanged stores nothing. */
   show(stored: Pick<Claimed, 'state' | 'version'> | null): void {
@@ -101,14 +104,15 @@ export class StoredState {
   }
   async #migrate(missing: readonly FieldPath[], isTracked: boolean): Promise<void> {
     const owner = this.#owner
-    const gained = await this.#absent!.load(missing, isTracked, name => owner.readRow(name))
+    const gained = await this.#absent!.load(missing, isTracked, this.#computedAmong(missing), name =>
+      owner.readRow(name),
+    )
     // The schema goes first, as it may derive a new field from the old ones.
     let result = await this.#validated(this.#text)
     if (result.issues !== undefined && gained.length > 0)
       result = await this.#validated(this.#withDefaults(this.#text, gained))
     if (result.issues !== undefined) {
-      const issues = result.issues.slice(0, MAX_SHOWN_ISSUES)
-      const reasons = issues.map(issue => `${formatPath(keysOfIssue(issue))}: ${issue.message}`).join('; ')
+      const reasons = describeIssues(result.issues)
       const advice = 'Let the schema accept or convert it, or raise version and repair it in upgrade()'
       throw new InvalidCall(`the stored state of ${owner.id} does not fit its schema (${reasons}). ${advice}`)
     }
@@ -118,9 +122,17 @@ export class StoredState {
     this.#text = text
     this.rollBack()
   }
+  #computedAmong(missing: readonly FieldPath[]): FieldPath[] {
+    if (missing.length === 0) return []
+    const { behavior, path: wrappers } = innermostOf(this.#behavior)
+    const known = this.#owner.thread.fields.get(this.#owner.group)!
+    const names = (known.computed ??= new ComputedNames(behavior, known.fields))
+    const stored = decode(this.#text, this.#refs)
+    return missing.filter(path => names.has(stored, path, wrappers.length))
+  }
   async #validated(text: JsonText): Promise<Validated<JsonText>> {
-    const { behavior, path } = innermostOf(this.#behavior)
-    const schema = behavior.schema as Schema | undefined
+    const { path } = innermostOf(this.#behavior)
+    const schema = this.#schema
     if (schema === undefined) return { value: text }
     if (path.length === 0) return await applySchema(schema, text, this.#refs)
     const plain = decode(text, this.#refs)
@@ -199,6 +211,14 @@ export class StoredState {
     this.#version = undefined
     this.isMigrated = false
     this.#track(plain)
+    this.#unshare()
+  }
+  /** Separates the state that the user's code has just made from the constants of its module, which other keys get, too. */
+  #unshare(): void {
+    const { cell, thread } = this.#owner
+    if (cell === undefined || this.#describe !== undefined) return
+    if (--cell.loaded!.statesUntilCheck < 0) thread.core.firstStates.check(cell)
+    if (this.#behavior.snapshot === undefined && this.#behavior.restore === undefined) this.rollBack()
   }
   /** Starts to follow the fields of a new actor's state. Pass that state as `fresh` if it is at hand. */
   #track(fresh?: unknown): void {
@@ -230,6 +250,7 @@ export class StoredState {
     const version = columns?.version ?? this.#behavior.version
     const isOutdated = this.#version === undefined ? changes.needsState : this.#version !== version
     if (text === this.#text && !isOutdated && !this.isMigrated) return
+    if (this.#schema !== undefined) this.#refuseMisfit(this.#schema, text)
     const index = this.#indexer && this.#indexed(this.#indexer)
     this.#absent?.save(plain, changes)
     this.isMigrated = false
@@ -241,6 +262,21 @@ export class StoredState {
     }
     this.#text = text
     this.#version = version
+  }
+  /** Throws for a state that the next wake would refuse. An asynchronous schema answers too late for that, so it is logged. */
+  #refuseMisfit(schema: Schema, text: JsonText): void {
+    const { id, cell, thread } = this.#owner
+    const problem = (reasons: string): string => `the new state of ${id} does not fit its schema (${reasons})`
+    const misfit = misfitOf(schema, valueAt(decode(text, this.#refs), innermostOf(this.#behavior).path))
+    if (typeof misfit === 'string')
+      throw new InvalidCall(`${problem(misfit)}, so the turn is rolled back`, { actor: id })
+    void misfit?.then(reasons => {
+      const advice =
+        'It is stored, as the schema is asynchronous, and the key will not wake with it: correct it now, or let the schema accept it'
+      if (reasons !== undefined && !this.#isMisfit)
+        thread.core.log(cell!, 'error', `${problem(reasons)}. ${advice}`, undefined)
+      this.#isMisfit = reasons !== undefined
+    })
   }
   /**
    * Throws if this transaction has made the index fail. A stored state that fails it already must not lock its key, nor

@@ -115,6 +115,15 @@ export abstract class SqlQueries {
     return found ?? null
   }
 
+  async groups(): Promise<string[]> {
+    // `select distinct` would read the index entries of all keys.
+    const least = `select min(grp) from ${this.#database.prefix}actor where expires is null`
+    const text = `with recursive found (name) as (
+      ${least} union all select (${least} and grp > found.name) from found where name is not null
+    ) select name from found where name is not null order by name`
+    return (await this.#database.select<{ name: string }>({ text, values: [] }, 'actor')).map(({ name }) => name)
+  }
+
   async counts(group?: string): Promise<KeyCount[]> {
     const where = new Conditions().and('expires is null').and('grp = ?', group)
     const { text, values } = this.#select('grp as "group", status, count(*) as count', 'actor', where)

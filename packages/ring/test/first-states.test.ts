@@ -1,0 +1,68 @@
+// Actors never share a part of their first state unnoticed, under any host.
+import { behavior, type Context, pool, wrapper } from '@troupe/actors'
+import { persistent } from '@troupe/actors/persistent'
+import { simulate, type Simulation } from '@troupe/actors/testing'
+import { sharded } from '@troupe/ring'
+import { expect, test } from 'vitest'
+
+function cartOf(more: object = {}): any {
+  const empty = { items: [] as string[], byName: new Map([['all', new Set<string>()]]) }
+  return behavior(import.meta, {
+    name: 'cart',
+    state: () => ({ ...empty, ...more }),
+    handlers: {
+      add: ({ state }, item: string) => [state.items.push(item), state.byName.get('all')!.add(item).size],
+      count: ({ state }) => state.items.length,
+      clear: (ctx: Context) => void (ctx.state = { ...empty }),
+    },
+  })
+}
+const passing = wrapper(import.meta, { name: 'passing', state: () => 0, around: (_ctx, call, next) => next(call) })
+const SHARED = [expect.stringMatching(/same object as state\.(inner\.)?items.*structuredClone/)]
+
+function warningsOf(run: (spawn: (what: unknown) => Promise<any>) => Promise<unknown>): Promise<string[]> {
+  const play = async (sim: Simulation): Promise<string[]> => {
+    const warnings: string[] = []
+    sim.on('log', ({ text }) => warnings.push(text))
+    await run(what => sim.spawn(what as any))
+    await sim.sleep(100)
+    return warnings
+  }
+  return simulate(1, play, { threads: 1 })
+}
+
+test.for(Object.entries({ bare: (cart: any) => cart, passing, persistent }))(
+  'keys get copies: %s',
+  async ([, wrap]) => {
+    const warnings = await warningsOf(async spawn => {
+      const carts = await spawn(sharded(wrap(cartOf()), { shards: 1 }))
+      for (let key = 0; key < 40; key++) expect(await carts.at(`${key}`).ask.add(`of ${key}`)).toEqual([1, 1])
+    })
+    expect(warnings).toEqual([])
+  },
+)
+
+const PAIRS: Record<string, (spawn: (what: unknown) => Promise<any>) => Promise<any[]>> = {
+  plain: (spawn, cart = cartOf()) => Promise.all([spawn(cart), spawn(cart)]),
+  wrapped: (spawn, cart = passing(cartOf())) => Promise.all([spawn(cart), spawn(cart)]),
+  pool: spawn => spawn(pool(cartOf(), { size: 2 })).then(ref => [ref, ref]),
+  'keys that hold a function': spawn =>
+    spawn(sharded(cartOf({ format: String }), { shards: 1 })).then(carts => [carts.at('a'), carts.at('b')]),
+}
+test.for(Object.entries(PAIRS))('a shared part is reported once it changes: %s', async ([, pair]) => {
+  const call = (method: string): Promise<string[]> =>
+    warningsOf(async spawn => {
+      for (const ref of await pair(spawn)) await ref.ask[method]('pear')
+    })
+  expect([await call('count'), await call('add')]).toEqual([[], SHARED])
+})
+
+test('a constant that a handler has changed is reported when the next key gets it', async () => {
+  const warnings = await warningsOf(async spawn => {
+    const carts = await spawn(sharded(persistent(cartOf()), { shards: 1 }))
+    await carts.at('ann').ask.clear()
+    await carts.at('ann').ask.add('pear')
+    await carts.at('bob').ask.count()
+  })
+  expect(warnings).toEqual(SHARED)
+})
