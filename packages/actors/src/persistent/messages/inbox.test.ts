@@ -29,8 +29,7 @@ function newInbox() {
     thread: { store: { submit: read } },
     behavior: { handlers: { see() {} } },
     commits: { unordered: [] },
-    decode: JSON.parse,
-    now: Date.now,
+    data: { decode: JSON.parse, now: Date.now },
     proceed() {},
   } as never)
   const answer = (...messages: StoredMessage[]): void => inbox.receive({ messages, more: false } as never)
