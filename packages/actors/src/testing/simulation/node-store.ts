@@ -108,6 +108,8 @@ export class SimNodeStore implements StoreUser {
   }
 
   async #call(thread: SimThread, name: ServiceCall, args: readonly unknown[]): Promise<unknown> {
+    // This query only leads to a warning. Like the other checks that only log, it must not change what a seed does.
+    if (name === 'groups') return await this.#database.groups()
     await this.#travel(thread)
     try {
       return await (this.#service ??= this.#startService()).call(name, args)
