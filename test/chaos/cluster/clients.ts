@@ -59,6 +59,19 @@ export class Clients {
     }
     return (await Promise.all(this.#fleet.nodes.flatMap(node => this.#written.map((_, key) => read(node, key))))).flat()
   }
+  /** Writes new keys at a node whose cluster has been replaced, until it ends. None of them may be stored. */
+  async expectRefusals(node: FleetNode): Promise<void> {
+    const request = { method: 'POST', headers: { 'content-type': 'application/json' }, body: '[]' }
+    const paths: string[] = []
+    for (; !node.process.hasEnded && !this.#isStopped; await sleep(PAUSE_MS)) {
+      paths.push(`counters/${randomUUID()}/add`)
+      void this.#call(node, paths.at(-1)!, request)
+    }
+    for (const path of paths) {
+      if (Number(await this.#post(path)) > 1)
+        this.violations.push(`the replaced node ${node.port.host} has stored ${path}`)
+    }
+  }
   stop(): void {
     this.#isStopped = true
   }

@@ -1,7 +1,7 @@
 // What happens to the nodes of `pnpm chaos cluster`. Each fault begins with three healthy nodes.
 //
-// Invariant: no node starts while all members lack the database. That is the one case in which reads may be old
-// (docs/cluster/nodes.md).
+// Invariant: only in `replace` does a node start while all members lack the database. That is the one case in which
+// reads may be old (docs/cluster/nodes.md), so those members get no more reads.
 import { setTimeout as sleep } from 'node:timers/promises'
 import type { Database } from './database.ts'
 import type { Fleet, FleetNode } from './fleet.ts'
@@ -81,6 +81,18 @@ export const CLUSTER_FAULTS: Readonly<Record<string, Fault>> = {
     begin({ one, rest }) {
       for (const { port } of rest) port.drop([DATABASE_HOST])
       split([one], rest)
+    },
+  },
+  replace: {
+    does: 'all nodes lose the database, and a new one starts a second cluster',
+    survivors: 0,
+    async begin({ fleet }) {
+      const { nodes } = fleet
+      for (const node of nodes) {
+        node.port.drop([DATABASE_HOST])
+        fleet.withdraw(node)
+      }
+      await fleet.add(nodes)
     },
   },
   outage: {

@@ -37,19 +37,25 @@ export class Fleet {
   async growTo(count: number): Promise<void> {
     await Promise.all(Array.from({ length: Math.max(0, count - this.nodes.length) }, () => this.add()))
   }
-  async add(): Promise<void> {
+  /** Starts a node, which does not reach those of `apartFrom`. */
+  async add(apartFrom: readonly FleetNode[] = []): Promise<void> {
     const options = { env: this.#env, quiet: true, execPath: 'unshare', execArgv: [...ISOLATE, process.execPath] }
     const child = new TestProcess(new URL('process.ts', import.meta.url), [], options)
     const number = this.#started.push(child)
     await child.next()
     const port = new Port(child.pid, number)
+    port.drop(apartFrom.map(node => node.port.host))
     await child.ask('start')
     this.#ready.add({ process: child, port, url: `http://${port.host}:${PORT}` })
   }
 
+  /** Takes a node out of the balancer. */
+  withdraw(node: FleetNode): void {
+    this.#ready.delete(node)
+  }
   /** Takes a node out of the balancer, and sends it SIGTERM while its requests run. Rejects unless it ends in order. */
   async stop(node: FleetNode): Promise<void> {
-    this.#ready.delete(node)
+    this.withdraw(node)
     await node.process.kill('SIGTERM')
     const status = await node.process.ended
     if (status !== 0) throw new Error(`${node.port.host} ended with ${status} after SIGTERM`)

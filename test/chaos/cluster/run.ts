@@ -2,6 +2,7 @@
 //
 // What must hold:
 // - No answered write is lost or doubled, and no read is old (clients.ts). Each workflow run ends.
+// - A cluster that has been replaced stores nothing when its partition heals.
 // - Orderly changes fail no call and repeat no step.
 // - After a fault, all keys take writes in time. Nodes that were expelled end by themselves, and no others do.
 import { mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
@@ -51,7 +52,10 @@ async function suffer({ fleet, database, clients, random }: Run, name: string): 
   if (tookMs > HEAL_MS) clients.violations.push(`${name}: ${tookMs} ms passed until all keys took writes`)
 
   await sleep(2_000) // the losers are asked for keys that have changed
-  for (const { process, port } of fleet.nodes) {
+  const replaced = nodes.filter(node => !node.process.hasEnded && !fleet.nodes.includes(node))
+  const refusals = Promise.all(replaced.map(node => clients.expectRefusals(node)))
+  if (replaced.length > 0) await sleep(500) // their writes wait for the database
+  for (const { process, port } of [...replaced, ...fleet.nodes]) {
     port.heal()
     process.signal('SIGCONT')
   }
@@ -59,6 +63,7 @@ async function suffer({ fleet, database, clients, random }: Run, name: string): 
   for (const until = performance.now() + END_MS; left() > fault.survivors && performance.now() < until;)
     await sleep(100)
   if (left() !== fault.survivors) clients.violations.push(`${name}: ${left()} nodes are left, not ${fault.survivors}`)
+  await within(`checking the writes of replaced nodes after ${name}`, refusals)
   return tookMs
 }
 

@@ -30,6 +30,8 @@ export interface LocalNode {
   readonly zone?: string | undefined
   /** Set if the node only calls actors. */
   readonly hosts?: false | undefined
+  /** True if the node finds the others through the store. */
+  readonly isAuto?: boolean | undefined
   /** The directory for data that outlives the process. */
   readonly dataDir?: string | undefined
   readonly cluster?: string | undefined

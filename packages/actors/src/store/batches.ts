@@ -21,6 +21,7 @@ import {
   type StoredState,
 } from './contract.ts'
 import { StoreUnavailable } from './errors.ts'
+import { type NodeRecords, refusalFor, standingOf } from './fencing.ts'
 import { pageOf } from './pages.ts'
 
 export const FENCED = -1
@@ -44,7 +45,7 @@ export interface KeyReader {
   row(key: ActorKey, name: string): JsonText | null
 }
 
-export interface Tables extends KeyReader {
+export interface Tables extends KeyReader, NodeRecords {
   writer(id: string): WriterRecord | undefined
   record(id: string, record: WriterRecord): void
   /**
@@ -62,12 +63,14 @@ export interface Tables extends KeyReader {
 
 export function applyBatch(
   tables: Tables,
-  { writer, number, after, follows, now, operations }: StoreBatch,
+  { writer, number, after, follows, sender, now, operations }: StoreBatch,
 ): BatchResult {
   const last = tables.writer(writer)
   if ((last?.batch ?? 0) < after) return { kind: 'rewound' }
   if (lacksAny(tables, follows)) return { kind: 'rewound' }
   if (last !== undefined && last.batch > number) throw new StoreUnavailable('this is a late copy of an old batch')
+  const standing = sender === undefined ? 'member' : standingOf(tables, sender)
+  if (standing !== 'member') return refusalFor(standing)
 
   const isRepeat = last?.batch === number
   const verdicts = isRepeat ? last.verdicts : operations.map(operation => write(tables, operation, now))

@@ -12,8 +12,8 @@ const SILENT = new Promise(() => {})
 /** A client on a node whose peers give these answers. */
 function clientAmong(answers: unknown[], release = 9): StoreClient {
   const thread: ClientThread = {
-    platform: { ...realPlatform, node: {} },
     phase: { isStoppingAll: false },
+    platform: { ...realPlatform, node: { id: 'self~1' } },
     nodes: { areKnown: true, others: answers.map((_, at) => ({ id: `${at}~1`, release })) },
     threadIds: { number: name => Number.parseInt(name, 10) },
     calls: { ask: async at => answers[at] },

@@ -16,6 +16,7 @@ import type {
   StoreOperation,
   Value,
 } from './contract.ts'
+import { type SendingPlatform, senderOf } from './fencing.ts'
 import { QueryForwarder } from './forwarding.ts'
 import { type Failed, GroupCommit } from './group-commit.ts'
 import type { StoreHealth } from './health.ts'
@@ -26,7 +27,7 @@ import type { OpenedStore, ServiceCall } from './service.ts'
 
 /** What the client needs of its thread. */
 export interface ClientThread extends NodeThread {
-  readonly platform: NodeThread['platform'] & { wall(): number; random(): number }
+  readonly platform: SendingPlatform & { wall(): number; random(): number }
   /** Returns a promise that an actor will await, so that a simulation knows what the actor waits for. */
   noted<T>(promise: Promise<T>, what: string): Promise<T>
 }
@@ -55,7 +56,11 @@ export class StoreClient extends QueryForwarder {
         defer: run => connection.defer(run),
         setTimer: (ms, run) => thread.later(ms, run),
       },
-      { lanes: connection.lanes, onRewound: () => this.#rewound() },
+      {
+        lanes: connection.lanes,
+        onRewound: () => this.#rewound(),
+        sender: platform.node && (() => senderOf(platform)),
+      },
     )
     connection.onRewound = () => this.#rewound()
   }

@@ -4,6 +4,7 @@
 // Invariants:
 // - A batch is one transaction, and takes effect once however often it is sent.
 // - A commit is stored only if it names the key's latest epoch, which is its owner's fencing token.
+// - A batch of a node that has been expelled, or whose cluster has been replaced, changes nothing.
 // - Arguments and results are plain data, so they can cross threads. The caller supplies the time, in whole ms since
 //   1970.
 // - Names are ordered by their UTF-8 bytes (`compareNames`), and must pass `checkName`.
@@ -245,6 +246,14 @@ export interface Value {
 }
 
 // ── batches ─────────────────────────────────────────────────────────────────────────────────────────────────
+/** The node of a cluster from which a batch comes. */
+export interface Sender {
+  /** The node's id, which is new at each start. */
+  readonly node: string
+  /** True for a node with `auto`, which has a row in the table of nodes for as long as it is a member. */
+  readonly isListed: boolean
+}
+
 /**
  * The operations that a store applies in one transaction. `GroupCommit` builds batches. Each writer has one batch in
  * flight, and resends it unchanged until it has a result.
@@ -266,6 +275,8 @@ export interface StoreBatch {
   readonly follows?: readonly (readonly [writer: string, number: number])[]
   /** True if the batch is expected to be slow or blocked, so that it should not take the connections of others. */
   readonly isAside?: boolean
+  /** Absent outside a cluster. Only epochs fence such a batch. */
+  readonly sender?: Sender | undefined
   readonly now: number
   /**
    * For each key, one operation or several of type `ReadValue`. They are sorted by key, so that all nodes take their
@@ -283,6 +294,8 @@ export type BatchResult =
   | { readonly kind: 'slow'; readonly reason: string }
   /** The store has lost confirmed commits, as when a backup is restored. It has written nothing of this batch. */
   | { readonly kind: 'rewound' }
+  /** The sender is no longer a member. This attempt has written nothing, but an earlier one may be stored. */
+  | { readonly kind: 'expelled' }
 
 // ── queries ─────────────────────────────────────────────────────────────────────────────────────────────────
 /**

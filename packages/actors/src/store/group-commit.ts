@@ -14,6 +14,7 @@ import {
   type BatchResult,
   type StoreOperation,
   type ReadValue,
+  type Sender,
   type StateStore,
   type Value,
   VOID_EPOCH,
@@ -51,17 +52,27 @@ export interface GroupCommitOptions {
   readonly lanes: number
   /** The store has lost confirmed commits, and may reuse epochs. The listener must drop all epochs and loaded state. */
   readonly onRewound?: (() => void) | undefined
+  /** In a cluster: returns the node in whose name the next batch is sent. */
+  readonly sender?: (() => Sender | undefined) | undefined
 }
 
-/** What the store has made of a batch. A withdrawn one was too slow, and `answers` says which commits it has stored. */
+/** A result that leaves open whether the batch is stored. */
+type InDoubt = Extract<BatchResult, { kind: 'slow' | 'expelled' }>
+
+/** What the store has made of a batch. For a withdrawn one, `answers` says which commits it has stored. */
 type Outcome =
-  | Exclude<BatchResult, { kind: 'slow' }>
-  | { readonly kind: 'withdrawn'; readonly answers: readonly StoreAnswer[]; readonly reason: string }
+  | Exclude<BatchResult, InDoubt>
+  | { readonly kind: 'withdrawn'; readonly answers: readonly StoreAnswer[]; readonly cause: InDoubt }
 
 const CLOSED: Failed = { kind: 'failed', why: 'closed', reason: 'the store is closed' }
 const CUT_OFF: Failed = { kind: 'failed', why: 'unknown', reason: 'the store was closed before it answered' }
 const GIVEN_UP: Failed = { kind: 'failed', why: 'unknown', reason: 'the store has not answered for days' }
 const REWOUND: Failed = { kind: 'failed', why: 'rewound', reason: 'the store has lost commits that it had confirmed' }
+const EXPELLED: Failed = {
+  kind: 'failed',
+  why: 'expelled',
+  reason: 'the store refuses this node, as the cluster has gone on without it',
+}
 
 export class GroupCommit {
   readonly #store: Pick<StateStore, 'exchange'>
@@ -172,13 +183,13 @@ export class GroupCommit {
 
   async #sendBatch(lane: Lane, writers: Writers, entries: readonly Entry[], isAside: boolean): Promise<void> {
     const operations = entries.map(entry => entry.operation)
-    const batch = writers.nextBatch(operations, Math.floor(this.#platform.wall()), isAside)
+    const batch = writers.nextBatch(operations, Math.floor(this.#platform.wall()), isAside, this.#options.sender?.())
     const isWanted = (): boolean => this.#platform.wall() - batch.now < MAX_WRITER_IDLE_MS
     let outcome: Outcome
     try {
       const result = await this.retrying(() => this.#store.exchange(batch), isWanted)
-      outcome =
-        result.kind === 'slow' ? await this.retrying(() => this.#withdraw(batch, result.reason), isWanted) : result
+      const isInDoubt = result.kind === 'slow' || result.kind === 'expelled'
+      outcome = isInDoubt ? await this.retrying(() => this.#withdraw(batch, result), isWanted) : result
     } catch {
       writers.reset()
       for (const entry of entries) lane.settle(entry, this.#isClosed ? CLOSED : GIVEN_UP)
@@ -204,15 +215,17 @@ export class GroupCommit {
 
   /**
    * Sends commits that change nothing under the number of a batch. If the batch is stored, they get its verdicts.
-   * Otherwise they take its place, so that no late copy of it is ever stored.
+   * Otherwise they take its place, so that no late copy of it is ever stored. They name no sender, so that an
+   * expelled node gets its answer too.
    */
-  async #withdraw(batch: StoreBatch, reason: string): Promise<Outcome> {
+  async #withdraw(batch: StoreBatch, cause: InDoubt): Promise<Outcome> {
     const operations = batch.operations.map(
       ({ group, key }) => ({ kind: 'commit', group, key, epoch: VOID_EPOCH }) as const,
     )
-    const result = await this.#store.exchange({ ...batch, operations })
-    if (result.kind === 'slow' || result.kind === 'rejected') throw new StoreUnavailable(result.reason)
-    return result.kind === 'applied' ? { kind: 'withdrawn', answers: result.answers, reason } : result
+    const result = await this.#store.exchange({ ...batch, operations, sender: undefined })
+    if (result.kind === 'applied') return { kind: 'withdrawn', answers: result.answers, cause }
+    if (result.kind === 'rewound') return result
+    throw new StoreUnavailable(result.kind === 'expelled' ? EXPELLED.reason : result.reason)
   }
 
   #applied(lane: Lane, entries: readonly Entry[], answers: readonly StoreAnswer[]): void {
@@ -223,18 +236,19 @@ export class GroupCommit {
     }
   }
 
-  /** Settles the commits that are stored, and sends the rest in smaller batches. A claim or a read is safe to repeat. */
+  /** Settles the commits that are stored, and splits the rest of a slow batch. A claim or a read is safe to repeat. */
   #withdrawn(
     lane: Lane,
     entries: readonly Entry[],
-    { answers, reason }: Extract<Outcome, { kind: 'withdrawn' }>,
+    { answers, cause }: Extract<Outcome, { kind: 'withdrawn' }>,
     isAside: boolean,
   ): void {
     const remaining: Entry[] = []
     for (const [at, entry] of entries.entries()) {
       if (entry.operation.kind === 'commit' && answers[at]!.kind === 'committed') lane.settle(entry, answers[at]!)
+      else if (cause.kind === 'expelled') lane.settle(entry, EXPELLED)
       else if (entries.length > 1 || ++entry.slowAttempts < MAX_SLOW_ATTEMPTS) remaining.push(entry)
-      else this.#reject(lane, entry, `it is too slow or too large for the store: ${reason}`)
+      else this.#reject(lane, entry, `it is too slow or too large for the store: ${cause.reason}`)
     }
     lane.split(remaining, SLOW_BATCH_PARTS, isAside || entries.length === 1)
   }

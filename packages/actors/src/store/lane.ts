@@ -24,7 +24,7 @@ export interface Failed {
    * The cause. With `'unknown'` the operation may be stored: it was in flight at `close`, or unanswered for days. With
    * any other cause it is not stored.
    */
-  readonly why: 'rejected' | 'rewound' | 'closed' | 'unknown'
+  readonly why: 'rejected' | 'rewound' | 'expelled' | 'closed' | 'unknown'
   readonly reason: string
 }
 

@@ -72,6 +72,11 @@ export class MemoryTables implements Tables {
     if (actor === undefined && rows.size + receipts.size + messages.size === 0) this.keys.delete(idOf(records))
   }
 
+  /** Simulated nodes do not find each other through the store, so none has a row. */
+  roleOf(_node: string): string | undefined {
+    return undefined
+  }
+
   writer(id: string): WriterRecord | undefined {
     return this.writers.get(id)
   }

@@ -33,6 +33,7 @@ export const PROBE_KEY = { group: 'troupe', key: 'probe' } as const
 export type ServiceCall =
   | StoreQuery
   | 'exchange'
+  | 'expel'
   | 'sweep'
   | 'open'
   | 'use'
@@ -118,6 +119,9 @@ export class StoreService {
     switch (name) {
       case 'exchange':
         return await this.#exchange(args[0] as StoreBatch)
+      case 'expel':
+        // Not watched: all nodes send this batch at once, and their collisions say nothing about the store's health.
+        return await this.#store?.exchange(args[0] as StoreBatch)
       case 'sweep':
         return await this.#sweep(...(args as Parameters<StateStore['sweep']>))
       case 'open':

@@ -3,7 +3,7 @@
 // Invariants:
 // - A writer has one batch in flight. A lane takes a second writer only while its first one is busy.
 // - Each batch names the lane's latest stored batches, of any writer, so a store that has lost one of them notices.
-import { type StoreBatch, type StoreOperation, WRITER_RETENTION_MS } from './contract.ts'
+import { type Sender, type StoreBatch, type StoreOperation, WRITER_RETENTION_MS } from './contract.ts'
 
 /**
  * A writer that has been idle this long is replaced, and a batch unanswered this long is given up. Both periods
@@ -33,11 +33,11 @@ export class Writers {
   }
 
   /** Makes the operations the next batch of an idle writer, which is busy until `answered`. */
-  nextBatch(operations: readonly StoreOperation[], now: number, isAside: boolean): StoreBatch {
+  nextBatch(operations: readonly StoreOperation[], now: number, isAside: boolean, sender?: Sender): StoreBatch {
     this.#dropIdle(now)
     const writer = this.#writers.find(({ isBusy }) => !isBusy) ?? this.#add(now)
     writer.isBusy = true
-    const batch = { writer: writer.id, number: ++writer.number, after: writer.after, now, operations }
+    const batch = { writer: writer.id, number: ++writer.number, after: writer.after, now, operations, sender }
     const others = this.#writers.filter(other => other !== writer && other.isLatest)
     if (others.length === 0 && !isAside) return batch
     return { ...batch, isAside, follows: others.map(({ id, after }) => [id, after]) }

@@ -6,6 +6,7 @@
 // - An expelled node emits `expelled` and closes, because the other nodes have continued without it.
 import type { Core } from '../core/thread/core.ts'
 import type { Drained } from '../core/cluster/leave.ts'
+import { DECLARED_DOWN } from '../core/membership/declarations.ts'
 import type { MemberState } from '../core/membership/events.ts'
 import { REFEREE_TIMES } from '../core/membership/times.ts'
 import { SystemClosed, TroupeError } from '../core/errors.ts'
@@ -102,6 +103,8 @@ const UNCONFIRMED =
   'the store cannot confirm that this node is still a member. If a new node reaches the store but no member, it starts a second cluster, and reads here may be old'
 
 export class Cluster implements ClusterMember {
+  /** Called with the id of each member that the cluster has given up on. */
+  onDown: ((node: string) => void) | undefined
   readonly #core: Core
   readonly #emit: (event: string, data: unknown) => void
   readonly #onExpelled: () => void
@@ -220,6 +223,8 @@ export class Cluster implements ClusterMember {
         else this.#members.set(id, to as MemberState)
         // Emit no event for a node that was already gone when this node first learned of it.
         if (from === undefined && !this.#members.has(id)) return
+        // A joiner may come back, and an operator may be wrong.
+        if (to === 'down' && !self && from !== 'joining' && why !== DECLARED_DOWN) this.onDown?.(id)
         return this.#emit('nodeChanged', { node: nameOf(id), id, from, to, why })
       }
       case 'majority':

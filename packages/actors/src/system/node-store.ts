@@ -13,6 +13,7 @@ import { StoreThread } from '../runtime/store/store-thread.ts'
 import type { StoreInfo } from '../store/contract.ts'
 import type { StoreDescription } from '../store/description.ts'
 import { StoreUnavailable } from '../store/errors.ts'
+import { expulsionOf, senderOf } from '../store/fencing.ts'
 import { withTimeout } from '../core/timeout.ts'
 import { healthEvents, type StoreHealth } from '../store/health.ts'
 import type { ProcessIdentity } from '../store/process-tables.ts'
@@ -25,6 +26,7 @@ const OPEN_TIMEOUT_MS = 10_000
 const OPEN_RETRY_DELAY_MS = 200
 /** How long a node that has joined waits for the other nodes to name their stores. Its first use waits for them again. */
 const JOIN_CHECK_TIMEOUT_MS = 2_000
+const EXPEL_RETRY_DELAY_MS = 200
 /** Longer than the store's thread needs to report a slow call by itself. */
 const STALL_AFTER_MS = 2_000
 
@@ -99,6 +101,18 @@ export class NodeStore extends NodeConnection {
   async compare(core: Core): Promise<void> {
     if (this.#info !== undefined)
       await withTimeout(core, JOIN_CHECK_TIMEOUT_MS, compareStores(core, this.#info, 'in use'))
+  }
+
+  /** Makes the store refuse a node that is down. Only a node with a majority may say so, and waits until it has one. */
+  async expel(core: Core, node: string): Promise<void> {
+    const { platform } = core
+    for (; this.health !== undefined && !this.#isClosed; await core.sleep(EXPEL_RETRY_DELAY_MS)) {
+      const sender = senderOf(platform)
+      if (sender === undefined) return
+      if (!platform.leased!()) continue
+      // The health has the reason for a failure, as sweeps meet it too.
+      if (await this.call('expel', [expulsionOf(node, platform.wall(), sender)]).catch(() => {})) return
+    }
   }
 
   async close(): Promise<void> {

@@ -203,6 +203,7 @@ class LocalSystem extends SystemScope implements Methods<System> {
         dataDir,
         zone: node.zone,
         hosts: node.hosts,
+        isAuto: node.auto !== undefined,
         cluster: node.cluster,
         over: node.over,
         reach: node.paths,
@@ -301,6 +302,8 @@ class LocalSystem extends SystemScope implements Methods<System> {
       return runLastHandoffs(core, () => this.#rejoin(Hub, [...settings.join, ...others]))
     })
     this.#shutdown.cluster = this.#cluster
+    // Among nodes that all have `auto`, the referee fences a node by deleting its row.
+    if (settings.auto?.usesJoin !== false) this.#cluster.onDown = node => void this.#store?.expel(this.#core, node)
     this.#announcements.hold()
     try {
       const { tls: source } = settings

@@ -25,6 +25,22 @@ function minorityHasStore(world: RefereeWorld): string {
   return `${names(others)} have reached only each other for ${ms} ms`
 }
 
+/** The split in which two clusters run at once. When it heals, the old one reaches the store before it knows. */
+function onlyNewcomerHasStore(world: RefereeWorld): string | undefined {
+  if (world.nodes.length >= MAX_NODES) return undefined
+  const { store, random } = world
+  const members = world.living()
+  const ms = 7_000 + random.below(5_000)
+  store.isDown = false
+  world.cutFromStore(members)
+  const newcomer = world.add()
+  world.split(members)
+  world.run(ms)
+  store.cut.clear()
+  if (random.below(2) === 0) world.cut.clear()
+  return `${newcomer.id} has reached the store, and none of ${names(members)}, for ${ms} ms`
+}
+
 const STORE_FAULTS: readonly ((world: RefereeWorld) => string | undefined)[] = [
   world => (world.nodes.length < MAX_NODES ? `${world.add().id} starts` : undefined),
   world => (world.nodes.length < MAX_NODES ? `${world.add({ isCaller: true }).id} starts as a caller` : undefined),
@@ -42,6 +58,7 @@ const STORE_FAULTS: readonly ((world: RefereeWorld) => string | undefined)[] = [
     world.cutFromStore(nodes)
     return `${names(nodes)} lose the store`
   },
+  onlyNewcomerHasStore,
   minorityHasStore,
   minorityHasStore,
   world => {

@@ -7,7 +7,7 @@ import { Referee } from '../../src/core/membership/referee.ts'
 import { breaks } from '../breaking.ts'
 import type { SimNode } from './membership-world.ts'
 import { refereeFailure } from './referee-faults.ts'
-import { RefereeWorld } from './referee-world.ts'
+import { RefereeWorld, SimStore } from './referee-world.ts'
 
 function firstFailure(first: number, count: number): string | undefined {
   for (let seed = first; seed < first + count; seed++) {
@@ -24,6 +24,11 @@ test('under random faults, one cluster serves at a time, and one remains', () =>
 test('the search fails if a member without a row stays', () => {
   breaks(Referee.prototype, 'expulsion', () => () => undefined)
   expect(firstFailure(1, 200)).toMatch(/no agreement|has a quorum after/)
+})
+
+test('the search fails if the store takes the batches of any node', () => {
+  breaks(SimStore.prototype, 'roleOf', () => () => 'member')
+  expect(firstFailure(1, 200)).toMatch(/the store takes a claim/)
 })
 
 test('the search fails if any refusal expels a member', () => {

@@ -2,8 +2,11 @@
 //
 // Beside the rules of membership-audit.ts within each cluster, one holds between them: once a cluster has had a quorum,
 // no earlier one has. The only exception is the stated one, of a newcomer that reaches the store while no member does.
+// Even then, the store takes the batches of one cluster only.
 import type { MembershipSettings } from '../../src/core/membership/events.ts'
 import { applyCheckIn, type CheckIn, EMPTY_TABLE, type NodeTable } from '../../src/core/membership/node-table.ts'
+import { applyBatch } from '../../src/store/batches.ts'
+import { MemoryTables } from '../../src/store/memory-tables.ts'
 import { Random } from '../../src/testing/simulation/random.ts'
 import { Audit, describe } from './membership-audit.ts'
 import { mayVote, ONLY_CALLS } from './membership-faults.ts'
@@ -11,7 +14,7 @@ import { type SimNode, World } from './membership-world.ts'
 
 const TIMEOUT_MS = 2_000
 
-export class SimStore {
+export class SimStore extends MemoryTables {
   table: NodeTable = EMPTY_TABLE
   isDown = false
   /** The nodes that do not reach it. */
@@ -23,6 +26,20 @@ export class SimStore {
   writes = 0
   /** The clusters that it has named, in order. */
   readonly claims: { cluster: string; winner: string; isByNewcomer: boolean; hasServed: boolean }[] = []
+
+  override roleOf(node: string): string | undefined {
+    return this.table.rows.find(({ id }) => id === node)?.role
+  }
+  /** True if a claim of the node would be applied now. */
+  takesClaimOf(node: string): boolean {
+    const operations = [{ kind: 'claim', group: 'g', key: 'k' }] as const
+    const batch = { writer: node, number: 1, after: 0, now: 0, operations, sender: { node, isListed: true } }
+    try {
+      return applyBatch(this, batch).kind === 'applied'
+    } catch {
+      return false
+    }
+  }
 
   apply(checkIn: CheckIn): NodeTable {
     const before = this.table
@@ -128,6 +145,9 @@ export class RefereeWorld extends World {
       const at = claims.findIndex(({ cluster }) => cluster === membership.roster!.cluster)
       if (at < 0) continue
       claims[at]!.hasServed = true
+      const latest = claims.at(-1)!
+      if (claims[at] !== latest && id !== latest.winner && this.store.takesClaimOf(id))
+        throw new Error(`at ${this.now} ms: the store takes a claim of ${id}, whose cluster it has replaced`)
       for (const later of claims.slice(at + 1)) {
         if (later.isByNewcomer && this.allowsHole) break
         if (later.hasServed)

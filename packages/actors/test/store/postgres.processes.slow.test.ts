@@ -8,13 +8,19 @@ import type { StateStore } from '../../src/store/contract.ts'
 import { postgres } from '../../src/store/description.ts'
 import { openStore } from '../../src/store/sql/open.ts'
 import { serverAt } from '../../src/store/sql/postgres/server.ts'
-import { type Migration, POSTGRES_MIGRATIONS, postgresSchema } from '../../src/store/sql/postgres/schema.ts'
+import {
+  type Migration,
+  migrationSql,
+  POSTGRES_MIGRATIONS,
+  postgresSchema,
+} from '../../src/store/sql/postgres/schema.ts'
 import { setUp } from '../../src/store/sql/postgres/setup.ts'
 import { encode } from '../../src/store/values.ts'
 import { hasPgBouncer, hasPostgres, PostgresServer, sql, viaPort } from '../fixtures/postgres-server.ts'
 import type { TcpProxy } from '../fixtures/tcp-proxy.ts'
 import { commitOf, Writer } from './client.ts'
 import { storeContract } from './contract.ts'
+import { expectRowsToFence, fencingContract } from './fencing.ts'
 import { indexContract, IndexedGroup } from './indexes.ts'
 import { jointCommitContract, jointOf, statesOf, storedKeys } from './joint-commits.ts'
 import { processContract } from './processes.ts'
@@ -75,6 +81,7 @@ describe.skipIf(!hasPostgres)('the store in PostgreSQL', () => {
     afterAll(() => store.close())
     storeContract(() => store)
     jointCommitContract(() => store)
+    fencingContract(() => store)
     processContract(() => store)
     indexContract(() => store)
   })
@@ -111,6 +118,71 @@ describe.skipIf(!hasPostgres)('the store in PostgreSQL', () => {
       expect(outcome).toMatchObject({ why: 'rejected', reason: expect.stringContaining('need format 2') })
       expect(await statesOf(store, keys)).toBe('000')
     })
+  })
+
+  describe.each([
+    ['in format 2, which it may not migrate', false],
+    ['migrated from format 2', true],
+  ])('%s', (_, migrate) => {
+    const options = { schema: newSchema(), migrate: false }
+    let store: StateStore
+    beforeAll(async () => {
+      const { schema } = options
+      const withGrants = postgresSchema({ schema, role: 'app' })
+      await sql(server.url, migrationSql(schema, POSTGRES_MIGRATIONS.slice(0, 2)))
+      await sql(server.url, withGrants.slice(withGrants.indexOf('grant usage on schema')))
+      if (migrate) await (await openStore(postgres(server.url, { schema }))).close()
+      store = await openStore(postgres(asApp(), options))
+    })
+    afterAll(() => store.close())
+    fencingContract(() => store)
+
+    test('a node without a row writes nothing', () => expectRowsToFence(store, postgres(asApp(), options)))
+
+    test('a commit of a node is one statement', async () => {
+      using query = vi.spyOn(pg.Client.prototype, 'query')
+      const batch = new Writer(store).batch(commitOf(a, 0, { state: '1' }))
+      await store.exchange({ ...batch, sender: { node: 'lone~1', isListed: false } })
+      const sent = query.mock.calls.map(call => JSON.stringify(call)).filter(text => /lone~1|commit\\"/.test(text))
+      expect(sent).toEqual([expect.stringContaining(migrate ? 'exchange_3' : 'apply_batch_2')])
+    })
+  })
+
+  test('a batch is refused if its node loses its row while the batch runs', async () => {
+    const schema = newSchema()
+    const store = await open(server.url, { schema, timeout: 30_000 })
+    await sql(
+      server.url,
+      `insert into ${schema}.node values ('old', 'member', '[]', '');
+      create function ${schema}.stall() returns trigger language plpgsql as $$ begin
+        while exists (select from ${schema}.node) loop perform pg_sleep(0.01); end loop; return null; end $$;
+      create trigger stall before insert on ${schema}.actor execute function ${schema}.stall()`,
+    )
+    const batch = new Writer(store).batch(commitOf(a, 0, { state: '1' }))
+    const result = store.exchange({ ...batch, sender: { node: 'old', isListed: true } })
+    await expect
+      .poll(() => sql(server.url, `select from pg_stat_activity where wait_event = 'PgSleep'`), PATIENTLY)
+      .toHaveLength(1)
+    await sql(server.url, `delete from ${schema}.node`)
+    expect([await result, await store.peek(a)]).toEqual([{ kind: 'expelled' }, null])
+  })
+
+  test.each([1, 2, 3])('a renamed schema of format %i uses only its own tables, or is refused', async format => {
+    const [original, copy] = [newSchema(), newSchema()]
+    const own = `select count(*) from "${original}".actor`
+    await sql(
+      server.url,
+      `${migrationSql(original, POSTGRES_MIGRATIONS.slice(0, format))}
+      alter schema ${original} rename to ${copy}; ${postgresSchema({ schema: original })}
+      create function ${copy}.expire(days int) returns bigint language sql as '${own}'`,
+    )
+    await expect(open(server.url, { schema: copy, migrate: false })).rejects.toThrow(/renamed.*postgresSchema/)
+    await useAsActors(await open(server.url, { schema: copy }))
+    expect(await sql(server.url, own)).toEqual([{ count: '0' }])
+    const routines = (schema: string): string => `proconfig from pg_proc where pronamespace = '${schema}'::regnamespace`
+    const different = `select prosrc, ${routines(copy)}
+      except select replace(prosrc, '"${original}"', '"${copy}"'), ${routines(original)}`
+    expect(await sql(server.url, different)).toEqual([{ prosrc: own, proconfig: null }])
   })
 
   test('a joint commit that meets a lock stays whole, and holds up no claim of its other keys', async () => {

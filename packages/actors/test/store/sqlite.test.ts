@@ -12,6 +12,7 @@ import { SQLITE_MIGRATIONS } from '../../src/store/sql/sqlite/schema.ts'
 import { SqliteStore } from '../../src/store/sql/sqlite/sqlite.ts'
 import { commitOf, Writer } from './client.ts'
 import { storeContract } from './contract.ts'
+import { expectRowsToFence, fencingContract } from './fencing.ts'
 import { indexContract } from './indexes.ts'
 import { jointCommitContract } from './joint-commits.ts'
 import { processContract } from './processes.ts'
@@ -41,8 +42,14 @@ describe('the store in SQLite', () => {
   afterAll(() => store.close())
   storeContract(() => store)
   jointCommitContract(() => store)
+  fencingContract(() => store)
   processContract(() => store)
   indexContract(() => store)
+
+  test('a node without a row writes nothing', async () => {
+    const file = await openFile()
+    await expectRowsToFence(new SqliteStore(file), sqlite(file.path))
+  })
 })
 
 describe('its file', () => {

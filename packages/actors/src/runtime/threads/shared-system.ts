@@ -45,6 +45,7 @@ export interface SharedNode {
   /** The node's failure zone. Empty if none is configured. */
   readonly zone: string
   readonly hosts?: false | undefined
+  readonly isAuto?: boolean
   readonly cluster?: string
   /** The transport between the cluster's nodes. Undefined means sockets. */
   readonly over?: NodeTransport | undefined
@@ -65,7 +66,7 @@ export interface SharedNode {
    */
   readonly reach: Reach | undefined
 }
-type NodeDescription = Pick<SharedNode, 'id' | 'dataDir' | 'zone' | 'hosts' | 'cluster' | 'over'> &
+type NodeDescription = Pick<SharedNode, 'id' | 'dataDir' | 'zone' | 'hosts' | 'isAuto' | 'cluster' | 'over'> &
   Partial<Pick<SharedNode, 'reach'>>
 
 /**

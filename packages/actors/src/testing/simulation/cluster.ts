@@ -221,6 +221,7 @@ export class SimCluster {
     if (node.status !== 'runs' && node.status !== 'leaving') return
     node.status = 'expelled'
     node.world.leased = false // A node always loses its lease before it is declared down.
+    this.database.expel(node.id, node.world.threads[0]!.wall())
     this.#assignRegistry()
     for (const other of this.#others(node)) {
       void this.#afterDelay(MAX_GOSSIP_DELAY_MS, () => this.#markDown(other, node, 'it was not heard'))

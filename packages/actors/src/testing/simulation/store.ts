@@ -7,6 +7,7 @@ import { InvalidCall, describeValue } from '../../core/errors.ts'
 import type { BatchResult, MessageId, StateStore, StoreBatch } from '../../store/contract.ts'
 import { StoreUnavailable } from '../../store/errors.ts'
 import { FaultyStore } from '../../store/faulty.ts'
+import { expulsionOf } from '../../store/fencing.ts'
 import { MemoryStore } from '../../store/memory.ts'
 import type { SimScheduler } from './scheduler.ts'
 import { trackWait } from './waiting.ts'
@@ -80,6 +81,10 @@ export class SimDatabase extends MemoryStore {
     const id = `writer ${this.#writers.size + 1}`
     this.#writers.set(id, { user, lastCounted: 0 })
     return id
+  }
+  /** Refuses the node's batches from now on. */
+  expel(node: string, now: number): void {
+    void super.exchange(expulsionOf(node, now))
   }
   plan(crash: PlannedCrash): void {
     this.#crashes.add(crash)

@@ -11,15 +11,18 @@ import {
   type Commit,
   type Inbox,
   type ReadInbox,
+  type Sender,
   type StoreAnswer,
   type StoreBatch,
   type StoreOperation,
   VOID_EPOCH,
 } from '../../contract.ts'
 import { StoreUnavailable } from '../../errors.ts'
+import { refusalFor, type Standing } from '../../fencing.ts'
 import { storedError } from '../../names.ts'
 import { REWOUND_CODE, STILL_RUNNING } from './format-1.ts'
 import { BLOCKED, writerRow } from './format-2.ts'
+import { standingSql } from './format-3.ts'
 import type { InboxCursors } from './inbox-cursors.ts'
 import { MAX_TIMER_MS, type Pool, PostgresFailure } from './pool.ts'
 import type { Session } from './session.ts'
@@ -59,6 +62,9 @@ interface Attempt {
   readonly isPlain: boolean
 }
 
+/** What a statement returns in place of its verdicts, if the batch's node is no member. */
+type Refused = Exclude<Standing, 'member'>
+
 export class PostgresBatches {
   readonly #deps: BatchesDeps
   /** For each writer whose current batch has met silence: how often, and when it was last taken to be running. */
@@ -76,8 +82,9 @@ export class PostgresBatches {
     this.#checkRoomFor(batch)
     try {
       if (batch.follows?.length && (await this.#lacksFollowed(batch))) return this.#rewound()
-      // the procedures of format 1 do not wait for a standby after a read
-      const isPlain = session.isFormat1 && session.mayHaveStandby
+      // the procedures of format 1 do not wait for a standby after a read, and only those of format 3 check a node
+      const isPlain =
+        (session.isFormat1 && session.mayHaveStandby) || (batch.sender !== undefined && !session.hasFormat3)
       const result = await this.#attempt(batch, { skipsBlocked: batch.isAside === true, isPlain })
       this.#abandoned.delete(batch.writer)
       return result
@@ -101,6 +108,12 @@ export class PostgresBatches {
     const since = performance.now() - this.#deps.timeoutMs - WRITER_ENDED_AFTER_MS
     if ([...this.#abandoned.values()].filter(({ at }) => at > since).length < MAX_ABANDONED_BATCHES) return
     throw new StoreUnavailable('the server has not finished earlier commits, as when a synchronous standby is down')
+  }
+
+  #refused(standing: Refused): BatchResult {
+    // the idle connections may lead to a standby
+    if (standing === 'unconfirmed') this.#deps.pool.dropIdle()
+    return refusalFor(standing)
   }
 
   async #attempt(batch: StoreBatch, attempt: Attempt): Promise<BatchResult> {
@@ -158,7 +171,7 @@ export class PostgresBatches {
    */
   async #commitStates(batch: StoreBatch): Promise<BatchResult | undefined> {
     const { schema, session } = this.#deps
-    const { writer, number, after, now, operations } = batch
+    const { writer, number, after, now, operations, sender } = batch
     if (after === 0 || operations.length === 0 || !operations.every(replacesStateOnly)) return undefined
     const states = operations.map(({ group, key, epoch, version = 0, status = null, state, index }) => [
       group,
@@ -169,20 +182,19 @@ export class PostgresBatches {
       state,
       ...(index ? [index] : []),
     ])
-    const text = `call ${schema}.commit_states${session.isFormat1 ? '' : '_2'}($1, $2, $3, $4, $5)`
-    const verdicts = await this.#query<number[] | null>(batch, text, [
-      writer,
-      number,
-      after,
-      now,
-      JSON.stringify(states),
-    ])
+    const sent = JSON.stringify(states)
+    const values = [writer, number, after, now, sent, ...(sender ? [sender.node] : [])]
+    const text = sender
+      ? `call ${schema}.commit_states_3($1, $2, $3, $4, $5, $6, ${sender.isListed})`
+      : `call ${schema}.commit_states${session.isFormat1 ? '' : '_2'}($1, $2, $3, $4, $5)`
+    const verdicts = await this.#query<number[] | null | Refused>(batch, text, values, sent.length)
+    if (typeof verdicts === 'string') return this.#refused(verdicts)
     return verdicts === null ? undefined : { kind: 'applied', answers: verdicts.map(commitAnswer), recorded: true }
   }
 
   async #exchangeAny(batch: StoreBatch, { skipsBlocked, isPlain }: Attempt): Promise<BatchResult> {
     const { schema: s, session, cursors } = this.#deps
-    const { writer, number, after, now, operations } = batch
+    const { writer, number, after, now, operations, sender } = batch
     const { isFormat1 } = session
     // the procedure of format 1 would store only the first part of a joint commit
     if (isFormat1 && operations.some(operation => 'others' in operation))
@@ -194,9 +206,15 @@ export class PostgresBatches {
     const sent = JSON.stringify(isFormat1 || skipsBlocked ? prepared : withBulkRows(prepared))
     const { settledName } = cursors
     const suffix = isFormat1 ? '($1, $2, $3, $4, $5)' : `_2($1, $2, $3, $4, $5, ${skipsBlocked})`
-    const text = isPlain ? confirmed(s, `select ${s}.apply_batch${suffix} as result`) : `call ${s}.exchange${suffix}`
+    const call = sender
+      ? `exchange_3($1, $2, $3, $4, $5, ${skipsBlocked}, $6, ${sender.isListed})`
+      : `exchange${suffix}`
+    const text = isPlain ? confirmed(s, ifMember(s, sender, `${s}.apply_batch${suffix}`)) : `call ${s}.${call}`
+    const values = [writer, number, after, now, sent, ...(sender ? [sender.node] : [])]
     type Result = [verdicts: number[], answers: (StoreAnswer | null)[]]
-    const [verdicts, reads] = await this.#query<Result>(batch, text, [writer, number, after, now, sent])
+    const result = await this.#query<Result | Refused>(batch, text, values, sent.length)
+    if (typeof result === 'string') return this.#refused(result)
+    const [verdicts, reads] = result
     const answers = verdicts.map((verdict, at) => reads[at] ?? answerOf(verdict))
     if (isFormat1) await this.#readNamedMessages(batch, answers)
     else cursors.advance(batch, answers, settledName)
@@ -219,11 +237,11 @@ export class PostgresBatches {
     }
   }
 
-  /** Runs a statement for a batch, and returns its column `result`. The last value is taken for its size. */
-  async #query<T>(batch: StoreBatch, text: string, values: readonly SqlValue[]): Promise<T> {
+  /** Runs a statement for a batch, and returns its column `result`. `chars` is the size of its values. */
+  async #query<T>(batch: StoreBatch, text: string, values: readonly SqlValue[], chars = 1): Promise<T> {
     const { writer, isAside } = batch
     const doublings = Math.min(MAX_TIMEOUT_DOUBLINGS, this.#abandoned.get(writer)?.timeouts ?? 0)
-    const sizeFactor = Math.min(MAX_SIZE_FACTOR, Math.ceil(String(values.at(-1)).length / CHARS_PER_TIMEOUT))
+    const sizeFactor = Math.min(MAX_SIZE_FACTOR, Math.ceil(chars / CHARS_PER_TIMEOUT))
     const timeoutMs = this.#deps.timeoutMs * sizeFactor * 2 ** doublings
     const cancelMs = Math.min(MAX_TIMER_MS, timeoutMs * CANCEL_TIMEOUT_SHARE)
     // a batch that has spent most of that time on its way to the server is not at fault
@@ -234,6 +252,13 @@ export class PostgresBatches {
       clearTimeout(timer)
     }
   }
+}
+
+/** Selects the result of `apply`, which runs only if the sender, named by `$6`, is a member. */
+function ifMember(s: string, sender: Sender | undefined, apply: string): string {
+  if (sender === undefined) return `select ${apply} as result`
+  return `select case standing when 'member' then ${apply} else to_json(standing) end as result
+    from (select ${standingSql(s, '$6', sender.isListed)} as standing) sender`
 }
 
 const answerOf = (verdict: number): StoreAnswer => (verdict === BLOCKED ? { kind: 'blocked' } : commitAnswer(verdict))

@@ -162,7 +162,7 @@ const awaitStandbys = (
     end if;
   end if;`
 
-const BATCH = 'writer_id text, batch_number bigint, after_number bigint, now_ms bigint, ops jsonb'
+export const BATCH = 'writer_id text, batch_number bigint, after_number bigint, now_ms bigint, ops jsonb'
 
 const exchange = (s: string): string => `
 -- Returns [verdicts, answers]. With skips_blocked, each operation is a subtransaction, which a lock fails alone.

@@ -3,6 +3,7 @@
 /** `s` is the quoted name of the schema. */
 export function grantToWriters(s: string, tables: readonly string[], routines: readonly string[]): string {
   const list = (names: readonly string[]): string => names.map(name => `${s}.${name}`).join(', ')
+  const onTables = `execute 'grant select, insert, update, delete on ${list(tables)} to ' || writer;`
   return `
 do $$
 declare
@@ -12,7 +13,7 @@ begin
     from pg_catalog.pg_class, aclexplode(coalesce(relacl, acldefault('r', relowner)))
     where oid = '${s}.actor'::regclass and privilege_type = 'UPDATE'
   loop
-    execute 'grant select, insert, update, delete on ${list(tables)} to ' || writer;
+    ${tables.length > 0 ? onTables : ''}
     execute 'grant execute on routine ${list(routines)} to ' || writer;
   end loop;
 end $$;

@@ -133,9 +133,9 @@ describe('a batch', () => {
 
   test('that no standby has confirmed is sent again', async () => {
     const notice = { routine: 'SyncRepWaitForLSN', code: '01000' }
-    server.on(EXCHANGE, client => (client.emit('notice', notice), APPLIED)).on('apply_batch', APPLIED)
+    server.on(EXCHANGE, client => (client.emit('notice', notice), APPLIED)).on('.apply_batch', APPLIED)
     expect(await (await open()).exchange(batchOf())).toMatchObject({ kind: 'applied' })
-    expect(count('apply_batch')).toBe(1)
+    expect(count('.apply_batch')).toBe(1)
   })
 
   test('gets more time after a silence, and new writers wait while eight are unanswered', async () => {
@@ -162,7 +162,7 @@ describe('a batch', () => {
 })
 
 test('a sweep that finds nothing writes nothing, and a list of keys is one plain query', async () => {
-  server.on('read_wakes', result([[], []]))
+  server.on('.read_wakes', result([[], []]))
   const store = await open()
   expect(await store.sweep(['g'], T0, 9)).toEqual({ items: [], more: false })
   await store.keys({ group: 'g', limit: 9 })

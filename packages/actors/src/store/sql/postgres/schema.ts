@@ -4,19 +4,24 @@
 import { checkSchema } from '../../description.ts'
 import { format1 } from './format-1.ts'
 import { format2 } from './format-2.ts'
+import { format3 } from './format-3.ts'
 import { INDEX_TABLES, indexes } from './index-schema.ts'
 import { jointCommit } from './joint-commit.ts'
 import { nodeTables } from './nodes.ts'
 import { processTables } from './processes-schema.ts'
+import { rebindRoutines } from './renamed-schema.ts'
 
 /** Returns the SQL of one migration. `s` is the quoted name of the schema. */
 export type Migration = (s: string) => string
 
 const FORMAT_2: readonly Migration[] = [format2, jointCommit, nodeTables, indexes, processTables]
 
-export const POSTGRES_MIGRATIONS: readonly Migration[] = [format1, s => FORMAT_2.map(part => part(s)).join('')]
+export const POSTGRES_MIGRATIONS: readonly Migration[] = [format1, s => FORMAT_2.map(part => part(s)).join(''), format3]
 
 export const quoted = (schema: string): string => `"${checkSchema(schema)}"`
+
+/** Returns the SQL of all migrations, without the checks that make it safe to run. */
+export const definitionsOf = (schema: string): string => POSTGRES_MIGRATIONS.map(each => each(quoted(schema))).join('')
 
 /**
  * A block that lets the table `store`, which has no primary key, be updated while it is published. It gives up behind
@@ -56,6 +61,7 @@ begin
   if exists (select from pg_catalog.pg_tables where schemaname = '${schema}' and tablename = 'store') then
     execute 'select format from ${s}.store' into strict stored_format;
   end if;
+  ${rebindRoutines(schema, definitionsOf(schema))}
 ${steps.join('\n')}
   ${allowPublication(s)}
   if stored_format < ${migrations.length} then
@@ -66,9 +72,9 @@ end $troupe$;
 }
 
 /**
- * Returns the SQL that creates a store's tables in PostgreSQL, or migrates them to this release. Use it if the nodes'
- * role may not create tables: an administrator runs it, and may safely repeat it. With `role`, it also grants that role
- * the privileges that a node needs.
+ * Returns the SQL that creates a store's tables in PostgreSQL, migrates them to this release, or adapts them to a renamed
+ * schema. Use it if the nodes' role may not create tables: an administrator runs it, and may safely repeat it. With
+ * `role`, it also grants that role the privileges that a node needs.
  */
 export function postgresSchema(options: { schema?: string | undefined; role?: string | undefined } = {}): string {
   const { schema = 'troupe', role } = options

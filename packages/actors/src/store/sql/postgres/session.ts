@@ -14,6 +14,8 @@ const WITHOUT_WAITING = `set_config('synchronous_commit', 'off', true)`
 export class Session {
   /** True while this role has only the routines of format 1, as it may not migrate the store. */
   isFormat1 = false
+  /** True if this role may call the procedures of format 3, which check a batch's node. */
+  hasFormat3 = false
   /** False if the latest refresh has found no synchronous standby, and no batch has failed since. */
   mayHaveStandby = true
   readonly #id = randomUUID()
@@ -49,13 +51,16 @@ export class Session {
     // the column `format` would not do: a logical replica gets its value, but not the routines
     const text = `insert into ${this.#schema}.session values ($1, now()) on conflict (id) do update set seen = now()
       returning ${WITHOUT_WAITING}, ${HAS_STANDBY} as "hasStandby",
-        has_function_privilege(to_regproc('${this.#schema}.exchange_2'), 'execute') is not true as "isFormat1"`
-    const [found] = await this.#pool.query<{ hasStandby: boolean; isFormat1: boolean }>({ text, values: [this.#id] })
+        has_function_privilege(to_regproc('${this.#schema}.exchange_2'), 'execute') is not true as "isFormat1",
+        has_function_privilege(to_regproc('${this.#schema}.exchange_3'), 'execute') is true as "hasFormat3"`
+    type Found = Record<'hasStandby' | 'isFormat1' | 'hasFormat3', boolean>
+    const [found] = await this.#pool.query<Found>({ text, values: [this.#id] })
     if (found!.isFormat1 && !this.isFormat1) {
       const problem = 'has the older format 1, in which locked rows and backlogs delay other keys'
       process.emitWarning(`the store at ${this.#location} ${problem}; ${ADMINISTRATOR}`)
     }
     this.isFormat1 = found!.isFormat1
+    this.hasFormat3 = found!.hasFormat3 && !found!.isFormat1
     this.mayHaveStandby = found!.hasStandby
   }
 }

@@ -2,13 +2,15 @@
 //
 // Invariants:
 // - A store that exists opens even if it cannot be migrated, so the role needs no privilege to create anything.
+// - A node never opens a store whose routines use another schema.
 // - A failure that an operator must fix is StoreUnusable, with advice. A transient one is StoreUnavailable.
 import type { PostgresDescription } from '../../description.ts'
 import { StoreUnusable } from '../../errors.ts'
 import { checkFormat, damaged, missing, type StoreRecord } from '../format.ts'
 import { PostgresConnection, PostgresFailure } from './pool.ts'
 import type { PostgresServer } from './server.ts'
-import { type Migration, migrationSql, POSTGRES_MIGRATIONS, quoted } from './schema.ts'
+import { strayRoutines } from './renamed-schema.ts'
+import { definitionsOf, type Migration, migrationSql, POSTGRES_MIGRATIONS, quoted } from './schema.ts'
 import { confirmed } from './standby.ts'
 
 const MIN_SERVER_VERSION = 13
@@ -26,7 +28,7 @@ const MIGRATION_SETTINGS = `set transaction isolation level read committed; set 
   select set_config('synchronous_commit', 'on', true) where current_setting('synchronous_commit') = 'off';`
 
 export interface SetUpOptions {
-  /** Refuses a database that has no store yet. */
+  /** Refuses a database that has no store yet. It is for readers, which call no routine. */
   readonly mustExist?: boolean
   /** Replaces the built-in migrations, in tests. */
   readonly migrations?: readonly Migration[]
@@ -49,6 +51,8 @@ export async function setUp(
     const [record] = await query<StoreRecord>(`select id, format, oldest_format from ${s}.store`)
     return checkFormat(record, migrations.length, location)
   }
+  const isRenamed = async (): Promise<boolean> =>
+    !mustExist && (await query(strayRoutines(schema, definitionsOf(schema)))).length > 0
   try {
     await connection.connect(timeout)
     const [settings] = await query<ServerSettings>(
@@ -60,7 +64,7 @@ export async function setUp(
     if (!migrate && record === undefined) {
       throw new StoreUnusable(`the store at ${location} has no tables, and \`migrate\` is false; ${ADMINISTRATOR}`)
     }
-    if (migrate && (record?.format ?? 0) < migrations.length) {
+    if (migrate && ((record?.format ?? 0) < migrations.length || (await isRenamed()))) {
       const text = MIGRATION_SETTINGS + migrationSql(schema, migrations)
       await connection
         .query({ text, values: [] }, Math.max(timeout, MIGRATION_TIMEOUT_MS))
@@ -68,6 +72,10 @@ export async function setUp(
           if (record === undefined || !NOT_ALLOWED.has(error.state)) throw error
         })
       record = await readRecord()
+    }
+    if (await isRenamed()) {
+      const problem = 'has been renamed, and its routines still use the schema of the earlier name'
+      throw new StoreUnusable(`the store at ${location} ${problem}; ${ADMINISTRATOR}`)
     }
     // fails if a table is missing, or if the role may not read it
     await query(`select from ${s}.actor, ${s}.entry, ${s}.receipt, ${s}.message, ${s}.writer, ${s}.session limit 0`)

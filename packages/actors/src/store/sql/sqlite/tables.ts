@@ -33,6 +33,10 @@ export class SqliteTables implements Tables {
     this.#file = file
   }
 
+  roleOf(node: string): string | undefined {
+    return this.#file.get<{ role: string }>('select role from node where id = ?', node)?.role
+  }
+
   writer(id: string): WriterRecord | undefined {
     type Stored = { batch: number; seen: number; verdicts: string }
     const found = this.#file.get<Stored>('select batch, seen, verdicts from writer where id = ?', id)
