@@ -93,7 +93,7 @@ export interface Events {
   groupChanged: { group: string; leader: string | undefined; voters: readonly string[] }
   /**
    * The store of persistent actors has opened, become slow, gone down or recovered (docs/operate/stores.md). `error` says why it
-   * is down.
+   * is down, or why it is slow if that is known.
    */
   storeChanged: { from: StoreHealth['state']; to: StoreHealth['state']; location: string; error: string | undefined }
   /**

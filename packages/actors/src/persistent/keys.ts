@@ -58,7 +58,7 @@ async function* listKeys(
 ): AsyncGenerator<StoredKey, void> {
   for (;;) {
     const query = { group, status, after, limit: PAGE_KEYS }
-    const { items, more } = await store.retrying(() => store.keys(query))
+    const { items, more } = await store.query('keysOf', () => store.keys(query))
     for (const item of items) {
       if (status === undefined && item.status?.startsWith(INTERNAL_STATUS)) continue
       yield { key: item.key, version: item.version, status: item.status ?? undefined }

@@ -10,11 +10,11 @@ const OTHER = { id: 'other', location: 'elsewhere', isInUse: true }
 const SILENT = new Promise(() => {})
 
 /** A client on a node whose peers give these answers. */
-function clientAmong(answers: unknown[], release = 9): StoreClient {
+function clientAmong(answers: unknown[]): StoreClient {
   const thread: ClientThread = {
     phase: { isStoppingAll: false },
-    platform: { ...realPlatform, node: { id: 'self~1' } },
-    nodes: { areKnown: true, others: answers.map((_, at) => ({ id: `${at}~1`, release })) },
+    platform: { ...realPlatform, now: Date.now, node: { id: 'self~1' } },
+    nodes: { areKnown: true, others: answers.map((_, at) => ({ id: `${at}~1`, release: 9 })) },
     threadIds: { number: name => Number.parseInt(name, 10) },
     calls: { ask: async at => answers[at] },
     later: (ms, run) => realPlatform.setTimer(ms, run),
@@ -29,10 +29,6 @@ test('a node with a store of its own is refused, and told where the other one is
 
 test('one node that uses the store decides, so a silent one delays nothing', async () => {
   expect(await clientAmong([SILENT, undefined, SAME]).ready()).toEqual(info)
-})
-
-test('a node of a release without stores is not waited for', async () => {
-  expect(await clientAmong([SILENT], 8).ready()).toEqual(info)
 })
 
 test('a sweep that is scheduled runs, and an idle client closes at once', async () => {

@@ -2,7 +2,8 @@
 //
 // Invariants:
 // - No batch and no sweep leaves before that check has passed.
-// - Operations are retried until the store answers or the system closes. A query tries once, unless `retrying` wraps it.
+// - Operations are retried until the store answers or the system closes. A query tries once, unless `query` or
+//   `retrying` wraps it.
 import { SystemClosed } from '../core/errors.ts'
 import { withTimeout } from '../core/timeout.ts'
 import type { StoreConnection } from '../core/platform.ts'
@@ -16,10 +17,11 @@ import type {
   StoreOperation,
   Value,
 } from './contract.ts'
+import { reasonOf, StoreUnavailable } from './errors.ts'
 import { type SendingPlatform, senderOf } from './fencing.ts'
 import { QueryForwarder } from './forwarding.ts'
 import { type Failed, GroupCommit } from './group-commit.ts'
-import type { StoreHealth } from './health.ts'
+import { PROBE_KEY, RECURRING_AFTER_MS, RECURRING_FAILURES, type StoreHealth } from './health.ts'
 import type { PresenceView } from './presence.ts'
 import type { LockAnswer, LockBatch } from './process-tables.ts'
 import { compareStores, type NodeThread } from './same-store.ts'
@@ -27,7 +29,7 @@ import type { OpenedStore, ServiceCall } from './service.ts'
 
 /** What the client needs of its thread. */
 export interface ClientThread extends NodeThread {
-  readonly platform: SendingPlatform & { wall(): number; random(): number }
+  readonly platform: SendingPlatform & { now(): number; wall(): number; random(): number }
   /** Returns a promise that an actor will await, so that a simulation knows what the actor waits for. */
   noted<T>(promise: Promise<T>, what: string): Promise<T>
 }
@@ -104,6 +106,27 @@ export class StoreClient extends QueryForwarder {
   retrying<T>(call: () => Promise<T>, isWanted?: () => boolean): Promise<T> {
     return this.#awaited(this.#commits.retrying(call, isWanted))
   }
+  /**
+   * Retries a caller's query while the store is down. Rejects with StoreUnavailable if it keeps failing while the store
+   * works, as when it exceeds a limit of the server.
+   */
+  async query<T>(name: string, call: () => Promise<T>): Promise<T> {
+    const { platform } = this.#thread
+    const startedAt = platform.now()
+    let failures = 0
+    const countFailure = async (error: unknown): Promise<never> => {
+      if (platform.now() - startedAt >= RECURRING_AFTER_MS) failures = (await this.#works()) ? failures + 1 : 0
+      if (failures < RECURRING_FAILURES) throw error
+      const advice = "If it is too slow, narrow it, or raise the server's statement_timeout or the store's timeout"
+      throw new StoreUnavailable(
+        `${name} keeps failing while the store answers other calls: ${reasonOf(error)}. ${advice}`,
+      )
+    }
+    return await this.retrying(
+      () => call().catch(countFailure),
+      () => failures < RECURRING_FAILURES,
+    )
+  }
 
   readonly sweep: StateStore['sweep'] = (...args) => this.#awaited(this.#whenChecked('sweep', args)) as Promise<never>
 
@@ -155,6 +178,15 @@ export class StoreClient extends QueryForwarder {
   #call(name: ServiceCall, args: readonly unknown[]): Promise<unknown> {
     if (this.#isClosed) return Promise.reject(new SystemClosed('the store is closed'))
     return this.#connection.call(name, args)
+  }
+
+  async #works(): Promise<boolean> {
+    try {
+      await this.peek(PROBE_KEY)
+      return (await this.health()).state !== 'down'
+    } catch {
+      return false
+    }
   }
 
   #whenChecked(name: ServiceCall, args: readonly unknown[]): Promise<unknown> {

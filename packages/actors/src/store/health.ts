@@ -3,6 +3,7 @@
 // Invariants:
 // - A failure that the next attempts mend changes only `lastError`, so a replaced connection raises no alarm.
 // - Working reads do not hide failing writes, as on a full disk: each writer must succeed itself, or stop trying.
+// - Nor do they hide a query that keeps failing: the store then counts as slow.
 // - No timer runs while the store is up and idle.
 import type { StoreInfo } from './contract.ts'
 
@@ -15,8 +16,8 @@ export interface StoreHealth {
   /** The store's random id, which is the same on all nodes of a cluster. Undefined until the store is open. */
   readonly id: string | undefined
   /**
-   * `'slow'`: in the last five seconds, a call has taken over one, or a key has waited for a lock. `'down'`: calls have
-   * failed for over a second, as the database is unreachable, full or read-only.
+   * `'slow'`: in the last five seconds, a call has taken over one, a key has waited for a lock, or a query has kept
+   * failing. `'down'`: calls have failed for over a second, as the database is unreachable, full or read-only.
    */
   readonly state: 'opening' | 'up' | 'slow' | 'down'
   /** When `state` last changed, in ms since 1970. */
@@ -44,12 +45,22 @@ export interface WatchedCall {
   readonly startedAt: number
   /** True for a query that takes long on a healthy store too, such as a count of all keys. */
   readonly mayTakeLong: boolean
+  /** Plain data that is equal for all attempts of one query. */
+  readonly query: readonly unknown[] | undefined
 }
 
 interface Failing {
   readonly since: number
   readonly lastAt: number
 }
+
+/** The key that is read to find out whether the store answers. */
+export const PROBE_KEY = { group: 'troupe', key: 'probe' } as const
+/** A query that fails so often, and for so long, while the store is not down, is itself at fault. */
+export const RECURRING_FAILURES = 3
+export const RECURRING_AFTER_MS = 2_000
+const MAX_FAILING_QUERIES = 100
+const FAILING_QUERY_RETENTION_MS = 600_000
 
 const DOWN_AFTER_MS = 1_000
 const SLOW_AFTER_MS = 1_000
@@ -71,6 +82,8 @@ export class HealthMonitor {
   readonly #inFlight = new Set<WatchedCall>()
   /** The callers whose last call has failed, by `writer`. */
   readonly #failing = new Map<string | undefined, Failing>()
+  /** The queries whose last attempt has failed, by their JSON. */
+  readonly #failingQueries = new Map<string, { readonly since: number; readonly count: number }>()
   #slowUntil = -Infinity
   #rewoundAt = -Infinity
   #hasSucceeded = false
@@ -89,8 +102,8 @@ export class HealthMonitor {
     this.#update({ id, location })
   }
 
-  started(writer: string | undefined, mayTakeLong: boolean): WatchedCall {
-    const call = { writer, startedAt: this.#clock.now(), mayTakeLong }
+  started(writer: string | undefined, mayTakeLong: boolean, query?: readonly unknown[]): WatchedCall {
+    const call = { writer, startedAt: this.#clock.now(), mayTakeLong, query }
     this.#inFlight.add(call)
     this.#scheduleCheck()
     return call
@@ -100,6 +113,7 @@ export class HealthMonitor {
     const now = this.#clock.now()
     this.#inFlight.delete(call)
     this.#hasSucceeded = true
+    if (this.#failingQueries.size > 0) this.#failingQueries.delete(JSON.stringify(call.query))
     if (this.health.state !== 'opening' && isSlow(call, now)) this.#slowUntil = now + SLOW_FOR_MS
     for (const [writer, { lastAt }] of this.#failing) {
       const hasEnded = now - lastAt >= WRITER_ENDED_AFTER_MS && !this.#isWriting(writer)
@@ -118,13 +132,28 @@ export class HealthMonitor {
     if (error !== this.health.lastError) this.#update({ lastError: error })
     this.#evaluate(now)
     this.#scheduleCheck()
+    if (this.#keepsFailing(call, now)) this.delayed(`a query keeps failing: ${error}`)
+  }
+
+  /** Counts a failure of the call's query. */
+  #keepsFailing({ query, startedAt }: WatchedCall, now: number): boolean {
+    const queries = this.#failingQueries
+    if (this.health.state === 'down') queries.clear()
+    if (query === undefined) return false
+    const id = JSON.stringify(query)
+    const { since = startedAt, count = 0 } = queries.get(id) ?? {}
+    for (const [other, failing] of queries) if (now - failing.since > FAILING_QUERY_RETENTION_MS) queries.delete(other)
+    if (count > 0 || queries.size < MAX_FAILING_QUERIES) queries.set(id, { since, count: count + 1 })
+    return count + 1 >= RECURRING_FAILURES && now - since >= RECURRING_AFTER_MS
   }
 
   /** Records why single operations wait, while the store works for the others. */
   delayed(reason: string): void {
     const now = this.#clock.now()
     this.#slowUntil = now + SLOW_FOR_MS
-    if (reason !== this.health.lastError) this.#update({ lastError: reason })
+    // Both in one update, so that the event has the reason.
+    if (this.health.state === 'up') this.#update({ state: 'slow', since: this.#clock.wall(), lastError: reason })
+    else if (reason !== this.health.lastError) this.#update({ lastError: reason })
     this.#evaluate(now)
     this.#scheduleCheck()
   }
@@ -195,7 +224,8 @@ export function healthEvents(before: StoreHealth | undefined, after: StoreHealth
   const { state: from = 'opening', rewinds = 0 } = before ?? {}
   const { state: to, location, lastError } = after
   const events: [string, unknown][] = []
-  if (to !== from) events.push(['storeChanged', { from, to, location, error: to === 'down' ? lastError : undefined }])
+  const hasReason = to === 'down' || (to === 'slow' && lastError !== before?.lastError)
+  if (to !== from) events.push(['storeChanged', { from, to, location, error: hasReason ? lastError : undefined }])
   if (after.rewinds > rewinds) events.push(['storeRewound', { location }])
   if (before?.otherProcesses === undefined && after.otherProcesses !== undefined) {
     const text = `another process uses the store at ${location}. Meanwhile calls are slower, and events reach only the subscribers of their own process. To form a cluster, give each process node: 'auto'`

@@ -17,7 +17,7 @@ import {
 } from './contract.ts'
 import { reasonOf, storeError, StoreUnavailable, StoreUnusable } from './errors.ts'
 import { isQuery, mayTakeLong, runQuery, type StoreQuery } from './forwarding.ts'
-import { HealthMonitor, type StoreClock, type StoreHealth } from './health.ts'
+import { HealthMonitor, PROBE_KEY, type StoreClock, type StoreHealth } from './health.ts'
 import { type LocalProcess, Presence } from './presence.ts'
 import type { LockBatch } from './process-tables.ts'
 
@@ -26,8 +26,6 @@ const EXPIRE_INTERVAL_MS = 60_000
 const EXPIRE_LIMIT = 1_000
 /** How long a measurement waits for the backlog. After that it has the last known one. */
 const BACKLOG_TIMEOUT_MS = 500
-/** The key that is read to find out whether the store answers. */
-export const PROBE_KEY = { group: 'troupe', key: 'probe' } as const
 
 /** The names of the calls that `StoreService.call` takes. */
 export type ServiceCall =
@@ -115,7 +113,12 @@ export class StoreService {
 
   /** Rejects only with the codes `store-unavailable`, `store-unusable` and `invalid-call`. */
   async call(name: ServiceCall, args: readonly unknown[]): Promise<unknown> {
-    if (isQuery(name)) return await this.#watched(undefined, store => runQuery(store, name, args), mayTakeLong(name))
+    if (isQuery(name))
+      return await this.#watched(undefined, store => runQuery(store, name, args), mayTakeLong(name), [
+        name,
+        args[0],
+        args[1],
+      ])
     switch (name) {
       case 'exchange':
         return await this.#exchange(args[0] as StoreBatch)
@@ -226,7 +229,7 @@ export class StoreService {
       const now = Math.floor(clock.wall())
       return (await store.expire(now, EXPIRE_LIMIT)) + (await store.index.expire(now, EXPIRE_LIMIT))
     }
-    const some = (): Promise<number> => this.#watched(undefined, expireSome, true)
+    const some = (): Promise<number> => this.#watched(undefined, expireSome, true, ['expire'])
     try {
       // The timer lets waiting batches pass between two calls.
       while ((await some()) >= EXPIRE_LIMIT) await new Promise<void>(done => clock.setTimer(0, done))
@@ -252,9 +255,14 @@ export class StoreService {
   }
 
   /** Runs a call on the store, which it opens first if need be, and reports the outcome to the health monitor. */
-  async #watched<T>(writer: string | undefined, run: (store: StateStore) => Promise<T>, isLong = false): Promise<T> {
+  async #watched<T>(
+    writer: string | undefined,
+    run: (store: StateStore) => Promise<T>,
+    isLong = false,
+    query?: readonly unknown[],
+  ): Promise<T> {
     if (this.#isClosed) throw new StoreUnavailable('the store is closed')
-    const call = this.#monitor.started(writer, isLong)
+    const call = this.#monitor.started(writer, isLong, query)
     try {
       const result = await run(this.#store ?? (await this.#open()))
       this.#monitor.succeeded(call)

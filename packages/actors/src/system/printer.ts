@@ -112,7 +112,8 @@ function blockedLine({ thread, ms, actor, method }: Events['threadBlocked']): st
 function printStoreChange({ from, to, location, error }: Events['storeChanged']): void {
   // The error comes from a server, and may quote a key.
   if (to === 'down') console.error(`the store is down, and writes wait for it: ${escapeControls(error ?? location)}`)
-  else if (to === 'slow') console.error(`the store at ${location} is slow: calls take over a second`)
+  else if (to === 'slow')
+    console.error(`the store at ${location} is slow: ${escapeControls(error ?? 'calls take over a second')}`)
   else if (from !== 'opening') console.error(`the store at ${location} is up again`)
 }
 function rewoundLine({ location }: Events['storeRewound']): string {

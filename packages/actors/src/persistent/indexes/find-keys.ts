@@ -63,7 +63,8 @@ export interface FoundKeys<Fields = IndexFields> {
 /**
  * Finds the stored keys of a persistent group by the fields of its `index`, and wakes none: `await findKeys(orders, {
  * where: { customer: 'ann' }, orderBy: 'placedAt' })`. It waits while the store is down. Rejects with InvalidCall for an
- * unknown field, or a value that no field can have.
+ * unknown field, or a value that no field can have, and with `store-unavailable` if the query keeps failing while the
+ * store works.
  */
 export async function findKeys<B>(
   group: Keyed<B>,
@@ -83,5 +84,5 @@ export async function countKeys<B>(
 function query<T>(call: string, group: unknown, run: (index: GroupIndex) => Promise<T>): Promise<T> {
   const { core, name } = checkPersistentGroup(call, group).group
   const { store, scope } = PersistentThread.of(core as StoringThread)
-  return store.retrying(() => run(groupIndex(scope, name)))
+  return store.query(call, () => run(groupIndex(scope, name)))
 }

@@ -58,7 +58,9 @@ async function changeRuns(group: unknown, change: BulkChange, options: { where?:
   const refs = checkPersistentGroup(`${change}Runs`, group)
   checkOptionKeys(`${change}Runs`, options, ['where'])
   const { store } = PersistentThread.of(refs.group.core as StoringThread)
-  return await changeAllPages(after => store.retrying(() => changePage(refs, change, { ...options.where }, after)))
+  return await changeAllPages(after =>
+    store.query(`${change}Runs`, () => changePage(refs, change, { ...options.where }, after)),
+  )
 }
 
 export async function changeAllPages(change: (after?: string) => Promise<ChangedPage>): Promise<ChangedRuns> {
