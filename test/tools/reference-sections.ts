@@ -129,7 +129,7 @@ const actors: Entry = {
     { title: 'Events', whole: ['Events'] },
     {
       title: 'Errors',
-      whole: ['TroupeError', 'MoveFailed', 'NotSendable', 'CloseIncomplete', 'CutOff', 'refusal'],
+      whole: ['TroupeError', 'MoveFailed', 'NotSendable', 'CloseIncomplete', 'CutOff', 'refusal', 'declareRefusals'],
       rows: [
         'Refusal',
         'RefusalKind',

@@ -193,12 +193,12 @@ export interface PackedError {
   ran: Ran
   data?: unknown
   cause?: unknown
-  /**
-   * The original stack trace. It is omitted for a Refusal (a handler's deliberate rejection), which is frequent and
-   * acts as an ordinary reply.
-   */
+  /** The original stack trace. A Refusal is frequent, and has one only if it is in `tracedRefusals`. */
   stack?: string
 }
+
+/** The refusals whose stack shows their handler, and so is worth sending. */
+export const tracedRefusals = new WeakSet<TroupeError>()
 
 export function packError(error: unknown): PackedError {
   if (error instanceof TroupeError) {
@@ -216,7 +216,8 @@ export function packError(error: unknown): PackedError {
       packed.data = error.why
     }
     if (cause !== undefined) packed.cause = cause
-    if (packed.kind !== 'refusal' && error.stack !== undefined) packed.stack = String(error.stack)
+    if ((packed.kind !== 'refusal' || tracedRefusals.has(error)) && error.stack !== undefined)
+      packed.stack = String(error.stack)
     return packed
   }
   return { kind: 'error', code: '', message: String(error), actor: '', method: '', ran: 'unknown', cause: error }
@@ -227,6 +228,7 @@ export function unpackError(packed: PackedError): unknown {
   const error = rebuildError(packed)
   // A stack trace of the unpacking would be useless.
   error.stack = packed.stack ?? `${error.name}: ${error.message}`
+  if (packed.kind === 'refusal' && packed.stack !== undefined) tracedRefusals.add(error)
   return error
 }
 

@@ -328,6 +328,8 @@ export interface SystemLimits {
   snapshot: number
   /** The bytes of shared memory in which each thread keeps its actors' spawn records and checkpoints for failover. */
   vault: number
+  /** The names of the error classes that the main thread has declared as refusals. */
+  refusals?: readonly string[]
   /** Which calls of readonly handlers are checked for changes of the state. None are in production. */
   readonlyChecks?: 'all' | 'sampled' | undefined
 }

@@ -8,6 +8,7 @@
 import { randomBytes } from 'node:crypto'
 import { STATUS_CODES } from 'node:http'
 import type { Problem } from '../client/door-types.ts'
+import { toRefusal } from '../core/declared-refusals.ts'
 import { ActorStopped, type Ran, Refusal, SpawnFailed, TroupeError } from '../core/errors.ts'
 import type { HttpAnswer } from './answer.ts'
 import { jsonOf } from './values.ts'
@@ -77,7 +78,8 @@ const TRANSIENT_ERRORS = new Map([
 const INTERNAL_REFUSALS = new Set(['no-quorum', 'not-begun', 'group-refused', 'updating'])
 
 /** Converts an error into a problem document. `log` receives each error that callers must not see, with its id. */
-export function problemOf(error: unknown, log: (logId: string, error: unknown) => void): Problem {
+export function problemOf(thrown: unknown, log: (logId: string, error: unknown) => void): Problem {
+  const error = toRefusal(thrown)
   if (error instanceof Denied) {
     const { status, code, message: detail, ran, issues, retryAfter } = error
     return { status, code, detail, ran, ...(issues && { issues }), ...(retryAfter !== undefined && { retryAfter }) }

@@ -9,6 +9,7 @@ import type { Asker } from '../core/actors/ask.ts'
 import { DeferredReply } from '../core/actors/deferred-reply.ts'
 import type { Handler } from '../core/behaviors/definition.ts'
 import type { Context } from '../core/context/context.ts'
+import { toRefusal } from '../core/declared-refusals.ts'
 import { messageOf, Refusal, type TroupeError, TurnExpired } from '../core/errors.ts'
 import { ASKED } from '../core/frames/message.ts'
 import { MESSAGES } from '../core/turns/extra.ts'
@@ -40,7 +41,7 @@ export function runTurn(
     if (mayAwait === false || transaction === undefined) value = handler(ctx, ...args)
     else value = activation.follow(transaction, () => handler(ctx, ...args))
   } catch (error) {
-    return call.end({ error }, false)
+    return call.end({ error: toRefusal(error) }, false)
   }
   if (!isPromise(value)) {
     if (mayAwait === undefined) awaits.set(handler, false)
@@ -49,7 +50,7 @@ export function runTurn(
   awaits.set(handler, true)
   return Promise.resolve(value).then(
     result => call.end({ value: result }, true),
-    (error: unknown) => call.end({ error }, true),
+    (error: unknown) => call.end({ error: toRefusal(error) }, true),
   )
 }
 
@@ -211,7 +212,7 @@ class HandlerCall {
   #copyOf(outcome: Outcome): { readonly value: unknown } | { readonly error: TroupeError } {
     const { core, cell } = this.#activation
     const { name } = this.#turn.method
-    if ('error' in outcome) return { error: core.failures.refusal(outcome.error as Refusal, cell.address, name) }
+    if ('error' in outcome) return { error: core.failures.tracedRefusal(outcome.error as Refusal, cell.address, name) }
     if (typeof outcome.value !== 'object') return outcome
     try {
       return { value: core.copyFor(outcome.value, core) }

@@ -5,6 +5,7 @@ import { availableParallelism } from 'node:os'
 import { join, resolve } from 'node:path'
 import { checkOptionKeys } from '../core/behaviors/definition.ts'
 import { type BalanceOptions, balanceSettings } from '../core/balance/rounds.ts'
+import { declaredRefusals } from '../core/declared-refusals.ts'
 import { InvalidCall } from '../core/errors.ts'
 import { defaultLimits, type SystemLimits } from '../core/platform.ts'
 import { socketsOf } from '../runtime/net/socket-path.ts'
@@ -67,7 +68,7 @@ export function checkLimits(
   checkOptionKeys(`${call}: mailbox`, mailbox, ['capacity', 'bytes'])
   const values = { ...options, ...mailbox }
   const limit = (
-    name: Exclude<keyof SystemLimits, 'readonlyChecks' | 'paced'>,
+    name: Exclude<keyof SystemLimits, 'readonlyChecks' | 'paced' | 'refusals'>,
     fallback = defaultLimits[name],
   ): number => aboveZero(call, name, values[name], fallback)
   const { capacity, bytes } = defaultLimits
@@ -80,6 +81,7 @@ export function checkLimits(
     paced: { capacity: limit('capacity', DEFAULT_PACED.capacity), bytes: limit('bytes', DEFAULT_PACED.bytes) },
     snapshot: limit('snapshot'),
     vault: limit('vault'),
+    refusals: declaredRefusals(),
     readonlyChecks: process.env['NODE_ENV'] === 'production' ? undefined : 'sampled',
   }
 }

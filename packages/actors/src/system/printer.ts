@@ -11,6 +11,7 @@ import { type DeadLetter, type DeadReason, MAILBOX_FULL } from '../core/actors/d
 import { displayActor, displayCall } from '../core/actors/display-names.ts'
 import { escapeControls } from '../core/actors/keys.ts'
 import type { Events } from '../api/events.ts'
+import { TurnExpired } from '../core/errors.ts'
 
 /** The reasons for which a dead letter is printed, each with its explanation. */
 const PRINTED_REASONS: Partial<Record<DeadReason, string>> = {
@@ -19,6 +20,9 @@ const PRINTED_REASONS: Partial<Record<DeadReason, string>> = {
   unreadable: 'their arguments cannot be read on its thread or node; see that each codec is registered there',
 }
 const MAX_PRINTED_DEAD_LETTERS = 100
+const STATE_RESET = 'The actor restarts, so its state in memory was reset.'
+const HOW_TO_KEEP =
+  "To keep it, throw a refusal, declare the error's class with declareRefusals, or set supervision: { onFault: 'resume' }."
 
 /** Prints the events for which the program has no listener. */
 export class Printer {
@@ -28,8 +32,10 @@ export class Printer {
   /** How each event is printed, or null if it is not. */
   readonly #printers: { readonly [E in keyof Events]: ((data: Events[E]) => void) | null } = {
     deadLetter: letter => this.#deadLetter(letter),
-    fault: ({ actor, key, method, error, decision }) =>
-      printAbout(key, `fault in ${displayCall(actor, method, key)} (${decision}):`, error),
+    fault({ actor, key, method, error, decision }) {
+      printAbout(key, `fault in ${displayCall(actor, method, key)} (${decision}):`, error)
+      if (decision === 'restart') console.error(STATE_RESET, ...(error instanceof TurnExpired ? [] : [HOW_TO_KEEP]))
+    },
     unhandledRejection({ actor, key, thread, error }) {
       const where = actor === undefined ? `on thread ${thread}` : `in ${displayActor(actor, key)}`
       printAbout(key, `unhandled rejection ${where}:`, error)

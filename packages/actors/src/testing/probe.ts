@@ -12,6 +12,7 @@ import { Address } from '../core/actors/address.ts'
 import type { Asker } from '../core/actors/ask.ts'
 import { argumentList } from '../core/actors/caller.ts'
 import { type BehaviorValue, source } from '../core/behaviors/definition.ts'
+import { toRefusal } from '../core/declared-refusals.ts'
 import { Cell } from '../core/turns/cell.ts'
 import { Channel as End } from '../core/channels/ends.ts'
 import { Core } from '../core/thread/core.ts'
@@ -166,7 +167,7 @@ class ProbeCore extends Core implements Recorder {
       return await reply
     } catch (error) {
       const reported = this.faults.findIndex(fault => fault.method === name)
-      if (reported >= 0 && !(error instanceof Refusal)) this.faults.splice(reported, 1)
+      if (reported >= 0 && !(toRefusal(error) instanceof Refusal)) this.faults.splice(reported, 1)
       throw error
     }
   }

@@ -9,6 +9,7 @@
 import type { Log } from '../api/behavior.ts'
 import { checkOptionKeys } from '../core/behaviors/definition.ts'
 import { scopeOwner } from '../core/context/scope.ts'
+import { fromRefusal, toRefusal } from '../core/declared-refusals.ts'
 import { InvalidCall, describeValue, Refusal } from '../core/errors.ts'
 import { mayGoUnhandled, RejectionScope } from '../core/harmless-rejections.ts'
 import type { AsyncContext } from '../core/platform.ts'
@@ -133,7 +134,7 @@ export class Execution {
 
   /** The entry whose refusal the function has thrown, as it is or as the cause of its own. */
   get failedEntry(): JournalEntry | undefined {
-    return this.#refused.get(this.error) ?? this.#refused.get((this.error as Error | undefined)?.cause)
+    return this.#refused.get(this.error) ?? this.#refused.get(toRefusal((this.error as Error | undefined)?.cause))
   }
 
   /** Returns, once, the receives that may have taken a signal for nothing. */
@@ -167,7 +168,7 @@ export class Execution {
     if (entry.status === 'cancelled') this.#hasSeenCancel = true
     if (entry.error === undefined) call.promise!.resolve(entry.value)
     // a branch that the function awaits only later passes this on, and must not end the process by that
-    else call.promise!.reject(mayGoUnhandled(this.#refusalOf(entry)))
+    else call.promise!.reject(mayGoUnhandled(fromRefusal(this.#refusalOf(entry))))
     return true
   }
 
@@ -200,7 +201,8 @@ export class Execution {
   #scoped(run: () => unknown): unknown {
     const { asyncContext, log } = this.#facts
     const scope = new RejectionScope(reason => {
-      if (!(reason instanceof Refusal)) log.warn(`a branch that is not awaited yet has thrown ${describeError(reason)}`)
+      if (!(toRefusal(reason) instanceof Refusal))
+        log.warn(`a branch that is not awaited yet has thrown ${describeError(reason)}`)
     })
     return asyncContext === undefined ? run() : asyncContext.run(scope, run)
   }
@@ -361,7 +363,8 @@ export class Execution {
 }
 
 /** Returns a refusal itself, or the first one of a `Promise.any` whose branches have all refused. */
-function refusalIn(error: unknown): Refusal | undefined {
+function refusalIn(thrown: unknown): Refusal | undefined {
+  const error = toRefusal(thrown)
   if (error instanceof Refusal) return error
   const refusals = error instanceof AggregateError ? error.errors.map(refusalIn) : []
   return refusals.includes(undefined) ? undefined : refusals[0]

@@ -137,7 +137,9 @@ export class Ask extends TimerNode implements Asker {
   settle(value: unknown): void {
     if (this.settled) return this.#late(value)
     this.#close()
-    this.#resolve(value)
+    const { failures } = this.core
+    if (failures.settling > 0) failures.settleLater(this.#resolve, value)
+    else this.#resolve(value)
   }
 
   reply(value: unknown, from: Address): void {
@@ -163,7 +165,7 @@ export class Ask extends TimerNode implements Asker {
     if (this.settled) return
     this.#close()
     if (this.via !== undefined) addKey(error, this.via.userKey, this.via.id)
-    this.#reject(error)
+    this.core.failures.reject(error, this.#resolve, this.#reject)
   }
 
   fire(): void {

@@ -4,6 +4,7 @@
 // Invariants:
 // - Only the first resolve or reject counts. A reply to an ask that has already ended is dropped.
 // - If no asker waits for the turn, the thread is -1 and the reply is dropped.
+import { toRefusal } from '../declared-refusals.ts'
 import type { RefReceiver } from './ref.ts'
 import type { LiveActor } from './live-actor.ts'
 import { InvalidCall, Refusal, TroupeError } from '../errors.ts'
@@ -36,8 +37,9 @@ export class DeferredReply {
    * Rejects the ask. A TroupeError is passed as it is. Any other error becomes the cause of a Refusal with the code
    * `rejected`.
    */
-  reject(error: Error): void {
+  reject(reason: Error): void {
     this.#checkHolder()
+    const error = toRefusal(reason)
     const known =
       error instanceof TroupeError
         ? error

@@ -5,6 +5,7 @@
 // - An error that reaches a user names the actor, the method, and whether the handler ran.
 // - Building an error never throws.
 import { ONCE } from '../behaviors/built-in.ts'
+import { fromRefusal, toRefusal } from '../declared-refusals.ts'
 import { inMessage } from './display-names.ts'
 import type { Address } from './address.ts'
 import type { Chain } from './ask.ts'
@@ -22,10 +23,12 @@ import {
   type Ran,
   Refusal,
   SystemClosed,
+  tracedRefusals,
   TroupeError,
   UnknownMethod,
   messageOf,
 } from '../errors.ts'
+import { rejectWithCallers, withFramesOf } from './stacks.ts'
 import type { ActorThread } from './thread.ts'
 
 type ErrorMaker = new (message: string, about?: ErrorAbout) => TroupeError
@@ -37,6 +40,8 @@ const TRACE_WINDOW_MS = 100
 
 export class Failures {
   readonly #core: ActorThread
+  /** How many calls settle in a later microtask. While there are some, later ones wait too, to keep their order. */
+  settling = 0
   #traced = 0
   #tracedUntil = 0
   constructor(core: ActorThread) {
@@ -53,13 +58,14 @@ export class Failures {
   }
   /** Returns a sendable copy of `error` as a TroupeError. Any other error is wrapped in an ActorFault. */
   toTroupeError(error: unknown): TroupeError {
-    const portable = this.portable(error)
+    const portable = this.portable(toRefusal(error))
     if (portable instanceof TroupeError) return portable
     return new ActorFault(messageOf(error), { ran: 'unknown', cause: portable })
   }
 
   make(ErrorClass: ErrorMaker, what: string, cause: unknown, { id }: Address, method: string, ran: Ran): TroupeError {
-    return new ErrorClass(`${what}: ${messageOf(cause)}`, { actor: id, method, ran, cause: this.portable(cause) })
+    const about = { actor: id, method, ran, cause: this.portable(cause) }
+    return withFramesOf(about.cause, new ErrorClass(`${what}: ${messageOf(cause)}`, about))
   }
   /** Builds the ActorFault for a handler that threw something other than a Refusal. */
   fault(error: unknown, address: Address, method: string): TroupeError {
@@ -94,11 +100,33 @@ export class Failures {
       return this.unsendable(failure, `the data of Refusal('${code}')`, id, method, ran)
     }
   }
-  /** Builds the error of a rejected call, without a stack trace if there is a flood of such errors. */
-  #makeThrottled(make: () => TroupeError): TroupeError {
+  /** Like `refusal`, with the handler's stack. Replicas must not use it, as their answers have to be equal. */
+  tracedRefusal(error: Refusal, address: Address, method: string): TroupeError {
+    const copy = this.refusal(error, address, method)
+    if (error.ran === 'yes' && this.#mayTrace()) tracedRefusals.add(withFramesOf(error, copy))
+    return copy
+  }
+
+  /** Rejects the promise of a call with the error as its caller should see it. */
+  reject(error: unknown, resolve: (value: unknown) => void, reject: (error: unknown) => void): void {
+    const shown = fromRefusal(error)
+    if (!this.#mayTrace()) return this.settling > 0 ? this.settleLater(reject, shown) : reject(shown)
+    this.settling++
+    rejectWithCallers(shown, resolve, () => (this.settling--, reject(shown)))
+  }
+  settleLater(settle: (outcome: unknown) => void, outcome: unknown): void {
+    this.settling++
+    void Promise.resolve().then(() => (this.settling--, settle(outcome)))
+  }
+
+  #mayTrace(): boolean {
     const now = this.#core.platform.now()
     if (now >= this.#tracedUntil) [this.#traced, this.#tracedUntil] = [0, now + TRACE_WINDOW_MS]
-    if (this.#traced++ < MAX_TRACED_ERRORS) return make()
+    return this.#traced++ < MAX_TRACED_ERRORS
+  }
+  /** Builds the error of a rejected call, without a stack trace if there is a flood of such errors. */
+  #makeThrottled(make: () => TroupeError): TroupeError {
+    if (this.#mayTrace()) return make()
     const frames: unknown = Reflect.get(Error, 'stackTraceLimit')
     Reflect.set(Error, 'stackTraceLimit', 0) // Unlike an assignment, this does not throw if intrinsics are frozen.
     try {

@@ -8,6 +8,7 @@
 // - A goroutine that ends leaves the goroutines that it started running, as in Go. One that is stopped stops them.
 // - All of them end with the actor whose turn started the first one, or with the system.
 import { type BehaviorValue, body } from '../behaviors/definition.ts'
+import { toRefusal } from '../declared-refusals.ts'
 import type { Cell } from '../turns/cell.ts'
 import { Channel, End, producerDied, Sender } from '../channels/ends.ts'
 import { isReaderLeft } from '../channels/stream.ts'
@@ -91,7 +92,8 @@ export class GoroutineRunner {
   }
 
   /** Handles the end of the body. An undefined `error` means that the body returned `value`. */
-  #onBodyEnded(error: unknown, value: unknown): void {
+  #onBodyEnded(thrown: unknown, value: unknown): void {
+    const error = toRefusal(thrown)
     const { cell } = this
     const { failures, phase, scheduler } = cell.core
     scheduler.balancer?.goroutineEnded(cell)
@@ -102,7 +104,7 @@ export class GoroutineRunner {
       (phase.isStoppingAll && error instanceof SystemClosed)
     ) {
       this.#outcome = { error: this.#stoppedBy(error) }
-    } else if (error instanceof Refusal) this.#outcome = { error: failures.refusal(error, cell.address, 'body') }
+    } else if (error instanceof Refusal) this.#outcome = { error: failures.tracedRefusal(error, cell.address, 'body') }
     else return cell.fault(error, 'body', undefined)
     beginStopping(cell, 'stopped', undefined)
   }

@@ -6,6 +6,7 @@
 // - A failure emits an event if `done` was never read. Faults, stops, a close and lost threads are not reported again.
 // - The mailbox is an ordinary channel. The caller's thread creates it, and closes it when the goroutine has ended.
 import type { Address } from '../actors/address.ts'
+import { fromRefusal } from '../declared-refusals.ts'
 import type { Cell } from '../turns/cell.ts'
 import { Channel } from '../channels/ends.ts'
 import {
@@ -81,7 +82,7 @@ export class Task {
     // The loss error names the internal call that awaited the goroutine. Rebuild it to name the goroutine.
     if (isLoss(error)) return this.#core.nodes.lossOf(home, what => `${id}: ${what}`, about)
     if (error instanceof SystemClosed) return new SystemClosed(`${id}: the system was closed`, about)
-    return error
+    return fromRefusal(error)
   }
 
   /** Emits a `fault` event for a failure if `done` was never read and the failure was not reported elsewhere. */

@@ -8,6 +8,7 @@ import { Address } from '../actors/address.ts'
 import { type Asker, PendingAsks, type From } from '../actors/ask.ts'
 import { handlerIn } from '../behaviors/built-in.ts'
 import { Behaviors, Upgrades } from '../behaviors/registry.ts'
+import { expectRefusals } from '../declared-refusals.ts'
 import { ActorCalls } from './actor-calls.ts'
 import type { BalanceThread } from '../balance/thread.ts'
 import type { CalledThread } from './call-schemas.ts'
@@ -132,6 +133,7 @@ export class Core extends Messaging implements BalanceThread {
     this.threadIds = new ThreadIds(platform.node)
     this.peers = new Peers(platform.thread)
     this.limits = limits
+    expectRefusals(limits.refusals)
     platform.transit.cover(limits)
     this.deadLetters = new DeadLetters(platform)
     this.scheduler = new Scheduler(platform, () => this.deadLetters.publish())

@@ -8,6 +8,7 @@
 // - Messages, timers and piped results are served round-robin, so none of them starves the others.
 import type { Asker, Chain } from '../actors/ask.ts'
 import { routedCall } from '../actors/call.ts'
+import { toRefusal } from '../declared-refusals.ts'
 import type { Cell } from './cell.ts'
 import { ROUTE } from '../actors/keyed-ref.ts'
 import { type ActorId, Expired, describeValue, Refusal, type TroupeError, TurnEnded } from '../errors.ts'
@@ -291,7 +292,8 @@ function commitTurn(cell: Cell, { checkpoint, feed }: Extra, turn: Turn): Troupe
   return failed
 }
 
-function handleThrow(cell: Cell, turn: Turn, error: unknown): void {
+function handleThrow(cell: Cell, turn: Turn, thrown: unknown): void {
+  const error = toRefusal(thrown)
   const { asker, after, method } = turn
   const { core, address, extra } = cell
   // A nested ask expires with the outer one. That is not a fault: an impatient asker must not restart this actor.
@@ -311,7 +313,7 @@ function handleThrow(cell: Cell, turn: Turn, error: unknown): void {
   if (failed) return cell.fault(error, method.name, asker)
   const checkpointError = extra && commitTurn(cell, extra, turn)
   if (checkpointError !== undefined) return cell.fault(checkpointError, method.name, asker)
-  if (error instanceof Refusal) asker?.fail(core.failures.refusal(error, address, method.name))
+  if (error instanceof Refusal) asker?.fail(core.failures.tracedRefusal(error, address, method.name))
   else {
     const expired = core.failures.toTroupeError(error)
     core.emit('fault', { ...identify(address), method: method.name, error: expired, decision: 'resume' })

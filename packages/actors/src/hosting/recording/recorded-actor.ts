@@ -16,6 +16,7 @@ import { handlerIn, hasCaller } from '../../core/behaviors/built-in.ts'
 import { type BehaviorValue, plainOf, stateOf } from '../../core/behaviors/definition.ts'
 import { stateFrom } from '../../core/behaviors/registry.ts'
 import { grantsLeases } from '../../core/behaviors/traits.ts'
+import { toRefusal } from '../../core/declared-refusals.ts'
 import { type ActorId, InvalidCall, Refusal, type TroupeError, UnknownMethod } from '../../core/errors.ts'
 import type { FeedData } from '../../core/feeds/feed.ts'
 import { Settled } from '../../core/groups/settled.ts'
@@ -327,7 +328,8 @@ export class RecordedActor {
         value instanceof DeferredReply
           ? { late: DeferredReply.parts(value)[1] }
           : { value: core.copyFor(value, undefined, `the reply of ${method}`) }
-    } catch (error) {
+    } catch (thrown) {
+      const error = toRefusal(thrown)
       answer = { error: this.#failure(error, method) }
       if (error instanceof UnknownMethod && !recording.hasHandler(method)) failure = { kind: 'unknown' }
       // A reply that cannot be serialized is not a fault: an ask gets the error, and a tell ignores it.

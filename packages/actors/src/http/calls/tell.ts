@@ -9,6 +9,7 @@ import { randomUUID } from 'node:crypto'
 import type { CallKey } from '../../core/actors/call.ts'
 import { RoutedRef } from '../../core/actors/keyed-ref.ts'
 import type { ActorRef } from '../../core/actors/ref.ts'
+import { toRefusal } from '../../core/declared-refusals.ts'
 import { Expired, TroupeError } from '../../core/errors.ts'
 import { hasActor, hasCensus } from '../../hosting/keys/census.ts'
 import type { AuthorizedRequest } from '../access/access-control.ts'
@@ -76,6 +77,7 @@ function isCertainToAccept(core: GatewayThread, ref: ActorRef): boolean {
 }
 
 /** Rethrows an error unless the handler ran. The sender of a tell does not learn the handler's outcome. */
-function rethrowUnlessRan(error: unknown): void {
+function rethrowUnlessRan(thrown: unknown): void {
+  const error = toRefusal(thrown)
   if (!(error instanceof TroupeError) || error.ran !== 'yes') throw error
 }

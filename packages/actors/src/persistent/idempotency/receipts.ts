@@ -8,6 +8,7 @@ import type { Log } from '../../api/behavior.ts'
 import type { CallKey } from '../../core/actors/call.ts'
 import type { KeyedCall } from '../../core/actors/ref.ts'
 import { decideRepeat, type KeyHistory } from '../../core/actors/repeat.ts'
+import { fromRefusal } from '../../core/declared-refusals.ts'
 import { Refusal } from '../../core/errors.ts'
 import { slotOf } from '../../core/groups/groups.ts'
 import { type Claimed, type JsonText, type Receipt, RECEIPT_RETENTION_MS } from '../../store/contract.ts'
@@ -63,7 +64,7 @@ export function replayOf(key: CallKey, body: ReceiptBody | undefined, isIdempote
     if (decision.warning !== undefined) log?.warn(decision.warning)
     const { value, refusal } = body!
     if (refusal === undefined) return value
-    throw new Refusal(refusal.code, refusal.data, { message: refusal.message })
+    throw fromRefusal(new Refusal(refusal.code, refusal.data, { message: refusal.message }))
   }
 }
 

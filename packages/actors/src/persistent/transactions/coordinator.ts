@@ -8,6 +8,7 @@
 import { Ask } from '../../core/actors/ask.ts'
 import type { CallKey } from '../../core/actors/call.ts'
 import type { RoutedRef } from '../../core/actors/keyed-ref.ts'
+import { fromRefusal, toRefusal } from '../../core/declared-refusals.ts'
 import { Aborted, ActorFault, Expired, InvalidCall, SystemClosed, type TroupeError } from '../../core/errors.ts'
 import type { StoreClient } from '../../store/client.ts'
 import type { Commit } from '../../store/contract.ts'
@@ -107,7 +108,7 @@ export class Coordinator {
       throw error
     }
     this.#openCalls--
-    if (report.refusal !== undefined) throw report.refusal
+    if (report.refusal !== undefined) throw fromRefusal(report.refusal)
     this.#plan.receipt?.noteCall(ids[at]!, method)
     return report.value
   }
@@ -122,9 +123,10 @@ export class Coordinator {
     let value: unknown
     try {
       value = await core.platform.asyncContext!.run(this.#origin, work)
-    } catch (error) {
+    } catch (thrown) {
+      const error = toRefusal(thrown)
       if (receipt !== undefined && isAnswer(error)) await this.#commit(this.#held.slice(0, 1), { error })
-      return () => Promise.reject(error)
+      return () => Promise.reject(thrown)
     }
     if (this.#openCalls > 0) throw new InvalidCall('its function has returned before one of its calls; await each call')
     await this.#commit(this.#held, { value })

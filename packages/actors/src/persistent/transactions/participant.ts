@@ -10,6 +10,7 @@ import type { Asker, Chain } from '../../core/actors/ask.ts'
 import { type CallKey, readCall } from '../../core/actors/call.ts'
 import { persistence } from '../../core/behaviors/definition.ts'
 import type { Context } from '../../core/context/context.ts'
+import { toRefusal } from '../../core/declared-refusals.ts'
 import { Expired, InvalidCall, NotSendable, type TroupeError } from '../../core/errors.ts'
 import type { Turn } from '../../core/turns/turn.ts'
 import type { Activation } from '../activation.ts'
@@ -123,9 +124,10 @@ class Participant implements Asker {
     core.timers.set(turn, until)
     try {
       return { value: await activation.follow(this.#open(), () => handler(this.#ctx, ...call.args)) }
-    } catch (error) {
+    } catch (thrown) {
+      const error = toRefusal(thrown)
       if (!isAnswer(error)) throw error
-      return { refusal: core.failures.refusal(error, cell.address, call.handler) }
+      return { refusal: core.failures.tracedRefusal(error, cell.address, call.handler) }
     } finally {
       core.timers.clear(turn)
       // No timer fires while a handler computes.

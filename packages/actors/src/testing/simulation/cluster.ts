@@ -339,5 +339,7 @@ export async function runCluster<T>(options: SimClusterOptions, run: (cluster: S
     return value
   } catch (error) {
     throw new SimulationFailed(options.seed, scheduler.now, error)
+  } finally {
+    scheduler.unseenFaults.print(options.seed)
   }
 }

@@ -18,6 +18,7 @@ import '../../runtime/threads/bare-clock.ts'
 import { Random } from './random.ts'
 import { SimThread } from './thread.ts'
 import { Trace } from './trace.ts'
+import { UnseenFaults } from './unseen-faults.ts'
 import { currentScope, WaitScope, trackWait, within } from './waiting.ts'
 import type { World } from './world.ts'
 
@@ -68,6 +69,7 @@ const MIN_GAP_FOR_LEAP_MS = 100
 export class SimScheduler {
   now = 0
   readonly random: Random
+  readonly unseenFaults = new UnseenFaults()
   readonly trace = new Trace()
   /** The error of the first turn that waited for something that is not simulated. */
   unsimulatedWait: NotSimulated | undefined

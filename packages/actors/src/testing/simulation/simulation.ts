@@ -139,7 +139,7 @@ export async function runWorld<T>(
     const events = new EventEmitter()
     const emit = (event: string, data: unknown): void => {
       try {
-        events.emit(event, data)
+        if (!events.emit(event, data)) scheduler.unseenFaults.add(event, data)
       } catch (error) {
         scheduler.fail(error)
       }
@@ -168,6 +168,8 @@ export async function runWorld<T>(
     return value
   } catch (error) {
     throw new SimulationFailed(parts.seed, scheduler.now, error)
+  } finally {
+    scheduler.unseenFaults.print(parts.seed)
   }
 }
 

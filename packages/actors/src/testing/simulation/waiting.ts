@@ -35,6 +35,7 @@ export class WaitScope {
       },
       (error: unknown) => {
         this.waits.delete(wait)
+        this.thread.world.scheduler.unseenFaults.see(error)
         throw error
       },
     )

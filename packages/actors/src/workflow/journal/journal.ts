@@ -4,6 +4,7 @@
 // - An entry is written when the run comes to its step, and has an `order` once the step has ended. The workflow's
 //   function gets outcomes in that order, in the first execution and in each replay.
 // - This is a stored format: only add to it.
+import { toRefusal } from '../../core/declared-refusals.ts'
 import { InvalidCall, describeValue, Refusal } from '../../core/errors.ts'
 import type { JsonText, Row } from '../../store/contract.ts'
 import { decode as decodeValue } from '../../store/values.ts'
@@ -28,8 +29,10 @@ export interface StoredRefusal {
   readonly data?: unknown
 }
 
-export const toStored = ({ code, message, data }: Refusal): StoredRefusal =>
-  data === undefined ? { code, message } : { code, message, data }
+export function toStored(refusal: Refusal): StoredRefusal {
+  const { code, message, data } = toRefusal(refusal)
+  return data === undefined ? { code, message } : { code, message, data }
+}
 
 export const fromStored = ({ code, message, data }: StoredRefusal): Refusal => new Refusal(code, data, { message })
 

@@ -6,6 +6,7 @@
 // - The journal entry lists the calls that have taken effect, because an undo may come after their receipts have expired.
 import { RoutedRef } from '../../core/actors/keyed-ref.ts'
 import type { KeyedAsk } from '../../core/actors/ref.ts'
+import { toRefusal } from '../../core/declared-refusals.ts'
 import { Aborted, describeValue, InvalidCall, Refusal, type TroupeError } from '../../core/errors.ts'
 import type { KeyData } from '../../persistent/key-data.ts'
 import { inTransaction } from '../../persistent/transactions/dialogue.ts'
@@ -19,7 +20,7 @@ const callName = (actor: string, handler: string): string => `${actor}.${handler
 /** True for an actor's answer that it has no receipt (`ran: 'unknown'`), or one without the reply (`'yes'`). */
 const isInDoubt = (error: unknown): error is Refusal => error instanceof Refusal && error.code === 'in-doubt'
 /** True for a refusal that is an answer, and says that nothing needs to be undone. */
-export const isRefusal = (error: unknown): boolean => isAnswer(error) && !isInDoubt(error)
+export const isRefusal = (error: unknown): boolean => isAnswer(toRefusal(error)) && !isInDoubt(error)
 
 export class StepCalls {
   /** The calls whose outcomes are not known yet. */

@@ -1,0 +1,44 @@
+// Behaviors that throw an application's own errors. The tests declare these, so worker threads do not load the declaration.
+import { behavior, goroutine, offload, takes } from '@troupe/actors'
+import { counter } from '@troupe/ring/mergeable'
+
+export class HttpError extends Error {
+  readonly status: number
+  constructor(status: number) {
+    super(`status ${status}`)
+    this.name = new.target.name
+    this.status = status
+  }
+}
+export class NotFound extends HttpError {}
+
+function findItem(): never {
+  throw new NotFound(404)
+}
+function parseItem(): never {
+  throw new RangeError('no such size')
+}
+
+export const shop = behavior(import.meta, {
+  name: 'shop',
+  state: () => ({ visits: 0 }),
+  handlers: {
+    find: takes([], ctx => (ctx.state.visits++, findItem())),
+    findLater(ctx) {
+      const reply = ctx.later<never>()
+      reply.reject(new NotFound(404))
+      return reply
+    },
+    parse: () => parseItem(),
+    visits: ctx => ctx.state.visits,
+  },
+})
+
+export const mergingShop = behavior(import.meta, {
+  name: 'merging shop',
+  state: () => ({ visits: counter() }),
+  handlers: { find: ctx => (ctx.state.visits.add(1), findItem()), visits: ctx => ctx.state.visits.value },
+})
+
+export const search = goroutine(import.meta, 'search', async () => findItem())
+export const lookUp = offload(import.meta, 'look up', (isKnown: boolean) => (isKnown ? findItem() : parseItem()))
