@@ -51,7 +51,7 @@ const output: OutputOptions = {
   // pages load as well
   codeSplitting: {
     groups: [
-      { name: 'refusal', test: /client[\\/](refusal|tags)\.ts$/, priority: 4 },
+      { name: 'refusal', test: /client[\\/](refusal|tags|option-warnings)\.ts$/, priority: 4 },
       { name: 'core', test: /system[\\/]worker\.ts$/, priority: 3 },
       {
         name: 'api',

@@ -49,7 +49,7 @@ test('from a goroutine, a receipt and a transaction', () =>
     const ref = (await sim.spawn(sharded(persistent(shop)))).at('a')
     for (let n = 0; n < 2; n++) {
       await expectNotFound(ref.with({ idempotencyKey: 'ask' }).ask.find())
-      await expectNotFound(transaction(sim, [ref.with({ idempotencyKey: 'joint' })], held => held.ask.find()))
+      await expectNotFound(transaction(sim, [ref], held => held.ask.find(), { idempotencyKey: 'joint' }))
     }
     expect(await ref.ask.visits()).toBe(1)
   }))

@@ -1,6 +1,6 @@
 // Behaviors that throw an application's own errors. The tests declare these, so worker threads do not load the declaration.
 import { behavior, goroutine, offload, takes } from '@troupe/actors'
-import { counter } from '@troupe/ring/mergeable'
+import { counter, mergeable } from '@troupe/ring/mergeable'
 
 export class HttpError extends Error {
   readonly status: number
@@ -36,7 +36,7 @@ export const shop = behavior(import.meta, {
 
 export const mergingShop = behavior(import.meta, {
   name: 'merging shop',
-  state: () => ({ visits: counter() }),
+  state: () => mergeable({ visits: counter() }),
   handlers: { find: ctx => (ctx.state.visits.add(1), findItem()), visits: ctx => ctx.state.visits.value },
 })
 

@@ -1,10 +1,9 @@
 // A project with `declaration: true` can export every public value, what each function returns, and the members of that.
 // The compiler must name their types, and can do so only through an entry of a package.
 import { globSync, mkdtempDisposableSync, readFileSync, writeFileSync } from 'node:fs'
-import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { expect, inject, test } from 'vitest'
-import { unpack } from '../harness/packed.ts'
+import { usable } from '../harness/packed.ts'
 import { root, tsc } from '../harness/run.ts'
 
 const PRELUDE = `
@@ -27,9 +26,9 @@ async function programFor(entry: string): Promise<string> {
 }
 
 test('of the published packages', async () => {
-  using folder = mkdtempDisposableSync(join(tmpdir(), 'troupe-declarations-'))
-  await unpack(inject('packed'), folder.path)
-  for (const entry of entries) writeFileSync(join(folder.path, `${entry.replaceAll('/', '-')}.mts`), await programFor(entry))
+  using folder = mkdtempDisposableSync(join(usable(inject('packed')).folder, 'declarations-'))
+  for (const entry of entries)
+    writeFileSync(join(folder.path, `${entry.replaceAll('/', '-')}.mts`), await programFor(entry))
   const compilerOptions = {
     ...{ declaration: true, noEmit: true, strict: true, skipLibCheck: true, target: 'esnext', module: 'nodenext' },
     ...{ types: ['node'], typeRoots: [join(root, 'node_modules/@types')] },

@@ -7,6 +7,7 @@
 // - The pass of a shared lock also has the oldest holder's token. So all current holders are admitted, and any token
 //   older than all of theirs is refused.
 import { type AnyBehavior, type Behavior, type HandlersOf, type InitOf, type StateOf, wrapper } from '@troupe/actors'
+import { warnOfOptions } from '@troupe/actors/hosting'
 import { NoToken, StaleToken } from './lock-errors.ts'
 
 /**
@@ -87,7 +88,9 @@ export type Fenced<B extends AnyBehavior, Open extends string = never> = Behavio
  */
 export function fenced<B extends AnyBehavior, const Open extends keyof HandlersOf<B> & string = never>(
   inner: B,
-  { open = [] }: { open?: readonly Open[] } = {},
+  options: { open?: readonly Open[] } = {},
 ): Fenced<B, Open> {
+  warnOfOptions('fenced', options, { open: 'object' })
+  const { open = [] } = options
   return fencing(inner, { open }) as never
 }

@@ -2,6 +2,7 @@
 //
 // A behavior is a module-level value. Other threads load it from the module that `import.meta` names, and identify it
 // by its name, so `behavior()` registers the definition under both.
+import { warnOfOptions } from '../client/option-warnings.ts'
 import { type BehaviorValue, checkOptionKeys, define, source } from '../core/behaviors/definition.ts'
 import type { HandlerRules, MailboxRules, OnFault, Supervision } from '../core/behaviors/definition.ts'
 import { type Module, urlOfModule } from '../core/behaviors/module-url.ts'
@@ -295,6 +296,13 @@ function checkRules(what: string, definition: Definition<any, any, any, any>): v
     if (!Object.hasOwn(definition.handlers, handler))
       throw new InvalidCall(`${what}: options has '${handler}', but there is no handler of that name`)
     checkOptionKeys(`${what}: options of '${handler}'`, rules ?? {}, handlerRules)
+    warnOfOptions(`${what}: options of '${handler}'`, rules, {
+      readonly: 'boolean',
+      idempotent: 'boolean',
+      interleave: 'boolean',
+      deadline: 'any',
+      presence: 'any',
+    })
     checkPositive(what, `the deadline of '${handler}'`, rules?.deadline)
     if (![undefined, 'join', 'leave'].includes(rules?.presence))
       throw new InvalidCall(

@@ -10,6 +10,7 @@ import { type CallBody, encodeArguments, call, queryOf, encodeKey } from './call
 import type { AnyDoor, CallOptions, Client, FollowOptions, Stop } from './door-types.ts'
 import { failure } from './failure.ts'
 import { Feeds } from './feeds.ts'
+import { warnOfOptions } from './option-warnings.ts'
 import { type ClientOptions, type LocalGateway, Requests } from './requests.ts'
 
 /** The default type argument of `client`. It makes the compiler ask for the type of a gateway. */
@@ -30,6 +31,13 @@ export function client<Gateway extends { readonly '~doors': unknown }>(
   options?: ClientOptions,
 ): Client<Gateway>
 export function client(to: string | URL | object, options: ClientOptions = {}): unknown {
+  warnOfOptions('client', options, {
+    headers: 'function',
+    fetch: 'function',
+    state: 'function',
+    changed: 'function',
+    problem: 'function',
+  })
   const requests = new Requests(to as string | URL | LocalGateway, options)
   const { problem = console.error } = options
   const deps = { requests, feeds: new Feeds(requests, options), problem, tells: new Map<string, Promise<number>>() }
@@ -56,6 +64,13 @@ export type Target = readonly [client: Pick<Requests, 'onLogin'>, path: string]
  * type decides which are visible.
  */
 function remote(deps: ClientDeps, path: string, options: CallOptions): object {
+  warnOfOptions('with', options, {
+    deadline: 'number',
+    idempotencyKey: 'string',
+    signal: 'object',
+    problem: 'function',
+    state: 'function',
+  })
   const { requests, feeds, tells } = deps
   // a microtask, so that an error in the application's callback cannot break the client
   const problem = (error: Error): void => queueMicrotask(() => (options.problem ?? deps.problem)(error))
@@ -90,12 +105,11 @@ function remote(deps: ClientDeps, path: string, options: CallOptions): object {
     ),
     live: (read: string, listener: (answer: unknown) => void, ...args: unknown[]) =>
       follow(args.length === 0 ? read : `${read}?${queryOf(args)}`, listener, () => {}),
-    on: (event: string, listener: (data: unknown) => void, { past = 0, missed }: FollowOptions = {}) =>
-      follow(
-        `${event}?past=${past}`,
-        listener,
-        missed ?? (() => problem(failure('missed', `events of ${path}/${event} may be missing`))),
-      ),
+    on(event: string, listener: (data: unknown) => void, following: FollowOptions = {}) {
+      warnOfOptions('on', following, { past: 'number', missed: 'function' })
+      const missed = (): void => problem(failure('missed', `events of ${path}/${event} may be missing`))
+      return follow(`${event}?past=${following.past ?? 0}`, listener, following.missed ?? missed)
+    },
   }
 }
 

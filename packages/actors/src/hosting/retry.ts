@@ -2,6 +2,7 @@
 //
 // Invariant: the pauses are those of `select`, so they run in simulated time, too.
 import { after, select } from '../api/select.ts'
+import { warnOfOptions } from '../client/option-warnings.ts'
 
 /** How often `retry` repeats an attempt, and for how long. */
 export interface RetryOptions {
@@ -21,9 +22,11 @@ export interface RetryOptions {
  * if the time is up. An attempt that throws ends the retries with its error, as it should when the system is `closing`.
  */
 export async function retry<T>(
-  { every, within = Infinity, signal }: RetryOptions,
+  options: RetryOptions,
   attempt: () => T | undefined | false | Promise<T | undefined | false>,
 ): Promise<T | undefined> {
+  warnOfOptions('retry', options, { every: 'number', within: 'number', signal: 'object' })
+  const { every, within = Infinity, signal } = options
   for (let paused = 0; ; paused += every) {
     const result = await attempt()
     if (result !== undefined && result !== false) return result

@@ -5,6 +5,7 @@
 // - A door's type has only functions of plain data (client/door-types.ts), so a page's compiler reads no server code.
 // - An invalid door is refused when it is created, before any call.
 import type { AnyDoor, Door } from '../client/door-types.ts'
+import { warnOfOptions } from '../client/option-warnings.ts'
 import { ActorRef } from '../core/actors/ref.ts'
 import { KeyedRefs } from '../core/actors/keyed-ref.ts'
 import type { BehaviorValue } from '../core/behaviors/definition.ts'
@@ -133,6 +134,7 @@ export function door<
   { readonly [N in keyof E]: E[N] extends EventKind<infer D> ? D : never },
   T extends Keyed<any> ? (K extends KeyRule ? 'one' : 'keyed') : 'one'
 > {
+  warnOfOptions('door', { unchecked: options?.unchecked }, { unchecked: 'boolean' })
   return new OpenDoor(to, options as unknown as Options) as never
 }
 

@@ -3,6 +3,7 @@
 // Invariant: an option that is unknown, or can never work, is refused when the gateway is made. A wildcard in
 // `origins` and an unknown limit are only warned of, because programs of 0.2.0 may have one and work.
 import type { Identity } from '../api/identity.ts'
+import { warnOfOptions } from '../client/option-warnings.ts'
 import { InvalidCall, describeValue } from '../core/errors.ts'
 import { describeUnknownOption } from '../hosting/unknown-option.ts'
 import { DEFAULT_LIMITS, type Limits } from './access/limits.ts'
@@ -66,6 +67,11 @@ export function checkOptions(options: GatewayOptions, doorNames: readonly string
   const { base = '', origins = [], proxies = 0, feedLifetime = MIN_FEED_LIFETIME_MS } = options
   const unknownOption = describeUnknownOption(options, OPTIONS)
   if (unknownOption !== undefined) throw invalidOption(unknownOption)
+  warnOfOptions(
+    'gateway',
+    { identify: options.identify, address: options.address },
+    { identify: 'function', address: 'function' },
+  )
   if (typeof base !== 'string' || (base !== '' && !/^\/.*[^/]$/.test(base)))
     throw invalidOption(`base is ${describeValue(base)}; it is a path such as '/api', without a slash at its end`)
   for (const origin of origins) {

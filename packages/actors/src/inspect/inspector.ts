@@ -4,6 +4,7 @@
 // - Without `actions`, nothing changes. Without `state`, no thread is asked for a user's value.
 // - An action is logged before it starts, and again if it fails. The line has none of the action's values.
 // - Equal queries within MAX_VIEW_AGE_MS share one view, except across an action.
+import { warnOfOptions } from '../client/option-warnings.ts'
 import { escapeControls } from '../core/actors/keys.ts'
 import { messageOf } from '../core/errors.ts'
 import { LOG_ENDPOINT } from '../runtime/inspection/endpoint.ts'
@@ -160,6 +161,7 @@ export class ClusterInspector implements Inspector {
   }
 
   logs(options: LogOptions = {}): AsyncIterable<LogLine> {
+    warnOfOptions('logs', options, { follow: 'boolean', signal: 'object' })
     return followLogs(this.#cluster, () => this.attach(), this.#permissions.state, options)
   }
 

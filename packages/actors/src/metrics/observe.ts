@@ -6,6 +6,7 @@
 // - A source that does not answer in time is left out, and the others are still reported.
 // - Observing does not change the program's output: events that the program has no listener for are still printed.
 import { type Attributes, type BatchObservableResult, metrics, type MeterProvider } from '@opentelemetry/api'
+import { warnOfOptions } from '../client/option-warnings.ts'
 import { observeEvents, type ObserveEvents } from '../system/announcements.ts'
 import type { Events } from '../api/events.ts'
 import { receiver } from '../hosting/host.ts'
@@ -61,12 +62,10 @@ const EVENTS: Readonly<Record<keyof Events, true>> = {
  */
 export async function observe(
   system: System,
-  {
-    meterProvider = metrics,
-    locks = {},
-    groups = {},
-  }: ObserveOptions & { meterProvider?: Pick<MeterProvider, 'getMeter'> } = {},
+  options: ObserveOptions & { meterProvider?: Pick<MeterProvider, 'getMeter'> } = {},
 ): Promise<AsyncDisposable & { close(): Promise<void> }> {
+  warnOfOptions('observe', options, { meterProvider: 'object', locks: 'object', groups: 'object' })
+  const { meterProvider = metrics, locks = {}, groups = {} } = options
   const { core } = receiver(system)
   const readings = new Readings(system, core)
   const runs = new RunCounts(system)

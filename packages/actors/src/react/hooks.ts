@@ -7,6 +7,7 @@
 import { useCallback, useEffect, useId, useMemo, useRef, useSyncExternalStore } from 'react'
 import type { Target } from '../client/client.ts'
 import type { ArgumentsIn, FeedState, Remote, ReplyIn } from '../client/door-types.ts'
+import { warnOfOptions } from '../client/option-warnings.ts'
 import { toJson } from '../client/value.ts'
 import { EMPTY, FeedStore, type Follow, type Snapshot } from './feed-store.ts'
 
@@ -71,6 +72,7 @@ export function useEvents<Calls, Reads extends keyof Calls, Events, N extends ke
   event: N,
   options: EventsOptions<Events[N]> = {},
 ): EventsResult<Events[N]> {
+  warnOfOptions('useEvents', options, { past: 'number', keep: 'number', onEvent: 'function' })
   type List = Pick<EventsResult<Events[N]>, 'events' | 'missed'>
   const { past = 0 } = options
   const latest = useRef(options)

@@ -3,6 +3,7 @@
 // Invariant: options that pass work on this machine, as far as that can be known before the system starts.
 import { availableParallelism } from 'node:os'
 import { join, resolve } from 'node:path'
+import { warnOfOptions } from '../client/option-warnings.ts'
 import { checkOptionKeys } from '../core/behaviors/definition.ts'
 import { type BalanceOptions, balanceSettings } from '../core/balance/rounds.ts'
 import { declaredRefusals } from '../core/declared-refusals.ts'
@@ -229,6 +230,12 @@ export function checkSystemOptions(options: SystemOptions): SystemSettings {
   const balance = balanceSettings('createSystem', options.balance)
   const node = options.node && autoNodeSettings(options.node, options.store, Date.now(), socketsOf)
   const { threads = node?.hosts === false ? 0 : defaultThreads(balance?.eager === true), resourceLimits } = options
+  warnOfOptions('createSystem: resourceLimits', resourceLimits, {
+    maxOldGenerationSizeMb: 'number',
+    maxYoungGenerationSizeMb: 'number',
+    codeRangeSizeMb: 'number',
+    stackSizeMb: 'number',
+  })
   const isCount = Number.isInteger(threads) && threads >= 0 && threads <= 1_023
   checkOption('createSystem', 'threads', threads, isCount, 'a whole number from 0 to 1023')
   const workerHeapBytes = (resourceLimits?.maxOldGenerationSizeMb || Infinity) * 2 ** 20

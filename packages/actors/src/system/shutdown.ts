@@ -7,6 +7,7 @@
 // - The deadline becomes a point in time once, and all stages share it.
 // - A leave ends in a close, even if it fails. A close overtakes a leave, which then starts no further stage.
 // - Whatever a stage has cut off is reported once, by the close.
+import { warnOfOptions } from '../client/option-warnings.ts'
 import { type Drained, drainNode, leaveNode } from '../core/cluster/leave.ts'
 import { type CutOff, InvalidCall, SystemClosed } from '../core/errors.ts'
 import { checkTimeout } from '../core/option-checks.ts'
@@ -73,12 +74,16 @@ export class Shutdown {
     return this.#closing !== undefined
   }
 
-  async drain({ deadline = LEAVE_TIMEOUT_MS }: CloseOptions = {}): Promise<Drained> {
+  async drain(options: CloseOptions = {}): Promise<Drained> {
+    warnOfOptions('drain', options, { deadline: 'number' })
+    const { deadline = LEAVE_TIMEOUT_MS } = options
     const { at } = this.#deadlineIn(timeToMove('drain', deadline))
     return await this.#asLeavingNode('drain', () => drainNode(this.#core, this.#process.threads, at))
   }
 
-  async leave({ deadline }: CloseOptions = {}): Promise<Drained> {
+  async leave(options: CloseOptions = {}): Promise<Drained> {
+    warnOfOptions('leave', options, { deadline: 'number' })
+    const { deadline } = options
     const isFirm = deadline !== undefined || this.cluster === undefined
     return await (this.#leaving ??= this.#leave(
       this.#deadlineIn(timeToMove('leave', deadline ?? LEAVE_TIMEOUT_MS), isFirm),

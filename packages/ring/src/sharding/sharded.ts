@@ -27,6 +27,7 @@ import {
   type Site,
   sites,
   spawnRoot,
+  warnOfOptions,
 } from '@troupe/actors/hosting'
 import { isAvailable, openAvailableGroup } from '../available/available.ts'
 import { askElsewhere } from './ask-elsewhere.ts'
@@ -110,8 +111,10 @@ export function sharded<I extends unknown[], S, H, F = unknown>(
 export function copies<I extends unknown[], S, H>(
   by: Pick<Opener, 'lookup'>,
   b: Behavior<I, S, H>,
-  { name = b?.name, within }: { readonly name?: string; readonly within: number },
+  options: { readonly name?: string; readonly within: number },
 ): Keyed<Behavior<I, S, H>> {
+  warnOfOptions('copies', options, { name: 'string', within: 'any' })
+  const { name = b?.name, within } = options
   if (!(typeof within === 'number' && within > 0))
     throw new InvalidCall(`copies: within is a number of ms above 0, not ${String(within)}`)
   if (!hasCheckpoint(b))

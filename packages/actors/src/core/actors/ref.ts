@@ -5,6 +5,7 @@
 // - A message carries the sender, deadline and call chain of the owner's turn. A ref without an owner sends
 //   anonymously.
 // - A ref is not thenable, is compared by `id`, and allocates no closure per message.
+import { warnOfOptions } from '../../client/option-warnings.ts'
 import type { CallKey } from './call.ts'
 import type { Address } from './address.ts'
 import type { Asker, From, KeyedTarget } from './ask.ts'
@@ -57,6 +58,9 @@ export interface AskLimits {
   onLateReply?: (value: unknown) => void
 }
 
+/** Troupe's own options are inherited, so that a warning does not list them. */
+const ASK_OPTIONS = Object.assign(Object.create({ lasting: 'boolean', onLateReply: 'function' }) as Record<'lasting' | 'onLateReply', string>, { deadline: 'number', signal: 'object', caller: 'object', idempotencyKey: 'string' })
+
 export class ActorRef {
   readonly address: Address
   readonly owner: LiveActor | undefined
@@ -93,6 +97,7 @@ export class ActorRef {
     if (typeof limits !== 'object' || limits === null) {
       throw new InvalidCall('with(): pass an object with deadline, signal, caller or idempotencyKey')
     }
+    warnOfOptions('with', limits, ASK_OPTIONS)
     const { deadline, signal, caller, idempotencyKey } = limits
     if (idempotencyKey !== undefined) this.#checkIdempotencyKey(idempotencyKey)
     if (caller !== undefined) checkCaller(caller)
@@ -150,6 +155,7 @@ export class ActorRef {
    * Stops the actor after its current turn, or with `drain` after its mailbox is empty. Resolves when it has stopped.
    */
   stop(how: { drain?: boolean } = {}): Promise<void> {
+    warnOfOptions('stop', how, { drain: 'boolean' })
     const isSelf = this.owner?.address.equals(this.address) === true
     if (!isSelf) flush(this.owner) // Send the calling actor's held-back tells first, so the stop cannot overtake them.
     const { address } = this

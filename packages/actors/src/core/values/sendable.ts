@@ -7,6 +7,7 @@
 // - A Serializer is found through the prototype, so a received object cannot forge one.
 // - A codec name belongs to one class for the lifetime of the process.
 
+import { warnOfOptions } from '../../client/option-warnings.ts'
 import { InvalidCall } from '../errors.ts'
 import type { WireSchema } from './wire-schema.ts'
 
@@ -63,6 +64,7 @@ const codecs = new Map<string, UserSerializer>()
  * InvalidCall if the name or the class has a codec already.
  */
 export function codec<T>(Class: AnyClass<T>, how: CodecOptions<T>): void {
+  warnOfOptions('codec', how, { name: 'string', pack: 'function', unpack: 'function' })
   const known = codecs.get(how.name)
   if (known !== undefined && known.Class !== Class) {
     throw new InvalidCall(

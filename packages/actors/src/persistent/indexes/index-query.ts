@@ -1,6 +1,7 @@
 // Turns the options of `findKeys` into a query of the store, and a page's last key into the cursor of the next page.
 //
 // Invariant: options may come from a request, so whatever is not understood is refused, and never widens the result.
+import { warnOfOptions } from '../../client/option-warnings.ts'
 import { checkOptionKeys } from '../../core/behaviors/definition.ts'
 import { describeValue, InvalidCall } from '../../core/errors.ts'
 import { isRecord } from '../../core/values/fields.ts'
@@ -23,6 +24,7 @@ const BOUNDS: Readonly<Record<string, (value: string) => readonly [from: string,
 
 /** Throws InvalidCall. */
 export function indexQueryOf(group: string, options: FindOptions): IndexQuery {
+  warnOfOptions('findKeys', { reverse: options?.reverse }, { reverse: 'boolean' })
   checkOptionKeys('findKeys', options, [
     'where',
     'orderBy',

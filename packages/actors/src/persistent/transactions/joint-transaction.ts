@@ -2,6 +2,7 @@
 //
 // Invariant: a call that can never work is refused before any actor is held.
 import type { AnyRef, AskOptions } from '../../api/ref.ts'
+import { warnOfOptions } from '../../client/option-warnings.ts'
 import { argumentList, type Identity } from '../../core/actors/caller.ts'
 import { refuseToWait } from '../../core/actors/gate.ts'
 import { heldActors } from '../../core/actors/held-actors.ts'
@@ -83,6 +84,12 @@ function checkedRefs(core: StoringThread, actors: unknown): RoutedRef[] {
 
 /** Combines the options with those of a step, and checks them as `ref.with` does. */
 function limitsOf(by: Sends, options: AskOptions, refs: readonly RoutedRef[]): AskLimits {
+  warnOfOptions('transaction', options, {
+    deadline: 'number',
+    signal: 'object',
+    caller: 'object',
+    idempotencyKey: 'string',
+  })
   const step: AskLimits = 'idempotencyKey' in by ? (by as AskLimits) : {}
   const { idempotencyKey = step.idempotencyKey, signal = step.signal } = options
   const limits = { ...step, ...options, idempotencyKey, signal }
