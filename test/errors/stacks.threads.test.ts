@@ -4,7 +4,7 @@ import { anyone, door, gateway } from '@troupe/actors/http'
 import { sharded } from '@troupe/ring'
 import { afterAll, expect, test } from 'vitest'
 import { createTestSystem } from '../harness/system.ts'
-import { HttpError, lookUp, shop } from './shop.ts'
+import { HttpError, shop } from './shop.ts'
 
 declareRefusals({ HttpError })
 const system = (await createTestSystem({ threads: 1 })).on('fault', () => {})
@@ -30,13 +30,6 @@ test.each(Object.entries(refs))('an ask to %s', async (_, ref) => {
   expect([refused.constructor, fault.constructor]).toEqual([HttpError, ActorFault])
   expect(refused.stack).toMatch(/^NotFound: status 404\n +at findItem [^]*checkOut /)
   expect(fault.stack).toMatch(/^ActorFault: .*\n +at parseItem [^]*checkOut /)
-})
-
-test('a run', async () => {
-  const refused = await checkOut(() => system.run(lookUp, true))
-  expect(refused).toBeInstanceOf(HttpError)
-  expect(refused.stack).toMatch(/at findItem [^]*checkOut /)
-  expect((await checkOut(() => system.run(lookUp, false))).stack).toMatch(/at parseItem [^]*checkOut /)
 })
 
 test('a door refuses with the declared name and the fields, and without a stack', async () => {

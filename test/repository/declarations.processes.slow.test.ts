@@ -1,4 +1,4 @@
-// A project with `declaration: true` can export every public value, what each function returns, and the members of that.
+// A project with `declaration: true` can export every public value, what each function returns, and two levels of its members.
 // The compiler must name their types, and can do so only through an entry of a package.
 import { globSync, mkdtempDisposableSync, readFileSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
@@ -10,7 +10,13 @@ const PRELUDE = `
 import type { Behavior, Ref } from '@troupe/actors'
 type Result<T> = T extends Behavior<any, any, any> ? Ref<T>['ask'] : T extends (...args: any) => infer R ? Awaited<R> : T
 declare function resultOf<T>(value: T): Result<T>
-declare function membersOf<T>(value: T): T extends object ? { [K in keyof T & string as Exclude<K, \`~\${string}\`>]: Result<T[K]> } : never`
+type Item<T> = T extends readonly (infer I)[] | AsyncIterable<infer I> ? I : T
+type Name<K> = K extends \`~\${string}\` | 'prototype' ? never : K
+declare function membersOf<T>(value: T): T extends object ? { [K in keyof T & string as Name<K>]: Item<Result<T[K]>> } : never
+declare function innerOf<T>(value: T): { [K in keyof T]: ReturnType<typeof membersOf<T[K]>> }`
+
+/** These return a lock table, whose fields only the functions of its package read. */
+const OPAQUE = ['tableOf']
 
 const entries = globSync('packages/*/package.json', { cwd: root }).flatMap(file => {
   const { name, exports } = JSON.parse(readFileSync(join(root, file), 'utf8')) as { name: string; exports: object }
@@ -20,7 +26,7 @@ const entries = globSync('packages/*/package.json', { cwd: root }).flatMap(file 
 async function programFor(entry: string): Promise<string> {
   const lines = Object.keys((await import(entry)) as object).map(
     name => `export const ${name}_ = all.${name}, ${name}_result = resultOf(all.${name}),
-      ${name}_members = membersOf(${name}_result)`,
+      ${name}_members = membersOf(${OPAQUE.includes(name) ? '{}' : `${name}_result`}), ${name}_inner = innerOf(${name}_members)`,
   )
   return [`import * as all from '${entry}'`, PRELUDE, ...lines].join('\n')
 }

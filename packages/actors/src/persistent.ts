@@ -1,6 +1,6 @@
 // The public names of @troupe/actors/persistent, which come from three rooms. No file inside imports this one.
 export { postgres, sqlite } from './store/description.ts'
-export type { PostgresOptions, StoreDescription } from './store/description.ts'
+export type { PostgresDescription, PostgresOptions, SqliteDescription, StoreDescription } from './store/description.ts'
 export type { StoreHealth } from './store/health.ts'
 export { backupStore } from './store/sql/backup.ts'
 export { copyStore } from './store/sql/copy.ts'

@@ -1,7 +1,13 @@
 // @troupe/lock: locks with leases and fencing tokens. Public names only.
 //
 // Programs use lockServer, mutex, semaphore, readWrite and fenced. LockTable and its types are for custom lock servers.
-export { type AcquireMore, type Grant, lockServer, type LockServerOptions } from './lock-server.ts'
+export {
+  type AcquireMore,
+  type Grant,
+  lockServer,
+  type LockServerOptions,
+  type State as LockServerState,
+} from './lock-server.ts'
 export {
   type AcquireOptions,
   type LockOptions,

@@ -81,7 +81,8 @@ interface OpenReply {
   readonly lock: string
   readonly since: number
 }
-interface State {
+/** The state of a lock server. Its fields are not public. */
+export interface State {
   readonly longest: number
   readonly quiet: boolean
   table: LockTable

@@ -51,7 +51,9 @@ export {
   tellOnce,
   unseal,
 } from './recording/recorded.ts'
-export type { BehaviorNames, Sealed, Surroundings } from './recording/recorded.ts'
+export type { NamedSource as BehaviorNames } from '../core/behaviors/definition.ts'
+export type { Sends } from './host.ts'
+export type { Sealed, Surroundings } from './recording/recorded.ts'
 export {
   RecordedActor,
   /** @deprecated Use `RecordedActor`. */

@@ -75,7 +75,7 @@ export function checkOptions(options: GatewayOptions, doorNames: readonly string
   if (typeof base !== 'string' || (base !== '' && !/^\/.*[^/]$/.test(base)))
     throw invalidOption(`base is ${describeValue(base)}; it is a path such as '/api', without a slash at its end`)
   for (const origin of origins) {
-    if (!isOrigin(origin)) throw invalidOption(`'${origin}' is not an origin; write 'https://app.example'`)
+    if (!isOrigin(origin)) throw invalidOption(`origins: '${origin}' is not an origin; write 'https://app.example'`)
     const advice = "list each origin in full, such as 'https://app.example'"
     if (origin.includes('*')) warn(`'${origin}' in origins matches no page, as there are no wildcards; ${advice}`)
   }

@@ -9,11 +9,13 @@ import { InvalidCall } from '../core/errors.ts'
 /** The configuration of the database that stores persistent actors. `sqlite()` and `postgres()` create one. */
 export type StoreDescription = SqliteDescription | PostgresDescription
 
+/** What `sqlite()` returns. */
 export interface SqliteDescription {
   readonly kind: 'sqlite'
   readonly path: string
 }
 
+/** What `postgres()` returns. */
 export interface PostgresDescription {
   readonly kind: 'postgres'
   readonly url: string

@@ -89,6 +89,7 @@ test('a program that listens hears of them, and then nothing is printed', async 
   await expect(ref.ask.boom()).rejects.toThrow('boom')
   const name = `box #${ref.id.split('.').at(-1)} (from thread 0)`
   const said = [`5 dead letters to ${name}, method put: ${MAILBOX_FULL}`, `fault in ${name}, method boom (restart):`]
+  said.push('The actor restarts, so its state in memory was reset.')
   expect(lines()).toEqual(said)
   let heard = 0
   system.on('deadLetter', ({ count }) => (heard += count))

@@ -9,7 +9,7 @@
 import type { Vote } from '../decree/messages.ts'
 
 /** The gap that a damaged disk has left in a log, and the votes that survive after it. */
-export interface Damage<Value> {
+export type Damage<Value> = {
   /** The last slot whose vote may be lost. */
   readonly upTo: number
   /** The votes after slot `upTo`. */

@@ -6,7 +6,7 @@
 import { behavior, type Ref } from '@troupe/actors'
 import { declareTraits, type Router } from '@troupe/actors/hosting'
 
-export interface Table {
+export type Table = {
   /** The version of the table; 0 until the shards exist. */
   readonly epoch: number
   /** The ref of each shard. A ref stays valid while its shard moves. */
@@ -22,7 +22,7 @@ export interface Table {
 export const NO_TABLE: Table = { epoch: 0, routers: [], owners: [] }
 
 /** A copy of the shard table. `by` is the id of the only coordinator that may write it. The field names are fixed. */
-export interface TableState {
+export type TableState = {
   by: string
   table: Table
 }

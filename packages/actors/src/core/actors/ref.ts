@@ -59,7 +59,10 @@ export interface AskLimits {
 }
 
 /** Troupe's own options are inherited, so that a warning does not list them. */
-const ASK_OPTIONS = Object.assign(Object.create({ lasting: 'boolean', onLateReply: 'function' }) as Record<'lasting' | 'onLateReply', string>, { deadline: 'number', signal: 'object', caller: 'object', idempotencyKey: 'string' })
+const ASK_OPTIONS = Object.assign(
+  Object.create({ lasting: 'boolean', onLateReply: 'function' }) as Record<'lasting' | 'onLateReply', string>,
+  { deadline: 'number', signal: 'object', caller: 'object', idempotencyKey: 'string' },
+)
 
 export class ActorRef {
   readonly address: Address

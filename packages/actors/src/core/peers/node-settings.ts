@@ -3,6 +3,7 @@
 //
 // Invariant: all of these are plain data, because they cross threads.
 
+/** The state of a node in its cluster. */
 export type NodeState = 'joining' | 'up' | 'suspect' | 'leaving' | 'left' | 'down'
 
 /** A node, as the other members know it. Plain data. */

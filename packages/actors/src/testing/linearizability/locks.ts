@@ -9,7 +9,7 @@
 // - Grants in doubt come first in `held`, in the order in which they came into doubt.
 import { type Operation, same, type SequentialModel, formatValue } from './model.ts'
 
-interface Grant {
+type Grant = {
   /** The fencing token, or undefined for an acquire of unknown outcome. */
   readonly token: bigint | undefined
   readonly permits: number

@@ -338,6 +338,7 @@ export async function runCluster<T>(options: SimClusterOptions, run: (cluster: S
     if (scheduler.unsimulatedWait !== undefined) throw scheduler.unsimulatedWait
     return value
   } catch (error) {
+    scheduler.unseenFaults.see(error)
     throw new SimulationFailed(options.seed, scheduler.now, error)
   } finally {
     scheduler.unseenFaults.print(options.seed)

@@ -167,6 +167,7 @@ export async function runWorld<T>(
     if (scheduler.unsimulatedWait !== undefined) throw scheduler.unsimulatedWait
     return value
   } catch (error) {
+    scheduler.unseenFaults.see(error)
     throw new SimulationFailed(parts.seed, scheduler.now, error)
   } finally {
     scheduler.unseenFaults.print(parts.seed)
