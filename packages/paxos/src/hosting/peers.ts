@@ -7,7 +7,7 @@
 // - Lookups of each replica are rate-limited.
 import type { AnyBehavior, AnyRef, Context, Ref } from '@troupe/actors'
 import { clock, isPlaceGone } from '@troupe/actors/hosting'
-import type { ReplicaPeer } from './replica-driver.ts'
+import type { ReplicaPeer } from './replica-messages.ts'
 
 /** The minimum time between two lookups of the same replica. */
 const LOOKUP_INTERVAL_MS = 200

@@ -9,7 +9,7 @@
 import { type AnyRef, behavior, type Context, type Ref } from '@troupe/actors'
 import { declareTraits, type Sealed } from '@troupe/actors/hosting'
 import type { Ballot } from '../ballot.ts'
-import type { ReplicaClient, ReplicaEndpoint, ReplicaResponse } from './replica-driver.ts'
+import type { ReplicaClient, ReplicaEndpoint, ReplicaResponse } from './replica-messages.ts'
 
 interface Ends {
   readonly client: Ref<ReplicaClient>

@@ -3,7 +3,7 @@ import { expect, test } from 'vitest'
 import { type ProxyContext, initialProxyState } from './client/calls.ts'
 import { handleResponse } from './replica-client.ts'
 import { isBetterLeader } from './client/leader-search.ts'
-import type { ReplicaEndpoint } from './replica-driver.ts'
+import type { ReplicaEndpoint } from './replica-messages.ts'
 
 const gateway = (): ProxyContext => ({ state: initialProxyState('g'), pipe() {} }) as unknown as ProxyContext
 

@@ -52,7 +52,7 @@ import { rejectCall, reportGivenUp, reportStopped } from './client/lost-tells.ts
 import type { RunningReplica } from './node-replicas.ts'
 import { enqueueNumbered, takeProbe } from './client/numbered-tells.ts'
 import { admit, paceTells, reviewLoad } from './client/overload.ts'
-import type { ReplicaEndpoint, NumberedKey, ReplicaResponse } from './replica-driver.ts'
+import type { ReplicaEndpoint, NumberedKey, ReplicaResponse } from './replica-messages.ts'
 
 /** The tag, passed in place of an entity key, that marks a message to a replicated actor as an ordinary call. */
 export const CALL = ''

@@ -4,7 +4,9 @@ import { expect, test } from 'vitest'
 import type { LogMessage } from '../log/messages.ts'
 import { founders } from '../membership.ts'
 import type { GroupMachine } from './machine/machine.ts'
-import { type ReplicaPeer, ReplicaDriver, type ReplicaPort } from './replica-driver.ts'
+import { ReplicaDriver } from './replica-driver.ts'
+import type { ReplicaPeer } from './replica-messages.ts'
+import type { ReplicaPort } from './driver/replica-port.ts'
 import type { ReplicaSpec } from './replica-spec.ts'
 
 test('a state that is too large for a link is given to nobody on another node, which is said once', () => {

@@ -66,3 +66,7 @@ export function newMember(node: string, random: number): string {
 export function nodeOf(member: string): string {
   return member.slice(0, member.lastIndexOf(MEMBER_SEPARATOR))
 }
+/** Returns the custom quorum sizes, which fit only the founding number of voters. Any other number uses majorities. */
+export function quorumSizesFor({ founders, options }: ReplicaSpec, voters: readonly string[]): QuorumSizes | undefined {
+  return voters.length === founders.length ? options.quorums : undefined
+}

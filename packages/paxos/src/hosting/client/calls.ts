@@ -8,7 +8,7 @@ import type { CallKey, Sealed } from '@troupe/actors/hosting'
 import type { Ballot } from '../../ballot.ts'
 import { Flood } from './flood.ts'
 import type { GroupRefused } from '../group-errors.ts'
-import type { ReplicaEndpoint } from '../replica-driver.ts'
+import type { ReplicaEndpoint } from '../replica-messages.ts'
 import { Throughput } from './throughput.ts'
 import { Window } from './window.ts'
 

@@ -12,7 +12,7 @@ import { type Ballot, compareBallots } from '../../ballot.ts'
 import { type ProxyContext, scheduleFlush } from './calls.ts'
 import { findOrStartReplicas } from '../group-status.ts'
 import type { RunningReplica } from '../node-replicas.ts'
-import type { ReplicaEndpoint } from '../replica-driver.ts'
+import type { ReplicaEndpoint } from '../replica-messages.ts'
 
 /** The initial delay between searches for missing replicas. */
 const FIRST_SEARCH_DELAY_MS = 1_000

@@ -10,7 +10,7 @@ import type { AnyRef, Context, Ref, Timer } from '@troupe/actors'
 import { seal, type Sealed, watchAs } from '@troupe/actors/hosting'
 import type { Command } from '../machine/command.ts'
 import type { GroupMachine, Outgoing } from '../machine/machine.ts'
-import type { ReplicaClient } from '../replica-driver.ts'
+import type { ReplicaClient } from '../replica-messages.ts'
 import { routeOf, TellSender } from './tell-sender.ts'
 
 export class SideEffects {

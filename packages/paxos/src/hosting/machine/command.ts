@@ -19,7 +19,7 @@ export type Command =
       asked: boolean,
       /**
        * The idempotency key. A call is applied at most once per key, and the leader keeps a repeat out of the log
-       * (replica-driver.ts).
+       * (driver/client-requests.ts).
        */
       key?: string,
       /**

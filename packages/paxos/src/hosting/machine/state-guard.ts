@@ -44,6 +44,8 @@ interface Deps {
   readonly log: (level: 'info' | 'warn' | 'error', text: string) => void
   /** Proposes a command at once, ahead of the waiting calls. Calls `done` when it is decided or abandoned. */
   readonly propose: (command: Sealed, done?: () => void) => void
+  /** Called when replies and side effects start or stop waiting for a checksum to be decided. */
+  readonly holds: (isHolding: boolean) => void
   readonly now: () => number
 }
 
@@ -91,12 +93,6 @@ export class StateGuard {
     return Math.min(this.#recordAt, this.#snapshots.deadline, this.repair.deadline)
   }
   /**
-   * Whether the leader holds back replies and side effects until the checksum of their results is decided in the log.
-   */
-  get isHolding(): boolean {
-    return this.#awaited > 0
-  }
-  /**
    * True if a stale read may be answered. A follower's state is unverified until its checksum arrives; if that is
    * overdue, the state is served anyway.
    */
@@ -141,7 +137,7 @@ export class StateGuard {
     else this.#unverifiedSince = Math.min(this.#unverifiedSince, now)
     if (!this.#needsEntry) this.#recordAt = Infinity
     else if (isAlone) this.#deps.propose(this.#record())
-    else if (this.isHolding || checked.hasNewHandler || this.#waiting.allows(now)) this.#hold(now)
+    else if (this.#awaited > 0 || checked.hasNewHandler || this.#waiting.allows(now)) this.#hold(now)
     else this.#recordAt = Math.min(this.#recordAt, now + CHECKSUM_DELAY_MS)
   }
   /** Returns the checksum to propose in front of the next calls, if one is pending. */
@@ -158,11 +154,11 @@ export class StateGuard {
     return machine.seal(['heard', [], checked.record(isFinal)])
   }
   #hold(since: number): void {
-    this.#awaited++
+    if (++this.#awaited === 1) this.#deps.holds(true)
     this.#deps.propose(this.#record(), () => {
       const now = this.#deps.now()
       this.#waiting.spend(now - since, now)
-      this.#awaited--
+      if (--this.#awaited === 0) this.#deps.holds(false)
     })
   }
 
