@@ -15,7 +15,7 @@ export interface Replicas {
   inspect(): Promise<GroupReport>
   /** Adds a replica on this node. Resolves when it has caught up and votes. */
   add(node: string): Promise<void>
-  /** Ends the replica of this node. The others continue. */
+  /** Ends the replica of this node. Refused if it is the last one, or if too few of the others work. */
   remove(node: string): Promise<void>
   /** Ends the replica of one node and starts one on another. With the same node twice, it gets a fresh replica. */
   replace(from: string, to: string): Promise<void>

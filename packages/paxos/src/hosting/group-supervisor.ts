@@ -30,7 +30,8 @@ import {
 import { foundGroup, noteDataNode, resumeFounding } from './placement/founding.ts'
 import { GroupRefused, isTransient } from './group-errors.ts'
 import { nodeReplicasOf, nodesOf } from './node-replicas.ts'
-import { isDone, type MemberChange, nextStep, type ReconfigurationStep } from './placement/reconfiguration.ts'
+import { type ChangeRequestWire, nextChange } from './placement/change-requests.ts'
+import { nextStep, type ReconfigurationStep } from './placement/reconfiguration.ts'
 import { nodesToGrowOn } from './placement/regrowth.ts'
 import { type GroupSpec, newMember, nodeOf, type ReplicaSpec } from './replica-spec.ts'
 import { askStore } from './storage/store-queries.ts'
@@ -43,18 +44,6 @@ import {
   startReplica,
 } from './group-status.ts'
 
-/**
- * A pending request to move a replica between the nodes `from` and `to`. `wish` is the resulting change of members, set
- * once a leader has reported the voters. Part of the supervisor's state, so the names are fixed.
- */
-interface ChangeRequestWire {
-  readonly from: string | undefined
-  readonly to: string | undefined
-  wish: MemberChange | undefined
-  readonly reply: Later<void>
-  /** The request's deadline, in ms by `clock`. */
-  readonly until: number
-}
 /** The supervisor's state. It moves when its node leaves, perhaps to another release, so the field names are fixed. */
 interface State {
   wanted: ChangeRequestWire[]
@@ -122,8 +111,8 @@ const KEY_CHECK_INTERVAL_MS = 300_000
 const FOUNDING_DEADLINE_MS = 10_000
 
 /**
- * The supervisor's behavior, called 'warden' on the wire. `inner` is the behavior of the group's replicas. Only release
- * 8 reads the options: a move between two of its nodes may have replaced them with those of another group.
+ * The supervisor's behavior, called 'warden' on the wire. `inner` is the behavior of the group's replicas. It ignores
+ * its options: a move between two nodes of 0.1.0 may have replaced them with those of another group.
  */
 const groupSupervisor = composed<GroupSpec, GroupSupervisor>(import.meta, 'warden', inner => {
   const kind = inner as ReplicaKind
@@ -251,8 +240,9 @@ async function checkGroup(ctx: SupervisorContext, kind: ReplicaKind): Promise<vo
 }
 /** Collects the group's status, starts stopped replicas, and takes at most one reconfiguration step. */
 async function supervise(ctx: SupervisorContext, kind: ReplicaKind, group: string): Promise<void> {
-  const status = await groupStatus(ctx, kind, group)
   const { state } = ctx
+  const requests = state.wanted.length
+  const status = await groupStatus(ctx, kind, group)
   state.hasRun ||= status.running.length > 0
   if (!state.hasRun) return
   const isAnswered = status.silent.length === 0 && status.report.replicas.length === status.running.length
@@ -264,13 +254,15 @@ async function supervise(ctx: SupervisorContext, kind: ReplicaKind, group: strin
   const lost = status.lost.filter(member => state.missed.includes(member))
   const isSure = lost.length === status.lost.length
   state.missed = status.lost
+  const change = nextChange(ctx, group, status, requests)
+  if (change === undefined && state.wanted.length > 0) return scheduleCheck(ctx, BUSY_CHECK_INTERVAL_MS)
   const { leader } = status
   if (leader === undefined) return
   const { voters } = leader
   const foreign = foreignMembers(ctx, leader.spec, status.members)
   const running = status.running.filter(member => !foreign.includes(member))
   const growsOn = leader.isGrowing ? await growthCandidates(ctx, leader.spec, voters) : []
-  const step = nextStep({ voters, running, lost, growsOn }, pendingChanges(ctx, group, voters))
+  const step = nextStep({ voters, running, lost, growsOn }, change === undefined ? [] : [change])
   if (!isSure || step !== undefined) {
     state.unanswered = 0 // a repair takes several checks, and must not wait for the backoff between them
     scheduleCheck(ctx, BUSY_CHECK_INTERVAL_MS)
@@ -281,6 +273,7 @@ async function supervise(ctx: SupervisorContext, kind: ReplicaKind, group: strin
     scheduleCheck(ctx, leader.spec.options.isKeyed === true ? keyCheckDelay(state) : HEALTHY_CHECK_INTERVAL_MS)
   }
   if (!isSure || step === undefined) return
+  if (change !== undefined && step.do === 'change') state.wanted[0]!.isProposed = true
   try {
     await takeStep(ctx, kind, status, step)
   } catch (error) {
@@ -379,42 +372,6 @@ async function startStopped(
   return idle.length > 0
 }
 
-// ── changes ─────────────────────────────────────────────────────────────────────────────────────────────────────
-
-/**
- * Returns the requested changes that are still open. Answers the requests that are done or impossible, and drops those
- * past their deadline.
- */
-function pendingChanges(ctx: SupervisorContext, group: string, voters: readonly string[]): MemberChange[] {
-  const { state } = ctx
-  const now = clock(ctx)
-  state.wanted = state.wanted.filter(request => {
-    try {
-      request.wish ??= changeOf(ctx, group, voters, request)
-      if (isDone(request.wish, voters)) request.reply.resolve()
-      else return request.until > now
-    } catch (error) {
-      request.reply.reject(error as Error)
-    }
-    return false
-  })
-  return state.wanted.map(({ wish }) => wish!)
-}
-function changeOf(
-  ctx: SupervisorContext,
-  group: string,
-  voters: readonly string[],
-  { from, to }: ChangeRequestWire,
-): MemberChange {
-  const on = (node: string): string | undefined => voters.find(voter => nodeOf(voter) === node)
-  const leaving = from === undefined ? undefined : on(from)
-  if (from !== undefined && leaving === undefined)
-    throw new GroupRefused(`${group}: it has no replica on ${from}, but on ${voters.map(nodeOf).join(', ')}`)
-  if (to === undefined) return { leaving, joining: undefined }
-  if (!nodesOf(ctx).includes(to)) throw new GroupRefused(`${group}: no node '${to}' is up`)
-  if (to !== from && on(to) !== undefined) throw new GroupRefused(`${group}: ${to} has a replica already`)
-  return { leaving, joining: newMember(to, ctx.random()) }
-}
 async function takeStep(
   ctx: SupervisorContext,
   kind: ReplicaKind,

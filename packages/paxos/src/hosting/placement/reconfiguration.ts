@@ -90,6 +90,9 @@ function stepTowards(
 ): ReconfigurationStep {
   if (joining !== undefined && !running.includes(joining))
     return { do: 'begin', node: nodeOf(joining), member: joining }
+  return { do: 'change', voters: votersAfter({ leaving, joining }, voters) }
+}
+export function votersAfter({ leaving, joining }: MemberChange, voters: readonly string[]): string[] {
   const others = voters.filter(voter => voter !== leaving && voter !== joining)
-  return { do: 'change', voters: joining === undefined ? others : [...others, joining] }
+  return joining === undefined ? others : [...others, joining]
 }

@@ -1,0 +1,108 @@
+// The requests of `replicas(ref)` that wait at a group's supervisor.
+//
+// Invariants:
+// - Changes are made one at a time, in order, so each is judged by the voters that the one before has left.
+// - A change goes on only if a status that was collected after its request shows that the group can afford it.
+import type { Context, Later } from '@troupe/actors'
+import { clock } from '@troupe/actors/hosting'
+import { GroupRefused } from '../group-errors.ts'
+import type { GroupStatus } from '../group-status.ts'
+import { nodesOf } from '../node-replicas.ts'
+import { newMember, nodeOf } from '../replica-spec.ts'
+import { type GroupHealth, lackOfQuorum, lossOfQuorum } from './change-check.ts'
+import { isDone, type MemberChange, votersAfter } from './reconfiguration.ts'
+
+/**
+ * A pending request to move a replica between the nodes `from` and `to`. `wish` is the resulting change of members, set
+ * once a leader has reported the voters. Part of the supervisor's state, so the names are fixed.
+ */
+export interface ChangeRequestWire {
+  readonly from: string | undefined
+  readonly to: string | undefined
+  wish: MemberChange | undefined
+  readonly reply: Later<void>
+  /** The request's deadline, in ms by `clock`. */
+  readonly until: number
+  /** Since when the checks have found that the group cannot afford the change, in ms by `clock`. */
+  unsafeSince?: number | undefined
+  /** Set once a leader was asked for the change. From then on it may take effect despite a refusal. */
+  isProposed?: true
+}
+type Supervisor = Context<{ wanted: ChangeRequestWire[] }>
+
+/** How long a change must look unsafe before it is refused. One check may miss a replica that is starting or moving. */
+const CONFIRMATION_MS = 300
+
+/**
+ * Returns the change to work on now, if any. Answers the requests that are done or impossible, and drops those past
+ * their deadline. `count` requests had arrived when the collection of `status` began.
+ */
+export function nextChange(
+  ctx: Supervisor,
+  group: string,
+  status: GroupStatus,
+  count: number,
+): MemberChange | undefined {
+  const { wanted } = ctx.state
+  for (const request of wanted.slice(0, count)) {
+    try {
+      const verdict = judge(ctx, group, status, request)
+      if (verdict === 'done') request.reply.resolve()
+      else if (request.until > clock(ctx)) return verdict === 'proceed' ? request.wish : undefined
+    } catch (error) {
+      request.reply.reject(error as Error)
+    }
+    wanted.shift()
+  }
+  return undefined
+}
+
+/** Throws GroupRefused if the change cannot be made. */
+function judge(
+  ctx: Supervisor,
+  group: string,
+  status: GroupStatus,
+  request: ChangeRequestWire,
+): 'done' | 'proceed' | 'wait' {
+  const { leader, report } = status
+  if (report.voters.length === 0) return 'wait'
+  const health = healthOf(status)
+  let obstacle = lackOfQuorum(health)
+  if (leader !== undefined) {
+    const change = (request.wish ??= changeOf(ctx, group, leader.voters, request))
+    if (isDone(change, leader.voters)) return 'done'
+    if (votersAfter(change, leader.voters).length === 0)
+      throw new GroupRefused(`${group}: its last replica cannot be removed. Add another first, or use replace`)
+    obstacle ??= lossOfQuorum(health, change)
+  }
+  if (obstacle === undefined) {
+    request.unsafeSince = undefined
+    return leader === undefined ? 'wait' : 'proceed'
+  }
+  if (clock(ctx) < (request.unsafeSince ??= clock(ctx)) + CONFIRMATION_MS) return 'wait'
+  throw new GroupRefused(`${group}: ${obstacle}`, false, request.isProposed ? 'unknown' : 'no')
+}
+
+function healthOf({ leader, members, report }: GroupStatus): GroupHealth {
+  // A replica that does not follow the leader may be cut off from it, although it answers the supervisor.
+  const working = report.replicas.filter(
+    one => leader === undefined || (one.leader === report.leader && !one.lacksData),
+  )
+  return { spec: leader?.spec ?? members[0]!, voters: report.voters, working: working.map(({ member }) => member) }
+}
+
+function changeOf(
+  ctx: Supervisor,
+  group: string,
+  voters: readonly string[],
+  { from, to }: ChangeRequestWire,
+): MemberChange {
+  const on = (node: string): string | undefined => voters.find(voter => nodeOf(voter) === node)
+  const leaving = from === undefined ? undefined : on(from)
+  if (from !== undefined && leaving === undefined)
+    throw new GroupRefused(`${group}: it has no replica on ${from}, but on ${voters.map(nodeOf).join(', ')}`)
+  if (to === undefined) return { leaving, joining: undefined }
+  if (!nodesOf(ctx).includes(to)) throw new GroupRefused(`${group}: no node '${to}' is up`)
+  if (to !== from && on(to) !== undefined) throw new GroupRefused(`${group}: ${to} has a replica already`)
+  return { leaving, joining: newMember(to, ctx.random()) }
+}
