@@ -1,6 +1,6 @@
 // A replicated lock server that also tells its time, for a mixed cluster.
 import { type System, wrapper } from '@troupe/actors'
-import { lockServer, mutex } from '@troupe/lock'
+import { lockServer, mutex, semaphore } from '@troupe/lock'
 import { replicas, replicated } from '@troupe/paxos'
 
 const timed = wrapper(import.meta, {
@@ -24,4 +24,12 @@ export async function acquire(system: System, name: string, lease: number): Prom
 }
 export async function runningReplicas(system: System): Promise<number> {
   return (await replicas(await system.spawn(server)).inspect()).replicas.length
+}
+/** Takes a permit of a semaphore of this size, and keeps it. Returns false if none is free. */
+export async function takePermit(system: System, permits: number): Promise<boolean> {
+  return (
+    (await semaphore(await system.spawn(server), 'permits', permits, { renew: false }).tryAcquire({
+      lease: 60_000,
+    })) !== undefined
+  )
 }

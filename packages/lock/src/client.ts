@@ -1,19 +1,14 @@
 // The lock client: `mutex`, `semaphore` and `readWrite`. Each is a name at a lock server, cheap enough to create per
 // use.
-//
-// Invariants:
-// - A request keeps its id across retries, so a lost reply leaks no permit.
-// - A client that stops waiting withdraws its request, and the server revokes a grant that it made meanwhile.
-// - The lease of a returned lock counts from an ask that did not wait.
-// - One ask waits at most POLL_INTERVAL_MS, so a dead client leaves the queue when it fails to ask again.
-import { Expired, InvalidCall, MailboxFull, MoveInDoubt, NodeLost, type Ref, ThreadLost } from '@troupe/actors'
-import { detached, lifeOf, localNodeOf, trackLock } from '@troupe/actors/hosting'
+import { InvalidCall, type Ref } from '@troupe/actors'
+import { trackLock } from '@troupe/actors/hosting'
+import { Acquisition, type Target } from './acquisition.ts'
 import type { AcquireMore, Grant } from './lock-server.ts'
-import { type LockPlatform, platformOf } from './client-platform.ts'
-import { HeldLock, RENEWAL_SHARE } from './held-lock.ts'
+import type { LockPlatform } from './client-platform.ts'
+import type { HeldLock } from './held-lock.ts'
 import { ALL } from './lock.ts'
-import { requestId, type ServerReport } from './lock-report.ts'
-import { Busy, checkOptions, lockErrorOf, LockLost, WaitTimeout } from './lock-errors.ts'
+import type { ServerReport } from './lock-report.ts'
+import { Busy, checkOptions, LockLost } from './lock-errors.ts'
 
 export type { Grant }
 
@@ -56,8 +51,8 @@ export interface PermitOptions extends AcquireOptions {
 /** The last argument of `mutex`, `semaphore` and `readWrite`. */
 export interface LockOptions {
   /**
-   * The owner of the requests, for deadlock detection. Set it if one actor runs several turns at a time.
-   * @default the actor or goroutine that holds the ref; elsewhere each request by itself
+   * The owner of the requests, for deadlock detection. An owner that waits is assumed to release nothing meanwhile.
+   * @default the actor or goroutine that holds the ref, unless it fans out; otherwise each request by itself
    */
   owner?: string
   /**
@@ -81,7 +76,7 @@ export interface Mutex<Options extends AcquireOptions = AcquireOptions> {
    * LockMismatch, LockTableFull or Aborted, or with what happened to the lock server.
    */
   acquire(options?: Options): Promise<HeldLock>
-  /** Acquires the lock without waiting. Returns `undefined` if the lock is taken. */
+  /** Acquires the lock without waiting. Returns `undefined` if it is taken. Rejects if the server does not answer. */
   tryAcquire(options?: Omit<Options, 'wait'>): Promise<HeldLock | undefined>
   /**
    * Runs `work` while it holds the lock, then gives it back. Rejects with LockLost if the lock was lost before `work`
@@ -104,7 +99,7 @@ export interface ReadWrite {
  * ref of a lock server.
  */
 export function mutex(locks: Ref<LockServer>, name: string, options: LockOptions = {}): Mutex {
-  return new Acquirer({ ...options, locks, name, permits: 1, all: false }, options)
+  return new Acquirer({ ...options, locks, name, permits: 1, kind: 'mutex' }, options)
 }
 /** A lock with `permits` permits. A request for several gets them together, and later requests do not overtake it. */
 export function semaphore(
@@ -115,32 +110,15 @@ export function semaphore(
 ): Mutex<PermitOptions> {
   if (!Number.isInteger(permits) || permits < 1 || permits >= ALL)
     throw new InvalidCall(`semaphore '${name}': permits is ${String(permits)}; it must be a whole number, 1 or more`)
-  return new Acquirer({ ...options, locks, name, permits, all: false }, options)
+  return new Acquirer({ ...options, locks, name, permits, kind: 'semaphore' }, options)
 }
 /** A lock that many can hold to read, or one to write. Requests are served in order, so neither side starves. */
 export function readWrite(locks: Ref<LockServer>, name: string, options: LockOptions = {}): ReadWrite {
-  const of = (all: boolean): Mutex => new Acquirer({ ...options, locks, name, permits: ALL, all }, options)
-  return { name, read: of(false), write: of(true) }
-}
-
-interface Target extends LockOptions {
-  readonly locks: Ref<LockServer>
-  readonly name: string
-  readonly permits: number
-  /** True if each request takes all permits, as a writer's does. */
-  readonly all: boolean
+  const of = (kind: 'read' | 'write'): Mutex => new Acquirer({ ...options, locks, name, permits: ALL, kind }, options)
+  return { name, read: of('read'), write: of('write') }
 }
 
 const DEFAULT_LEASE_MS = 10_000
-/**
- * How long one ask waits at the server before the client repeats it. The server drops a request after twice this time.
- */
-const POLL_INTERVAL_MS = 15_000
-/** The time added to an ask's deadline for the reply to arrive. */
-const REPLY_MARGIN_MS = 1_000
-/** The delay before a lost server is asked again. */
-const RETRY_DELAY_MS = 50
-
 const ACQUIRE_OPTIONS = ['wait', 'lease', 'signal', 'permits'] satisfies (keyof PermitOptions)[]
 const LOCK_OPTIONS = ['owner', 'delay', 'renew', 'platform'] satisfies (keyof LockOptions)[]
 
@@ -161,11 +139,13 @@ class Acquirer implements Mutex<PermitOptions> {
     checkOptions(`lock '${this.name}'`, options, ACQUIRE_OPTIONS)
     const { wait = Infinity, lease = DEFAULT_LEASE_MS, signal, permits = 1 } = options
     if (!(wait >= 0)) throw new InvalidCall(`lock '${this.name}': wait is ${String(wait)}; it must be a number of ms`)
+    if (signal && typeof signal.addEventListener !== 'function')
+      throw new InvalidCall(`lock '${this.name}': signal must be an AbortSignal`)
     const target = this.#target
-    const wants = target.all ? target.permits : permits
+    const wants = target.kind === 'write' ? target.permits : permits
     const untrack = trackLock(target.locks)
     try {
-      return await new Acquisition(target, wants, wait, lease, signal).run()
+      return await new Acquisition(target, wants, wait, lease, signal ?? undefined).run()
     } finally {
       untrack?.()
     }
@@ -189,98 +169,5 @@ class Acquirer implements Mutex<PermitOptions> {
     } finally {
       await lock.release()
     }
-  }
-}
-
-/** One attempt to acquire a lock, with all its retries, until it is granted or abandoned. */
-class Acquisition {
-  readonly #target: Target
-  readonly #wants: number
-  readonly #lease: number
-  readonly #wait: number
-  readonly #signal: AbortSignal | undefined
-  readonly #actorSignal: AbortSignal | undefined
-  readonly #platform: LockPlatform
-  readonly #id: string
-  readonly #startedAt: number
-
-  constructor(target: Target, wants: number, wait: number, lease: number, signal: AbortSignal | undefined) {
-    this.#target = target
-    this.#wants = wants
-    this.#wait = wait
-    this.#lease = lease
-    const actorSignal = lifeOf(target.locks)
-    this.#actorSignal = actorSignal
-    this.#signal = signal && actorSignal ? AbortSignal.any([signal, actorSignal]) : (signal ?? actorSignal)
-    this.#platform = target.platform ?? platformOf(target.locks)
-    this.#id = requestId(this.#platform.id(), localNodeOf(target.locks))
-    this.#startedAt = this.#platform.now()
-  }
-
-  async run(): Promise<HeldLock> {
-    let retried = false
-    for (let known: bigint | undefined; ;) {
-      const sent = this.#platform.now()
-      const left = Math.max(0, this.#startedAt + this.#wait - sent)
-      const deadline = Math.min(left, POLL_INTERVAL_MS) + REPLY_MARGIN_MS
-      try {
-        const grant = await this.#ask(left, deadline)
-        // after a long wait, the client cannot know when its lease began, so it asks again; the repeat renews the lease
-        // and is answered at once
-        const atOnce = left === 0 || grant.token === known || this.#platform.now() < sent + this.#lease * RENEWAL_SHARE
-        if (atOnce) return this.#toHeldLock(grant, sent, retried)
-        known = grant.token
-      } catch (error) {
-        if (!this.#mayRetry(error, sent + deadline)) throw this.#withdraw(error)
-        retried = true
-        if (!(error instanceof Expired)) await this.#pause()
-      }
-    }
-  }
-
-  #ask(left: number, deadline: number): Promise<Grant> {
-    const { locks, name, permits, owner, delay } = this.#target
-    const more: AcquireMore = { id: this.#id, permits, wants: this.#wants }
-    if (owner !== undefined) more.owner = owner
-    if (delay !== undefined) more.delay = delay
-    return locks
-      .with({ deadline, signal: this.#signal })
-      .ask.acquire(name, Math.min(left, 2 * POLL_INTERVAL_MS), this.#lease, more)
-  }
-  #toHeldLock(grant: Grant, sent: number, retried: boolean): HeldLock {
-    const { name, delay = 0, renew: renews = true } = this.#target
-    const [id, lease, platform, actorSignal] = [this.#id, this.#lease, this.#platform, this.#actorSignal]
-    const locks = detached(this.#target.locks)
-    return new HeldLock({ ...grant, locks, name, id, retried, lease, delay, sent, renews, platform, actorSignal })
-  }
-  /**
-   * True if the ask may be retried: it timed out or was lost in transit, and the time to wait is not over. An ask that
-   * expired early was cut short by the caller's own deadline, and is not retried.
-   */
-  #mayRetry(error: unknown, until: number): boolean {
-    const now = this.#platform.now()
-    if (now >= this.#startedAt + this.#wait) return false
-    if (error instanceof Expired) return now >= until
-    // a thread or node that was lost before the ask was sent will not come back
-    if (error instanceof NodeLost || error instanceof ThreadLost) return error.ran !== 'no'
-    return error instanceof MoveInDoubt || error instanceof MailboxFull
-  }
-  #withdraw(error: unknown): unknown {
-    const known = lockErrorOf(error)
-    if (known !== error) return known
-    try {
-      this.#target.locks.tell.giveUp(this.#id)
-    } catch {
-      // the system is closed, so the server's watch ends this client's requests
-    }
-    const waited = this.#platform.now() - this.#startedAt
-    return error instanceof Expired && waited >= this.#wait
-      ? new WaitTimeout({ lock: this.#target.name, waited }, { cause: error })
-      : error
-  }
-  #pause(): Promise<void> {
-    return (
-      this.#platform.sleep?.(RETRY_DELAY_MS) ?? new Promise(done => void this.#platform.after(RETRY_DELAY_MS, done))
-    )
   }
 }

@@ -58,7 +58,7 @@ class Reduction {
     for (const [lock, front] of this.#fronts) {
       for (const holder of lock.holders) if (this.isStuck(holder.owner)) front.kept += holder.wants
     }
-    for (const [lock, front] of this.#fronts) this.#advance(lock, front)
+    for (const front of this.#fronts.values()) this.#advance(front)
     for (const current of this.#free) this.#releaseAll(current)
   }
 
@@ -103,8 +103,12 @@ class Reduction {
    * Simulates granting the requests at the front of a lock's queue while they fit, and records the owners that this
    * unblocks.
    */
-  #advance({ permits }: Lock, front: Front): void {
-    for (; front.next !== undefined && front.kept + front.next.wants <= permits; front.next = front.next.behind) {
+  #advance(front: Front): void {
+    for (
+      ;
+      front.next !== undefined && front.kept + front.next.wants <= front.next.permits;
+      front.next = front.next.behind
+    ) {
       const { owner, wants } = front.next
       if (owner === undefined) continue
       front.kept += wants
@@ -120,7 +124,7 @@ class Reduction {
       const front = this.#fronts.get(lock)
       if (front === undefined) continue
       front.kept -= wants
-      this.#advance(lock, front)
+      this.#advance(front)
     }
   }
 }

@@ -42,6 +42,8 @@ export interface Granted extends Grant {
   readonly platform: LockPlatform
   /** Aborted when the incarnation of the acquiring actor ends. Undefined outside an actor. */
   readonly actorSignal: AbortSignal | undefined
+  /** Called once, when the lock is released or lost. */
+  readonly onEnd: () => void
 }
 
 /**
@@ -149,6 +151,7 @@ export class HeldLock implements AsyncDisposable {
     this.#untrack?.()
     this.#clearEnd?.()
     this.#clearRenewal?.()
+    this.#granted.onEnd()
     this.#granted.actorSignal?.removeEventListener('abort', this.#onActorEnd)
     this.#abort()
   }

@@ -64,7 +64,7 @@ export class LockCycle extends lockError(
     `lock '${lock}': this wait would never end: ${describeCycle(path)}; ask for locks in the same order everywhere`,
 ) {}
 
-/** The lock is in use with another number of permits. */
+/** The name is in use for another kind of lock: a mutex, a semaphore or a read-write lock. */
 export class LockMismatch extends lockError(
   'lock-mismatch',
   ({ lock, asked, permits }: OfLock & { asked: number; permits: number }) =>

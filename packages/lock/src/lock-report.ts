@@ -1,13 +1,12 @@
 // The report of a lock server: the holders and waiters of its locks, with their ages.
 //
-// Invariants:
-// - A report is a copy, taken at one moment.
-// - A request's node is part of its id, so servers and replicas of every release keep it, and store the same state.
+// Invariant: a report is a copy, taken at one moment.
 import type { Lock, Request } from './lock.ts'
+import { nodeIn } from './request-id.ts'
 
 /**
  * The report of one lock: its `name`, its `permits`, its holders and its waiters. Ages and remaining leases are in ms.
- * `node` is the node that made the request; it is absent if that process is not a cluster node, or its Troupe is too old.
+ * `node` is the node that made the request; it is absent if that process is not a cluster node.
  */
 export interface LockReport {
   readonly name: string
@@ -39,14 +38,6 @@ export interface ServerReport {
   readonly waiters: number
   /** The report of the lock named in `inspect`, or else those of the first 1,000 locks. */
   readonly listed: readonly LockReport[]
-}
-
-export function requestId(unique: string, node: string | undefined): string {
-  return node === undefined ? unique : `${unique} on ${node}`
-}
-function nodeIn(id: unknown): { node?: string } {
-  const node = / on ([\w.-]{1,64})$/.exec(String(id))?.[1]
-  return node === undefined ? {} : { node }
 }
 
 /** Reports a lock, with at most `limit` of its holders, and as many of its waiters. */

@@ -34,7 +34,8 @@ import {
   tableOf,
   type TableSnapshot,
 } from './lock-table.ts'
-import { ALL } from './lock.ts'
+import { ALL, type Lock } from './lock.ts'
+import { isForSemaphore } from './request-id.ts'
 import { WatchedClients } from './watched-clients.ts'
 
 /** The init of a lock server: `system.spawn(lockServer, { longest: 30_000 })`. */
@@ -60,6 +61,8 @@ export interface AcquireMore {
   /** How many permits the lock has; `wants` is how many to take. Both are 1 by default. */
   permits?: number
   wants?: number
+  /** Set if a semaphore that is in use with another number of permits is to accept the request. */
+  resizes?: true
   /** Identifies the request across retries. Without an id, each call is a new request. */
   id?: string
   /** The request's owner, for deadlock detection. By default the calling actor. */
@@ -154,7 +157,8 @@ export const lockServer = behavior(import.meta, {
       resetIfRecovered(ctx)
       const { state, sender } = ctx
       const { permits = 1, wants = 1, delay = 0, id = `#${++state.unnamed}`, owner = sender?.id } = more
-      const asked: Asked = { id, name, permits, wants, wait, lease, delay, owner, client: sender?.id }
+      const resizes = more.resizes === true && isSemaphore(state.table.locks.get(name))
+      const asked: Asked = { id, name, permits, resizes, wants, wait, lease, delay, owner, client: sender?.id }
       checkRequest(asked, state.longest)
       const now = ctx.elapsed()
       // expire first: otherwise the timeout of a request that is retried too late would be taken for the retry's answer
@@ -220,6 +224,11 @@ export const lockServer = behavior(import.meta, {
   supervision: { onFault: 'resume' },
 })
 declareTraits(lockServer, { grantsLeases: true, inspection: lockInspection })
+
+/** With one permit, only the ids of its requests tell a semaphore from a mutex. */
+function isSemaphore(lock: Lock | undefined): boolean {
+  return lock !== undefined && lock.permits < ALL && (lock.permits > 1 || isForSemaphore(lock.newest?.id))
+}
 
 const counterAt = (now: number): bigint => BigInt(Math.floor(now)) << 16n
 

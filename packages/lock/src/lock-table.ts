@@ -18,8 +18,10 @@ import { deadlockOf, type WaitStep } from './deadlock.ts'
 export interface Asked {
   readonly name: string
   readonly id: string
-  /** How many permits the lock has. All requests for one lock must give the same number. */
+  /** How many permits the lock has. */
   readonly permits: number
+  /** True if the lock may be in use with another number of permits. Each request is granted within its own number. */
+  readonly resizes?: boolean
   readonly wants: number
   /** How long the request may wait, in ms. With 0 it is granted at once or refused. */
   readonly wait: number
@@ -51,7 +53,7 @@ export interface Remembered extends HeapMember {
 type Due = Request | Remembered
 
 /** A request without its links to the lock, the queue and the heap. */
-export type RequestData = Omit<Request, 'lock' | 'number' | 'place' | 'before' | 'behind'>
+export type RequestData = Omit<Request, 'lock' | 'permits' | 'number' | 'place' | 'before' | 'behind'>
 
 /** How long a withdrawn id is kept: the longest time that its request may still be in flight. */
 const WITHDRAWAL_RETENTION_MS = 60_000
@@ -205,7 +207,7 @@ export class LockTable {
 
   /** Restores one request from a snapshot. Call it in ticket order. */
   restore(request: RequestData, name: string, permits: number): void {
-    const put = this.#enter(request, this.#lockOf(name, permits))
+    const put = this.#enter(request, name, permits)
     if (put.granted !== undefined) {
       put.lock.grant(put)
       this.#granted.set(put.ticket, put)
@@ -221,15 +223,15 @@ export class LockTable {
     const { id, name, permits, wants, wait, owner, client, lease, delay } = asked
     if (this.#givenUp.has(id)) return this.#refuse(id, { why: 'given-up' })
     const known = this.#locks.get(name)
-    if (known !== undefined && known.permits !== permits) {
+    if (known !== undefined && known.permits !== permits && asked.resizes !== true) {
       return this.#refuse(id, { why: 'mismatch', permits: known.permits })
     }
-    const mustWait = now < this.#quietUntil || known?.hasRoom(wants) === false
+    const mustWait = now < this.#quietUntil || known?.hasRoom(wants, permits) === false
     if (mustWait && wait <= 0) return this.#refuse(id, { why: 'busy' })
     if (this.#requests.size >= this.most) return this.#refuse(id, { why: 'full' })
     const until = { granted: undefined, until: Infinity, due: now + wait }
     const data = { id, ticket: ++this.counter, wants, owner, client, lease, delay, asked: now, ...until }
-    const request = this.#enter(data, this.#lockOf(name, permits))
+    const request = this.#enter(data, name, permits)
     if (!mustWait) return this.#grant(request, now)
     const path = deadlockOf(request, this.#byOwner)
     if (path === undefined) return this.#due.set(request, request.due)
@@ -248,10 +250,12 @@ export class LockTable {
     if (lock === undefined) this.#locks.set(name, (lock = new Lock(name, permits)))
     return lock
   }
-  #enter(data: RequestData, lock: Lock): Request {
+  #enter(data: RequestData, name: string, permits: number): Request {
+    const lock = this.#lockOf(name, permits)
     const request: Request = {
       ...data,
       lock,
+      permits,
       number: ++this.#numbers,
       place: -1,
       before: undefined,
@@ -358,8 +362,8 @@ export function snapshotOf(table: LockTable): TableSnapshot {
 }
 
 function dataOf(request: Request): TableSnapshot['requests'][number] {
-  const { lock, number: _number, place: _place, before: _before, behind: _behind, ...data } = request
-  return { ...data, name: lock.name, permits: lock.permits }
+  const { lock, permits, number: _number, place: _place, before: _before, behind: _behind, ...data } = request
+  return { ...data, name: lock.name, permits }
 }
 
 /** Rebuilds a `LockTable` from the result of `snapshotOf`. */

@@ -3,7 +3,7 @@
 // reader takes one and a writer takes all, so neither starves.
 //
 // Invariants:
-// - `taken` is the sum of the holders' permits, and never exceeds `permits`.
+// - `taken` is the sum of the holders' permits, and no grant takes it above the `permits` of the granted request.
 // - Each ticket that has not ended is in exactly one of the two queues.
 // - All waiters have later tickets than all holders.
 import { TicketQueue } from './ticket-queue.ts'
@@ -20,6 +20,8 @@ export interface Request {
   readonly id: string
   /** The request's position in the queue and, once granted, its fencing token. */
   readonly ticket: bigint
+  /** How many permits the lock has for this request. Requests differ in that while a semaphore is resized. */
+  readonly permits: number
   readonly wants: number
   /** The request's owner, for deadlock detection. Undefined if it is unknown. */
   readonly owner: string | undefined
@@ -43,27 +45,35 @@ export interface Request {
 /** One lock of a `LockTable`, with its holders and waiters. */
 export class Lock {
   readonly name: string
-  readonly permits: number
+  readonly #initialPermits: number
   readonly holders = new TicketQueue<Request>()
   readonly waiters = new TicketQueue<Request>()
   taken = 0
 
   constructor(name: string, permits: number) {
     this.name = name
-    this.permits = permits
+    this.#initialPermits = permits
   }
 
+  /** The request that came last. */
+  get newest(): Request | undefined {
+    return this.waiters.last ?? this.holders.last
+  }
+  /** How many permits the lock has, according to its newest request. */
+  get permits(): number {
+    return this.newest?.permits ?? this.#initialPermits
+  }
   get idle(): boolean {
     return this.holders.count === 0 && this.waiters.count === 0
   }
   /** The first waiting request, if enough permits are free to grant it. */
   get next(): Request | undefined {
     const { first } = this.waiters
-    return first !== undefined && this.taken + first.wants <= this.permits ? first : undefined
+    return first !== undefined && this.taken + first.wants <= first.permits ? first : undefined
   }
   /** Whether a request that came now would be granted at once. */
-  hasRoom(wants: number): boolean {
-    return this.waiters.count === 0 && this.taken + wants <= this.permits
+  hasRoom(wants: number, permits = this.permits): boolean {
+    return this.waiters.count === 0 && this.taken + wants <= permits
   }
 
   grant(request: Request): void {

@@ -4,7 +4,7 @@
 // Invariants: the resource is a plain guard, outside of the simulated system, so that whatever a client believes
 // reaches it; an operation of which nobody knows what has come of it is noted as such; a client that has died does
 // nothing more. Once trouble is over, who waits without an end gets the lock within PATIENCE.
-import { Expired, type Ref } from '@troupe/actors'
+import type { Ref } from '@troupe/actors'
 import type { Operation, Simulation } from '@troupe/actors/testing'
 import {
   Busy,
@@ -152,7 +152,7 @@ export class Client {
       return lock
     }
     // where the server has not said no itself, it may have granted it, and taken it back
-    const isRefused = Busy.is(lock) || (WaitTimeout.is(lock) && !(lock.cause instanceof Expired))
+    const isRefused = Busy.is(lock) || WaitTimeout.is(lock)
     this.#note('acquire', call, { lease: LEASE }, undefined, isRefused ? 'fail' : 'info')
     return undefined
   }

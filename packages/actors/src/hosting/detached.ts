@@ -2,7 +2,9 @@
 //
 // Invariant: the ref decides on whose behalf that is: the actor that holds the ref, or no actor.
 import type { ActorRef } from '../core/actors/ref.ts'
+import type { Core } from '../core/thread/core.ts'
 import type { Cell } from '../core/turns/cell.ts'
+import { supports } from '../core/peers/release.ts'
 import { nameOf } from '../core/peers/thread-ids.ts'
 import type { SimulatedTime } from '../core/platform.ts'
 import type { AnyRef, Ref } from '../api/ref.ts'
@@ -29,6 +31,18 @@ export function clockOf(ref: AnyRef): (() => number) | undefined {
 export function localNodeOf(ref: AnyRef): string | undefined {
   const self = (ref as unknown as Partial<ActorRef>).address?.protocol.core.threadIds.self
   return self === undefined || self === '' ? undefined : nameOf(self)
+}
+
+/** True if all nodes that host actors in the cluster of the ref's system have the feature. */
+export function allSupport(ref: AnyRef, feature: Parameters<typeof supports>[1]): boolean {
+  const core = (ref as unknown as Partial<ActorRef>).address?.protocol.core as Core | undefined
+  return core?.sites.all.every(({ release }) => supports(release, feature)) ?? true
+}
+
+/** Returns the id and `ctx.signal` of the actor or goroutine that holds the ref. Undefined for other code. */
+export function holderOf(ref: AnyRef): { readonly id: string; readonly signal: AbortSignal } | undefined {
+  const owner = (ref as unknown as ActorRef).owner as Cell | undefined
+  return owner && { id: owner.address.id, signal: (owner.context ??= owner.core.contextOf(owner, undefined)).signal }
 }
 
 /**

@@ -24,6 +24,8 @@ export type { HandleOf, Hosted, HostOptions, Keyed, Opener, Router } from './hos
 export { isHosted } from '../core/context/opening.ts'
 export { type Layer, layersOf } from '../api/wrapper.ts'
 export {
+  allSupport,
+  holderOf,
   clockOf,
   detached,
   /** @deprecated Use `detached`. */

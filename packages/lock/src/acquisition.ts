@@ -1,0 +1,216 @@
+// One request for a lock, with all its repeats, until it is granted or abandoned.
+//
+// Invariants:
+// - A request keeps its id across repeats, so a lost reply leaks no permit.
+// - A client that stops waiting withdraws its request, and the server revokes a grant that it made meanwhile.
+// - The lease of a returned lock counts from an ask that did not wait.
+// - A waiting request is repeated as often as a held one is renewed, and the server drops it after two such intervals.
+//   So the waiting requests of a dead process are gone before its lease ends, and do not take the lock in turn.
+// - Only the server's own answer becomes Busy or WaitTimeout.
+import { Expired, MailboxFull, MoveInDoubt, NodeLost, type Ref, ThreadLost } from '@troupe/actors'
+import { allSupport, detached, holderOf, lifeOf, localNodeOf } from '@troupe/actors/hosting'
+import type { LockOptions, LockServer } from './client.ts'
+import { type LockPlatform, platformOf } from './client-platform.ts'
+import { type DefaultOwner, defaultOwner } from './default-owner.ts'
+import { HeldLock, RENEWAL_SHARE } from './held-lock.ts'
+import { ALL } from './lock.ts'
+import { Busy, lockErrorOf, LockMismatch, WaitTimeout } from './lock-errors.ts'
+import type { AcquireMore, Grant } from './lock-server.ts'
+import { requestId } from './request-id.ts'
+
+/** The lock that a request is for. */
+export interface Target extends LockOptions {
+  readonly locks: Ref<LockServer>
+  readonly name: string
+  readonly permits: number
+  readonly kind: 'mutex' | 'semaphore' | 'read' | 'write'
+}
+interface Answer {
+  readonly grant: Grant
+  /** When the first ask that may have got the grant was sent. */
+  readonly sent: number
+}
+
+/** The longest deadline of one ask. */
+const ROUND_MS = 16_000
+/** How long the server may take to answer once the time to wait is over. */
+const REPLY_MARGIN_MS = 5_000
+/** The shortest interval between the repeats of a waiting request, so that tiny leases do not flood the server. */
+const MIN_REPEAT_MS = 250
+/** The delay before a lost server is asked again. */
+const RETRY_DELAY_MS = 50
+
+export class Acquisition {
+  readonly #target: Target
+  readonly #lease: number
+  readonly #wait: number
+  readonly #repeatMs: number
+  /** The signals that end the wait. */
+  readonly #signals: readonly AbortSignal[]
+  /** The signal that also ends the held lock. A goroutine has none, as it finishes its own code. */
+  readonly #actorSignal: AbortSignal | undefined
+  readonly #goroutineSignal: AbortSignal | undefined
+  readonly #platform: LockPlatform
+  readonly #owner: DefaultOwner | undefined
+  readonly #request: AcquireMore & { readonly id: string; readonly wants: number }
+  readonly #startedAt: number
+  /** True if a duplicate of the request may be in flight. */
+  #isRepeated = false
+
+  constructor(target: Target, wants: number, wait: number, lease: number, signal: AbortSignal | undefined) {
+    const { locks, name, permits, delay } = target
+    const holder = holderOf(locks)
+    const isSemaphore = target.kind === 'semaphore'
+    this.#target = target
+    this.#wait = wait
+    this.#lease = lease
+    this.#repeatMs = Math.max(MIN_REPEAT_MS, lease * RENEWAL_SHARE || 0)
+    this.#actorSignal = lifeOf(locks)
+    // A goroutine that has been stopped already may need a lock to clean up.
+    this.#goroutineSignal = this.#actorSignal === undefined && !holder?.signal.aborted ? holder?.signal : undefined
+    this.#signals = [signal, this.#actorSignal, this.#goroutineSignal].filter(one => one !== undefined)
+    this.#platform = target.platform ?? platformOf(locks)
+    this.#startedAt = this.#platform.now()
+    this.#owner =
+      target.owner === undefined && holder ? defaultOwner(holder, isSemaphore ? name : undefined) : undefined
+    this.#request = { id: requestId(this.#platform.id(), localNodeOf(locks), isSemaphore), permits, wants }
+    const owner = target.owner ?? this.#owner?.name
+    if (owner !== undefined) this.#request.owner = owner
+    if (delay !== undefined) this.#request.delay = delay
+  }
+
+  async run(): Promise<HeldLock> {
+    try {
+      const answer = await this.#awaitGrant()
+      this.#goroutineSignal?.throwIfAborted()
+      return this.#toHeldLock(answer)
+    } catch (error) {
+      this.#owner?.ended()
+      throw this.#withdraw(error)
+    } finally {
+      this.#owner?.answered()
+    }
+  }
+  get #remainingMs(): number {
+    return Math.max(0, this.#startedAt + this.#wait - this.#platform.now())
+  }
+
+  async #awaitGrant(): Promise<Answer> {
+    for (let known: bigint | undefined; ;) {
+      const [began, left] = [this.#platform.now(), this.#remainingMs]
+      try {
+        const grant = await this.#round(Math.min(left + REPLY_MARGIN_MS, ROUND_MS))
+        // After a long wait, the client cannot know when its lease began, so it asks again. The repeat renews the lease
+        // and is answered at once.
+        const isConfirmed = grant.token === known || (known !== undefined && left === 0)
+        if (isConfirmed || this.#platform.now() < began + this.#lease * RENEWAL_SHARE) return { grant, sent: began }
+        known = grant.token
+      } catch (error) {
+        if (LockMismatch.is(error) && this.#adaptTo(error.data.permits)) continue
+        if (!this.#mayRetry(error, began, left)) throw error
+        this.#isRepeated = true
+        if (!(error instanceof Expired || WaitTimeout.is(error))) await this.#pause()
+      }
+    }
+  }
+  /**
+   * Asks for the lock, and repeats that until there is an answer or the first ask expires. Earlier asks stay open,
+   * because the server may only be slow.
+   */
+  async #round(deadline: number): Promise<Grant> {
+    const { promise, resolve, reject } = Promise.withResolvers<Grant>()
+    const asks = new AbortController()
+    const abort = (): void => asks.abort(this.#signals.find(({ aborted }) => aborted)?.reason)
+    let count = 0
+    let cancelRepeat: (() => void) | undefined
+    const ask = async (locks: Ref<LockServer>): Promise<void> => {
+      const [number, left] = [++count, this.#remainingMs]
+      const wait = Math.min(left, 2 * this.#repeatMs)
+      // A repeat is detached, as its timer may fire during another turn of the actor.
+      if (wait < left) cancelRepeat = this.#platform.after(this.#repeatMs, () => void ask(detached(locks)))
+      try {
+        const server = locks.with({ deadline, signal: asks.signal })
+        resolve(await server.ask.acquire(this.#target.name, wait, this.#lease, this.#request))
+      } catch (error) {
+        // The server answers only the latest ask of a request.
+        if (number === count || error instanceof Expired) reject(error)
+      }
+    }
+    for (const signal of this.#signals) {
+      if (signal.aborted) abort()
+      else signal.addEventListener('abort', abort)
+    }
+    void ask(this.#target.locks)
+    try {
+      return await promise
+    } finally {
+      cancelRepeat?.()
+      for (const signal of this.#signals) signal.removeEventListener('abort', abort)
+      if (count > 1) {
+        this.#isRepeated = true
+        abort()
+      }
+    }
+  }
+  /**
+   * Changes the request for a semaphore that is in use with another number of permits. Returns false if it cannot.
+   * Replicas of an earlier release would diverge on `resizes`, so beside those the number in use applies.
+   */
+  #adaptTo(inUse: number): boolean {
+    const request = this.#request
+    const { kind, locks, permits } = this.#target
+    if (kind !== 'semaphore' || inUse === ALL || request.resizes) return false
+    if (allSupport(locks, 'resizedSemaphores')) Object.assign(request, { permits, resizes: true })
+    else if (request.wants <= inUse) request.permits = inUse
+    else return false
+    return true
+  }
+  /** True if a round that `began` with `left` ms to wait has failed in a way that a repeat may mend. */
+  #mayRetry(error: unknown, began: number, left: number): boolean {
+    // An ask that expired early was cut short by the caller's own deadline.
+    if (error instanceof Expired) return left + REPLY_MARGIN_MS > ROUND_MS && this.#platform.now() >= began + ROUND_MS
+    if (this.#remainingMs === 0) return false
+    // A thread or node that was lost before the ask was sent will not come back.
+    if (error instanceof NodeLost || error instanceof ThreadLost) return error.ran !== 'no'
+    // With time left, WaitTimeout means that a repeat has come too late.
+    return error instanceof MoveInDoubt || error instanceof MailboxFull || WaitTimeout.is(error)
+  }
+  #pause(): Promise<void> {
+    return (
+      this.#platform.sleep?.(RETRY_DELAY_MS) ?? new Promise(done => void this.#platform.after(RETRY_DELAY_MS, done))
+    )
+  }
+
+  #toHeldLock({ grant, sent }: Answer): HeldLock {
+    const { locks, name, delay = 0, renew: renews = true } = this.#target
+    return new HeldLock({
+      ...grant,
+      locks: detached(locks),
+      name,
+      id: this.#request.id,
+      retried: this.#isRepeated,
+      lease: this.#lease,
+      delay,
+      sent,
+      renews,
+      platform: this.#platform,
+      actorSignal: this.#actorSignal,
+      onEnd: () => this.#owner?.ended(),
+    })
+  }
+  /** Withdraws the request, unless the server has refused its only ask. Returns the error for the caller. */
+  #withdraw(error: unknown): unknown {
+    const known = lockErrorOf(error)
+    try {
+      if (known === error || this.#isRepeated) this.#target.locks.tell.giveUp(this.#request.id)
+    } catch {
+      // The system is closed, so the request ends when it is not repeated.
+    }
+    if (this.#goroutineSignal?.aborted) return this.#goroutineSignal.reason
+    if (this.#wait === 0 || !(Busy.is(error) || WaitTimeout.is(error))) return known
+    return new WaitTimeout(
+      { lock: this.#target.name, waited: this.#platform.now() - this.#startedAt },
+      { cause: error },
+    )
+  }
+}
