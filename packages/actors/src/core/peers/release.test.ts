@@ -12,6 +12,6 @@ test('docs/reference/compatibility.md lists this release, and the oldest one tha
   expect(troupeVersion(number)).toBe(version)
   const page = read('docs/reference/compatibility.md')
   expect(page).toContain(`\n| ${version} |`)
-  expect(page).toContain(`| | ${number} | ${oldest.version} and later |`)
+  expect(page).toContain(`| | ${number} | ${oldest.version} to ${version} |`)
   expect(page).toMatch(new RegExp(String.raw`\| ${oldest.version} \| [\da-f]{7} \| ${oldest.number} \|`))
 })
