@@ -86,7 +86,7 @@ const ROOMS: readonly Room[] = [
 
   room(
     'table',
-    /^packages\/lock\/src\/(lock|lock-(table|report)|deadlock|ticket-queue|request-index|due-heap|tombstone-map)\.ts$/,
+    /^packages\/lock\/src\/(lock|lock-(table|report)|deadlock|ticket-queue|request-id|request-index|due-heap|tombstone-map)\.ts$/,
     NOTHING,
     true,
   ),
