@@ -224,7 +224,12 @@ export class Inbound {
       at += frame.SENDER_WORDS
     }
     let until = Infinity
-    if ((flags & frame.DEADLINE) !== 0) until = frame.deadlineOf(words[at++]!, core.scheduler.now)
+    if ((flags & frame.DEADLINE) !== 0) {
+      const word = words[at++]!
+      until = frame.deadlineOf(word, core.scheduler.now)
+      // An idle thread's last clock reading may be so old that a deadline ahead wraps into the past.
+      if (until < core.scheduler.now) until = frame.deadlineOf(word, core.platform.now())
+    }
     let chain: Chain | undefined
     if ((flags & frame.CHAIN) !== 0) {
       chain = this.#chain(words, at)
