@@ -49,7 +49,13 @@ export class Changes {
   isBookkeeping = false
   /** The first stored message that these transactions have handled. */
   cause: StoredMessage | undefined = undefined
+  /** Is called when the transaction has saved its state, so that these changes are complete. */
+  onSaved: (() => void) | undefined = undefined
 
+  get hasOnlyReceipts(): boolean {
+    const { state, rows, messages, tells, events } = this
+    return !this.forgets && this.effects.length === 0 && (state ?? rows ?? messages ?? tells ?? events) === undefined
+  }
   get isEmpty(): boolean {
     const { state, rows, messages, receipts, tells, events } = this
     return !this.forgets && (state ?? rows ?? messages ?? receipts ?? tells ?? events) === undefined

@@ -93,6 +93,7 @@ export class Transactions {
     if (forgets || changes.state !== undefined) activation.isForgotten = forgets
     const publish = cell.extra!.feed?.detach(turn)
     if (publish !== undefined) changes.effects.push(error => error === undefined && publish())
+    changes.onSaved?.()
     activation.record(changes)
   }
 

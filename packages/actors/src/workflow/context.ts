@@ -53,16 +53,24 @@ export interface UndoStep extends Step {
    * transaction that is stored, and the handler has run without refusing.
    */
   tookEffect<R extends { readonly ask: object }>(ref: R, handler: keyof R['ask'] & string): Promise<boolean>
+  /** The keys of a group for which `tookEffect` is true. Use it if the step has chosen its actors itself. */
+  calledKeys<B>(group: Keyed<B>, handler: keyof ReturnType<Keyed<B>['at']>['ask'] & string): Promise<string[]>
 }
 
 /** The options of `ctx.step`. Its `undo` has the same attempts, back-off, deadline and limit. */
 export interface StepOptions<T> {
   /**
    * Takes the step back if the run fails or is cancelled. `result` is undefined if no attempt has returned, so that it
-   * is unknown whether the step took effect. A step that has thrown a refusal is not undone.
+   * is unknown whether the step took effect. For a step that has thrown a refusal, see `undoRefused`.
    * @default nothing is taken back
    */
   readonly undo?: ((result: T | undefined, step: UndoStep) => unknown) | undefined
+  /**
+   * With true, `undo` also runs if the step has thrown a refusal, and must ask `tookEffect` what to take back. False says
+   * that such a step leaves nothing behind.
+   * @default it is not undone, and the run is reported if one of the step's calls has changed an actor
+   */
+  readonly undoRefused?: boolean | undefined
   /**
    * How often the step may throw or time out before `ctx.step` throws StepFailed. It may be `Infinity`. A refusal ends
    * the step at once. An attempt that a crash cuts off does not count.

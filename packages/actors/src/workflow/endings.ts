@@ -6,14 +6,18 @@
 // - Any other phase is returned at once, so no handler runs between the commit and the change of phase.
 import { continueAsNew } from './begin.ts'
 import type { Call } from './execution.ts'
-import { type RunOutcome, toStored } from './journal/journal.ts'
+import { describeCall, type JournalEntry, type RunOutcome, toStored } from './journal/journal.ts'
 import type { Task } from './journal/ledger.ts'
 import type { TryOut } from './journal/replay.ts'
+import { EFFECTS } from './run-store.ts'
 import { Cancelled } from './status.ts'
 import type { StepOwner, Steps } from './steps/steps.ts'
 import { describeError, fromThrown } from './thrown.ts'
 import { notifySomeParents, serveNextParents } from './waiting/parents.ts'
 import { findUnheard } from './waiting/unheard-signals.ts'
+
+/** How many calls the report of a step that is not undone names. */
+const MAX_NAMED_CALLS = 5
 
 export type NextPhase = 'left' | 'awaitingAttempts' | Promise<'driving'>
 
@@ -69,6 +73,8 @@ export class Endings {
     ledger.defer(() => Object.assign(store.state, failed))
     if (continues && 'value' in stored) return this.#commitLast(() => continueAsNew(store, stored.value))
     if (notifySomeParents(store, stored, change => this.#run.transact(change))) return this.#awaitStore()
+    if ('error' in stored && execution.partialSteps.length > 0)
+      ledger.defer(() => store.warn(EFFECTS, describeNotUndone(execution.partialSteps)))
     return this.#commitEnd(stored, failedEntry?.thrown ? fromThrown(failedEntry.thrown) : error)
   }
 
@@ -149,4 +155,10 @@ export class Endings {
     })
     return 'left'
   }
+}
+
+function describeNotUndone([first, ...others]: readonly JournalEntry[]): string {
+  const calls = first!.calls?.slice(0, MAX_NAMED_CALLS).join(', ') ?? 'an actor'
+  const more = others.length === 0 ? '' : `, like ${others.length} more`
+  return `${describeCall(first!)} was refused after it had called ${calls}, and is not undone${more}; set undoRefused: true and let its undo ask step.tookEffect, or false if nothing is left to undo`
 }

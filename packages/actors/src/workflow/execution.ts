@@ -29,7 +29,7 @@ import {
 import { checkDuration, checkFunction, checkLabel, checkStepOptions } from './options.ts'
 import { tracked } from './waiting/races.ts'
 import { Cancelled } from './status.ts'
-import type { UndoneStep } from './steps/step-calls.ts'
+import type { UndoQuestions } from './steps/sent-calls.ts'
 import { describeError } from './thrown.ts'
 import { UnheardSignals } from './waiting/unheard-signals.ts'
 
@@ -73,8 +73,8 @@ export interface RunFacts {
   onFault(): void
   /** Copies a value that the function may change later. Needed only if undos and children are run. */
   copy?(value: unknown): unknown
-  /** Answers `UndoStep.tookEffect`. Needed only if undos are run. */
-  tookEffect?(step: UndoneStep, ref: unknown, handler: string): Promise<boolean>
+  /** Needed only if undos are run. */
+  undoQuestions?(step: JournalEntry, idempotencyKey: string): UndoQuestions
 }
 
 const NO_OPTIONS = {}
@@ -101,6 +101,8 @@ export class Execution {
   continues = false
   /** The refusal for which the run's steps are being undone. */
   undoingFor: Refusal | undefined
+  /** The refused steps that have taken effect in part, and that neither their undo nor their own code takes back. */
+  readonly partialSteps: JournalEntry[] = []
 
   readonly #facts: RunFacts
   readonly #counts = new Map<string, number>()
@@ -245,15 +247,14 @@ export class Execution {
     if (request.kind !== 'step' && request.kind !== 'child') return
     const undo = request.options.undo as ((result: unknown, step: UndoStep) => unknown) | undefined
     const mayHaveActed = 'value' in entry || (entry.status !== 'refused' && entry.attempts !== undefined)
-    if (undo === undefined || !(mayHaveActed || entry.status === 'done')) return
+    if (undo === undefined) return
+    const options: StepOptions<never> = request.kind === 'step' ? request.options : NO_OPTIONS
+    if (entry.status === 'refused' && entry.hasActed && options.undoRefused !== false) this.partialSteps.push(entry)
+    if (!mayHaveActed && entry.status !== 'done') return
     const result = typeof entry.value === 'object' ? (this.#facts.copy?.(entry.value) ?? entry.value) : entry.value
     const undoes = this.idempotencyKeyOf(entry)
-    const { calls } = entry
-    const tookEffect: UndoStep['tookEffect'] = (ref, handler) =>
-      this.#facts.tookEffect!({ key: undoes, calls }, ref, handler)
     const work = async (step: Step): Promise<void> =>
-      void (await undo(result, Object.assign(step, { undoes, tookEffect })))
-    const options = request.kind === 'step' ? request.options : NO_OPTIONS
+      void (await undo(result, Object.assign(step, { undoes }, this.#facts.undoQuestions!(entry, undoes))))
     const name = request.kind === 'step' ? call.name : `child ${call.name}`
     this.#undos.push(() => this.#open(name, call.count, { kind: 'undo', work, options }, undefined))
   }

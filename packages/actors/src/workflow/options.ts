@@ -13,7 +13,7 @@ export const DEFAULT_DEADLINE_MS = 600_000
 /** The longest name of a step, signal or limit. It leaves room for the rest of a key or an idempotency key. */
 const MAX_NAME_BYTES = 200
 
-const STEP_OPTIONS = ['undo', 'attempts', 'backoff', 'deadline', 'limit']
+const STEP_OPTIONS = ['undo', 'undoRefused', 'attempts', 'backoff', 'deadline', 'limit']
 const LIMIT_OPTIONS = ['name', 'concurrency', 'rate', 'priority', 'group']
 
 const invalid = (what: string, value: unknown, expected: string): InvalidCall =>
@@ -60,8 +60,9 @@ export function checkLimit(what: string, limit: Limit): Limit {
 
 export function checkStepOptions(what: string, options: StepOptions<never>): void {
   checkOptionKeys(what, options, STEP_OPTIONS)
-  const { undo, attempts, backoff, deadline, limit } = options
-  if (undo !== undefined) checkFunction(`${what}: undo`, undo)
+  const { undo, undoRefused = false, attempts, backoff, deadline, limit } = options
+  if (typeof undoRefused !== 'boolean') throw invalid(`${what}: undoRefused`, undoRefused, 'true or false')
+  if (undo !== undefined || undoRefused) checkFunction(`${what}: undo`, undo)
   if (attempts !== undefined) checkCount(`${what}: attempts`, attempts, Infinity)
   if (backoff !== undefined) {
     checkOptionKeys(`${what}: backoff`, backoff, ['first', 'longest', 'jitter'])

@@ -31,6 +31,8 @@ export const CHILD_ENDED = '~childEnded'
 
 /** The name of the one reminder that a run or a limiter has. */
 export const ALARM = 'alarm'
+/** The topic of the warnings about what steps have left behind. They outlast the run's end, and no other replaces them. */
+export const EFFECTS = 'effects'
 /** How long a stuck run waits before it tries its code again. */
 const STUCK_RETRY_MS = 60_000
 /** How long signals wait for the start of their run, at least. */
@@ -118,7 +120,7 @@ export class RunStore {
   warn(topic: string, reason: string, error?: unknown): void {
     const why = storedError(reason)
     if (this.state.warning?.why !== why) report(this.keyData, { kind: 'warning', why, error, isListed: this.#isListed })
-    this.state.warning = { topic, why }
+    if (topic === EFFECTS || this.state.warning?.topic !== EFFECTS) this.state.warning = { topic, why }
   }
 
   /** False if the run is deleted before an operator is likely to see it. */
@@ -252,7 +254,7 @@ export class RunStore {
     state.steps = []
     if ('error' in outcome) state.why = storedError(outcome.error.message)
     else delete state.why
-    delete state.warning
+    if (state.warning?.topic !== EFFECTS) delete state.warning
     if (state.status === 'failed')
       report(this.keyData, { kind: 'failed', why: state.why!, error, isListed: this.#isListed })
     for (const watcher of state.watchers ?? []) this.notify(watcher, outcome)

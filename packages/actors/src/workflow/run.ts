@@ -34,7 +34,7 @@ import { awaitsWake, isLoading, type RunPhase, transition } from './run-phase.ts
 import type { RunStore } from './run-store.ts'
 import { countReceived } from './waiting/signals.ts'
 import { Cancelled, ChildCancelled } from './status.ts'
-import { tookEffect } from './steps/step-calls.ts'
+import { undoQuestions } from './steps/sent-calls.ts'
 import { cancelled, interrupted, type StepOwner, Steps } from './steps/steps.ts'
 import { describeError } from './thrown.ts'
 
@@ -208,7 +208,7 @@ export class Run implements StepOwner, EndingRun {
         this.#isMisused = true
         this.wake()
       },
-      tookEffect: (...call) => tookEffect(store.keyData, ...call),
+      undoQuestions: (...step) => undoQuestions(store.keyData, ...step),
       copy: value => store.copy(value, 'result'),
     }
   }

@@ -197,6 +197,13 @@ export class RoutedRef extends ActorRef {
     const isIdempotent = this.protocol.idempotent.has(handlerIn(name))
     if (this.limits!['~admitsKey']?.(key, this.id, name, isIdempotent) === false) return [name, args]
     const terms = this.limits!['~keyTerms']?.()
+    if (this.protocol.isPersistent)
+      this.limits!['~calls']?.sending({
+        group: this.group.name,
+        key: this.key,
+        handler: handlerIn(name),
+        idempotencyKey: key,
+      })
     const age = isIdempotent ? undefined : terms?.age
     const callKey = { key, ...terms, age, softDigest: digestOf(this.group.core, args) }
     const [method, ...keyed] = writeCall({ handler: name, args, key: callKey })
@@ -207,15 +214,16 @@ export class RoutedRef extends ActorRef {
     return this.protocol.idempotent.has(handlerIn(name)) ? this.#askWithRetry(name, args) : this.#askKey(name, args)
   }
   #askOnce(name: string, args: readonly unknown[]): Promise<unknown> {
-    const { '~followsAsk': follow, signal } = this.limits!
+    const { '~calls': calls, signal } = this.limits!
     const reply = this.#askWithRetry(name, args)
-    if (follow === undefined || name !== ONCE || !this.protocol.isPersistent) return reply
+    if (calls === undefined || name !== ONCE) return reply
     const { key, handler } = readCall(name, args)
     const repeat = (mayRun: boolean): Promise<unknown> =>
       this.#askKey(ONCE, mayRun ? args : args.with(0, { ...key, age: Infinity }), {})
-    return follow({
+    return calls.follow({
       actor: this.id,
       handler,
+      isPersistent: this.protocol.isPersistent,
       isIdempotent: this.protocol.idempotent.has(handler),
       signal,
       reply,

@@ -26,8 +26,25 @@ export interface KeyedCall {
   readonly handler: string
 }
 
-/** An ask under an idempotency key that is on its way to a persistent actor. */
+/** Names the receipt that a call under an idempotency key leaves at a persistent actor. */
+export interface ReceiptAddress {
+  readonly group: string
+  readonly key: string
+  readonly handler: string
+  readonly idempotencyKey: string
+}
+
+/** Keeps track of the calls that a workflow's step makes under its idempotency key. */
+export interface CallFollower {
+  /** Is shown each ask and tell to a persistent actor, before it leaves. */
+  sending(call: ReceiptAddress): void
+  /** Is given each ask, and returns the reply for its caller. */
+  follow(ask: KeyedAsk): Promise<unknown>
+}
+
+/** An ask under an idempotency key that is on its way. */
 export interface KeyedAsk extends KeyedCall {
+  readonly isPersistent: boolean
   readonly isIdempotent: boolean
   readonly signal: AbortSignal | undefined
   readonly reply: Promise<unknown>
@@ -48,8 +65,8 @@ export interface AskLimits {
   idempotencyKey?: string | undefined
   /** From a workflow's step: is shown each call under the key. It throws, or returns false to send it without the key. */
   '~admitsKey'?: (key: string, actor: string, method: string, isIdempotent: boolean) => boolean
-  /** From a step with an undo: is given each such ask, and returns the reply for its caller. */
-  '~followsAsk'?: ((ask: KeyedAsk) => Promise<unknown>) | undefined
+  /** From a workflow's step. */
+  '~calls'?: CallFollower
   /** From a step, which may be repeated long after: returns what accompanies the key of a call that is sent now. */
   '~keyTerms'?: () => Pick<CallKey, 'age' | 'keepMs' | 'renewals'>
   /**

@@ -16,7 +16,7 @@ import type { Activation } from '../activation.ts'
 import { Changes } from '../changes.ts'
 import { JOIN } from '../transactions/dialogue.ts'
 import { takePart } from '../transactions/participant.ts'
-import { decodeReceipt, newReceipt, receiptBody, receiptName, type Replay, replayOf } from './receipts.ts'
+import { asUnchanged, decodeReceipt, newReceipt, receiptBody, receiptName, type Replay, replayOf } from './receipts.ts'
 import { type Outcome, runTurn } from '../turn.ts'
 
 /** Handles a `~once` message. `args` begins with the caller, if `method` says so. */
@@ -64,9 +64,14 @@ export function runKeyedCall(
       activation.record(changes)
     },
   })
-  return runTurn(activation, ctx, handler, handlerArgs, (changes, outcome, isDeferred) =>
-    changes.addReceipt(receiptOf(isDeferred ? undefined : outcome)),
-  )
+  return runTurn(activation, ctx, handler, handlerArgs, (changes, outcome, isDeferred) => {
+    changes.addReceipt(receiptOf(isDeferred ? undefined : outcome))
+    // Only steps count renewals. A handler that awaits may have changed something outside its actor.
+    if (callKey.renewals === undefined || isDeferred || activation.thread.awaits.get(handler) !== false) return
+    changes.onSaved = () => {
+      if (changes.hasOnlyReceipts) changes.receipts = changes.receipts!.map(asUnchanged)
+    }
+  })
 }
 
 /** Stands in for the handler of a repeated call. */

@@ -30,7 +30,18 @@ export interface ReceiptBody {
   readonly renewals?: number
   /** For a transaction in a step: the handlers that have run without refusing. */
   readonly calls?: KeyedCall[]
+  /** For a call or transaction in a step: true if it is known to have changed nothing. */
+  readonly isUnchanged?: true
 }
+
+export const hadEffect = (body: ReceiptBody | undefined): boolean =>
+  body !== undefined && body.refusal === undefined && !body.isUnchanged
+
+/** Adds `isUnchanged` to a receipt whose body has other fields. */
+export const asUnchanged = (receipt: Receipt): Receipt => ({
+  ...receipt,
+  value: `${receipt.value.slice(0, -1)},"isUnchanged":true}`,
+})
 
 /** Answers a repeated call: returns or throws as the first one has, or refuses it. It warns of other arguments in `log`. */
 export type Replay = (log?: Log) => unknown

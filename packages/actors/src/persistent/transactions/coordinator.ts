@@ -6,7 +6,6 @@
 // - Any failure of a call but a refusal ends the transaction, even if the function catches it.
 // - Nothing here has to survive a crash: each participant finds the outcome in the store.
 import { Ask } from '../../core/actors/ask.ts'
-import type { CallKey } from '../../core/actors/call.ts'
 import type { RoutedRef } from '../../core/actors/keyed-ref.ts'
 import { fromRefusal, toRefusal } from '../../core/declared-refusals.ts'
 import { Aborted, ActorFault, Expired, InvalidCall, SystemClosed, type TroupeError } from '../../core/errors.ts'
@@ -14,7 +13,7 @@ import type { StoreClient } from '../../store/client.ts'
 import type { Commit } from '../../store/contract.ts'
 import type { Order, Report } from './dialogue.ts'
 import { isAnswer, NotStored, ranOf } from '../errors.ts'
-import { HeldActor, type JoinTerms } from './held-actor.ts'
+import { HeldActor, type JoinTerms, NO_KEY } from './held-actor.ts'
 import type { JointReceipt } from './joint-receipt.ts'
 import { Origin } from '../late-work.ts'
 import { PersistentThread } from '../thread.ts'
@@ -22,7 +21,6 @@ import type { Outcome } from '../turn.ts'
 
 /** How long a transaction at first waits for a further actor, whose handler may be asking one that is held. */
 const DEADLOCK_TIMEOUT_MS = 1_000
-const NO_KEY: CallKey = { key: '', age: undefined, keepMs: 0 }
 
 type Phase = 'joining' | 'running' | 'preparing' | 'storing'
 
@@ -194,7 +192,8 @@ export class Coordinator {
       actors.map((actor, at) => actor.order({ kind: 'prepare', receipts: receipts?.[at], isRefused })),
     )
     this.#phase = 'storing'
-    const answer = await this.#store.send(jointCommit(reports.map(({ commit }) => JSON.parse(commit!) as Commit)))
+    const commits = reports.map(({ commit }) => JSON.parse(commit!) as Commit)
+    const answer = await this.#store.send(jointCommit(receipt?.complete(commits) ?? commits))
     if (answer.kind === 'committed') return this.#release({ kind: 'stored', epoch: answer.epoch }, actors.length)
     if (answer.kind === 'fenced') throw new NotStored(refs[0]!.id, 'one of its actors has another owner')
     throw new NotStored(refs[0]!.id, answer.reason, ranOf(answer))

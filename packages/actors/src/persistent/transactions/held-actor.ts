@@ -6,12 +6,13 @@
 import type { CallKey } from '../../core/actors/call.ts'
 import type { RoutedRef } from '../../core/actors/keyed-ref.ts'
 import type { LiveActor } from '../../core/actors/live-actor.ts'
-import { isLoss, UnknownMethod } from '../../core/errors.ts'
+import { Expired, isLoss, UnknownMethod } from '../../core/errors.ts'
 import { Dialogue, JOIN, type Message, type Order, type Report } from './dialogue.ts'
 import type { StoringThread } from '../thread.ts'
 
 /** The pause before a key whose thread or node was lost is asked again, once, as for an idempotent ask. */
 const RETRY_DELAY_MS = 20
+export const NO_KEY: CallKey = { key: '', age: undefined, keepMs: 0 }
 
 /** What all participants of a transaction have in common. */
 export interface JoinTerms {
@@ -58,4 +59,15 @@ export class HeldActor {
       }
     }
   }
+}
+
+/** Resolves when an actor has stored the turns of all messages that have reached it. Rejects if it does not answer. */
+export async function awaitEarlierTurns(core: StoringThread, ref: RoutedRef): Promise<void> {
+  const until = core.platform.now() + core.limits.askDeadline
+  const actor = new HeldActor({ core, cell: undefined, until, ids: [ref.id] }, ref, NO_KEY)
+  actor.release({ kind: 'abort' })
+  // Any other failure is the answer of an actor that cannot take part, or cannot run at all.
+  await actor.joined.catch((error: unknown) => {
+    if (error instanceof Expired || isLoss(error)) throw error
+  })
 }

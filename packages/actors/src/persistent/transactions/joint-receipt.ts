@@ -5,12 +5,21 @@ import type { CallKey } from '../../core/actors/call.ts'
 import type { AskLimits, KeyedCall } from '../../core/actors/ref.ts'
 import { ValueHasher } from '../../core/actors/value-hash.ts'
 import { handlerIn } from '../../core/behaviors/built-in.ts'
-import type { JsonText, Receipt } from '../../store/contract.ts'
+import type { Commit, JsonText, Receipt } from '../../store/contract.ts'
 import { checkName } from '../../store/names.ts'
 import { encode, type RefHooks } from '../../store/values.ts'
 import { inTransaction, JOIN } from './dialogue.ts'
 import type { JoinTerms } from './held-actor.ts'
-import { decodeReceipt, newReceipt, receiptBody, receiptName, type Replay, replayOf } from '../idempotency/receipts.ts'
+import {
+  asUnchanged,
+  decodeReceipt,
+  hadEffect,
+  newReceipt,
+  receiptBody,
+  receiptName,
+  type Replay,
+  replayOf,
+} from '../idempotency/receipts.ts'
 import { PersistentThread } from '../thread.ts'
 import type { Outcome } from '../turn.ts'
 
@@ -20,6 +29,8 @@ export class JointReceipt {
   key: CallKey
   /** In a step: the handlers that have run without refusing. */
   calls: KeyedCall[] | undefined
+  /** In a step: true once the transaction has changed something, or has sent a commit that would. */
+  mayHaveEffect = false
   readonly #terms: Terms
   readonly #refs: RefHooks
 
@@ -58,9 +69,26 @@ export class JointReceipt {
     return receipts
   }
 
+  /** In a step: lets the outcome's receipt say so if the actors' commits change nothing. */
+  complete(commits: readonly Commit[]): readonly Commit[] {
+    if (this.calls === undefined) return commits
+    this.mayHaveEffect = commits.some(
+      ({ forget, state, rows, messages, tells, events }) =>
+        (forget ?? state ?? rows ?? messages ?? tells ?? events) !== undefined,
+    )
+    if (this.mayHaveEffect) return commits
+    const name = receiptName(this.key, JOIN)
+    const receipts = commits[0]!.receipts!.map(receipt => (receipt.name === name ? asUnchanged(receipt) : receipt))
+    return commits.with(0, { ...commits[0]!, receipts })
+  }
+
   /** Returns undefined if the transaction must run. */
   replayOf(receipt: JsonText | null = null): Replay | undefined {
     const body = decodeReceipt(receipt, this.#refs)
+    this.mayHaveEffect = hadEffect(body)
+    // A step may try other actors after an attempt that has changed nothing.
+    const isOfOthers = body !== undefined && body.digest !== (this.key.digest ?? body.digest)
+    if (isOfOthers && this.calls !== undefined && !this.mayHaveEffect) return undefined
     const replay = replayOf(this.key, body)
     if (replay !== undefined) this.calls = body?.calls ?? this.calls
     return replay

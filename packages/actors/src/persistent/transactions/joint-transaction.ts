@@ -7,7 +7,7 @@ import { argumentList, type Identity } from '../../core/actors/caller.ts'
 import { refuseToWait } from '../../core/actors/gate.ts'
 import { heldActors } from '../../core/actors/held-actors.ts'
 import { RoutedRef } from '../../core/actors/keyed-ref.ts'
-import type { AskLimits, KeyedAsk } from '../../core/actors/ref.ts'
+import type { AskLimits, CallFollower, KeyedAsk, ReceiptAddress } from '../../core/actors/ref.ts'
 import { calledAs } from '../../core/behaviors/built-in.ts'
 import { scopeOwner } from '../../core/context/scope.ts'
 import { InvalidCall, Refusal } from '../../core/errors.ts'
@@ -20,6 +20,21 @@ import type { StoringThread } from '../thread.ts'
 import { beginWork, endWork } from '../../core/turns/under-way.ts'
 
 const MAX_ACTORS = 100
+
+/** A transaction in a workflow's step, before it has started. */
+export interface StepTransaction {
+  /** Where its outcome will be stored, and the hash of its actors. */
+  readonly call: ReceiptAddress & { readonly digest: string }
+  readonly refs: readonly RoutedRef[]
+  start(): KeyedAsk
+  /** After its end: false if it has certainly changed nothing. */
+  mayHaveEffect(): boolean
+}
+
+export interface TransactionFollower extends CallFollower {
+  /** Starts the transaction, unless an earlier attempt has made it, and resolves with its result. */
+  transact(transaction: StepTransaction): Promise<unknown>
+}
 
 /**
  * Holds up to 100 persistent actors, and calls `work` with them, at most once. If it returns, all that their handlers
@@ -42,18 +57,34 @@ export async function transaction<const Refs extends readonly AnyRef[], Result>(
   const ids = refs.map(({ id }) => id)
   const limits = limitsOf(by, options, given)
   const { deadline = core.limits.askDeadline, signal, caller } = limits
-  // Like an ask, it does not outlast the ask that the current turn handles.
-  const until = Math.min(core.platform.now() + deadline, cell?.current?.asker?.until ?? Infinity)
   const receipt = limits.idempotencyKey === undefined ? undefined : new JointReceipt({ core, cell, ids }, limits)
-  const plan = { core, cell, refs, ids, until, signal, receipt }
+  const terms = { core, cell, refs, ids, signal, receipt }
+  const run = (): Promise<unknown> => {
+    // Like an ask, it does not outlast the ask that the current turn handles.
+    const until = Math.min(core.platform.now() + deadline, cell?.current?.asker?.until ?? Infinity)
+    return coordinate({ ...terms, until }, given, caller, work as Work)
+  }
+  const step = limits['~calls'] as TransactionFollower | undefined
+  return (await (step?.transact(inStep(terms, run)) ?? run())) as Awaited<Result>
+}
+
+type Work = (...actors: unknown[]) => unknown
+type Terms = Omit<TransactionPlan, 'until'>
+
+function coordinate(
+  plan: TransactionPlan,
+  given: readonly RoutedRef[],
+  caller: Identity | undefined,
+  work: Work,
+): Promise<unknown> {
+  const { core, cell, refs } = plan
   const coordinator = new Coordinator(plan)
   const views = given.map(ref => {
     const at = refs.findIndex(other => compareRefs(ref, other) === 0)
     return { id: ref.id, ask: asksOf(ref, ref.limits?.caller ?? caller, coordinator.call.bind(coordinator, at)) }
   })
   const entry = beginWork(core, cell, 'transaction')
-  const reply = coordinator.run(() => work(...(views as never))).finally(() => endWork(entry))
-  return (await (limits['~followsAsk']?.(asKeyedAsk(plan, reply)) ?? reply)) as Awaited<Result>
+  return coordinator.run(() => work(...views)).finally(() => endWork(entry))
 }
 
 const invalid = (why: string): InvalidCall => new InvalidCall(`transaction: ${why}`)
@@ -99,8 +130,19 @@ function limitsOf(by: Sends, options: AskOptions, refs: readonly RoutedRef[]): A
   return limits
 }
 
+function inStep(terms: Terms, run: () => Promise<unknown>): StepTransaction {
+  const { refs, receipt } = terms
+  const [{ group, key }, { key: idempotencyKey, digest }] = [refs[0]!, receipt!.key]
+  return {
+    call: { group: group.name, key, handler: JOIN, idempotencyKey, digest: digest! },
+    refs,
+    start: () => asKeyedAsk(terms, run()),
+    mayHaveEffect: () => receipt!.mayHaveEffect,
+  }
+}
+
 /** For a step with an undo, which must learn the outcome. The first actor joins again only when that is final. */
-function asKeyedAsk(plan: TransactionPlan, reply: Promise<unknown>): KeyedAsk {
+function asKeyedAsk(plan: Terms, reply: Promise<unknown>): KeyedAsk {
   const { core, refs, signal, receipt } = plan
   const repeat = (): Promise<unknown> => {
     const until = core.platform.now() + core.limits.askDeadline
@@ -108,7 +150,16 @@ function asKeyedAsk(plan: TransactionPlan, reply: Promise<unknown>): KeyedAsk {
     const lookup = new Coordinator({ ...plan, refs: refs.slice(0, 1), until, signal: undefined })
     return lookup.run(() => Promise.reject(new Refusal('in-doubt', undefined, { ran: 'unknown' })))
   }
-  return { actor: refs[0]!.id, handler: JOIN, isIdempotent: false, signal, reply, repeat, calls: () => receipt!.calls! }
+  return {
+    actor: refs[0]!.id,
+    handler: JOIN,
+    isPersistent: true,
+    isIdempotent: false,
+    signal,
+    reply,
+    repeat,
+    calls: () => receipt!.calls!,
+  }
 }
 
 type Call = (method: string, args: readonly unknown[]) => Promise<unknown>

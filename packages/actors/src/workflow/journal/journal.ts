@@ -5,6 +5,7 @@
 //   function gets outcomes in that order, in the first execution and in each replay.
 // - This is a stored format: only add to it.
 import { toRefusal } from '../../core/declared-refusals.ts'
+import type { ReceiptAddress } from '../../core/actors/ref.ts'
 import { InvalidCall, describeValue, Refusal } from '../../core/errors.ts'
 import type { JsonText, Row } from '../../store/contract.ts'
 import { decode as decodeValue } from '../../store/values.ts'
@@ -43,6 +44,12 @@ export interface CallId {
   readonly count: number
 }
 
+/** A call that a step has sent to a persistent actor. A transaction is a call of `~join` at its first actor. */
+export interface SentCall extends ReceiptAddress {
+  /** For a transaction: the hash of its actors. */
+  readonly digest?: string | undefined
+}
+
 export interface JournalEntry extends CallId {
   /** The entry's position among the run's entries, from 1. */
   readonly index: number
@@ -71,6 +78,12 @@ export interface JournalEntry extends CallId {
   wasStopped?: true | undefined
   /** For a step with an undo: its calls of persistent actors that have taken effect, as `group/key.handler`. */
   calls?: string[]
+  /** The calls that the step's attempts have sent, whatever has become of them. */
+  sent?: readonly SentCall[]
+  /** For a refused step with an undo: true if one of its calls has changed something, or may have. */
+  hasActed?: true
+  /** True if an attempt has made several transactions under one idempotency key. */
+  hasManyTransactions?: true
   /** The name of the step's limit, and the permit that it holds or waits for. */
   limit?: string
   permit?: Permit
@@ -100,7 +113,10 @@ export interface EarlierCall extends Pick<CallId, 'kind' | 'name'> {
   readonly child: RunKey | undefined
   /** Set if the call is not performed again. */
   readonly outcome?: Pick<JournalEntry, 'status' | 'value' | 'error'>
-  readonly inherited?: Pick<JournalEntry, 'key' | 'renewals' | 'firstCall' | 'thrown' | 'calls'>
+  readonly inherited?: Pick<
+    JournalEntry,
+    'key' | 'renewals' | 'firstCall' | 'thrown' | 'calls' | 'sent' | 'hasActed' | 'hasManyTransactions'
+  >
   readonly isUndone?: true
 }
 

@@ -41,10 +41,17 @@ export function planRetry({ ended, earlier = [] }: Journal, failure: Failure): R
 }
 
 function fateOf(entry: JournalEntry, history: History, key: string): Partial<EarlierCall> {
-  const { status, value, error, thrown, calls, renewals = 0 } = entry
+  const { status, value, error, thrown, calls, sent, hasActed, hasManyTransactions, renewals = 0 } = entry
   const isRepeated = history.repeated.has(entry)
   const firstCall = firstCallOf(entry)
-  const keyed = { key, renewals, ...(firstCall && { firstCall }) }
+  const keyed = {
+    key,
+    renewals,
+    ...(firstCall && { firstCall }),
+    ...(sent && { sent }),
+    ...(hasActed && { hasActed }),
+    ...(hasManyTransactions && { hasManyTransactions }),
+  }
   const inherited = { ...keyed, ...(thrown && { thrown }), ...(calls && { calls }) }
   if (!isRepeated && hasFailed(entry)) return { inherited, outcome: { status, error: error! } }
   if (history.isUndone(entry)) return { isUndone: true }

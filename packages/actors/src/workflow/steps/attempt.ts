@@ -19,7 +19,11 @@ import type { StepCalls } from './step-calls.ts'
 import { addStraggler } from './stragglers.ts'
 import { threadOf, type WorkflowThread } from '../thread.ts'
 
-export type AttemptEnd = { readonly value: unknown } | { readonly error: unknown }
+export type AttemptEnd =
+  | { readonly value: unknown }
+  | { readonly error: unknown }
+  /** The attempt is repeated, and does not count as a failure. */
+  | { readonly isVoid: true }
 
 /** What an attempt needs in order to start. */
 export interface AttemptPlan {
@@ -32,8 +36,7 @@ export interface AttemptPlan {
   readonly deadlineMs: number
   /** True if the attempt holds a permit. After its deadline it then waits for its function, so that the limit holds. */
   readonly isLimited: boolean
-  /** Set if the step has an undo. */
-  readonly calls: StepCalls | undefined
+  readonly calls: StepCalls
   readonly trace: TraceHeaders | undefined
 }
 
@@ -78,8 +81,8 @@ export class Attempt {
     const performStep = (): unknown => (observer ? observer.attempt(keyData, call, step, work) : work(step))
     const ended = core.inStepSpan(trace, span, () => this.#withDeadline(keyData, plan, performStep))
     ended.then(
-      value => this.#end({ value }),
-      (error: unknown) => this.#end({ error }),
+      value => this.#conclude({ value }),
+      (error: unknown) => this.#conclude({ error }),
     )
   }
 
@@ -99,7 +102,7 @@ export class Attempt {
   abandon(reason: Error): void {
     this.#onEnd = undefined
     this.#cancelDeadline?.()
-    if (this.calls !== undefined) this.calls.isAbandoned = true
+    if (this.calls !== undefined) this.calls.isClosed = true
     void this.#addStraggler?.()
     this.abort(reason)
   }
@@ -139,8 +142,8 @@ export class Attempt {
     const error = new StepExpired(deadlineMs)
     this.abort(error)
     // a function that waits only for persistent actors still gets their replies, and then ends as usual
-    if (calls !== undefined && calls.open.size > 0) {
-      await Promise.allSettled(calls.open)
+    if (calls.open.size > 0) {
+      await Promise.allSettled(calls.open.keys())
       await core.sleep(0)
     }
     const straggling = this.#addStraggler?.()
@@ -148,7 +151,16 @@ export class Attempt {
     return error
   }
 
+  #conclude(end: AttemptEnd): void {
+    if (this.#onEnd === undefined) return
+    this.#cancelDeadline?.()
+    const concluded = this.calls!.conclude(end)
+    if (concluded instanceof Promise) void concluded.then(checked => this.#end(checked))
+    else this.#end(concluded)
+  }
+
   #end(end: AttemptEnd): void {
+    this.calls!.isClosed = true
     this.#cancelDeadline?.()
     this.#onEnd?.(end)
     this.#onEnd = undefined
@@ -167,7 +179,7 @@ class StepScope extends SystemScope {
   readonly idempotencyKey: string
   readonly attempt: number
   readonly '~keyTerms': AskLimits['~keyTerms']
-  readonly '~followsAsk': AskLimits['~followsAsk']
+  readonly '~calls': StepCalls
   readonly #keyData: KeyData
   readonly #owner: Attempt
   /** The calls that this attempt has made through `ref.with(step)`. */
@@ -180,14 +192,14 @@ class StepScope extends SystemScope {
     },
   }
 
-  constructor(keyData: KeyData, owner: Attempt, { idempotencyKey, keyTerms, number }: AttemptPlan) {
+  constructor(keyData: KeyData, owner: Attempt, { idempotencyKey, keyTerms, number, calls }: AttemptPlan) {
     super()
     this.#keyData = keyData
     this.idempotencyKey = idempotencyKey
     this.#owner = owner
     this.attempt = number
     this['~keyTerms'] = keyTerms
-    this['~followsAsk'] = owner.calls?.follow.bind(owner.calls)
+    this['~calls'] = calls
     Object.defineProperty(this, 'signal', StepScope.#signal)
   }
 

@@ -21,7 +21,7 @@ import type { Grant } from '../limits/limiter-protocol.ts'
 import { changeOf, stepLimit } from '../limits/limits.ts'
 import { DEFAULT_ATTEMPTS, DEFAULT_DEADLINE_MS } from '../options.ts'
 import { MAX_CRASHES } from '../journal/replay-trial.ts'
-import type { RunStore } from '../run-store.ts'
+import { EFFECTS, type RunStore } from '../run-store.ts'
 import { Cancelled, StepFailed } from '../status.ts'
 import { isRefusal, StepCalls } from './step-calls.ts'
 import { keyTermsOf, noteCutOff, renewIfRefused } from './step-keys.ts'
@@ -253,10 +253,6 @@ export class Steps {
     const { entry } = task
     const attempt = task.attempt!
     const { work, options } = requestOf(task)
-    const warn = (what: string, error: unknown): void => {
-      ledger.warn(task, what, error)
-      this.#run.wake()
-    }
     attempt.start(store.keyData, {
       call: entry,
       work,
@@ -265,7 +261,7 @@ export class Steps {
       number: entry.attempts!,
       deadlineMs: options.deadline ?? DEFAULT_DEADLINE_MS,
       isLimited: options.limit !== undefined || store.state.limit !== undefined,
-      calls: hasUndo(task) ? new StepCalls(store.keyData, entry, warn) : undefined,
+      calls: this.#followCalls(task),
       trace: store.state.trace,
     })
     if (execution.fateOf(task.call!) === 'cancel') attempt.abort(Cancelled())
@@ -275,21 +271,39 @@ export class Steps {
     this.#run.wake()
   }
 
+  #followCalls(task: Task): StepCalls {
+    const { store, ledger } = this.#run
+    const { entry } = task
+    return new StepCalls({
+      keyData: store.keyData,
+      entry,
+      hasUndo: hasUndo(task),
+      warnOfWait: (what, error) => {
+        ledger.warn(task, what, error)
+        this.#run.wake()
+      },
+      warnOfEffects: what => ledger.defer(() => store.warn(EFFECTS, `${describeCall(entry)} ${what}`)),
+    })
+  }
+
   #onEnd(task: Task, end: AttemptEnd): void {
     const { startedAt, calls } = task.attempt!
     const fate = this.#run.execution.fateOf(task.call!)
     const isCancelled = fate === 'cancel'
+    const { undoRefused = false } = requestOf(task).options
     if ('error' in end) this.#holdQueueIfAsked(task, end.error)
     this.drop(task)
     if (fate === 'abandon') return this.#run.end(task, { status: 'abandoned' })
     delete task.entry.crashes
     if ('error' in end && !isCancelled) task.entry.thrown = toThrown(end.error)
     // a step that an actor has refused is not undone. For a cancelled one, all releases go by its count of attempts
-    if (isCancelled && 'error' in end && calls?.isOnlyRefused(end.error) === true) delete task.entry.attempts
+    if (isCancelled && 'error' in end && !undoRefused && calls!.isOnlyRefused(end.error)) delete task.entry.attempts
     if ('value' in end) this.#conclude(task, isCancelled ? { ...cancelled(), ...end } : { status: 'done', ...end })
     else if (isCancelled) this.#conclude(task, cancelled())
+    else if ('isVoid' in end) this.schedule(task, true)
     else if (isRefusal(end.error) && task.entry.kind === 'step')
-      this.#conclude(task, { status: 'refused', error: toStored(end.error as Refusal) })
+      // all releases undo a step that has failed, and none one that was refused
+      this.#conclude(task, { status: undoRefused ? 'failed' : 'refused', error: toStored(end.error as Refusal) })
     else this.#onFailure(task, startedAt!, end.error)
   }
 
