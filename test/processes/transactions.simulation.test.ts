@@ -1,5 +1,5 @@
 // Transactions on the same actors, from processes that share a store and form no cluster.
-import { behavior } from '@troupe/actors'
+import { after, behavior, select } from '@troupe/actors'
 import { persistent, transaction } from '@troupe/actors/persistent'
 import { sharded } from '@troupe/ring'
 import { expect, test } from 'vitest'
@@ -9,7 +9,13 @@ const SEEDS = Array.from({ length: Math.ceil(Number(process.env['SEEDS'] ?? 100)
 const account = behavior(import.meta, {
   name: 'account',
   state: () => ({ balance: 0 }),
-  handlers: { add: (ctx, by: number) => (ctx.state.balance += by) },
+  handlers: {
+    add: (ctx, by: number) => (ctx.state.balance += by),
+    async tip(ctx, other: string): Promise<number> {
+      await select({ later: after(1_000) })
+      return await ctx.group(account).at(other).ask.add(1)
+    },
+  },
 })
 
 async function start(processes: Processes) {
@@ -29,7 +35,7 @@ async function start(processes: Processes) {
     )
   const audit = (): Promise<number[]> =>
     transaction(system, refs, (...all) => Promise.all(all.map(({ ask }) => ask.add(0))))
-  return { system, transfer, audit }
+  return { system, accounts, transfer, audit }
 }
 
 test.each(SEEDS)('all succeed, and each counts once although both processes make it: seed %i', seed =>
@@ -63,4 +69,15 @@ test('one whose process freezes stores nothing after the other has taken its act
     await b.transfer(1, 'other')
     thaw()
     expect([await frozen, await a.audit()]).toEqual(['no', [0, -2, 2]])
+  }))
+
+test('they give way to a handler in another process that asks an actor which they hold', () =>
+  withProcesses(async processes => {
+    const [a, b] = [await start(processes), await start(processes)]
+    const tip = b.accounts.at('b').ask.tip('a')
+    await processes.sleep(500)
+    expect(await processes.time(() => Promise.all([tip, a.transfer(0, 'first')]))).toBeLessThan(2_500)
+    const next = b.accounts.at('c').ask.tip('a')
+    await processes.sleep(500)
+    expect(await processes.time(() => Promise.all([next, a.audit(), b.audit(), a.audit()]))).toBeLessThan(4_500)
   }))

@@ -160,7 +160,7 @@ test('a step is undone if its repeat learns that its call has run, and gets no r
 
 test('a call that cannot have run fails its attempt without a question to the actor', () =>
   inWorld(async world => {
-    const call = (step: Step): unknown => step.group(account, 'absent').at('ann').with(step).ask.take(30, 0)
+    const call = (step: Step): unknown => ann(step).ask.take(Symbol('not sendable') as never, 0)
     await start(world, call)
     await world.sleep(10_000)
     expect([(await world.run().ask.status()).status, done]).toEqual(['failed', ['undefined false']])

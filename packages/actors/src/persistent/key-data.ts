@@ -79,6 +79,11 @@ export class KeyData {
   get isVisiting(): boolean {
     return this.#activation.visit !== undefined
   }
+  /** True if another process may have used the key since its last turn here. Only a turn may change it then. */
+  get isShared(): boolean {
+    const { mode, term } = this.thread.sharing
+    return mode !== 'alone' || term !== this.#activation.ownership.term
+  }
   /** True if so much waits for the store that further work should await `stored`. */
   get isBacklogged(): boolean {
     return this.#activation.commits.isFull
@@ -234,6 +239,10 @@ export class KeyData {
         .askUnknown(FLUSH, [PASSIVATE_IF_IDLE])
         .catch(() => {}) // The host's own idle time then applies.
     })
+  }
+  /** Gives this process no head start on others for the reminders that the key sets from now on. */
+  leaveRemindersToSweeps(): void {
+    this.#activation.inbox.setsTimers = false
   }
   /** Lets moves and a close wait for the steps of a workflow's run. */
   setSteps(steps: RunningSteps): void {

@@ -302,10 +302,12 @@ export class KeyLifecycle {
   }
   /** Ends an activation whose memory is out of date. The next one claims the key again. */
   onLost(why: string): void {
-    const { core, data, isEnded } = this.#activation
+    const { core, data, isEnded, thread } = this.#activation
     if (isEnded) return
+    const isStaleStop = this.#ownership.phase === 'stopping' && data.isShared
     this.end()
-    if (!core.phase.isStoppingAll) data.log('warn', `it reads its state again: ${why}`)
+    if (isStaleStop) thread.sharing.warnOfStaleStop(this.#activation, why)
+    else if (!core.phase.isStoppingAll) data.log('warn', `it reads its state again: ${why}`)
     this.#reincarnateSoon(why)
   }
   end(): void {

@@ -47,6 +47,11 @@ export class KeyLock {
     return isBusy(activation) || activation.isKeptAwake || isWatched(activation)
   }
 
+  /** True if the lock is held, and another process waits for it. */
+  get isWanted(): boolean {
+    return this.#phase === 'yielding'
+  }
+
   permits(isNested: boolean): boolean {
     this.#isInDemand = true
     if (this.#phase === 'free') this.#wait()

@@ -34,6 +34,7 @@ export class Sharing {
   readonly #core: StoringThread
   readonly #store: StoreClient
   readonly #locks = new Map<string, KeyLock>()
+  readonly #staleGroups = new Set<string>()
   #trustedUntil: number
   /** The end of the latest view's lease. After it, others may have deleted this process's row, and ignore its locks. */
   #viewEnd = Infinity
@@ -70,6 +71,20 @@ export class Sharing {
     const isPermitted = lock.permits(isNested)
     this.#schedule(lock.dueAt)
     return isPermitted
+  }
+
+  /** True if another process waits for a key that is in use here. */
+  isWanted(activation: Activation): boolean {
+    return this.#locks.get(idOf(activation))?.isWanted === true
+  }
+
+  /** Reports, once for each group, that a key has stopped on a state that another process had replaced. */
+  warnOfStaleStop({ group, data, behavior }: Activation, why: string): void {
+    // What a workflow stores as it stops only hastens its next owner, which it has already.
+    if (behavior.stopping === undefined || this.#staleGroups.has(group)) return
+    this.#staleGroups.add(group)
+    const advice = 'beside another process, change the state in handlers and not in stopping'
+    data.log('warn', `its last changes are not stored: ${why}; ${advice}. This is logged once for the group`)
   }
 
   #lockOf(activation: Activation): KeyLock {

@@ -52,6 +52,7 @@ export class PersistentThread {
     this.refs = new StoredRefs(core)
     this.detachedRefs = this.refs.hooks(undefined)
     this.#sweeper = new Sweeper(core, this.store, this.refs.groups)
+    this.#sweeper.isShared = () => this.sharing.mode === 'shared'
     this.#sweeper.afterSweep = () => this.indexes.forEach(index => void index.check())
   }
   /** Throws InvalidCall if the system has no store. */
@@ -68,8 +69,18 @@ export class PersistentThread {
     if (known === undefined || protocol.isNewerThan(known.protocol)) {
       groups.set(group.name, new KeyedRefs(group, protocol, undefined))
     }
+    if (isOpener) this.core.groups.spawned.announceName(group.name)
     // A script that ends between a sweep and its wake-ups would delay those keys.
     if (this.core.platform.node?.hosts !== false) this.#sweeper.start(isOpener)
+  }
+
+  /** False if neither this process nor a node of its cluster has spawned the group. */
+  hasGroup(name: string): boolean {
+    return this.refs.groups.has(name) || this.core.groups.spawned.has(name)
+  }
+  /** True for a group that only a process outside the cluster can have. */
+  isElsewhere(group: string): boolean {
+    return this.sharing.mode !== 'alone' && !this.hasGroup(group)
   }
 
   /** Reads a row or a receipt of any key. Rejects with the NotStored of `actor`, which says `ran`. */
@@ -84,7 +95,8 @@ export class PersistentThread {
   wake(tells: readonly StoredTell[]): void {
     if (this.core.phase.isStopping) return
     const receivers = tells.length === 1 ? tells : new Map(tells.map(tell => [idOf(tell), tell])).values()
-    for (const { group, key } of receivers) this.refs.group(group).at(key).tellUnknown(WAKE, [])
+    for (const { group, key } of receivers)
+      if (!this.isElsewhere(group)) this.refs.group(group).at(key).tellUnknown(WAKE, [])
   }
 }
 

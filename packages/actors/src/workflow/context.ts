@@ -38,8 +38,8 @@ export interface Step extends Pick<Scope, 'lookup' | 'run'> {
   /** The number of this attempt, from 1. */
   readonly attempt: number
   /**
-   * Gives the handle of a group of persistent actors or of runs: `step.group(account).at('ann')`. Pass `name` if the
-   * group was spawned under another name than that of its behavior.
+   * Gives the handle of a sharded group, as `ctx.group` does: `step.group(account).at('ann')`. Pass `name` if the group
+   * was given one. If this process has not spawned it, the step waits for that, or goes on in a process that has.
    */
   group<B extends AnyBehavior>(behavior: B, name?: string): Keyed<B>
 }

@@ -30,12 +30,15 @@ export function namesWithin(behavior: Protocol | string): string[] {
   return layersIn(behavior).map((_, at, layers) => joinLayers(layers.slice(at)))
 }
 
+export const defaultGroupName = (behavior: BehaviorValue): string => behavior[persistence]?.name ?? behavior.name
+
 export class SpawnedGroups {
   readonly #core: GroupThread
   /** The entries, under each of their `behaviors`. */
   readonly #entries = new Map<string, Entry[]>()
   /** The newest protocol of each name, with proxies apart. */
   readonly #protocols = new Map<string, Protocol>()
+  readonly #names = new Set<string>()
   readonly #scanned = { methods: 0, protocols: 0 }
 
   constructor(core: GroupThread) {
@@ -43,27 +46,48 @@ export class SpawnedGroups {
   }
 
   announce({ group, protocol }: KeyedRefs): void {
+    this.#add(group.protocol.name, protocol.name, group.name)
+  }
+  /** Announces a group for `has` alone. `ctx.group` does not find it by this. */
+  announceName(group: string): void {
+    this.#add('', '', group)
+  }
+  #add(...names: [proxy: string, behavior: string, group: string]): void {
     const { methods } = this.#core.platform
-    const entry = PREFIX + [group.protocol.name, protocol.name, group.name].join('\n')
+    const entry = PREFIX + names.join('\n')
     if (entry.length <= MAX_ENTRY_CHARS && methods.length < MAX_TABLE_NAMES) methods.intern(entry)
   }
 
-  /** Without `name`, only a group that is named after its behavior counts, however many others there are by then. */
+  /** False if no node has announced a group that goes by this name. */
+  has(name: string): boolean {
+    this.#scan()
+    return this.#names.has(name) || this.#scanned.methods >= MAX_TABLE_NAMES
+  }
+
+  /** Like `find`, and throws InvalidCall if there is no such group. */
   handle(behavior: BehaviorValue, name: string | undefined, owner: LiveActor): KeyedRefs {
     if (behavior?.[source] === undefined) throw new InvalidCall(notABehavior('ctx.group', behavior))
+    const found = this.find(behavior, name, owner)
+    if (found !== undefined) return found
+    throw new InvalidCall(`ctx.group: ${this.#explain(behavior.name, name ?? defaultGroupName(behavior))}`)
+  }
+
+  /** Without `name`, only a group that is named after its behavior counts, however many others there are by then. */
+  find(behavior: BehaviorValue, name: string | undefined, owner: LiveActor | undefined): KeyedRefs | undefined {
     this.#scan()
     const all = this.#entries.get(behavior.name) ?? []
-    const wanted = name ?? behavior[persistence]?.name ?? behavior.name
+    const wanted = name ?? defaultGroupName(behavior)
     let found = all.filter(({ group }) => group === wanted)
     if (found.length === 0 && name === undefined)
       found = all.filter(({ group, behaviors }) => behaviors.includes(group))
-    if (found.length !== 1) throw new InvalidCall(`ctx.group: ${this.#explain(behavior.name, wanted, all)}`)
+    if (found.length !== 1) return undefined
     const [{ group, proxy, behaviors }] = found as [Entry]
     const proxies = this.#core.groups.get(this.protocolNamed(proxy, true)!, group)
     return new KeyedRefs(proxies, this.protocolNamed(behaviors[0]!)!, owner)
   }
 
-  #explain(behavior: string, wanted: string, all: readonly Entry[]): string {
+  #explain(behavior: string, wanted: string): string {
+    const all = this.#entries.get(behavior) ?? []
     if (this.#scanned.methods >= MAX_TABLE_NAMES)
       return `'${wanted}' is not among the first ${MAX_TABLE_NAMES} groups and handlers; pass its handle as an argument`
     if (all.length === 0) return `no group of '${behavior}' has been spawned; spawn it with sharded(…) first`
@@ -79,6 +103,8 @@ export class SpawnedGroups {
       if (!text.startsWith(PREFIX)) continue
       const [, proxy = '', behavior = '', ...lines] = text.split('\n')
       const entry = { group: lines.join('\n'), proxy, behaviors: namesWithin(behavior) }
+      for (const name of entry.behaviors.includes(entry.group) ? entry.behaviors : [entry.group]) this.#names.add(name)
+      if (behavior === '') continue
       for (const name of entry.behaviors) this.#entries.set(name, [...(this.#entries.get(name) ?? []), entry])
     }
   }

@@ -64,6 +64,8 @@ export class Inbox {
   retries = 0
   /** The time of the latest sweep that has woken the key. The sweeping node's clock may be ahead of this one's. */
   sweptAt = 0
+  /** False if due messages are left to the sweeps, so that another process may get them. */
+  setsTimers = true
   readonly #activation: Activation
   /** `queued`: a read waits for its batch. `sent`: the store has it. `handling`: its page is being worked off. */
   #phase: 'idle' | 'queued' | 'sent' | 'handling' | 'closed' = 'idle'
@@ -197,7 +199,9 @@ export class Inbox {
     if (change.kind === 'remind' && change.keepTime === true && this.#timers?.has(name)) return
     this.#timers?.get(name)?.()
     this.#timers?.delete(name)
-    if (change.kind === 'delete') return
+    if (change.kind === 'delete' || !this.setsTimers) return
+    // Another process may have what the message has failed for, such as a group.
+    if (change.kind === 'fail' && this.#activation.thread.sharing.mode === 'shared') return
     const ms = (change.kind === 'fail' ? change.retryAt : change.due) - core.platform.wall()
     if (ms > MAX_TIMER_MS) return
     // One ms more, as the timers' clock and the wall clock round differently.

@@ -27,6 +27,8 @@ const WAKE_DEADLINE_MS = 20_000
 export class Sweeper {
   /** Starts other regular work with the store, which thus needs no timer of its own. */
   afterSweep: () => void = () => {}
+  /** True beside other processes. Pauses then vary, or one process could always come first, even for work that it cannot do. */
+  isShared: () => boolean = () => false
   readonly #core: StoringThread
   readonly #store: StoreClient
   readonly #groups: ReadonlyMap<string, KeyedRefs>
@@ -54,7 +56,8 @@ export class Sweeper {
   #pause(ms: number): void {
     this.#cancelPause?.()
     if (this.#core.phase.isStoppingAll) return
-    this.#cancelPause = this.#store.scheduleSweep(ms, () => {
+    const factor = this.isShared() ? 0.5 + this.#core.platform.random() : 1
+    this.#cancelPause = this.#store.scheduleSweep(ms * factor, () => {
       this.#cancelPause = undefined
       void this.#sweep()
     })

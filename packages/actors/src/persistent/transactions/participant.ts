@@ -47,6 +47,11 @@ function isTooLate({ admission, cell, core }: Activation, { until }: Asker): boo
   return (cell.mailbox?.count ?? 0) > 0 && until - core.platform.now() < neededMs
 }
 
+/** True if a message waits for the actor, in this process or in another one. */
+function isWanted(activation: Activation): boolean {
+  return (activation.cell.mailbox?.count ?? 0) > 0 || activation.thread.sharing.isWanted(activation)
+}
+
 /** It stands in for the asker of its turn, so the core reports a fault or a cut-off turn to the coordinator. */
 class Participant implements Asker {
   readonly sender: Address | undefined
@@ -83,7 +88,7 @@ class Participant implements Asker {
     const { admission, cell, core } = this.#activation
     try {
       let order = await this.#nextOrder(joined)
-      while (order.kind === 'probe') order = await this.#nextOrder({ value: (cell.mailbox?.count ?? 0) > 0 })
+      while (order.kind === 'probe') order = await this.#nextOrder({ value: isWanted(this.#activation) })
       const startedAt = core.platform.now()
       while (order.kind === 'call') order = await this.#nextOrder(await this.#call(order))
       if (order.kind === 'yield') admission.yielding = cell.mailbox?.count ?? 0

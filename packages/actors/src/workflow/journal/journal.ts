@@ -50,6 +50,13 @@ export interface SentCall extends ReceiptAddress {
   readonly digest?: string | undefined
 }
 
+/** A step's wait for a group, with the times of the first and the last attempt that has lacked it. */
+export interface GroupWait {
+  readonly group: string
+  readonly since: number
+  readonly triedAt: number
+}
+
 export interface JournalEntry extends CallId {
   /** The entry's position among the run's entries, from 1. */
   readonly index: number
@@ -84,6 +91,7 @@ export interface JournalEntry extends CallId {
   hasActed?: true
   /** True if an attempt has made several transactions under one idempotency key. */
   hasManyTransactions?: true
+  groupWait?: GroupWait
   /** The name of the step's limit, and the permit that it holds or waits for. */
   limit?: string
   permit?: Permit

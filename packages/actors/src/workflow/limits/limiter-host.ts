@@ -16,6 +16,7 @@ import {
   limitNameOf,
   type LimitSettings,
   newLimiter,
+  type OfferFailed,
   type PermitCheck,
   type QueueRequest,
   type Waiter,
@@ -25,13 +26,14 @@ import { Limiter, type LimiterDeps } from './limiter.ts'
 import { deployedAt, resolveLimit } from './limits.ts'
 import type { QueueStatus } from './queue.ts'
 import { PAGE_ROWS, type ReadRows } from './row-window.ts'
-import { ALARM, CHECK_PERMIT, GRANTED, LIMIT_DUE, type RunStore } from '../run-store.ts'
+import { ALARM, CHECK_PERMIT, GRANTED, LIMIT, LIMIT_DUE, type RunStore } from '../run-store.ts'
 import type { RunKey } from '../status.ts'
 
 /** The runs whose turn comes within about this time are loaded ahead. It is well below the time that they stay. */
 const PRELOAD_MS = 200
 /** After this time without an answer, an offer becomes a stored grant. */
 const OFFER_DEADLINE_MS = 10_000
+const RETRY_DELAY_MS = 1_000
 /** Numbers that go back and forth this often probably belong to two limits with one name. */
 const MAX_REVERSALS = 3
 
@@ -75,10 +77,11 @@ export class LimiterHost implements LimiterDeps {
       keyData.transact(() => this.#setAlarm(keyData.now()))
   }
 
-  handle(request: LimiterRequest | QueueRequest): QueueStatus | RunKey | void {
+  handle(request: LimiterRequest | QueueRequest | OfferFailed): QueueStatus | RunKey | void {
     if (request.kind === 'locate') return this.#locateRunLimit()
     if (request.kind === 'status') return this.#status()
     if (request.kind === 'control') return this.#control(request.change)
+    if (request.kind === 'offerFailed') return this.#limiter?.offerFailed(request.waiter)
     const limiter = this.#open()
     if (request.kind === 'acquire' && !request.isStale) this.#warnOfCollision(request)
     limiter.apply(request, this.#store.now())
@@ -105,9 +108,11 @@ export class LimiterHost implements LimiterDeps {
   offer(waiter: Waiter): void {
     this.#openOffers++
     this.#ask(waiter, { ...this.#grantFor(waiter), purpose: 'offer' }, outcome => {
-      this.#openOffers--
-      if (outcome === 'released') this.#transact(() => this.handle({ kind: 'release', ticket: waiter.ticket }))
-      else if (outcome !== 'taken') this.#transact(() => this.#limiter!.offerFailed(waiter))
+      if (outcome === 'taken') this.#openOffers--
+      else
+        this.#endOffer(
+          outcome === 'released' ? { kind: 'release', ticket: waiter.ticket } : { kind: 'offerFailed', waiter },
+        )
     })
   }
 
@@ -186,6 +191,23 @@ export class LimiterHost implements LimiterDeps {
       const run = keyData.refTo(group, key).with({ deadline: OFFER_DEADLINE_MS })
       run.askUnknown(CHECK_PERMIT, [check]).then(then, then)
     })
+  }
+
+  /** Beside other processes, the answer to an offer needs the key's lock, and so a turn. The offer is open until then. */
+  #endOffer(request: LimiterRequest | OfferFailed): void {
+    const { keyData } = this.#store
+    if (!keyData.isShared) {
+      this.#openOffers--
+      return this.#transact(() => this.handle(request))
+    }
+    if (keyData.isEnded || keyData.core.phase.isStopping) return
+    keyData
+      .refTo(keyData.group, keyData.key)
+      .askUnknown(LIMIT, [request])
+      .then(
+        () => this.#openOffers--,
+        () => keyData.core.later(RETRY_DELAY_MS, () => this.#endOffer(request)),
+      )
   }
 
   /** Makes a change between two turns, unless the limiter has ended here. */

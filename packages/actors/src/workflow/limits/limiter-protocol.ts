@@ -83,6 +83,12 @@ export type LimiterRequest =
   | { readonly kind: 'revise'; readonly settings: LimitSettings; readonly at: number }
   | { readonly kind: 'hold'; readonly until: number }
 
+/** What a limiter tells itself about an offer that has not been taken. */
+export interface OfferFailed {
+  readonly kind: 'offerFailed'
+  readonly waiter: Waiter
+}
+
 /** What `queueOf` asks. */
 export type QueueRequest =
   | { readonly kind: 'locate' }

@@ -5,12 +5,12 @@
 // - The function cannot be stopped. After its deadline its signal is aborted, it is a straggler, and whatever it still
 //   returns is ignored.
 // - Offloaded calls are cancelled when the function throws or is aborted. It counts as running until they have stopped.
-import type { AnyBehavior } from '../../api/behavior.ts'
 import type { AskLimits } from '../../core/actors/ref.ts'
+import type { BehaviorValue } from '../../core/behaviors/definition.ts'
 import { scopeOwner, SystemScope } from '../../core/context/scope.ts'
 import { Aborted, InvalidCall, TroupeError } from '../../core/errors.ts'
+import { defaultGroupName } from '../../core/groups/spawned-groups.ts'
 import type { TraceHeaders } from '../../core/trace.ts'
-import { persistentName } from '../../hosting/hosted.ts'
 import type { KeyData } from '../../persistent/key-data.ts'
 import type { Step } from '../context.ts'
 import type { JournalEntry } from '../journal/journal.ts'
@@ -23,7 +23,7 @@ export type AttemptEnd =
   | { readonly value: unknown }
   | { readonly error: unknown }
   /** The attempt is repeated, and does not count as a failure. */
-  | { readonly isVoid: true }
+  | { readonly isVoid: true; readonly missingGroup?: string }
 
 /** What an attempt needs in order to start. */
 export interface AttemptPlan {
@@ -151,12 +151,15 @@ export class Attempt {
     return error
   }
 
-  #conclude(end: AttemptEnd): void {
+  async #conclude(end: AttemptEnd): Promise<void> {
     if (this.#onEnd === undefined) return
     this.#cancelDeadline?.()
-    const concluded = this.calls!.conclude(end)
-    if (concluded instanceof Promise) void concluded.then(checked => this.#end(checked))
-    else this.#end(concluded)
+    try {
+      const concluded = this.calls!.conclude(end)
+      this.#end(concluded instanceof Promise ? await concluded : concluded)
+    } catch (error) {
+      this.#end({ error })
+    }
   }
 
   #end(end: AttemptEnd): void {
@@ -229,7 +232,12 @@ class StepScope extends SystemScope {
     return this.#owner.run(this[scopeOwner](), work, args)
   }
 
-  group(behavior: AnyBehavior, name: string = persistentName(behavior) ?? behavior.name): unknown {
-    return this.#keyData.refTo(name)
+  group(behavior: BehaviorValue, name?: string): unknown {
+    const { core, thread } = this.#keyData
+    const group = name ?? defaultGroupName(behavior)
+    const found = thread.refs.groups.get(group) ?? core.groups.spawned.find(behavior, name, undefined)
+    if (found !== undefined) return found
+    this['~calls'].groups.add(group)
+    return this.#keyData.refTo(group)
   }
 }

@@ -17,6 +17,7 @@ import { JOIN } from '../../persistent/transactions/dialogue.ts'
 import type { StepTransaction, TransactionFollower } from '../../persistent/transactions/joint-transaction.ts'
 import { entryRow, type JournalEntry, type SentCall } from '../journal/journal.ts'
 import type { AttemptEnd } from './attempt.ts'
+import { NeededGroups } from './missing-groups.ts'
 import { awaitReceipt, callName, callsIn, readReceipt } from './sent-calls.ts'
 import { CHOOSE_EARLIER, StepTransactions } from './step-transactions.ts'
 
@@ -49,6 +50,7 @@ export class StepCalls implements TransactionFollower {
   readonly open = new Map<Promise<unknown>, KeyedAsk>()
   /** Set when the attempt has ended or is given up, so that nobody needs the outcomes. */
   isClosed = false
+  readonly groups: NeededGroups
   readonly #step: CallingStep
   /** The calls that earlier attempts have sent. */
   readonly #earlier: readonly SentCall[]
@@ -64,6 +66,7 @@ export class StepCalls implements TransactionFollower {
 
   constructor(step: CallingStep) {
     this.#step = step
+    this.groups = new NeededGroups(step.keyData)
     this.#earlier = step.entry.sent ?? []
   }
 
@@ -76,11 +79,12 @@ export class StepCalls implements TransactionFollower {
   sending(call: SentCall): void {
     const { keyData, entry } = this.#step
     const { sent = [] } = entry
+    this.groups.add(call.group)
     const known = sent.find(other => isSame(other, call))
     if (known !== undefined) return void this.#made.add(known)
+    if (this.isClosed) return
     // asks must leave room for a transaction
     const peers = sent.filter(({ handler }) => (handler === JOIN) === (call.handler === JOIN))
-    if (this.isClosed) return
     if (peers.length === MAX_SENT_CALLS) return void (entry.hasActed = true)
     this.#made.add(call)
     entry.sent = [...sent, call]
@@ -94,6 +98,7 @@ export class StepCalls implements TransactionFollower {
 
   async follow(ask: KeyedAsk): Promise<unknown> {
     const listed = this.#listed
+    ask.reply.catch((error: unknown) => this.groups.check(error))
     const value = await (this.#step.hasUndo ? this.#trueOutcome(ask) : ask.reply)
     await listed
     return value
@@ -102,6 +107,7 @@ export class StepCalls implements TransactionFollower {
   async transact(transaction: StepTransaction): Promise<unknown> {
     const transactions = (this.#transactions ??= new StepTransactions(this.#step))
     const { call } = transaction
+    for (const { group } of transaction.refs) this.groups.add(group.name)
     transactions.admit(transaction)
     for (const earlier of this.#earlier.filter(other => isAlike(other, call) && !isSame(other, call))) {
       const receipt = await transactions.standInFor(transaction, earlier)
@@ -118,6 +124,8 @@ export class StepCalls implements TransactionFollower {
 
   /** Completes the entry's knowledge of the calls, once the function has ended. Returns how the attempt ends. */
   conclude(end: AttemptEnd): Promise<AttemptEnd> | AttemptEnd {
+    if ('error' in end) this.groups.check(end.error)
+    if (this.groups.missing !== undefined) return { isVoid: true, missingGroup: this.groups.missing }
     const checked = this.#transactions?.check(end) ?? end
     if ('value' in checked) return this.#earlier.length === 0 ? checked : this.#compareAttempts().then(() => checked)
     const isUndoable = 'error' in checked && this.#step.hasUndo && (this.#step.entry.sent?.length ?? this.open.size) > 0

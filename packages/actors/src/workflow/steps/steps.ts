@@ -23,6 +23,7 @@ import { DEFAULT_ATTEMPTS, DEFAULT_DEADLINE_MS } from '../options.ts'
 import { MAX_CRASHES } from '../journal/replay-trial.ts'
 import { EFFECTS, type RunStore } from '../run-store.ts'
 import { Cancelled, StepFailed } from '../status.ts'
+import { GROUP_OVERDUE_MS, isStillMissing, nextCheckAt } from './missing-groups.ts'
 import { isRefusal, StepCalls } from './step-calls.ts'
 import { keyTermsOf, noteCutOff, renewIfRefused } from './step-keys.ts'
 import { describeError, toThrown } from '../thrown.ts'
@@ -106,6 +107,8 @@ export class Steps {
   schedule(task: Task, isFirst = false): void {
     const { store, ledger } = this.#run
     const { entry } = task
+    if (entry.status === 'retrying' && entry.groupWait !== undefined && isStillMissing(store.keyData, entry.groupWait))
+      return this.#awaitGroup(task)
     const { limit } = requestOf(task).options
     const held = entry.permit
     const startedAt = entry.status === 'running' ? store.now() : undefined
@@ -295,16 +298,46 @@ export class Steps {
     this.drop(task)
     if (fate === 'abandon') return this.#run.end(task, { status: 'abandoned' })
     delete task.entry.crashes
+    if (task.entry.groupWait !== undefined && !('isVoid' in end)) delete task.entry.groupWait
     if ('error' in end && !isCancelled) task.entry.thrown = toThrown(end.error)
     // a step that an actor has refused is not undone. For a cancelled one, all releases go by its count of attempts
     if (isCancelled && 'error' in end && !undoRefused && calls!.isOnlyRefused(end.error)) delete task.entry.attempts
     if ('value' in end) this.#conclude(task, isCancelled ? { ...cancelled(), ...end } : { status: 'done', ...end })
     else if (isCancelled) this.#conclude(task, cancelled())
-    else if ('isVoid' in end) this.schedule(task, true)
+    else if ('isVoid' in end) this.#repeat(task, end.missingGroup)
     else if (isRefusal(end.error) && task.entry.kind === 'step')
       // all releases undo a step that has failed, and none one that was refused
       this.#conclude(task, { status: undoRefused ? 'failed' : 'refused', error: toStored(end.error as Refusal) })
     else this.#onFailure(task, startedAt!, end.error)
+  }
+
+  #repeat(task: Task, missingGroup: string | undefined): void {
+    if (missingGroup === undefined) return this.schedule(task, true)
+    const { entry } = task
+    const now = this.#run.store.now()
+    entry.groupWait = { group: storedError(missingGroup), since: entry.groupWait?.since ?? now, triedAt: now }
+    this.#awaitGroup(task)
+  }
+
+  /** Pauses the step, so that whichever process next finds the run due can look for the group. */
+  #awaitGroup(task: Task): void {
+    const { store, ledger } = this.#run
+    const { entry } = task
+    const wait = entry.groupWait!
+    if (store.now() - wait.since >= GROUP_OVERDUE_MS) {
+      // any release takes back the warning of an entry with this field, when the entry ends
+      entry.failed ??= 0
+      ledger.warn(
+        task,
+        `waits for the group '${wait.group}'; spawn it beside the workflow, or correct its name`,
+        undefined,
+      )
+    }
+    store.keyData.leaveRemindersToSweeps()
+    entry.status = 'retrying'
+    entry.until = nextCheckAt(wait, store.now())
+    ledger.touch(task)
+    this.#run.retryAt(task, entry.until)
   }
 
   #holdQueueIfAsked(task: Task, error: unknown): void {
