@@ -3,7 +3,7 @@ import { behavior, identity, type Ref, refusal, type System as RealSystem, takes
 import { client } from '@troupe/actors/client'
 import { anyone, door, gateway } from '@troupe/actors/http'
 import { persistent, workflow } from '@troupe/actors/persistent'
-import { simulate } from '@troupe/actors/testing'
+import { simulate, type Simulation } from '@troupe/actors/testing'
 import { replicated, stale } from '@troupe/paxos'
 import { available, sharded, singleton } from '@troupe/ring'
 import { counter, mergeable } from '@troupe/ring/mergeable'
@@ -11,6 +11,7 @@ import { describe, expect, test } from 'vitest'
 import * as z from 'zod'
 import { perKey } from '../fixtures/per-key.ts'
 
+const DAY_MS = 86_400_000
 const user = identity<string>('user')
 const Empty = refusal('empty')
 const till = behavior(import.meta, {
@@ -174,6 +175,16 @@ describe.each(Object.entries(WITH_KEYS))('%s', (host, open) => {
   test.each(WAYS)('%s', (_, way, expected) =>
     withTill(open, async (system, to) => expect(await outcomeOf(system, to, way)).toEqual(expected)),
   )
+  test.each([
+    ['a ref', asking, telling],
+    ['doors', throughNewDoors(''), throughNewDoors('?tell')],
+  ])('an ask and a tell with one key are one call, by %s', (_, askWay, tellWay) =>
+    withTill(open, async (system, to) => {
+      const [ask, tell] = [await askWay(system, to), await tellWay(system, to)]
+      const replies = [await ask(['a', 'put', 5]), await tell(['a', 'put', 5]), await tell(['b', 'put', 1])]
+      expect([...replies, await ask(['b', 'put', 1]), await to.ask.sum()]).toEqual([5, undefined, undefined, 6, 6])
+    }),
+  )
   test('asks at the same time', () =>
     withTill(open, async (_, to) => {
       const { ask } = to.with({ idempotencyKey: 'a' })
@@ -204,6 +215,41 @@ test.each(Object.entries(WITHOUT_KEYS))('%s: a door remembers calls, and a ref r
     expect(() => to.with({ idempotencyKey: 'a' })).toThrow('would run a repeated call again')
   }),
 )
+
+test.each(Object.entries(WITHOUT_KEYS))('%s: at a door, an ask and a tell with one key are one call', (_, open) =>
+  withTill(open, async (system, to) => {
+    const send = await throughDoor('')(system, to)
+    const [ask, tell] = ['put', 'put?tell' as 'put'] as const
+    const replies = [await send(['a', ask, 5]), await send(['a', tell, 5]), await send(['b', tell, 1])]
+    expect([...replies, await send(['b', ask, 1])]).toEqual([5, undefined, undefined, 'in-doubt'])
+    expect(await to.ask.sum()).toBe(6)
+  }),
+)
+
+/** Calls a persistent actor, and again after each of these pauses. Returns its sums. */
+async function sumsAfter(way: Way, key: string, pauses: number[]): Promise<number[]> {
+  const sums: number[] = []
+  await withTill(WITH_KEYS['sharded(persistent)'], async (system, to) => {
+    for (const ms of [0, ...pauses]) {
+      ;(system as unknown as Simulation).jumpClock(ms)
+      await (
+        await way(system, to)
+      )([key, 'put', 5])
+      await system.sleep(100)
+      sums.push(await to.ask.sum())
+    }
+  })
+  return sums
+}
+
+test.each(WAYS)('a persistent actor keeps a chosen key for 7 days: %s', async (_, way) => {
+  expect(await sumsAfter(way, '2031-05-17-4711', [6.9 * DAY_MS, 0.2 * DAY_MS])).toEqual([5, 5, 10])
+})
+
+test('it keeps a key that the client has made up for 5 minutes', async () => {
+  const key = '3735928559-195948557-4277009102-48879123'
+  expect(await sumsAfter(throughDoor(''), key, [290_000, 20_000])).toEqual([5, 5, 10])
+})
 
 test('an empty Idempotency-Key is no key', () =>
   withTill(WITH_KEYS.replicated, async (system, to) => {

@@ -30,7 +30,10 @@ export type FeedState = 'open' | 'waiting' | 'refused'
 export interface CallOptions {
   /** How long to wait for a reply, in ms. @default 5,000 */
   deadline?: number
-  /** Calls of one handler with this key run once within 5 minutes. @default a new key for each call */
+  /**
+   * Calls of one handler with this key run once: within 7 days for a persistent actor, and 5 minutes for any other.
+   * @default a new key for each call
+   */
   idempotencyKey?: string
   /** A signal that ends the wait, or the feed, when it is aborted. @default none */
   signal?: AbortSignal

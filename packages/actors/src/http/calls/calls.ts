@@ -49,7 +49,7 @@ export class Calls {
     this.#limiter = limiter
     this.#problem = problem
     this.#idempotency = new Idempotency(limiter.limits.idempotencyKeys, () => core.platform.now())
-    this.#keys = new CallKeys(core)
+    this.#keys = new CallKeys(system)
   }
 
   async answer(incoming: Incoming, request: AuthorizedRequest): Promise<HttpAnswer> {
@@ -66,7 +66,8 @@ export class Calls {
     const isIdempotent = protocolOf(ref).idempotent.has(name)
     const reportedAge = incoming.header('troupe-again')
     const address = who === undefined && !isRandomKey(key) ? limitKey : undefined
-    const scope = [who, name, request.query?.has('tell') === true, key, ...(address === undefined ? [] : [address])]
+    const isTell = request.query?.has('tell') === true
+    const scope = { who, handler: name, isTell, key, address }
     // if the Idempotency-Key is scoped by the caller's IP address, the first attempt may have had another scope, so
     // treat the time since that attempt as unknown ('1')
     const age = reportedAge !== undefined && address !== undefined ? '1' : reportedAge
@@ -75,17 +76,19 @@ export class Calls {
       const isKnownOnly = callKey !== undefined && mayHaveRun && !isIdempotent
       try {
         const answer = await this.#call(incoming, request, input, isKnownOnly ? { ...callKey, age: Infinity } : callKey)
-        return { answer, isFinal: true }
+        return { answer, isFinal: true, hasRun: true }
       } catch (error) {
         const problem = this.#problem(callKey === undefined ? error : asDenied(error))
         // an unknown outcome is not cached if the actor deduplicates calls, because a retry may learn the real one
         const isFinal = problem.ran === 'yes' || (problem.ran === 'unknown' && callKey === undefined)
-        return { answer: problemAnswer(problem), isFinal }
+        return { answer: problemAnswer(problem), isFinal, hasRun: problem.ran === 'yes' }
       }
     }
-    const id = hash('sha256', keyOf([request.name, request.key, scope]), 'base64url')
+    // an actor that deduplicates has the reply to a tell, so an ask that repeats one must reach it
+    const isApart = isTell && callKey !== undefined
+    const id = hash('sha256', keyOf([request.name, request.key, who, name, isApart, key, address]), 'base64url')
     const isSafe = isIdempotent || callKey !== undefined
-    return this.#idempotency.once({ id, input, isRepeat: reportedAge !== undefined, isSafe, run })
+    return this.#idempotency.once({ id, input, isTell, isRepeat: reportedAge !== undefined, isSafe, run })
   }
 
   async #call(incoming: Incoming, request: AuthorizedRequest, input: CallInput, key?: CallKey): Promise<HttpAnswer> {

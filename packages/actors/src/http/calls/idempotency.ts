@@ -2,7 +2,7 @@
 // 5 minutes. If the responses are too many or too large, some are dropped, and only their keys are kept.
 //
 // Invariants:
-// - A key belongs to one caller, one handler and one body.
+// - A key belongs to one caller, one handler and one body. An ask and a tell with one key are one call.
 // - A call that has not run is forgotten, so that it can be retried.
 // - No key is forgotten early. When no more keys fit, new ones are refused.
 // - A retry that is unknown here may have run at another gateway, or before a restart, so it is in doubt. Only
@@ -14,7 +14,7 @@ import { type HttpAnswer, isStream } from '../answer.ts'
 import type { CallInput } from './arguments.ts'
 import { Denied } from '../problem.ts'
 
-/** How long a call is remembered by its Idempotency-Key. */
+/** How long a gateway remembers a call by its Idempotency-Key. */
 export const KEY_TTL_MS = 300_000
 const MAX_ANSWERS = 10_000
 /**
@@ -27,19 +27,26 @@ const MAX_ANSWER_BYTES = 32 * 2 ** 20
 /** When the cache exceeds MAX_ANSWER_BYTES, only responses above this size are evicted. The small ones always fit. */
 const SMALL_ANSWER_BYTES = 2_048
 
-/** Matches a UUID, 128 bits in hex, or a key from Troupe's client. */
-const RANDOM_KEY = /^"?([\da-f]{8}(-?[\da-f]{4}){3}-?[\da-f]{12}|(?=.{24})\d{1,10}(-\d{1,10}){3})"?$/i
+/** Matches a UUID, or 128 bits in hex. */
+const RANDOM_KEY = /^"?[\da-f]{8}(-?[\da-f]{4}){3}-?[\da-f]{12}"?$/i
+/** Matches a key from Troupe's client: four random numbers of 32 bits. */
+const CLIENT_KEY = /^"?(?=.{24})\d{1,10}(-\d{1,10}){3}"?$/
+/** Nearly all keys of the client have four long numbers. A date or a counter in a chosen key is shorter. */
+const LONG_NUMBERS = /^[1-9]\d{6,9}(-[1-9]\d{6,9}){3}$/
+/** True for a key that Troupe's client has made up for one call. In doubt it is false, which only costs storage. */
+export const isMadeUpKey = (key: string): boolean => LONG_NUMBERS.test(key)
 /**
  * Returns true if the key looks unguessable. Such a key identifies its anonymous caller, whose address may change
  * between attempts. Any other key of an anonymous caller counts only together with the address.
  */
-export const isRandomKey = (key: string): boolean => RANDOM_KEY.test(key)
+export const isRandomKey = (key: string): boolean => RANDOM_KEY.test(key) || CLIENT_KEY.test(key)
 
 /** A call with an Idempotency-Key. */
 export interface KeyedCall {
   /** A hash of the caller, the handler and the key. */
   readonly id: string
   readonly input: CallInput
+  readonly isTell?: boolean
   /** True if the caller has marked the call as a retry. */
   readonly isRepeat: boolean
   /** True if `run` is safe even if the call may have run before. */
@@ -51,10 +58,13 @@ export interface CallOutcome {
   readonly answer: HttpAnswer
   /** True if retries get this response. If false, a retry runs the call again. */
   readonly isFinal: boolean
+  /** True if the actor has taken the call, whatever its handler has made of it. */
+  readonly hasRun?: boolean
 }
 
 interface Entry {
   readonly at: number
+  readonly isTell: boolean | undefined
   /** The hash of the body. Undefined while a file arrives, and if it has not arrived completely. */
   readonly digest: { readonly value: string | undefined }
   readonly outcome: Promise<CallOutcome>
@@ -96,17 +106,26 @@ export class Idempotency {
   async #replay(call: KeyedCall, known: Entry): Promise<HttpAnswer> {
     const first = (hasReply: boolean): KeyHistory['first'] => ({ digest: known.digest.value, hasReply })
     decide(call, first(true))
-    const { answer } = await known.outcome
-    if (decide(call, first(!isStream(answer.body))) === 'run') return (await call.run(true)).answer
+    const { answer, hasRun = false } = await known.outcome
+    const isReplyLost = !call.isTell && hasRun && known.isTell === true
+    if (isReplyLost && !call.isSafe) throw ranAsTell()
+    const hasReply = call.isTell === true || !(isReplyLost || isStream(answer.body))
+    if (decide(call, first(hasReply)) === 'run') return (await call.run(true)).answer
     // The digest of an upload is known only at its end.
     await call.input.skip()
     decide(call, first(true))
-    return copyOf(answer)
+    return call.isTell && hasRun ? { status: 202, headers: {} } : copyOf(answer)
   }
 
   async #run(call: KeyedCall, mayHaveRun: boolean, now: number): Promise<HttpAnswer> {
     const { id } = call
-    const entry: Entry = { at: now, digest: call.input.digest, outcome: call.run(mayHaveRun), bytes: 0 }
+    const entry: Entry = {
+      at: now,
+      isTell: call.isTell,
+      digest: call.input.digest,
+      outcome: call.run(mayHaveRun),
+      bytes: 0,
+    }
     this.#entries.set(id, entry)
     this.#trim()
     const { answer, isFinal } = await entry.outcome
@@ -173,3 +192,5 @@ const alreadyStreamed = (): Denied =>
   new Denied(409, 'already-streamed', 'this call has run, and its reply was a stream, which can be read only once', {
     ran: 'yes',
   })
+const ranAsTell = (): Denied =>
+  new Denied(409, 'in-doubt', 'this call has run as a tell, so its reply is not kept', { ran: 'yes' })

@@ -49,8 +49,11 @@ export async function deliver(
       age: undefined,
       ...(ref.protocol.isPersistent && { keepMs: 0 }),
     })
-    const key: CallKey = { ...(tell.key ?? madeUp()), isTell: true }
+    const given = tell.key ?? madeUp()
+    // A receipt that lasts keeps the reply, as an ask may repeat the tell.
+    const key = ref.protocol.isPersistent && given.keepMs === undefined ? given : { ...given, isTell: true }
     const to = ref.with({ deadline: timeoutMs, caller: who }) as RoutedRef
+    if (key.alias !== undefined && (await hasRunAsAlias(to, name, args, key))) return
     return await to.askCall({ handler: name, args, key }).then(discardReply, rethrowUnlessRan)
   }
   if (tell.upload === undefined && isCertainToAccept(core, ref))
@@ -58,6 +61,23 @@ export async function deliver(
   const to = ref.with({ deadline: MAILBOX_TIMEOUT_MS, caller: who })
   const handled = (to.ask as Methods<Promise<unknown>>)[name]!(...args).then(discardReply, rethrowUnlessRan)
   await Promise.race([handled, Promise.all([confirmArrival(core, ref, timeoutMs), tell.upload])])
+}
+
+/** Asks the actor whether it knows the call by its other key. An idempotent handler would run for that question, and may run twice. */
+async function hasRunAsAlias(
+  ref: RoutedRef,
+  handler: string,
+  args: readonly unknown[],
+  { alias, digest }: CallKey,
+): Promise<boolean> {
+  if (ref.protocol.idempotent.has(handler)) return false
+  try {
+    await ref.askCall({ handler, args, key: { key: alias!.key, digest, age: Infinity, isTell: true } })
+  } catch (error) {
+    if (error instanceof TroupeError && error.code === 'in-doubt' && error.ran === 'unknown') return false
+    rethrowUnlessRan(error)
+  }
+  return true
 }
 
 /** Sends a probe behind the message on the same route. A rejection of the message arrives before the probe's reply. */

@@ -65,7 +65,10 @@ export function runKeyedCall(
     },
   })
   return runTurn(activation, ctx, handler, handlerArgs, (changes, outcome, isDeferred) => {
-    changes.addReceipt(receiptOf(isDeferred ? undefined : outcome))
+    const added = receiptOf(isDeferred ? undefined : outcome)
+    changes.addReceipt(added)
+    if (callKey.alias)
+      changes.addReceipt(newReceipt({ ...callKey, ...callKey.alias }, name, added.value, activation.data.now()))
     // Only steps count renewals. A handler that awaits may have changed something outside its actor.
     if (callKey.renewals === undefined || isDeferred || activation.thread.awaits.get(handler) !== false) return
     changes.onSaved = () => {
