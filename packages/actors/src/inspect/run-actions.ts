@@ -37,9 +37,9 @@ export class RunActions {
       return { ...(await this.#callRun({ group, key }, change, [], `is ${done}`, whyNot)), count: 1, incomplete: null }
     }
     const asked = { ...search, change, showsState: this.#showsState, now: Date.now() }
-    const { count, incomplete = null } = await changeAllPages(async after => {
+    const { count, incomplete = null } = await changeAllPages(async page => {
       const ask = await this.#reader.asker(PAGE_TIMEOUT_MS)
-      return await ask('changeRuns', { ...asked, after }, group)
+      return await ask('changeRuns', { ...asked, ...page }, group)
     })
     const rest = incomplete === null ? '' : ` Others may be left: ${incomplete}`
     return {

@@ -82,6 +82,8 @@ export interface RunState {
   /** The workflow's limit for this run, and the permit that the run holds or waits for. */
   limit?: ResolvedLimit
   permit?: Permit
+  /** When a step of the run has first got a permit. */
+  stepGrantedAt?: number
   /** While the run is queued: a copy of its input's row, if that is short. It saves a read. */
   shortInput?: string
   /** When the run has last changed its queue, because the code names another limit. */

@@ -17,7 +17,7 @@ import { LIMITER_STATUS, type LimiterRequest, PAUSED_STATUS, type PermitCheck } 
 import { onGrant, onPermitCheck } from './limits/permit-handlers.ts'
 import { checkLabel } from './options.ts'
 import { AWAIT_RESULT, Resident, type ResultWaiter } from './resident.ts'
-import { changeIf, deleteRun, onChildRetry, retry } from './retries/retry-handlers.ts'
+import { changeIf, deleteRun, onChildRetry, retry, type RunChange } from './retries/retry-handlers.ts'
 import * as runs from './run-handlers.ts'
 import { runIndexOf } from './run-index.ts'
 import { newRunState, runInfoOf, type RunState } from './run-state.ts'
@@ -183,7 +183,8 @@ function handlersOf({ input, signals, run }: AnyDefinition): Record<string, Hand
     [DUE]: own(runs.onDue),
     [GRANTED]: own(onGrant),
     [CHECK_PERMIT]: (ctx: Ctx, check: PermitCheck) => onPermitCheck(residentOf(ctx), check, () => ctx.later()),
-    [CHANGE_IF]: own(changeIf),
+    [CHANGE_IF]: (ctx: Ctx, status: string, change: RunChange) =>
+      changeIf(residentOf(ctx), status, change, () => ctx.later()),
     [START_CHILD]: own(runs.onChildStart),
     [RETRY_CHILD]: own(onChildRetry),
     [CANCEL_CHILD]: own(runs.onChildCancel),

@@ -19,7 +19,7 @@ import type { Discarded } from '../../persistent/messages/discard.ts'
 import { storeOf } from '../../persistent/store-of.ts'
 import { deleteMessage, retryMessage } from '../../persistent/messages/stored-messages.ts'
 import type { KeyCount, KeyQuery, ListedKey, MessageId, MessageQuery, Page } from '../../store/contract.ts'
-import type { BulkChange, ChangedPage } from '../../workflow/retries/bulk.ts'
+import type { BulkChange, ChangedPage, PageRequest } from '../../workflow/retries/bulk.ts'
 import { type UnlistedRuns, unlistedRuns } from '../../workflow/reports.ts'
 import { InspectError } from '../api.ts'
 import { SharedResults } from '../shared-results.ts'
@@ -219,7 +219,7 @@ export class ProbeQuestions {
   searchKeys(search: SearchWire & { limit: number }): Promise<FoundWire> {
     return searchKeys(this.#by, search)
   }
-  changeRuns({ change, ...search }: SearchWire & { change: BulkChange }): Promise<ChangedPage> {
+  changeRuns({ change, ...search }: SearchWire & PageRequest & { change: BulkChange }): Promise<ChangedPage> {
     return changeRuns(this.#by, change, search)
   }
   trouble({ group }: { group: string }): Promise<TroubleWire> {

@@ -9,7 +9,7 @@ import type { Where } from '../../persistent/indexes/find-keys.ts'
 import { groupIndex, type IndexDescription } from '../../persistent/indexes/group-index.ts'
 import { storeOf } from '../../persistent/store-of.ts'
 import { PersistentThread } from '../../persistent/thread.ts'
-import { type BulkChange, type ChangedPage, changePage } from '../../workflow/retries/bulk.ts'
+import { type BulkChange, type ChangedPage, changePage, type PageRequest } from '../../workflow/retries/bulk.ts'
 import { RUN_FIELDS } from '../../workflow/run-index.ts'
 import { InspectError } from '../api.ts'
 import { parseConditions } from '../conditions.ts'
@@ -55,10 +55,14 @@ export async function searchKeys(by: Sends, search: SearchWire & { limit: number
   return { rows, searchable: Object.keys(index?.fields ?? {}), ...rest }
 }
 
-export async function changeRuns(by: Sends, change: BulkChange, search: SearchWire): Promise<ChangedPage> {
+export async function changeRuns(
+  by: Sends,
+  change: BulkChange,
+  search: SearchWire & PageRequest,
+): Promise<ChangedPage> {
   const refs = PersistentThread.of(receiver(by).core).refs.groups.get(search.group)
   if (refs === undefined) throw new InspectError('not-found', `no node has spawned the workflow '${search.group}'`)
-  return await asRequest(changePage(refs, change, whereOf(search, await describe(by, search)), search.after))
+  return await asRequest(changePage(refs, change, whereOf(search, await describe(by, search)), search))
 }
 
 async function describe(by: Sends, { group, showsState }: SearchWire): Promise<IndexDescription | undefined> {

@@ -62,7 +62,8 @@ export async function transaction<const Refs extends readonly AnyRef[], Result>(
   const run = (): Promise<unknown> => {
     // Like an ask, it does not outlast the ask that the current turn handles.
     const until = Math.min(core.platform.now() + deadline, cell?.current?.asker?.until ?? Infinity)
-    return coordinate({ ...terms, until }, given, caller, work as Work)
+    const entry = beginWork(core, cell, 'transaction')
+    return coordinate({ ...terms, until }, given, caller, work as Work).finally(() => endWork(entry))
   }
   const step = limits['~calls'] as TransactionFollower | undefined
   return (await (step?.transact(inStep(terms, run)) ?? run())) as Awaited<Result>
@@ -71,20 +72,19 @@ export async function transaction<const Refs extends readonly AnyRef[], Result>(
 type Work = (...actors: unknown[]) => unknown
 type Terms = Omit<TransactionPlan, 'until'>
 
-function coordinate(
+async function coordinate(
   plan: TransactionPlan,
   given: readonly RoutedRef[],
   caller: Identity | undefined,
   work: Work,
 ): Promise<unknown> {
-  const { core, cell, refs } = plan
+  const { refs } = plan
   const coordinator = new Coordinator(plan)
   const views = given.map(ref => {
     const at = refs.findIndex(other => compareRefs(ref, other) === 0)
     return { id: ref.id, ask: asksOf(ref, ref.limits?.caller ?? caller, coordinator.call.bind(coordinator, at)) }
   })
-  const entry = beginWork(core, cell, 'transaction')
-  return coordinator.run(() => work(...views)).finally(() => endWork(entry))
+  return await coordinator.run(() => work(...views))
 }
 
 const invalid = (why: string): InvalidCall => new InvalidCall(`transaction: ${why}`)

@@ -2,6 +2,7 @@
 //
 // Invariants:
 // - Pages follow the order of the keys. So a run that fails again at once is not retried a second time.
+// - Runs that wait for a limit are put off until all pages are read, and then retried in the order of their queues.
 // - A run is changed only if it still has the status that was asked for.
 import type { KeyedRefs, RoutedRef } from '../../core/actors/keyed-ref.ts'
 import { checkOptionKeys } from '../../core/behaviors/definition.ts'
@@ -11,6 +12,7 @@ import type { FieldsOf, Where } from '../../persistent/indexes/find-keys.ts'
 import { groupIndex } from '../../persistent/indexes/group-index.ts'
 import { checkPersistentGroup } from '../../persistent/keys.ts'
 import { PersistentThread, type StoringThread } from '../../persistent/thread.ts'
+import { compareQueued, type QueuedRun, queuedRunOf } from './queue-order.ts'
 import type { RunChange } from './retry-handlers.ts'
 import { CHANGE_IF, START_CHILD } from '../run-store.ts'
 
@@ -30,11 +32,21 @@ export interface ChangedRuns {
 }
 export interface ChangedPage extends ChangedRuns {
   readonly next?: string | undefined
+  /** The runs that were put off. */
+  readonly queued?: readonly QueuedRun[]
+}
+/** Which runs to change. A node of protocol 9 knows only `after`, and so puts none off. */
+export interface PageRequest {
+  readonly after?: string | undefined
+  readonly putsOffQueued?: true
+  /** Runs that were put off, in their order. They take the place of a page. */
+  readonly queued?: readonly QueuedRun[]
 }
 
 /**
  * Retries the failed runs of a workflow, or those that match: `await retryRuns(orders, { where: { step: 'charge' } })`.
- * With the status `'stuck'`, it resumes those. It does not wait for their ends. Rejects with InvalidCall.
+ * With the status `'stuck'`, it resumes those. They keep their order in a queue. It does not wait for their
+ * ends. Rejects with InvalidCall.
  */
 export function retryRuns<B>(
   group: Keyed<B>,
@@ -58,44 +70,70 @@ async function changeRuns(group: unknown, change: BulkChange, options: { where?:
   const refs = checkPersistentGroup(`${change}Runs`, group)
   checkOptionKeys(`${change}Runs`, options, ['where'])
   const { store } = PersistentThread.of(refs.group.core as StoringThread)
-  return await changeAllPages(after =>
-    store.query(`${change}Runs`, () => changePage(refs, change, { ...options.where }, after)),
+  return await changeAllPages(page =>
+    store.query(`${change}Runs`, () => changePage(refs, change, { ...options.where }, page)),
   )
 }
 
-export async function changeAllPages(change: (after?: string) => Promise<ChangedPage>): Promise<ChangedRuns> {
-  let { count, incomplete, next } = await change()
-  while (next !== undefined) {
-    const page = await change(next)
-    count += page.count
-    incomplete ??= page.incomplete
-    next = page.next
+export async function changeAllPages(change: (page: PageRequest) => Promise<ChangedPage>): Promise<ChangedRuns> {
+  const pages: ChangedPage[] = []
+  do pages.push(await change({ after: pages.at(-1)?.next, putsOffQueued: true }))
+  while (pages.at(-1)!.next !== undefined)
+  const queued = pages.flatMap(page => page.queued ?? []).toSorted(compareQueued)
+  for (let at = 0; at < queued.length; at += PAGE_RUNS)
+    pages.push(await change({ queued: queued.slice(at, at + PAGE_RUNS) }))
+  return {
+    count: pages.reduce((sum, { count }) => sum + count, 0),
+    incomplete: pages.find(page => page.incomplete !== undefined)?.incomplete,
   }
-  return { count, incomplete }
 }
 
 export async function changePage(
   refs: KeyedRefs,
   change: BulkChange,
   where: Where,
-  after?: string,
+  { after, putsOffQueued, queued }: PageRequest,
 ): Promise<ChangedPage> {
   const { name } = refs.group
   if (!refs.protocol.methods.has(START_CHILD)) throw new InvalidCall(`'${name}' is no workflow`)
   const { status = change === 'retry' ? 'failed' : undefined, ...others } = where
   if (typeof status !== 'string' || !STATUSES[change].includes(status))
     throw new InvalidCall(`name the status of the runs to ${change}; it must be one of ${STATUSES[change].join(', ')}`)
+  if (queued !== undefined)
+    return await changeLists(refs, change, status, [...Map.groupBy(queued, ({ queue }) => queue).values()])
   const { items, next, incomplete } = await findPage(refs, status, others, after)
-  let [count, why] = [0, incomplete?.why]
-  const changeOne = async ({ key }: { key: string }): Promise<void> => {
-    try {
-      if (await changeRun(refs.at(key), change, status)) count++
-    } catch (error) {
-      why = `${name}/${key} could not be changed: ${messageOf(error)}`
+  const putOff =
+    change === 'retry' && putsOffQueued ? await Promise.all(items.map(({ key }) => peekQueued(refs, key))) : []
+  const lists = items.flatMap((item, at) => (putOff[at] === undefined ? [[item]] : []))
+  const { count, incomplete: why = incomplete?.why } = await changeLists(refs, change, status, lists)
+  return { count, next, incomplete: why, queued: putOff.filter(run => run !== undefined) }
+}
+
+async function peekQueued({ group: { core, name: group } }: KeyedRefs, key: string): Promise<QueuedRun | undefined> {
+  const stored = await PersistentThread.of(core as StoringThread).store.peek({ group, key })
+  return stored === null ? undefined : queuedRunOf(key, stored.state)
+}
+
+/** Works off the lists side by side, and each in its order. */
+async function changeLists(
+  refs: KeyedRefs,
+  change: BulkChange,
+  status: string,
+  lists: readonly (readonly { key: string }[])[],
+): Promise<ChangedRuns> {
+  let count = 0
+  let incomplete: string | undefined
+  const changeList = async (list: readonly { key: string }[]): Promise<void> => {
+    for (const { key } of list) {
+      try {
+        if (await changeRun(refs.at(key), change, status)) count++
+      } catch (error) {
+        incomplete = `${refs.group.name}/${key} could not be changed: ${messageOf(error)}`
+      }
     }
   }
-  await Promise.all(items.map(changeOne))
-  return { count, next, incomplete: why }
+  await Promise.all(lists.map(changeList))
+  return { count, incomplete }
 }
 
 async function findPage(

@@ -2,20 +2,33 @@
 //
 // Invariant: a run that starts over has a new id. So its idempotency keys, its tickets and the keys of its children are
 // new, unless its plan (retry-plan.ts) names the old ones.
+import type { Later } from '../../api/behavior.ts'
 import type { ChildStart } from '../waiting/children.ts'
 import { INPUT_ROW, RETRY_GUARD, RETRY_GUARD_ROW } from '../journal/journal.ts'
 import { report } from '../reports.ts'
 import type { Resident } from '../resident.ts'
 import { cancel, onChildStart, resume, terminate } from '../run-handlers.ts'
 import { runInfoOf } from '../run-state.ts'
+import { usesQueue } from './queue-order.ts'
 
 const CHANGES = { retry, delete: deleteRun, cancel, terminate }
 
 export type RunChange = keyof typeof CHANGES
 
 /** Checks and changes in one turn, since a run that a query has found may have gone on. */
-export function changeIf(run: Resident, status: string, change: RunChange): boolean {
-  return runInfoOf(run.state).status === status && CHANGES[change](run)
+export function changeIf(
+  run: Resident,
+  status: string,
+  change: RunChange,
+  later: () => Later<boolean>,
+): boolean | Later<boolean> {
+  if (runInfoOf(run.state).status !== status || !CHANGES[change](run)) return false
+  // a run that has to replay first queues with its first commit, and the next run must not pass it
+  const queued = change === 'retry' && usesQueue(run.state) ? run.firstCommit() : undefined
+  if (queued === undefined) return true
+  const reply = later()
+  void queued.then(() => reply.resolve(true))
+  return reply
 }
 
 export function retry(run: Resident): boolean {

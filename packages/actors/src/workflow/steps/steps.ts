@@ -150,18 +150,19 @@ export class Steps {
 
   /** Takes a permit that has been granted, and returns false if no step needs it. */
   grant(grant: Grant, noticeNumber: number): boolean {
-    const { ledger } = this.#run
+    const { ledger, store } = this.#run
     const { ticket } = grant
     const task = this.#queued.get(ticket)
     if (task === undefined || this.followCode(grant, true)) {
       // a grant is repeated if its limiter does not know that it has arrived
-      this.#run.store.offers.answer(ticket, 'taken')
+      store.offers.answer(ticket, 'taken')
       ledger.deleteNotice(noticeNumber)
       return ledger.tasks.values().some(({ entry }) => entry.permit?.ticket === ticket)
     }
     this.#queued.delete(ticket)
     task.entry.permit!.hasRate = grant.hasRate ?? task.entry.permit!.hasRate
     task.grantNotice = noticeNumber
+    ledger.defer(() => (store.state.stepGrantedAt ??= store.now()))
     this.#ready.add(task)
     return true
   }
