@@ -141,6 +141,16 @@ describe.each(BREAKS)('after a %s', how => {
   )
 })
 
+test('an ask to another actor is also reported if a third attempt only repeats it', () =>
+  inWorld(async world => {
+    const next: Work = step =>
+      at(step, 'b')
+        .ask.add(1)
+        .then(() => expect(step.attempt).toBe(3))
+    const end = await twoAttempts(world, 'throw', step => at(step, 'a').ask.add(1), next, { attempts: 3 })
+    expect(end).toMatchObject({ counts: '1100', why: says('may have taken effect twice') })
+  }))
+
 test('a step that finds its actors by a query pays once, wherever the process crashes', async () => {
   reset()
   deployed.job = ctx =>

@@ -145,11 +145,10 @@ export class StepCalls implements TransactionFollower {
   /** Reports a call of an earlier attempt that this one has made to another actor, so that both have taken effect. */
   async #compareAttempts(): Promise<void> {
     const { keyData } = this.#step
-    const added = [...this.#made].filter(call => !this.#earlier.includes(call))
     for (const call of this.#earlier.filter(earlier => !this.#made.has(earlier))) {
       const receipt = await readReceipt(keyData, call).catch(() => undefined)
       this.#learn(call, receipt)
-      const other = added.find(one => isAlike(one, call))
+      const other = this.#made.values().find(one => isAlike(one, call))
       if (other === undefined || !hadEffect(receipt) || this.isClosed) continue
       const [first, second] = [callsIn(keyData, call, receipt).map(callName), keyData.refTo(other.group, other.key).id]
       return this.#step.warnOfEffects(
