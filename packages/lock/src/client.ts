@@ -1,7 +1,7 @@
 // The lock client: `mutex`, `semaphore` and `readWrite`. Each is a name at a lock server, cheap enough to create per
 // use.
 import { InvalidCall, type Ref } from '@troupe/actors'
-import { trackLock } from '@troupe/actors/hosting'
+import { trackLock, warnOfOptions } from '@troupe/actors/hosting'
 import { Acquisition, type Target } from './acquisition.ts'
 import type { AcquireMore, Grant } from './lock-server.ts'
 import type { LockPlatform } from './client-platform.ts'
@@ -131,6 +131,7 @@ class Acquirer implements Mutex<PermitOptions> {
     if (typeof target.locks?.ask !== 'object')
       throw new InvalidCall(`lock '${target.name}': the first argument must be the ref of a lock server`)
     checkOptions(`lock '${target.name}'`, options, LOCK_OPTIONS)
+    warnOfOptions('lock', options, { owner: 'string', delay: 'number', renew: 'boolean', platform: 'object' })
     this.name = target.name
     this.#target = target
   }

@@ -3,7 +3,7 @@
 //
 // Invariant: invalid options are refused here, before anything starts. Options do not change a group that exists.
 import { type Behavior, InvalidCall, type ProtocolOf, type Ref, type ReplyOf } from '@troupe/actors'
-import { describeUnknownOption, withKey } from '@troupe/actors/hosting'
+import { describeUnknownOption, warnOfOptions, withKey } from '@troupe/actors/hosting'
 import { STALE } from './hosting/replica-client.ts'
 import { replicatedHost } from './hosting/replica-actor.ts'
 import type { GroupSpec } from './hosting/replica-spec.ts'
@@ -67,6 +67,7 @@ export function replicated<I extends unknown[], S, H>(
     throw new InvalidCall('replicated: the name of a group must be a string that is not empty')
   const wrong = findInvalidOption({ replicas, nodes, durable, acceptReplay, ...others })
   if (wrong !== undefined) throw new InvalidCall(`replicated '${name}': ${wrong}`)
+  warnOfOptions('replicated: quorums', others.quorums, { prepare: 'number', accept: 'number' })
   try {
     quorumsOf(
       Array.from({ length: replicas }, (_, at) => String(at)),

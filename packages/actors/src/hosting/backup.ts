@@ -20,7 +20,7 @@ export interface Backup {
    */
   readonly omitted?: readonly { readonly path: string; readonly why: string }[]
   /**
-   * The nodes that did not pause the tells between their groups: their Troupe is too old, or they failed, joined or
+   * The nodes that did not pause the tells between their groups: they failed, joined or
    * restarted meanwhile. A restore may then lose such a tell, or have it without its cause. Absent if all nodes did.
    */
   readonly unpaused?: readonly string[]
