@@ -158,6 +158,13 @@ test.for([
   },
 )
 
+test('a node that 0.3.0 has admitted warns if the cluster still has one of 0.1.0', async ({ cluster }) => {
+  await cluster.start('a', releases['0.3.0'], undefined, 0)
+  await cluster.start('old', releases['0.1.0'], undefined, 0)
+  const added = await cluster.start('new', releases.this, undefined, 0)
+  await expect.poll(() => added.stderr, patient).toMatch(/no message can pass.*node old has too old a Troupe/)
+})
+
 test('a cluster of the preview is updated by way of 0.1.0 and 0.2.0, and its keys get `ctx.key`', async ({
   cluster,
 }) => {

@@ -98,6 +98,7 @@ export class HubMembers {
   #expelled: string | null = null
   /** The last reported reason why this node is still joining. */
   #waits: string | undefined
+  #hasWarnedOfVersion = false
 
   constructor(settings: MembershipSettings, deps: HubMembersDeps) {
     this.#deps = deps
@@ -220,9 +221,19 @@ export class HubMembers {
    * Handles a handshake in which a connecting node declares this node down. If this node knows no address of the
    * others, as in a separately founded cluster, and their first message was lost, it gets no other notice.
    */
-  turnedAway({ refusal, trusted, peer }: HandshakeFailure): void {
+  turnedAway(failure: HandshakeFailure): void {
+    const { refusal, trusted, peer } = failure
+    this.#warnOfVersion(peer && nodeIdOf(peer.name, peer.incarnation), failure)
     if (refusal?.reason !== 'found-down' || trusted !== true || peer === undefined) return
     this.step({ kind: 'failed', id: nodeIdOf(peer.name, peer.incarnation), why: 'expelled', reason: refusal.message })
+  }
+  /** Warns, once, of a member whose release does not fit. Voters of a release between the two admit both nodes. */
+  #warnOfVersion(id: NodeId | undefined, { refusal }: HandshakeFailure): void {
+    if (this.#hasWarnedOfVersion || refusal?.reason !== 'version' || id === undefined) return
+    if (this.#membership.roster?.members.includes(id) !== true) return
+    this.#hasWarnedOfVersion = true
+    const message = `no message can pass between this node and ${nameOf(id)}, a member of its cluster: ${refusal.message}`
+    this.#deps.news({ kind: 'warning', name: 'TroupeWarning', message })
   }
   beat(link: Link, bytes: Uint8Array, start: number, end: number): void {
     const nobody = { place: () => false, protocol: () => false }
@@ -297,8 +308,10 @@ export class HubMembers {
     const asked = { ...(id !== undefined && { id }), ...(address !== undefined && { address }) }
     if (next === undefined) return this.step({ kind: 'failed', ...asked, ...whyFailed(failures) })
     const done = (dialed: Dialed): void => {
-      if (dialed.kind === 'failed')
+      if (dialed.kind === 'failed') {
+        this.#warnOfVersion(id, dialed)
         return this.#connect(id, address, addresses, [...failures, this.#classifyFailure(dialed)])
+      }
       this.step({
         kind: 'connected',
         id: dialed.link.id as unknown as NodeId,
