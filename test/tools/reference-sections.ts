@@ -116,7 +116,7 @@ const actors: Entry = {
     },
     {
       title: 'Channels and select',
-      whole: ['Channel', 'ChannelOptions', 'select'],
+      whole: ['Channel', 'ChannelOptions', 'WaitOptions', 'select'],
       rows: ['trySelect', 'after', 'settled', 'Sender', 'Receiver', 'Received', 'Case', 'Won'],
     },
     {

@@ -3,6 +3,7 @@
 // A channel has Go's semantics, on whichever threads its ends are. `send` waits while it is full, and `receive` while
 // it is empty. With capacity 0 the two rendezvous. Values are copied, as in messages. An end can be sent anywhere, also
 // over a channel.
+import type { WaitOptions } from '../core/channels/wait-options.ts'
 import type { Moved } from './transfer.ts'
 import type { Case } from './select.ts'
 
@@ -18,9 +19,10 @@ export type Received<T> =
 export interface Receiver<T> extends AsyncIterable<T> {
   /**
    * Waits for a value. Rejects with ThreadLost when no sender is left that could send one, with the error of
-   * `fail`, and with ActorStopped, TurnEnded or SystemClosed when the waiting code ends.
+   * `fail`, and with ActorStopped, TurnEnded or SystemClosed when the waiting code ends. With a `deadline` or a `signal`,
+   * it may reject with Expired or Aborted, and has then taken no value.
    */
-  receive(): Promise<Received<T>>
+  receive(options?: WaitOptions): Promise<Received<T>>
   /**
    * Takes a value if there is one, without waiting; otherwise `undefined`. If the channel lives on another thread, the
    * first call only asks for the value: try again.
@@ -35,9 +37,10 @@ export interface Sender<T> {
   // These are properties, not methods, so that a Sender<Dog> is not assignable to a Sender<Animal>.
   /**
    * Sends a value. Waits until there is room, or for a receiver if the capacity is 0. Rejects with ChannelClosed or
-   * NotSendable, with ThreadLost when no receiver is left, and as `receive` does when the waiting code ends.
+   * NotSendable, with ThreadLost when no receiver is left, and as `receive` does when the waiting code ends. With a
+   * `deadline` or a `signal`, it may reject with Expired or Aborted, and has then sent nothing.
    */
-  readonly send: (value: T | Moved<T>) => Promise<void>
+  readonly send: (value: T | Moved<T>, options?: WaitOptions) => Promise<void>
   /**
    * Sends a value if that is possible without waiting, and says whether it did. Throws ChannelClosed and NotSendable.
    */

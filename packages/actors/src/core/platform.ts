@@ -88,9 +88,10 @@ export interface Platform {
   readonly transit: TransitLimit
   /**
    * Returns the least loaded thread, for a new actor. If all are lost, returns one whose replacement is expected. The
-   * `preferred` thread counts as having PREFERENCE_IN_ACTORS fewer actors.
+   * `preferred` thread counts as having PREFERENCE_IN_ACTORS fewer actors. `loadOf` replaces the number of actors as
+   * the measure of load.
    */
-  chooseThread(preferred?: number): number
+  chooseThread(preferred?: number, loadOf?: (thread: number) => number): number
   /** Reports that an actor has started on the thread that the platform chose for it. */
   taken?(thread: number): void
   /**
@@ -146,6 +147,15 @@ export interface Platform {
    * 64 by default.
    */
   readonly pace?: number
+  /** On a real thread: shares its time among code that awaits channels (runtime/threads/time-slice.ts). */
+  readonly timeSlice?: {
+    /** One word that changes several times a second, and is much cheaper to read than the clock. */
+    readonly ticks: Int32Array
+    /** Shows the watchdog that the thread is not stuck. */
+    noteProgress(): void
+    /** Resolves with `value` after the event loop has run, and the code that yielded earlier. */
+    next<T>(value: T): Promise<T>
+  }
   /** Calls the callback after the object has been garbage-collected. The call may never happen. */
   watch(object: object, onCollected: () => void): void
   /** Shared memory in which this thread publishes its current turn (core/turns/current-turn.ts). */

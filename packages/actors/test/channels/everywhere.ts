@@ -6,7 +6,7 @@
 // as in Go) must harm no other, and is there when the system closes. No program, nor the close, may bring about a
 // fault, a stray rejection or a dead letter that nobody can have meant.
 import { createSystem, type Events, type Start, type System } from '@troupe/actors'
-import { simulate } from '@troupe/actors/testing'
+import { simulate, simulateNodes } from '@troupe/actors/testing'
 import { afterAll, afterEach, beforeAll, describe, expect, test } from 'vitest'
 import { place, type Placement } from './placement.ts'
 
@@ -105,6 +105,29 @@ export function inSimulations(tests: (ground: Ground) => void, more = 1): void {
               check(await sim.go(program(on, ...args), place(on, 0)).done)
             },
             { threads },
+          )
+        }
+      },
+    })
+  })
+}
+
+/** The same tests in a simulated cluster, with each goroutine on the next node. */
+export function acrossNodes(tests: (ground: Ground) => void): void {
+  const on = ['a', 'b', 'c']
+  describe('across nodes', () => {
+    tests({
+      oneThread: false,
+      rounds: SIMULATED_ROUNDS,
+      async run(program, args, check) {
+        for (let seed = 0; seed < RUNS; seed++) {
+          await simulateNodes(
+            seed,
+            async cluster => {
+              for (const name of on) watch(cluster.system(name), failing)
+              check(await cluster.system('a').go(program(on, ...args), place(on, 0)).done)
+            },
+            { nodes: on.length },
           )
         }
       },

@@ -34,6 +34,11 @@ export interface Program {
   readonly losses?: number
   /** Ends have been sent to the routines' threads, and are yet to come when the exploration begins. */
   readonly cold?: boolean
+  /**
+   * Every thread takes the channels for idle, and no news of their readiness arrives, so a select waits on all its cases
+   * at once. Probes and their timers have too many orders to try them all; random walks cover them.
+   */
+  readonly seemsIdle?: boolean
 }
 
 /** How a routine fared: by which of its cases; a time is the case -1. */
@@ -84,6 +89,13 @@ export class Course implements System {
       for (const on of new Set(program.routines.map(({ on }) => on))) if (on !== home) this.#give(end as never, c, on)
     })
     if (program.cold !== true) world.settle()
+    if (program.seemsIdle === true) this.#makeIdle()
+  }
+
+  #makeIdle(): void {
+    for (const end of this.ends.flat()) chanOf(end!).proxy?.ensureReadiness().subscribe()
+    this.world.settle()
+    for (const c of this.program.homes.keys()) this.homeOf(c)!.awaitedFlags = 0
   }
 
   #give(end: Channel<number>, c: number, on: number): void {

@@ -66,6 +66,7 @@ function programOf({ homes, on, cases, reversed }: Shape): Program {
   return {
     threads: 1 + Math.max(...homes, ...on),
     homes: homes.map(named),
+    seemsIdle: true,
     routines: on.map((thread, i) => ({ on: named(thread), cases: cases[i]! })),
   }
 }

@@ -10,7 +10,7 @@ import { ChannelPeers } from '../../src/core/channels/peers.ts'
 import { Proxy } from '../../src/core/channels/proxy.ts'
 import { defaultLimits } from '../../src/core/platform.ts'
 import type { Channel } from '../../src/api/channel.ts'
-import { after, type Case, select } from '../../src/api/select.ts'
+import { after, type Case, select, trySelect } from '../../src/api/select.ts'
 import { Random } from '../../src/testing/simulation/random.ts'
 import { runWorld, type Simulation } from '../../src/testing/simulation/simulation.ts'
 
@@ -72,7 +72,12 @@ class Streams {
     while (open.size > 0) {
       const cases: Record<string, Case<any> | null> = this.#time()
       channels.forEach((channel, c) => (cases[c] = open.has(c) ? channel.receiving() : null))
-      const won = (await select(cases)) as { case: string; value?: string; done?: boolean }
+      // A try asks the homes to come, so they move while others wait.
+      const won = ((this.chance(3) ? trySelect(cases) : undefined) ?? (await select(cases))) as {
+        case: string
+        value?: string
+        done?: boolean
+      }
       if (won.case === 'late') continue
       if (won.done === true) open.delete(Number(won.case))
       else this.#take(won.value!, Number(won.case), last)

@@ -57,21 +57,23 @@ export class GoroutinePlacement {
   }
 
   #choose(protocol: number, channels: readonly Chan[]): number {
-    const { platform } = this.#core
+    const { platform, spawning } = this.#core
     const computes = this.computes.get(protocol)
     const users = channels.map(chan => this.#users.get(chan))
     const partners = users.flatMap(user => user?.last ?? [])
     const partner = latest(partners)
     if (partner === undefined) {
-      return (this.#lastSpreadTo = this.#spawns.place(computes === false && this.#merged.has(protocol)))
+      const gathers = computes === false && this.#merged.has(protocol)
+      const spread = (preferred?: number): number => spawning.goroutines.chooseThread(protocol, preferred)
+      return (this.#lastSpreadTo = gathers ? this.#spawns.place(true) : this.#spawns.place(false, spread))
     }
     if (new Set(partners).size > 1) for (const merged of partners) this.#merged.add(merged.protocol)
     const twin = latest(users.flatMap((user, index) => user?.byRole.get(roleOf(protocol, index)) ?? []))
     const joins = computes === undefined ? twin === undefined && this.#isDialogue(channels, partner) : !computes
     if (joins) return platform.chooseThread(partner.thread)
-    // The number of actors on a thread says nothing about its load here, so these goroutines take the threads in turn.
+    // At equal load, the goroutines of one role take the threads in turn.
     const threads = threadsAfter(this.#core, twin?.thread ?? this.#lastSpreadTo)
-    return (this.#lastSpreadTo = platform.chooseThread(threads[0]))
+    return (this.#lastSpreadTo = spawning.goroutines.chooseThread(protocol, threads[0]))
   }
 
   /** True if the new goroutine and `partner` have the same two or more channels, and neither can run ahead. */

@@ -1,5 +1,6 @@
 // Finds host threads of this process by their status, which each publishes in shared memory.
-import type { BalanceThread, ThreadStatus } from './thread.ts'
+import type { ThreadStatus } from '../context/thread.ts'
+import type { BalanceThread } from './thread.ts'
 
 export function statusOf({ platform }: BalanceThread, thread: number): ThreadStatus {
   return platform.threadStatus?.(thread) ?? 'unavailable'

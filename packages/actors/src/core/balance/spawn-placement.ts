@@ -31,8 +31,11 @@ export class SpawnPlacement {
   chooseThread(protocol: number): number {
     return this.place(this.talks(protocol))
   }
-  /** Chooses the thread for an actor or goroutine. With `joins`, that is the thread of the current group. */
-  place(joins: boolean): number {
+  /**
+   * Chooses the thread for an actor or goroutine. With `joins`, that is the thread of the current group. `choose` replaces
+   * the choice by the number of actors.
+   */
+  place(joins: boolean, choose?: (preferred?: number) => number): number {
     const { platform } = this.#core
     const now = platform.now()
     const isNewGroup = now - this.#placedAt > MAX_SPAWN_GAP_MS
@@ -40,7 +43,8 @@ export class SpawnPlacement {
     const status = statusOf(this.#core, this.#thread)
     const isEmpty = status !== 'unavailable' && platform.isEmpty?.(this.#thread) === true
     const stays = isEmpty || (joins && (!isNewGroup || status === 'idle'))
-    const thread = platform.chooseThread(stays ? this.#thread : undefined)
+    const preferred = stays ? this.#thread : undefined
+    const thread = choose?.(preferred) ?? platform.chooseThread(preferred)
     if (joins || isNewGroup) this.#thread = thread
     if (joins || isNewGroup || isEmpty) this.#placedAt = now
     return thread

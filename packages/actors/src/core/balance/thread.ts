@@ -2,19 +2,11 @@
 import type { Address } from '../actors/address.ts'
 import type { UpgradeThread } from '../upgrade/thread.ts'
 
-/**
- * A thread's status as a target for moves. `unavailable`: it is the main thread, is starting or retiring, or has a full
- * heap.
- */
-export type ThreadStatus = 'idle' | 'busy' | 'unavailable'
-
 export interface BalanceThread extends UpgradeThread {
   readonly core: BalanceThread
   /** Counts the messages that this thread has sent, modulo 2³². An ask and its reply count as two. */
   readonly sentMessages: number
   readonly platform: UpgradeThread['platform'] & {
-    /** Returns the current status of another thread of this process. */
-    threadStatus?(thread: number): ThreadStatus
     /** True if a running thread of this process has no actors, and none is on its way from here. */
     isEmpty?(thread: number): boolean
     /**

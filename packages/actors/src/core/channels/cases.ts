@@ -3,6 +3,7 @@
 // Invariant: trying a case that is not ready has no effect.
 import type { Cell } from '../turns/cell.ts'
 import type { Chan } from './channel.ts'
+import { CAN_RECEIVE, CAN_SEND } from './readiness.ts'
 
 export abstract class AnyCase {
   /**
@@ -32,6 +33,12 @@ export class ChannelCase extends AnyCase {
     if (chan.broken !== undefined) throw chan.broken
     const got = chan.receiveNow(this.owner)
     return got && { case: name, value: got.value, done: got.done }
+  }
+  /** False if this thread knows that the case would have to wait. */
+  get mayBeReady(): boolean {
+    const { home, proxy } = this.chan
+    const flag = this.sends ? CAN_SEND : CAN_RECEIVE
+    return home === undefined ? proxy!.ensureReadiness().mayBeReady(flag) : (home.readiness & flag) !== 0
   }
 }
 
@@ -92,26 +99,26 @@ export class PromiseCase extends AnyCase {
 export type Cases = Readonly<Record<string, AnyCase | null | undefined>>
 
 /**
- * Tries the cases in random order, for fairness, and returns the result of the first that is ready. Also asks the
- * remote homes of the other cases to move here, as those cases may have been ready too.
+ * Tries the cases in random order, for fairness, and returns the result of the first that is ready. Otherwise `names` is
+ * left in that order, from last to first. With `canWait`, no case is tried behind one that may be ready on another thread.
  */
-export function tryCases(names: string[], cases: Cases, random: () => number): object | undefined {
+export function tryCases(names: string[], cases: Cases, random: () => number, canWait = false): object | undefined {
+  let isTrying = true
   for (let left = names.length; left > 0; left--) {
     const at = left === 1 ? 0 : Math.floor(random() * left)
     const name = names[at]!
-    const selectCase = cases[name]
-    const won = selectCase === null || selectCase === undefined ? undefined : selectCase.try(name)
-    if (won !== undefined) {
-      for (const other of names) if (other !== name) requestHome(cases[other])
-      return won
-    }
+    const selectCase: Cases[string] = isTrying ? cases[name] : undefined
+    const won = selectCase?.try(name)
+    if (won !== undefined) return won
+    if (canWait && selectCase instanceof ChannelCase && selectCase.chan.home === undefined)
+      isTrying = !selectCase.mayBeReady
     names[at] = names[left - 1]!
     names[left - 1] = name
   }
   return undefined
 }
 
-/** Asks for the buffer of a case's channel to move to this thread, because a select can poll only a local buffer. */
+/** Asks for the buffer of a case's channel to move to this thread, because `trySelect` sees only a local buffer. */
 export function requestHome(selectCase: AnyCase | null | undefined): void {
   if (selectCase instanceof ChannelCase) selectCase.chan.proxy?.requestHome()
 }

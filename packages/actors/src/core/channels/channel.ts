@@ -183,12 +183,10 @@ export class Chan {
     }
   }
 
-  /**
-   * Receives a value if the channel's buffer is on this thread and one is available now; otherwise returns undefined.
-   */
+  /** Receives a value, or the end, if this thread knows it to be there. Otherwise returns undefined. */
   receiveNow(owner: Cell | undefined): Received | undefined {
     const { home } = this
-    if (home === undefined) return undefined
+    if (home === undefined) return this.proxy!.readiness?.isDrained ? this.#received(DRAINED, owner) : undefined
     home.received++
     home.noReceiver = undefined
     const value = home.get()

@@ -23,7 +23,7 @@ import type { Wait } from './waiter.ts'
 import { Waits } from '../turns/waits.ts'
 import type { ChannelThread } from './thread.ts'
 
-/** The number of channel operations between two checks of whether to yield to the event loop. */
+/** The number of channel operations between two checks of whether to yield, if the platform sets no pace. */
 const OPERATIONS_PER_YIELD_CHECK = 64
 
 export class Channels {
@@ -39,7 +39,12 @@ export class Channels {
   successor = -1
   /** Set once the system is closed. New waits then fail with this error. */
   closed: SystemClosed | undefined = undefined
+  /** Set by each frame of a channel. The event loop clears it, and lets the code that waited for the frame run. */
+  hasReceived = false
   #untilYieldCheck = OPERATIONS_PER_YIELD_CHECK
+  /** The coarse clock of the time slice, and its value at the last check. */
+  #ticks: Int32Array = new Int32Array(1)
+  #checkedTick = -1
 
   constructor(core: ChannelThread) {
     this.core = core
@@ -72,6 +77,7 @@ export class Channels {
   // ── waits and tickets ───────────────────────────────────────────────────────────────────────────────────────
 
   waitsOf(owner: Cell | undefined): Waits {
+    if (this.#ticks[0] !== this.#checkedTick) this.#noteTick()
     if (owner === undefined) return this.#waitsOutsideActors
     flush(owner) // flush the actor's outbox before it blocks, since the wait may depend on those messages
     return (owner.ensureExtra().waits ??= new Waits())
@@ -86,15 +92,28 @@ export class Channels {
    * would starve timers, sockets and frames from other threads.
    */
   shouldYield(): boolean {
+    if (this.#ticks[0] !== this.#checkedTick) this.#noteTick()
     if (--this.#untilYieldCheck > 0) return false
     const { platform } = this.core
+    const isOverdue = platform.overdue()
     this.#untilYieldCheck = platform.pace ?? OPERATIONS_PER_YIELD_CHECK
-    return platform.overdue()
+    return isOverdue
+  }
+  /** Much time may have passed in few operations: shows that the thread is not stuck, and brings the check forward. */
+  #noteTick(): void {
+    const { timeSlice } = this.core.platform
+    if (timeSlice !== undefined) {
+      timeSlice.noteProgress()
+      this.#ticks = timeSlice.ticks
+      this.#untilYieldCheck = 0
+    }
+    this.#checkedTick = this.#ticks[0]!
   }
   /** Resolves with `value` on a later iteration of the event loop. */
   yieldThen<T>(value: T): Promise<T> {
-    const rested = this.core.platform.yieldToEventLoop().then(() => value)
-    return this.core.noted(rested, 'its turn')
+    const { platform } = this.core
+    const resumed = platform.timeSlice?.next(value) ?? platform.yieldToEventLoop().then(() => value)
+    return this.core.noted(resumed, 'its turn')
   }
 
   ticket(wait: Wait): void {
@@ -176,12 +195,24 @@ export class Channels {
     outbound.channel(thread, message, true, true)
   }
 
+  /** The short way of `receive`, for a frame that needs no forwarding. Returns false if it has not handled the frame. */
+  receiveHere(message: ChannelFrame, value: HeldValue): boolean {
+    const { op, key } = message
+    this.hasReceived = true
+    if (!frame.isToHome(op)) {
+      this.#answer(op, key, message.ticket, message.seq, message.life, value)
+      return true
+    }
+    const chan = this.entries.get(key)?.chan
+    if (chan?.home === undefined || chan.broken !== undefined) return false
+    chan.home.peers!.receive(message, typeof value === 'object' ? retain(value) : value)
+    return true
+  }
   /**
-   * Handles a received channel frame. `value` is borrowed for the call. `pass` forwards the frame to another thread.
+   * Handles any other frame for a home. `value` is borrowed for the call. `pass` forwards the frame to another thread.
    */
   receive(message: ChannelFrame, value: HeldValue, pass: (thread: number) => void): void {
-    const { op, key, origin, ticket, seq, life: incarnation } = message
-    if (!frame.isToHome(op)) return this.#answer(op, key, ticket, seq, incarnation, value)
+    const { key, origin } = message
     const entry = this.entries.get(key)
     const chan = entry?.known
     if (chan?.home !== undefined) {
@@ -246,6 +277,7 @@ export class Channels {
     const { proxy } = entry
     if (proxy === undefined || (incarnation !== proxy.incarnation && op !== frame.SETTLED)) return
     if (op === frame.CREDIT) proxy.credited(ticket)
+    else if (op === frame.READY) proxy.readiness?.update(ticket, seq)
     else if (op === frame.REVOKE) proxy.revoked()
     else if (op === frame.CLOSED) proxy.closed = true
     else if (op === frame.SETTLED) proxy.settled(ticket)
@@ -297,6 +329,7 @@ export class Channels {
     checkArrived(this, entry, home)
     home.settle()
     home.peers?.begin()
+    proxy?.readiness?.resumeAll()
   }
 
   #moved(entry: ChannelEntry, to: number, epoch: number): void {

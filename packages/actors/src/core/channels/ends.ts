@@ -8,6 +8,8 @@ import { ChannelCase } from './cases.ts'
 import type { Cell } from '../turns/cell.ts'
 import { type Chan, OVERFLOWS, type Received } from './channel.ts'
 import type { ChannelDescriptor } from './entries.ts'
+import { performWithin } from './limited-wait.ts'
+import type { WaitOptions } from './wait-options.ts'
 import { NotSendable } from '../errors.ts'
 import type { ChannelReceiver } from './thread.ts'
 import { serializerKey, type Serializer } from '../values/sendable.ts'
@@ -49,7 +51,9 @@ export class Sender extends End {
     super(chan, owner)
     if (owner !== undefined) senderOwners.add(owner)
   }
-  send(value: unknown): Promise<unknown> {
+  send(value: unknown, options?: WaitOptions): Promise<unknown> {
+    // A bound `send` may be the callback of `map`, which passes an index.
+    if (typeof options === 'object') return performWithin(this.sending(value), options)
     return this.chan.send(value, this.owner)
   }
   trySend(value: unknown): boolean {
@@ -73,7 +77,8 @@ export class Sender extends End {
 }
 
 export class Receiver extends End {
-  receive(): Promise<Received> {
+  receive(options?: WaitOptions): Promise<Received> {
+    if (options !== undefined) return performWithin(this.receiving(), options) as Promise<Received>
     return this.chan.receive(this.owner)
   }
   tryReceive(): Received | undefined {
@@ -118,7 +123,8 @@ export class Channel extends Sender {
   get receiver(): Receiver {
     return (this.#receiver ??= new Receiver(this.chan, this.owner))
   }
-  receive(): Promise<Received> {
+  receive(options?: WaitOptions): Promise<Received> {
+    if (options !== undefined) return performWithin(this.receiving(), options) as Promise<Received>
     return this.chan.receive(this.owner)
   }
   tryReceive(): Received | undefined {

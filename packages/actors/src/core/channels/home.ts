@@ -10,6 +10,7 @@ import type { Chan, ChannelOverflow } from './channel.ts'
 import { goneError } from './errors.ts'
 import { discard, type HeldValue, isDetached, takeOffered } from './value.ts'
 import type { ChannelPeers } from './peers.ts'
+import { CAN_RECEIVE, CAN_SEND, IS_DRAINED } from './readiness.ts'
 import { choose, choosePair, type Waiter, WaitQueue } from './waiter.ts'
 import type { ChannelThread } from './thread.ts'
 
@@ -43,6 +44,8 @@ export class Home {
   /** After a thread loss: the error for receivers if no sender is left, and for senders if no receiver is left. */
   noSender: Error | undefined = undefined
   noReceiver: Error | undefined = undefined
+  /** The flags of `readiness` that some peer must be notified of. */
+  awaitedFlags = 0
   #isRetryScheduled = false
   /** How often in a row this channel has retried to complete waiting selects that another channel had locked. */
   #retries = 0
@@ -59,6 +62,15 @@ export class Home {
   }
 
   // ── non-blocking operations ─────────────────────────────────────────────────────────────────────────────────
+
+  /** Which operations would not have to wait, as the flags of readiness.ts. Credit counts as room: it can be revoked. */
+  get readiness(): number {
+    const { state, buffer } = this
+    if (state === 'closed' && buffer.count === 0) return CAN_RECEIVE | CAN_SEND | IS_DRAINED
+    const canReceive = buffer.count > 0 || this.senders.first !== undefined
+    const canSend = state !== 'open' || buffer.count < this.capacity || !this.blocked
+    return (canReceive ? CAN_RECEIVE : 0) | (canSend ? CAN_SEND : 0)
+  }
 
   /** Whether a send would have to wait. */
   get blocked(): boolean {
@@ -81,6 +93,7 @@ export class Home {
     if (this.#hasRoom) {
       this.buffer.push(takeOffered(value))
       if (this.receivers.first !== undefined) this.settle()
+      else if (this.awaitedFlags !== 0) this.peers?.announceReadiness()
       return true
     }
     if (this.overflow === 'wait') {
@@ -112,6 +125,7 @@ export class Home {
       const value = buffer.shift()
       if (this.senders.first !== undefined) this.#admit()
       this.peers?.grantCredit()
+      if (this.awaitedFlags !== 0) this.peers?.announceReadiness()
       return value
     }
     if (this.state === 'closed') return DRAINED
@@ -149,6 +163,7 @@ export class Home {
     if (this.granted > 0 && this.senders.first !== undefined) this.peers!.revoke()
     else this.peers?.grantCredit()
     this.peers?.waiters.letGo()
+    if (this.awaitedFlags !== 0) this.peers?.announceReadiness()
     if (!this.#isRetryScheduled) this.#retries = 0
   }
 
@@ -285,6 +300,7 @@ export class Home {
     if (this.state !== 'closing' || this.granted > 0) return
     this.state = 'closed'
     this.#endWaiters()
+    if (this.awaitedFlags !== 0) this.peers?.announceReadiness()
   }
 
   /** Ends the waiting senders of a closed channel, and the waiting receivers once it is drained. */

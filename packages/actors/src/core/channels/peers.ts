@@ -13,6 +13,7 @@ import { FIRST_REMOTE_THREAD } from '../platform.ts'
 import * as frame from '../frames/channel-frame.ts'
 import type { Home } from './home.ts'
 import { RemoteWaiters, waiterOf } from './remote-waiter.ts'
+import { CAN_RECEIVE, CAN_SEND, IS_DRAINED } from './readiness.ts'
 import type { Proxy } from './proxy.ts'
 
 // ── one peer ─────────────────────────────────────────────────────────────────────────────────────────────────
@@ -37,6 +38,9 @@ export class ChannelPeer {
   revoking = false
   sent = false
   received = false
+  /** The number of the peer's latest probe, and the flags of readiness that it has not been sent since. */
+  probe = 0
+  awaitedFlags = 0
   constructor(thread: number, incarnation: number, next: number) {
     this.thread = thread
     this.incarnation = incarnation
@@ -48,6 +52,7 @@ export class ChannelPeer {
 
 /** The maximum number of buffer slots that one grant of credit reserves for a sender on another thread. */
 const MAX_CREDIT_PER_GRANT = 65_536
+const ALL_FLAGS = CAN_RECEIVE | CAN_SEND | IS_DRAINED
 
 export class ChannelPeers {
   readonly home: Home
@@ -116,6 +121,10 @@ export class ChannelPeers {
   find(thread: number, incarnation: number): ChannelPeer | undefined {
     const last = this.#last
     if (last !== undefined && last.thread === thread && last.incarnation === incarnation) return last
+    return this.#search(thread, incarnation)
+  }
+  // A function with a closure allocates its context at each call, so the closures stay out of those that run per value.
+  #search(thread: number, incarnation: number): ChannelPeer | undefined {
     return (this.#last = this.all.find(peer => peer.thread === thread && peer.incarnation === incarnation))
   }
   has(thread: number): boolean {
@@ -128,7 +137,7 @@ export class ChannelPeers {
   receive(message: ChannelFrame, value: HeldValue): void {
     const { origin, life: incarnation, seq } = message
     if (message.op === frame.DROP) return this.#drop(origin, incarnation)
-    if (this.home.core.peers.hasLost(origin) || this.dropped.has(`${origin} ${incarnation}`))
+    if (this.home.core.peers.hasLost(origin) || (this.dropped.size > 0 && this.dropped.has(`${origin} ${incarnation}`)))
       return this.#discardStale(message, value)
     // A forwarded frame shows that its sender still uses the channel's old thread. The channel must not move again
     // until that sender has switched over.
@@ -216,6 +225,7 @@ export class ChannelPeers {
         this.#takeBackCredit(peer, message.ticket)
         return this.#considerMove()
       case frame.WANT:
+        if (message.ticket !== 0) return this.#answerProbe(peer, message.ticket)
         this.placement.wanted(peer.thread)
         return this.#considerMove()
       case frame.SWITCHED:
@@ -280,6 +290,10 @@ export class ChannelPeers {
     if (this.placement.leaving || home.overflow !== 'wait') return
     const free = home.capacity - home.buffer.count - home.granted
     if (free * 2 < home.capacity || free === 0) return
+    this.#grant(peer, free)
+  }
+  #grant(peer: ChannelPeer, free: number): void {
+    const { home } = this
     // A sole sender may get all of the free space.
     const alone = home.sent === 0 && !this.all.some(other => other !== peer && other.sent)
     const amount = Math.min(alone ? free : Math.floor(free / 2), MAX_CREDIT_PER_GRANT)
@@ -306,6 +320,27 @@ export class ChannelPeers {
   }
 
   // ── notices from the home ───────────────────────────────────────────────────────────────────────────────────
+
+  #answerProbe(peer: ChannelPeer, probe: number): void {
+    peer.probe = probe
+    peer.awaitedFlags = ALL_FLAGS
+    this.#sendReady(peer, this.home.readiness)
+    this.home.awaitedFlags |= peer.awaitedFlags
+  }
+  /** Notifies the peers that take the channel to be less ready than it is. */
+  announceReadiness(): void {
+    const { home } = this
+    const flags = home.readiness
+    if ((home.awaitedFlags & flags) === 0) return
+    home.awaitedFlags &= ~flags
+    for (const peer of this.all) if ((peer.awaitedFlags & flags) !== 0) this.#sendReady(peer, flags)
+  }
+  #sendReady(peer: ChannelPeer, flags: number): void {
+    const { chan, core } = this.home
+    peer.awaitedFlags &= ~flags
+    const reported = ALL_FLAGS & ~peer.awaitedFlags
+    core.channels.sendToPeer(peer.thread, chan.key!, frame.READY, peer.probe, reported, peer.incarnation)
+  }
 
   closed(): void {
     for (const peer of this.all) this.#notifyClosed(peer)
@@ -353,7 +388,7 @@ export class ChannelPeers {
 // need no answer, and a sender and receiver on the same thread need no other thread.
 //
 // The first rule that matches applies:
-// - A thread polls without waiting (`tryReceive`, or a `select` that skips a remote case). Only the home can answer a
+// - A thread polls without waiting (`trySend`, `tryReceive` or `trySelect`). Only the home can answer a
 //   poll, so the home moves there after a minimum stay.
 // - One thread has been the only receiver for a while. The home moves there.
 // - Several threads receive and only one sends. The home moves to the sender, so that no receiver delays another.

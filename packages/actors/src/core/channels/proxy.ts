@@ -14,6 +14,7 @@ import { type HeldValue, packable } from './value.ts'
 import { MovedBytes } from '../values/transfer.ts'
 import { TimerNode } from '../timers.ts'
 import type { ChannelOverflow } from './channel.ts'
+import { RemoteReadiness } from './readiness.ts'
 import type { Wait } from './waiter.ts'
 import type { ChannelThread } from './thread.ts'
 
@@ -35,6 +36,8 @@ export class Proxy extends TimerNode {
   sent = 0
   closed = false
   routes: number[] = []
+  /** Undefined until a select or a poll needs it. */
+  readiness: RemoteReadiness | undefined = undefined
   #credit = 0
   #used = false
   /**
@@ -148,7 +151,11 @@ export class Proxy extends TimerNode {
     const now = this.core.platform.now()
     if (now - this.#lastMoveRequestAt < MOVE_REQUEST_INTERVAL_MS) return
     this.#lastMoveRequestAt = now
+    this.ensureReadiness().subscribe() // the home may never come, and the poll must still see a close
     this.#post(frame.WANT, 0)
+  }
+  ensureReadiness(): RemoteReadiness {
+    return (this.readiness ??= new RemoteReadiness(this.core, probe => void this.#post(frame.WANT, probe)))
   }
 
   // ── credit ──────────────────────────────────────────────────────────────────────────────────────────────────
@@ -183,6 +190,7 @@ export class Proxy extends TimerNode {
     if (epoch <= this.epoch) return
     this.#post(frame.SWITCHED, epoch)
     this.routes.push(this.homeThread)
+    this.readiness?.reset()
     this.homeThread = to
     this.epoch = epoch
   }

@@ -4,13 +4,16 @@
 // first channel, timer, promise or signal to fire chooses it. While all its channels have their homes on this thread,
 // the flag `settled` decides. Otherwise a claim word in shared memory decides (claims.ts).
 //
+// Trying a case on another thread takes a round trip. If that case may be ready (readiness.ts), the ready cases behind
+// it in the order, and the timeouts, are held back until its home has answered.
+//
 // Invariants:
 // - A select ends once. Then its waiters are dequeued or withdrawn, its claim word released, and its timers cleared.
 // - A losing case has no effect: its value is not sent, and its bytes are not detached.
 import { checkOptionKeys } from '../behaviors/definition.ts'
 import { Aborted, InvalidCall, describeValue } from '../errors.ts'
 import { AnyCase, type Cases, ChannelCase, PromiseCase, TimeCase, tryCases, requestHome } from './cases.ts'
-import { End } from './ends.ts'
+import { CAN_RECEIVE, CAN_SEND } from './readiness.ts'
 import { pendingStop, Wait } from './waiter.ts'
 import { FIRST_REMOTE_THREAD } from '../platform.ts'
 import type { Cell } from '../turns/cell.ts'
@@ -52,7 +55,7 @@ export function selectFrom(cases: Cases, options: { signal?: AbortSignal | undef
   const { core } = first.chan
   core.scheduler.balancer?.usesChannel(first.owner)
   const names = Object.keys(cases)
-  const won = tryCases(names, cases, () => core.platform.random())
+  const won = tryCases(names, cases, () => core.platform.random(), true)
   if (won !== undefined) return core.channels.shouldYield() ? core.channels.yieldThen(won) : Promise.resolve(won)
   return new Selection(core, first.owner).wait(names, cases, signal)
 }
@@ -67,7 +70,7 @@ export function tryFrom(cases: Cases): object | undefined {
   const first = firstChannel('trySelect', cases)
   const names = Object.keys(cases)
   const won = tryCases(names, cases, () => first?.chan.core.platform.random() ?? 0)
-  if (won === undefined) for (const name of names) requestHome(cases[name])
+  for (const name of names) if (name !== (won as { case: string } | undefined)?.case) requestHome(cases[name])
   return won
 }
 
@@ -93,7 +96,7 @@ function firstChannel(call: string, cases: Cases): ChannelCase | undefined {
 }
 function noCase(call: string, name: string, selectCase: {}): InvalidCall {
   const prefix = `${call}: the case '${name}' is`
-  if (selectCase instanceof End) {
+  if (typeof selectCase === 'object' && ('receiving' in selectCase || 'sending' in selectCase)) {
     return new InvalidCall(`${prefix} a channel; say which: receiving(), or sending(value)`)
   }
   if (typeof (selectCase as PromiseLike<unknown>).then === 'function') {
@@ -139,6 +142,12 @@ function soonest(cases: Cases): { name: string; ms: number } | undefined {
 
 // ── a waiting select ─────────────────────────────────────────────────────────────────────────────────────────
 
+/** A timeout that is due waits at most this long for the answer of a home that may be ready. */
+const MAX_TIMEOUT_DELAY_MS = 250
+
+/** A case that may be ready: the wait at its channel, or the result of a case without one. */
+type Candidate = Wait | object
+
 export class Selection implements WaitNode {
   listed: Waits | undefined = undefined
   prior: WaitNode | undefined = undefined
@@ -152,6 +161,10 @@ export class Selection implements WaitNode {
   readonly #cleanups: (() => void)[] = []
   /** True once the select has ended or, if it waits only on this thread, once a channel has chosen it. */
   settled = false
+  /** While a home's answer is awaited: the cases that have yet to be tried, from last to first. */
+  #candidates: Candidate[] | undefined = undefined
+  /** One start time for all timeouts, as the thread may stall between two cases. */
+  #since: number | undefined = undefined
   #claimAt = -1
   /**
    * Set while a channel on another node has reserved the select: the case for that channel. Local attempts to choose
@@ -180,8 +193,8 @@ export class Selection implements WaitNode {
     this.core.channels.waitsOf(this.owner).add(this)
     try {
       this.#prepare(names, cases)
-      if (this.#waits.some(({ chan }) => chan.home === undefined)) this.publish()
-      for (const wait of this.#waits) if (!this.settled) wait.chan.enter(wait)
+      if (this.#waits.some(({ chan }) => chan.home === undefined)) this.#enterInOrder(names, cases)
+      else this.#enterAll(names, cases)
       if (signal !== undefined && !this.settled) this.#listenForAbort(signal)
     } catch (error) {
       this.#chosenBy(() => this.lose(error))
@@ -190,21 +203,77 @@ export class Selection implements WaitNode {
   }
 
   #prepare(names: readonly string[], cases: Cases): void {
-    let since: number | undefined // one start time for all timeouts, as the thread may stall between two cases
+    for (const name of names) {
+      const selectCase = cases[name]
+      if (!(selectCase instanceof ChannelCase)) continue
+      const wait = new Wait(selectCase.chan, selectCase.owner, selectCase.sends, this, this.#names.push(name) - 1)
+      if (selectCase.sends) wait.value = offer(this.core, selectCase.value)
+      this.#waits.push(wait)
+    }
+  }
+
+  /** Waits on cases of which none is ready. */
+  #enterAll(names: readonly string[], cases: Cases): void {
+    if (names.length > this.#waits.length) for (const name of names) this.#listen(name, cases[name])
+    for (const wait of this.#waits) if (!this.settled) wait.chan.enter(wait)
+  }
+  /** Waits for a case without a channel. */
+  #listen(name: string, selectCase: Cases[string]): void {
+    if (selectCase instanceof TimeCase) {
+      const timer = new Alarm(() => this.#timeOut(name))
+      this.#timers.push(timer)
+      this.core.timers.set(timer, (this.#since ??= this.core.platform.now()) + selectCase.ms)
+    } else if (selectCase instanceof PromiseCase) {
+      this.#cleanups.push(selectCase.whenSettled(() => this.#chosenBy(() => this.#end(selectCase.try(name)!))))
+    }
+  }
+  #timeOut(name: string): void {
+    if (this.#candidates === undefined) return this.#chosenBy(() => this.#end({ case: name }))
+    this.#candidates.unshift({ case: name })
+    this.#cleanups.push(this.core.later(MAX_TIMEOUT_DELAY_MS, () => this.#tryCandidates(false)))
+  }
+
+  /** Waits at once on the cases that are not ready, and tries the others one by one. */
+  #enterInOrder(names: readonly string[], cases: Cases): void {
+    this.publish()
+    const candidates: Candidate[] = (this.#candidates = [])
+    const blocked: Wait[] = []
+    let index = 0
     for (const name of names) {
       const selectCase = cases[name]
       if (selectCase instanceof ChannelCase) {
-        const wait = new Wait(selectCase.chan, selectCase.owner, selectCase.sends, this, this.#names.push(name) - 1)
-        if (selectCase.sends) wait.value = offer(this.core, selectCase.value)
-        this.#waits.push(wait)
-      } else if (selectCase instanceof TimeCase) {
-        const timer = new Alarm(() => this.#chosenBy(() => this.#end({ case: name })))
-        this.#timers.push(timer)
-        this.core.timers.set(timer, (since ??= this.core.platform.now()) + selectCase.ms)
-      } else if (selectCase instanceof PromiseCase) {
-        this.#cleanups.push(selectCase.whenSettled(() => this.#chosenBy(() => this.#end(selectCase.try(name)!))))
+        ;(selectCase.mayBeReady ? candidates : blocked).push(this.#waits[index++]!)
+        continue
       }
+      const result = selectCase?.try(name)
+      if (result === undefined) this.#listen(name, selectCase)
+      else candidates.push(result)
     }
+    // The homes are probed together, so that many idle channels cost one round trip.
+    for (const later of candidates.slice(0, -1)) if (later instanceof Wait) later.chan.proxy?.readiness?.subscribe()
+    for (const wait of blocked) if (!this.settled) wait.chan.enter(wait)
+    this.#tryCandidates()
+  }
+  #tryCandidates(mayPause = true): void {
+    const candidates = this.#candidates ?? []
+    try {
+      while (candidates.length > 0 && !this.settled) {
+        const candidate = candidates.pop()!
+        if (!(candidate instanceof Wait)) this.#chosenBy(() => this.#end(candidate))
+        else if (this.#enterAndPause(candidate, mayPause && candidates.length + this.#timers.length > 0)) return
+      }
+    } catch (error) {
+      this.#chosenBy(() => this.lose(error))
+    }
+    this.#candidates = undefined
+  }
+  /** Waits on a case. Returns true if its rivals must now wait for the answer of its home. */
+  #enterAndPause(wait: Wait, hasRivals: boolean): boolean {
+    wait.chan.enter(wait)
+    const readiness = wait.chan.proxy?.ensureReadiness()
+    if (!hasRivals || this.settled || readiness?.mayBeReady(wait.sends ? CAN_SEND : CAN_RECEIVE) !== true) return false
+    this.#cleanups.push(readiness.afterAnswer(() => this.#tryCandidates()))
+    return true
   }
 
   #listenForAbort(signal: AbortSignal): void {

@@ -100,6 +100,7 @@ class Sleep extends TimerNode implements WaitNode {
 
   fire(): void {
     this.listed?.remove(this)
+    this.#cell.core.platform.timeSlice?.noteProgress()
     this.#done()
   }
   /** Rejects the sleep because its goroutine is being stopped. */

@@ -32,6 +32,7 @@ import type { LoadedBehavior, Protocol } from '../behaviors/protocol.ts'
 import { sealedFor, unsealedFrom } from '../values/sealed.ts'
 import { beginStopping } from '../supervision/lifecycle.ts'
 import { FIRST_REMOTE_THREAD } from '../platform.ts'
+import { GoroutineSpread } from './goroutine-spread.ts'
 import { PendingStarts } from './pending-starts.ts'
 import { type NumberedSource, SourceNumbers } from './source-numbers.ts'
 import type { ContextThread } from './thread.ts'
@@ -93,8 +94,10 @@ export class Spawning {
   readonly #core: ContextThread
   readonly #pendingStarts: PendingStarts
   readonly #sourceNumbers = new SourceNumbers()
+  readonly goroutines: GoroutineSpread
   constructor(core: ContextThread) {
     this.#core = core
+    this.goroutines = new GoroutineSpread(core)
     this.#pendingStarts = new PendingStarts(core)
   }
 
@@ -182,6 +185,8 @@ export class Spawning {
     const parent = by?.extra?.run === undefined ? by?.address : by.parent
     const started = this.#spawn({ call: 'go', behavior, init, options, by, parent })
     const { address, outcome } = started
+    if (by === undefined && options.on === undefined)
+      this.goroutines.add(address.home, address.protocol.number, outcome)
     if (parent === undefined) return started
     const { directory, calls } = this.#core
     const child = directory.at(address)
@@ -225,8 +230,8 @@ export class Spawning {
     if (on !== undefined) return threadOf(this.#core, on, 'spawn')
     if (by !== undefined || isDispatcher(behavior)) return platform.thread
     const { balancer } = scheduler
-    if (balancer === undefined) return platform.chooseThread()
-    if (call === 'spawn') return balancer.chooseThread(protocol)
+    if (call === 'spawn') return balancer?.chooseThread(protocol) ?? platform.chooseThread()
+    if (balancer === undefined) return this.goroutines.chooseThread(protocol.number)
     // A goroutine's init ends with its own mailbox, which is no argument.
     return balancer.chooseGoroutineThread(protocol, (init as unknown[]).slice(0, -1))
   }

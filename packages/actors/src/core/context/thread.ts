@@ -9,8 +9,18 @@ import type { FailoverThread } from '../failover/thread.ts'
 import type { SpawnCall, Spawning } from './spawn.ts'
 import type { TurnThread } from '../turns/thread.ts'
 
+/**
+ * A thread's status as a target for moves and goroutines. `unavailable`: it is the main thread, is starting or retiring,
+ * or has a full heap.
+ */
+export type ThreadStatus = 'idle' | 'busy' | 'unavailable'
+
 export interface ContextThread extends FailoverThread {
   readonly core: ContextThread
+  readonly platform: FailoverThread['platform'] & {
+    /** Returns the current status of another thread of this process. */
+    threadStatus?(thread: number): ThreadStatus
+  }
   readonly spawning: Spawning
   /** Runs functions outside of the actors' threads, for `run` (core/offload/runs.ts). */
   readonly offloads: FailoverThread['offloads'] & {

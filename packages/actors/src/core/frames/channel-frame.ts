@@ -23,7 +23,8 @@
 //   WITHDRAW  cancels the operation with this ticket
 //   CLOSE     closes the channel. ticket: the unused credit
 //   RETURN    ticket: the unused credit that the sender gives back
-//   WANT      the sender polls without waiting, and invites the home to move to its thread
+//   WANT      the sender polls without waiting, and invites the home to move to its thread. With a ticket other
+//             than 0 it is a probe instead, which asks for READY. A home of release 9 does not answer probes
 //   SWITCHED  the sender now writes to the home of epoch `ticket`
 //   BYE       the sender holds no more ends
 //   DROP      like BYE, but out of sequence, because earlier frames may be lost
@@ -42,6 +43,7 @@
 //   GONE      acknowledges BYE: the home will not move to the receiver
 //   HOLD      asks to reserve the ticket's select, which is on another node, for this home
 //   LET_GO    cancels a HOLD
+//   READY     seq: which operations would not wait (core/channels/readiness.ts). ticket: the receiver's latest probe
 
 export const GREET = 1
 export const PUT = 2
@@ -72,6 +74,7 @@ export const BROKEN = 27
 export const GONE = 28
 export const HOLD = 29
 export const LET_GO = 30
+export const READY = 31
 
 /** True if the operation goes to the thread that holds the channel's buffer, and false if that thread sends it. */
 export function isToHome(op: number): boolean {

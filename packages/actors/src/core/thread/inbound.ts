@@ -161,8 +161,11 @@ export class Inbound {
     let value: unknown
     if ((head & 3) === frame.PACKED) value = new ((flags & ENDS) === 0 ? Parcel : EndsParcel)(bytes, at, end)
     else if (((head >>> 2) & 63) !== 0) value = this.#readSingle(head, bytes, at)
+    if (!this.#core.channels.receiveHere(message, value)) this.#channelElsewhere(bytes, words, base, value)
+  }
+  #channelElsewhere(bytes: Uint8Array, words: Int32Array, base: number, value: unknown): void {
     const { outbound, channels } = this.#core
-    channels.receive(message, value, to => outbound.pass(to, bytes, base * 4, words[base]!))
+    channels.receive(this.#channelFrame, value, to => outbound.pass(to, bytes, base * 4, words[base]!))
   }
 
   /** Decodes a reply or failure, and settles the ask. A user's codec may throw, or be unknown on this thread. */

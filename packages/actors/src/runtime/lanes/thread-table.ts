@@ -47,6 +47,7 @@ const CHANGES = 1
 const FIRST_CHANGES = 2
 const INCARNATIONS = 3
 const INSPECTED = 4
+const TICKS = 5
 const SLOTS = 32
 const REPLACEMENTS = SLOTS + HUB + 1
 const GLOBAL_WORDS = REPLACEMENTS + HUB + 1
@@ -291,6 +292,14 @@ export class ThreadTable {
     Atomics.add(this.words, FIRST_CHANGES, 1)
     Atomics.add(this.words, CHANGES, 1)
     for (let slot = 0; slot < this.slots; slot++) this.nudge(slot)
+  }
+
+  /** A view of the word in which the watchdog counts its checks: a coarse clock. It stays 0 without a watchdog. */
+  get ticks(): Int32Array {
+    return this.words.subarray(TICKS, TICKS + 1)
+  }
+  tick(): void {
+    Atomics.add(this.words, TICKS, 1)
   }
 
   /** True if more threads run or spin than there are cores, so that spinning would slow the working threads. */

@@ -71,6 +71,8 @@ export interface EventLoopDeps {
   readonly receive: Receive
   /** True if a frame from another thread may arrive within microseconds, so that spinning is worthwhile. */
   expecting(): boolean
+  /** `hasReceived` is set when a frame of a Go-style channel arrives. The loop clears it. */
+  readonly channels?: { hasReceived: boolean }
   /** The liveness counter that the watchdog reads. The loop increments it on every slice, probe and sleep. */
   readonly heartbeat?: ThreadHeartbeat | undefined
   /** Runs periodic work: about twice a second on a busy thread, less often on an idle thread. */
@@ -162,6 +164,15 @@ export class EventLoop {
   readonly #checkAfterSlice = (): void => {
     if (this.#wakeRequested) return this.#onMicrotask()
     this.#queued = false
+  }
+
+  /** Shows other threads that code runs here between the slices, so that the thread looks neither stuck nor idle. */
+  noteProgress(): void {
+    if (this.#closed) return
+    this.#deps.heartbeat?.beat()
+    if (this.#state === RUNNING) return
+    this.#setState(RUNNING)
+    this.#arm()
   }
 
   /** True while a slice (a batch of actor work) runs. Frames posted now are flushed at its end. */
@@ -280,6 +291,13 @@ export class EventLoop {
     const unread = lanes.poll(this.#deps.receive)
     const hasReady = this.#run(Math.min(this.#until, this.#now + POLL_INTERVAL_MS))
     lanes.flush()
+    const { channels } = this.#deps
+    if (channels?.hasReceived === true) {
+      // Code that awaits a channel runs in microtasks, after the slice. Polling on would hold a receiver back until its
+      // sender has run out of credit. The immediate that follows each slice finds the unread frames.
+      channels.hasReceived = false
+      return hasReady || this.#wakeRequested
+    }
     return unread || hasReady || this.#wakeRequested || lanes.hasWork()
   }
 

@@ -78,6 +78,7 @@ export class HostThreads implements LogicalThreads {
       this.#startIncarnation(logicalThread, thread)
     }
     if (Math.min(rules.blockedAfter, rules.endBlockedAfter) === Infinity) return
+    memory.threadTable.tick() // shows the threads that there will be a watchdog
     this.#watchdog = new Watchdog(memory.buffers, rules, error => events.unwatched(error))
   }
 

@@ -7,7 +7,7 @@
 import { AsyncLocalStorage } from 'node:async_hooks'
 import { performance } from 'node:perf_hooks'
 import { threadId } from 'node:worker_threads'
-import type { ThreadStatus } from '../../core/balance/thread.ts'
+import type { ThreadStatus } from '../../core/context/thread.ts'
 import type { BehaviorValue, Source } from '../../core/behaviors/definition.ts'
 import type { ServedThread, ThreadPlatform } from '../../core/thread/platform.ts'
 import { HUB } from '../../core/peers/thread-ids.ts'
@@ -36,6 +36,7 @@ import type { Paths } from '../paths/paths.ts'
 import { PoolOffloading } from '../offload/offloading.ts'
 import type { OpenPaths } from './open-paths.ts'
 import { FULL_HEAP_RATIO, Placement } from './placement.ts'
+import { TimeSlice } from './time-slice.ts'
 import { ThreadHeartbeat } from '../lanes/heartbeat.ts'
 import { SharedMemory } from '../lanes/shared-memory.ts'
 import { SharedTable } from '../codec/shared-table.ts'
@@ -49,8 +50,6 @@ import { isBareArray } from '../codec/bare-arrays.ts'
 
 /** After a `threadFull` event, heap use must fall below this fraction before the event can fire again. */
 const RECOVERED_HEAP_RATIO = 0.75
-/** Code that never really waits, such as a tight loop of sends, must yield to the event loop after this long. */
-const MAX_BLOCKING_MS = 2
 /** A thread measures its heap again after this many changes in its actor count, so that placement sees it fill up. */
 const CHANGES_PER_HEAP_CHECK = 1024
 
@@ -98,9 +97,7 @@ export class NodePlatform implements ThreadPlatform {
   #armedAt = Infinity
   #changes = 0
   #full = false
-  /** The pending yield to the event loop that all callers share, and the time at which the last yield ended. */
-  #pendingYield: Promise<void> | undefined = undefined
-  #turnedAt = 0
+  readonly timeSlice: TimeSlice
   /**
    * Runs a function in the async context in which the system was created. A timer would inherit its setter's context.
    */
@@ -149,6 +146,11 @@ export class NodePlatform implements ThreadPlatform {
     const vault = shared.vaults[this.slot]
     this.vault = vault && new VaultWriter(vault, thread)
     this.#clock = new Clock(shared.origin)
+    this.timeSlice = new TimeSlice({
+      clock: this.#clock,
+      ticks: this.lanes?.memory.threadTable.ticks ?? new Int32Array(1),
+      noteProgress: () => this.#loop?.noteProgress(),
+    })
     this.#emit = emit
     this.#openPaths = openPaths
     const stray = (error: Error): void => this.emit('unhandledRejection', { actor: undefined, thread, error })
@@ -201,6 +203,7 @@ export class NodePlatform implements ThreadPlatform {
       // Busy-wait if a frame is likely: on a worker always, on the main thread while a reply or a Go-style channel is
       // awaited.
       expecting: () => this.thread !== 0 || core.asks.size > 0 || core.channels.waiting > 0,
+      channels: core.channels,
       turned: () => core.scheduler.clearSuspect(),
       heartbeat: this.#heartbeat,
       housekeeping: lanes && (() => this.#housekeeping()),
@@ -288,8 +291,8 @@ export class NodePlatform implements ThreadPlatform {
     return this.lanes?.stalled === true || this.#remoteLanes?.stalled === true || this.#paths?.stalled === true
   }
 
-  chooseThread(preferred?: number): number {
-    return this.#placement?.next(preferred) ?? 0
+  chooseThread(preferred?: number, loadOf?: (thread: number) => number): number {
+    return this.#placement?.next(preferred, loadOf) ?? 0
   }
   taken(thread: number): void {
     this.#placement?.taken(thread)
@@ -350,19 +353,15 @@ export class NodePlatform implements ThreadPlatform {
     return used / limit
   }
 
-  /** Yields to the event loop. All callers resume together and share MAX_BLOCKING_MS for each turn of the loop. */
   yieldToEventLoop(): Promise<void> {
-    return (this.#pendingYield ??= new Promise(done => {
-      setImmediate(() => {
-        this.#pendingYield = undefined
-        this.#turnedAt = this.now()
-        done()
-      })
-    }))
+    return this.timeSlice.yieldToEventLoop()
   }
   readonly afterMicrotasks: () => Promise<void> = afterMicrotasks
   overdue(): boolean {
-    return this.lanes?.hasWork() === true || this.now() - this.#turnedAt >= MAX_BLOCKING_MS
+    return this.timeSlice.isOver() || this.lanes?.hasWork() === true
+  }
+  get pace(): number {
+    return this.timeSlice.pace
   }
   watch(object: object, gone: () => void): void {
     this.#watched.register(object, gone)

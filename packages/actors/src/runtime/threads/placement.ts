@@ -7,7 +7,7 @@
 // - Threads with equal load are chosen round-robin.
 // - An actor placed in this turn of the event loop counts as load until its thread confirms it and counts it itself.
 import { setImmediate } from 'node:timers'
-import type { ThreadStatus } from '../../core/balance/thread.ts'
+import type { ThreadStatus } from '../../core/context/thread.ts'
 import { PREFERENCE_IN_ACTORS } from '../../core/platform.ts'
 import { ThreadHeartbeat } from '../lanes/heartbeat.ts'
 import { NO_REPLACEMENT, type ThreadTable } from '../lanes/thread-table.ts'
@@ -49,8 +49,9 @@ export class Placement {
 
   /**
    * Returns the thread id for the next actor. Falls back to a lost thread that awaits replacement, then to thread 0.
+   * `loadOf` replaces the number of actors as the measure of load.
    */
-  next(preferred?: number): number {
+  next(preferred?: number, loadOf?: (thread: number) => number): number {
     let best = 0
     let chosen = 0
     let lowest = NEVER
@@ -63,12 +64,13 @@ export class Placement {
       ))
       const rank = this.#rank(incarnation, logicalThread)
       const preference = incarnation === preferred ? PREFERENCE_IN_ACTORS : 0
-      const actors = this.#heartbeatOf(incarnation).actors + this.#placed[logicalThread]! - preference
-      if (rank === NEVER || rank > lowest || (rank === lowest && actors >= fewest)) continue
+      const load =
+        loadOf?.(incarnation) ?? this.#heartbeatOf(incarnation).actors + this.#placed[logicalThread]! - preference
+      if (rank === NEVER || rank > lowest || (rank === lowest && load >= fewest)) continue
       best = incarnation
       chosen = logicalThread
       lowest = rank
-      fewest = actors
+      fewest = load
     }
     this.#last = chosen
     this.#placed[chosen]!++

@@ -81,6 +81,7 @@ export class HeartbeatWatch {
 
   /** Checks the heartbeats of all slots. `elapsed` is the time in ms since the last check. */
   check(elapsed: number): void {
+    this.#threadTable.tick()
     const isDebugging = this.#threadTable.inspected && !this.#limits.endWhileInspected
     const counted = isDebugging ? 0 : Math.min(elapsed, this.intervalMs * MAX_COUNTED_INTERVALS)
     this.#watched.forEach((watched, slot) => this.#checkSlot(watched, slot, elapsed, counted))

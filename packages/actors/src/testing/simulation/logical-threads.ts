@@ -45,7 +45,7 @@ export class SimLogicalThreads implements LogicalThreads {
    * Returns the thread for a new actor: the one with the fewest actors. It prefers running threads, then starting ones,
    * then lost ones that will be replaced.
    */
-  place(preferred?: number): number {
+  place(preferred?: number, loadOf = (thread: number): number => this.#world.threads[thread]!.actors): number {
     const { threads, random, count } = this.#world
     const current = Array.from({ length: count - 1 }, (_, logicalThread) => threads[this.current(logicalThread + 1)]!)
     const running = current.filter(({ state }) => state === 'running')
@@ -53,10 +53,10 @@ export class SimLogicalThreads implements LogicalThreads {
     const awaited = current.filter(({ thread }) => this.awaited(thread))
     const candidates = [running, starting, awaited].find(({ length }) => length > 0)
     if (candidates === undefined) return 0
-    const fewest = Math.min(...candidates.map(({ actors }) => actors))
+    const fewest = Math.min(...candidates.map(({ thread }) => loadOf(thread)))
     if (candidates.some(({ thread, actors }) => thread === preferred && actors < fewest + PREFERENCE_IN_ACTORS))
       return preferred!
-    const least = candidates.filter(({ actors }) => actors === fewest)
+    const least = candidates.filter(({ thread }) => loadOf(thread) === fewest)
     return least[random.below(least.length)]!.thread
   }
 

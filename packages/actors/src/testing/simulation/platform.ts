@@ -131,8 +131,8 @@ export abstract class SimPlatform {
   }
 
   readonly module = (url: string): Promise<BehaviorValue[]> => this.world.module(url)
-  chooseThread(preferred?: number): number {
-    return this.world.logicalThreads.place(preferred)
+  chooseThread(preferred?: number, loadOf?: (thread: number) => number): number {
+    return this.world.logicalThreads.place(preferred, loadOf)
   }
   current(thread: number): number {
     return this.world.logicalThreads.current(thread)

@@ -1,0 +1,65 @@
+// Spreads the goroutines of `system.go` over the threads by load. A goroutine cannot move, so this choice is final.
+//
+// A thread's load is what would compete with the new goroutine: the work that it is doing now, the goroutines that have
+// just been started, and those of the same definition, which tend to get work at the same time.
+//
+// Invariant: idle actors are no load, and other goroutines that wait only break ties.
+import type { ContextThread } from './thread.ts'
+
+/** For this long, a new goroutine counts as at work, although its thread may not show that yet. */
+const STARTING_MS = 100
+/** The workers of a team must not share a thread only because their producer has just started on another. */
+const TWIN_WEIGHT = 2
+
+/** The running goroutines that were placed on one thread. */
+class Placed {
+  count = 0
+  readonly countByProtocol = new Map<number, number>()
+  /** The latest starts, oldest first. */
+  readonly starting = new Set<{ readonly at: number }>()
+
+  add(protocol: number, change: number): void {
+    this.count += change
+    this.countByProtocol.set(protocol, (this.countByProtocol.get(protocol) ?? 0) + change)
+  }
+}
+
+export class GoroutineSpread {
+  readonly #core: ContextThread
+  readonly #placed: (Placed | undefined)[] = []
+
+  constructor(core: ContextThread) {
+    this.#core = core
+  }
+
+  /** Returns the least loaded thread for a goroutine of this definition. Among equals, that is `preferred`. */
+  chooseThread(protocol: number, preferred?: number): number {
+    const { platform } = this.#core
+    const now = platform.now()
+    return platform.chooseThread(undefined, thread => {
+      const { count, countByProtocol, starting } = (this.#placed[thread] ??= new Placed())
+      for (const start of starting) {
+        if (now - start.at < STARTING_MS) break
+        starting.delete(start)
+      }
+      const rivals = Math.max(starting.size, TWIN_WEIGHT * (countByProtocol.get(protocol) ?? 0))
+      // A thread may be busy for only a moment, so that weighs less than a rival.
+      const work = platform.threadStatus?.(thread) === 'busy' ? 0.5 : 0
+      const tieBreak = count + (thread === preferred ? 0 : 0.5)
+      return rivals + work + (0.5 * tieBreak) / (tieBreak + 1)
+    })
+  }
+
+  /** Counts a goroutine on its thread until it has ended. */
+  add(thread: number, protocol: number, ended: Promise<unknown>): void {
+    const placed = (this.#placed[thread] ??= new Placed())
+    const start = { at: this.#core.platform.now() }
+    const remove = (): void => {
+      placed.add(protocol, -1)
+      placed.starting.delete(start)
+    }
+    placed.add(protocol, 1)
+    placed.starting.add(start)
+    ended.then(remove, remove)
+  }
+}

@@ -1,0 +1,80 @@
+// Decides when code whose channels are always ready must yield to the event loop, and resumes it.
+//
+// Reading the clock costs as much as a channel operation. So it is read at each operation only while they are slow,
+// and ever more rarely while they are quick. The watchdog's ticks reveal when quick operations have become slow.
+//
+// Invariant: code that has yielded resumes in order, and only while the slice has time left. So the event loop runs
+// after each long job, however many goroutines have one.
+
+/** Code that never really waits, such as a tight loop of sends, must yield to the event loop after this long. */
+const SLICE_MS = 2
+/** The most operations between two readings of the clock, with a watchdog and without one. */
+const MAX_PACE = 64
+const MAX_PACE_WITHOUT_TICKS = 4
+
+export interface TimeSliceDeps {
+  readonly clock: { now(): number }
+  /** The word in which the watchdog counts its checks. It stays 0 if there is no watchdog. */
+  readonly ticks: Int32Array
+  /** Shows other threads that this one is at work, and not stuck. */
+  readonly noteProgress: () => void
+}
+
+export class TimeSlice {
+  readonly ticks: Int32Array
+  readonly noteProgress: () => void
+  /** The number of operations until `isOver` should be called again. */
+  pace = 1
+  readonly #clock: TimeSliceDeps['clock']
+  #startedAt = 0
+  #checkedAt = 0
+  #pendingYield: Promise<void> | undefined = undefined
+  /** The functions that resume the code that has yielded, in order. */
+  readonly #yielded: (() => void)[] = []
+
+  constructor({ clock, ticks, noteProgress }: TimeSliceDeps) {
+    this.#clock = clock
+    this.ticks = ticks
+    this.noteProgress = noteProgress
+  }
+
+  isOver(): boolean {
+    const now = this.#clock.now()
+    const maxPace = this.ticks[0] === 0 ? MAX_PACE_WITHOUT_TICKS : MAX_PACE
+    this.pace = now - this.#checkedAt >= SLICE_MS ? 1 : Math.min(maxPace, 2 * this.pace)
+    this.#checkedAt = now
+    return now - this.#startedAt >= SLICE_MS
+  }
+
+  /** Yields to the event loop. All callers resume together, at the start of the next slice. */
+  yieldToEventLoop(): Promise<void> {
+    return (this.#pendingYield ??= new Promise(done => {
+      setImmediate(() => {
+        this.#pendingYield = undefined
+        this.#startedAt = this.#clock.now()
+        done()
+      })
+    }))
+  }
+
+  /** Resolves with `value` in a later slice, after the code that yielded earlier. */
+  next<T>(value: T): Promise<T> {
+    return new Promise(resolve => {
+      if (this.#yielded.push(() => resolve(value)) === 1) void this.#resumeAll()
+    })
+  }
+  async #resumeAll(): Promise<void> {
+    const yielded = this.#yielded
+    while (yielded.length > 0) {
+      await this.yieldToEventLoop()
+      this.noteProgress()
+      const due = yielded.length
+      let resumed = 0
+      do {
+        yielded[resumed++]!()
+        await Promise.resolve() // the resumed code runs now
+      } while (resumed < due && this.#clock.now() - this.#startedAt < SLICE_MS)
+      yielded.splice(0, resumed)
+    }
+  }
+}

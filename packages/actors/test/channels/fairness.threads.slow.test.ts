@@ -1,0 +1,32 @@
+// One set of scenarios for `select` and for waits that are given up: on one thread, across threads and across nodes.
+import { expect, test } from 'vitest'
+import { acrossNodes, everywhere, type Ground, inSimulations } from './everywhere.ts'
+import { BACKLOG, choices, givingUp, quitting, shortTimeouts, unserved } from './programs/fairness.ts'
+
+function scenarios({ run }: Ground): void {
+  test.each([10, 400])('ready cases are chosen equally often, with %i selects on each channel', uses =>
+    run(choices, [400, uses], ({ idle, ...ready }) => {
+      expect(idle).toBe(0)
+      // 5.2 standard deviations
+      for (const count of Object.values(ready)) expect(Math.abs(count - 100), JSON.stringify(ready)).toBeLessThan(45)
+    }),
+  )
+  test.each(['close', 'send', 'buffer', 'poll'] as const)('workers with a backlog see a shared quit channel: %s', how =>
+    run(quitting, [how], jobs => expect(Math.max(...jobs)).toBeLessThan(BACKLOG / 2)),
+  )
+  test.each([0, 2])('waits that are given up lose and repeat no value, at capacity %i', capacity =>
+    run(givingUp, [30, capacity], values => expect(values).toEqual(Array.from({ length: 30 }, (_, n) => n))),
+  )
+  test('a wait ends by its deadline or its signal', () =>
+    run(unserved, [], codes =>
+      expect(codes).toEqual(['expired', 'aborted', 'invalid-call'].flatMap(code => [code, code])),
+    ))
+}
+everywhere(scenarios)
+acrossNodes(scenarios)
+
+for (const ground of [inSimulations, acrossNodes]) {
+  ground(({ run }) => {
+    test('a ready channel wins against a short timeout', () => run(shortTimeouts, [10], wins => expect(wins).toBe(10)))
+  })
+}
