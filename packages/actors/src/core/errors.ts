@@ -278,3 +278,9 @@ export function messageOf(error: unknown): string {
     return 'something without words'
   }
 }
+
+/** Corrects an error that says `ran: 'no'` about something other than the call that fails with it. */
+export function withRan(error: unknown, ran: Ran): unknown {
+  if (!(error instanceof TroupeError) || error.ran !== 'no' || ran === 'no') return error
+  return unpackError({ ...packError(error), ran })
+}

@@ -34,7 +34,7 @@ export function rollbackSignal(cell: Cell, transaction: Transaction): AbortSigna
 
 /** Cancels the transaction's offloaded calls, and makes all that its work does from now on late. */
 export function disown(cell: Cell, { origin, offloads }: Transaction): void {
-  offloads?.abort(new TurnEnded('run: its turn was taken back'))
+  offloads?.abort(new TurnEnded('run: its turn was taken back', { ran: 'unknown' }))
   if (origin === undefined) return
   origin.takenBackBy = cell
   ;(cell.context as Context | undefined)?.guard()

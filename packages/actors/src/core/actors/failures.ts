@@ -27,8 +27,10 @@ import {
   TroupeError,
   UnknownMethod,
   messageOf,
+  withRan,
 } from '../errors.ts'
 import { rejectWithCallers, withFramesOf } from './stacks.ts'
+import { layersIn } from '../behaviors/traits.ts'
 import type { ActorThread } from './thread.ts'
 
 type ErrorMaker = new (message: string, about?: ErrorAbout) => TroupeError
@@ -81,9 +83,13 @@ export class Failures {
   }
   /**
    * Copies a Refusal for the asker, and names this actor in it unless it already names one. The copy keeps `ran`, so a
-   * router can report that a call did not run.
+   * router can report that a call did not run. But a user's handler that passes on another actor's refusal has begun.
    */
-  refusal(error: Refusal, { id }: Address, method: string): TroupeError {
+  refusal(error: Refusal, { id, protocol }: Address, method: string): TroupeError {
+    if (error.ran === 'no' && error.actor !== '' && error.actor !== id) {
+      const isRelayed = layersIn(protocol).some(({ traits }) => traits?.internal === true || traits?.router === true)
+      if (!isRelayed) return this.toTroupeError(withRan(error, 'unknown'))
+    }
     if (error.actor !== '') return this.toTroupeError(error)
     const { code, message, ran, cause } = error
     const about = {
@@ -137,7 +143,7 @@ export class Failures {
   }
   unsendable(error: unknown, root: string, actor: Address['id'], method: string, ran: Ran): TroupeError {
     if (error instanceof NotSendable) return new NotSendable(error.path, error.what, { root, actor, method, ran })
-    if (error instanceof TroupeError) return error
+    if (error instanceof TroupeError) return withRan(error, ran) as TroupeError
     return new ActorFault(`${root}: ${messageOf(error)}`, { actor, method, ran })
   }
   /** Builds the error for a message that was still queued when its actor stopped because of `error`. */

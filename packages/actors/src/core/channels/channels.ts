@@ -355,7 +355,7 @@ export class Channels {
 
   /** Ends all waits, because the system is closed. */
   close(): void {
-    const error = (this.closed = new SystemClosed('the system was closed'))
+    const error = (this.closed = new SystemClosed('the system was closed', { ran: 'unknown' }))
     this.#waitsOutsideActors.abandon(error)
     for (const wait of this.waits) wait.abandon(error)
   }

@@ -242,7 +242,9 @@ export class Wait extends Waiter implements WaitNode {
     if (error instanceof SystemClosed) {
       if (this.loops) return this.resolve(END)
       const what = this.sends ? 'send' : 'receive'
-      return this.reject(new SystemClosed(`${this.chan.id}: the system was closed while a ${what} waited`))
+      return this.reject(
+        new SystemClosed(`${this.chan.id}: the system was closed while a ${what} waited`, { ran: 'unknown' }),
+      )
     }
     // The sending actor has ended and may never see the rejection, so report the value as a dead letter.
     if (this.sends && error instanceof TurnEnded) this.chan.dropped('stopped')

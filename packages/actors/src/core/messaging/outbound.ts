@@ -160,6 +160,7 @@ export class Outbound {
     const body = (frame.HEADER_WORDS + sectionWords(flags, asker?.chain)) * 4
     if ((head & PARCEL) !== 0) this.parcel(body, argument as Parcel, (head & MANY_ARGUMENTS) !== 0 ? 2 : 1)
     else this.arguments(body, head & (ONE_ARGUMENT | MANY_ARGUMENTS), argument)
+    asker?.begin() // from now on, this thread cannot know whether the handler has begun
     const handle = asker?.handle()
     this.#sections(flags, handle?.thread ?? this.core.platform.thread, sender, asker)
     this.#target(to, head >> METHOD_SHIFT, handle?.number ?? -1)

@@ -8,6 +8,8 @@
 // - A move waits for work under way (core/supervision/settling.ts). Only its commit cuts what is left.
 // - A commit is undone only if the target is lost before it reads the commit.
 // - A move to the actor's own thread upgrades it, if newer code is loaded (core/behaviors/registry.ts).
+import { ASKED } from '../frames/message.ts'
+import type { Asker } from '../actors/ask.ts'
 import { inMessage } from '../actors/display-names.ts'
 import { identify } from '../actors/keys.ts'
 import type { Cell } from '../turns/cell.ts'
@@ -132,6 +134,9 @@ export class Departure {
   }
   #sendOneAhead(route: LiveRoute, { head, from, argument }: TakenMessage): void {
     const core = threadOf(this.cell)
+    // The asker has been told that its call will not run, and only this thread knows that.
+    if ((head & ASKED) !== 0 && (from as Asker).settled)
+      return core.undeliverable(route.address, head, from, 'expired', argument)
     try {
       const frame = core.outbound.mail(route.address, head, from, argument)
       this.sent.push(frame)

@@ -220,7 +220,7 @@ export class CloseStages {
     for (const cell of cells) this.#skipped.add(cell)
     for (const cell of running) {
       const { after } = cell.turn!
-      revoke(cell, () => new SystemClosed(`${inMessage(cell.address.id)}: the system was closed`))
+      revoke(cell, () => new SystemClosed(`${inMessage(cell.address.id)}: the system was closed`, { ran: 'unknown' }))
       after!(undefined, undefined)
     }
     this.#noteUnhandled()

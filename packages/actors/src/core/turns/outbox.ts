@@ -5,11 +5,12 @@
 // - An operation that the turn may await flushes the outbox early: an ask, or a wait for a channel, goroutine or room.
 // - So do a stop, a remote spawn (whose serial must not be delayed), and a full outbox.
 // - Values are copied when the handler sends them, as usual.
+import { ASKED } from '../frames/message.ts'
 import type { Address } from '../actors/address.ts'
 import { fenceTo } from '../actors/gate.ts'
 import type { Cell } from './cell.ts'
 import type { HeldFrame } from '../frames/frame.ts'
-import type { From } from '../actors/ask.ts'
+import type { Asker, From } from '../actors/ask.ts'
 import type { LiveActor, ActorOutbox } from '../actors/live-actor.ts'
 
 /** The outbox is flushed early at this many messages or bytes. */
@@ -45,6 +46,8 @@ export class Outbox implements ActorOutbox {
     const { core } = owner
     const sent = core.deferred(() => {
       if (to.cell === cell && fenceTo(owner, to) === undefined) return core.deliver(cell, head, from, argument, bytes)
+      if ((head & ASKED) !== 0 && (from as Asker).settled)
+        return core.undeliverable(to, head, from, 'expired', argument)
       try {
         this.#send(to, core.outbound.mail(to, head, from, argument, true))
       } catch {

@@ -114,7 +114,7 @@ export class Attempt {
       if (typeof (result as Partial<PromiseLike<unknown>> | undefined)?.then !== 'function') return resolve(result)
       let straggling: Promise<void> | undefined
       const settling = (settle: (outcome: unknown) => void) => async (outcome: unknown) => {
-        if (settle === reject) this.#offloads?.abort(new Aborted('run: its step has failed'))
+        if (settle === reject) this.#offloads?.abort(new Aborted('run: its step has failed', { ran: 'unknown' }))
         if (this.#offloads?.signal.aborted === true) await threadOf(keyData).offloads.settled(this.#offloads.signal)
         this.#addStraggler = undefined
         if (straggling === undefined) settle(outcome)
