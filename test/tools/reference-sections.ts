@@ -107,12 +107,12 @@ const actors: Entry = {
       whole: ['resource', 'ResourceDefinition', 'Resource'],
       rows: ['ResourceScope'],
     },
-    { title: 'pool', whole: ['pool', 'PoolOptions'] },
+    { title: 'pool', whole: ['pool', 'PoolOptions', 'broadcast'] },
     { title: 'wrapper', whole: ['wrapper', 'api/wrapper.ts#WrapperDefinition', 'Call'] },
     {
       title: 'Goroutines, and functions that block',
-      whole: ['goroutine', 'GoContext', 'Task', 'offload'],
-      rows: ['Goroutine', 'Start', 'Offload'],
+      whole: ['goroutine', 'GoContext', 'Task', 'offload', 'Offload', 'progress', 'OffloadOptions'],
+      rows: ['Goroutine', 'Start', 'Progress'],
     },
     {
       title: 'Channels and select',

@@ -4,6 +4,7 @@
 import fc from 'fast-check'
 import { describe, expect, test } from 'vitest'
 import { NotSendable, Refusal } from '../src/core/errors.ts'
+import { attachmentSerializer } from '../src/core/offload/attachments.ts'
 import { buffersOf, type Job, jobOf, type JobOutcome, perform, resultOf } from '../src/core/offload/job.ts'
 import { OffloadValue, type Work } from '../src/core/offload/offload.ts'
 import { MovedBytes } from '../src/core/values/transfer.ts'
@@ -14,8 +15,8 @@ import { build, difference, graph, Point } from './value-graphs.ts'
 
 const shapes = SharedTable.create({ entries: 256, units: 1 << 14 })
 /** Of the caller's thread, and of the one that the function runs on. */
-const here = new Codec(shapes, [])
-const there = new Codec(new SharedTable(shapes.memory), [])
+const here = new Codec(shapes, [attachmentSerializer])
+const there = new Codec(new SharedTable(shapes.memory), [attachmentSerializer])
 const copier = new Copier()
 
 /** Across, as Piscina does it. */
@@ -57,13 +58,7 @@ describe('arguments and results', () => {
 
   test('are refused as in a message, whatever stands in them', async () => {
     let refused = 0
-    const poison = fc.constantFrom<unknown>(
-      () => 1,
-      Symbol('s'),
-      Promise.resolve(),
-      new WeakMap(),
-      new MovedBytes(new Uint8Array(4)),
-    )
+    const poison = fc.constantFrom<unknown>(() => 1, Symbol('s'), Promise.resolve(), new WeakMap())
     await fc.assert(
       fc.asyncProperty(graph, fc.nat({ max: 19 }), poison, async (nodes, at, what) => {
         const value = { inside: build(nodes, { at: at % nodes.length, what }) }
@@ -119,7 +114,12 @@ describe('bytes', () => {
 
   test('stay where they are when another argument is refused', async () => {
     const bytes = whole()
-    for (const other of [() => 1, { inside: new MovedBytes(whole()) }, new MovedBytes(bytes)]) {
+    for (const other of [
+      () => 1,
+      { inside: new MovedBytes(bytes) },
+      [new MovedBytes(bytes), () => 1],
+      new MovedBytes(bytes),
+    ]) {
       await expect(run(() => 0, new MovedBytes(bytes), other)).rejects.toThrow(
         /cannot travel|hand over the same buffer/,
       )

@@ -86,18 +86,13 @@ onBoth((the, threads) => {
       expect([left, result.length, result[0], result.at(-1)]).toEqual([0, 18_000_000, 9, 9])
     })
 
-    test('are refused where nobody takes them: in a message, inside an argument', async () => {
+    test('are refused where nobody takes them: in a message', async () => {
       const { system } = the()
-      const bytes = new Uint8Array(4)
       const actor = await spawned()
       const to = await system.spawn(notes)
       const error = await thrown<ActorFault>(actor.ask.tellMoved(to))
       expect(error.cause).toBeInstanceOf(NotSendable)
       expect((error.cause as NotSendable).path).toBe('.bytes')
-      const refused = await thrown<NotSendable>(system.run(pool.echo, { bytes: moved(bytes) }))
-      expect(refused).toBeInstanceOf(NotSendable)
-      expect(refused.message).toMatch(/^echo: argument\.bytes is moved\(…\) \(only a whole argument of run/)
-      expect(bytes.length).toBe(4)
     })
   })
 

@@ -6,8 +6,7 @@
 import type { AnyBehavior, Behavior } from './behavior.ts'
 import type { Channel, ChannelOptions } from './channel.ts'
 import type { Goroutine, Start, Task } from './goroutine.ts'
-import type { Moved } from './transfer.ts'
-import type { Offload } from './offload.ts'
+import type { ArgumentOf, Offload } from './offload.ts'
 import type { AnyRef, Ref } from './ref.ts'
 
 /** A thread of this process: `thread(2)`. */
@@ -92,7 +91,7 @@ export interface Scope {
   go<R, M>(start: Start<R, M>, options?: SpawnOptions): Task<R, M>
   go<A extends unknown[], R, M>(goroutine: Goroutine<A, R, M>, ...args: A): Task<R, M>
   /** Runs a function that may block, on a separate thread pool. Rejects with what the function throws. */
-  run<A extends unknown[], R>(work: Offload<A, R>, ...args: { [K in keyof A]: A[K] | Moved<A[K]> }): Promise<Awaited<R>>
+  run<A extends unknown[], R>(work: Offload<A, R>, ...args: { [K in keyof A]: ArgumentOf<A[K]> }): Promise<Awaited<R>>
   /**
    * Starts a child, and returns its ref at once: `ctx.spawn(counter, 5, { name: 'visits' })`. Messages to the child
    * wait until it has started. Throws MailboxFull, NotSendable, InvalidCall or SystemClosed.

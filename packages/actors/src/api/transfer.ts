@@ -1,7 +1,7 @@
 // `moved(bytes)` transfers bytes to their receiver instead of copying them.
 //
-// Invariant: a Moved is valid only as a whole argument of `run`, or a whole value sent over a channel. Anywhere else
-// (in an object, an array or a message) it is refused with NotSendable.
+// Invariant: a Moved is valid only in the arguments, progress and result of `run`, or as a whole value sent over a
+// channel. Anywhere else it is refused with NotSendable.
 import { MovedBytes } from '../core/values/transfer.ts'
 
 /** Bytes marked with `moved()`: their ownership is transferred to the receiver, instead of their being copied. */
@@ -13,7 +13,7 @@ export interface Moved<T> {
  * Hands bytes over instead of copying them, to `run` or over a channel: `ctx.run(resize, moved(image), 128)`. After
  * that, the sender's view, and each other view of the same buffer, has the length 0. A view of only a part of its
  * buffer is copied, and stays as it was; small Buffers of Node.js are such views. Throws InvalidCall for shared memory,
- * resizable buffers, and bytes that were handed over before.
+ * resizable buffers, and bytes that were handed over before. For `run`, it may be inside an object or an array.
  */
 export function moved<T extends ArrayBuffer | ArrayBufferView>(bytes: T): Moved<T> {
   return new MovedBytes(bytes) as unknown as Moved<T>

@@ -1,12 +1,13 @@
 // A member of a pool (pool.ts): the user's behavior, extended to report its backlog to the pool's router.
 //
 // Invariants:
-// - State, hooks, rules and supervision are those of the user's behavior.
+// - State, hooks and rules are those of the user's behavior. So is the supervision, if it has any.
 // - A turn sends its report before its reply, so the router has the report before the caller's next message.
 import type { AnyBehavior } from '../api/behavior.ts'
 import { copySchemas } from '../api/takes.ts'
 import { ActorRef } from '../core/actors/ref.ts'
 import type { BehaviorValue, Handler } from '../core/behaviors/definition.ts'
+import { WORKER_SUPERVISION } from '../core/supervision/strategy.ts'
 import type { Cell } from '../core/turns/cell.ts'
 import { isPromise } from '../core/turns/turns.ts'
 import { declareTraits } from './declare-traits.ts'
@@ -44,6 +45,7 @@ export const poolMember = composed<{ reports: boolean }, AnyBehavior>(
     })
     return {
       ...parts,
+      supervision: parts.supervision ?? WORKER_SUPERVISION,
       handlers: { ...Object.fromEntries(handlers), [REPORT]: reports ? reportNow : () => {} },
       options: { ...parts.options, [REPORT]: { interleave: true } },
     } as never

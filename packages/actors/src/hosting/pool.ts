@@ -23,10 +23,10 @@ import { BACKLOG, moduleAt, poolMember, REPORT } from './pool-member.ts'
 const STRATEGIES = ['leastBusy', 'roundRobin', 'byKey'] as const
 /**
  * The router's internal handlers. `ENDED` runs when a member has ended. `REFRESH` polls busy members for their
- * backlogs.
+ * backlogs. With arguments it serves `broadcast`: nodes compare handler names, so a new one would set releases apart.
  */
 const ENDED = '~ended'
-const REFRESH = '~refresh'
+export const REFRESH = '~refresh'
 const MAX_SIZE = 10_000
 /** A pool stops if the failures of members within this time exceed both its size and `MIN_FAILURES_TO_STOP`. */
 const FAILURE_WINDOW_MS = 10_000
@@ -64,6 +64,8 @@ interface Member {
   backlog: number
   /** The total number of messages sent to the member. */
   sent: number
+  /** True once the member is known to have started. */
+  hasStarted?: boolean
 }
 interface RouterState {
   readonly init: unknown
@@ -127,7 +129,8 @@ const poolRouter = composed<RouterOptions, AnyBehavior>(moduleAt(import.meta), '
         }),
       ),
       [BACKLOG]: noteBacklog,
-      [REFRESH]: refresh,
+      [REFRESH]: (ctx: RouterContext, request?: BroadcastRequest) =>
+        request === undefined ? refresh(ctx) : serveBroadcast(ctx, strategy, request),
       [ENDED]: (ctx: RouterContext, slot: number, ended: Ended) => replaceMember(ctx, member, slot, ended),
     },
     options: {
@@ -165,9 +168,11 @@ async function startMembers(ctx: RouterContext, behavior: AnyBehavior, size: num
   for (let slot = 0; slot < (size ?? threads.length); slot++) spawnMember(ctx, behavior, slot)
   await Promise.all(state.members.map(hasStarted))
 }
-async function hasStarted({ ref }: Member): Promise<void> {
+async function hasStarted(member: Member): Promise<void> {
+  const { ref } = member
   try {
     await ref.with({ deadline: Infinity }).ask[REPORT]!(0)
+    member.hasStarted = true
   } catch (error) {
     // The message of ActorStopped would name an internal handler that the user does not know.
     throw error instanceof ActorStopped ? new Error(`its member ${ref.id} has stopped while it started`) : error
@@ -196,7 +201,9 @@ function replaceMember(ctx: RouterContext, behavior: AnyBehavior, slot: number, 
   const { state } = ctx
   const { core } = receiver(ctx)
   if (core.phase.isStopping) return
-  if (ended.why !== 'stopped') {
+  // An input can take a member's thread down. That is no reason to refuse all later inputs.
+  const isLostAtWork = ended.why === 'lost' && state.members[slot]!.hasStarted === true
+  if (ended.why !== 'stopped' && !isLostAtWork) {
     const now = ctx.elapsed()
     state.failures = [...state.failures.filter(at => now - at < FAILURE_WINDOW_MS), now]
     if (state.failures.length > Math.max(MIN_FAILURES_TO_STOP, state.members.length)) {
@@ -207,6 +214,7 @@ function replaceMember(ctx: RouterContext, behavior: AnyBehavior, slot: number, 
   }
   state.slots.delete(ended.actor)
   spawnMember(ctx, behavior, slot)
+  hasStarted(state.members[slot]!).catch(() => {}) // the watch reports a failed start
 }
 
 // ── messages ─────────────────────────────────────────────────────────────────────────────────────────────────
@@ -219,9 +227,18 @@ function route(
   args: unknown[],
 ): Promise<void> | undefined {
   const { state } = ctx
-  const core: BalanceThread = receiver(ctx).core
   state.lastSlot = strategy === 'byKey' ? slotOf(keyOf(method, args[0]), state.members.length) : nextSlot(state)
-  const member = state.members[state.lastSlot]!
+  return forwardTo(ctx, state.members[state.lastSlot]!, strategy, waitsForRoom, method, args)
+}
+function forwardTo(
+  ctx: RouterContext,
+  member: Member,
+  strategy: Strategy,
+  waitsForRoom: boolean,
+  method: string,
+  args: unknown[],
+): Promise<void> | undefined {
+  const core: BalanceThread = receiver(ctx).core
   ctx.forward(member.ref, method, ...args)
   if (strategy === 'leastBusy') {
     member.backlog++
@@ -230,6 +247,16 @@ function route(
   // Flush messages to other threads now, as a member on this thread may begin a long turn next.
   if (core.scheduler.ready > 0) core.platform.flush?.()
   return ++member.sent % MESSAGES_PER_WAIT === 0 && waitsForRoom ? waitForRoom(ctx, member) : undefined
+}
+
+/** Asks for the number of members, or has a call forwarded to one of them. */
+export type BroadcastRequest = 'size' | [slot: number, method: string, args: unknown[]]
+
+function serveBroadcast(ctx: RouterContext, strategy: Strategy, request: BroadcastRequest): number | undefined {
+  if (request === 'size') return ctx.state.members.length
+  const [slot, method, args] = request
+  void forwardTo(ctx, ctx.state.members[slot]!, strategy, false, method, args)
+  return undefined
 }
 
 function keyOf(method: string, first: unknown): string {

@@ -48,6 +48,14 @@ export const instruments = {
     'thread.id',
     'Messages, timers and other calls that the thread has handled',
   ],
+  offloadsRunning: ['troupe.offload.running', 'count', '{call}', '', 'Calls of offloaded functions that have a thread'],
+  offloadsWaiting: [
+    'troupe.offload.waiting',
+    'count',
+    '{call}',
+    '',
+    'Calls of offloaded functions that wait for a thread',
+  ],
   actors: ['troupe.actor.count', 'count', '{actor}', 'troupe.behavior', 'Actors'],
   messages: ['troupe.mailbox.messages', 'count', '{message}', 'troupe.behavior', 'Messages that wait in mailboxes'],
   fullest: [

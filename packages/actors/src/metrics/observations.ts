@@ -93,6 +93,13 @@ export function observeThreads({ now, known }: AllReadings): Observation[] {
   return all
 }
 
+export function observeOffloads({ running, waiting }: { running: number; waiting: number }): Observation[] {
+  return [
+    ['offloadsRunning', running, {}],
+    ['offloadsWaiting', waiting, {}],
+  ]
+}
+
 export function observeNodes(nodes: readonly Member[]): Observation[] {
   const states = Map.groupBy(nodes, ({ state }) => state)
   return [...states].map(([state, all]) => ['nodes', all.length, { 'troupe.node.state': state }])

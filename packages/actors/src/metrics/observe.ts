@@ -26,6 +26,7 @@ import {
   observeLinks,
   observeLocks,
   observeNodes,
+  observeOffloads,
   observeRuns,
   observeStore,
   observeThreads,
@@ -96,7 +97,7 @@ export async function observe(
       ),
       ...Object.entries(groups).map(async ([name, item]) => observeGroup(name, await askInTime(() => item.inspect()))),
     ])
-    levels.report(result, [...reports.flat(), ...observeNodes(system.nodes())])
+    levels.report(result, reports.flat().concat(observeNodes(system.nodes()), observeOffloads(core.offloads.counts)))
   }
   const observables = Object.values(instruments).filter(item => 'addCallback' in item)
   meter.addBatchObservableCallback(collect, observables)

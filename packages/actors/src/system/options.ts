@@ -11,6 +11,8 @@ import { InvalidCall } from '../core/errors.ts'
 import { defaultLimits, type SystemLimits } from '../core/platform.ts'
 import { socketsOf } from '../runtime/net/socket-path.ts'
 import type { ResourceLimits } from '../runtime/threads/workers.ts'
+import type { OffloadSettings } from '../runtime/offload/offloading.ts'
+import { checkOffloadOptions, type OffloadOptions } from './offload-options.ts'
 import { heapUse } from '../runtime/threads/heap.ts'
 import type { WatchLimits } from '../runtime/watchdog/watch.ts'
 import { postgres, sqlite, STORE_FILE, type StoreDescription } from '../store/description.ts'
@@ -185,6 +187,8 @@ export interface SystemOptions<Node extends 'auto' | AutoNodeOptions | NodeOptio
    * @default those of Node.js
    */
   resourceLimits?: ResourceLimits
+  /** The pool of threads for `run`. @default up to one thread for each core, started on demand */
+  offload?: OffloadOptions
   /**
    * Whether blocked threads are terminated even while a debugger is attached, in which case they may only be paused at
    * a breakpoint.
@@ -208,6 +212,7 @@ export interface SystemSettings {
   balance: ReturnType<typeof balanceSettings>
   tracing: Tracing | undefined
   resourceLimits: ResourceLimits | undefined
+  offload: OffloadSettings
   rules: ThreadRules & WatchLimits
 }
 
@@ -220,6 +225,7 @@ const OPTIONS = [
   'dataDir',
   'store',
   'resourceLimits',
+  'offload',
   'endWhileInspected',
   ...threadOptions,
 ] satisfies (keyof SystemOptions)[]
@@ -253,6 +259,7 @@ export function checkSystemOptions(options: SystemOptions): SystemSettings {
     balance,
     tracing: checkedTracing('createSystem', options.tracing),
     resourceLimits,
+    offload: checkOffloadOptions('createSystem', options.offload),
     rules: { ...rules, endWhileInspected },
   }
 }

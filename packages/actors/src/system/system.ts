@@ -218,6 +218,7 @@ class LocalSystem extends SystemScope implements Methods<System> {
     this.#hosts = Hosts && this.#startHosts(Hosts, settings, parts)
     this.#platform = new NodePlatform(parts, 0, emit, openPaths)
     this.#platform.store = this.#store
+    this.#platform.offloading.configure(settings.offload)
     this.#core = makeCore(this.#platform, limits)
     this.#shutdown = new Shutdown(this.#core, this.#closingProcess())
     this[probePort] = new ProbePort(parts, this.#core, { system: this, isClosing: () => this.isClosing })

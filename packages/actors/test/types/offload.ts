@@ -1,5 +1,5 @@
 // What `offload`, `run` and `moved` infer, and what they refuse to compile.
-import { behavior, goroutine, moved, offload, type Moved, type Offload, type System } from '@troupe/actors'
+import { behavior, goroutine, moved, offload, progress, type Moved, type Offload, type System } from '@troupe/actors'
 import { type Eq, is } from './basic.ts'
 
 declare const system: System
@@ -68,3 +68,21 @@ export const painting = goroutine(import.meta, 'painting', async (ctx, image: Ui
 offload(import.meta, 'x', 5)
 // @ts-expect-error no name
 offload(import.meta, () => 1)
+
+interface Picture { readonly pixels: Uint8Array; readonly at: Date }
+export const layers = offload(import.meta, 'layers', (picture: Picture, report: (done: number) => void) => {
+  report(1)
+  return { at: picture.at, layers: [moved(new Float32Array(1))] }
+})
+const picture = { pixels: moved(new Uint8Array(1)), at: new Date() }
+const layered = system.run(layers.with({ deadline: 5 }), picture, progress(done => done.toFixed()))
+is<Eq<typeof layered, Promise<{ at: Date; layers: Float32Array<ArrayBuffer>[] }>>>()
+// @ts-expect-error the progress is a number
+void system.run(layers, picture, progress((done: string) => done))
+// @ts-expect-error other bytes
+void system.run(layers, { ...picture, pixels: moved(new ArrayBuffer(1)) }, progress(() => {}))
+
+type Json = number | Json[] | { [key: string]: Json }
+export const parse = offload(import.meta, 'parse', (json: Json) => json)
+const parsed = system.run(parse, { a: [1] })
+is<Eq<typeof parsed, Promise<Json>>>()

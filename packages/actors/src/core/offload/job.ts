@@ -5,10 +5,21 @@
 //   never decode them. Primitives are sent as they are.
 // - Byte arguments travel in separate buffers if they are transferred, or share nothing with another argument.
 // - `perform` never throws: an error from the user's function becomes an outcome.
-import { ActorFault, InvalidCall, NotSendable, Refusal, TroupeError, messageOf } from '../errors.ts'
+// - Once the function has been called, no error says `ran: 'no'`.
+import { ActorFault, NotSendable, type Ran, Refusal, TroupeError, messageOf, withRan } from '../errors.ts'
 import { type BareBytes, copiedBytes, restoreView, MovedBytes } from '../values/transfer.ts'
+import {
+  type Attached,
+  AttachmentCollector,
+  type AttachmentSource,
+  collect,
+  isShared,
+  type ProgressListener,
+} from './attachments.ts'
 import type { OffloadValue, Work } from './offload.ts'
 import { assertNever, type FrameCodec } from '../platform.ts'
+
+const MIN_TRANSFER_BYTES = 16 * 1024
 
 export type PackedBytes = Uint8Array<ArrayBuffer>
 
@@ -16,7 +27,7 @@ export type PackedBytes = Uint8Array<ArrayBuffer>
 type ByteArgument = BareBytes & { readonly at: number }
 type TransferredArgument = { readonly at: number; readonly bytes: MovedBytes }
 
-export interface Job {
+export interface Job extends Attached {
   readonly url: string
   readonly name: string
   /**
@@ -31,37 +42,47 @@ export interface Job {
   readonly bytes: number
 }
 
-export type JobOutcome =
-  | { readonly kind: 'value'; readonly value: unknown }
-  | { readonly kind: 'packed' | 'error'; readonly packed: PackedBytes }
-  | { readonly kind: 'bytes'; readonly bytes: BareBytes }
+export type JobOutcome = Attached &
+  (
+    | { readonly kind: 'value'; readonly value: unknown }
+    | { readonly kind: 'packed' | 'error'; readonly packed: PackedBytes }
+    | { readonly kind: 'bytes'; readonly bytes: BareBytes }
+  )
 
-/** A pool thread's report of an unhandled rejection from an offloaded function. */
-export interface StrayRejection {
-  readonly kind: 'troupe:stray'
-  readonly packed: PackedBytes
-}
+/** Receives a value for the job's `progress` listener with this index. A promise delays later values, if they are many. */
+export type OnProgress = (listener: number, value: JobOutcome) => Promise<unknown> | undefined
 
 /**
  * Builds a job by copying or transferring the caller's arguments. Throws NotSendable or InvalidCall before transferring
- * any, except for a non-transferable buffer, which is detected only on transfer.
+ * any, except for a non-transferable buffer, which is detected only on transfer. Adds the arguments'
+ * `progress` listeners to `listeners`.
  */
-export function jobOf({ url, name }: OffloadValue, callerArgs: readonly unknown[], codec: FrameCodec): Job {
+export function jobOf(
+  { url, name }: OffloadValue,
+  callerArgs: readonly unknown[],
+  codec: FrameCodec,
+  listeners?: ProgressListener[],
+): Job {
   const args = [...callerArgs]
-  const moved = extractMoved(args)
-  checkMoved(name, moved)
-  const beside = extractSoleBytes(args)
-  let bytes = beside.reduce((sum, { buffer }) => sum + buffer.byteLength, 0)
   const single = args.length === 1
-  let packed: PackedBytes | undefined
-  if (args.every(isPrimitive)) {
-    for (const argument of args) if (typeof argument === 'string') bytes += argument.length
-  } else {
-    packed = pack(codec, single ? args[0] : args, `${name}: ${single ? 'argument' : 'arguments'}`)
-    bytes += packed.length
-  }
+  if (args.every(isPrimitive)) return { url, name, args, single, beside: [], bytes: textLengthOf(args) }
+  const moved = extractMoved(args)
+  const beside = extractSoleBytes(args)
+  const collector = new AttachmentCollector(listeners)
+  const root = `${name}: ${single ? 'argument' : 'arguments'}`
+  const packed = args.every(isPrimitive) ? undefined : pack(codec, single ? args[0] : args, root, collector)
+  const bytes = (packed?.length ?? textLengthOf(args)) + (beside[0]?.buffer.byteLength ?? 0)
+  const attached = collector.take(
+    name,
+    moved.map(argument => argument.bytes),
+  )
   for (const { at, bytes: transferred } of moved) beside.push({ at, ...transferred.takeBare() })
-  return { url, name, args: packed ?? args, single, beside, bytes }
+  return { url, name, args: packed ?? args, single, beside, bytes, ...attached }
+}
+function textLengthOf(args: readonly unknown[]): number {
+  let length = 0
+  for (const argument of args) if (typeof argument === 'string') length += argument.length
+  return length
 }
 
 /**
@@ -83,20 +104,10 @@ function extractMoved(args: unknown[]): TransferredArgument[] {
 function extractSoleBytes(args: unknown[]): ByteArgument[] {
   const at = args.findIndex(argument => !isPrimitive(argument))
   if (at < 0 || !args.every((argument, other) => other === at || isPrimitive(argument))) return []
-  const bytes = copiedBytes(args[at])
+  const bytes = isShared(args[at]) ? undefined : copiedBytes(args[at])
   if (bytes === undefined) return []
   args[at] = undefined
   return [{ at, ...bytes }]
-}
-
-function checkMoved(name: string, moved: readonly TransferredArgument[]): void {
-  const buffers = new Set<ArrayBuffer>()
-  for (const { bytes } of moved) {
-    bytes.check()
-    if (!bytes.fillsBuffer) continue
-    if (buffers.has(bytes.buffer)) throw new InvalidCall(`${name}: two of its arguments hand over the same buffer`)
-    buffers.add(bytes.buffer)
-  }
 }
 
 /** True if the value can be sent to any thread without the codec. */
@@ -112,17 +123,29 @@ function isPrimitive(value: unknown): boolean {
   }
 }
 
-/** Runs the function on the pool thread. Never rejects. */
-export async function perform(work: Work, job: Job, codec: FrameCodec): Promise<JobOutcome> {
-  try {
-    const result = await work(...argumentsOf(job, codec))
-    if (isPrimitive(result)) return { kind: 'value', value: result }
-    const bytes = result instanceof MovedBytes ? result.takeBare() : copiedBytes(result)
-    if (bytes !== undefined) return { kind: 'bytes', bytes }
-    return { kind: 'packed', packed: pack(codec, result, `${job.name}: the result`) }
-  } catch (error) {
-    return failed(error, codec)
+/** Runs the function on the pool thread. Never rejects. Progress that is reported after its end is ignored. */
+export async function perform(work: Work, job: Job, codec: FrameCodec, onProgress?: OnProgress): Promise<JobOutcome> {
+  let isRunning = false
+  const report = (listener: number, value: unknown): void => {
+    if (isRunning) void onProgress?.(listener, outcomeOf(value, job.name, 'its progress', codec))
   }
+  try {
+    const args = argumentsOf(job, codec, { attached: job, report })
+    isRunning = true
+    return outcomeOf(await work(...args), job.name, 'the result', codec)
+  } catch (error) {
+    return failed(isRunning ? withRan(error, 'yes') : error, codec)
+  } finally {
+    isRunning = false
+  }
+}
+function outcomeOf(value: unknown, name: string, what: string, codec: FrameCodec): JobOutcome {
+  if (isPrimitive(value)) return { kind: 'value', value }
+  if (value instanceof MovedBytes) return { kind: 'bytes', bytes: value.takeBare() }
+  const bytes = isShared(value) ? undefined : copiedBytes(value)
+  if (bytes !== undefined) return { kind: 'bytes', bytes }
+  const collector = new AttachmentCollector()
+  return { kind: 'packed', packed: pack(codec, value, `${name}: ${what}`, collector), ...collector.take(name) }
 }
 
 /** Converts an error to an outcome for the caller. An error that cannot be serialized is replaced by its message. */
@@ -133,7 +156,7 @@ export function packedError(error: unknown, codec: FrameCodec): PackedBytes {
   try {
     return pack(codec, error, error instanceof Refusal ? `Refusal('${error.code}')` : 'what it threw')
   } catch (refused) {
-    return pack(codec, error instanceof Refusal ? refused : new Error(messageOf(error)), '')
+    return pack(codec, error instanceof Refusal ? withRan(refused, 'yes') : new Error(messageOf(error)), '')
   }
 }
 
@@ -143,39 +166,36 @@ export function resultOf(outcome: JobOutcome, name: string, codec: FrameCodec): 
     case 'value':
       return outcome.value
     case 'packed':
-      return unpack(codec, outcome.packed, `${name}: the result`)
+      return unpack(codec, outcome.packed, `${name}: the result`, { attached: outcome }, 'yes')
     case 'bytes':
       return restoreView(outcome.bytes)
     case 'error':
-      throw unpack(codec, outcome.packed, `${name}: what it threw`)
+      throw unpack(codec, outcome.packed, `${name}: what it threw`, undefined, 'yes')
     default:
       return assertNever(outcome)
   }
 }
 
-/** Returns the ArrayBuffers in a message to or from a pool thread, as the transfer list for `postMessage`. */
+/** Returns the transfer list for posting a message to or from a pool thread. Small buffers are cheaper to copy. */
 export function buffersOf(message: Job | JobOutcome): ArrayBuffer[] {
-  if ('args' in message) {
-    const beside = message.beside.map(({ buffer }) => buffer)
-    return message.args instanceof Uint8Array ? [message.args.buffer, ...beside] : beside
-  }
-  if (message.kind === 'value') return []
-  return [message.kind === 'bytes' ? message.bytes.buffer : message.packed.buffer]
+  const parts: { readonly buffer: ArrayBuffer }[] = [...(message.moved ?? [])]
+  if ('args' in message) parts.push(...message.beside, ...(message.args instanceof Uint8Array ? [message.args] : []))
+  else if (message.kind !== 'value') parts.push(message.kind === 'bytes' ? message.bytes : message.packed)
+  return parts.map(({ buffer }) => buffer).filter(({ byteLength }) => byteLength >= MIN_TRANSFER_BYTES)
 }
 
-function argumentsOf({ name, args, single, beside }: Job, codec: FrameCodec): unknown[] {
-  const list = args instanceof Uint8Array ? unpackedList(name, args, single, codec) : [...args]
+function argumentsOf({ name, args, single, beside }: Job, codec: FrameCodec, source: AttachmentSource): unknown[] {
+  let list: unknown[]
+  if (!(args instanceof Uint8Array)) list = [...args]
+  else if (single) list = [unpack(codec, args, `${name}: argument`, source, 'no')]
+  else list = unpack(codec, args, `${name}: arguments`, source, 'no') as unknown[]
   for (const bytes of beside) list[bytes.at] = restoreView(bytes)
   return list
 }
-function unpackedList(name: string, packed: PackedBytes, single: boolean, codec: FrameCodec): unknown[] {
-  const value = unpack(codec, packed, `${name}: ${single ? 'argument' : 'arguments'}`)
-  return single ? [value] : (value as unknown[])
-}
 
-function pack(codec: FrameCodec, value: unknown, root: string): PackedBytes {
+function pack(codec: FrameCodec, value: unknown, root: string, collector?: AttachmentCollector): PackedBytes {
   try {
-    const { bytes, start, end } = codec.pack(value)
+    const { bytes, start, end } = collect(collector, () => codec.pack(value))
     return new Uint8Array(bytes.subarray(start, end))
   } catch (error) {
     if (error instanceof NotSendable) throw new NotSendable(error.path, error.what, { root })
@@ -185,11 +205,17 @@ function pack(codec: FrameCodec, value: unknown, root: string): PackedBytes {
   }
 }
 
-function unpack(codec: FrameCodec, packed: PackedBytes, root: string): unknown {
+function unpack(
+  codec: FrameCodec,
+  packed: PackedBytes,
+  root: string,
+  source: AttachmentSource | undefined,
+  ran: Ran,
+): unknown {
   try {
-    return codec.decode(packed, 0, packed.length, undefined)
+    return codec.decode(packed, 0, packed.length, source)
   } catch (cause) {
-    if (cause instanceof TroupeError) throw cause
-    throw new NotSendable('', 'something that its codec cannot decode there', { root, cause })
+    if (cause instanceof TroupeError) throw withRan(cause, ran)
+    throw new NotSendable('', 'something that its codec cannot decode there', { root, cause, ran })
   }
 }

@@ -4,6 +4,7 @@
 // - Like a behavior, a function is identified by its module URL and name.
 // - The registry holds only definitions, never the state of a system.
 // - Two functions with the same name in one module are ambiguous, so neither can run.
+import { checkWaitOptions, type WaitOptions } from '../channels/wait-options.ts'
 import { InvalidCall, describeValue } from '../errors.ts'
 
 export type Work = (...args: unknown[]) => unknown
@@ -11,12 +12,19 @@ export type Work = (...args: unknown[]) => unknown
 export class OffloadValue {
   readonly name: string
   readonly url: string
+  /** The deadline and the signal of each run of this value. */
+  readonly options: WaitOptions | undefined
   readonly #work: Work
 
-  constructor(url: string, name: string, work: Work) {
+  constructor(url: string, name: string, work: Work, options?: WaitOptions) {
+    this.options = options
     this.url = url
     this.name = name
     this.#work = work
+  }
+  with(options: WaitOptions): OffloadValue {
+    checkWaitOptions(`${this.name}.with`, options)
+    return new OffloadValue(this.url, this.name, this.#work, { ...this.options, ...options })
   }
   get work(): Work {
     return this.#work
@@ -64,6 +72,6 @@ export function checkedOffload(value: unknown): OffloadValue {
       `run: ${describeValue(value)} was not made by offload(); declare the function at module level: export const work = offload(import.meta, 'work', …)`,
     )
   }
-  definedOffload(value)
+  if (clashes.size > 0) definedOffload(value)
   return value
 }

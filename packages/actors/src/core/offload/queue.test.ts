@@ -2,7 +2,6 @@
 import { describe, expect, test } from 'vitest'
 import { MailboxFull } from '../errors.ts'
 import type { Job, JobOutcome } from './job.ts'
-import type { Offloading } from './queue.ts'
 import { defaultLimits } from '../platform.ts'
 import { RunQueue } from './queue.ts'
 
@@ -19,7 +18,7 @@ function pool(width: number, limits = defaultLimits) {
       signal.addEventListener('abort', () => run.reject(signal.reason as Error))
       return run.promise.finally(() => running.delete(name))
     },
-  } as unknown as Offloading
+  }
   const queue = new RunQueue(offloading, limits, undefined as never)
   const add = (name: string, bytes = 0) => queue.add(job(name, bytes))
   const run = (name: string, bytes = 0) => add(name, bytes).outcome

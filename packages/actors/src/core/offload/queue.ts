@@ -6,7 +6,8 @@
 // - The queue is limited by count and by copied bytes, but always accepts one run. Transferred bytes do not count,
 //   because they take no additional memory.
 import { MailboxFull } from '../errors.ts'
-import type { Job, JobOutcome } from './job.ts'
+import type { SharedBytesPost } from './attachments.ts'
+import type { Job, JobOutcome, OnProgress } from './job.ts'
 import type { FrameCodec } from '../platform.ts'
 import type { MailboxSize } from '../transit.ts'
 import type { Resources } from '../resources.ts'
@@ -15,13 +16,14 @@ import type { Resources } from '../resources.ts'
 export interface Offloading {
   /** The codec for arguments and results. Pool threads have no actor system, so it rejects refs and channel ends. */
   readonly codec: FrameCodec
+  readonly sharedBytes: SharedBytesPost
   /** The maximum number of offloaded calls that run at the same time. */
   readonly width: number
   /**
    * Runs a job; only on thread 0. Rejects with ThreadLost, or when the signal aborts, which terminates the run. A pool
-   * without threads of its own lets the job use `resources`, those of thread 0.
+   * without threads of its own lets the job use `resources`, those of thread 0. The signal is reused for later jobs.
    */
-  run(job: Job, signal: AbortSignal, resources: Resources): Promise<JobOutcome>
+  run(job: Job, signal: AbortSignal, resources: Resources, onProgress?: OnProgress): Promise<JobOutcome>
   /** Closes the resources of the pool's idle threads, and resolves within `withinMs`. */
   closeResources?(withinMs: number): Promise<void>
   /** Shuts the pool down. Resolves when its threads have ended. */
@@ -31,17 +33,20 @@ export interface Offloading {
 /** A call of an offloaded function that waits for a pool thread or runs on one. */
 export class QueuedRun {
   readonly job: Job
+  readonly onProgress: OnProgress | undefined
   readonly outcome: Promise<JobOutcome>
   /** Aborts the function call while a pool thread executes it; undefined while the call still waits in the queue. */
   abort: AbortController | undefined = undefined
   before: QueuedRun | undefined = undefined
   behind: QueuedRun | undefined = undefined
   readonly #queue: RunQueue
-  #isEnded = false
+  /** True once the run has been cancelled, or has its outcome. */
+  isEnded = false
   resolve!: (outcome: JobOutcome) => void
   reject!: (error: unknown) => void
 
-  constructor(queue: RunQueue, job: Job) {
+  constructor(queue: RunQueue, job: Job, onProgress: OnProgress | undefined) {
+    this.onProgress = onProgress
     this.#queue = queue
     this.job = job
     this.outcome = new Promise((resolve, reject) => {
@@ -53,36 +58,42 @@ export class QueuedRun {
    * Cancels the offloaded call: removes it from the queue, or terminates the pool thread that executes it. Idempotent.
    */
   end(error: Error): void {
-    if (this.#isEnded) return
-    this.#isEnded = true
-    if (this.abort !== undefined) return this.abort.abort(error)
+    if (this.isEnded) return
+    this.isEnded = true
+    if (this.abort !== undefined) return this.#queue.terminate(this.abort, error)
     this.#queue.remove(this)
     this.reject(error)
   }
 }
 
 export class RunQueue {
-  readonly #offloading: Offloading
+  readonly #offloading: Pick<Offloading, 'width' | 'run'>
   readonly #limits: MailboxSize
   readonly #resources: Resources
+  /** The controllers of finished runs. Making one costs more than the rest of a small run's bookkeeping. */
+  readonly #spareControllers: AbortController[] = []
   #active = 0
   #count = 0
   #bytes = 0
   #first: QueuedRun | undefined = undefined
   #last: QueuedRun | undefined = undefined
 
-  constructor(offloading: Offloading, limits: MailboxSize, resources: Resources) {
+  constructor(offloading: Pick<Offloading, 'width' | 'run'>, limits: MailboxSize, resources: Resources) {
     this.#offloading = offloading
     this.#limits = limits
     this.#resources = resources
+  }
+
+  get counts(): { running: number; waiting: number } {
+    return { running: this.#active, waiting: this.#count }
   }
 
   /**
    * Starts a function call on a pool thread, or queues it if all are busy. Throws MailboxFull if the queue is full. The
    * outcome rejects with ThreadLost, or with the error passed to `end`.
    */
-  add(job: Job): QueuedRun {
-    const run = new QueuedRun(this, job)
+  add(job: Job, onProgress?: OnProgress): QueuedRun {
+    const run = new QueuedRun(this, job, onProgress)
     if (this.#active < this.#offloading.width) this.#start(run)
     else this.#enqueue(run)
     return run
@@ -90,16 +101,14 @@ export class RunQueue {
 
   #start(run: QueuedRun): void {
     this.#active++
-    run.abort = new AbortController()
-    let isActive = true
+    const abort = (run.abort = this.#spareControllers.pop() ?? new AbortController())
     const release = (): void => {
-      if (isActive) this.#ended()
-      isActive = false
+      if (run.isEnded) return
+      run.isEnded = true
+      this.#spareControllers.push(abort)
+      this.#ended()
     }
-    // A terminated thread may be stuck in native code, so the next run does not wait for its exit. The microtask lets
-    // the owner cancel its waiting runs first.
-    run.abort.signal.addEventListener('abort', () => void Promise.resolve().then(release))
-    this.#offloading.run(run.job, run.abort.signal, this.#resources).then(
+    this.#offloading.run(run.job, abort.signal, this.#resources, run.onProgress).then(
       outcome => {
         release()
         run.resolve(outcome)
@@ -109,6 +118,13 @@ export class RunQueue {
         run.reject(error)
       },
     )
+  }
+  /** Ends an active run. */
+  terminate(abort: AbortController, error: Error): void {
+    // A terminated thread may be stuck in native code, so the next run does not wait for its exit. The microtask lets
+    // the owner cancel its waiting runs first.
+    void Promise.resolve().then(() => this.#ended())
+    abort.abort(error)
   }
   #ended(): void {
     this.#active--

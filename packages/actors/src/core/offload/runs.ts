@@ -2,73 +2,25 @@
 // pool.
 //
 // Other threads send a job with the call 'run', and cancel it with 'cancelRun' when its owner's incarnation ends.
+// Progress comes back with 'runProgress'.
 //
 // Invariants:
 // - A run settles once: with its outcome, or when its owner's incarnation, its thread or the system ends. After that it
 //   neither waits for nor occupies a pool thread.
-// - A run whose signal is aborted rejects only once its function has stopped, so that its caller cannot overtake it.
+// - A run whose turn or step is aborted rejects only once its function has stopped, so that a retry cannot overtake it.
+//   The deadline and the signal of `with` reject it at once.
 // - A thread's runs are numbered and arrive in order, but a cancel may overtake its run. From the number, thread 0 can
 //   tell whether an unknown run has yet to arrive.
 import type { Cell } from '../turns/cell.ts'
-import { Aborted, ActorStopped, isCut, SystemClosed, type TroupeError } from '../errors.ts'
+import { Aborted, ActorStopped, Expired, type Ran, isCut, SystemClosed, type TroupeError, withRan } from '../errors.ts'
+import type { WaitOptions } from '../channels/wait-options.ts'
+import type { Attached, ProgressListener } from './attachments.ts'
 import { type Job, jobOf, type JobOutcome, resultOf } from './job.ts'
+import { Run } from './run.ts'
 import { checkedOffload } from './offload.ts'
 import { type QueuedRun, RunQueue } from './queue.ts'
 import { resourcesOf } from '../resources.ts'
 import type { OffloadThread } from './thread.ts'
-
-/** The caller's side of one call of an offloaded function, on the thread that made the call. */
-class Run {
-  readonly name: string
-  readonly number: number
-  readonly promise: Promise<unknown>
-  /** The promise that was returned to user code. */
-  userPromise: Promise<unknown>
-  /**
-   * This offloaded call's entry in the thread pool's queue. Set only for calls made on thread 0, which owns the pool.
-   */
-  queued: QueuedRun | undefined = undefined
-  /**
-   * The sets of pending offloaded calls, the thread's and the calling actor's, from which this one is removed when it
-   * settles.
-   */
-  readonly #lists: readonly Set<Run>[]
-  #settled = false
-  #resolve!: (value: unknown) => void
-  #reject!: (error: unknown) => void
-
-  constructor(name: string, number: number, lists: readonly Set<Run>[]) {
-    this.name = name
-    this.number = number
-    this.#lists = lists
-    this.promise = new Promise((resolve, reject) => {
-      this.#resolve = resolve
-      this.#reject = reject
-    })
-    this.userPromise = this.promise
-    for (const list of lists) list.add(this)
-  }
-
-  /** Settles the offloaded call's promise with the value that `result` returns, or the error that it throws. */
-  settle(result: () => unknown): void {
-    if (this.#settled) return
-    try {
-      this.#resolve(result())
-    } catch (error) {
-      this.#reject(error)
-    }
-    this.#close()
-  }
-  fail(error: unknown): void {
-    if (this.#settled) return
-    this.#reject(error)
-    this.#close()
-  }
-  #close(): void {
-    this.#settled = true
-    for (const list of this.#lists) list.delete(this)
-  }
-}
 
 /** On thread 0, which owns the pool: the offloaded calls that one other thread has requested. */
 class RemoteCaller {
@@ -84,6 +36,10 @@ export class Offloads {
   /** The unsettled offloaded calls of each actor incarnation, keyed by its context, to cancel them when it ends. */
   readonly #runsByIncarnation = new WeakMap<object, Set<Run>>()
   readonly #runsBySignal = new WeakMap<AbortSignal, Set<Run>>()
+  /** Like `#runsBySignal`, for the signals of `with`. Each signal gets one listener, however many runs have it. */
+  readonly #runsByCallerSignal = new WeakMap<AbortSignal, Set<Run>>()
+  /** The runs that have `progress` listeners, by number. */
+  readonly #listening = new Map<number, Run>()
   #lastNumber = 0
   #queue: RunQueue | undefined = undefined
   readonly #remoteCallers = new Map<number, RemoteCaller>()
@@ -111,11 +67,16 @@ export class Offloads {
   #begin(work: unknown, args: readonly unknown[], owner: Cell | undefined, signal: AbortSignal | undefined): Run {
     const offload = checkedOffload(work)
     const core = this.#core
-    if (this.#closed || (core.phase.isStoppingAll && owner === undefined)) throw closedError(offload.name)
+    if (this.#closed || (core.phase.isStoppingAll && owner === undefined)) throw closedError(offload.name, 'no')
     const lists = owner === undefined ? [this.#open] : [this.#open, this.#runsOf(owner, offload.name)]
     if (signal !== undefined) lists.push(this.#runsUntil(signal))
-    const job = jobOf(offload, args, core.platform.offloading.codec)
+    const { options } = offload
+    if (options?.signal?.aborted === true) throw abortedError(offload.name, 'no', options.signal)
+    const listeners: ProgressListener[] = []
+    const job = jobOf(offload, args, core.platform.offloading.codec, listeners)
     const run = new Run(job.name, ++this.#lastNumber, lists)
+    if (options !== undefined) this.#limit(run, options)
+    if (listeners.length > 0) this.#listen(run, listeners)
     this.#outcomeOf(run, job).then(
       outcome => run.settle(() => resultOf(outcome, run.name, core.platform.offloading.codec)),
       (error: unknown) => run.fail(signal?.aborted === true ? signal.reason : error),
@@ -125,9 +86,62 @@ export class Offloads {
 
   async #outcomeOf(run: Run, job: Job): Promise<JobOutcome> {
     const core = this.#core
-    if (core.platform.thread !== 0) return (await core.calls.ask(0, 'run', [run.number, job], true)) as JobOutcome
-    run.queued = this.#pool.add(job)
+    if (core.platform.thread !== 0) {
+      const outcome = await core.calls.ask(0, 'run', [run.number, this.#forFrame(0, job)], true)
+      return this.#fromFrame(0, outcome as JobOutcome)
+    }
+    run.queued = this.#pool.add(job, (listener, value) => run.addProgress(listener, value))
     return await run.queued.outcome
+  }
+
+  /** Sends a message's shared memory ahead, and puts its ticket in its place. */
+  #forFrame<T extends Attached>(to: number, message: T): T {
+    const { shared } = message
+    if (typeof shared !== 'object') return message
+    return { ...message, shared: this.#core.platform.offloading.sharedBytes.send(to, shared) }
+  }
+  #fromFrame<T extends Attached>(from: number, message: T): T {
+    const { shared } = message
+    if (typeof shared !== 'number') return message
+    return { ...message, shared: this.#core.platform.offloading.sharedBytes.take(from, shared) }
+  }
+
+  /** Calls the run's listeners with its progress. One that throws cancels the run, which rejects with that error. */
+  #listen(run: Run, listeners: readonly ProgressListener[]): void {
+    const { codec } = this.#core.platform.offloading
+    this.#listening.set(run.number, run)
+    const deliver = (index: number, value: JobOutcome): void => {
+      try {
+        listeners[index]!.listener(resultOf(value, run.name, codec))
+      } catch (error) {
+        run.fail(withRan(error, 'yes'))
+        this.#stop(run, cancelledError())
+      }
+    }
+    void run.deliverProgress(deliver).then(() => this.#listening.delete(run.number))
+  }
+  /** Handles progress that thread 0 has passed on. */
+  progress(number: number, listener: number, value: JobOutcome): void {
+    const received = this.#fromFrame(0, value)
+    this.#listening.get(number)?.addProgress(listener, received)
+  }
+
+  /** Ends the run at its deadline, or when its signal is aborted. */
+  #limit(run: Run, { deadline = Infinity, signal }: WaitOptions): void {
+    if (deadline !== Infinity)
+      run.onSettled(this.#core.later(deadline, () => this.#end(run, expiredError(run, deadline))))
+    if (signal === undefined) return
+    const runs = this.#runsByCallerSignal.get(signal) ?? new Set<Run>()
+    this.#runsByCallerSignal.set(signal, runs.add(run))
+    signal.addEventListener('abort', this.#onCallerAbort)
+    run.onSettled(() => {
+      runs.delete(run)
+      if (runs.size === 0) signal.removeEventListener('abort', this.#onCallerAbort)
+    })
+  }
+  readonly #onCallerAbort = ({ target }: Event): void => {
+    const signal = target as AbortSignal
+    for (const run of this.#runsByCallerSignal.get(signal)!) this.#end(run, abortedError(run.name, run.ran, signal))
   }
 
   /** Returns the set of an actor's pending offloaded calls, which are cancelled when it stops or restarts. */
@@ -195,6 +209,11 @@ export class Offloads {
     return (this.#queue ??= new RunQueue(platform.offloading, limits.paced ?? limits, resourcesOf(this.#core)))
   }
 
+  /** The numbers of this process's runs that are on a pool thread, and that wait for one. */
+  get counts(): RunQueue['counts'] {
+    return this.#queue?.counts ?? { running: 0, waiting: 0 }
+  }
+
   #remoteCaller(thread: number): RemoteCaller {
     let caller = this.#remoteCallers.get(thread)
     if (caller === undefined) this.#remoteCallers.set(thread, (caller = new RemoteCaller()))
@@ -205,17 +224,23 @@ export class Offloads {
    * On thread 0: queues for the thread pool a function call that thread `from` requested, and resolves with its
    * outcome.
    */
-  async receive(number: number, job: Job, from: number): Promise<JobOutcome> {
-    if (this.#closed) throw closedError(job.name)
+  async receive(number: number, sent: Job, from: number): Promise<JobOutcome> {
+    const job = this.#fromFrame(from, sent)
+    if (this.#closed) throw closedError(job.name, 'no')
     const caller = this.#remoteCaller(from)
     caller.newest = number
     if (caller.cancelled.delete(number)) throw cancelledError()
-    const run = this.#pool.add(job)
+    let delivered: Promise<unknown> | undefined
+    const run = this.#pool.add(job, (listener, value) => {
+      const asked = this.#core.calls.ask(from, 'runProgress', [number, listener, this.#forFrame(from, value)])
+      return (delivered = asked.catch(() => {})) // a lost caller needs no progress
+    })
     caller.open.set(number, run)
     try {
-      return await run.outcome
+      return this.#forFrame(from, await run.outcome)
     } finally {
       caller.open.delete(number)
+      if (delivered !== undefined) await delivered
     }
   }
   cancel(number: number, from: number): void {
@@ -237,7 +262,7 @@ export class Offloads {
    */
   async close(): Promise<void> {
     this.#closed = true
-    for (const run of this.#open) this.#end(run, closedError(run.name))
+    for (const run of this.#open) this.#end(run, closedError(run.name, run.ran))
     for (const { open } of this.#remoteCallers.values()) for (const run of open.values()) run.end(cancelledError())
     if (this.#core.platform.thread === 0) await this.#core.platform.offloading.close()
   }
@@ -247,8 +272,12 @@ export class Offloads {
   }
 }
 
-const closedError = (name: string): TroupeError =>
-  new SystemClosed(`run '${name}': the system is closed`, { method: name })
+const expiredError = ({ name, ran }: Run, ms: number): TroupeError =>
+  new Expired(`run '${name}': no result within ${ms} ms`, { method: name, ran })
+const abortedError = (name: string, ran: Ran, { reason }: AbortSignal): TroupeError =>
+  new Aborted(`run '${name}': its signal was aborted`, { method: name, ran, cause: reason })
+const closedError = (name: string, ran: Ran): TroupeError =>
+  new SystemClosed(`run '${name}': the system is closed`, { method: name, ran })
 const ownerEndedError = (name: string, { address: { id } }: Cell, cause: unknown): TroupeError =>
   new ActorStopped(`run '${name}': ${id} has ${isCut(cause) ? 'moved' : 'stopped or restarted'}`, {
     actor: id,
@@ -256,4 +285,4 @@ const ownerEndedError = (name: string, { address: { id } }: Cell, cause: unknown
     ran: 'unknown',
     cause,
   })
-const cancelledError = (): TroupeError => new Aborted('run: the caller no longer waits for it')
+const cancelledError = (): TroupeError => new Aborted('run: the caller no longer waits for it', { ran: 'unknown' })

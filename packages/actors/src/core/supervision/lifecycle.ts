@@ -29,7 +29,7 @@ import {
 } from '../errors.ts'
 import { decideIdleStop } from './idle.ts'
 import { endLost } from '../turns/pipes.ts'
-import { type SupervisionDecision, supervise } from './strategy.ts'
+import { type SupervisionDecision, supervise, WORKER_SUPERVISION } from './strategy.ts'
 import { type SupervisionThread, threadOf } from './thread.ts'
 import { runUnnested } from './trampoline.ts'
 import { Alarm } from '../timers.ts'
@@ -217,7 +217,9 @@ function decide(cell: Cell, error: unknown, method: string, ended: boolean): voi
   }
   const more = cell.ensureExtra()
   const now = core.platform.now()
-  const isResumable = !ended && more.run === undefined
+  const isWorker = cell.loaded!.supervision === WORKER_SUPERVISION
+  if (isWorker && status === 'running') more.restarts = []
+  const isResumable = !ended && more.run === undefined && !(isWorker && method === '(child)')
   const { decision, restarts } = supervise(cell.loaded!.supervision, more.restarts, error, now, isResumable)
   more.restarts = restarts
   core.emit('fault', { actor, ...keyed, method, error: core.failures.portable(error), decision: decision.kind })

@@ -23,6 +23,12 @@ const DEFAULT_WINDOW_MS = 10_000
 const DEFAULT_BACKOFF = { first: 10, longest: 1_000 }
 
 /**
+ * The default of a pool's members, whose faults mostly come from their inputs. A worker resumes. If it must restart, that
+ * counts towards the limit only while it fails to start. A child's fault restarts it, so that it gets a new child.
+ */
+export const WORKER_SUPERVISION: Supervision = Object.freeze({ onFault: 'resume' })
+
+/**
  * Decides how to handle a fault, and returns the updated restart times. `resumable` is false after an expired turn or a
  * failed start; 'resume' then becomes 'restart'.
  */

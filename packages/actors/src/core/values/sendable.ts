@@ -26,6 +26,8 @@ export interface Serializer<T> {
   readonly tag: string
   /** The schema for translating the packed value between processes. Only the system's own serializers have one. */
   readonly wire?: WireSchema
+  /** Lets a serializer that is passed to a codec take over objects of other classes, for that codec only. */
+  matches?(value: object): boolean
   /** Copies an instance within a thread. If it is absent, the instance is packed, copied and unpacked. */
   copy?(value: T, to: unknown): unknown
   /**

@@ -149,7 +149,7 @@ test('in a message it is refused, with the path to it, and keeps its bytes', () 
     const error = refused(value) as NotSendable
     expect(error).toBeInstanceOf(NotSendable)
     expect(error.path).toBe(path)
-    expect(error.message).toMatch(/is moved\(…\) \(only a whole argument of run, or a whole value of a channel, can be/)
+    expect(error.message).toMatch(/is moved\(…\) \(only the values of run, or a whole value of a channel, can be/)
   }
   expect(bytes.length).toBe(4)
 })

@@ -1,4 +1,4 @@
-// Implements `moved(bytes)`: bytes that are transferred instead of copied, as an argument of `run` or a channel value.
+// Implements `moved(bytes)`: bytes that are transferred instead of copied, in the values of `run` or as a channel value.
 //
 // Invariants:
 // - The bytes are untouched until they are taken, which happens once and detaches every view of their buffer.
@@ -136,7 +136,7 @@ function transferred(buffer: ArrayBuffer): ArrayBuffer {
 }
 
 function refuse(): never {
-  const advice = 'only a whole argument of run, or a whole value of a channel, can be handed over'
+  const advice = 'only the values of run, or a whole value of a channel, can be handed over'
   throw new NotSendable('', `moved(…) (${advice})`)
 }
 

@@ -46,6 +46,8 @@ export abstract class Walk {
     this.#isBare = isBare
   }
 
+  /** A serializer that takes precedence for the objects that it `matches`. */
+  protected overriding: Serializer<unknown> | undefined = undefined
   protected count = 0
   readonly #from: unknown[] = new Array<unknown>(MAX_LISTED_OBJECTS).fill(undefined)
   readonly #into: unknown[] = new Array<unknown>(MAX_LISTED_OBJECTS).fill(undefined)
@@ -64,7 +66,7 @@ export abstract class Walk {
    * unsupported.
    */
   protected special(value: object, prototype: object): unknown {
-    const kind = serializerOf(value)
+    const kind = this.overriding?.matches!(value) === true ? this.overriding : serializerOf(value)
     if (kind !== undefined) return this.kind(value, kind)
     const native = nativeOf(value, prototype)
     if (native !== undefined) {

@@ -49,6 +49,7 @@ export class TreeEncoder extends Walk {
   constructor(kinds: readonly Serializer<unknown>[], from: unknown, dialect: Dialect) {
     super(isBareArray)
     this.#kinds = kinds
+    this.overriding = kinds.find(kind => kind.matches !== undefined)
     this.#from = from
     this.#dialect = dialect
     this.#shapes = 'shapes' in dialect ? dialect.shapes : undefined

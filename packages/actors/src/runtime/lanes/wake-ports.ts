@@ -7,18 +7,31 @@
 //   starts.
 // - A port closes only when one of its threads ends. A sender that ends may lose a wake-up, but its end nudges every
 //   slot, and a sleeping thread always has a wait pending for that.
-import type { MessagePort } from 'node:worker_threads'
+//
+// The ports also carry the shared memory in the values of `run`, which does not fit into a frame.
+import { type MessagePort, receiveMessageOnPort } from 'node:worker_threads'
+import { ThreadLost } from '../../core/errors.ts'
+import type { SharedBytes, SharedBytesPost } from '../../core/offload/attachments.ts'
 
-export class WakePorts {
+/** Shared memory with its ticket, or undefined for a wake-up. */
+type PortMessage = [ticket: number, shared: readonly SharedBytes[]] | undefined
+
+export class WakePorts implements SharedBytesPost {
   /** Called when another thread wakes this thread, which may already be awake. */
   onWake: () => void = () => {}
   /** The port to each other thread, by thread id. */
   readonly #ports = new Map<number, MessagePort>()
+  /** The shared memory that has arrived ahead of its frame, by thread id and ticket. */
+  readonly #arrived = new Map<string, readonly SharedBytes[]>()
+  #lastTicket = 0
 
   /** Adds this thread's end of a MessageChannel for waking `thread`. The port does not keep the process alive. */
   add(thread: number, port: MessagePort): this {
     this.#ports.set(thread, port)
-    port.on('message', () => this.onWake())
+    port.on('message', (message: PortMessage) => {
+      if (message === undefined) this.onWake()
+      else this.#arrived.set(`${thread} ${message[0]}`, message[1])
+    })
     port.once('close', () => this.#ports.delete(thread))
     port.unref()
     return this
@@ -29,6 +42,27 @@ export class WakePorts {
     const port = this.#ports.get(thread)
     port?.postMessage(undefined)
     return port !== undefined
+  }
+
+  send(to: number, shared: readonly SharedBytes[]): number {
+    const message: PortMessage = [++this.#lastTicket, shared]
+    this.#ports.get(to)?.postMessage(message)
+    return this.#lastTicket
+  }
+  take(from: number, ticket: number): readonly SharedBytes[] {
+    const key = `${from} ${ticket}`
+    const port = this.#ports.get(from)
+    while (!this.#arrived.has(key)) {
+      const entry = port && receiveMessageOnPort(port)
+      if (entry === undefined)
+        throw new ThreadLost('run: the thread that passed shared memory has ended', { ran: 'unknown' })
+      const message = entry.message as PortMessage
+      if (message === undefined) setImmediate(() => this.onWake())
+      else this.#arrived.set(`${from} ${message[0]}`, message[1])
+    }
+    const shared = this.#arrived.get(key)!
+    this.#arrived.delete(key)
+    return shared
   }
 
   close(): void {

@@ -1,11 +1,9 @@
-// The entry file of an offload thread. It forwards each run to offload-worker.ts.
+// The entry file of an offload thread. It forwards the thread's task to offload-worker.ts.
 //
 // It uses import() because Piscina `require`s this file. system/import-worker.ts explains the problem with some
 // loaders.
-import type { Job, JobOutcome } from '../../core/offload/job.ts'
-import type { CloseResources } from './offload-worker.ts'
+import type { OffloadTask } from './offload-protocol.ts'
 
-export async function run(task: Job | CloseResources): Promise<JobOutcome | string[]> {
-  const thread = await import('./offload-worker.ts')
-  return await thread.run(task)
+export async function serve(task: OffloadTask): Promise<never> {
+  return await (await import('./offload-worker.ts')).serve(task)
 }

@@ -32,11 +32,12 @@ const codec = new Codec(shapes, [])
 const open: OffloadPool[] = []
 afterEach(() => Promise.all(open.splice(0).map(pool => pool.close())))
 
-function opened(threads: number, idle?: number, { memory } = shapes) {
+function opened(threads: number, idle?: number, { memory } = shapes, minThreads = 0) {
   const left: Error[] = []
   const pool = new OffloadPool({
     shapes: memory,
     codec,
+    minThreads,
     stray: error => left.push(error),
     ...(idle !== undefined && { idle }),
   })
@@ -45,7 +46,7 @@ function opened(threads: number, idle?: number, { memory } = shapes) {
   const never = new AbortController().signal
   // runs wait for a thread where they always do
   const queue = new RunQueue(
-    { width: threads, codec, run: job => pool.run(job, never), close: () => pool.close() },
+    { width: threads, run: job => pool.run(job, never) },
     defaultLimits,
     undefined as never, // this pool's threads have their own resources
   )
@@ -149,6 +150,17 @@ test('a thread without a run ends after a while', async () => {
   await run(count)
   while (pool.threads > 0) await new Promise(setImmediate)
   expect(await run(count)).toBe(1)
+})
+
+test('warm threads start at once, outlast the others, and are replaced', async () => {
+  const { run, pool } = opened(2, 10, shapes, 1)
+  expect(pool.threads).toBe(1)
+  await Promise.all([run(count), run(count)])
+  await expect.poll(() => pool.threads, { timeout: 15_000 }).toBe(1)
+  await new Promise(done => setTimeout(done, 50))
+  expect(await run(count)).toBe(2)
+  await expect(run(exit, 1)).rejects.toThrow(ThreadLost)
+  expect(pool.threads).toBe(1)
 })
 
 test('close ends all threads, whatever they do', async () => {

@@ -2,134 +2,170 @@
 //
 // Invariants:
 // - A thread runs one function at a time, and exits after an idle timeout. It first closes its resources.
+//   `minThreads` threads start with the pool, and stay.
 // - Aborting a run terminates its thread at once, even inside a loop. The run rejects when the thread has exited.
-// - A thread that exits or cannot start fails its run. The next run gets a new thread.
-// - A function's exception is returned as an outcome, so a rejected task means that the thread has ended.
+// - A thread that exits or cannot start fails its run. If an earlier run may have ended it before this one began, this
+//   one gets another thread.
+// - A function's exception is returned as an outcome, so a rejected request means that the thread has ended.
 // - The pool has no queue. Its caller limits the number of runs, and so of threads (core/offload/queue.ts).
 import { clearTimeout, setTimeout } from 'node:timers' // Imported, so that a test's fake timers do not replace them.
 import { ThreadLost, messageOf } from '../../core/errors.ts'
-import { buffersOf, type Job, type JobOutcome, type StrayRejection } from '../../core/offload/job.ts'
+import { buffersOf, type Job, type JobOutcome, type OnProgress } from '../../core/offload/job.ts'
 import { RESOURCE_CLOSE_TIMEOUT_MS } from '../../core/resources.ts'
 import type { Codec } from '../codec/codec.ts'
 import { hostMark } from '../modules/host-mark.ts'
-import type { CloseResources } from './offload-worker.ts'
 import { isRequired } from './own-files.ts'
-import { TaskWorker, type TaskWorkerOptions } from './task-worker.ts'
+import { PoolThread, type PoolThreadEvents } from './pool-thread.ts'
+import type { TaskWorkerOptions } from './task-worker.ts'
 import { MAX_DELAY_MS, within } from './time-limit.ts'
 
 export interface OffloadPoolOptions {
   /** The shared table of object key lists, which the pool's threads need to decode arguments and encode results. */
   readonly shapes: SharedArrayBuffer
   readonly codec: Codec
-  /** Receives the unhandled rejections of the pool's threads. */
+  /** Receives the errors of the pool's threads that belong to no run. */
   readonly stray: (error: Error) => void
   /** Time in ms for which an idle thread waits for its next offloaded call before it exits. */
   readonly idle?: number
+  readonly minThreads?: number
+  readonly resourceLimits?: object | undefined
 }
 
 const IDLE_TIMEOUT_MS = 10_000
 /** How long after its time limit the pool still waits for a thread to report the resources that are left open. */
 const REPLY_MARGIN_MS = 200
 
+const STRAY_TEXTS = {
+  rejection: 'a promise that a function of run() left behind was rejected',
+  exception: 'a callback that a function of run() left behind has thrown',
+}
+
 export class OffloadPool {
   readonly #options: TaskWorkerOptions
+  readonly #events: PoolThreadEvents
   readonly #idleMs: number
   readonly #stray: (error: Error) => void
-  readonly #workers = new Set<TaskWorker>()
-  /** The idle workers, as a stack: the most recently used worker gets the next offloaded call. */
-  readonly #free: { readonly worker: TaskWorker; readonly timer: NodeJS.Timeout }[] = []
-  /** The ends of the workers that are closing their resources. */
-  readonly #retiring = new Set<Promise<void>>()
+  #minThreads: number
+  #isClosed = false
+  /** The threads that are idle or have a run. */
+  readonly #serving = new Set<PoolThread>()
+  /** The idle threads, as a stack: the most recently used one gets the next run. */
+  readonly #free: PoolThread[] = []
+  /** The threads that are closing their resources, and their ends. */
+  readonly #retiring = new Map<PoolThread, Promise<void>>()
 
-  constructor({ shapes, codec, stray, idle = IDLE_TIMEOUT_MS }: OffloadPoolOptions) {
+  constructor({ shapes, codec, stray, idle = IDLE_TIMEOUT_MS, minThreads = 0, resourceLimits }: OffloadPoolOptions) {
     const extension = import.meta.url.slice(import.meta.url.lastIndexOf('.'))
-    const reportStray = (cause: unknown): void =>
-      stray(new Error(`a promise that a function of run() left behind was rejected: ${messageOf(cause)}`, { cause }))
+    const report = (text: string, cause: unknown): void => stray(new Error(`${text}: ${messageOf(cause)}`, { cause }))
     this.#idleMs = idle
     this.#stray = stray
+    this.#minThreads = minThreads
     this.#options = {
-      onIdleError: reportStray,
       url: isRequired
         ? new URL(`./offload-worker${extension}`, import.meta.url)
         : new URL(`./offload-import-worker${extension}`, import.meta.url),
-      name: 'run',
+      name: 'serve',
       idle: Infinity, // this class ends idle threads, as Piscina would not let them close their resources
+      resourceLimits,
       // Mark the thread as Troupe's, so that a program file loaded there halts at its createSystem call.
       workerData: { ...hostMark, shapes },
-      onMessage: (message: unknown): void => {
-        // Ignore messages that a user's function posts.
-        if ((message as Partial<StrayRejection> | null)?.kind !== 'troupe:stray') return
-        const { packed } = message as StrayRejection
-        reportStray(codec.decode(packed, 0, packed.length, undefined))
+    }
+    this.#events = {
+      stray: (thread, kind, packed) => {
+        if (!thread.isUsable && this.#free.includes(thread)) this.#retire(thread)
+        report(STRAY_TEXTS[kind], codec.decode(packed, 0, packed.length, undefined))
+      },
+      endedIdle: (thread, cause) => {
+        this.#retire(thread)
+        report('an idle thread for offloaded functions has ended', cause)
       },
     }
+    this.#startWarmThreads()
   }
 
-  async run(job: Job, signal: AbortSignal): Promise<JobOutcome> {
+  async run(job: Job, signal: AbortSignal, onProgress?: OnProgress): Promise<JobOutcome> {
     signal.throwIfAborted()
-    const worker = this.#take()
-    let exited: Promise<void> | undefined
-    const end = (): void => void (exited = worker.end())
+    const thread = this.#free.pop() ?? this.#start()
+    const transfer = buffersOf(job)
+    const end = (): void => {
+      void thread.end()
+      this.#retire(thread)
+    }
     signal.addEventListener('abort', end)
     try {
-      return (await worker.run(job, buffersOf(job))) as JobOutcome
+      return await thread.request(job, transfer, onProgress)
     } catch (cause) {
-      await exited
+      await thread.end()
       if (signal.aborted) throw signal.reason
-      const text = `run '${job.name}': the thread for it has ended: ${messageOf(cause)}`
-      throw new ThreadLost(text, { method: job.name, ran: 'unknown', cause })
+      if (thread.hasBegun || !thread.hasServed || transfer.length > 0 || this.#isClosed) {
+        const text = `run '${job.name}': the thread for it has ended: ${messageOf(cause)}`
+        throw new ThreadLost(text, { method: job.name, ran: thread.hasBegun ? 'unknown' : 'no', cause })
+      }
     } finally {
       signal.removeEventListener('abort', end)
-      this.#giveBack(worker)
+      if (thread.isUsable) this.#giveBack(thread)
+      else this.#retire(thread)
     }
+    return await this.run(job, signal, onProgress)
   }
-  #take(): TaskWorker {
-    const { worker = new TaskWorker(this.#options), timer } = this.#free.pop() ?? {}
-    clearTimeout(timer)
-    this.#workers.add(worker)
-    return worker
+
+  #start(): PoolThread {
+    const thread = new PoolThread(this.#options, this.#events)
+    this.#serving.add(thread)
+    return thread
   }
-  #giveBack(worker: TaskWorker): void {
-    // All timers have the same delay, so the one that fires belongs to the bottom of the stack.
-    const timer = setTimeout(() => this.#retireOldest(RESOURCE_CLOSE_TIMEOUT_MS), this.#idleMs).unref()
-    this.#free.push({ worker, timer })
+  #startWarmThreads(): void {
+    while (this.#serving.size < this.#minThreads) this.#free.unshift(this.#start())
   }
-  /** Ends the worker that has been idle for longest, after it has closed its resources. */
-  #retireOldest(withinMs: number): void {
-    const { worker, timer } = this.#free.shift()!
-    clearTimeout(timer)
-    const retired = this.#closeResourcesOf(worker, withinMs)
-      .then(() => worker.end())
-      .then(() => {
-        this.#workers.delete(worker)
-        this.#retiring.delete(retired)
-      })
-    this.#retiring.add(retired)
+  #giveBack(thread: PoolThread): void {
+    this.#free.push(thread)
+    thread.idleTimer =
+      thread.idleTimer?.refresh() ?? setTimeout(() => this.#retireIfSpare(thread), this.#idleMs).unref()
   }
-  async #closeResourcesOf(worker: TaskWorker, closeWithinMs: number): Promise<void> {
-    if (worker.worker === undefined) return
-    const task: CloseResources = { closeWithinMs: Math.min(closeWithinMs, MAX_DELAY_MS) }
-    // The task is rejected if the thread ends meanwhile, and then nothing is left to close.
-    const closed = (worker.run(task) as Promise<string[]>).catch(() => [])
+  #retireIfSpare(thread: PoolThread): void {
+    if (this.#free.includes(thread) && this.#serving.size > this.#minThreads) this.#retire(thread)
+  }
+  /** Takes a thread out of the pool. If it still runs, it closes its resources and ends. */
+  #retire(thread: PoolThread, withinMs: number = RESOURCE_CLOSE_TIMEOUT_MS): void {
+    if (!this.#serving.delete(thread)) return
+    if (this.#free.includes(thread)) this.#free.splice(this.#free.indexOf(thread), 1)
+    clearTimeout(thread.idleTimer)
+    // Replacing a thread that could not start might go on for ever.
+    if (thread.hasServed || thread.hasBegun) this.#startWarmThreads()
+    if (thread.hasEnded) return
+    const retired = this.#closeResourcesOf(thread, withinMs)
+      .then(() => thread.end())
+      .then(() => void this.#retiring.delete(thread))
+    this.#retiring.set(thread, retired)
+  }
+  async #closeResourcesOf(thread: PoolThread, withinMs: number): Promise<void> {
+    if (!thread.hasServed) return
+    const closed = thread.request({ closeWithinMs: Math.min(withinMs, MAX_DELAY_MS) }).then(
+      outcome => (outcome as { value: string[] }).value,
+      () => [], // the thread has ended meanwhile, so nothing is left to close
+    )
     const blocked = 'a thread for offloaded functions was blocked while it closed its resources'
-    for (const text of (await within(closeWithinMs + REPLY_MARGIN_MS, closed)) ?? [blocked])
-      this.#stray(new Error(text))
+    for (const text of (await within(withinMs + REPLY_MARGIN_MS, closed)) ?? [blocked]) this.#stray(new Error(text))
   }
 
   /** Ends the idle threads after they have closed their resources. Resolves within about `withinMs`. */
   async closeResources(withinMs: number): Promise<void> {
-    while (this.#free.length > 0) this.#retireOldest(withinMs)
-    await within(withinMs + 2 * REPLY_MARGIN_MS, Promise.all(this.#retiring))
+    this.#minThreads = 0
+    for (const thread of this.#free.splice(0)) this.#retire(thread, withinMs)
+    await within(withinMs + 2 * REPLY_MARGIN_MS, Promise.all(this.#retiring.values()))
   }
 
   /** The number of threads that are currently running. */
   get threads(): number {
-    return [...this.#workers].filter(({ worker }) => worker !== undefined).length
+    return this.#serving.size + this.#retiring.size
   }
 
   /** Terminates all threads, even in the middle of an offloaded call. */
   async close(): Promise<void> {
-    for (const { timer } of this.#free.splice(0)) clearTimeout(timer)
-    await Promise.all([...this.#workers].map(worker => worker.end()))
+    this.#isClosed = true
+    this.#minThreads = 0
+    const exits = [...this.#serving, ...this.#retiring.keys()].map(thread => thread.end())
+    for (const thread of this.#serving) this.#retire(thread)
+    await Promise.all(exits)
   }
 }

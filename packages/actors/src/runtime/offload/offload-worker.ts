@@ -1,41 +1,49 @@
-// The task that Piscina calls on an offload thread for each run, and once at the end to close the thread's resources.
+// The task of an offload thread: serves jobs from a port, one at a time, until the thread is terminated.
 //
 // Invariants:
-// - The thread shares only the table of record shapes with the system.
-// - `run` resolves whatever the user's function does, unless that ends the thread.
-// - The event loop turns once after each function, so its unhandled rejections surface before the next run. They are
+// - The task never ends, so Piscina never blocks the thread, and its timers and sockets work between jobs.
+// - Each job gets an outcome whatever the user's function does, unless that ends the thread.
+// - The event loop turns once after each function, so its unhandled rejections surface before its outcome. They are
 //   reported to the first thread and do not end this thread.
-import { parentPort, workerData } from 'node:worker_threads'
+// - An uncaught exception ends the thread, unless an earlier job has left it behind.
+import { AsyncLocalStorage } from 'node:async_hooks'
+import { workerData } from 'node:worker_threads'
 import { messageOf } from '../../core/errors.ts'
+import { attachmentSerializer } from '../../core/offload/attachments.ts'
 import { definedOffload } from '../../core/offload/offload.ts'
-import {
-  buffersOf,
-  failed,
-  type Job,
-  type JobOutcome,
-  packedError,
-  perform,
-  type StrayRejection,
-} from '../../core/offload/job.ts'
-import { offloadedResources, Resources } from '../../core/resources.ts'
+import { buffersOf, failed, type Job, type JobOutcome, packedError, perform } from '../../core/offload/job.ts'
+import { type DeclaredResource, offloadedResources, Resources } from '../../core/resources.ts'
 import { Codec } from '../codec/codec.ts'
 import { adoptTrust } from '../modules/authorities.ts'
 import { ModuleLoader } from '../modules/module-loader.ts'
 import { SharedTable } from '../codec/shared-table.ts'
+import {
+  HAS_BEGUN,
+  type OffloadNotice,
+  type OffloadRequest,
+  type OffloadTask,
+  UNDELIVERED,
+} from './offload-protocol.ts'
 
-/** Below this size in bytes, copying a result is cheaper than transferring it. */
-const TRANSFER_BYTES = 16 * 1024
+/** A function that has reported this many progress values more than its caller has received waits for the caller. */
+const MAX_UNDELIVERED = 256
+/** How long a job may go on after an earlier job's exception, which may have broken something that it waits for. */
+const EXCEPTION_GRACE_MS = 60_000
 
 adoptTrust()
-const codec = new Codec(new SharedTable((workerData as { shapes: SharedArrayBuffer }).shapes), [])
+const codec = new Codec(new SharedTable((workerData as { shapes: SharedArrayBuffer }).shapes), [attachmentSerializer])
 const loader = new ModuleLoader(codec)
+/** The number of the job that started the running code. */
+const jobContext = new AsyncLocalStorage<number | undefined>()
 
-/** The task that closes this thread's resources. Its result lists those that have not closed properly. */
-export interface CloseResources {
-  readonly closeWithinMs: number
+/** A resource serves all jobs, so its callbacks do not belong to the job that opens it. */
+class ThreadResources extends Resources {
+  override get(resource: DeclaredResource): Promise<unknown> {
+    return jobContext.run(undefined, () => super.get(resource))
+  }
 }
 const closeFailures: string[] = []
-const resources = new Resources({
+const resources = new ThreadResources({
   later(ms, run) {
     const timer = setTimeout(run, ms)
     return () => clearTimeout(timer)
@@ -45,34 +53,69 @@ const resources = new Resources({
 })
 offloadedResources.find = () => resources
 
-process.on('unhandledRejection', reason => {
-  const stray: StrayRejection = { kind: 'troupe:stray', packed: packedError(reason, codec) }
-  parentPort!.postMessage(stray)
-})
-
-export async function run(task: Job | CloseResources): Promise<JobOutcome | string[]> {
-  if (!('closeWithinMs' in task)) return await runJob(task)
-  await resources.close(task.closeWithinMs)
-  return closeFailures
+export function serve(task: OffloadTask): Promise<never> {
+  const server = new JobServer(task)
+  task.port.on('message', (request: OffloadRequest) => void server.handle(request))
+  process.on('unhandledRejection', reason => server.post({ kind: 'rejection', packed: packedError(reason, codec) }))
+  process.on('uncaughtException', error => server.handleException(error))
+  return new Promise(() => {})
 }
 
-async function runJob(job: Job): Promise<JobOutcome> {
-  let outcome: JobOutcome
-  try {
-    const { work } = definedOffload(job) ?? (await loader.loadOffload(job))
-    outcome = await perform(work, job, codec)
-  } catch (error) {
-    outcome = failed(error, codec)
+class JobServer {
+  readonly #task: OffloadTask
+  #jobNumber = 0
+  #isRunning = false
+
+  constructor(task: OffloadTask) {
+    this.#task = task
   }
-  await new Promise(setImmediate)
-  return await transferIfLarge(outcome)
+
+  post(notice: OffloadNotice, transfer: ArrayBuffer[] = []): void {
+    this.#task.port.postMessage(notice, transfer)
+  }
+
+  async handle(request: OffloadRequest): Promise<void> {
+    Atomics.store(this.#task.words, HAS_BEGUN, 1)
+    const outcome = await ('args' in request ? this.#run(request) : closeResources(request.closeWithinMs))
+    // The thread may be terminated right after its outcome, and what it has printed would be lost.
+    for (const stream of [process.stdout, process.stderr])
+      if (stream.writableLength > 0) await new Promise(done => stream.write('', done))
+    this.post(outcome, buffersOf(outcome))
+  }
+  async #run(job: Job): Promise<JobOutcome> {
+    const number = ++this.#jobNumber
+    this.#isRunning = true
+    try {
+      const { work } = definedOffload(job) ?? (await loader.loadOffload(job))
+      return await jobContext.run(number, perform, work, job, codec, this.#reportProgress)
+    } catch (error) {
+      return failed(error, codec)
+    } finally {
+      await new Promise(setImmediate)
+      this.#isRunning = false
+    }
+  }
+  readonly #reportProgress = (listener: number, value: JobOutcome): undefined => {
+    const { words } = this.#task
+    while (Atomics.load(words, UNDELIVERED) === MAX_UNDELIVERED) Atomics.wait(words, UNDELIVERED, MAX_UNDELIVERED)
+    Atomics.add(words, UNDELIVERED, 1)
+    this.post({ kind: 'progress', listener, value }, buffersOf(value))
+  }
+
+  /** Reports an uncaught exception, or ends the thread with it if it may be the running job's. */
+  handleException(error: unknown): void {
+    if (process.listenerCount('uncaughtException') > 1) return // the user's module handles it
+    if (this.#isRunning && (jobContext.getStore() ?? this.#jobNumber) === this.#jobNumber) throw error
+    this.post({ kind: 'exception', packed: packedError(error, codec) })
+    jobContext.run(undefined, () =>
+      setTimeout(() => {
+        throw error
+      }, EXCEPTION_GRACE_MS),
+    )
+  }
 }
 
-/** Marks the buffers of a large result for transfer, so that they are not copied. */
-async function transferIfLarge(outcome: JobOutcome): Promise<JobOutcome> {
-  const buffers = buffersOf(outcome)
-  if (buffers.every(({ byteLength }) => byteLength < TRANSFER_BYTES)) return outcome
-  // Imported on demand, because Piscina takes 10 ms to load.
-  const { move, transferableSymbol, valueSymbol } = await import('piscina')
-  return move({ [transferableSymbol]: buffers, [valueSymbol]: outcome } as never) as never
+async function closeResources(withinMs: number): Promise<JobOutcome> {
+  await resources.close(withinMs)
+  return { kind: 'value', value: closeFailures }
 }

@@ -22,10 +22,6 @@ export interface TaskWorkerOptions {
   readonly resourceLimits?: object | undefined
   /** Time in ms for which an idle worker waits for another task. */
   readonly idle: number
-  /** Receives the messages that the thread posts to its parent, and under `node --watch` those of Node.js. */
-  readonly onMessage?: (message: unknown) => void
-  /** Receives an error that ends the thread between two tasks. */
-  readonly onIdleError?: (error: unknown) => void
 }
 
 export class TaskWorker {
@@ -71,7 +67,7 @@ export class TaskWorker {
   }
 
   #open(): Piscina {
-    const { url, name, idle, onMessage, workerData, resourceLimits } = this.#options
+    const { url, name, idle, workerData, resourceLimits } = this.#options
     const pool = new Piscina({
       filename: url.href,
       name,
@@ -87,20 +83,18 @@ export class TaskWorker {
     })
     pool.on('workerCreate', () => (this.#ready = true))
     pool.on('error', () => {}) // The worker's `error` event reports the same error.
-    if (onMessage !== undefined) pool.on('message', onMessage)
     return pool
   }
   #track(worker: Worker): void {
     if (worker === this.#worker) return
     this.#worker = worker
     this.#ready = false
-    const onExit = (error: unknown, otherwise?: (error: unknown) => void): void => {
+    const onExit = (error: unknown): void => {
       if (this.#worker !== worker) return
-      const notify = this.#rejectTask ?? otherwise
-      notify?.(this.#ready ? error : notStarted(error))
+      this.#rejectTask?.(this.#ready ? error : notStarted(error))
       void this.end()
     }
-    worker.once('error', error => onExit(error, this.#options.onIdleError))
+    worker.once('error', onExit)
     worker.once('exit', code => onExit(new Error(`worker exited with code: ${code}`)))
   }
 

@@ -6,7 +6,8 @@
 // - A job that is cancelled before its call never runs. A later cancellation only discards its result.
 // - The number of concurrent jobs and their order do not depend on the machine.
 import { AsyncLocalStorage } from 'node:async_hooks'
-import type { Job, JobOutcome } from '../../core/offload/job.ts'
+import { attachmentSerializer, type SharedBytes, type SharedBytesPost } from '../../core/offload/attachments.ts'
+import type { Job, JobOutcome, OnProgress } from '../../core/offload/job.ts'
 import { perform } from '../../core/offload/job.ts'
 import { definedOffload } from '../../core/offload/offload.ts'
 import type { Offloading } from '../../core/offload/queue.ts'
@@ -16,24 +17,43 @@ import { SharedTable } from '../../runtime/codec/shared-table.ts'
 
 const runningResources = new AsyncLocalStorage<Resources>()
 
+class SharedBytesInPlace implements SharedBytesPost {
+  readonly #sent = new Map<number, readonly SharedBytes[]>()
+  #lastTicket = 0
+
+  send(_to: number, shared: readonly SharedBytes[]): number {
+    this.#sent.set(++this.#lastTicket, shared)
+    return this.#lastTicket
+  }
+  take(_from: number, ticket: number): readonly SharedBytes[] {
+    const shared = this.#sent.get(ticket)!
+    this.#sent.delete(ticket)
+    return shared
+  }
+}
+
 export class OffloadingInPlace implements Offloading {
-  readonly width = 4
-  readonly codec = new Codec(SharedTable.create({ entries: 256, units: 2 ** 12 }), [])
+  width = 4
+  readonly sharedBytes: SharedBytesPost = new SharedBytesInPlace()
+  readonly codec = new Codec(SharedTable.create({ entries: 256, units: 2 ** 12 }), [attachmentSerializer])
   readonly #pause: () => Promise<void>
 
   constructor(pause: () => Promise<void>) {
     this.#pause = pause
   }
 
-  async run(job: Job, signal: AbortSignal, resources: Resources): Promise<JobOutcome> {
+  async run(job: Job, signal: AbortSignal, resources: Resources, onProgress?: OnProgress): Promise<JobOutcome> {
     await this.#pause()
     signal.throwIfAborted()
     // The function is always defined here, because the caller runs in this same process.
     const { work } = definedOffload(job)!
     offloadedResources.find = () => runningResources.getStore()
     const outcome = await new Promise<JobOutcome>((resolve, reject) => {
-      signal.addEventListener('abort', () => reject(signal.reason as Error))
-      Promise.resolve(runningResources.run(resources, () => perform(work, job, this.codec))).then(resolve, reject)
+      const abort = (): void => reject(signal.reason as Error)
+      signal.addEventListener('abort', abort)
+      void Promise.resolve(runningResources.run(resources, () => perform(work, job, this.codec, onProgress)))
+        .then(resolve, reject)
+        .then(() => signal.removeEventListener('abort', abort))
     })
     await this.#pause()
     signal.throwIfAborted()

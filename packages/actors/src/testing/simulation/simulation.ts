@@ -22,6 +22,7 @@ import {
   type SystemOptions,
   threadOptions,
 } from '../../system/options.ts'
+import { checkOffloadOptions } from '../../system/offload-options.ts'
 import type { Methods, System } from '../../system/system.ts'
 import { SimScheduler, type SimSchedulerOptions } from './scheduler.ts'
 import { Gateways, gateways } from '../../system/gateways.ts'
@@ -312,6 +313,7 @@ const OPTIONS = [
   'threads',
   ...limitOptions,
   'balance',
+  'offload',
   'latency',
   'steps',
   ...threadOptions,
@@ -327,5 +329,6 @@ export function checkSimulationOptions(call: string, options: SimulationOptions)
   const limits = checkLimits(call, options)
   const latency = aboveZero(call, 'latency', options.latency, 10)
   const steps = aboveZero(call, 'steps', options.steps, 1_000_000)
-  return { count: threads + 1, limits, latency, steps, rules: checkThreadOptions(call, options) }
+  const offloadThreads = checkOffloadOptions(call, options.offload).maxThreads
+  return { count: threads + 1, limits, offloadThreads, latency, steps, rules: checkThreadOptions(call, options) }
 }

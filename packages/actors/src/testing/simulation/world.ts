@@ -31,6 +31,8 @@ export interface WorldOptions {
   /** The number of threads, including thread 0. */
   readonly count: number
   readonly limits: SystemLimits
+  /** How many offloaded functions run at a time. */
+  readonly offloadThreads?: number | undefined
   /** The longest delay of a frame, a thread's pause, or the loading of a behavior, in ms. */
   readonly latency: number
   /** When a blocked thread is terminated, and whether it is replaced. By default neither happens. */
@@ -104,6 +106,7 @@ export class World {
     this.scheduler = scheduler
     this.#options = options
     this.count = count
+    if (options.offloadThreads !== undefined) this.offloading.width = options.offloadThreads
     this.latency = latency
     this.emit = emit
     this.node = node
