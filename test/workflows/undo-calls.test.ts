@@ -2,7 +2,7 @@
 import { behavior, refusal } from '@troupe/actors'
 import { persistent, type Step, type StepOptions, type UndoStep } from '@troupe/actors/persistent'
 import { sharded } from '@troupe/ring'
-import { expect, test } from 'vitest'
+import { expect, onTestFinished, test, vi } from 'vitest'
 import { act, deployed, done } from './scripted.ts'
 import { aborted, inWorld, type World } from './simulated.ts'
 
@@ -48,6 +48,15 @@ async function cancel({ run, sleep }: World): Promise<string[]> {
   expect((await run().ask.status()).status).toBe('cancelled')
   return done
 }
+
+// it comes first, as each warning is printed only once
+test('a step and an undo pass as the options of a ref without a warning', () =>
+  inWorld(async world => {
+    const warn = vi.spyOn(console, 'warn')
+    onTestFinished(() => warn.mockRestore())
+    await start(world, step => ann(step).ask.take(30, 0))
+    expect([await cancel(world), warn.mock.calls]).toEqual([['70 true'], []])
+  }))
 
 test.each<[string, (step: Step) => unknown, string[]]>([
   ['gets the reply', step => ann(step).ask.take(30, 1_000), ['70 true']],

@@ -75,9 +75,16 @@ export interface AskLimits {
   onLateReply?: (value: unknown) => void
 }
 
-/** Troupe's own options are inherited, so that a warning does not list them. */
+/** Troupe's own options, and the fields of a step, are inherited, so that a warning does not list them. */
 const ASK_OPTIONS = Object.assign(
-  Object.create({ lasting: 'boolean', onLateReply: 'function' }) as Record<'lasting' | 'onLateReply', string>,
+  Object.create({
+    lasting: 'boolean',
+    onLateReply: 'function',
+    attempt: 'number',
+    undoes: 'string',
+    tookEffect: 'function',
+    calledKeys: 'function',
+  }) as Record<'lasting' | 'onLateReply', string>,
   { deadline: 'number', signal: 'object', caller: 'object', idempotencyKey: 'string' },
 )
 
