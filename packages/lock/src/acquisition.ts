@@ -202,7 +202,7 @@ export class Acquisition {
   #withdraw(error: unknown): unknown {
     const known = lockErrorOf(error)
     try {
-      if (known === error || this.#isRepeated) this.#target.locks.tell.giveUp(this.#request.id)
+      if (known === error || this.#isRepeated) detached(this.#target.locks).tell.giveUp(this.#request.id)
     } catch {
       // The system is closed, so the request ends when it is not repeated.
     }

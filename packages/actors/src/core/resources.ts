@@ -92,8 +92,11 @@ export class Resources {
     const entry: Entry = { value, opening }
     this.#entries.set(resource, entry)
     const remove = (): boolean => this.#entries.get(resource) === entry && this.#entries.delete(resource)
+    const open = (): unknown => resource.definitionOn(this.#thread.platform).open(opening)
+    // The resource serves all actors, so its callbacks must not count as work of the turn that has needed it first.
+    const context = this.#thread.platform?.asyncContext
     // Open after this turn's synchronous part, so that a test can still stub what a probe's `started` hook uses.
-    const attempt = Promise.resolve().then(() => resource.definitionOn(this.#thread.platform).open(opening))
+    const attempt = Promise.resolve().then(() => (context === undefined ? open() : context.run(undefined, open)))
     attempt.then(
       opened => {
         entry.opening = undefined

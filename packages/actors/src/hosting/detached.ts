@@ -12,7 +12,7 @@ import { beginWork, endWork } from '../core/turns/under-way.ts'
 
 /**
  * Returns a copy of the ref whose asks end only at their own deadline. They do not end with the ask that the current
- * turn handles.
+ * turn handles. In a persistent actor, its messages are not taken back with the turn.
  */
 export function detached<B>(ref: Ref<B>): Ref<B> {
   const { owner, limits } = ref as unknown as ActorRef
@@ -56,12 +56,15 @@ export function simulatedTime(ref: AnyRef): SimulatedTime | undefined {
 /**
  * Returns a signal that is aborted when the current incarnation of the ref's holder ends: by a fault, a stop, or a
  * move, which carries only the state. Returns undefined if the holder is not an actor. That includes goroutines, which
- * have a single incarnation and finish their own code.
+ * have a single incarnation and finish their own code. In a persistent actor, the rollback of the calling turn
+ * aborts it, too.
  */
 export function lifeOf(ref: AnyRef): AbortSignal | undefined {
   const owner = (ref as unknown as ActorRef).owner as Cell | undefined
   if (owner === undefined || owner.extra?.run !== undefined) return undefined
-  return (owner.context ??= owner.core.contextOf(owner, undefined)).signal
+  const { signal } = (owner.context ??= owner.core.contextOf(owner, undefined))
+  const turn = owner.extra?.transactions?.ownTurn()
+  return turn === undefined ? signal : AbortSignal.any([signal, turn.signal])
 }
 
 /**

@@ -15,10 +15,11 @@ import { encode, type RefHooks } from '../store/values.ts'
 import { Admission } from './admission.ts'
 import type { Changes, Effect } from './changes.ts'
 import { type CommitOwner, CommitQueue } from './commit-queue.ts'
+import { divertsTell } from './diverted-tells.ts'
 import { refuseEarlyReply } from './early-reply.ts'
 import { Inbox } from './messages/inbox.ts'
 import { indexerOf } from './indexes/indexer.ts'
-import { follow, lateOrigin, rollbackSignal } from './late-work.ts'
+import { type Origin, runningOrigin } from './origin.ts'
 import { bodyOf, type EventBody } from './messages/message-body.ts'
 import type { Probation } from './probation.ts'
 import { Receipts } from './idempotency/receipts.ts'
@@ -27,6 +28,7 @@ import { KeyLifecycle } from './key-lifecycle.ts'
 import { Ownership } from './ownership.ts'
 import { KeyData } from './key-data.ts'
 import type { StartReminders } from './reminders/start-reminders.ts'
+import { LateChanges } from './state/late-changes.ts'
 import { StoredState } from './state/stored-state.ts'
 import { PersistentThread, type StoringThread } from './thread.ts'
 import { type Transaction, TransactionOutbox, Transactions } from './transaction.ts'
@@ -53,6 +55,8 @@ export class Activation implements ActorTransactions, CommitOwner {
   readonly inbox = new Inbox(this)
   readonly admission = new Admission(this)
   readonly outbox: TransactionOutbox
+  readonly lateChanges: LateChanges | undefined
+  disowned: Set<string> | undefined
   /** Set by the first claim. */
   receipts!: Receipts
   /** Set if the user's `started` hook may meet stored reminders. */
@@ -63,7 +67,7 @@ export class Activation implements ActorTransactions, CommitOwner {
   steps: RunningSteps | undefined = undefined
   /** True if the latest transaction that has changed the state has forgotten the key. */
   isForgotten = false
-  /** True if a turn was cut off while its handler may still run. Nothing that this actor sends can be trusted then. */
+  /** True if a turn was cut off while its handler may still run. Only the work of earlier turns may send then. */
   hasRunawayTurn = false
   /** Set if another process keeps the key, so that this activation has not claimed it. */
   visit: Visit | undefined = undefined
@@ -86,6 +90,9 @@ export class Activation implements ActorTransactions, CommitOwner {
     this.commits = new CommitQueue(this, this.thread.store)
     this.commits.singleTurnCommits = previous?.commits.singleTurnCommits ?? 0
     this.outbox = new TransactionOutbox(this)
+    this.lateChanges = hooks.followsWork ? new LateChanges(this) : undefined
+    this.disowned = previous?.disowned
+    if (hooks.followsWork) this.core.divertsTell = divertsTell
     previous?.lifecycle.end()
     extra.transactions = this
     this.thread.register(extra.as!, false)
@@ -112,9 +119,9 @@ export class Activation implements ActorTransactions, CommitOwner {
     const { handlers } = this.behavior
     return name !== undefined && Object.hasOwn(handlers, name) ? handlers[name] : undefined
   }
-  /** Runs the user's code of a transaction. */
+  /** Runs the user's code, so that all work that it starts belongs to the transaction. */
   follow(transaction: Transaction, run: () => unknown): unknown {
-    return this.hooks.followsWork ? follow(this.cell, transaction, run) : run()
+    return this.hooks.followsWork ? this.core.platform.asyncContext!.run(transaction.origin, run) : run()
   }
   /** Ends the activation, and gives up the changes that are not stored. The next one claims the key again. */
   lose(why: string): void {
@@ -131,17 +138,20 @@ export class Activation implements ActorTransactions, CommitOwner {
     return this.commits.isStored
   }
   get isLateWork(): boolean {
-    return lateOrigin(this.cell) !== undefined
+    return this.ownTurn()?.status === 'takenBack'
   }
-  rollbackSignal(): AbortSignal | undefined {
-    return this.transactions.open && rollbackSignal(this.cell, this.transactions.open)
+  ownTurn(): Origin | undefined {
+    if (!this.hooks.followsWork) return this.transactions.open?.origin
+    const origin = runningOrigin(this.core.platform)
+    return origin?.activation.cell === this.cell && origin.status !== 'committed' ? origin : undefined
   }
   /** Returns true if what the running code sends must be dropped. Logs that once for each turn. */
-  dropsLateWork(): boolean {
-    const origin = lateOrigin(this.cell)
-    if (origin === undefined) return false
+  dropsSends(): boolean {
+    if (this.hasRunawayTurn) return runningOrigin(this.core.platform)?.status !== 'committed'
+    const origin = this.ownTurn()
+    if (origin?.status !== 'takenBack') return false
     const text = 'a turn that was taken back has left work running, whose messages are dropped'
-    if (!origin.isReported) this.data.log('warn', text)
+    if (!origin.isReported) this.data.log('warn', `${text}. Open what must outlive a turn in started, or as a resource`)
     return (origin.isReported = true)
   }
   refuseEarlyReply(call: string, value: unknown): void {
@@ -170,15 +180,23 @@ export class Activation implements ActorTransactions, CommitOwner {
   }
   storeTell({ group, key, id }: RoutedRef, method: string, args: readonly unknown[]): boolean {
     if (isRetriedMethod(method)) return false
-    if (this.hasRunawayTurn || this.dropsLateWork()) return true
+    if (this.dropsSends()) return true
     if (!this.ownership.hasStarted || (this.isEnded && this.transactions.open === undefined)) return false
-    this.data.addTell(group.name, key, encode(bodyOf(method, args), this.refs, `the tell to ${id}: the call`))
+    const body = encode(bodyOf(method, args), this.refs, `the tell to ${id}: the call`)
+    this.data.addTell(group.name, key, body)
+    this.transactions.resendIfForeign(() => this.data.addTell(group.name, key, body))
     return true
   }
   emitting(event: string, data: unknown, isDurable: boolean): void {
     const body = isDurable ? this.data.encode({ event, data } satisfies EventBody, `${event}: the event`) : undefined
     const { changes } = this.transactions.current()
     if (body !== undefined) changes.addEvent(body)
+    if (this.transactions.foreign === undefined) return
+    const copy = this.core.copyFor(data, this.core, `${event}: data`)
+    this.transactions.resendIfForeign(() => {
+      this.emitting(event, copy, isDurable)
+      this.cell.extra!.feed!.emit(undefined, event, copy)
+    })
   }
   /** Queues the changes of an ended transaction. */
   record(changes: Changes): void {

@@ -132,6 +132,7 @@ export class KeyData {
     const { open } = this.#transactions
     // Reading `turn` throws if the context has ended.
     const isReading = (ctx as Context | undefined)?.turn?.method.readonly === true
+    if (ctx !== undefined) this.#transactions.foreign?.origin.cannotUndo('foreignChange')
     if (open !== undefined && !open.isImplicit && !isReading) return open.changes
     const why = isReading
       ? 'a readonly handler changes nothing'

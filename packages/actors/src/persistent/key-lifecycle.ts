@@ -278,6 +278,7 @@ export class KeyLifecycle {
     const reason = why === 'faulted' && activation.isForgotten ? 'stopped' : why
     activation.inbox.close()
     this.#cutOffOpenTurn()
+    activation.lateChanges?.check()
     this.#ownership.stop()
     try {
       if (hasStarted && !activation.isEnded) await hooks.beforeStop?.(data, reason)

@@ -3,10 +3,10 @@
 // Invariants:
 // - The state, rows, messages, tells and receipt of a transaction reach the store together, or not at all.
 // - Its events, plain tells and deferred replies leave after its commit, in order.
-// - Taking it back restores the state, and cancels the timers that it has set. Its work can send nothing more.
+// - Taking it back restores the state, and ends what it has started (origin.ts). Its work can send nothing more.
+// - What other code sends while it is open, such as a socket's listener, waits with it, and outlives its rollback.
 // - Code outside turns that tells or emits gets an implicit transaction, which ends with the running microtask.
 import { messageOf, type TroupeError } from '../core/errors.ts'
-import type { Cell } from '../core/turns/cell.ts'
 import { Outbox } from '../core/turns/outbox.ts'
 import type { Turn } from '../core/turns/turn.ts'
 import { NotStorable } from '../store/errors.ts'
@@ -14,7 +14,7 @@ import type { Activation } from './activation.ts'
 import { Changes, type Effect } from './changes.ts'
 import { NotStored } from './errors.ts'
 import type { Delivery } from './messages/inbox.ts'
-import { disown, type Origin } from './late-work.ts'
+import { Origin, runningOrigin } from './origin.ts'
 
 /** The size limit of a transaction without its state. With the state and pending turns, it fits the store's limit. */
 const MAX_TRANSACTION_CHARS = 24 * 2 ** 20
@@ -23,20 +23,17 @@ export class Transaction {
   changes = new Changes()
   /** The handler's or hook's turn; undefined for work outside turns. */
   readonly turn: Turn | undefined
-  /** The number of the actor's latest timer when the transaction began. */
-  lastTimer: number
   /** The stored message that the turn handles. */
   delivery: Delivery | undefined = undefined
-  /** Set if the work that the turn starts is followed. */
-  origin: Origin | undefined = undefined
-  /** Cancels the calls of `ctx.run`. Made by the first one. */
-  offloads: AbortController | undefined = undefined
+  readonly origin: Origin
+  /** For each message that other code has sent meanwhile: a function that sends it again after a rollback. */
+  resends: (() => void)[] | undefined = undefined
   forgets = false
   isImplicit = false
 
-  constructor(turn: Turn | undefined, lastTimer: number) {
+  constructor(turn: Turn | undefined, origin: Origin) {
     this.turn = turn
-    this.lastTimer = lastTimer
+    this.origin = origin
   }
 }
 
@@ -48,9 +45,23 @@ export class Transactions {
     this.#activation = activation
   }
 
-  begin(turn: Turn | undefined): Transaction {
+  /** The open turn's transaction, if the running code is not its work. */
+  get foreign(): Transaction | undefined {
+    const { open } = this
+    const { hooks, core } = this.#activation
+    return open?.turn !== undefined && hooks.followsWork && runningOrigin(core.platform) !== open.origin
+      ? open
+      : undefined
+  }
+  /** Calls `resend` if the open turn is taken back, unless the running code is its work. */
+  resendIfForeign(resend: () => void): void {
+    const { foreign } = this
+    if (foreign !== undefined) (foreign.resends ??= []).push(resend)
+  }
+
+  begin(turn: Turn | undefined, origin = new Origin(this.#activation)): Transaction {
     this.endImplicit()
-    return (this.open = new Transaction(turn, this.#activation.cell.extra!.timerCount))
+    return (this.open = new Transaction(turn, origin))
   }
   /** Returns the open transaction, or begins an implicit one. */
   current(): Transaction {
@@ -89,7 +100,8 @@ export class Transactions {
       throw error
     }
     this.open = undefined
-    if (forgets) cancelTimers(cell, 0)
+    transaction.origin.commit()
+    if (forgets) cell.extra!.timers?.forEach(timer => timer.cancel())
     if (forgets || changes.state !== undefined) activation.isForgotten = forgets
     const publish = cell.extra!.feed?.detach(turn)
     if (publish !== undefined) changes.effects.push(error => error === undefined && publish())
@@ -102,11 +114,10 @@ export class Transactions {
     if (this.open !== transaction) return
     const activation = this.#activation
     const { cell, core } = activation
-    const { changes, turn, delivery, lastTimer } = transaction
+    const { changes, turn, delivery, origin, resends } = transaction
     this.open = undefined
     cell.extra!.feed?.detach(turn)
-    cancelTimers(cell, lastTimer)
-    disown(cell, transaction)
+    origin.takeBack()
     if (delivery !== undefined) activation.inbox.failed(delivery.message, cause)
     if (changes.effects.length > 0) {
       const error = new NotStored(activation.id, `its turn was taken back: ${messageOf(cause)}`)
@@ -117,8 +128,10 @@ export class Transactions {
     try {
       activation.storedState.rollBack()
     } catch (error) {
-      activation.lose(`its state could not be restored: ${messageOf(error)}`)
+      return activation.lose(`its state could not be restored: ${messageOf(error)}`)
     }
+    for (const resend of resends ?? []) resend()
+    this.endImplicit()
   }
 
   /** Commits the open transaction, and continues it as a new one. The returned function takes only that back. */
@@ -126,10 +139,9 @@ export class Transactions {
     const transaction = this.open
     if (transaction === undefined) return () => {}
     const reopen = (): void => {
-      const lastTimer = this.#activation.cell.extra!.timerCount
-      if (transaction.origin !== undefined) transaction.origin.takenBackBy = undefined // The turn goes on.
-      transaction.offloads = undefined
-      this.open = Object.assign(transaction, { changes: new Changes(), lastTimer, forgets: false, delivery: undefined })
+      transaction.origin.status = 'open' // The turn goes on.
+      transaction.resends = undefined
+      this.open = Object.assign(transaction, { changes: new Changes(), forgets: false, delivery: undefined })
     }
     this.commit(transaction)
     reopen()
@@ -144,17 +156,6 @@ export class Transactions {
   hold(effect: Effect): void {
     if (this.open === undefined) this.#activation.commits.after(effect)
     else this.open.changes.effects.push(effect)
-  }
-}
-
-/** Cancels the timers of `ctx.after` and `ctx.every` whose numbers are above `last`. */
-function cancelTimers({ core, extra }: Cell, last: number): void {
-  if (extra!.timerCount === last) return
-  for (const timer of extra!.timers?.values() ?? []) {
-    if (timer.number <= last) continue
-    core.timers.clear(timer)
-    timer.cancelled = true
-    extra!.timers!.delete(timer.number)
   }
 }
 
@@ -174,10 +175,15 @@ export class TransactionOutbox extends Outbox {
     return transactions.open !== undefined || !commits.isStored || hasRunawayTurn || activation.isLateWork
   }
   override add(_bytes: number, send: () => void, drop?: (error: TroupeError) => void): void {
-    const { id, transactions, hasRunawayTurn } = this.#activation
-    if (hasRunawayTurn) drop?.(new NotStored(id, 'a turn was cut off'))
-    else if (this.#activation.dropsLateWork()) drop?.(new NotStored(id, 'its turn was taken back'))
-    else transactions.hold(error => (error === undefined ? send() : drop?.(error)))
+    const { transactions } = this.#activation
+    if (this.#activation.dropsSends()) return drop?.(new NotStored(this.#activation.id, 'its turn was taken back'))
+    const effect: Effect = error => (error === undefined ? send() : drop?.(error))
+    let isResent = false
+    transactions.hold(error => isResent || effect(error))
+    transactions.resendIfForeign(() => {
+      isResent = true
+      transactions.hold(effect)
+    })
   }
   /** Nothing leaves before its commit, even if the turn waits for an answer. */
   override release(): void {}

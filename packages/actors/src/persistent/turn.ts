@@ -34,11 +34,18 @@ export function runTurn(
 ): unknown {
   const call = new HandlerCall(activation, ctx.turn!, addReceipt)
   const { transaction } = call
+  if (activation.disowned?.has(ctx.turn!.sender?.id ?? '') === true) {
+    const message = 'the turn that has started the caller was taken back'
+    return call.end(
+      ctx.asked ? { error: new Refusal('rejected', undefined, { message, ran: 'no' }) } : { value: undefined },
+      false,
+    )
+  }
   const { awaits } = activation.thread
   const mayAwait = awaits.get(handler)
   let value: unknown
   try {
-    if (mayAwait === false || transaction === undefined) value = handler(ctx, ...args)
+    if (transaction === undefined) value = handler(ctx, ...args)
     else value = activation.follow(transaction, () => handler(ctx, ...args))
   } catch (error) {
     return call.end({ error: toRefusal(error) }, false)
@@ -104,6 +111,7 @@ class HandlerCall {
     this.#startedAt = turn.method.limit === undefined ? 0 : core.platform.now()
     if (this.#isMail) activation.admission.started()
     transactions.endImplicit()
+    activation.lateChanges?.beforeTurn()
     if (turn.method.readonly && delivery === undefined) return
     this.transaction = transactions.begin(turn)
     if (delivery === undefined) return

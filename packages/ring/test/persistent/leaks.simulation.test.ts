@@ -85,7 +85,7 @@ describe('work that outlives a turn that was taken back', () => {
     started: ({ state }) => sleep(1_000).then(() => state.to.tell.hear('child')),
     handlers: {},
   })
-  test('does not include its children and goroutines, which go on', () => {
+  test('is reported if it is a child or a goroutine that sends before it has stopped', () => {
     const b = script({
       async start(ctx, witness: AnyKey) {
         ctx.go(report(witness))
@@ -96,9 +96,12 @@ describe('work that outlives a turn that was taken back', () => {
     return run(b, async ({ sim, a }) => {
       const heard: unknown[] = []
       sleep = ms => sim.sleep(ms)
+      const logs: string[] = []
+      sim.on('log', ({ text }) => logs.push(text))
       expect(await outcome(a.ask.start(await sim.spawn(witnessOf(heard))))).toBe('fault, ran: yes')
       await sim.sleep(3_000)
       expect(heard).toEqual(['child', 'goroutine'])
+      expect(logs).toEqual([expect.stringContaining('what it sends to other actors stays')])
     })
   })
 

@@ -63,8 +63,13 @@ async function worldOf(sim: Simulation, b: Script, options?: ShardOptions): Prom
   return { sim, group, a: group.at('a'), faults, restart: (next = b) => worldOf(sim.restart(), next, options) }
 }
 
-export function run(b: Script, test: (world: World) => Promise<unknown>, options?: ShardOptions): Promise<void> {
-  return simulate(1, async sim => void (await test(await worldOf(sim, b, options))), { threads: 2 })
+export function run(
+  b: Script,
+  test: (world: World) => Promise<unknown>,
+  options?: ShardOptions,
+  threads = 2,
+): Promise<void> {
+  return simulate(1, async sim => void (await test(await worldOf(sim, b, options))), { threads })
 }
 
 /** Resolves with the reply, or with the code and `ran` of the error. */

@@ -156,6 +156,7 @@ export class RoutedRef extends ActorRef {
     const recorded = this.owner?.extra?.recorded
     if (recorded !== undefined) return recorded.tell(this, this.nameOf(method), argumentList(shape, argument))
     if (this.#isKeyedOrStored) return this.tellUnknown(this.nameOf(method), argumentList(shape, argument))
+    if (this.group.core.divertsTell?.(this, method, shape, argument) === true) return
     const direct = this.#directRef
     if (direct !== undefined) direct.sendTell(method, shape, argument)
     else this.#tell(this.nameOf(method), argumentList(shape, argument))
@@ -178,6 +179,7 @@ export class RoutedRef extends ActorRef {
   override tellUnknown(name: string, args: readonly unknown[]): void {
     const recorded = this.owner?.extra?.recorded
     if (recorded !== undefined) return recorded.tell(this, name, args)
+    if (this.group.core.divertsTell?.(this, name, MANY_ARGUMENTS, args) === true) return
     if (!this.#isKeyedOrStored) return this.#tell(name, args)
     const call = this.#withIdempotencyKey(name, args)
     if (!this.#storeTell(this.owner, ...call)) this.#tell(...call)

@@ -9,6 +9,7 @@ import type { HeldFrame } from '../frames/frame.ts'
 import type { LoadedBehavior, Method } from '../behaviors/protocol.ts'
 import type { ActorRef } from './ref.ts'
 import type { KeyedGroup, RoutedRef } from './keyed-ref.ts'
+import type { RevocableTurn } from './revocable-turn.ts'
 import type { ActorThread } from './thread.ts'
 
 export interface LiveActor {
@@ -102,6 +103,10 @@ export interface TransactionGate {
   readonly outbox: ActorOutbox
   /** True if all ended turns are stored. */
   readonly isStored: boolean
+  /** True if the running code was started by a turn that has been taken back. */
+  readonly isLateWork: boolean
+  /** Returns the turn that has started the running code, unless that has succeeded, or is none of this actor. */
+  ownTurn(): RevocableTurn | undefined
   /** Calls `then` once all ended turns are stored, or with an error if they never will be. */
   whenStored(then: (error?: TroupeError) => void): void
   /** Adds a tell to a persistent actor to the transaction. Returns false if it must be sent instead. */

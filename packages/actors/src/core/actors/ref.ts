@@ -57,7 +57,7 @@ export interface KeyedAsk extends KeyedCall {
 export interface AskLimits {
   deadline?: number | undefined
   signal?: AbortSignal | undefined
-  /** If true, the ask may outlast the deadline of the ask that the current turn handles. */
+  /** If true, messages outlast the current turn: the deadline of the ask that it handles, and its rollback. */
   lasting?: boolean
   /** The caller's identity, which is attached to both asks and tells. */
   caller?: Identity | undefined
@@ -185,6 +185,7 @@ export class ActorRef {
     warnOfOptions('stop', how, { drain: 'boolean' })
     const isSelf = this.owner?.address.equals(this.address) === true
     if (!isSelf) flush(this.owner) // Send the calling actor's held-back tells first, so the stop cannot overtake them.
+    if (!isSelf) this.owner?.extra?.transactions?.ownTurn()?.stops(this.id)
     const { address } = this
     const { core } = address
     const stop = (): Promise<void> => core.stop(address, how.drain ?? false, isSelf ? undefined : this.owner)
@@ -196,7 +197,11 @@ export class ActorRef {
   }
 
   sendTell(method: number, shape: number, argument: unknown): void {
-    ;(this.address.protocol.core as ActorThread).tell(this.address, this.owner, method, shape, argument)
+    const { address, owner } = this
+    const core = address.protocol.core as ActorThread
+    const mayDivert = core.divertsTell !== undefined && (owner === undefined || owner.extra?.transactions !== undefined)
+    if (mayDivert && core.divertsTell!(this, method, shape, argument)) return
+    core.tell(address, owner, method, shape, argument)
   }
   sendAsk(method: number, name: string, shape: number, argument: unknown): Promise<unknown> {
     return (this.address.protocol.core as ActorThread).ask(this, method, name, shape, argument)

@@ -27,6 +27,11 @@ export interface ActorThread extends BehaviorThread {
   readonly groups: { get(protocol: Protocol, name: string): KeyedGroup }
   /** The reusable turn. Unless it has ended, a handler of its actor is running synchronously. */
   readonly spare: { readonly ended: boolean; readonly cell: LiveActor }
+  /**
+   * Set once the thread knows a persistent group of a user. Returns true if it has sent the tell in another name than that
+   * of the ref's owner (persistent/diverted-tells.ts). A method that is given by its name has MANY_ARGUMENTS.
+   */
+  divertsTell: ((ref: ActorRef, method: number | string, shape: number, argument: unknown) => boolean) | undefined
 
   /** Returns the Address for the numbers that identify an actor in a frame. */
   address(protocol: Protocol, home: number, birth: number, serial: number): Address

@@ -80,10 +80,14 @@ export class Channels {
     if (this.#ticks[0] !== this.#checkedTick) this.#noteTick()
     if (owner === undefined) return this.#waitsOutsideActors
     flush(owner) // flush the actor's outbox before it blocks, since the wait may depend on those messages
-    return (owner.ensureExtra().waits ??= new Waits())
+    const extra = owner.ensureExtra()
+    const waits = (extra.waits ??= new Waits())
+    if (extra.transactions !== undefined) waits.owner = owner
+    return waits
   }
   /** Converts a value from a channel into the receiving actor's own, decoding it and binding its refs if needed. */
   take(value: HeldValue, owner: Cell | undefined): unknown {
+    owner?.extra?.transactions?.ownTurn()?.cannotUndo('channel')
     return typeof value === 'object' && value !== null ? release(this.core, value, owner) : value
   }
 

@@ -54,18 +54,25 @@ export class Sender extends End {
   send(value: unknown, options?: WaitOptions): Promise<unknown> {
     // A bound `send` may be the callback of `map`, which passes an index.
     if (typeof options === 'object') return performWithin(this.sending(value), options)
-    return this.chan.send(value, this.owner)
+    const { owner } = this
+    owner?.extra?.transactions?.ownTurn()?.cannotUndo('channel')
+    return this.chan.send(value, owner)
   }
   trySend(value: unknown): boolean {
-    return this.chan.trySend(value, this.owner)
+    const { owner } = this
+    owner?.extra?.transactions?.ownTurn()?.cannotUndo('channel')
+    return this.chan.trySend(value, owner)
   }
   sending(value: unknown): ChannelCase {
-    return new ChannelCase(this.chan, this.owner, true, value)
+    const { owner } = this
+    owner?.extra?.transactions?.ownTurn()?.cannotUndo('channel')
+    return new ChannelCase(this.chan, owner, true, value)
   }
   get closed(): boolean {
     return this.chan.closed
   }
   close(): void {
+    this.owner?.extra?.transactions?.ownTurn()?.cannotUndo('channel')
     this.chan.close()
   }
   fail(error: unknown): void {

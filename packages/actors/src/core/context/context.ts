@@ -132,10 +132,18 @@ export class Context extends ActorScope {
   }
 
   get state(): unknown {
-    return this[scopeOwner]().state
+    const cell = this[scopeOwner]()
+    if (cell.extra?.transactions !== undefined && cell.turn !== cell.core.spare) this.#noteUseOfState(cell)
+    return cell.state
   }
   set state(state: unknown) {
-    this[scopeOwner]().state = state
+    const cell = this[scopeOwner]()
+    if (cell.extra?.transactions !== undefined && cell.turn !== cell.core.spare) this.#noteUseOfState(cell)
+    cell.state = state
+  }
+  #noteUseOfState({ extra }: Cell): void {
+    // The context of a readonly turn ends with that turn.
+    if (this.#turn === undefined) extra!.transactions!.lateChanges?.onUse()
   }
   get self(): ActorRef {
     const cell = this[scopeOwner]()
@@ -233,16 +241,16 @@ export class Context extends ActorScope {
     if (extra.as !== undefined) noteOrigin(cell, then, this.turn)
     extra.touch()
     core.timers.set(timer, core.platform.now() + ms)
+    extra.transactions?.ownTurn()?.onRollback(() => timer.cancel())
     return { timer: timer.number }
   }
   cancel(timer: { timer: number } | null | undefined): void {
     const cell = this[scopeOwner]()
     const found = timer && cell.extra?.timers?.get(timer.timer)
     if (!found) return
-    cell.core.timers.clear(found)
-    found.cancelled = true
-    cell.extra!.timers!.delete(found.number)
-    cell.extra!.touch()
+    const turn = cell.extra!.transactions?.ownTurn()
+    if (turn === undefined) found.cancel()
+    else turn.onCommit(() => found.cancel())
   }
 
   /** Calls the handler `then` with `args` and the promise's value. A rejection is a fault of the actor. */

@@ -13,12 +13,17 @@ import { threadOf } from './thread.ts'
 
 export function pipe(cell: Cell, promise: Promise<unknown>, then: string, args: readonly unknown[]): void {
   const method = cell.methodNamed(then)
+  const turn = cell.extra?.transactions?.ownTurn()
+  if (turn !== undefined) {
+    // The pipe begins with the commit, as a result that is queued during the turn could not be taken back.
+    promise.then(undefined, () => {})
+    return turn.onCommit(() => pipe(cell, promise, then, args))
+  }
   const core = threadOf(cell)
   // An interleaved turn's context ends with that turn, but a pipe lasts as long as the incarnation.
   const context = (cell.context ??= core.contextOf(cell, undefined))
   const { address } = cell
   const incarnation = cell.extra?.endedIncarnations ?? 0
-  const rollback = cell.extra?.transactions?.rollbackSignal()
   const isAway = (): boolean => cell.status === 'leaving' || cell.status === 'moved' || context.isEnded
 
   const deliver = (value: unknown): void => {
@@ -35,9 +40,7 @@ export function pipe(cell: Cell, promise: Promise<unknown>, then: string, args: 
     const error = wasCut ? asCut(cell, then, reason) : reason
     if (wasCut) rejectReplies(args, error as WorkCut)
     if (isAway()) return core.calls.pipeFailed(address, incarnation, number, error)
-    if (pipes.end(cell, number) === undefined) return
-    // A run that is cancelled with its turn is no second fault.
-    if (rollback?.aborted !== true || reason !== rollback.reason) cell.fault(error, then, undefined)
+    if (pipes.end(cell, number) !== undefined) cell.fault(error, then, undefined)
   }
   void promise.then(deliver).catch(fail)
   const number = pipes.begin(cell, then)

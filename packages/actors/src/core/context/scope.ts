@@ -43,7 +43,7 @@ abstract class Scope {
   run(work: unknown, ...args: unknown[]): Promise<unknown> {
     const by = this[scopeOwner]()
     // Return this exact promise. It is marked as handled, so its actor's end causes no unhandled rejection.
-    return threadOf(by).offloads.run(work, args, by.cell, by.cell?.extra?.transactions?.rollbackSignal())
+    return threadOf(by).offloads.run(work, args, by.cell, by.cell?.extra?.transactions?.ownTurn()?.signal)
   }
   async lookup(behavior: BehaviorValue, name: string): Promise<ActorRef | undefined> {
     const by = this[scopeOwner]()
@@ -116,6 +116,7 @@ export abstract class ActorScope extends Scope {
     const core = threadOf(cell)
     const address = core.spawning.child(cell, behavior, init, rest)
     if (isKeyed) noteOrigin(cell, childLabel(address))
+    cell.extra?.transactions?.ownTurn()?.started(address)
     if (routed !== undefined) {
       const child = core.directory.at(address)!
       child.ensureExtra().as = routed

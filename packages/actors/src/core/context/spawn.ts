@@ -132,7 +132,7 @@ export class Spawning {
     else (extra.remoteChildren ??= new Map()).set(address.id, address)
     outcome.catch((error: unknown) => {
       extra.remoteChildren?.delete(address.id)
-      this.reportFailedStart(parent.address, error)
+      if (extra.transactions?.disowned?.has(address.id) !== true) this.reportFailedStart(parent.address, error)
     })
     return address
   }

@@ -42,7 +42,9 @@ export class Task {
     this.#ended = ended.catch((error: unknown) => {
       throw this.#reason(error)
     })
-    this.#ended.catch(() => {}).finally(() => close(mailbox))
+    // Without an owner, the close does not count as the work of a persistent actor's turn.
+    const end = by?.extra?.transactions === undefined ? mailbox : (core.copyFor(mailbox, core) as Channel)
+    this.#ended.catch(() => {}).finally(() => close(end))
   }
 
   get id(): ActorId {
@@ -71,6 +73,7 @@ export class Task {
   }
   /** Stops the goroutine. Resolves when it has ended. */
   stop(): Promise<void> {
+    this.#by?.extra?.transactions?.ownTurn()?.stops(this.id)
     return this.#core.stop(this.#address, false, this.#by)
   }
 
@@ -118,5 +121,7 @@ export function go(by: ScopeOwner, what: unknown, rest: readonly unknown[]): { t
   const capacity = Math.min(Math.ceil((core.limits.paced ?? core.limits).capacity), Number.MAX_SAFE_INTEGER)
   const mailbox = new Channel(core.channels.make({ capacity }), cell)
   const { address, outcome } = core.spawning.goroutine(cell, goroutine, [...args, mailbox], options)
-  return { task: new Task(core, address, cell, outcome, mailbox), ended: outcome }
+  const task = new Task(core, address, cell, outcome, mailbox)
+  cell?.extra?.transactions?.ownTurn()?.started(address, task)
+  return { task, ended: outcome }
 }

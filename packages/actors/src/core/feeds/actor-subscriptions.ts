@@ -35,6 +35,7 @@ export function follow(cell: Cell, subscription: SubscriptionWire): void {
   cell.methodNamed(subscription.method) // throws if there is no such handler
   const token = ++more.timerCount
   ;(more.subscriptions ??= new Map()).set(token, subscription)
+  more.transactions?.ownTurn()?.onRollback(() => more.subscriptions?.delete(token))
   if (more.as !== undefined) noteOrigin(cell, subscription.method)
   more.touch()
   threadOf(cell).feeds.hears(cell)

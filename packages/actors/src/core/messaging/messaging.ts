@@ -9,7 +9,7 @@ import { ActorRef, type RefReceiver } from '../actors/ref.ts'
 import type { Address } from '../actors/address.ts'
 import { Ask, type Asker, type PendingAsks, type From } from '../actors/ask.ts'
 import type { DeadReason, Undelivered } from '../actors/dead-letters.ts'
-import { NotSendable } from '../errors.ts'
+import { NotSendable, TurnEnded } from '../errors.ts'
 import type { Failures } from '../actors/failures.ts'
 import { askOfHeldActor, heldActors } from '../actors/held-actors.ts'
 import type { LiveActor, ActorOutbox } from '../actors/live-actor.ts'
@@ -189,6 +189,8 @@ export abstract class Messaging implements RefReceiver {
     if (outer !== undefined && outer.until < ask.until) ask.until = outer.until
     if (limits?.signal !== undefined) ask.follow(limits.signal)
     if (ask.via !== undefined && heldActors(this.core)?.includes(ask.via.id)) ask.fail(askOfHeldActor(ask.via.id, name))
+    if (transactions?.isLateWork === true && limits?.lasting !== true)
+      ask.fail(new TurnEnded(`${name}: the turn that has started this work was taken back`))
     if (ask.settled) return promise
     try {
       if (transactions?.isStored === false) this.#sendWhenStored(ask, owner!, method, shape, argument)

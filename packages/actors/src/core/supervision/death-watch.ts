@@ -17,7 +17,9 @@ export function watch(cell: Cell, address: Address, method: number, args: readon
   const more = cell.ensureExtra()
   const { id } = address
   const known = (more.watching ??= new Map()).get(id)
-  more.watching.set(id, new Watch(cell, address, method, args))
+  const added = new Watch(cell, address, method, args)
+  more.watching.set(id, added)
+  more.transactions?.ownTurn()?.onRollback(() => takeBack(added, known))
   more.touch()
   if (known !== undefined) known.cancelled = true
   // If the actor has already ended, watching it again produces a new notice.
@@ -27,9 +29,23 @@ export function watch(cell: Cell, address: Address, method: number, args: readon
 export function unwatch(cell: Cell, address: Address): void {
   const found = cell.extra?.watching?.get(address.id)
   if (found === undefined) return
-  cell.extra!.watching!.delete(address.id)
-  cell.extra!.touch()
-  cancel(found)
+  const turn = cell.extra!.transactions?.ownTurn()
+  if (turn === undefined) remove(found)
+  else turn.onCommit(() => remove(found))
+}
+function remove(watch: Watch): void {
+  if (watch.cancelled) return
+  watch.cell.extra!.watching!.delete(watch.address.id)
+  watch.cell.extra!.touch()
+  cancel(watch)
+}
+/** Ends the watch of a turn that is rolled back, and restores the one that it has replaced. */
+function takeBack(added: Watch, replaced: Watch | undefined): void {
+  if (replaced === undefined || added.cancelled) return remove(added)
+  added.cancelled = true
+  replaced.cancelled = false
+  added.cell.extra!.watching!.set(added.address.id, replaced)
+  if (added.how !== undefined) ended(added.cell, added.how)
 }
 function cancel(watch: Watch): void {
   watch.cancelled = true

@@ -54,6 +54,7 @@ import { Sources } from '../behaviors/by-name.ts'
 import { OrderBarriers } from '../cluster/order-barriers.ts'
 import { Stalls } from '../cluster/stalls.ts'
 import { Spawning } from '../context/spawn.ts'
+import type { ActorThread } from '../actors/thread.ts'
 import { FirstStates } from '../groups/first-states.ts'
 import { StateChecks } from '../groups/state-checks.ts'
 import { LeaseGate } from '../groups/lease-gate.ts'
@@ -117,6 +118,7 @@ export class Core extends Messaging implements BalanceThread {
   readonly #large: Mailbox[] = []
   /** The reusable Turn object in which the next handler runs. */
   spare = new Turn()
+  divertsTell: ActorThread['divertsTell'] = undefined
   readonly closeStages = new CloseStages(this)
   readonly work = new Set<Work>()
   cuts: Cut[] | undefined = undefined
@@ -308,10 +310,12 @@ export class Core extends Messaging implements BalanceThread {
   }
 
   emit(event: string, data: unknown): void {
-    this.platform.emit(event, data)
+    // A listener may run at once, and what it tells must not be taken back with the turn that has caused the event.
+    if (this.divertsTell === undefined) this.platform.emit(event, data)
+    else this.platform.asyncContext!.run(undefined, () => this.platform.emit(event, data))
   }
   log(cell: Cell, level: string, text: string, data: unknown): void {
-    this.platform.emit('log', { ...identify(cell.address), level, text, data: this.failures.portable(data) })
+    this.emit('log', { ...identify(cell.address), level, text, data: this.failures.portable(data) })
   }
 
   /** Returns the ids of this node's other threads that have not ended. */

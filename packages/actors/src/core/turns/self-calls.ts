@@ -83,6 +83,14 @@ export class UserTimer extends TimerNode implements SelfCall {
     cell.remind(this)
   }
 
+  cancel(): void {
+    const { core, extra } = this.cell
+    core.timers.clear(this)
+    this.cancelled = true
+    extra!.timers?.delete(this.number)
+    extra!.touch()
+  }
+
   take(): unknown[] {
     this.#waiting = false
     this.cell.extra!.touch()

@@ -20,10 +20,10 @@ export interface ActorTransactions extends TransactionGate {
   readonly steps: RunningSteps | undefined
   /** True if the actor must not be passivated, because it waits for the store or has stored messages to handle. */
   readonly hasWork: boolean
-  /** True if the running code was started by a turn that has been taken back. */
-  readonly isLateWork: boolean
-  /** Returns a signal that is aborted if the running code's turn is taken back, or undefined if it cannot be. */
-  rollbackSignal(): AbortSignal | undefined
+  /** The ids of the children and goroutines whose turns were taken back. Their messages are dropped. */
+  readonly disowned: ReadonlySet<string> | undefined
+  /** Is told when `ctx.state` is used, except in the synchronous part of a handler. */
+  readonly lateChanges: { onUse(): void } | undefined
   /** True if the oldest message of the queue may start. Otherwise the actor is scheduled again when it may. */
   admits(queue: Mailbox): boolean
   /** For a turn that handles a batch: keeps what it has done so far. The result takes back what it does from now on. */

@@ -2,6 +2,7 @@
 // The list is intrusive, because adding and removing a wait is the whole cost of a rendezvous.
 //
 // Invariant: a wait is in its owner's list from its start until its end. The order does not matter.
+import type { RevocableTurn } from '../actors/revocable-turn.ts'
 import type { Cell } from './cell.ts'
 import { TurnEnded, WorkCut } from '../errors.ts'
 
@@ -33,6 +34,11 @@ export class Waits {
    */
   due: Error | undefined = undefined
 
+  /** Set for a persistent actor, whose waits end with the rollback of their turn. */
+  owner: Cell | undefined = undefined
+  /** The open turn's latest wait. The next one takes its place once it has ended, so that a loop keeps no list. */
+  #latest: { readonly turn: RevocableTurn; wait: WaitNode } | undefined = undefined
+
   get isWaiting(): boolean {
     return this.#first !== undefined
   }
@@ -43,6 +49,22 @@ export class Waits {
     wait.later = first
     if (first !== undefined) first.prior = wait
     this.#first = wait
+    const turn = this.owner?.extra!.transactions!.ownTurn()
+    if (turn !== undefined) this.#endWithRollback(wait, turn)
+  }
+  #endWithRollback(wait: WaitNode, turn: RevocableTurn): void {
+    const latest = this.#latest
+    if (latest?.turn === turn && latest.wait.listed !== this) {
+      latest.wait = wait
+      return turn.cannotUndo('channel')
+    }
+    const entry = (this.#latest = { turn, wait })
+    turn.onCommit(() => (this.#latest = undefined))
+    turn.onRollback(() => {
+      this.#latest = undefined
+      if (entry.wait.listed === this) entry.wait.abandon(new TurnEnded('the turn of this wait was taken back'))
+      else turn.cannotUndo('channel')
+    })
   }
 
   /** Removes a wait. Returns false if it was not in this list. */

@@ -242,6 +242,27 @@ export class StoredState {
     return encode(plain, this.#refs, 'state')
   }
 
+  get chars(): number {
+    return this.#text.length
+  }
+  /** Returns the text of the state in memory, or undefined if that cannot be stored. */
+  currentText(): JsonText | undefined {
+    return this.#textOf(() => this.#owner.state)
+  }
+  /** True if the state in memory is not that of the last ended transaction. */
+  hasUnsavedChange(): boolean {
+    const text = this.currentText()
+    // Another writer's text, or one that passes `restore` and `snapshot`, may differ for the same state.
+    return text !== this.#text && text !== this.#textOf(() => this.#restored(decode(this.#text, this.#refs)))
+  }
+  #textOf(state: () => unknown): JsonText | undefined {
+    try {
+      return this.#encode(plainOf(this.#behavior, state()))
+    } catch {
+      return undefined
+    }
+  }
+
   /** Adds the state to a transaction's changes if the store needs it. If it throws, it changes nothing. */
   save(changes: Changes): void {
     const plain = plainOf(this.#behavior, this.#owner.state)

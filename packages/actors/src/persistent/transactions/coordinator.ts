@@ -6,6 +6,7 @@
 // - Any failure of a call but a refusal ends the transaction, even if the function catches it.
 // - Nothing here has to survive a crash: each participant finds the outcome in the store.
 import { Ask } from '../../core/actors/ask.ts'
+import type { HeldActors } from '../../core/actors/held-actors.ts'
 import type { RoutedRef } from '../../core/actors/keyed-ref.ts'
 import { fromRefusal, toRefusal } from '../../core/declared-refusals.ts'
 import { Aborted, ActorFault, Expired, InvalidCall, SystemClosed, type TroupeError } from '../../core/errors.ts'
@@ -15,7 +16,6 @@ import type { Order, Report } from './dialogue.ts'
 import { isAnswer, NotStored, ranOf } from '../errors.ts'
 import { HeldActor, type JoinTerms, NO_KEY } from './held-actor.ts'
 import type { JointReceipt } from './joint-receipt.ts'
-import { Origin } from '../late-work.ts'
 import { PersistentThread } from '../thread.ts'
 import type { Outcome } from '../turn.ts'
 
@@ -37,7 +37,7 @@ export class Coordinator {
   readonly #store: StoreClient
   /** The caller's wait. As an ask of this thread, it ends at the deadline, and when the system closes. */
   readonly #outcome: Ask
-  readonly #origin = new Origin()
+  readonly #origin: { held?: HeldActors | undefined } = {}
   readonly #held: HeldActor[] = []
   #phase: Phase = 'joining'
   /** The id of the actor that was last asked to join. */

@@ -16,7 +16,7 @@ import type { Turn } from '../../core/turns/turn.ts'
 import type { Activation } from '../activation.ts'
 import { Dialogue, JOIN, type Order, type Report } from './dialogue.ts'
 import { isAnswer } from '../errors.ts'
-import { Origin } from '../late-work.ts'
+import { Origin } from '../origin.ts'
 import { receiptName } from '../idempotency/receipts.ts'
 import type { Transaction } from '../transaction.ts'
 
@@ -62,7 +62,7 @@ class Participant implements Asker {
   readonly #ctx: Context
   readonly #turn: Turn
   readonly #dialogue: Dialogue<Report, Order>
-  readonly #origin = new Origin()
+  readonly #origin: Origin
   #transaction: Transaction | undefined
   #failure: TroupeError | undefined
 
@@ -76,6 +76,7 @@ class Participant implements Asker {
     this.#activation = activation
     this.#ctx = ctx
     this.#turn = turn
+    this.#origin = new Origin(activation)
     this.#origin.held = { core, ids }
     this.#dialogue = new Dialogue(core, cell, asker.until)
     this.#dialogue.accept(asker.handle())
@@ -159,9 +160,7 @@ class Participant implements Asker {
   }
 
   #open(): Transaction {
-    this.#transaction ??= this.#activation.transactions.begin(this.#turn)
-    this.#transaction.origin = this.#origin
-    return this.#transaction
+    return (this.#transaction ??= this.#activation.transactions.begin(this.#turn, this.#origin))
   }
   /** Does nothing after the hand-over. */
   #takeBack(): void {

@@ -2,6 +2,7 @@
 import { behavior, type Context, pool, wrapper } from '@troupe/actors'
 import { persistent } from '@troupe/actors/persistent'
 import { simulate, type Simulation } from '@troupe/actors/testing'
+import { replicated } from '@troupe/paxos'
 import { sharded } from '@troupe/ring'
 import { expect, test } from 'vitest'
 
@@ -65,4 +66,15 @@ test('a constant that a handler has changed is reported when the next key gets i
     await carts.at('bob').ask.count()
   })
   expect(warnings).toEqual(SHARED)
+})
+
+test('replicas get copies', async () => {
+  const warnings = await warningsOf(async spawn => {
+    const cart = cartOf()
+    for (const name of ['ann', 'bob']) {
+      const ref = await spawn(replicated(cart, { name, replicas: 1, durable: false }))
+      expect(await ref.ask.add(name)).toEqual([1, 1])
+    }
+  })
+  expect(warnings).toEqual([])
 })

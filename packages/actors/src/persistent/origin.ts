@@ -1,0 +1,113 @@
+// What one turn has started and cancelled, so that a rollback takes back exactly that. Refs and contexts know only
+// their actor, so the turn travels with its work, in the async context.
+//
+// Invariants:
+// - Turns, resources and the store's callbacks start outside any origin, so they never count as the work of a turn.
+// - An origin keeps no lists once its turn has ended, as a socket that the turn has opened keeps it alive.
+import type { Address } from '../core/actors/address.ts'
+import type { HeldActors } from '../core/actors/held-actors.ts'
+import type { LastingEffect, RevocableTurn } from '../core/actors/revocable-turn.ts'
+import type { Context } from '../core/context/context.ts'
+import { TurnEnded } from '../core/errors.ts'
+import type { Platform } from '../core/platform.ts'
+import type { Cell } from '../core/turns/cell.ts'
+import type { Activation } from './activation.ts'
+
+const AFTER_COMMIT = 'Do that in a handler which the turn calls with ctx.after(0, …)'
+const REPORTS: Readonly<Record<LastingEffect, string>> = {
+  channel: `it has used a channel, which cannot be undone. ${AFTER_COMMIT}`,
+  stop: `it has stopped an actor, which cannot be undone. ${AFTER_COMMIT}`,
+  child: `it has started a child or a goroutine. That is stopped, but what it sends to other actors stays. ${AFTER_COMMIT}`,
+  foreignChange:
+    'code outside that turn has changed the key meanwhile, and its change is lost, too. Await all work inside its handler, or let it call ctx.self.tell',
+  unknownSender:
+    'a callback of unknown origin has made a tell meanwhile, which is sent. If it belongs to the turn, tell after an await instead. If it is a listener, add it in started, wrapped in AsyncResource.bind',
+}
+/** How many children of rolled-back turns an actor remembers. */
+const MAX_DISOWNED = 10_000
+
+interface TurnWork {
+  readonly onCommit: (() => void)[]
+  readonly onRollback: (() => void)[]
+  readonly children: Set<string>
+  readonly effects: Set<LastingEffect>
+  abort?: AbortController
+}
+
+export class Origin implements RevocableTurn {
+  readonly activation: Activation
+  status: 'open' | 'committed' | 'takenBack' = 'open'
+  /** True once the turn has told through a ref that is not its actor's. */
+  hasBorrowedRef = false
+  isReported = false
+  /** Set while the work is part of a transaction over several actors. */
+  held: HeldActors | undefined = undefined
+  #work: TurnWork | undefined = undefined
+
+  constructor(activation: Activation) {
+    this.activation = activation
+  }
+
+  #ensureWork(): TurnWork {
+    // Work that outlives the rollback may still begin something, such as a wait at a channel.
+    if (this.#work === undefined && this.status === 'takenBack') void Promise.resolve().then(() => this.#undo())
+    return (this.#work ??= { onCommit: [], onRollback: [], children: new Set(), effects: new Set() })
+  }
+  get signal(): AbortSignal {
+    return (this.#ensureWork().abort ??= new AbortController()).signal
+  }
+  onCommit(run: () => void): void {
+    this.#ensureWork().onCommit.push(run)
+  }
+  onRollback(undo: () => void): void {
+    this.#ensureWork().onRollback.push(undo)
+  }
+  cannotUndo(effect: LastingEffect): void {
+    this.#ensureWork().effects.add(effect)
+  }
+  started(child: Address, task?: { readonly isObserved: boolean }): void {
+    const { activation } = this
+    this.#ensureWork().children.add(child.id)
+    this.onRollback(() => {
+      const disowned = (activation.disowned ??= new Set()).add(child.id)
+      if (disowned.size > MAX_DISOWNED) disowned.delete(disowned.values().next().value!)
+      // A goroutine that runs for its result is like an ask.
+      if ((child.cell as Cell | undefined)?.status !== 'placed' && task?.isObserved !== true) this.cannotUndo('child')
+      activation.core.stop(child, false).catch(() => {}) // Its thread is lost, or the system is closed.
+    })
+  }
+  stops(actor: string): void {
+    if (this.#work?.children.has(actor) !== true) this.cannotUndo('stop')
+  }
+
+  commit(): void {
+    // A refused transaction over several actors commits its receipt after the rollback.
+    if (this.status !== 'open') return
+    const work = this.#work
+    this.status = 'committed'
+    this.#work = undefined
+    if (work !== undefined) for (const run of work.onCommit) run()
+  }
+  /** Ends what the turn has started, and makes all that its work does from now on late. */
+  takeBack(): void {
+    this.status = 'takenBack'
+    ;(this.activation.cell.context as Context | undefined)?.guard()
+    this.#undo()
+  }
+  #undo(): void {
+    const { core, cell, group } = this.activation
+    const work = this.#work
+    if (work === undefined) return
+    work.abort?.abort(new TurnEnded('its turn was taken back', { ran: 'unknown' }))
+    while (work.onRollback.length > 0) work.onRollback.pop()!()
+    this.#work = undefined
+    for (const effect of work.effects)
+      core.stateChecks.warnOnce(cell, `a turn of '${group}' was rolled back, but ${REPORTS[effect]}`)
+  }
+}
+
+/** Returns the turn that has started the running code, if that is one of a persistent actor. */
+export function runningOrigin({ asyncContext }: Platform): Origin | undefined {
+  const value = asyncContext?.getStore()
+  return value instanceof Origin ? value : undefined
+}
