@@ -4,6 +4,7 @@
 import { KeyedRefs } from '../core/actors/keyed-ref.ts'
 import { WAKE } from '../core/behaviors/built-in.ts'
 import type { Handler } from '../core/behaviors/definition.ts'
+import type { Nodes } from '../core/cluster/nodes.ts'
 import { scopeOwner } from '../core/context/scope.ts'
 import type { ActorId, Ran } from '../core/errors.ts'
 import type { GroupThread } from '../core/groups/thread.ts'
@@ -23,8 +24,8 @@ import type { LateChangeSampling } from './state/late-changes.ts'
 import { StoredRefs } from './state/stored-refs.ts'
 import { Sweeper } from './messages/sweeper.ts'
 
-/** The services that persistent actors need from their thread: those of any group. The store comes from `storeOf`. */
-export type StoringThread = GroupThread
+/** What persistent actors need of their thread: what any group does, and the ended nodes. The store comes from `storeOf`. */
+export type StoringThread = GroupThread & { readonly nodes: Pick<Nodes, 'all' | 'hasDown'> }
 
 const threads = new WeakMap<StoringThread, PersistentThread>()
 

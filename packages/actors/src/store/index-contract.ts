@@ -66,6 +66,8 @@ export interface FieldRange {
   readonly field: string
   readonly from: string
   readonly to: string
+  /** For a range that contains null: also the keys that lack the field, which count as null. They have no entries. */
+  readonly orAbsent?: boolean
 }
 
 export interface IndexQuery {

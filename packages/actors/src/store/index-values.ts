@@ -18,6 +18,8 @@ const TYPES = { 0: 'null', b: 'boolean', d: 'date', i: 'bigint', n: 'number', s:
 export type ValueType = (typeof TYPES)[keyof typeof TYPES]
 /** The bounds of all encoded values. */
 export const ALL_VALUES = { from: '', to: '~' } as const
+/** The least encoded value. */
+export const NULL_VALUE = '0'
 
 type Decoded = string | number | bigint | boolean | Date | null
 
@@ -40,7 +42,7 @@ const isDate = (value: unknown): value is Date => Object.prototype.toString.call
 
 /** Undefined counts as null. Throws InvalidCall. */
 export function encodeValue(field: string, value: unknown): string {
-  if (value === null || value === undefined) return '0'
+  if (value === null || value === undefined) return NULL_VALUE
   if (typeof value === 'string') return `s${checkName(`the value of '${field}'`, value)}`
   if (typeof value === 'boolean') return `b${Number(value)}`
   if (typeof value === 'number' && !Number.isNaN(value)) return `n${encodeNumber(value)}`
@@ -79,6 +81,11 @@ export function encodeFields(fields: unknown): StoredFields {
 
 export function decodeFields(fields: NonNullable<StoredFields>): Record<string, Decoded> {
   return Object.fromEntries(Object.entries(fields).map(([name, text]) => [name, DECODERS[typeOf(text)](text.slice(1))]))
+}
+
+/** A field that a key lacks counts as null. */
+export function valueIn(fields: NonNullable<StoredFields>, field: string): string {
+  return Object.hasOwn(fields, field) ? fields[field]! : NULL_VALUE
 }
 
 export function isWithin({ from, to }: FieldRange, value: unknown): boolean {

@@ -16,7 +16,7 @@ import {
   type Repair,
   type StoredFields,
 } from './index-contract.ts'
-import { isWithin } from './index-values.ts'
+import { isWithin, valueIn } from './index-values.ts'
 import type { MemoryTables } from './memory-tables.ts'
 import { compareNames } from './names.ts'
 import { pageOf } from './pages.ts'
@@ -84,7 +84,10 @@ export class MemoryIndex implements IndexStore {
   }
 
   async find({ group, ranges, reverse, after, limit }: IndexQuery): Promise<IndexMatch[]> {
-    const positionOf = ({ key, fields }: IndexMatch): Position => [ranges[0] ? fields[ranges[0].field]! : '', key]
+    const positionOf = ({ key, fields }: IndexMatch): Position => [
+      ranges[0] ? valueIn(fields, ranges[0].field) : '',
+      key,
+    ]
     const compare = (a: Position, b: Position): number =>
       (compareNames(a[0], b[0]) || compareNames(a[1], b[1])) * (reverse ? -1 : 1)
     return this.#matching(group, ranges)
@@ -174,7 +177,10 @@ export class MemoryIndex implements IndexStore {
 
   #matching(group: string, ranges: readonly FieldRange[]): IndexMatch[] {
     return this.#keysOf(group).flatMap(({ key, fields }) =>
-      fields !== null && ranges.every(range => isWithin(range, fields[range.field])) ? [{ key, fields }] : [],
+      fields !== null &&
+      ranges.every(range => isWithin(range, range.orAbsent ? valueIn(fields, range.field) : fields[range.field]))
+        ? [{ key, fields }]
+        : [],
     )
   }
 }

@@ -6,6 +6,7 @@
 // - The input is no part of the state, so the state keeps the fields that were computed from it.
 import type { IndexFields } from '../api/behavior.ts'
 import { InvalidCall } from '../core/errors.ts'
+import { isSelfContained, mentions, shapeOf } from '../persistent/indexes/index-source.ts'
 import { definitionOf, type IndexHook } from '../persistent/indexes/indexer.ts'
 import type { JsonText } from '../store/contract.ts'
 import { encodeFields } from '../store/index-values.ts'
@@ -19,12 +20,15 @@ import type { RunFields } from './status.ts'
 /** The fields that only runs with a `why` have, and the statuses that always come with one. */
 const FIELDS_OF_TROUBLE = ['why', 'step', 'code', 'hasWarning'] satisfies (keyof RunFields)[]
 const STATUSES_OF_TROUBLE: readonly unknown[] = ['failed', 'stuck', 'cancelled']
-export const RUN_FIELDS: readonly string[] = ['status', 'version', 'startedAt', 'endedAt', ...FIELDS_OF_TROUBLE]
+const OPTIONAL_FIELDS: readonly string[] = ['endedAt', ...FIELDS_OF_TROUBLE]
+export const RUN_FIELDS: readonly string[] = ['status', 'version', 'startedAt', ...OPTIONAL_FIELDS]
 const MAX_OWN_FIELDS = 8
 /** So many characters always fit into a field. */
 const MAX_FIELD_CHARS = 300
 
 const sources = new WeakMap<AnyDefinition, string>()
+/** The values of `state.indexed` that this thread has computed. A stored one may be another build's. */
+const computedHere = new WeakSet<object>()
 
 export function runIndexOf(definition: AnyDefinition): IndexHook<RunState> {
   const { name, index, version } = definition
@@ -34,20 +38,34 @@ export function runIndexOf(definition: AnyDefinition): IndexHook<RunState> {
     return {
       source,
       names: RUN_FIELDS,
+      isSelfContained: true,
+      mayLack: field => OPTIONAL_FIELDS.includes(field),
+      mayGive: () => false,
       fieldsOf: state => (whyOf(state) === undefined ? undefined : builtInFields(state)),
       checkWhere(where) {
-        if (STATUSES_OF_TROUBLE.includes(where['status']) || FIELDS_OF_TROUBLE.some(field => field in where)) return
+        if (
+          STATUSES_OF_TROUBLE.includes(where['status']) ||
+          FIELDS_OF_TROUBLE.some(field => field in where && where[field] !== null)
+        )
+          return
         throw new InvalidCall(
           `workflow '${name}' has no index, so only its failed, stuck or cancelled runs can be searched; name one of these statuses, or give it an index, at least index: () => ({})`,
         )
       },
     }
+  const text = String(index)
+  const varies = shapeOf(text) !== 'fixed'
+  const trustsStored = isSelfContained(text)
   return {
     source,
     names: RUN_FIELDS,
+    isSelfContained: trustsStored,
+    mayLack: field => (RUN_FIELDS.includes(field) ? OPTIONAL_FIELDS.includes(field) : varies),
+    mayGive: field => varies && mentions(text, field),
     fieldsOf(state) {
       if (state.status === 'new') return undefined
-      if (state.indexed?.source !== source) throw new Error('other code has computed its fields')
+      if (state.indexed?.source !== source || !(trustsStored || computedHere.has(state.indexed)))
+        throw new Error('other code has computed its fields')
       return { ...state.indexed.fields, ...builtInFields(state) }
     },
     async fieldsAtRest(state, readRow) {
@@ -62,6 +80,7 @@ export function indexRun({ definition, state, keyData }: RunStore, input: JsonTe
   if (definition.index === undefined) return
   const fields = ownFields(definition, keyData.decodeDetached(input), state.progress)
   state.indexed = { source: sources.get(definition)!, fields }
+  computedHere.add(state.indexed)
 }
 
 /** Returns a function like `indexRun` that never throws. It keeps the input as it is, whatever the run does to it. */

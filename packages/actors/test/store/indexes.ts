@@ -7,6 +7,7 @@ import { INDEX_RETENTION_MS, type IndexId, type KeyStatus, type Repair } from '.
 import { encodeFields } from '../../src/store/index-values.ts'
 import { type Changes, commitOf, T0, Writer } from './client.ts'
 
+const SPARSE_FIELDS = ['rank', 'text']
 let groups = 0
 
 const indexed = (fields: object | undefined, definition = 'one'): Changes => ({
@@ -37,7 +38,7 @@ export class IndexedGroup implements IndexId {
   async find(options: FindOptions = {}): Promise<string[]> {
     const keys: string[] = []
     for (let after: string | undefined; ;) {
-      const query = indexQueryOf(this.group, { ...options, after })
+      const query = indexQueryOf(this.group, { ...options, after }, field => SPARSE_FIELDS.includes(field))
       const page = await this.store.index.find(query)
       keys.push(...page.map(({ key }) => key))
       if (page.length !== query.limit) {
@@ -63,6 +64,7 @@ const ORDERS = Array.from({ length: 600 }, (_, at) => ({
   isOpen: at >= 300,
   total: (at % 21) - 10,
   at,
+  ...(at % 40 !== 7 && { rank: at % 90 === 0 ? null : 1 + (at % 9) }),
 })).toSorted((a, b) => Number(a.key) - Number(b.key))
 type Order = (typeof ORDERS)[number]
 
@@ -75,6 +77,10 @@ const QUERIES: [FindOptions, matches: (order: Order) => boolean, orderBy?: keyof
   [{ where: { customer: 7, isOpen: true }, orderBy: 'total', limit: 2 }, o => o.customer === 7 && o.isOpen, 'total'],
   [{ where: { isOpen: true }, orderBy: 'at', limit: 35 }, o => o.isOpen, 'at'],
   [{ where: { isOpen: true, at: { lt: 305 } }, limit: 3 }, o => o.isOpen && o.at < 305, 'at'],
+  [{ orderBy: 'rank', limit: 70 }, () => true, 'rank'],
+  [{ where: { rank: null }, limit: 5 }, o => !o.rank],
+  [{ where: { customer: 7 }, orderBy: 'rank', limit: 2 }, o => o.customer === 7, 'rank'],
+  [{ where: { rank: null, isOpen: true }, orderBy: 'at', limit: 4 }, o => !o.rank && o.isOpen, 'at'],
 ]
 
 export function indexContract(storeOf: () => StateStore): void {
@@ -89,7 +95,7 @@ export function indexContract(storeOf: () => StateStore): void {
       await g.writer.apply(g.writer.batch(...commits))
       for (const [options, matches, by = 'key'] of QUERIES) {
         const keys = ORDERS.filter(matches)
-          .toSorted((a, b) => Number(a[by]) - Number(b[by]))
+          .toSorted((a, b) => Number(a[by] ?? 0) - Number(b[by] ?? 0))
           .map(({ key }) => key)
         expect(await g.find(options), JSON.stringify(options)).toEqual(keys)
         expect(await g.find({ ...options, reverse: true }), JSON.stringify(options)).toEqual(keys.toReversed())
@@ -115,12 +121,13 @@ export function indexContract(storeOf: () => StateStore): void {
       await g.write('null', indexed({ text: undefined }))
       await g.write('number', indexed({ text: 1 }))
       await g.write('absent', indexed({}))
-      expect(await g.find({ orderBy: 'text', limit: 1 })).toEqual(['null', 'number', ...texts])
+      expect(await g.find({ orderBy: 'text', limit: 1 })).toEqual(['absent', 'null', 'number', ...texts])
       expect(await g.find({ where: { on_sale: true }, limit: 3 })).toEqual(texts)
       expect(await g.find({ where: { text: { lt: 'a' }, on_sale: true } })).toEqual(texts.slice(0, 7))
       expect(await g.find({ where: { text: { prefix: 'a' } } })).toEqual(['a', 'a_002e'])
       expect(await g.find({ where: { text: { gt: 0 } } })).toEqual(['number'])
-      for (const text of [...texts, null]) expect(await g.find({ where: { text } })).toEqual([String(text)])
+      for (const text of texts) expect(await g.find({ where: { text } })).toEqual([text])
+      expect(await g.find({ where: { text: null } })).toEqual(['absent', 'null'])
       expect(await index.fields(g.group)).toEqual([
         { field: 'on_sale', value: 'b1' },
         { field: 'text', value: `s${texts.at(-1)}` },

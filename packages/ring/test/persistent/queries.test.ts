@@ -161,6 +161,17 @@ describe('a query', () => {
       expect(await findKeys(mails, { where: { to: 'ann' } })).toEqual({ items: [] })
     }))
 
+  test('takes a field that a run lacks for null', () =>
+    simulate(1, async sim => {
+      const nap = workflow(import.meta, { name: 'nap', run: (ctx, ms: number) => ctx.sleep(ms), index: () => ({}) })
+      const naps = await sim.spawn(sharded(nap, { shards: 1 }))
+      await Promise.all([naps.at('ended').ask.run(1), naps.at('open').ask.start(3_600_000)])
+      expect((await findKeys(naps, { orderBy: 'endedAt' })).items).toMatchObject([{ key: 'open' }, { key: 'ended' }])
+      expect(await countKeys(naps, { where: { endedAt: null, why: null } })).toEqual({ count: 1 })
+      const jobs = await sim.spawn(sharded(workflow(import.meta, { name: 'job', run: async () => {} }), { shards: 1 }))
+      await expect(countKeys(jobs, { where: { why: null } })).rejects.toThrow('has no index')
+    }))
+
   test('learns the fields from the keys if a new actor has none', () =>
     shopWith(
       ({ total }) => (total > 99 ? { total } : undefined),
@@ -211,14 +222,18 @@ describe('after a deployment', () => {
     })
   })
 
-  test('so is one that concerns only a late key, page by page', async () => {
+  test('so is one in a function that restore calls, page by page', async () => {
     let special = -1
-    const index: Index = ({ total }) => ({ isSpecial: total === special })
-    await shopWith(index, async shop => {
+    const code = release(({ isSpecial }) => ({ isSpecial }), {
+      snapshot: ({ customer, total }: any) => ({ customer, total }),
+      restore: (plain: any) => ({ ...plain, isSpecial: plain.total === special }),
+    })
+    await shopWith(undefined, async shop => {
+      await shop.deploy(code)
       await shop.import(500)
       expect(await shop.keys({ isSpecial: true })).toBe('')
       special = 99
-      await shop.deploy(release(index))
+      await shop.deploy(code)
       expect(shop.logs).toEqual([])
       await shop.sim.sleep(5_000)
       await shop.set('a', { total: 1 }) // an idle simulation does not sweep
@@ -226,6 +241,24 @@ describe('after a deployment', () => {
       expect(await shop.keys({ isSpecial: true })).toBe('i99')
     })
   })
+
+  test('unchanged code is complete at once, also on a full disk, unless index uses more than its argument', () =>
+    shopWith(undefined, async shop => {
+      const limit = 20
+      const rest = () => ({
+        state: () => ({ customer: crypto.randomUUID(), total: Date.now() }),
+        schema: z.object({ total: z.number().min(0).default(0) }),
+      })
+      const reasons: unknown[] = []
+      for (const index of [withTotal, (({ total }) => ({ isLarge: total > limit })) as Index]) {
+        for (const isFull of [false, true]) {
+          shop.sim.store.isFull = isFull
+          await shop.deploy(release(index, rest()))
+        }
+        reasons.push((await countKeys(shop.orders)).incomplete?.why)
+      }
+      expect(reasons).toEqual([undefined, expect.stringContaining('another build')])
+    }))
 
   test('many keys are filled in with progress, through a crash and beside turns', () =>
     shopWith(undefined, async shop => {
@@ -353,4 +386,36 @@ test('in a rolling deployment the index follows the code that came last, until t
     await cluster.system('a').sleep(31_000)
     const { items, incomplete } = await findKeys(old, { limit: 1 })
     expect([items, incomplete]).toEqual([[{ key: 'a', fields: { customer: 'ann' } }], undefined])
+  }))
+
+test('what an old node has indexed with another constant is repaired when it has gone', () =>
+  simulateNodes(1, async cluster => {
+    let large = 50
+    const code = sharded(persistent(release(({ total }) => ({ isLarge: total >= large }), { name: 'sized' })), {
+      shards: 2,
+    })
+    const orders = (await cluster.system('a').spawn(code)) as unknown as Shop['orders']
+    large = 100 // Simulated nodes share their modules, so the constant changes for the old node's turn.
+    await orders.at('a').ask.set({ total: 70 })
+    large = 50
+    await cluster.leave('c')
+    await cluster.system('a').sleep(100)
+    expect(await countKeys(orders, { where: { isLarge: true } })).toEqual({ count: 1 })
+  }))
+
+test('a run does not bring back the fields that another build has computed', () =>
+  simulate(1, async first => {
+    let large = 100
+    const job = workflow(import.meta, {
+      name: 'order job',
+      run: (ctx, _total: number) => ctx.sleep(3_600_000),
+      index: total => ({ isLarge: total >= large }),
+      limit: { concurrency: 1 },
+    })
+    const before = await first.spawn(sharded(job, { shards: 1 }))
+    for (const key of 'ab') await before.at(key).ask.start(70)
+    large = 50
+    const jobs = await first.restart().spawn(sharded(job, { shards: 1 }))
+    await jobs.at('b').ask.cancel()
+    expect(await countKeys(jobs, { where: { isLarge: true } })).toEqual({ count: 2 })
   }))

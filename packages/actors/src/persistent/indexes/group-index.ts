@@ -48,10 +48,10 @@ export class GroupIndex {
     await this.check()
   }
 
-  /** Looks for stale keys, unless it has just done so. */
+  /** Looks for stale keys, unless it has just done so and no process has ended since. */
   async check(): Promise<void> {
     const { platform } = this.#thread.core
-    if (platform.now() < this.#checkAt) return
+    if (this.#checkAt === Infinity || (platform.now() < this.#checkAt && !this.#filler?.builds.isInDoubt)) return
     this.#checkAt = Infinity
     // The store reports its outages itself, and a query reports a store that can hold no index.
     await this.#currentFiller()
@@ -61,13 +61,14 @@ export class GroupIndex {
   }
 
   async find(options: FindOptions = {}): Promise<FoundKeys> {
-    const query = indexQueryOf(this.#group, options)
+    const query = indexQueryOf(this.#group, options, this.#indexer?.mayLack)
     this.#indexer?.checkWhere?.(options.where ?? {})
     const { limit, ranges } = query
     const [matches, incomplete] = await this.#answer(() =>
       this.#thread.store.index.find({ ...query, limit: limit + 1 }),
     )
-    if (matches.length === 0) await this.#checkFields(ranges, incomplete)
+    const unseen = ranges.filter(({ field }) => !matches.some(({ fields }) => Object.hasOwn(fields, field)))
+    await this.#checkFields(unseen, incomplete)
     const items = matches.slice(0, limit).map(({ key, fields }) => ({ key, fields: decodeFields(fields) }))
     return { items, next: matches.length > limit ? cursorOf(query, matches[limit - 1]!) : undefined, incomplete }
   }
@@ -76,10 +77,10 @@ export class GroupIndex {
     options: Pick<FindOptions, 'where'> = {},
   ): Promise<{ count: number; incomplete: Incomplete | undefined }> {
     checkOptionKeys('countKeys', options, ['where'])
-    const ranges = rangesOf(options.where)
+    const ranges = rangesOf(options.where, this.#indexer?.mayLack)
     this.#indexer?.checkWhere?.(options.where ?? {})
     const [count, incomplete] = await this.#answer(() => this.#thread.store.index.count(this.#group, ranges))
-    if (count === 0) await this.#checkFields(ranges, incomplete)
+    await this.#checkFields(count === 0 ? ranges : ranges.filter(({ orAbsent }) => orAbsent), incomplete)
     return { count, incomplete }
   }
 
@@ -135,6 +136,8 @@ export class GroupIndex {
     if (definition !== (this.#indexer?.definition ?? definition))
       return because('follows the code of another node, as during a deployment')
     if (remaining > 0) return because(`is being filled in; keys to go: about ${remaining}`)
+    if (this.#filler?.awaitsRebuild)
+      return because('may follow another build of the program, and the store takes no writes')
     return failed > 0 ? because(`fails for ${failed === 1 ? '' : `${failed} keys, such as `}${error}`) : undefined
   }
 
@@ -146,13 +149,14 @@ export class GroupIndex {
     ])
   }
 
-  /** Explains an empty answer by an unknown field. Only the keys may tell which there are, and only once all are indexed. */
+  /** Refuses an unknown field. Only the keys may tell which there are, and only once all are indexed. */
   async #checkFields(ranges: readonly FieldRange[], incomplete: Incomplete | undefined): Promise<void> {
     const declared = this.#indexer?.names ?? []
-    if (ranges.every(({ field }) => declared.includes(field)) || incomplete) return
+    const undeclared = ranges.filter(({ field }) => !declared.includes(field) && !this.#indexer?.mayGive(field))
+    if (undeclared.length === 0 || incomplete) return
     const stored = await this.#thread.store.index.fields(this.#group)
     const names = [...new Set([...declared, ...stored.map(({ field }) => field)])]
-    const unknown = ranges.find(({ field }) => !names.includes(field))
+    const unknown = undeclared.find(({ field }) => !names.includes(field))
     if (unknown === undefined || stored.length === 0) return
     throw new InvalidCall(`the index of '${this.#group}' has no field '${unknown.field}'; it has ${names.join(', ')}`)
   }

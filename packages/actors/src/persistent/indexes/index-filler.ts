@@ -11,6 +11,7 @@ import { withTimeout } from '../../core/timeout.ts'
 import type { JsonText } from '../../store/contract.ts'
 import type { IndexedKey, IndexId, IndexStatus, KeyStatus, Repair, StoredFields } from '../../store/index-contract.ts'
 import { nextName, storedError } from '../../store/names.ts'
+import { BuildChanges } from './build-changes.ts'
 import type { Indexer } from './indexer.ts'
 import type { PersistentThread } from '../thread.ts'
 
@@ -20,15 +21,21 @@ const PAGE_KEYS = 200
 /** A query waits for the repair of up to so many keys, for up to so long. A larger repair is logged instead. */
 const MAX_AWAITED_KEYS = 1_000
 const MAX_WAIT_MS = 2_000
+const NOT_SELF_CONTAINED =
+  'This recurs whenever a process starts or ends, as `index` uses constants or functions from outside. To avoid that, move them into it'
 
 export const remainingOf = ({ unscanned, stale }: IndexStatus): number => unscanned + stale
 
 export class IndexFiller {
   readonly indexer: Indexer
+  readonly builds: BuildChanges
+  /** True if the index must be built again, and the store has refused to start that. */
+  awaitsRebuild = false
   readonly #thread: PersistentThread
   readonly #id: IndexId
   readonly #init: unknown
   #opening: Promise<void> | undefined = undefined
+  #settling: Promise<void> | undefined = undefined
   #filling: Promise<void> | undefined = undefined
   #verifyFrom: string | undefined = ''
   #hasRetriedFailed = false
@@ -36,6 +43,7 @@ export class IndexFiller {
 
   constructor(thread: PersistentThread, group: string, indexer: Indexer, init: unknown) {
     this.indexer = indexer
+    this.builds = new BuildChanges(thread, group, indexer, init)
     this.#thread = thread
     this.#id = { group, definition: indexer.definition }
     this.#init = init
@@ -67,13 +75,13 @@ export class IndexFiller {
   }
 
   /**
-   * Compares the next page of keys with their states, until it has seen all. That shows what the definition cannot: a
-   * change in a function that `index` calls.
+   * Compares the next page of keys with their states, until it has seen all. That shows what no source text does, such as
+   * a change by SQL, or in a function that `upgrade` calls.
    */
   async #verifyPage(): Promise<void> {
     const { index } = this.#thread.store
     const from = this.#verifyFrom
-    if (from === undefined) return
+    if (from === undefined || this.builds.followsOthers) return
     const { items, more } = await index.read({ group: this.#id.group, status: 'current', from, limit: PAGE_KEYS })
     const repairs = await Promise.all(items.map(item => this.#repairOf(item)))
     const changed = items.find(({ fields }, at) => !areEqual(fields, repairs[at]!.fields))
@@ -90,7 +98,8 @@ export class IndexFiller {
   }
 
   async #reset(): Promise<void> {
-    await this.#thread.store.index.reset(this.#id, this.#now())
+    await this.builds.rebuild(this.#id, this.#now())
+    this.awaitsRebuild = false
     this.#verifyFrom = undefined
   }
 
@@ -102,7 +111,11 @@ export class IndexFiller {
     const unusedMs = Math.abs(this.#now() - (status?.usedAt ?? Infinity))
     if (status?.definition === this.#id.definition) {
       // A store that can only be read still answers queries.
-      if (unusedMs >= RENEW_AFTER_MS) index.renew(this.#id, this.#now()).catch(() => {})
+      if (unusedMs >= RENEW_AFTER_MS)
+        Promise.all([index.renew(this.#id, this.#now()), this.builds.renew(this.#now())]).catch(() => {})
+      if (!this.builds.isInDoubt) return status
+      await (this.#settling ??= this.#settleDoubt().finally(() => (this.#settling = undefined)))
+      return await this.#status()
     } else if (unusedMs >= TAKE_OVER_AFTER_MS) {
       await this.#reset()
       return await this.#status()
@@ -110,8 +123,15 @@ export class IndexFiller {
     return status
   }
 
+  async #settleDoubt(): Promise<void> {
+    if (await this.builds.needsRebuild()) await this.#reset().catch(() => (this.awaitsRebuild = true))
+    else this.awaitsRebuild = false
+  }
+
   async #fill(keys: number): Promise<void> {
-    if (keys > MAX_AWAITED_KEYS) this.#log('info', `indexing about ${keys} keys; until then, queries are incomplete`)
+    const advice = this.indexer.isSelfContained ? '' : `. ${NOT_SELF_CONTAINED}`
+    if (keys > MAX_AWAITED_KEYS)
+      this.#log('info', `indexing about ${keys} keys; until then, queries are incomplete${advice}`)
     for (let from; (from = await this.#thread.store.index.scan(this.#id, PAGE_KEYS)) !== null;)
       await this.#repairPage('stale', from)
     // A function that `index` calls may have been mended since these keys failed.

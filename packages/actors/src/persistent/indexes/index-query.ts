@@ -6,7 +6,15 @@ import { checkOptionKeys } from '../../core/behaviors/definition.ts'
 import { describeValue, InvalidCall } from '../../core/errors.ts'
 import { isRecord } from '../../core/values/fields.ts'
 import type { FieldRange, IndexMatch, IndexQuery } from '../../store/index-contract.ts'
-import { ALL_VALUES, checkFieldName, encodeValue, isWithin, MAX_FIELDS } from '../../store/index-values.ts'
+import {
+  ALL_VALUES,
+  checkFieldName,
+  encodeValue,
+  isWithin,
+  MAX_FIELDS,
+  NULL_VALUE,
+  valueIn,
+} from '../../store/index-values.ts'
 import { compareNames, endOfPrefix, isName, MAX_NAME_BYTES, nextName } from '../../store/names.ts'
 import type { FindOptions } from './find-keys.ts'
 
@@ -22,8 +30,11 @@ const BOUNDS: Readonly<Record<string, (value: string) => readonly [from: string,
   prefix: value => [value, endOfPrefix(value)!],
 }
 
+/** Says whether some keys may lack a field that others have. Without the code of the index, any may. */
+type MayLack = (field: string) => boolean
+
 /** Throws InvalidCall. */
-export function indexQueryOf(group: string, options: FindOptions): IndexQuery {
+export function indexQueryOf(group: string, options: FindOptions, mayLack?: MayLack): IndexQuery {
   warnOfOptions('findKeys', { reverse: options?.reverse }, { reverse: 'boolean' })
   checkOptionKeys('findKeys', options, [
     'where',
@@ -36,22 +47,28 @@ export function indexQueryOf(group: string, options: FindOptions): IndexQuery {
   if (!Number.isInteger(limit) || limit < 1 || limit > MAX_LIMIT)
     throw new InvalidCall(`limit is ${describeValue(limit)}; it must be a whole number from 1 to ${MAX_LIMIT}`)
   if (typeof reverse !== 'boolean') throw new InvalidCall(`reverse is ${describeValue(reverse)}; write true or false`)
-  let ranges = rangesOf(where)
+  let ranges = rangesOf(where, mayLack)
   const orderBy = options.orderBy ?? Object.keys(where).find(field => isRecord(where[field]))
   if (orderBy !== undefined) {
-    const order = ranges.find(({ field }) => field === orderBy) ?? { field: checkFieldName(orderBy), ...ALL_VALUES }
+    const order =
+      ranges.find(({ field }) => field === orderBy) ??
+      withAbsent({ field: checkFieldName(orderBy), ...ALL_VALUES }, mayLack)
     ranges = [order, ...ranges.filter(range => range !== order)]
   }
   return { group, ranges, reverse, limit, after: after === undefined ? undefined : positionOf(after, ranges[0]) }
 }
 
 /** Returns the ranges in the order of their names, so that a cursor does not depend on how `where` is written. */
-export function rangesOf(where: unknown = {}): FieldRange[] {
+export function rangesOf(where: unknown = {}, mayLack?: MayLack): FieldRange[] {
   if (!isRecord(where) || Object.keys(where).length > MAX_FIELDS)
     throw new InvalidCall(`where must be an object with up to ${MAX_FIELDS} fields`)
   return Object.keys(where)
     .toSorted()
-    .map(field => rangeOf(checkFieldName(field), where[field]))
+    .map(field => withAbsent(rangeOf(checkFieldName(field), where[field]), mayLack))
+}
+
+function withAbsent(range: FieldRange, mayLack: MayLack = () => true): FieldRange {
+  return isWithin(range, NULL_VALUE) && mayLack(range.field) ? { ...range, orAbsent: true } : range
 }
 
 function rangeOf(field: string, condition: unknown): FieldRange {
@@ -77,7 +94,7 @@ function rangeOf(field: string, condition: unknown): FieldRange {
 
 /** The cursor has only characters that a URL keeps as they are. */
 export function cursorOf({ ranges: [order] }: IndexQuery, { key, fields }: IndexMatch): string {
-  const parts = order === undefined ? ['', '', key] : [order.field, fields[order.field]!, key]
+  const parts = order === undefined ? ['', '', key] : [order.field, valueIn(fields, order.field), key]
   const escape = (char: string): string => `_${char.charCodeAt(0).toString(16).padStart(4, '0')}`
   return parts.map(part => part.replaceAll(/[^a-z\d-]/gi, escape)).join('.')
 }

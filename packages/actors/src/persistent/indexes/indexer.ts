@@ -9,6 +9,8 @@ import type { JsonText } from '../../store/contract.ts'
 import type { StoredFields } from '../../store/index-contract.ts'
 import { encodeFields } from '../../store/index-values.ts'
 import { decode } from '../../store/values.ts'
+import { isSelfContained, mentions, shapeOf } from './index-source.ts'
+import { migrationSource } from './migration-source.ts'
 import { innermostOf, type StateOwner, StoredState } from '../state/stored-state.ts'
 
 /** The index of a behavior of Troupe's own, such as a workflow. */
@@ -17,6 +19,12 @@ export interface IndexHook<State = never> {
   readonly source: string
   /** The fields that may be queried even if no key has them. */
   readonly names: readonly string[]
+  /** False if the fields may depend on more than `source` shows, such as a constant. */
+  readonly isSelfContained: boolean
+  /** False if all keys of the index have the field, or none has. That makes some queries faster. */
+  readonly mayLack: (field: string) => boolean
+  /** True if the code names a field that it gives only to some keys, and so perhaps to none yet. */
+  readonly mayGive: (field: string) => boolean
   /** For an index that leaves keys out: throws InvalidCall if the query could miss some. */
   readonly checkWhere?: ((where: Readonly<Record<string, unknown>>) => void) | undefined
   /** If it throws, the commit goes on, and leaves the key to `fieldsAtRest`. */
@@ -35,10 +43,12 @@ export interface KeyAtRest extends Pick<StateOwner, 'id' | 'group' | 'thread' | 
 }
 
 /** Its functions throw what the user's code throws, or InvalidCall for a value that cannot be indexed. */
-export interface Indexer extends Pick<IndexHook, 'checkWhere'> {
+export interface Indexer extends Pick<IndexHook, 'checkWhere' | 'isSelfContained' | 'mayLack' | 'mayGive'> {
   readonly definition: string
   /** The fields that are known without a stored key. There may be more. */
   readonly names: readonly string[]
+  /** Identifies what happens to a stored state before its fields are computed, if anything does. */
+  migrationOf?(init: unknown): string
   fieldsOf(state: unknown): StoredFields
   fieldsAtRest(key: KeyAtRest): Promise<StoredFields>
 }
@@ -56,10 +66,16 @@ function usersIndexer(outer: BehaviorValue): Indexer | undefined {
   const { index, version } = behavior
   if (index === undefined) return undefined
   const names = namesOf(behavior)
+  const source = String(index)
+  const varies = shapeOf(source) === 'varying'
   const fieldsOf = (state: unknown): StoredFields => encodeFields(index(valueAt(state, path)))
   return {
-    definition: definitionOf(`${version} ${names.join()} ${String(index)}`),
+    definition: definitionOf(`${version} ${names.join()} ${source}`),
     names,
+    isSelfContained: isSelfContained(source),
+    mayLack: () => varies,
+    mayGive: field => varies && mentions(source, field),
+    migrationOf: init => definitionOf(migrationSource(behavior, init)),
     fieldsOf,
     async fieldsAtRest(key) {
       const owner: StateOwner = { ...key, behavior: outer, state: undefined, isEnded: false }
@@ -69,11 +85,10 @@ function usersIndexer(outer: BehaviorValue): Indexer | undefined {
   }
 }
 
-function hookIndexer({ source, names, checkWhere, fieldsOf, fieldsAtRest }: IndexHook): Indexer {
+function hookIndexer({ source, fieldsOf, fieldsAtRest, ...rest }: IndexHook): Indexer {
   return {
+    ...rest,
     definition: definitionOf(source),
-    checkWhere,
-    names,
     fieldsOf: state => encodeFields(fieldsOf(state as never)),
     async fieldsAtRest({ stored, refs, readRow }) {
       const decodedRow = (name: string): Promise<unknown> =>

@@ -139,6 +139,8 @@ async function postgresSide(description: PostgresDescription, mustExist: boolean
       await query(`select setval('${s}.counter', $1)`, counter)
       await query(`do $$ ${allowPublication(s)} $$`)
       await query(`update ${s}.store set origin = $1`, origin)
+      // no trigger marks the copied keys, so an index of the empty store would pass for complete
+      await query(`do $$ begin delete from ${s}.index_group; exception when undefined_table then null; end $$`)
       await query(`analyze ${tableNames}`)
       await query('set local synchronous_commit = on; set local client_min_messages = warning')
       await query('commit')

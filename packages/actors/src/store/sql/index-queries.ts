@@ -18,6 +18,7 @@ import {
   MAX_COUNTED_KEYS,
   type StoredFields,
 } from '../index-contract.ts'
+import { NULL_VALUE } from '../index-values.ts'
 import { MAX_NAME_BYTES, nextName } from '../names.ts'
 import { Conditions, type Database, rowLimit, type SqlValue } from './queries.ts'
 
@@ -78,7 +79,7 @@ export abstract class IndexQueries {
     const [order, ...others] = ranges
     if (order === undefined) return await this.#findAll(query)
     const inOrder = { ...order, reverse, after }
-    if (others.length === 0) return await this.#findAlong(inOrder, limit, query)
+    if (others.length === 0 && !order.orAbsent) return await this.#findAlong(inOrder, limit, query)
     for (let budget = limit * BUDGET_GROWTH; ; budget *= BUDGET_GROWTH) {
       const shortest = await this.#shortest(group, [inOrder, ...others], budget)
       if (shortest !== undefined) return await this.#findAlong(shortest, NO_LIMIT, query)
@@ -93,7 +94,8 @@ export abstract class IndexQueries {
       (await this.#select<{ count: number }>(bind => `select count(*) as count from ${rows(bind)}`))[0]!.count
     if (ranges.length === 0)
       return await counted(bind => `${prefix}index_key where grp = ${bind(group)} and fields is not null`)
-    if (ranges.length === 1) return await counted(bind => this.#walk(bind, group, ranges[0]!, NO_LIMIT))
+    if (ranges.length === 1)
+      return await counted(bind => `${this.#walk(bind, group, ranges[0]!, NO_LIMIT)} where key is not null`)
     for (let budget = FIRST_COUNT_BUDGET; ; budget *= BUDGET_GROWTH) {
       const shortest = await this.#shortest(group, ranges, budget)
       if (shortest !== undefined)
@@ -173,17 +175,41 @@ export abstract class IndexQueries {
     })
     // the limit keeps the planner from copying the lookup of the fields into each condition
     return `(select key, (${fields}) as fields from ${this.#walk(bind, group, walk, length)} limit ${NO_LIMIT}) candidate
-      where ${conditions.join(' and ')}`
+      where fields is not null and ${conditions.join(' and ')}`
   }
 
-  #walk(bind: Bind, group: string, { field, from, to, reverse = false, after }: Walk, length: number): string {
+  #walk(bind: Bind, group: string, walk: Walk, length: number): string {
+    const { orAbsent, reverse = false, after } = walk
+    if (!orAbsent) return `(${this.#entries(bind, group, walk, length)}) walk`
+    const values = { ...walk, from: nextName(NULL_VALUE) }
+    const sections = [
+      (start: Walk['after']) => this.#nulls(bind, group, { ...walk, after: start }, length),
+      (start: Walk['after']) => this.#entries(bind, group, { ...values, after: start }, length),
+    ]
+    if (reverse) sections.reverse()
+    if (after !== undefined && (after[0] === NULL_VALUE) === reverse) sections.shift()
+    const selects = sections.map((section, at) => `select key from (${section(at === 0 ? after : undefined)}) section`)
+    return `(${selects.join(' union all ')} limit ${bind(length)}) walk`
+  }
+
+  #entries(bind: Bind, group: string, { field, from, to, reverse = false, after }: Walk, length: number): string {
     const [value, key] = reverse ? (after ?? [to, '']) : after ? [after[0], nextName(after[1])] : [from, '']
     const bounds = [bind(group), bind(field), bind(value), bind(key), bind(reverse ? from : to), bind(length)] as const
-    return `(${this.#dialect.walk(bounds, reverse)}) walk`
+    return this.#dialect.walk(bounds, reverse)
   }
 
-  #valueOf(bind: Bind, { field }: FieldRange): string {
-    return `(fields ->> cast(${bind(field)} as text)) collate ${this.#dialect.bytewise}`
+  /** Selects the keys whose field is null or absent. Each other key that it passes gives a null, and so uses up the budget. */
+  #nulls(bind: Bind, group: string, walk: Walk, length: number): string {
+    const [behind, direction] = walk.reverse ? ['<', 'desc'] : ['>', 'asc']
+    const isNull = `fields is not null and ${this.#valueOf(bind, walk)} = '${NULL_VALUE}'`
+    const start = walk.after ? `and k.key ${behind} ${bind(walk.after[1])}` : ''
+    return `select case when ${isNull} then k.key end as key from ${this.#database.prefix}index_key k
+      where grp = ${bind(group)} ${start} order by k.key ${direction} limit ${bind(length)}`
+  }
+
+  #valueOf(bind: Bind, { field, orAbsent }: FieldRange): string {
+    const value = `fields ->> cast(${bind(field)} as text)`
+    return `(${orAbsent ? `coalesce(${value}, '${NULL_VALUE}')` : value}) collate ${this.#dialect.bytewise}`
   }
 
   #select<T>(write: (bind: Bind) => string): Promise<T[]> {

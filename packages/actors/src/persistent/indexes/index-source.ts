@@ -1,0 +1,89 @@
+// What the source text of an `index` function shows: whether it depends on anything but its arguments, and whether all
+// keys get the same fields.
+//
+// Invariant: only plain forms are recognized. Any other gets the answer that costs time, and no correctness.
+
+const COMMENT_OR_TEXT = /\/\/.*|\/\*[^]*?\*\/|(['"`])(?:\\[^]|(?!\1)[^\\])*\1/g
+const REGEXP_START = /(?:[(,:=&|?!>[]|return)\s*\//
+/** A name that is neither a property nor the key of one. */
+const VARIABLE = /(?<![\p{IDC}$]|[^.]\.\s*)(?!(?<=[{,]\s*)[\p{IDC}$]+\s*:)[\p{IDS}_$][\p{IDC}$]*/gu
+const METHOD_CALL = /(?<=[^.]\.\s*)[\p{IDC}$]+(?=\s*(?:\?\.)?\()/gu
+const LITERAL_DEFAULT = /=\s*(?:-?[\d.]+|null|true|false|\[\]|\{\})(?=\s*[,)}])/g
+/** The head of a function, parameters, and declarations. One with any other default does not match. */
+const BINDINGS =
+  /^[\w\s$]*\([^()=]*\)\s*\{|(?:\([^()=]*\)|[\w$]+)\s*=>|\b(?:const|let|var)\b[^=;]*?(?:[=;]|\b(?:of|in)\b)/g
+
+const BUILT_INS = { Array, BigInt, Boolean, Date, JSON, Map, Math, Number, Object, Set, String }
+const KEYWORDS = 'break case continue default else false for if in instanceof new null return switch true typeof void'
+const KNOWN_VARIABLES = new Set([...Object.keys(BUILT_INS), ...KEYWORDS.split(' '), 'undefined', 'Infinity'])
+
+/** True if the function uses only its arguments and the language, so that equal text gives equal results. */
+export function isSelfContained(source: string): boolean {
+  const code = codeOf(source)?.replaceAll(LITERAL_DEFAULT, '')
+  if (code === undefined) return false
+  const bindings = (code.match(BINDINGS) ?? []).join(';').replaceAll(/\[[^\]]*\]\s*:/g, '')
+  const bound = new Set(bindings.match(VARIABLE))
+  const isKnown = (name: string): boolean => bound.has(name) || KNOWN_VARIABLES.has(name)
+  return (code.match(VARIABLE) ?? []).every(isKnown) && (code.match(METHOD_CALL) ?? []).every(isBuiltInMethod)
+}
+
+function isBuiltInMethod(name: string): boolean {
+  return Object.values(BUILT_INS).some(type => name in type || ('prototype' in type && name in Object(type.prototype)))
+}
+
+export function mentions(source: string, name: string): boolean {
+  return source.split(/[^\p{IDC}$]+/u).includes(name)
+}
+
+/** `fixed`: the function returns one object literal with plain names. `fixed or none`: that, or nothing. */
+export function shapeOf(source: string): 'fixed' | 'fixed or none' | 'varying' {
+  const results = resultsOf(codeOf(source) ?? '').flatMap(branchesOf)
+  const values = results.filter(result => !/^(undefined|void 0|null|)$/.test(result))
+  if (values.length !== 1 || !isPlainLiteral(values[0]!)) return 'varying'
+  return results.length === 1 ? 'fixed' : 'fixed or none'
+}
+
+/** Returns the expressions that a function may return. */
+function resultsOf(code: string): string[] {
+  const head = /^[^{]*?(=>|(?=\{))/.exec(outline(code))?.[0] ?? ''
+  const body = code.slice(head.length).trim()
+  if (!body.startsWith('{')) return [body]
+  const returned = Array.from(body.matchAll(/\breturn\b/g), ({ 0: keyword, index }) => {
+    const rest = body.slice(index + keyword.length, -1)
+    return rest.slice(0, outline(rest).search(/;|\n(?!\s*[^\w\s}])|$/))
+  })
+  return /\b(if|switch|for|while|try)\b/.test(body) ? [...returned, 'undefined'] : returned
+}
+
+function branchesOf(expression: string): string[] {
+  const text = expression.trim()
+  const outer = outline(text)
+  if (/^\( *\)$/.test(outer)) return branchesOf(text.slice(1, -1))
+  const branches = /^[^:]*\?([^?:]*):([^?:]*)$/d.exec(outer)?.indices!.slice(1)
+  return branches?.flatMap(range => branchesOf(text.slice(...range!))) ?? [text]
+}
+
+function isPlainLiteral(expression: string): boolean {
+  return /^\{ *\}$/.test(outline(expression)) && !/(^|,)\s*[[.]/.test(outline(expression.slice(1, -1)))
+}
+
+/** Replaces all that stands in brackets by spaces. */
+function outline(code: string): string {
+  let depth = 0
+  return code.replaceAll(/[^]/g, char => {
+    if (')]}'.includes(char)) depth--
+    const isOuter = depth <= 0
+    if ('([{'.includes(char)) depth++
+    return isOuter ? char : ' '
+  })
+}
+
+/** Drops comments and the text of strings. Undefined if that takes a parser, as for a regular expression. */
+function codeOf(source: string): string | undefined {
+  const code = source.replaceAll(COMMENT_OR_TEXT, (text, quote?: string) => {
+    if (quote !== '`') return quote === undefined ? ' ' : '0'
+    const inserted = Array.from(text.matchAll(/\$\{(?:([^{}]*)\})?/g), ([, expression]) => expression ?? '`')
+    return `(${inserted.join('+')})`
+  })
+  return code.includes('`') || REGEXP_START.test(code) ? undefined : code
+}

@@ -1,0 +1,212 @@
+// Compares queries with a filter and a sort over plain states, through what a seed lets happen to a store: writes,
+// deployments, rollbacks, new fields, imports, restores and copies.
+//
+// Invariants:
+// - The model wakes no key, as that would store its migrated state, and so repair its fields.
+// - An answer may be incomplete for a while. A complete one must be right, in content, order and count.
+import { type AnyBehavior, behavior, type Context, type Keyed, type System } from '@troupe/actors'
+import { countKeys, findKeys, type FindOptions, forget, importActors, persistent } from '@troupe/actors/persistent'
+import { sharded } from '@troupe/ring'
+import { assert } from 'vitest'
+import { z } from 'zod'
+import { generator } from '../chaos/chance.ts'
+
+/** More keys than a node compares with their states when it starts. They come first, and no release changes their fields. */
+const BALLAST_KEYS = 210
+const KEYS = 12
+const MAX_INCOMPLETE_ANSWERS = 20
+
+/** A store, and the one process that runs on it. `backup` and `copy` may end that process. */
+export interface Site {
+  restart(): Promise<System>
+  /** Resolves with a function that restores the backup. */
+  backup(): Promise<() => unknown>
+  /** Moves to a copy of the store. `prepare` first runs the program on the empty target. */
+  copy?(prepare: () => Promise<void>): Promise<void>
+}
+
+interface Order {
+  total: number
+  tier?: number
+}
+type Fields = Record<string, number | null | undefined>
+type Index = (order: Order) => Fields | undefined
+
+const INDEXES: readonly ((large: number) => Index | undefined)[] = [
+  () =>
+    ({ total, tier }) => ({ total, tier }),
+  () =>
+    ({ total, tier }) => ({ tier, ...(total % 2 === 0 && { total }) }),
+  large =>
+    ({ total, tier }) => ({ total: Math.min(total, large), tier }),
+  large =>
+    ({ total, tier }) =>
+      total < large ? { total, tier } : undefined,
+  () => undefined,
+]
+
+const CHOICES = {
+  index: [0, 0, 1, 2, 3, 4],
+  /** A constant that some indexes read. */
+  large: [3, 5, 8],
+  /** The default of a new field, and where it comes from. */
+  tier: [undefined, 1, 2, 3],
+  tierFrom: ['state', 'schema'],
+} as const
+type Release = { readonly [Name in keyof typeof CHOICES]: (typeof CHOICES)[Name][number] }
+
+function codeOf({ index, large, tier, tierFrom }: Release): AnyBehavior {
+  const indexOf = INDEXES[index]!(large)
+  return persistent(
+    behavior(import.meta, {
+      name: 'order',
+      state: tier === undefined || tierFrom === 'schema' ? (): Order => ({ total: 0 }) : () => ({ total: 0, tier }),
+      ...(tier && tierFrom === 'schema' && { schema: z.object({ total: z.number(), tier: z.number().default(tier) }) }),
+      ...(indexOf && { index: indexOf }),
+      handlers: {
+        set: (ctx: Context<Order>, total: number) => void (ctx.state = { ...(tier && { tier }), ...ctx.state, total }),
+        forget: (ctx: Context<Order>) => forget(ctx),
+      },
+    }),
+  )
+}
+
+export class QueryCheck {
+  readonly #site: Site
+  readonly #random: () => number
+  readonly #story: string[] = []
+  readonly #releases: Release[] = [{ index: 0, large: 5, tier: undefined, tierFrom: 'state' }]
+  #stored = new Map<string, Order>()
+  #restore: (() => Promise<void>) | undefined
+  #system!: System
+  #orders!: { at(key: string): { ask: Record<string, (total?: number) => Promise<void>> } } & Keyed<unknown>
+  #compared = 0
+
+  constructor(site: Site, seed: number) {
+    this.#site = site
+    this.#random = generator(seed)
+  }
+
+  /** Resolves with the number of queries that it has compared. */
+  async run(steps: number): Promise<number> {
+    await this.#start()
+    await this.#import(
+      Array.from({ length: BALLAST_KEYS }, (_, at) => `a${at}`),
+      0,
+    )
+    for (let key = 0; key < KEYS; key++) await this.#write(`k${key}`)
+    const events: Record<string, () => unknown> = {
+      write: () => this.#write(this.#anyKey()),
+      forget: () => this.#forget(this.#anyKey()),
+      import: () => this.#import([this.#anyKey(), `i${this.#story.length}`], this.#anyTotal()),
+      'change the index': () => this.#deploy('index'),
+      'change a constant': () => this.#deploy('large'),
+      'change a default': () => this.#deploy('tier'),
+      'move a default': () => this.#deploy('tierFrom'),
+      'roll back': () => this.#start(this.#releases.at(-2)),
+      'back up or restore': () => this.#restore?.() ?? this.#backUp(),
+      copy: () => this.#site.copy?.(() => this.#start()).then(() => this.#start()),
+    }
+    for (let due: string[] = []; this.#story.length < steps;) {
+      if (due.length === 0) due = Object.keys(events)
+      const [name] = due.splice(Math.floor(this.#random() * due.length), 1) as [string]
+      await events[name]!()
+      this.#story.push(`${name}: ${JSON.stringify(this.#release)}`)
+      await this.#compare({})
+      await this.#compare(this.#pick([{ tier: null }, { total: null }, { tier: 2 }, { total: this.#anyTotal() }]))
+    }
+    return this.#compared
+  }
+
+  get #release(): Release {
+    return this.#releases.at(-1)!
+  }
+  #pick<T>(list: readonly T[]): T {
+    return list[Math.floor(this.#random() * list.length)]!
+  }
+  #anyKey(): string {
+    return `k${Math.floor(this.#random() * KEYS)}`
+  }
+  #anyTotal(): number {
+    return 1 + Math.floor(this.#random() * 9)
+  }
+  #awake(order: Order): Order {
+    const { tier } = this.#release
+    return { ...(tier && { tier }), ...order }
+  }
+
+  async #start(release = this.#release): Promise<void> {
+    if (release !== this.#release) this.#releases.push(release)
+    this.#system = await this.#site.restart()
+    this.#system.on('log', () => {})
+    this.#orders = (await this.#system.spawn(sharded(codeOf(release), { shards: 1 }))) as never
+  }
+  #deploy(changed: keyof Release): Promise<void> {
+    const others = [...CHOICES[changed]].filter(value => value !== this.#release[changed])
+    return this.#start({ ...this.#release, [changed]: this.#pick(others) })
+  }
+  async #write(key: string): Promise<void> {
+    const total = this.#anyTotal()
+    await this.#orders.at(key).ask['set']!(total)
+    this.#stored.set(key, this.#awake({ ...this.#stored.get(key), total }))
+  }
+  async #forget(key: string): Promise<void> {
+    await this.#orders.at(key).ask['forget']!()
+    this.#stored.delete(key)
+  }
+  async #import(keys: readonly string[], total: number): Promise<void> {
+    const state = { total, tier: 9 }
+    await importActors(
+      this.#system,
+      codeOf(this.#release),
+      keys.map(key => ({ key, state, version: 1, timers: [] })),
+    )
+    // The other keys are stored or have just been forgotten, and an import leaves both as they are.
+    for (const key of keys) if (!key.startsWith('k')) this.#stored.set(key, state)
+  }
+  async #backUp(): Promise<void> {
+    const [restore, stored] = [await this.#site.backup(), new Map(this.#stored)]
+    this.#restore = async () => {
+      await restore()
+      this.#stored = stored
+      this.#restore = undefined
+      await this.#start()
+    }
+    await this.#start()
+  }
+
+  async #compare(where: Record<string, number | null>): Promise<void> {
+    const index = INDEXES[this.#release.index]!(this.#release.large)
+    if (index === undefined) return
+    const [orderBy, reverse] = [this.#pick(['total', 'tier']), this.#pick([false, true])]
+    const rows = [...this.#stored]
+      .flatMap(([key, order]) => [index(this.#awake(order))].flatMap(fields => (fields ? [{ key, fields }] : [])))
+      .filter(({ fields }) => Object.entries(where).every(([name, value]) => (fields[name] ?? null) === value))
+      .toSorted((a, b) => (a.fields[orderBy] ?? -1) - (b.fields[orderBy] ?? -1) || (a.key < b.key ? -1 : 1))
+      .map(describeRow)
+    const query = { where, orderBy, reverse, limit: Math.ceil((rows.length + 1) / this.#pick([1, 3])) }
+    const message = [...this.#story, JSON.stringify(query)].join('\n')
+    assert.deepEqual(await this.#findAll(query), reverse ? rows.toReversed() : rows, message)
+    assert.equal((await whenComplete(() => countKeys(this.#orders, { where }))).count, rows.length, message)
+    this.#compared++
+  }
+  async #findAll(query: FindOptions): Promise<string[]> {
+    const { items, next } = await whenComplete(() => findKeys(this.#orders, query))
+    return [...items.map(describeRow), ...(next === undefined ? [] : await this.#findAll({ ...query, after: next }))]
+  }
+}
+
+function describeRow({ key, fields }: { key: string; fields: Readonly<Record<string, unknown>> }): string {
+  return JSON.stringify([key, fields['total'], fields['tier']])
+}
+
+/** Each query of a small index waits for its repair, so this needs no pause. */
+async function whenComplete<T extends { incomplete: { why: string } | undefined }>(
+  query: () => Promise<T>,
+): Promise<T> {
+  for (let answers = 1; ; answers++) {
+    const answer = await query()
+    if (answer.incomplete === undefined) return answer
+    if (answers === MAX_INCOMPLETE_ANSWERS) throw new Error(answer.incomplete.why)
+  }
+}
