@@ -14,7 +14,7 @@ import {
 import { Authority } from '../../packages/actors/test/fixtures/link-certificates.ts'
 import { proxyTo } from '../../packages/actors/test/fixtures/internals.ts'
 import { ON_SOURCES, ProcessCluster, TestProcess } from '../harness/processes.ts'
-import { checkOut, missing, V0_2_0, programs } from './releases.ts'
+import { checkOut, missing, PREVIOUS, V0_2_0, programs } from './releases.ts'
 
 const PATIENTLY = { timeout: 60_000, interval: 200 }
 const EXPELLED = 3
@@ -139,6 +139,23 @@ describe.skipIf(!hasPgBouncer)('on PostgreSQL', () => {
     for (const proxy of proxies) Object.assign(proxy, { isBlackHole: false }).cut()
     expect(await b.node.ended).toBe(EXPELLED)
     await expect.poll(() => a.node.ask(['views']), PATIENTLY).toBe(2)
+  })
+
+  test('nodes of the previous release go on while a new one migrates the store, and restart on it', async ({
+    skip,
+  }) => {
+    skip((await missing()) !== undefined)
+    const cluster = new Counting((await startServer()).url)
+    const previous = await checkOut(join(cluster.folder, 'previous'), PREVIOUS)
+    let running = await cluster.start('auto', previous)
+    await cluster.count(running)
+    for (const release of [programs, previous]) {
+      const next = await cluster.start('auto', release)
+      await expectHealth(next, { up: 2, majority: true })
+      await cluster.count(running, next)
+      expect(await running.ask(['leave'])).toBe('left')
+      await cluster.count((running = next))
+    }
   })
 
   test('a cluster of 0.2.0 with join and tls moves over in two deployments, and back', async ({ skip }) => {

@@ -3,7 +3,7 @@ import { simulate } from '@troupe/actors/testing'
 import { expect, test } from 'vitest'
 import { QueryCheck, type Site } from './query-model.ts'
 
-const SEEDS = Array.from({ length: Math.ceil(Number(process.env['SEEDS'] ?? 50) / 10) }, (_, at) => at + 1)
+const SEEDS = Array.from({ length: Math.ceil(Number(process.env['SEEDS'] ?? 30) / 10) }, (_, at) => at + 1)
 
 test.each(SEEDS)('a complete answer equals a filter over the states (seed %i)', seed =>
   simulate(

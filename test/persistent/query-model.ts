@@ -12,7 +12,7 @@ import { z } from 'zod'
 import { generator } from '../chaos/chance.ts'
 
 /** More keys than a node compares with their states when it starts. They come first, and no release changes their fields. */
-const BALLAST_KEYS = 210
+const BALLAST_KEYS = 410
 const KEYS = 12
 const MAX_INCOMPLETE_ANSWERS = 20
 

@@ -222,11 +222,10 @@ describe('after a deployment', () => {
     })
   })
 
-  test('so is one in a function that restore calls, page by page', async () => {
+  test('so is one in a function that a schema calls, page by page', async () => {
     let special = -1
     const code = release(({ isSpecial }) => ({ isSpecial }), {
-      snapshot: ({ customer, total }: any) => ({ customer, total }),
-      restore: (plain: any) => ({ ...plain, isSpecial: plain.total === special }),
+      schema: z.object({ total: z.number() }).transform(({ total }) => ({ total, isSpecial: total === special })),
     })
     await shopWith(undefined, async shop => {
       await shop.deploy(code)
@@ -241,6 +240,16 @@ describe('after a deployment', () => {
       expect(await shop.keys({ isSpecial: true })).toBe('i99')
     })
   })
+
+  test('a constant that upgrade reads is followed at once, also for a late key', () =>
+    shopWith(undefined, async shop => {
+      await shop.import(500)
+      for (const special of [98, 99]) {
+        const upgrade = (_from: number, old: any) => (old.total === special ? { ...old, customer: 'dee' } : old)
+        await shop.deploy(release(byCustomer, { version: 2, upgrade }))
+        expect(await shop.keys({ customer: 'dee' })).toBe(`i${special}`)
+      }
+    }))
 
   test('unchanged code is complete at once, also on a full disk, unless index uses more than its argument', () =>
     shopWith(undefined, async shop => {

@@ -22,7 +22,7 @@ const PAGE_KEYS = 200
 const MAX_AWAITED_KEYS = 1_000
 const MAX_WAIT_MS = 2_000
 const NOT_SELF_CONTAINED =
-  'This recurs whenever a process starts or ends, as `index` uses constants or functions from outside. To avoid that, move them into it'
+  'This recurs whenever a process starts or ends, as `index`, `upgrade` or `restore` uses constants or functions from outside. To avoid that, move them into it'
 
 export const remainingOf = ({ unscanned, stale }: IndexStatus): number => unscanned + stale
 
@@ -76,7 +76,7 @@ export class IndexFiller {
 
   /**
    * Compares the next page of keys with their states, until it has seen all. That shows what no source text does, such as
-   * a change by SQL, or in a function that `upgrade` calls.
+   * a change by SQL, or in a function that a schema calls.
    */
   async #verifyPage(): Promise<void> {
     const { index } = this.#thread.store

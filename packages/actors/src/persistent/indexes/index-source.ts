@@ -13,8 +13,9 @@ const LITERAL_DEFAULT = /=\s*(?:-?[\d.]+|null|true|false|\[\]|\{\})(?=\s*[,)}])/
 const BINDINGS =
   /^[\w\s$]*\([^()=]*\)\s*\{|(?:\([^()=]*\)|[\w$]+)\s*=>|\b(?:const|let|var)\b[^=;]*?(?:[=;]|\b(?:of|in)\b)/g
 
-const BUILT_INS = { Array, BigInt, Boolean, Date, JSON, Map, Math, Number, Object, Set, String }
-const KEYWORDS = 'break case continue default else false for if in instanceof new null return switch true typeof void'
+const BUILT_INS = { Array, BigInt, Boolean, Date, Error, JSON, Map, Math, Number, Object, Set, String }
+const KEYWORDS =
+  'break case continue default delete else false for if in instanceof new null return switch throw true typeof void'
 const KNOWN_VARIABLES = new Set([...Object.keys(BUILT_INS), ...KEYWORDS.split(' '), 'undefined', 'Infinity'])
 
 /** True if the function uses only its arguments and the language, so that equal text gives equal results. */

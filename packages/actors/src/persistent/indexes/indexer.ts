@@ -63,7 +63,7 @@ export function indexerOf(behavior: BehaviorValue, hook: IndexHook | undefined):
 
 function usersIndexer(outer: BehaviorValue): Indexer | undefined {
   const { behavior, path } = innermostOf(outer)
-  const { index, version } = behavior
+  const { index, version, upgrade, restore } = behavior
   if (index === undefined) return undefined
   const names = namesOf(behavior)
   const source = String(index)
@@ -72,7 +72,7 @@ function usersIndexer(outer: BehaviorValue): Indexer | undefined {
   return {
     definition: definitionOf(`${version} ${names.join()} ${source}`),
     names,
-    isSelfContained: isSelfContained(source),
+    isSelfContained: [index, upgrade, restore].every(code => code === undefined || isSelfContained(String(code))),
     mayLack: () => varies,
     mayGive: field => varies && mentions(source, field),
     migrationOf: init => definitionOf(migrationSource(behavior, init)),
