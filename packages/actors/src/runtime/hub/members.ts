@@ -233,7 +233,7 @@ export class HubMembers {
     if (this.#membership.roster?.members.includes(id) !== true) return
     this.#hasWarnedOfVersion = true
     const message = `no message can pass between this node and ${nameOf(id)}, a member of its cluster: ${refusal.message}`
-    this.#deps.news({ kind: 'warning', name: 'TroupeWarning', message })
+    process.emitWarning(message, 'TroupeWarning')
   }
   beat(link: Link, bytes: Uint8Array, start: number, end: number): void {
     const nobody = { place: () => false, protocol: () => false }
