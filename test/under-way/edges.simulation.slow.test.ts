@@ -6,7 +6,7 @@ import { type LockServer, lockServer, mutex } from '@troupe/lock'
 import { sharded } from '@troupe/ring'
 import { describe, expect, test } from 'vitest'
 import { UNRELATED_MODULE } from './columns.ts'
-import { clock, compute, io, reader, writer } from './others.ts'
+import { clock, compute, io, other, reader, writer } from './others.ts'
 
 const worker = behavior(import.meta, {
   name: 'worker',
@@ -128,6 +128,14 @@ describe('a move', () => {
       expect([await ref.ask.done(), reports]).toEqual([4, []])
     }))
 
+  test('carries a long promise without a warning, although the actor has used a lock before', () =>
+    onThreads(async (sim, ref, reports) => {
+      await Promise.all([ref.ask.lock(await sim.spawn(lockServer)), ref.ask.hang()])
+      await ref.move(thread(2))
+      await sim.sleep(100)
+      expect(reports).toEqual([])
+    }))
+
   test('fails the ask that waits for cut work', () =>
     onThreads(async (sim, ref, reports) => {
       const asked = ref
@@ -216,6 +224,21 @@ describe('the upgrade of another behavior', () => {
       await sim.sleep(90_000)
       expect([await ref.ask.done(), await key.ask.done(), reports]).toEqual([1, 1, []])
     }))
+
+  test.for([thread(0), node('b')])('does not end the watch of an actor that has moved to %o', to =>
+    onNodes(async (_cluster, a) => {
+      const watcher = await a.spawn(other, undefined, { on: thread(1) })
+      const watched = await a.spawn(other, undefined, { on: thread(1) })
+      await watcher.ask.watch('watch', watched)
+      await watched.move(to)
+      await a.upgrade(UNRELATED_MODULE)
+      await a.sleep(3_000)
+      expect(await watcher.ask.seen()).toEqual([])
+      await watched.stop()
+      await a.sleep(100)
+      expect(await watcher.ask.seen()).toEqual(['watch: 0 stopped'])
+    }),
+  )
 
   test('does not let old threads pile up', () =>
     onThreads(async sim => {

@@ -62,7 +62,7 @@ export function simulatedTime(ref: AnyRef): SimulatedTime | undefined {
 export function lifeOf(ref: AnyRef): AbortSignal | undefined {
   const owner = (ref as unknown as ActorRef).owner as Cell | undefined
   if (owner === undefined || owner.extra?.run !== undefined) return undefined
-  const { signal } = (owner.context ??= owner.core.contextOf(owner, undefined))
+  const { lifeSignal: signal } = (owner.context ??= owner.core.contextOf(owner, undefined))
   const turn = owner.extra?.transactions?.ownTurn()
   return turn === undefined ? signal : AbortSignal.any([signal, turn.signal])
 }

@@ -30,6 +30,8 @@ import { recordOf } from '../turns/under-way.ts'
 interface LazyFields {
   self: ActorRef | undefined
   abort: AbortController | undefined
+  /** True if the user's code has the signal, so that any of its work may depend on it. */
+  isSignalTaken: boolean
   layers: Map<string, Context> | undefined
   /** The actor, after `guard`. It takes the place of `#cell`, so that other contexts pay for no check. */
   guarded: Cell | undefined
@@ -55,6 +57,7 @@ export class Context extends ActorScope {
     return (this.#lazy ??= {
       self: undefined,
       abort: undefined,
+      isSignalTaken: false,
       layers: undefined,
       guarded: undefined,
       move: undefined,
@@ -112,9 +115,8 @@ export class Context extends ActorScope {
   }
   cut(): void {
     this.#lazy?.layers?.forEach(layer => layer.cut())
-    if (this.#lazy?.abort === undefined) return
-    this.noteInterrupted()
-    this.#lazy.abort.abort(movedOnError())
+    if (this.#lazy?.isSignalTaken === true) this.noteInterrupted()
+    this.#lazy?.abort?.abort(movedOnError())
   }
   get hasInterrupted(): boolean {
     const lazy = this.#lazy
@@ -172,6 +174,10 @@ export class Context extends ActorScope {
   }
   /** Aborted when the actor stops, restarts or has moved, or when its turn exceeds its time limit. */
   get signal(): AbortSignal {
+    this.#lazyFields.isSignalTaken = true
+    return this.lifeSignal
+  }
+  get lifeSignal(): AbortSignal {
     const cell = this[scopeOwner]()
     if (cell.turn?.method.name === 'started') recordOf(cell).isBegunByStarted = true
     return (this.#lazyFields.abort ??= new AbortController()).signal

@@ -147,7 +147,7 @@ export class Offloads {
   /** Returns the set of an actor's pending offloaded calls, which are cancelled when it stops or restarts. */
   #runsOf(owner: Cell, name: string): Set<Run> {
     const context = (owner.context ??= owner.core.contextOf(owner, undefined))
-    const { signal } = context
+    const signal = context.lifeSignal
     if (signal.aborted) throw ownerEndedError(name, owner, signal.reason)
     let runs = this.#runsByIncarnation.get(context)
     if (runs === undefined) {

@@ -90,6 +90,8 @@ class Settling {
       // The handler of the last result may begin the next work, so it runs after the move.
       return now < (this.#freeAt ??= now) + MAX_HOLD_MS
     }
+    this.#freeAt = undefined
+    if (this.#cutAt === Infinity) return false // nothing will be cut, so a move is not worth a pause
     const { entries } = recordOf(this.#cell)
     for (const work of this.#older) if (!entries.has(work)) this.#older.delete(work)
     if (entries.size === this.#older.size) return false

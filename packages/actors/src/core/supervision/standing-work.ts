@@ -8,7 +8,7 @@
 import { layersIn } from '../behaviors/traits.ts'
 import type { Address } from '../actors/address.ts'
 import type { Cell } from '../turns/cell.ts'
-import { MESSAGES, type WorkOrigin } from '../turns/extra.ts'
+import { INTERLEAVED_SYSTEM_CALLS, MESSAGES, type WorkOrigin } from '../turns/extra.ts'
 import type { Turn } from '../turns/turn.ts'
 import { managesOwnWork } from '../turns/under-way.ts'
 import { threadOf } from './thread.ts'
@@ -22,16 +22,23 @@ export const childLabel = ({ protocol }: Address): string => `child '${layersIn(
 
 /** True if the turn handles a message, and is neither a hook nor a call of the actor to itself. */
 export function handlesMessage({ extra }: Cell, turn: Turn | undefined): boolean {
-  return turn !== undefined && turn.after === undefined && (turn.from !== undefined || extra!.last === MESSAGES)
+  if (turn === undefined || turn.after !== undefined) return false
+  // The handlers of a persistent actor cannot interleave, so that queue holds only its stored tells and reminders.
+  const isStored = extra!.transactions !== undefined && extra!.last === INTERLEAVED_SYSTEM_CALLS
+  return turn.from !== undefined || extra!.last === MESSAGES || isStored
 }
 
 /** Records who has made a keyed actor set up the work of this name. */
 export function noteOrigin(cell: Cell, name: string, turn = cell.current): void {
   const origins = (cell.extra!.origins ??= new Map())
-  if (origins.get(name) === 'started' || turn === undefined) return
-  const inherited = turn.after === undefined ? origins.get(turn.method.name) : 'started'
-  const origin = handlesMessage(cell, turn) ? 'message' : inherited
-  if (origin !== undefined) origins.set(name, origin)
+  const origin = originOf(cell, turn)
+  if (origin !== undefined && origins.get(name) !== 'started') origins.set(name, origin)
+}
+function originOf(cell: Cell, turn: Turn | undefined): WorkOrigin | undefined {
+  const { origins, underWay } = cell.extra!
+  if (turn === undefined) return underWay?.isBegunByStarted === true ? undefined : 'message'
+  if (turn.after !== undefined) return 'started'
+  return handlesMessage(cell, turn) ? 'message' : origins!.get(turn.method.name)
 }
 
 export function awaitsTimer({ core, extra }: Cell): boolean {

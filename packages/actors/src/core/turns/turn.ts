@@ -32,6 +32,8 @@ export interface TurnContext {
   abort(reason: Error): void
   /** Aborted when the actor stops or restarts, or when its turn exceeds its time limit. */
   readonly signal: AbortSignal
+  /** The same signal, for work that is recorded, and so is known to suffer from a move. */
+  readonly lifeSignal: AbortSignal
 }
 
 export class Turn extends TimerNode implements TakenMessage {

@@ -22,6 +22,7 @@ import { layersIn } from '../behaviors/traits.ts'
 import { type Cut, cutGoroutine, cutLeftWork } from '../supervision/cuts.ts'
 import { isSettling, settle, SETTLE_POLL_MS } from '../supervision/settling.ts'
 import { managesOwnWork } from '../turns/under-way.ts'
+import { reportLocations } from '../failover/revival.ts'
 
 /** The poll interval while actors are leaving. */
 const POLL_INTERVAL_MS = 1
@@ -179,6 +180,8 @@ async function leave(core: UpgradeThread): Promise<void> {
     await core.sleep(EXIT_POLL_INTERVAL_MS)
     if (core.phase.isStoppingAll) return
   }
+  // The replacement's own actors would take those that have moved from here for stopped, until the others report.
+  reportLocations(core, platform.current(platform.thread))
   rejectAsks(core)
   core.onEnd(true)
 }

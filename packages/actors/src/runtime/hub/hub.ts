@@ -463,7 +463,11 @@ export class Hub {
     const gone: GoneThread = [lost, this.#gone.get(lost)?.[1] ?? false, replacement]
     this.#gone.set(lost, gone)
     this.#tellGone(gone)
-    if (replacement > 0 && !this.#lanes.gone(replacement)) this.#remoteLosses.catchUp(replacement)
+    if (replacement > 0) this.catchUp(replacement)
+  }
+  /** Tells a new thread which remote threads have ended. In an upgrade, it runs long before it replaces the old one. */
+  catchUp(thread: number): void {
+    if (!this.#lanes.gone(thread)) this.#remoteLosses.catchUp(thread)
   }
   #tellGone(gone: GoneThread): void {
     const record = packRecord([gone])

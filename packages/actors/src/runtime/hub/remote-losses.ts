@@ -17,6 +17,7 @@ export class RemoteLosses {
   readonly #lanes: { readonly lives: number }
   /** By node id. */
   readonly #notices = new Map<string, Notice[]>()
+  readonly #caughtUp = new Set<number>()
 
   constructor(sender: Pick<HubSender, 'tell' | 'tellAll'>, lanes: { readonly lives: number }) {
     this.#sender = sender
@@ -37,6 +38,8 @@ export class RemoteLosses {
 
   /** Sends a new local thread the notices that it has missed. */
   catchUp(thread: number): void {
+    if (this.#caughtUp.has(thread)) return
+    this.#caughtUp.add(thread)
     for (const { operation, args, threadIdCount } of [...this.#notices.values()].flat())
       if (thread >= threadIdCount) this.#sender.tell(thread, operation, args)
   }

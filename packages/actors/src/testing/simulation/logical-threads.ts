@@ -127,6 +127,8 @@ export class SimLogicalThreads implements LogicalThreads {
     const before = await this.#waitUntilRunning(logicalThread)
     const retiring = this.#world.threads.filter(other => !other.gone && this.current(other.thread) === before.thread)
     for (const other of retiring) this.#successors.set(other.thread, thread)
+    this.#world.hub?.hub.catchUp(thread)
+    this.#world.hub?.onThread()
     this.#world.emit('threadReplaced', { thread: before.thread, by: thread })
     return retiring.map(other => other.thread)
   }
