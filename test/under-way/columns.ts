@@ -88,7 +88,6 @@ export const COLUMNS: Record<string, Column> = {
   },
   'hot upgrade of another behavior': {
     hosts: ALL,
-    applies: endsItsTurn,
     act: ({ system }) => system.upgrade(UNRELATED_MODULE, { deadline: 2_000, goroutines: 100 }),
   },
   'a node joins': { hosts: ['singleton', 'sharded', 'persistent'], hasNodes: true, act: stage => stage.join('d', 4) },

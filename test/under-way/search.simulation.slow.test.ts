@@ -12,6 +12,9 @@ import { playSimulated, rowsUnder, type SimulatedStage, undisturbed } from './si
 const SEEDS = Number(process.env['SEEDS'] ?? 40)
 const FIRST_SEED = Number(process.env['SEED'] ?? 1)
 
+// What a process has loaded changes the course of a seed, so all seeds start with all modules.
+for (const module of ['./subject.ts?copy=0', './subject.ts?copy=0&version=2', './unrelated.ts']) await import(new URL(module, import.meta.url).href)
+
 type Act = (stage: SimulatedStage, deadline: number) => Promise<unknown>
 
 /** Makes an act that is left out once the actor's first node has begun to leave, and may be ended by that. */
@@ -65,7 +68,7 @@ test.for(Array.from({ length: SEEDS }, (_, at) => FIRST_SEED + at))('seed %i', a
     })
   }
   const act = (stage: SimulatedStage): Promise<unknown> => Promise.all(acts.map(one => disturb(stage, one)))
-  const run = await playSimulated(rows, host, { hasNodes: true, upgrades: true, act }, seed)
+  const run = await playSimulated(rows, host, { hasNodes: true, act }, seed)
   const expected = await undisturbed(rows, host)
   const story = JSON.stringify({ ...plan, reports: run.reports })
   if (deadline > 2 * DUE_MS) expect(run.outcome, story).toEqual(expected.outcome)

@@ -114,9 +114,12 @@ class Evacuation {
     if (isForced) cutLeftWork(core, THREAD_ENDS)
     return this.#moved
   }
-  /** Runs do not fail an upgrade: they follow when their steps have ended. On a replaced thread, `leave` sees to that. */
+  /**
+   * Runs, and actors of other behaviors, do not fail an upgrade: they follow when their steps or turns have ended. On a
+   * replaced thread, `leave` sees to that.
+   */
   #onDeadline(left: readonly Cell[]): number {
-    const late = left.filter(({ extra }) => extra?.transactions?.steps === undefined)
+    const late = left.filter(({ extra, address }) => extra?.run !== undefined || (extra?.transactions?.steps === undefined && this.#isUpgraded(address)))
     if (late.length > 0) throw deadlineError(late)
     // a run has no state to upgrade, so this fails only if the system closes
     if (this.#inPlace) new Evacuation(this.#core, { ...this.#limits, until: Infinity }).run().catch(() => {})
