@@ -82,9 +82,9 @@ export async function play(stage: Stage, rows: readonly RowName[], { begin, dist
   await clock.sleep(1_500)
 
   const seen = await ref.ask.seen().catch((error: unknown) => {
- reports.push(String(error))
- return []
-})
+    reports.push(String(error))
+    return []
+  })
   for (const { row, peer } of allProps) outcome[row] = [notesOf(seen, row), await peer.ask.seen()]
   const hasState = notesOf(seen, 'state').length === 1
   return { outcome: { ...outcome }, reports: reports.filter(text => !UNRELATED.test(text)), hasState }

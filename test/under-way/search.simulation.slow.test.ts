@@ -4,6 +4,7 @@ import { MoveFailed, node, thread } from '@troupe/actors'
 import fc from 'fast-check'
 import { expect, test } from 'vitest'
 import { UNRELATED_MODULE } from './columns.ts'
+import './unrelated.ts' // what is loaded changes the course of a seed, so no seed may be the first to load it
 import { clock, DUE_MS } from './others.ts'
 import { judge } from './play.ts'
 import { type Host, ROW_NAMES, ROWS } from './rows.ts'
@@ -11,9 +12,6 @@ import { playSimulated, rowsUnder, type SimulatedStage, undisturbed } from './si
 
 const SEEDS = Number(process.env['SEEDS'] ?? 40)
 const FIRST_SEED = Number(process.env['SEED'] ?? 1)
-
-// What a process has loaded changes the course of a seed, so all seeds start with all modules.
-for (const module of ['./subject.ts?copy=0', './subject.ts?copy=0&version=2', './unrelated.ts']) await import(new URL(module, import.meta.url).href)
 
 type Act = (stage: SimulatedStage, deadline: number) => Promise<unknown>
 
@@ -38,7 +36,8 @@ const ACTS: Record<string, Act> = {
       .then(() => stage.leave('e', deadline)),
   leave: (stage, deadline) => stage.leave(stage.home, deadline),
   drain: atHome(({ cluster, home }, deadline) => cluster.system(home).drain({ deadline })),
-  'upgrade of the other node': ({ system, next }, deadline) => system.upgrade(next, { deadline, goroutines: 100 }),
+  upgrade: atHome(({ cluster, home, module }, deadline) => cluster.system(home).upgrade(module, { deadline, goroutines: 100 })),
+  'upgrade of the other node': ({ system, module }, deadline) => system.upgrade(module, { deadline, goroutines: 100 }),
   'upgrade of another behavior': atHome(({ cluster, home }) => cluster.system(home).upgrade(UNRELATED_MODULE)),
 }
 

@@ -28,7 +28,8 @@ export interface Disturbance {
 
 export class SimulatedStage implements Stage {
   readonly hosted: AnyBehavior
-  /** The URL of the subject's next version. */
+  /** The URLs of the subject's module, and of its next version. */
+  readonly module: string
   readonly next: string
   readonly reports: string[] = []
   /** The nodes that have not begun to leave. */
@@ -42,10 +43,11 @@ export class SimulatedStage implements Stage {
   readonly #host: Host
   #location: [node: string, thread: number] | undefined
 
-  constructor(host: Host, hosted: unknown, next: string) {
+  constructor(host: Host, hosted: unknown, module: string) {
     this.#host = host
     this.hosted = hosted as AnyBehavior
-    this.next = next
+    this.module = module
+this.next = `${module}&version=2`
   }
   get #isGroup(): boolean {
     return !['plain', 'checkpoint', 'pool'].includes(this.#host)
@@ -109,7 +111,7 @@ export async function playSimulated(
   const { hasNodes, upgrades, idle = 3_600_000, balance, prepare, begin, act } = disturbance
   const url = new URL(`./subject.ts?copy=${upgrades ? (hasNodes ? ++copies : host) : 0}`, import.meta.url).href
   const module = (await import(url)) as { HOSTS: typeof HOSTS }
-  const stage = new SimulatedStage(host, module.HOSTS[host](idle), `${url}&version=2`)
+  const stage = new SimulatedStage(host, module.HOSTS[host](idle), url)
   const run = async (systems: [string, Simulation][]): Promise<Run> => {
     for (const [name, system] of systems) stage.add(name, system)
     await stage.place()

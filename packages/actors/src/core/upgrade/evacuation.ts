@@ -119,7 +119,10 @@ class Evacuation {
    * replaced thread, `leave` sees to that.
    */
   #onDeadline(left: readonly Cell[]): number {
-    const late = left.filter(({ extra, address }) => extra?.run !== undefined || (extra?.transactions?.steps === undefined && this.#isUpgraded(address)))
+    const late = left.filter(
+      ({ extra, address }) =>
+        extra?.run !== undefined || (extra?.transactions?.steps === undefined && this.#isUpgraded(address)),
+    )
     if (late.length > 0) throw deadlineError(late)
     // a run has no state to upgrade, so this fails only if the system closes
     if (this.#inPlace) new Evacuation(this.#core, { ...this.#limits, until: Infinity }).run().catch(() => {})
