@@ -155,6 +155,7 @@ const actors: Entry = {
         'NameTaken',
         'CheckpointFailed',
         'UpgradeFailed',
+        'WorkCut',
         'SystemClosed',
         'ChannelClosed',
         'InvalidCall',

@@ -36,7 +36,9 @@ const ACTS: Record<string, Act> = {
       .then(() => stage.leave('e', deadline)),
   leave: (stage, deadline) => stage.leave(stage.home, deadline),
   drain: atHome(({ cluster, home }, deadline) => cluster.system(home).drain({ deadline })),
-  upgrade: atHome(({ cluster, home, module }, deadline) => cluster.system(home).upgrade(module, { deadline, goroutines: 100 })),
+  upgrade: atHome(({ cluster, home, module }, deadline) =>
+    cluster.system(home).upgrade(module, { deadline, goroutines: 100 }),
+  ),
   'upgrade of the other node': ({ system, module }, deadline) => system.upgrade(module, { deadline, goroutines: 100 }),
   'upgrade of another behavior': atHome(({ cluster, home }) => cluster.system(home).upgrade(UNRELATED_MODULE)),
 }

@@ -47,7 +47,7 @@ export class SimulatedStage implements Stage {
     this.#host = host
     this.hosted = hosted as AnyBehavior
     this.module = module
-this.next = `${module}&version=2`
+    this.next = `${module}&version=2`
   }
   get #isGroup(): boolean {
     return !['plain', 'checkpoint', 'pool'].includes(this.#host)
@@ -109,7 +109,8 @@ export async function playSimulated(
   seed = 1,
 ): Promise<Run> {
   const { hasNodes, upgrades, idle = 3_600_000, balance, prepare, begin, act } = disturbance
-  const url = new URL(`./subject.ts?copy=${upgrades ? (hasNodes ? ++copies : host) : 0}`, import.meta.url).href
+  const query = upgrades ? `?copy=${hasNodes ? ++copies : host}` : ''
+  const url = new URL(`./subject.ts${query}`, import.meta.url).href
   const module = (await import(url)) as { HOSTS: typeof HOSTS }
   const stage = new SimulatedStage(host, module.HOSTS[host](idle), url)
   const run = async (systems: [string, Simulation][]): Promise<Run> => {

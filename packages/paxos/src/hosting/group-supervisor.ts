@@ -118,6 +118,7 @@ const groupSupervisor = composed<GroupSpec, GroupSupervisor>(import.meta, 'warde
   const kind = inner as ReplicaKind
   return {
     state: () => ({ wanted: [], hasRun: false, missed: [], due: 0, nodes: '', next: undefined }),
+    upgrade: (_from, old: State) => old, // it has the version of the user's behavior, but none of its state
     started(ctx) {
       sites(ctx, 'glance')
       scheduleCheck(ctx, BUSY_CHECK_INTERVAL_MS) // the previous supervisor may have been lost with a node whose replicas need a restart
