@@ -30,6 +30,7 @@ import { threadCalls } from './thread-calls.ts'
 import { Moment, numbersOf, ThreadNumber } from '../values/local-numbers.ts'
 import type { Ended } from '../turns/self-calls.ts'
 import { ended, lostWith, watched } from '../supervision/death-watch.ts'
+import type { JobOutcome } from '../offload/job.ts'
 
 /** Wraps an address in a ref, so that it can be sent as an argument of a call. */
 const ref = (address: Address): ActorRef => new ActorRef(address, undefined)
@@ -167,6 +168,7 @@ const calls = {
   /** To a node's main thread, for work that is suspected of crashes. */
   acquireSlots: byNode((core, request: SlotRequest, from) => core.suspects.acquire(from, request)),
   releaseSlots: byNode((core, [number]: [number], from) => core.suspects.release(from, number)),
+  runProgress: byNode((core, call: [number, number, JobOutcome]) => core.offloads.progress(...call)),
 }
 export type CallName = keyof typeof calls
 export const callNames: readonly string[] = Object.keys(calls)

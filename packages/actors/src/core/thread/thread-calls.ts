@@ -20,7 +20,7 @@ import {
   findSourceOnMain,
 } from '../behaviors/by-name.ts'
 import type { NodeInfo } from '../peers/node-settings.ts'
-import type { Job, JobOutcome } from '../offload/job.ts'
+import type { Job } from '../offload/job.ts'
 import { endChildren } from '../supervision/dependents.ts'
 import { sample } from '../balance/sampling.ts'
 import type { SpawnCall } from '../context/spawn.ts'
@@ -65,7 +65,6 @@ export const threadCalls = {
   /** Stops the local children of the given ended actors. Resolves when they have stopped. */
   bereft: byAll([list('ref')], (core, [parents]: [ActorRef[]]) => endChildren(core, parents)),
   run: byNode((core, [number, job]: [number, Job], from) => core.offloads.receive(number, job, from)),
-  runProgress: byNode((core, call: [number, number, JobOutcome]) => core.offloads.progress(...call)),
   cancelRun: byNode((core, [number]: [number], from) => core.offloads.cancel(number, from)),
   sample: byNode(core => sample(core)),
   adopt: byNode((core, state: ChannelState, from) => core.channels.adopt(state, from)),
