@@ -1,7 +1,9 @@
 // One set of scenarios for `select` and for waits that are given up: on one thread, across threads and across nodes.
+import { node } from '@troupe/actors'
+import { simulateNodes } from '@troupe/actors/testing'
 import { expect, test } from 'vitest'
 import { acrossNodes, everywhere, type Ground, inSimulations } from './everywhere.ts'
-import { BACKLOG, choices, givingUp, quitting, shortTimeouts, unserved } from './programs/fairness.ts'
+import { BACKLOG, choices, fill, givingUp, quitting, shortTimeouts, unserved } from './programs/fairness.ts'
 
 function scenarios({ run }: Ground): void {
   test.each([10, 400])('ready cases are chosen equally often, with %i selects on each channel', uses =>
@@ -30,3 +32,23 @@ for (const ground of [inSimulations, acrossNodes]) {
     test('a ready channel wins against a short timeout', () => run(shortTimeouts, [10], wins => expect(wins).toBe(10)))
   })
 }
+
+test('a poll that misses a value on another node warns once, and one that waits for the end does not', () =>
+  simulateNodes(
+    1,
+    async cluster => {
+      const system = cluster.system('a')
+      const warnings: string[] = []
+      system.on('log', ({ text }) => warnings.push(text))
+      for (const count of [0, 1]) {
+        const channel = await system.go(fill(count, 1), { on: node('b') }).done
+        for (let tries = 0; tries < 10 && channel.tryReceive() === undefined; tries++) {
+          if (tries === 5) channel.close()
+          await system.sleep(100)
+        }
+        expect(warnings).toHaveLength(count)
+      }
+      expect(warnings[0]).toContain('cannot reach a channel on another node')
+    },
+    { nodes: 2 },
+  ))

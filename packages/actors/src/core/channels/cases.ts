@@ -120,5 +120,5 @@ export function tryCases(names: string[], cases: Cases, random: () => number, ca
 
 /** Asks for the buffer of a case's channel to move to this thread, because `trySelect` sees only a local buffer. */
 export function requestHome(selectCase: AnyCase | null | undefined): void {
-  if (selectCase instanceof ChannelCase) selectCase.chan.proxy?.requestHome()
+  if (selectCase instanceof ChannelCase) selectCase.chan.proxy?.missed(selectCase.sends)
 }

@@ -104,17 +104,14 @@ export class Chan {
       const { proxy, core } = this
       const readerLeft = this.stream?.sendError
       if (readerLeft !== undefined && isProducer(owner)) throw readerLeft
-      if (proxy?.put(value) === true) return this.#done()
-      const held = hold(core, value)
-      if (proxy === undefined && this.#place(held, 'send')) return this.#done()
-      return this.#wait(held, owner, true)
+      if (proxy?.put(value) !== true) {
+        const held = hold(core, value)
+        if (proxy !== undefined || !this.#place(held, 'send')) return this.#wait(held, owner, true)
+      }
+      return core.channels.shouldYield() ? core.channels.yieldThen(undefined) : DONE
     } catch (error) {
       return Promise.reject(error)
     }
-  }
-  #done(): Promise<unknown> {
-    const { channels } = this.core
-    return channels.shouldYield() ? channels.yieldThen(undefined) : DONE
   }
 
   /**
@@ -152,7 +149,7 @@ export class Chan {
   trySend(value: unknown, owner: Cell | undefined): boolean {
     checkNotStopped(owner)
     const sent = this.sendNow(value, 'trySend')
-    if (!sent) this.proxy?.requestHome()
+    if (!sent) this.proxy?.missed(true)
     return sent
   }
 
@@ -168,19 +165,17 @@ export class Chan {
       home.received++
       home.noReceiver = undefined
       const value = home.get()
-      if (value !== NOTHING) return this.#result(value, owner)
+      if (value !== NOTHING) {
+        const { channels } = this.core
+        try {
+          const result = this.#received(value, owner)
+          return channels.shouldYield() ? channels.yieldThen(result) : Promise.resolve(result)
+        } catch (error) {
+          return Promise.reject(error) // a user's codec has failed
+        }
+      }
     } else if (this.broken !== undefined) return Promise.reject(this.broken)
     return this.#wait(undefined, owner, false, loops) as Promise<Received>
-  }
-
-  #result(value: HeldValue, owner: Cell | undefined): Promise<Received> {
-    const { channels } = this.core
-    try {
-      const result = this.#received(value, owner)
-      return channels.shouldYield() ? channels.yieldThen(result) : Promise.resolve(result)
-    } catch (error) {
-      return Promise.reject(error) // a user's codec has failed
-    }
   }
 
   /** Receives a value, or the end, if this thread knows it to be there. Otherwise returns undefined. */
@@ -196,7 +191,7 @@ export class Chan {
   tryReceive(owner: Cell | undefined): Received | undefined {
     checkNotStopped(owner)
     if (this.broken !== undefined) throw this.broken
-    this.proxy?.requestHome()
+    this.proxy?.missed(false)
     return this.receiveNow(owner)
   }
 

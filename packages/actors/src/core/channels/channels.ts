@@ -35,6 +35,7 @@ export class Channels {
   readonly #message = new ChannelFrame()
   #lastIncarnation = 0
   #ticket = 0
+  #hasWarnedOfPoll = false
   /** After this thread has retired: the thread that takes over forwarding its channels' frames. -1 until then. */
   successor = -1
   /** Set once the system is closed. New waits then fail with this error. */
@@ -334,6 +335,15 @@ export class Channels {
     home.settle()
     home.peers?.begin()
     proxy?.readiness?.resumeAll()
+  }
+
+  /** Warns, once for each thread, that a poll misses a ready channel because its home cannot come from another node. */
+  warnOfBlindPoll(key: ChannelKey): void {
+    if (this.#hasWarnedOfPoll) return
+    this.#hasWarnedOfPoll = true
+    const text =
+      'trySend, tryReceive and trySelect cannot reach a channel on another node; use send or receive with a deadline, or select with after(1)'
+    this.core.emit('log', { actor: this.idOf(key), level: 'warn', text, data: undefined })
   }
 
   #moved(entry: ChannelEntry, to: number, epoch: number): void {

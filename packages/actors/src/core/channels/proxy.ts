@@ -14,7 +14,8 @@ import { type HeldValue, packable } from './value.ts'
 import { MovedBytes } from '../values/transfer.ts'
 import { TimerNode } from '../timers.ts'
 import type { ChannelOverflow } from './channel.ts'
-import { RemoteReadiness } from './readiness.ts'
+import { FIRST_REMOTE_THREAD } from '../platform.ts'
+import { CAN_RECEIVE, CAN_SEND, RemoteReadiness } from './readiness.ts'
 import type { Wait } from './waiter.ts'
 import type { ChannelThread } from './thread.ts'
 
@@ -144,6 +145,14 @@ export class Proxy extends TimerNode {
     this.#post(frame.CLOSE, this.#takeCredit())
   }
 
+  /** Handles a poll that has not sent or received. If later ones cannot succeed either, it warns. */
+  missed(sends: boolean): void {
+    this.requestHome()
+    const { readiness } = this
+    if (this.homeThread < FIRST_REMOTE_THREAD || readiness === undefined || readiness.isDrained) return
+    if (sends && (this.closed || this.#credit > 0 || this.overflow !== 'wait')) return
+    if (readiness.isReportedReady(sends ? CAN_SEND : CAN_RECEIVE)) this.core.channels.warnOfBlindPoll(this.key)
+  }
   /**
    * Asks for the channel's buffer to move to this thread, because a poll such as `tryReceive` sees only a local buffer.
    */

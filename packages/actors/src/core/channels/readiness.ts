@@ -43,6 +43,10 @@ export class RemoteReadiness {
   mayBeReady(flag: number): boolean {
     return (this.#flags & flag) !== 0 && this.#remainingMs() > 0
   }
+  /** True if the home has reported that the operation would not wait. */
+  isReportedReady(flag: number): boolean {
+    return this.#hasProbed && this.#silentSince === Infinity && (this.#flags & flag) !== 0
+  }
   #remainingMs(): number {
     if (this.#silentSince === Infinity) return this.#timeoutMs
     return this.#timeoutMs - ((this.#core.platform.now() - this.#silentSince) % (TIMEOUTS_PER_RETRY * this.#timeoutMs))
