@@ -2,6 +2,7 @@
 // No Docker engine takes part: each stage is a folder, and the workspace's Node.js is that of the image.
 import { randomBytes } from 'node:crypto'
 import { cpSync, existsSync, mkdirSync, rmSync } from 'node:fs'
+import { request } from 'node:http'
 import { join, matchesGlob, relative } from 'node:path'
 import { afterAll, beforeAll, expect, inject, onTestFinished, test } from 'vitest'
 import { freePort, hasPostgres, PostgresServer } from '../../packages/actors/test/fixtures/postgres-server.ts'
@@ -84,6 +85,23 @@ test('the image serves the shop from a file, shows no dashboard, and ends in ord
   server.signal('SIGTERM')
   expect(await server.ended).toBe(0)
   await expect(checkHealth()).rejects.toThrow('failed with 1')
+})
+
+test('each address has its own limit of logins, with a proxy and without', async () => {
+  const { url } = await startContainer({})
+  await expectReady(url)
+  const logIn = (localAddress: string, more: object = {}): Promise<number | undefined> =>
+    new Promise((resolve, reject) => {
+      const headers = { 'content-type': 'application/json', origin: url, ...more }
+      request(`${url}/auth/sign-in/email`, { method: 'POST', localAddress, headers }, answer =>
+        resolve(answer.resume().statusCode),
+      )
+        .on('error', reject)
+        .end(JSON.stringify({ email: 'nobody@example.com', password: 'not the password' }))
+    })
+  await expect.poll(() => logIn('127.0.0.2')).toBe(429)
+  expect(await logIn('127.0.0.3')).toBe(401)
+  expect(await logIn('127.0.0.2', { 'x-forwarded-for': '203.0.113.7, 10.0.0.1' })).toBe(401)
 })
 
 test.skipIf(!hasPostgres)('nodes that start together share logins and carts, and outlive a kill', async () => {

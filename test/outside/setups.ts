@@ -191,7 +191,7 @@ export const setups: readonly SetUp[] = [
     env: TS_NODE_ENV,
     files: { 'main.ts': 'commonjs.ts' },
     run: 'ts-node main.ts',
-    fails: /start the program with .*`node --require ts-node\/register`/,
+    prints: SUM,
   },
 
   // Test runners
@@ -208,7 +208,7 @@ export const setups: readonly SetUp[] = [
     install: [VITEST],
     files: inVitest('extensionless.js'),
     run: 'vitest run',
-    fails: /Write the import with the name of the file, '…\/step\.js'/,
+    prints: /1 passed/,
   },
   {
     name: 'vitest-alias',

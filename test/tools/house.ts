@@ -59,7 +59,7 @@ const ROOMS: readonly Room[] = [
   ...folders('workflow', NOTHING, true),
   ...folders('inspect system http', ANYTHING),
   room('index', /^packages\/actors\/src\/[\w-]+\.ts$/, ANYTHING),
-  ...folders('metrics nats dashboard command', ANYTHING),
+  ...folders('metrics nats dashboard command plugins', ANYTHING),
   ...folders('testing', ANYTHING),
 
   room('agreement', /^packages\/paxos\/src\/(ballot|quorum|membership|paxos-error)\.ts$/, NOTHING, true),
@@ -246,7 +246,7 @@ export function packagesMeetByName(tree: Tree): string[] {
       const isShared = isTest(path) && /^test\/harness\/|\/test\/fixtures\//.test(target ?? '')
       const leaves = target !== undefined && homeOf(target) !== home && !isShared
       const deep =
-        /^@troupe\/\w+\/(?!(testing|hosting|http|client|react|metrics|nats|dashboard|persistent|mergeable)$)/.test(
+        /^@troupe\/\w+\/(?!(testing|hosting|http|client|react|next|nitro|vite|metrics|nats|dashboard|persistent|mergeable)$)/.test(
           specifier,
         )
       if (leaves || deep) broken.push(`${path} imports ${specifier}: import the package by its public name`)

@@ -20,7 +20,15 @@ const actors: Entry = {
   sections: [
     {
       title: 'createSystem',
-      whole: ['createSystem', 'SystemOptions', 'NodeOptions', 'AutoNodeOptions', 'BalanceOptions'],
+      whole: [
+        'createSystem',
+        'SystemOptions',
+        'NodeOptions',
+        'AutoNodeOptions',
+        'BalanceOptions',
+        'sharedSystem',
+        'SystemGetter',
+      ],
       rows: ['NodeTransport'],
     },
     {
@@ -220,6 +228,21 @@ const react: Entry = {
       whole: ['useLive', 'useEvents', 'FeedResult', 'LiveResult', 'EventsOptions', 'EventsResult'],
     },
   ],
+}
+
+const next: Entry = {
+  of: 'actors/next',
+  sections: [{ title: 'Next.js', text: 'The guide is docs/start/existing-application.md.', whole: ['withTroupe'] }],
+}
+
+const nitro: Entry = {
+  of: 'actors/nitro',
+  sections: [{ title: 'Nuxt', text: 'The guide is docs/start/existing-application.md.', whole: ['troupe'] }],
+}
+
+const vite: Entry = {
+  of: 'actors/vite',
+  sections: [{ title: 'Vite', text: 'The guide is docs/start/existing-application.md.', whole: ['troupe'] }],
 }
 
 const ring: Entry = {
@@ -623,6 +646,9 @@ export const entries: readonly Entry[] = [
   http,
   client,
   react,
+  next,
+  nitro,
+  vite,
   metrics,
   inspection,
   testing,

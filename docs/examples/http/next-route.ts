@@ -1,7 +1,6 @@
-// app/api/[...path]/route.ts of a Next.js application. A bundler packs this module, so its actors run on the calling
-// thread (`threads: 0`). In development modules are loaded again and again, so the gateway is kept where they all find
-// it.
-import { behavior, createSystem, takes } from '@troupe/actors'
+// app/api/[...path]/route.ts of a Next.js application. Threads cannot load a route, so this one file has `threads: 0`.
+// With the behavior in a file of its own, leave that out.
+import { behavior, sharedSystem, takes } from '@troupe/actors'
 import { client } from '@troupe/actors/client'
 import { anyone, door, gateway } from '@troupe/actors/http'
 import { z } from 'zod'
@@ -15,22 +14,19 @@ export const guests = behavior(import.meta, {
   },
   options: { names: { readonly: true } },
 })
-async function open() {
-  const system = await createSystem({ threads: 0 })
-  return gateway(
+const api = sharedSystem(import.meta, { threads: 0 }, async system =>
+  gateway(
     system,
     { guests: door(await system.spawn(guests), { reads: ['names'], calls: ['sign'], allow: anyone }) },
     { base: '/api' },
-  )
-}
-const kept = globalThis as { api?: ReturnType<typeof open> }
-const api = await (kept.api ??= open())
+  ),
+)
 
-export const GET = api.fetch
-export const POST = api.fetch
+export const GET = async (request: Request) => (await api()).fetch(request)
+export const POST = GET
 
-// app/page.tsx: a server component needs no network; a client component uses client<typeof api>('/api')
-const { guests: book } = client(api)
+// app/page.tsx: a server component needs no network; a client component uses client<…>('/api')
+const { guests: book } = client(await api())
 await book.ask.sign('Ann')
 console.log(await book.ask.names())
 console.log(await (await GET(new Request('https://shop.example/api/guests/names'))).json())

@@ -112,6 +112,7 @@ export type { AnyRef, AskOptions, Asks, ProtocolOf, Ref, RefOf, ReplyOf, Tells }
 export { after, select, settled, trySelect } from './api/select.ts'
 export type { Case, Won } from './api/select.ts'
 export { createSystem } from './system/create-system.ts'
+export { type SystemGetter, sharedSystem } from './system/shared-system.ts'
 export type { Backup } from './hosting/backup.ts'
 export type { System } from './system/system.ts'
 export type { SystemOptions } from './system/options.ts'

@@ -353,6 +353,6 @@ export function behavior<
   const { name, version = 1 } = definition
   checkRules(`behavior '${name}'`, definition)
   const value = Object.freeze({ ...definition, version, [source]: { url, name } })
-  define('behavior', url, name, value as unknown as BehaviorValue)
+  define('behavior', meta, name, value as unknown as BehaviorValue)
   return value
 }

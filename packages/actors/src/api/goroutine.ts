@@ -86,6 +86,6 @@ export function goroutine<A extends unknown[], R, M = never>(
     throw new InvalidCall(`goroutine '${name}': the third argument must be a function, and not ${describeValue(body)}`)
   }
   const value = goroutineValue(url, name, body as never)
-  define('behavior', url, name, value)
+  define('behavior', meta, name, value)
   return callable(value) as never
 }

@@ -83,11 +83,11 @@ export function offload<A extends unknown[], R>(
   name: string,
   work: (...args: A) => R,
 ): Offload<A, ResultOf<R>> {
-  const url = urlOfModule(meta, 'offload: the first argument must be import.meta, followed by a name and a function')
+  urlOfModule(meta, 'offload: the first argument must be import.meta, followed by a name and a function')
   if (typeof name !== 'string' || name === '') {
     throw new InvalidCall('offload: the second argument must be a name, a string that is not empty')
   }
   if (typeof work !== 'function')
     throw new InvalidCall(`offload '${name}': the third argument must be a function, and not ${describeValue(work)}`)
-  return defineOffload(url, name, work as unknown as Work) as unknown as Offload<A, ResultOf<R>>
+  return defineOffload(meta, name, work as unknown as Work) as unknown as Offload<A, ResultOf<R>>
 }

@@ -113,7 +113,7 @@ export function wrapper<
     const value = wrapped(url, definition as unknown as AnyWrapper, inner, options)
     return Object.freeze({ ...value, [remake]: remaking(wrap, inner) })
   }
-  define('wrapper', url, name, wrap)
+  define('wrapper', meta, name, wrap)
   return wrap as never
 }
 

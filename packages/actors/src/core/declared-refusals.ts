@@ -6,6 +6,7 @@
 // - No constructor runs, as its parameters are not known.
 // - Like codecs, the declarations belong to the thread's modules and not to one system.
 import { describeValue, InvalidCall, Refusal, TroupeError } from './errors.ts'
+import { uniteCopies } from './class-copies.ts'
 
 type ErrorClass = abstract new (...args: never[]) => Error
 
@@ -31,6 +32,7 @@ export function declareRefusals(classes: Readonly<Record<string, ErrorClass>>): 
       throw new InvalidCall(
         `declareRefusals: ${code} is ${describeValue(Class)}; it must be your own subclass of Error`,
       )
+    uniteCopies(prototypes.get(code)?.constructor ?? Class, Class)
     codes.set(prototype, code)
     prototypes.set(code, prototype)
   }

@@ -135,7 +135,7 @@ export function hostedAs<Options>(
     }
     return Object.freeze(value)
   }
-  define('wrapper', meta.url, name, wrap)
+  define('wrapper', meta, name, wrap)
   addTraits({ name, url: meta.url, traits: { isHost: true } })
   return wrap as never
 }
@@ -298,7 +298,7 @@ export function composed<Options, B extends AnyBehavior>(
       [remake]: remaking(wrap, inner),
     }) as unknown as BehaviorValue
   }
-  define('wrapper', meta.url, name, wrap)
+  define('wrapper', meta, name, wrap)
   return wrap as unknown as (inner: AnyBehavior, options: Options) => B
 }
 type ComposedDefinition<B> =

@@ -283,6 +283,11 @@ export class OpenGateway implements ObservedGateway {
     const core = this.#core
     core.emit('log', { actor: 'gateway', level, text, data: core.failures.portable(error) })
   }
+  /** Returns the address by which the limits know a request's caller. */
+  addressOf(incoming: Incoming): string | undefined {
+    return this.#admission.addressOf(incoming)
+  }
+
   #warn(error: unknown): void {
     const now = performance.now()
     if (now - this.#warnedAt < 60_000) return // any caller with an invalid token could flood the log

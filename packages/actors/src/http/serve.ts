@@ -6,6 +6,7 @@
 // - A connection that sends no request in time is closed.
 import { createServer, type IncomingMessage, type ServerResponse } from 'node:http'
 import type { AddressInfo, Socket } from 'node:net'
+import { callerAddress } from './access/address.ts'
 import { answerFrom, type HttpAnswer, writeAnswer } from './answer.ts'
 import { InvalidCall } from '../core/errors.ts'
 import { gatewaysOf } from '../system/gateways.ts'
@@ -18,7 +19,7 @@ import { isWebSocket, refuseUpgrade } from './feeds/upgrades.ts'
 
 /** An object that answers a Request with a Response: a gateway, or an application of Hono or a similar framework. */
 export interface Fetching {
-  /** Answers a request. @default required */
+  /** Answers a request. `more.address` is the caller's address, also behind proxies. @default required */
   fetch(request: Request, more?: unknown): Response | Promise<Response>
   /** A gateway to serve beside `fetch`. It gets all requests below its `base`. @default none */
   readonly gateway?: Gateway<unknown>
@@ -54,7 +55,7 @@ export async function serve(api: Fetching, port: number = 3000, host?: string): 
     throw new InvalidCall(`serve: a gateway beside other pages needs a base, such as '/api'`)
   const handle = (request: IncomingMessage, response: ServerResponse): void => {
     if (base === '' || (base !== undefined && request.url!.startsWith(`${base}/`))) gateway!.node(request, response)
-    else void forwardToFetch(api, request, response)
+    else void forwardToFetch(api, gateway, request, response)
   }
   gateway?.open()
   // upgrade only to WebSockets, so that an offer of h2c stays a plain request on a keep-alive connection
@@ -109,10 +110,21 @@ function misdirectedAnswer({ headers: { host } }: IncomingMessage): HttpAnswer {
   return { status: 421, headers: { 'content-type': 'text/plain' }, body: text }
 }
 
-async function forwardToFetch(api: Fetching, request: IncomingMessage, response: ServerResponse): Promise<void> {
+async function forwardToFetch(
+  api: Fetching,
+  gateway: OpenGateway | undefined,
+  request: IncomingMessage,
+  response: ServerResponse,
+): Promise<void> {
   const incoming = new NodeIncoming(request, response)
   try {
-    const more = { incoming: request, outgoing: response }
+    const more = {
+      incoming: request,
+      outgoing: response,
+      get address(): string | undefined {
+        return gateway === undefined ? callerAddress(incoming, undefined) : gateway.addressOf(incoming)
+      },
+    }
     const answered = await api.fetch(incoming.requestWithBody(), more)
     writeAnswer(answerFrom(answered, (answered.body ?? undefined) as HttpAnswer['body']), response)
   } catch (error) {

@@ -93,7 +93,7 @@ const wrap: Wrap = (inner, options) => {
     [remake]: remaking(wrap, inner),
   }) as BehaviorValue
 }
-define('wrapper', import.meta.url, readerWrapper.name, wrap)
+define('wrapper', import.meta, readerWrapper.name, wrap)
 declareTraits(wrap, { label: 'event reader' })
 
 /**

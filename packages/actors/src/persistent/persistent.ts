@@ -52,7 +52,7 @@ const wrap: Wrap = inner => {
   if (value === undefined) wrapped.set(inner, (value = Object.freeze(persistentValue(checked(inner)))))
   return value
 }
-define('wrapper', import.meta.url, NAME, wrap)
+define('wrapper', import.meta, NAME, wrap)
 declareTraits(wrap, { label: '' })
 
 /**

@@ -5,11 +5,16 @@
 //   fast.
 // - A system uses the classes and registries of the package instance whose `createSystem` was called.
 import { createRequire } from 'node:module'
+import { evaluationHooks } from '../core/behaviors/evaluations.ts'
 import { halt, isHostThread } from '../runtime/modules/host-mark.ts'
+import { findRequired } from '../runtime/modules/importer.ts'
 import type { AnyNodeOptions, AutoNodeOptions } from './auto-options.ts'
 import type { NodeOptions } from './node-options.ts'
 import type { SystemOptions } from './options.ts'
 import type * as systemModule from './system.ts'
+
+// Set here, because a program loads this file before it defines anything.
+evaluationHooks.findRequired = findRequired
 
 /**
  * Starts a system: the threads that host actors and, with `node`, this process's place in a cluster. Rejects with

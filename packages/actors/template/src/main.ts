@@ -36,8 +36,11 @@ await dashboard(system, {
   ...(env.DASHBOARD_TOKEN && { gateway: api, token: env.DASHBOARD_TOKEN }),
 })
 
-const app = new Hono()
-app.all('/auth/*', bodyLimit({ maxSize: 100_000 }), c => auth.handler(c.req.raw))
+const app = new Hono<{ Bindings: { address: string } }>()
+app.all('/auth/*', bodyLimit({ maxSize: 100_000 }), c => {
+  c.req.raw.headers.set('x-forwarded-for', c.env.address) // the login limits attempts by this header
+  return auth.handler(c.req.raw)
+})
 if (!isDevelopment) app.use(serveStatic({ root: 'dist' })) // in development, Vite serves the page
 
 await serve({ gateway: api, fetch: app.fetch }, env.PORT, isDevelopment ? undefined : '0.0.0.0')

@@ -8,6 +8,7 @@
 // - Worker threads keep a copy of the main thread's index, for use while the main thread is stalled.
 import { allDefined, allSources, definitionCount, type NamedSource, source, type Source } from './definition.ts'
 import { BehaviorUnavailable, InvalidCall } from '../errors.ts'
+import { withoutQuery } from './evaluations.ts'
 import { parseProtocol, type Protocol, protocolText } from './protocol.ts'
 import type { BehaviorThread } from './thread.ts'
 import { isInternalAt } from './traits.ts'
@@ -87,7 +88,7 @@ function urlIn(index: SourceIndex, from: NamedSource): string | undefined {
   // Hosts and programs both put wrappers around users' behaviors, so only a behavior can be told from its namesake.
   const meant = 'inner' in from ? [] : all.filter(({ isInternal }) => isInternal === (from.isInternal === true))
   const urls = (meant.length > 0 ? meant : all).map(({ url }) => url)
-  if (urls.length <= 1) return urls[0]
+  if (new Set(urls.map(withoutQuery)).size <= 1) return urls.at(-1)
   throw new InvalidCall(`several modules define '${from.name}': ${urls.join(', ')}; give each a name of its own`)
 }
 

@@ -7,6 +7,8 @@
 // - A source is plain data, so any thread can rebuild the behavior from it.
 // - The registry holds only definitions, never the state of a system.
 import { InvalidCall, describeValue } from '../errors.ts'
+import { claimName } from './evaluations.ts'
+import type { Module } from './module-url.ts'
 
 export type Handler = (ctx: unknown, ...args: unknown[]) => unknown
 export type Started = 'spawned' | 'moved' | 'restarted' | 'revived'
@@ -196,6 +198,9 @@ interface Definitions {
   clashes: Set<string>
 }
 const modules = new Map<string, Definitions>()
+const superseded = new WeakSet<BehaviorValue | Wrap>()
+/** True if a later evaluation of the behavior's module has defined it again. Both values stand for one behavior. */
+export const isSuperseded = (behavior: BehaviorValue): boolean => superseded.has(behavior)
 let count = 0
 /** The number of definitions on this thread. A cache of facts about them holds until it changes. */
 export const definitionCount = (): number => count
@@ -206,12 +211,16 @@ function definitionsOf(url: string): Definitions {
   return found
 }
 
-export function define(kind: 'behavior', url: string, name: string, value: BehaviorValue): void
-export function define(kind: 'wrapper', url: string, name: string, value: Wrap): void
-export function define(kind: 'behavior' | 'wrapper', url: string, name: string, value: BehaviorValue | Wrap): void {
-  const { behaviors, wrappers, clashes } = definitionsOf(url)
+export function define(kind: 'behavior', meta: Module, name: string, value: BehaviorValue): void
+export function define(kind: 'wrapper', meta: Module, name: string, value: Wrap): void
+export function define(kind: 'behavior' | 'wrapper', meta: Module, name: string, value: BehaviorValue | Wrap): void {
+  const { behaviors, wrappers, clashes } = definitionsOf(String(meta.url))
   const table = (kind === 'behavior' ? behaviors : wrappers) as Map<string, BehaviorValue | Wrap>
-  if (table.has(name)) clashes.add(name)
+  if (!claimName(meta, kind, name)) clashes.add(name)
+  else if (table.has(name)) {
+    clashes.delete(name)
+    superseded.add(table.get(name)!)
+  }
   table.set(name, value)
   count++
 }

@@ -11,5 +11,7 @@ export function urlOfModule(module: unknown, otherwise: string): string {
   const url = (module as { url?: unknown } | undefined)?.url
   if (typeof url === 'string') return url
   if (url instanceof URL) return url.href
-  throw new InvalidCall(`${otherwise}. In CommonJS, pass { url: pathToFileURL(__filename) } instead of import.meta`)
+  throw new InvalidCall(
+    `${otherwise}. In CommonJS, pass { url: pathToFileURL(__filename) } instead of import.meta; under webpack, { url: import.meta.url }`,
+  )
 }

@@ -4,7 +4,8 @@
 // - All threads give a protocol the same number, by interning its text in a shared table.
 // - Name and version identify a behavior. A second behavior with both the same is refused, unless an upgrade loaded it.
 //   A host's internal behavior may share its name with a user's, as users cannot know those names.
-import { allDefined, type BehaviorValue, defined, type Source, source } from './definition.ts'
+import { allDefined, type BehaviorValue, defined, isSuperseded, type Source, source } from './definition.ts'
+import { withoutQuery } from './evaluations.ts'
 import { BehaviorUnavailable, InvalidCall, messageOf } from '../errors.ts'
 import { LoadedBehavior, Protocol, protocolText } from './protocol.ts'
 import type { BehaviorThread } from './thread.ts'
@@ -104,9 +105,15 @@ export class Behaviors {
     if (this.#core.upgrades.isUpgraded(behavior)) return
     const same = 'inner' in known[source] && 'inner' in behavior[source] && known[source].url === behavior[source].url
     if (same) return // The same wrapper around the same behavior, with different options.
+    if (areFromTwoEvaluations(known, behavior)) return
     const files = [...new Set([known[source].url, behavior[source].url])].join(' and ')
     throw new InvalidCall(`two behaviors are named '${name}', in ${files}; give each a name of its own`)
   }
+}
+
+function areFromTwoEvaluations(a: BehaviorValue, b: BehaviorValue): boolean {
+  const [first, second] = [a[source].url, b[source].url]
+  return first === second ? isSuperseded(a) || isSuperseded(b) : withoutQuery(first) === withoutQuery(second)
 }
 
 // ── upgrades ─────────────────────────────────────────────────────────────────────────────────────────────────────

@@ -14,6 +14,7 @@ import {
   body,
   checkOptionKeys,
   defined,
+  isSuperseded,
   notABehavior,
   type Source,
   source,
@@ -385,7 +386,7 @@ export class Spawning {
    */
   protected checkDefined(behavior: BehaviorValue): void {
     const from = behavior[source]
-    if ('inner' in from || defined(from) === behavior) return
+    if ('inner' in from || defined(from) === behavior || isSuperseded(behavior)) return
     const text = `'${from.name}' is defined more than once in ${from.url}: other threads find a behavior by its name, so define it once, at module level`
     throw new InvalidCall(text)
   }

@@ -5,6 +5,8 @@
 // - The registry holds only definitions, never the state of a system.
 // - Two functions with the same name in one module are ambiguous, so neither can run.
 import { checkWaitOptions, type WaitOptions } from '../channels/wait-options.ts'
+import { claimName } from '../behaviors/evaluations.ts'
+import type { Module } from '../behaviors/module-url.ts'
 import { InvalidCall, describeValue } from '../errors.ts'
 
 export type Work = (...args: unknown[]) => unknown
@@ -37,9 +39,11 @@ const clashes = new Set<string>()
 /** Returns an offloaded function's registry key. It is unambiguous because a URL contains no space. */
 const keyOf = (url: string, name: string): string => `${url} ${name}`
 
-export function defineOffload(url: string, name: string, work: Work): OffloadValue {
+export function defineOffload(meta: Module, name: string, work: Work): OffloadValue {
+  const url = String(meta.url)
   const key = keyOf(url, name)
-  if (defined.has(key)) clashes.add(key)
+  if (claimName(meta, 'offload', name)) clashes.delete(key)
+  else clashes.add(key)
   const value = new OffloadValue(url, name, work)
   defined.set(key, value)
   return value

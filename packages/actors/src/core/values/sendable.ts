@@ -9,6 +9,7 @@
 
 import { warnOfOptions } from '../../client/option-warnings.ts'
 import { InvalidCall } from '../errors.ts'
+import { mayBeCopies, uniteCopies } from '../class-copies.ts'
 import type { WireSchema } from './wire-schema.ts'
 
 /** The key under which a prototype stores the Serializer of its instances. */
@@ -63,12 +64,12 @@ const codecs = new Map<string, UserSerializer>()
 /**
  * Makes instances of a class sendable in messages. Call it at module level, so that it runs on each thread:
  * `codec(Money, { name: 'money', pack: money => money.cents, unpack: (cents: number) => new Money(cents) })`. Throws
- * InvalidCall if the name or the class has a codec already.
+ * InvalidCall if the name or the class has a codec already, unless its module is evaluated again.
  */
 export function codec<T>(Class: AnyClass<T>, how: CodecOptions<T>): void {
   warnOfOptions('codec', how, { name: 'string', pack: 'function', unpack: 'function' })
   const known = codecs.get(how.name)
-  if (known !== undefined && known.Class !== Class) {
+  if (known !== undefined && !mayBeCopies(known.Class, Class)) {
     throw new InvalidCall(
       `codec '${how.name}' belongs to the class ${known.Class.name} already; give the codec of ${Class.name} another name`,
     )
@@ -82,6 +83,7 @@ export function codec<T>(Class: AnyClass<T>, how: CodecOptions<T>): void {
     pack: how.pack,
     unpack: how.unpack,
   }
+  if (known !== undefined) uniteCopies(known.Class, Class)
   codecs.set(how.name, kind)
   Object.defineProperty(Class.prototype, serializerKey, { value: kind, configurable: true })
 }
@@ -90,6 +92,9 @@ export function codec<T>(Class: AnyClass<T>, how: CodecOptions<T>): void {
 export function codecNamed(tag: string): Serializer<unknown> | undefined {
   return codecs.get(tag)
 }
+
+/** True for a serializer that `codec` has registered, also if a later evaluation of its module has replaced it. */
+export const isCodec = (serializer: Serializer<unknown>): boolean => 'Class' in serializer
 
 /** Returns the serializer of an instance's class or of a base class, if there is one. */
 export function serializerOf(value: object): Serializer<unknown> | undefined {

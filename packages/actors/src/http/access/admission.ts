@@ -110,7 +110,7 @@ export class Admission {
     if (identify === undefined) return ANONYMOUS
     const request = incoming.request()
     const askedAt = performance.now()
-    const address = (): string | undefined => this.#addressOf(incoming)
+    const address = (): string | undefined => this.addressOf(incoming)
     let who: Identity | Response | undefined
     try {
       who = await identify(request, {
@@ -156,11 +156,11 @@ export class Admission {
     return { name, door, key, handler, event, ref, who, limitKey, identifiedAt: caller.identifiedAt, query: parsed }
   }
 
-  #addressOf(incoming: Incoming): string | undefined {
+  addressOf(incoming: Incoming): string | undefined {
     return this.#options.address?.(incoming.request()) ?? callerAddress(incoming, this.#options.proxies)
   }
   #networkOf(incoming: Incoming): string | undefined {
-    const address = this.#addressOf(incoming)
+    const address = this.addressOf(incoming)
     return address === undefined ? undefined : networkOf(address)
   }
 }

@@ -10,7 +10,7 @@
 import { isLongAndNumeric } from '../../core/values/names.ts'
 import type { Native } from '../../core/values/natives.ts'
 import { Sealed } from '../../core/values/sealed.ts'
-import { codecNamed, describe, type Serializer } from '../../core/values/sendable.ts'
+import { isCodec, describe, type Serializer } from '../../core/values/sendable.ts'
 import { isPlainText } from '../../core/values/texts.ts'
 import { Walk } from '../../core/values/walk.ts'
 import { toWire, type WireNames } from '../../core/values/wire-schema.ts'
@@ -179,7 +179,7 @@ export class TreeEncoder extends Walk {
   protected override kind(value: object, kind: Serializer<unknown>): void {
     const number = this.#kinds.indexOf(kind)
     // Refuse an unregistered serializer. One with an empty tag is let through, as its `pack` throws a better error.
-    if (number < 0 && kind.tag !== '' && codecNamed(kind.tag) !== kind) {
+    if (number < 0 && kind.tag !== '' && !isCodec(kind)) {
       throw this.refusal(`a ${kind.tag} (there is no system where this goes)`)
     }
     const ordinal = this.count

@@ -27,12 +27,19 @@ if (isHostThread()) copies.from.push(import.meta.url)
 /** The URLs of the copies of this package that this worker thread has loaded. There should be only one. */
 export const loadedCopies: readonly string[] = copies.from
 
+/** The call stacks at which modules have halted on this thread. */
+export const haltStacks: string[] = []
+
+/** True while the loader waits for a module on this thread. */
+export const isLoadingModule = (): boolean => copies.waiting.size > 0
+
 /**
  * Stops a program file that is loaded on a worker thread at its `await createSystem(…)`: notifies the `onHalt`
  * listeners, and returns a promise that never settles.
  */
 export function halt(): Promise<never> {
   const stack = new Error().stack ?? ''
+  if (isLoadingModule()) haltStacks.push(stack)
   for (const listener of copies.waiting) listener(stack)
   return new Promise(() => {})
 }

@@ -1,17 +1,25 @@
-// Builds advice for a module that loads on the first thread but fails on a worker thread. There Node.js resolves
-// imports without the bundler, test runner or compiler that started the program.
+// Builds advice for a module that loads on the first thread but fails on a worker thread. That thread lacks the
+// plugins of the bundler or test runner that started the program, and perhaps a compiler.
 //
 // Invariant: the advice consists of whole sentences, and names the change to make as far as the error reveals it.
 import { existsSync, statSync } from 'node:fs'
 import { basename } from 'node:path'
 import { fileURLToPath } from 'node:url'
+import { COMPILER_PACKAGE, isCompilerMissing } from './compiler.ts'
 
 const EXTENSIONS = ['.ts', '.js', '.mts', '.mjs', '.cts', '.cjs', '.tsx', '.jsx']
 
 /** Returns advice on a failed import. `otherwise` is the remedy to suggest if the error is not recognized. */
 export function adviceOn(error: unknown, otherwise: string): string {
+  const advice = remedyFor(error, otherwise)
+  if (!isCompilerMissing()) return advice
+  return `${advice} Threads follow tsconfig.json only with the binary of ${COMPILER_PACKAGE}, which is missing: install the packages on this platform, with optional dependencies.`
+}
+
+function remedyFor(error: unknown, otherwise: string): string {
   const { code, url, message = '' } = (error ?? {}) as { code?: unknown; url?: unknown; message?: string }
   switch (code) {
+    case 'MODULE_NOT_FOUND':
     case 'ERR_MODULE_NOT_FOUND':
     case 'ERR_PACKAGE_IMPORT_NOT_DEFINED':
     case 'ERR_UNSUPPORTED_DIR_IMPORT': {
@@ -19,11 +27,15 @@ export function adviceOn(error: unknown, otherwise: string): string {
         typeof url === 'string' && url.startsWith('file:') ? findIntendedFile(fileURLToPath(url)) : undefined
       if (intended !== undefined)
         return `Write the import with the name of the file, '…/${intended}': Node.js adds no extension.`
-      const name = /^(?:Cannot find package '|Package import specifier ")(.+?)['"]/.exec(message)?.[1]
+      const name = /^(?:Cannot find (?:package|module) '|Package import specifier ")(?![./]|\w:)(.+?)['"]/.exec(
+        message,
+      )?.[1]
       if (name === undefined) break
-      return `If '${name}' is an alias, import the file by its relative path and extension, or by an alias that Node.js knows too ("imports" in package.json).`
+      return `If '${name}' is an alias, import the file by its relative path and extension, or add it to "paths" in tsconfig.json; the plugin of @troupe/actors/vite passes on those of Vite. If a framework generates that module, threads cannot have it: read process.env, or pass its values to the actor.`
     }
     case 'ERR_UNKNOWN_FILE_EXTENSION':
+      if (!EXTENSIONS.some(extension => message.includes(`"${extension}"`)))
+        return 'Only a bundler can import such a file: read it with node:fs, or import it in a module that the behavior does not use.'
       return 'Node.js loads TypeScript from 22.18 on, but no .tsx or .jsx: compile the file, or start the program with `node --import tsx`.'
     case 'ERR_UNSUPPORTED_TYPESCRIPT_SYNTAX':
       return 'Node.js only removes types: compile the file, or start the program with `node --import tsx`.'
@@ -31,7 +43,7 @@ export function adviceOn(error: unknown, otherwise: string): string {
   if (error instanceof SyntaxError && /import statement outside|Unexpected token 'export'/.test(message)) {
     return 'Other threads have only the compiler that Node.js itself was told of: start the program with `node --import tsx`, or `node --require ts-node/register`.'
   }
-  return `A test file or a bundle cannot be loaded by Node.js itself: ${otherwise}.`
+  return `Each thread runs that file and its imports, without the globals of a test runner or framework. If it needs those: ${otherwise}.`
 }
 
 /**

@@ -1,15 +1,19 @@
 // Finds behaviors and offloaded functions on this thread, by importing the module URL that `import.meta` supplied.
 //
 // Invariants:
-// - A module is loaded once.
+// - A module is loaded once. One that has failed is tried again.
 // - A module need not finish evaluating, because each definition registers itself at once. A single-file program halts
 //   forever at its `await createSystem(…)`.
-// - Each error names the definition, the file and a remedy.
+// - Each error names the definition that is at fault and not its wrappers, with the file and a remedy.
+import { fileURLToPath } from 'node:url'
 import { type BehaviorValue, defined, definedIn, type Source, urlsOf } from '../../core/behaviors/definition.ts'
 import { BehaviorUnavailable, TroupeError } from '../../core/errors.ts'
 import { definedOffload, type OffloadValue } from '../../core/offload/offload.ts'
 import type { Codec } from '../codec/codec.ts'
-import { loadedCopies, onHalt } from './host-mark.ts'
+import { displayPath } from './application-files.ts'
+import { haltStacks, isHostThread, loadedCopies, onHalt } from './host-mark.ts'
+import { hasTopLevelAwait, importGraph } from './import-graph.ts'
+import { importModule, isLoadingPackage } from './importer.ts'
 import { adviceOn } from './load-advice.ts'
 
 /**
@@ -25,7 +29,18 @@ const MAX_LOAD_SECONDS = 60
 /** The maximum size of the cache of composed behaviors, which is keyed by their encoded source. */
 const MAX_COMPOSED_BEHAVIORS = 1_000
 
-type Loading = { state: 'loading' | 'loaded' | 'halted'; done: Promise<void> }
+/** A module that is still loading this long after a halt is searched for an import of the halted one. */
+const HALT_SEARCH_AFTER_MS = 250
+/** Each attempt repeats a module's side effects, so one that keeps failing is tried only once in `RETRY_DELAY_MS`. */
+const IMMEDIATE_RETRIES = 3
+const RETRY_DELAY_MS = 1_000
+
+interface Loading {
+  state: 'loading' | 'loaded' | 'halted' | 'failed'
+  done: Promise<void>
+  failures: number
+  retryAt: number
+}
 
 export class ModuleLoader {
   readonly #codec: Codec
@@ -53,10 +68,10 @@ export class ModuleLoader {
    */
   async module(url: string): Promise<BehaviorValue[]> {
     try {
-      await import(url)
+      await importModule(url)
     } catch (error) {
       if (error instanceof TroupeError) throw error
-      throw new BehaviorUnavailable(`upgrade: ${file(url)} cannot be loaded: ${String(error)}`, { cause: error })
+      throw new BehaviorUnavailable(`upgrade: ${displayPath(url)} cannot be loaded: ${String(error)}`, { cause: error })
     }
     return definedIn(url)
   }
@@ -70,18 +85,21 @@ export class ModuleLoader {
   }
 
   async #find<T>(source: Source, lookup: (source: Source) => T | undefined, otherwise: string): Promise<T> {
-    const known = lookup(source)
+    // A module that is loading, or has failed, may have made the definition without all that its handlers need.
+    const isUnfinished = (url: string): boolean => /loading|failed/.test(this.#modules.get(url)?.state ?? '')
+    const known = isHostThread() && urlsOf(source).some(isUnfinished) ? undefined : lookup(source)
     if (known !== undefined) return known
-    for (const url of urlsOf(source)) await this.#import(url, source, otherwise)
+    const layers = layersOf(source)
+    for (const layer of layers) await this.#import(layer, otherwise)
     const found = lookup(source)
     if (found !== undefined) return found
-    throw this.#missing(source)
+    throw this.#missing(layers.findLast(layer => lookup(layer) === undefined)!)
   }
 
-  async #import(url: string, source: Source, otherwise: string): Promise<void> {
+  async #import({ url, name }: Source, otherwise: string): Promise<void> {
     let module = this.#modules.get(url)
-    if (module === undefined) {
-      module = { state: 'loading', done: Promise.resolve() }
+    if (module === undefined || (module.state === 'failed' && performance.now() >= module.retryAt)) {
+      module = { state: 'loading', done: Promise.resolve(), failures: module?.failures ?? 0, retryAt: 0 }
       this.#modules.set(url, module)
       module.done = this.#evaluate(url, module)
     }
@@ -89,7 +107,7 @@ export class ModuleLoader {
       await module.done
     } catch (error) {
       if (error instanceof TroupeError) throw error
-      const what = `'${source.name}' cannot be loaded on another thread: ${file(url)} fails there: ${String(error)}`
+      const what = `'${name}' cannot be loaded on another thread: ${displayPath(url)} fails there: ${String(error)}`
       throw new BehaviorUnavailable(`${what}. ${adviceOn(error, otherwise)}`, { cause: error })
     }
   }
@@ -99,29 +117,36 @@ export class ModuleLoader {
    */
   async #evaluate(url: string, module: Loading): Promise<void> {
     const halted = Promise.withResolvers<void>()
+    const timers: NodeJS.Timeout[] = []
     const halt = (): void => {
       if (module.state === 'loading') module.state = 'halted'
       halted.resolve()
     }
-    let haltTimer: NodeJS.Timeout | undefined
-    // A module that imports a halted module hangs too, without any signal, so a timeout must detect that.
-    const startHaltTimer = (): void => void (haltTimer ??= setTimeout(halt, HALT_TIMEOUT_MS))
-    const forget = onHalt(stack => {
-      // Wait for an immediate, because the rest of the module's synchronous code has yet to run.
-      if (this.#hasCalled(url, stack)) setImmediate(halt)
-      else startHaltTimer()
-    })
-    if (this.#modules.values().some(({ state }) => state === 'halted')) startHaltTimer()
+    // The rest of the module's synchronous code has yet to run, and so do the imports that follow.
+    const haltWhenIdle = (): void => {
+      if (module.state === 'loading') timers.push(setTimeout(() => (isLoadingPackage() ? haltWhenIdle() : halt())))
+    }
+    // A module that imports a halted module hangs too, without any signal.
+    const suspectHalt = (): void => {
+      timers.push(setTimeout(() => haltAmongImports(url) && halt(), HALT_SEARCH_AFTER_MS))
+      timers.push(setTimeout(halt, HALT_TIMEOUT_MS))
+    }
+    const forget = onHalt(stack => (this.#hasCalled(url, stack) ? haltWhenIdle() : suspectHalt()))
+    if (this.#modules.values().some(({ state }) => state === 'halted')) suspectHalt()
     let seconds = 0
     const limit = setInterval(() => {
       if (++seconds >= MAX_LOAD_SECONDS) halted.reject(loadTimeoutError(url))
     }, 1_000)
     try {
-      await Promise.race([import(url), halted.promise])
+      await Promise.race([importModule(url), halted.promise])
       if (module.state === 'loading') module.state = 'loaded'
+    } catch (error) {
+      module.state = 'failed'
+      if (++module.failures > IMMEDIATE_RETRIES) module.retryAt = performance.now() + RETRY_DELAY_MS
+      throw error
     } finally {
       forget()
-      clearTimeout(haltTimer)
+      for (const timer of timers) clearTimeout(timer)
       clearInterval(limit)
     }
   }
@@ -132,23 +157,29 @@ export class ModuleLoader {
    */
   #hasCalled(url: string, stack: string): boolean {
     const callers = [...this.#modules].filter(
-      ([other, { state }]) => state === 'loading' && stack.includes(`${other}:`),
+      ([other, { state }]) => state === 'loading' && frameIn(stack, other) !== undefined,
     )
     return callers.length === 0 || callers.some(([caller]) => caller === url)
   }
 
   #missing(source: Source): BehaviorUnavailable {
-    const halted = urlsOf(source).find(url => this.#modules.get(url)?.state === 'halted')
-    const what = `'${source.name}' is not defined when ${file(source.url)} is loaded on another thread`
+    const isHalted = this.#modules.get(source.url)?.state === 'halted'
+    const what = `'${source.name}' is not defined when ${displayPath(source.url)} is loaded on another thread`
     if (loadedCopies.length > 1) {
-      const all = loadedCopies.map(file).join(' and ')
+      const all = loadedCopies.map(displayPath).join(' and ')
       return new BehaviorUnavailable(
         `${what}: that thread has several copies of @troupe/actors, ${all}, and the module uses another one than the thread. Install one version, and mark the package as external in your bundler`,
       )
     }
-    if (halted !== undefined) {
+    const imported = isHalted ? haltAmongImports(source.url) : undefined
+    if (imported !== undefined) {
       return new BehaviorUnavailable(
-        `${what}: move it above the 'await createSystem(…)' in ${file(halted)}, as other threads run a module only up to there; and to module level, if a function makes it`,
+        `${what}: it imports ${imported}, which awaits a system, and other threads never get past that line. Export 'const actors = sharedSystem(import.meta, …)' there, and write 'await actors()' inside the functions that need it. Handlers use ctx instead`,
+      )
+    }
+    if (isHalted) {
+      return new BehaviorUnavailable(
+        `${what}: move it above the 'await createSystem(…)' in ${displayPath(source.url)}, as other threads run a module only up to there; and to module level, if a function makes it`,
       )
     }
     return new BehaviorUnavailable(`${what}: it must be made at module level, not inside functions or conditions`)
@@ -157,12 +188,25 @@ export class ModuleLoader {
 
 function loadTimeoutError(url: string): BehaviorUnavailable {
   return new BehaviorUnavailable(
-    `${file(url)} has not finished loading on another thread within ${MAX_LOAD_SECONDS} s: an await at its top level, or in a module that it imports, never ends there. Put the behavior into a file of its own, without that await`,
+    `${displayPath(url)} has not finished loading on another thread within ${MAX_LOAD_SECONDS} s: an await at its top level, or in a module that it imports, never ends there. Put the behavior into a file of its own, without that await`,
   )
 }
 
-function file(url: string): string {
-  if (!url.startsWith('file:')) return url
-  // A file URL has a slash in front of a Windows drive letter.
-  return decodeURIComponent(new URL(url).pathname).replace(/^\/(?=[A-Za-z]:\/)/, '')
+/** Returns the file and line of a stack's frame in the given module. Only Node's own ES modules show as URLs there. */
+function frameIn(stack: string, url: string): string | undefined {
+  const names = url.startsWith('file:') ? [url, fileURLToPath(url)] : [url]
+  const name = names.find(one => stack.includes(`${one}:`))
+  return name && `${displayPath(url)}:${Number.parseInt(stack.split(`${name}:`).at(-1)!)}`
+}
+
+/** Returns the file and line at which one of a module's imports awaits a system at its top level. */
+function haltAmongImports(url: string): string | undefined {
+  const [, ...imports] = importGraph([url], 'static')
+  const halts = imports.filter(hasTopLevelAwait).flatMap(imported => haltStacks.map(stack => frameIn(stack, imported)))
+  return halts.find(frame => frame !== undefined)
+}
+
+/** Returns a behavior's wrappers and the behavior itself, the outermost first. */
+function layersOf(source: Source): Source[] {
+  return 'inner' in source ? [source, ...layersOf(source.inner)] : [source]
 }

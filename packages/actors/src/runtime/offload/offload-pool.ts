@@ -65,6 +65,7 @@ export class OffloadPool {
         ? new URL(`./offload-worker${extension}`, import.meta.url)
         : new URL(`./offload-import-worker${extension}`, import.meta.url),
       name: 'serve',
+      loads: 'offload',
       idle: Infinity, // this class ends idle threads, as Piscina would not let them close their resources
       resourceLimits,
       // Mark the thread as Troupe's, so that a program file loaded there halts at its createSystem call.

@@ -3,13 +3,11 @@
 //
 // Invariant: the check reads the package.json above a thread's entry file. A file with the entry's name proves nothing:
 // it may be the program's own, or the lone copy that some bundlers make of a file named by `new URL`.
-import { existsSync, readFileSync } from 'node:fs'
 import { fileURLToPath } from 'node:url'
 import { TroupeError } from '../../core/errors.ts'
+import { foldersAbove, manifestIn, MONOREPO_NAME } from '../modules/application-files.ts'
 
 const NAME = '@troupe/actors'
-/** The name of the package that contains all of Troupe, when it is installed from git. */
-const MONOREPO_NAME = 'troupe'
 
 /**
  * True if a loader has converted this package to CommonJS, as tsx does for a CommonJS program. A required module is
@@ -31,7 +29,7 @@ export function assertNotBundled(call: string): void {
   if (!isBundled()) return
   throw new TroupeError(
     'bundled',
-    `${call}: ${NAME} is bundled into the program, and cannot start threads without files of its own: mark ${NAME} as external in your bundler, and install it where the program runs. (createSystem({ threads: 0 }) works without.)`,
+    `${call}: ${NAME} is bundled into the program, and cannot start threads without files of its own: mark ${NAME} as external in your bundler, and install it where the program runs. In Next.js, use withTroupe of ${NAME}/next. (createSystem({ threads: 0 }) works without.)`,
   )
 }
 
@@ -41,10 +39,9 @@ function workerEntryUrl(): URL {
 
 function packageAbove(url: URL): string | undefined {
   if (url.protocol !== 'file:') return undefined
-  for (let folder = new URL('.', url); ; folder = new URL('..', folder)) {
-    const file = fileURLToPath(new URL('package.json', folder))
-    const name = existsSync(file) ? (JSON.parse(readFileSync(file, 'utf8')) as { name?: string }).name : undefined
+  for (const folder of foldersAbove(fileURLToPath(url))) {
+    const name = manifestIn(folder)?.name
     if (name !== undefined) return name // A package.json without a name only sets the module type of its folder.
-    if (folder.pathname === new URL('..', folder).pathname) return undefined
   }
+  return undefined
 }

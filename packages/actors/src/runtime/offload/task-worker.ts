@@ -12,12 +12,16 @@ import { Piscina } from 'piscina'
 import { messageOf } from '../../core/errors.ts'
 import { currentTrust } from '../modules/authorities.ts'
 import { compileCache } from '../modules/compile-cache.ts'
+import { loadingMode } from '../modules/importer.ts'
+import { type ThreadKind, watchModulesFor } from '../modules/module-watch.ts'
 
 export interface TaskWorkerOptions {
   /** `url` is the worker's module. Each task calls that module's export `name`. */
   readonly url: URL
   readonly name: string
   readonly workerData: object
+  /** What the worker loads of the application. */
+  readonly loads?: ThreadKind
   /** The worker's heap and stack limits, passed to `new Worker` unchanged. */
   readonly resourceLimits?: object | undefined
   /** Time in ms for which an idle worker waits for another task. */
@@ -28,6 +32,7 @@ export class TaskWorker {
   readonly #options: TaskWorkerOptions
   #pool: Piscina | undefined
   #worker: Worker | undefined
+  #unwatchModules: (() => void) | undefined
   /** True once the worker has loaded the module. */
   #ready = false
   /** Rejects the running task when its thread ends. */
@@ -67,7 +72,8 @@ export class TaskWorker {
   }
 
   #open(): Piscina {
-    const { url, name, idle, workerData, resourceLimits } = this.#options
+    const { url, name, idle, workerData, resourceLimits, loads } = this.#options
+    this.#unwatchModules = loads && watchModulesFor(loads)
     const pool = new Piscina({
       filename: url.href,
       name,
@@ -75,7 +81,7 @@ export class TaskWorker {
       maxThreads: 1,
       idleTimeout: idle,
       recordTiming: false,
-      workerData: { ...workerData, ...currentTrust() },
+      workerData: { ...workerData, ...currentTrust(), ...loadingMode },
       // A module that reads settings from argv must find the same values on each thread.
       argv: process.argv.slice(2),
       ...compileCache(),
@@ -105,6 +111,7 @@ export class TaskWorker {
     await pool?.destroy()
   }
   #forget(): void {
+    this.#unwatchModules?.()
     this.#pool = undefined
     this.#worker = undefined
   }

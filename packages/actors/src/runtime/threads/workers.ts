@@ -75,7 +75,14 @@ export class ThreadPool {
   /** Starts a worker thread for actors. `lost` is called, always asynchronously, if the thread ends unexpectedly. */
   start(task: HostTask, lost: (error: unknown) => void): void {
     const { url, resourceLimits, wakePorts } = this.#options
-    const host = new TaskWorker({ url, name: 'host', resourceLimits, workerData: hostMark, idle: Infinity })
+    const host = new TaskWorker({
+      url,
+      name: 'host',
+      loads: 'behavior',
+      resourceLimits,
+      workerData: hostMark,
+      idle: Infinity,
+    })
     const { port1, port2: wakePort } = new MessageChannel()
     wakePorts?.add(task.thread, port1)
     const store = this.#options.store?.access()

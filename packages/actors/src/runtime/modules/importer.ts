@@ -1,0 +1,82 @@
+// Chooses who imports a file of the application on this thread: Node.js, or the module runner.
+//
+// Invariants:
+// - If a tool has loaded the application, threads use the runner from their first import on.
+// - Otherwise the runner takes only the files that Node.js has failed to load, as Node.js never tries those again.
+import { createRequire } from 'node:module'
+import { fileURLToPath } from 'node:url'
+import { workerData } from 'node:worker_threads'
+import { type DefiningModule, evaluationHooks } from '../../core/behaviors/evaluations.ts'
+import { applicationFile, NEEDS_COMPILER, pathOf } from './application-files.ts'
+import { loadCompiler } from './compiler.ts'
+import { isHostThread } from './host-mark.ts'
+import { ModuleRunner } from './module-runner.ts'
+
+/** Who has loaded the application: Node.js, a tool, or a tool that compiles to CommonJS. */
+const [BY_NODE, BY_TOOL, BY_COMMONJS_TOOL] = [0, 1, 2]
+/** Errors of Node.js for source that was written for a compiler. They come before the module runs. */
+const UNSUPPORTED_SOURCE = /^ERR_(MODULE_NOT_FOUND|UNSUPPORTED_|UNKNOWN_FILE_EXTENSION|IMPORT_ATTRIBUTE_MISSING)/
+
+/** A part of a worker's `workerData`. It is shared memory, because a tool may load a file after threads have started. */
+export interface LoadingMode {
+  readonly loadedBy: Int32Array
+}
+export const loadingMode: LoadingMode = {
+  loadedBy:
+    (isHostThread() && (workerData as Partial<LoadingMode>).loadedBy) || new Int32Array(new SharedArrayBuffer(4)),
+}
+
+/** Returns the `module` of a file that Node.js has loaded as CommonJS. */
+export function findRequired(url: string): object | undefined {
+  // A sandbox such as Jest's has a `require` of its own, and is another realm than that of Node's modules.
+  const isSandbox = !(fileURLToPath instanceof Function)
+  const path = pathOf(url)
+  return path === undefined || isSandbox ? undefined : createRequire(path).cache[path]
+}
+
+/** Lets threads know if a tool has loaded this file of the application. */
+export function shareLoaderOf({ url, loader, isCommonJs }: DefiningModule): void {
+  if (loader === 'tool' || (isCommonJs && NEEDS_COMPILER.test(url) && hasCompilerHook()))
+    Atomics.store(loadingMode.loadedBy, 0, isCommonJs ? BY_COMMONJS_TOOL : BY_TOOL)
+}
+
+/** True if the program has registered a compiler on this thread, such as tsx or ts-node. */
+// oxlint-disable-next-line typescript/no-deprecated -- compilers still register there
+const hasCompilerHook = (): boolean => '.tsx' in createRequire(import.meta.url).extensions
+
+let runner: ModuleRunner | undefined
+let hasUsedNode = !isHostThread()
+let hasNodeFailed = false
+
+export const isLoadingPackage = (): boolean => runner?.isLoadingPackage === true
+
+/** Imports a module. After a failure, the next call evaluates again what has failed. */
+export async function importModule(url: string): Promise<unknown> {
+  // Bun and Deno compile by themselves.
+  if (applicationFile(url) === undefined || 'bun' in process.versions || 'deno' in process.versions) return import(url)
+  const needsRunner = hasNodeFailed || (Atomics.load(loadingMode.loadedBy, 0) !== BY_NODE && !hasCompilerHook())
+  if (needsRunner && (runner ??= createRunner())) return runner.import(url)
+  hasUsedNode = true
+  try {
+    return await import(url)
+  } catch (error) {
+    hasNodeFailed = true
+    // The program may have registered its compiler by a call, which only the main thread has made.
+    if (isUnsupportedSource(error) && (runner ??= createRunner())) return runner.import(url)
+    throw error
+  }
+}
+
+function isUnsupportedSource(error: unknown): boolean {
+  const { code } = Object(error) as { code?: unknown }
+  return UNSUPPORTED_SOURCE.test(String(code)) || (error instanceof SyntaxError && !error.message.includes('JSON'))
+}
+
+function createRunner(): ModuleRunner | undefined {
+  const compiler = loadCompiler()
+  if (compiler === undefined) return undefined
+  const kind = Atomics.load(loadingMode.loadedBy, 0) === BY_COMMONJS_TOOL ? 'require' : 'import'
+  // On the main thread a tool may evaluate the same module again, without the runner.
+  if (isHostThread()) evaluationHooks.findRun = url => runner?.evaluationOf(url)
+  return new ModuleRunner(compiler, kind, hasUsedNode)
+}

@@ -1,0 +1,74 @@
+// Watches the modules that define something on the main thread, on behalf of the threads that will load them. It tells
+// those threads whether a tool is in use, and warns where they would run other code than the user expects.
+//
+// Invariants:
+// - Nothing is checked while no thread runs that could load the module.
+// - Each warning is given once, and a check that throws costs only its warning.
+import { type DefiningModule, definingModules, evaluationHooks } from '../../core/behaviors/evaluations.ts'
+import { applicationFile, displayPath } from './application-files.ts'
+import { bundleWarning } from './bundles.ts'
+import { findEditedFile } from './import-graph.ts'
+import { shareLoaderOf } from './importer.ts'
+import { coverageWarning, mockWarning } from './test-runners.ts'
+
+/** What a thread loads: behaviors, or the functions of `run`. */
+export type ThreadKind = 'behavior' | 'offload'
+interface RunningThread {
+  readonly kind: ThreadKind
+  readonly startedAt: number
+}
+
+/** After an edit, the program has this long to close its system before its threads count as outdated. */
+const RESTART_GRACE_MS = 1_000
+const TEST_REMEDIES: Record<ThreadKind, string> = {
+  behavior: 'Use createSystem({ threads: 0 }) in this test',
+  offload: 'Use simulate() of @troupe/actors/testing in this test, as run() always takes another thread',
+}
+
+const threads = new Set<RunningThread>()
+const warnings = new Set<string>()
+
+/** Call it before a thread starts. Returns the function to call when that thread has ended. */
+export function watchModulesFor(kind: ThreadKind): () => void {
+  const isFirst = ![...threads].some(other => other.kind === kind)
+  const thread: RunningThread = { kind, startedAt: Date.now() }
+  threads.add(thread)
+  evaluationHooks.onDefinition = check
+  if (isFirst) for (const module of definingModules()) check(module, false)
+  return () => void threads.delete(thread)
+}
+
+function check(module: DefiningModule, isReplacement: boolean): void {
+  const oldest = oldestThreadFor(module)
+  const path = oldest && applicationFile(module.url)
+  if (oldest === undefined || path === undefined) return
+  shareLoaderOf(module)
+  warn(() => bundleWarning(path))
+  warn(() => mockWarning(path, TEST_REMEDIES[oldest.kind]))
+  warn(() => coverageWarning(path, TEST_REMEDIES[oldest.kind]))
+  if (isReplacement && process.env['NODE_ENV'] !== 'production')
+    setTimeout(() => warn(() => editWarning(module)), RESTART_GRACE_MS).unref()
+}
+
+function oldestThreadFor({ kinds }: DefiningModule): RunningThread | undefined {
+  return [...threads].find(({ kind }) => kinds.has(kind) || (kind === 'behavior' && kinds.has('wrapper')))
+}
+
+function editWarning(module: DefiningModule): string | undefined {
+  const oldest = oldestThreadFor(module)
+  if (oldest === undefined || definingModules().some(({ kinds }) => kinds.has('system'))) return undefined
+  const edited = findEditedFile([module.url], oldest.startedAt)
+  if (edited === undefined) return undefined
+  return `${displayPath(edited)} has changed, and threads that have loaded it keep the old code. Create the system with sharedSystem(), which restarts it after an edit`
+}
+
+function warn(find: () => string | undefined): void {
+  try {
+    const text = find()
+    if (text === undefined || warnings.has(text)) return
+    warnings.add(text)
+    process.emitWarning(text, 'TroupeWarning')
+  } catch {
+    // The file is missing, which its thread reports, or a tool has changed its globals.
+  }
+}

@@ -1,0 +1,53 @@
+// Finds the mocks and the coverage of a test runner, neither of which reaches other threads.
+//
+// Test runners have no public way to ask, so this reads their globals. If those change, only a warning is lost.
+import { readFileSync } from 'node:fs'
+import { pathToFileURL } from 'node:url'
+import { displayPath } from './application-files.ts'
+import { importGraph, resolveImport } from './import-graph.ts'
+import { nodeFlags } from './node-flags.ts'
+
+interface RunnerGlobals {
+  readonly __vitest_worker__?: { config: { coverage: { enabled: boolean } } }
+  readonly __vitest_mocker__?: { getMockerRegistry(): { keys(): Iterable<string> } }
+  /** Istanbul's counters, by file. */
+  readonly __coverage__?: object
+  readonly expect?: { getState(): { testPath?: string } }
+}
+const globals = globalThis as RunnerGlobals
+
+/** A mock of Jest or `node:test` in the source of a test. */
+const MOCK_CALL = /^[^/\n]*\b(?:jest\.(?:mock|doMock|unstable_mockModule)|mock\.module)\(\s*['"]([^'"]+)['"]/gm
+
+/** Returns a warning if a test has mocked a module that this file imports, directly or not. */
+export function mockWarning(path: string, remedy: string): string | undefined {
+  const url = pathToFileURL(path).href
+  const mocked = globals.__vitest_mocker__ === undefined ? mocksInTestFile() : mocksOfVitest(url)
+  const used = mocked.length === 0 ? [] : [...importGraph([url])].filter(imported => mocked.includes(imported))
+  if (used.length === 0) return undefined
+  return `mocks do not reach other threads: there, ${path} uses the real ${used.map(displayPath).join(' and ')}. ${remedy}`
+}
+
+/** Returns a warning if a test runner measures coverage. */
+export function coverageWarning(path: string, remedy: string): string | undefined {
+  const isJest = process.env['JEST_WORKER_ID'] !== undefined
+  const isMeasured = isJest
+    ? path in (globals.__coverage__ ?? {}) || process.argv.includes('--coverage')
+    : globals.__vitest_worker__?.config.coverage.enabled
+  return isMeasured ? `coverage leaves out the code of ${path} that runs on other threads. ${remedy}` : undefined
+}
+
+/** Vitest knows a mock by a path from the project's root, by an absolute path, or by a built-in module's name. */
+function mocksOfVitest(parent: string): (string | undefined)[] {
+  const ids = [...globals.__vitest_mocker__!.getMockerRegistry().keys()].map(id => id.replace(/^\/@fs/, ''))
+  const above = Array.from(parent.matchAll(/\//g), ({ index }) => parent.slice(0, index))
+  return ids.flatMap(id => [resolveImport(id, parent), ...above.map(folder => folder + encodeURI(id))])
+}
+
+function mocksInTestFile(): (string | undefined)[] {
+  const isNodeTest = nodeFlags(/--experimental-test-module-mocks/g).length > 0
+  const path = isNodeTest ? process.argv[1] : globals.expect?.getState().testPath
+  if (path === undefined) return []
+  const calls = readFileSync(path, 'utf8').matchAll(MOCK_CALL)
+  return Array.from(calls, ([, specifier]) => resolveImport(specifier!, pathToFileURL(path).href))
+}

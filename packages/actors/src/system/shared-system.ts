@@ -1,0 +1,109 @@
+// `sharedSystem`: one system for all the copies of a module that a framework evaluates.
+//
+// Invariants:
+// - A declaration has at most one system at a time. The next one starts when the previous one has closed.
+// - A start that fails leaves nothing running, and the next call tries again.
+// - Only an edit restarts a system, and never in production.
+import { claimName, definingModules, replacementCount, withoutQuery } from '../core/behaviors/evaluations.ts'
+import { type Module, urlOfModule } from '../core/behaviors/module-url.ts'
+import { InvalidCall } from '../core/errors.ts'
+import { displayPath } from '../runtime/modules/application-files.ts'
+import { halt, isHostThread, isLoadingModule } from '../runtime/modules/host-mark.ts'
+import { findEditedFile } from '../runtime/modules/import-graph.ts'
+import type { AutoNodeOptions } from './auto-options.ts'
+import { createSystem } from './create-system.ts'
+import type { NodeOptions } from './node-options.ts'
+import type { SystemOptions } from './options.ts'
+import type { System } from './system.ts'
+
+/** What `sharedSystem` returns. Call it for each use, as an edit replaces the system and its refs. */
+export type SystemGetter<T> = (() => Promise<T>) & {
+  /** Closes the system, if it runs. A later call starts a new one. */
+  close(): Promise<void>
+}
+
+interface Started {
+  readonly system: System
+  readonly value: unknown
+}
+
+/** By module, and by position in it. A framework evaluates the application's modules again, but not this one. */
+const declarations = new Map<string, Declaration>()
+
+/**
+ * Declares a system that any module may import: `export const actors = sharedSystem(import.meta, {}, async system =>
+ * ({ carts: await system.spawn(sharded(cart)) }))`. The first `await actors()` starts it, and each gives what `setUp`
+ * has returned. All copies of the module share it. When a development server has reloaded an edited behavior, the next
+ * call restarts it. Call this at module level. Throws InvalidCall.
+ */
+export function sharedSystem<T>(
+  meta: Module,
+  options: SystemOptions<'auto' | AutoNodeOptions | NodeOptions>,
+  setUp: (system: System) => T | PromiseLike<T>,
+): SystemGetter<T> {
+  const usage = 'sharedSystem: pass import.meta, the options of the system, and a function that sets it up'
+  const url = urlOfModule(meta, usage)
+  if (typeof setUp !== 'function') throw new InvalidCall(usage)
+  let position = 0
+  while (!claimName(meta, 'system', String(position))) position++
+  const key = `${withoutQuery(url)} ${position}`
+  const declaration = declarations.get(key) ?? new Declaration()
+  declarations.set(key, declaration)
+  declaration.start = async () => {
+    const system = await createSystem(options)
+    try {
+      return { system, value: await setUp(system) }
+    } catch (error) {
+      await system.close()
+      throw error
+    }
+  }
+  const use = (): Promise<T> => (isHostThread() ? useOnHostThread(url) : (declaration.use() as Promise<T>))
+  return Object.assign(use, { close: () => declaration.close() })
+}
+
+function useOnHostThread(url: string): Promise<never> {
+  if (isLoadingModule()) return halt()
+  const text = `the system of ${displayPath(url)} exists only on the main thread. In a handler use ctx, or a ref that you have passed to the actor`
+  return Promise.reject(new InvalidCall(text))
+}
+
+class Declaration {
+  /** Comes from the module's last evaluation. */
+  start!: () => Promise<Started>
+  #running: Promise<Started> | undefined
+  #closing: Promise<unknown> = Promise.resolve()
+  #replacements = replacementCount()
+  #currentAt = Date.now()
+
+  async use(): Promise<unknown> {
+    if (this.#takeEdit()) void this.close()
+    const running = (this.#running ??= this.#closing.then(() => this.start()))
+    try {
+      return (await running).value
+    } catch (error) {
+      if (this.#running === running) this.#running = undefined
+      throw error
+    }
+  }
+
+  async close(): Promise<void> {
+    const closing = this.#running?.then(
+      ({ system }) => system.close(),
+      () => {}, // Its callers have been told why it did not start.
+    )
+    this.#running = undefined
+    this.#closing = Promise.allSettled([this.#closing, closing])
+    await (closing ?? this.#closing)
+  }
+
+  /** True once for each edit, when a tool has evaluated the new code on this thread. */
+  #takeEdit(): boolean {
+    if (this.#replacements === replacementCount()) return false
+    this.#replacements = replacementCount()
+    const urls = definingModules().map(({ url }) => url)
+    if (process.env['NODE_ENV'] === 'production' || findEditedFile(urls, this.#currentAt) === undefined) return false
+    this.#currentAt = Date.now()
+    return true
+  }
+}

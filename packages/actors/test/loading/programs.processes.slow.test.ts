@@ -1,0 +1,165 @@
+// Programs whose modules are evaluated twice, fail for a while, or import their system.
+import { describe, expect, test } from 'vitest'
+import { defining, project, runIn } from './project.ts'
+
+const main = (body: string, imports = ''): string => `TROUPE
+  ${imports}
+  const system = await createSystem({ threads: 1 })
+  for (const event of ['spawnFailed', 'deadLetter']) system.on(event, () => {})
+  const get = what => system.spawn(what, undefined, { on: thread(1) }).then(ref => ref.ask.get()).catch(String)
+  ${body}
+  await system.close()`
+const linesOf = async (files: Record<string, string>, ...flags: string[]): Promise<string[]> =>
+  (await runIn(project(files), ...flags, 'main.js')).stdout.split('\n')
+/** What a tool passes for `import.meta`. */
+const OF_TOOL = `{ url: import.meta.url.split('?')[0], env: {} }`
+const ON_THREAD = `!process.getBuiltinModule('node:worker_threads').isMainThread`
+
+describe.each([
+  ['Node.js', 'import.meta'],
+  ['a tool', OF_TOOL],
+])('in an application that %s has loaded', (_, meta) => {
+  test('both copies of a module work', async () => {
+    const lines = await linesOf({
+      'actors.js': `TROUPE\nconst meta = ${meta}\n${defining('one', '1', 'meta')}
+        export const job = goroutine(meta, 'job', async () => 2)
+        export const hash = offload(meta, 'hash', () => 3)`,
+      'main.js': main(`for (const copy of ['page', 'route', 'page']) {
+        const { one, job, hash } = await import('./actors.js?' + copy)
+        const group = await system.spawn(sharded(one))
+        console.log(await get(one), await system.go(job()).done, await system.run(hash), await group.at('a').ask.get())
+      }`),
+    })
+    expect(lines).toEqual(['1 2 3 1', '1 2 3 1', '1 2 3 1'])
+  })
+
+  test('one name twice in a module is refused', async () => {
+    const lines = await linesOf({
+      'actors.js': `TROUPE\n${defining('one', '1', meta)}\n${defining('one', '2', meta).replace('one', 'two')}`,
+      'main.js': main('console.log(await get(one))', `import { one } from './actors.js'`),
+    })
+    expect(lines).toEqual([expect.stringContaining(`defines two behaviors or goroutines named 'one'`)])
+  })
+
+  test('a passing failure names the behavior, and only what has failed runs again', async () => {
+    const lines = await linesOf({
+      'sound.js': 'globalThis.loads = (globalThis.loads ?? 0) + 1',
+      'config.js': `import { existsSync } from 'node:fs'\nif (${ON_THREAD} && !existsSync('up')) throw new Error('down')`,
+      'cart.js': `TROUPE\nimport './sound.js'\nimport './config.js'\n${defining('cart', 'loads', meta)}`,
+      'main.js': main(
+        `console.log(await system.spawn(sharded(cart)).catch(String))
+        writeFileSync('up', '')
+        console.log(await (await system.spawn(sharded(cart))).at('a').ask.get())`,
+        `import { writeFileSync } from 'node:fs'\nimport { cart } from './cart.js'`,
+      ),
+    })
+    expect(lines).toEqual([
+      expect.stringMatching(/^BehaviorUnavailable: 'cart' cannot be loaded .*cart\.js fails there: Error: down/),
+      '1',
+    ])
+  })
+
+  test('each behavior that imports an awaited system names that line', async () => {
+    const importing = (name: string): string => `TROUPE\nimport './system.js'\n${defining(name, '1', meta)}`
+    const lines = await linesOf({
+      'system.js': 'TROUPE\nexport const system = await createSystem({ threads: 1 })',
+      'cart.js': importing('cart'),
+      'till.js': importing('till'),
+      'main.js': `TROUPE\nimport { system } from './system.js'\nimport { cart } from './cart.js'\nimport { till } from './till.js'
+        for (const one of [sharded(cart), till]) console.log(await system.spawn(one).catch(String))
+        await system.close()`,
+    })
+    const naming = (name: string): unknown =>
+      expect.stringMatching(`: '${name}' is not defined when ${name}.js .* imports system.js:2, .*sharedSystem`)
+    expect(lines).toEqual([naming('cart'), naming('till')])
+  })
+
+  test('a behavior may import a shared system, which starts again after a failure or a close', async () => {
+    const lines = await linesOf({
+      'system.js': `TROUPE\nimport { cart } from './cart.js'
+        let starts = 0
+        export const actors = sharedSystem(${meta}, { threads: 1 }, async system => {
+          if (++starts === 1) throw new Error('down')
+          return { starts, ref: await system.spawn(cart) }
+        })`,
+      'cart.js': `TROUPE\nimport { actors } from './system.js'\n${defining('cart', 'actors().catch(String)', meta)}`,
+      'main.js': `import { actors } from './system.js'
+        console.log(await actors().catch(String))
+        const [a, b] = await Promise.all([actors(), actors()])
+        console.log(a === b, await a.ref.ask.get())
+        void actors.close()
+        console.log((await actors()).starts)
+        await actors.close()`,
+    })
+    expect(lines).toEqual(['Error: down', expect.stringMatching(/^true InvalidCall: .* use ctx/), '3'])
+  })
+})
+
+const COMMONJS = {
+  'app/package.json': '{}',
+  'app/price.ts': 'export enum Price { Tea = 3 }',
+  'app/cart.ts': `TROUPE\nimport { pathToFileURL } from 'node:url'\nimport { Price } from './price'
+    ${defining('cart', `Price === require('./price').Price`, '{ url: pathToFileURL(__filename) }')}`,
+  // The main thread has what ts-jest would make of that file.
+  'main.js': main(
+    `${defining('cart', '0', `{ url: new URL('app/cart.ts', import.meta.url) }`)}\nconsole.log(await get(cart))`,
+  ),
+}
+
+test('TypeScript that is written for CommonJS runs on a thread', async () => {
+  expect(await linesOf(COMMONJS)).toEqual(['true'])
+})
+
+test('without the binary, a file that needs the compiler says so', async () => {
+  expect((await linesOf(COMMONJS, '--no-addons')).join()).toMatch(
+    /app\/cart\.ts fails there.*@oxc-node\/core, which is missing/,
+  )
+})
+
+test('a compiler that only the main thread has registered is replaced', async () => {
+  const lines = await linesOf({
+    'price.js': 'export default 3',
+    'cart.js': `TROUPE\nimport price from './price'\n${defining('cart', 'price')}`,
+    'main.js':
+      main(`process.getBuiltinModule('node:module').registerHooks({ resolve: (name, _, next) => next(name.replace(/price$/, 'price.js')) })
+      console.log(await get((await import('./cart.js')).cart))`),
+  })
+  expect(lines).toEqual(['3'])
+})
+
+test('a program that Node.js runs by itself loads no compiler, and may evaluate CommonJS again', async () => {
+  const required = defining('c', '3', `{ url: require('node:url').pathToFileURL(__filename) }`)
+  const lines = await linesOf({
+    'ab.ts': `TROUPE\n${defining('a', '1', '{ url: import.meta.url }')}\n${defining('b', '2')}`,
+    'c.cjs': `const { behavior } = require('@troupe/actors')\n${required.replace('export const ', 'exports.')}`,
+    'main.js': main(
+      `const require = createRequire(import.meta.url)
+      const { c } = require('./c.cjs')
+      delete require.cache[require.resolve('./c.cjs')]
+      console.log(await get(a), await get(b), await get(require('./c.cjs').c), await get(c))
+      console.log(process.report.getReport().sharedObjects.filter(file => file.includes('oxc')))`,
+      `import { createRequire } from 'node:module'\nimport { a, b } from './ab.ts'`,
+    ),
+  })
+  expect(lines).toEqual(['1 2 3 3', '[]'])
+})
+
+test('the copies of a class with a codec, or of a declared error, are one class, and a kind of field may be defined again', async () => {
+  const lines = await linesOf({
+    'money.js': `TROUPE
+      import { codec, declareRefusals } from '@troupe/actors'
+      import { joining } from '@troupe/ring/mergeable'
+      export class Money {}
+      codec(Money, { name: 'money', pack: () => 0, unpack: () => new Money() })
+      export class Broke extends Error {}
+      declareRefusals({ Broke })
+      ${defining('till', '{ throw new Broke() }', OF_TOOL)}
+      joining('highest', (a, b) => Math.max(a, b))
+      export const echo = offload(${OF_TOOL}, 'echo', value => value)`,
+    'main.js':
+      main(`for (const { Money, Broke, echo, till } of [await import('./money.js?page'), await import('./money.js?route')])
+      console.log(await system.run(echo, new Money()) instanceof Money, {} instanceof Money,
+        await (await system.spawn(till)).ask.get().catch(error => error instanceof Broke))`),
+  })
+  expect(lines).toEqual(['true false true', 'true false true'])
+})
