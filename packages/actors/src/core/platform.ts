@@ -259,9 +259,9 @@ export interface Vault {
 /**
  * The kind of a record that a thread keeps in shared memory, to revive its actors if it is lost. `source`: where a
  * behavior is loaded from, shared by many actors. `birth`: the data needed to spawn an actor again. `state`: an actor's
- * checkpoint.
+ * checkpoint. `key`: what a host has saved of one of its keys.
  */
-export type VaultRecordKind = 'source' | 'birth' | 'state'
+export type VaultRecordKind = 'source' | 'birth' | 'state' | 'key'
 
 export interface VaultRecord {
   readonly kind: VaultRecordKind

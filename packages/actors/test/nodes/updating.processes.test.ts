@@ -25,7 +25,7 @@ afterAll(async () => {
 /** Methods that only the newer code has, as its programs would call them. */
 const asNewer = (ref: { readonly ask: object }) => ref.ask as Record<string, () => Promise<unknown>>
 
-test('an actor goes on with newer code that has handlers more, and never back', async () => {
+test('an actor goes on with newer code that has more handlers, and no move takes it back', async () => {
   const ref = await system.spawn(extended, 5)
   await expect(asNewer(ref)['clear']!()).rejects.toBeInstanceOf(UnknownMethod)
   await ref.move(node('b'))
@@ -73,17 +73,19 @@ test('newer code calls what only that has, by a ref that an older node has sent'
   expect(await ref.ask.add(1)).toBe(1)
 })
 
-test('newer nodes that leave give nothing back, and say why', async () => {
+test('newer nodes that leave give back what has only gained handlers, and say why the rest ends', async () => {
+  const warnings: string[] = []
+  system.on('log', ({ text }) => warnings.push(text))
+  const ref = await system.spawn(extended, 5, { on: node('b') })
+  await ref.ask.add(1)
   let last: { actor: string; why: string }[] = []
   for (const child of newer.processes) {
     const { left } = await child.ask<{ left: { actor: string; why: string }[] }>('leave')
     last = left
   }
-  expect(last.map(({ actor }) => actor.replace(/#.*/, '')).toSorted()).toEqual([
-    'extended',
-    'extended',
-    'raised',
-    'raised',
-  ])
+  expect(last.map(({ actor }) => actor.replace(/#.*/, '')).toSorted()).toEqual(['raised', 'raised'])
   for (const { why } of last) expect(why).toMatch(/is older there/)
+  expect(await ref.ask.add(1)).toBe(7)
+  await expect(asNewer(ref)['clear']!()).rejects.toBeInstanceOf(UnknownMethod)
+  expect(warnings).toEqual([expect.stringContaining("has lost its timer for 'clear'")])
 })

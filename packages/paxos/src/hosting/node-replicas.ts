@@ -81,6 +81,9 @@ export const STARTER_NAME = 'starter of replicas'
 export const nodeReplicas = behavior(import.meta, {
   name: 'keeper of replicas',
   state: () => stateOf(undefined),
+  // an upgrade moves this actor to another thread, where it opens the store again
+  snapshot: (state): RegistryState => ({ ...state, store: undefined }),
+  restore: (moved: RegistryState) => moved,
   async started(ctx) {
     pinToNode(ctx)
     const { dataDir } = environmentOf(ctx)
@@ -94,7 +97,8 @@ export const nodeReplicas = behavior(import.meta, {
       await store.close()
       throw error
     }
-    ctx.state = { ...stateOf(store, folder), ...(recovery && { recovery }) }
+    const { running, isCopyTold } = ctx.state
+    ctx.state = { ...ctx.state, ...stateOf(store, folder), running, isCopyTold, ...(recovery && { recovery }) }
     warnOfDamage(ctx, store)
   },
   async stopping(ctx) {

@@ -50,8 +50,9 @@ const MAX_CONCURRENT_STARTS = 8
 const replicaStarter = behavior(import.meta, {
   name: STARTER_NAME,
   state: (): State => ({ schedule: undefined, failed: [], retryAt: 0, retryDelay: FIRST_RETRY_DELAY_MS }),
-  started(ctx) {
+  started(ctx, why) {
     pinToNode(ctx)
+    if (why === 'moved') return
     const { dataDir } = environmentOf(ctx)
     if (dataDir !== undefined && recoveryRole(dataDir) === 'source')
       spawnRoot(ctx, regrowthWatch, undefined, { pinned: true }).catch(() => {}) // fails only if the system is closing

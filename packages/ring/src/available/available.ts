@@ -200,7 +200,10 @@ async function open(
   const settings: AvailableSettings = { ...options, ...placement, behavior: namesIn(inner) }
   const find = (node: string) => system.lookup(replicaHost, nameOnNode(node, group))
   if (environmentOf(system).hosts === false) {
-    refuseConflict(group, await askElsewhere(system, `available '${group}'`, find, one => one.ask.opened(settings)))
+    refuseConflict(
+      group,
+      await askElsewhere(system, `available '${group}'`, find, one => one.ask.opened(settings, true)),
+    )
     return keyed(system, inner, availableProxy, group)
   }
   if (options.isDurable && environmentOf(system).dataDir === undefined)

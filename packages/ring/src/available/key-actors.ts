@@ -11,6 +11,7 @@ import {
   isWorking,
   keyed,
   type LastingScope,
+  refreshLiveAnswers,
   slotOf,
   stopIfIdle,
 } from '@troupe/actors/hosting'
@@ -110,6 +111,26 @@ export class KeyActors {
   }
   refOf(key: string): UntypedRef | undefined {
     return this.#actors.get(key)?.ref
+  }
+  get refs(): ReadonlyMap<string, UntypedRef> {
+    return new Map([...this.#actors].map(([key, { ref }]) => [key, ref]))
+  }
+  /** Takes over the actors that have moved with the host, which still watches them. */
+  adopt(refs: ReadonlyMap<string, UntypedRef>): void {
+    for (const [key, ref] of refs) {
+      this.#actors.set(key, { ref, usedAt: clock(this.#scope), held: undefined })
+      this.#count(key, 1)
+    }
+  }
+  get holdsMessages(): boolean {
+    return this.#actors.values().some(({ held }) => held !== undefined)
+  }
+  /** Notifies the followers of these keys, or of all, that another replica may have changed their states. */
+  refresh(keys: Iterable<string> = this.#actors.keys()): void {
+    for (const key of keys) {
+      const ref = this.refOf(key)
+      if (ref !== undefined) refreshLiveAnswers(this.#scope, ref)
+    }
   }
 
   /** Stops the actor of a key, after the messages that are held for it. The key's state remains. */

@@ -3,7 +3,7 @@
 //   message ─▶ turn, on the replica's state ─▶ its changes go to other disks ─▶ reply
 //
 // Invariants:
-// - The state is the replica's own object, so this actor stays on the replica's thread.
+// - The state is the replica's own object, so this actor moves only together with its host.
 // - A reply leaves once the turn's changes are on `write` disks, and what it read is on this node's disk. This holds
 //   for returned, deferred and forwarded replies.
 // - A turn makes one change for each stretch between two awaits. Remote changes may be merged while it waits.
@@ -28,6 +28,7 @@ import { MissingChangeSearch } from './protocol/search.ts'
 import type { UntypedRef } from '../sharding/keyed-actor.ts'
 import type { VersionVector } from '../mergeable/version-vector.ts'
 import { BUILT_IN_METHODS, type Envelopes } from './envelope.ts'
+import { awaitArrival } from './host-arrival.ts'
 import { plainState } from './inspection.ts'
 import { KeyTurn, type ReplyFormat, tooFewCopiesError, type TurnHost } from './key-turn.ts'
 import { isTooLong, seenIn, tokenOf } from './session-token.ts'
@@ -35,6 +36,8 @@ import { isTooLong, seenIn, tokenOf } from './session-token.ts'
 /** The interface through which a key's actor uses the replica host, which is its parent. */
 export interface ReplicaActorHost extends TurnHost {
   readonly envelopes: Envelopes
+  /** True while an upgrade moves the host and its keys. */
+  readonly isPaused: boolean
   shardOf(key: string): number
   /** Returns how many reachable nodes can store a change of this key now. */
   withinReach(key: string): number
@@ -101,9 +104,12 @@ export const replicaActor = composed<undefined, Behavior<[], unknown, Record<str
       upgrade: () => undefined,
       started(ctx, why) {
         pinToNode(ctx)
-        // the parent that holds the replicas is not available here, so stop: it spawns another actor for the key
-        if (hostOf(ctx) === undefined) return ctx.stop()
-        if (started !== undefined) return runHook(ctx, () => started(ctx, why))
+        const start = (): void | Promise<void> => {
+          // the parent that holds the replicas is not available here, so stop: it spawns another actor for the key
+          if (hostOf(ctx) === undefined) return ctx.stop()
+          if (started !== undefined) return runHook(ctx, () => started(ctx, why))
+        }
+        return why === 'moved' ? awaitArrival(ctx, () => hostOf(ctx)?.isPaused === false).then(start) : start()
       },
       ...(stopping && {
         stopping(ctx, why) {

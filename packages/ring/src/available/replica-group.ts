@@ -2,7 +2,8 @@
 //
 // Invariants:
 // - The owners of a shard follow from the member table, which all nodes exchange.
-// - A node that has left the cluster stays a member for MEMBER_TIMEOUT_MS, as it may return with its disk.
+// - A node that is lost or has closed stays a member for MEMBER_TIMEOUT_MS, as it may return with its disk. One that
+//   leaves resigns first (resignation.ts).
 // - A message that cannot be sent counts as lost. It never fails a save, which all keys of a shard share.
 import { type AnyBehavior, type Context, InvalidCall, NotSendable, type Ref, TurnEnded } from '@troupe/actors'
 import {
@@ -18,6 +19,7 @@ import {
   type Site,
   sites,
   slotOf,
+  unseal,
 } from '@troupe/actors/hosting'
 import { Replica } from './protocol/replica.ts'
 import { Members, type MemberTable } from './protocol/members.ts'
@@ -31,15 +33,19 @@ import {
 import type { Reach } from './protocol/replicator.ts'
 import { SummaryReceiver, SummarySender, type Summary } from './protocol/summary.ts'
 import { countMissing } from './protocol/writer.ts'
-import { common, type VersionVector } from '../mergeable/version-vector.ts'
+import type { VersionVector } from '../mergeable/version-vector.ts'
 import type { ValueRules } from '../mergeable/values.ts'
 import { AnswerStream } from './answer-stream.ts'
 import type { ReplicaActorHost } from './replica-actor.ts'
 import { ReplicaStore } from './replica-store.ts'
 import { Envelopes } from './envelope.ts'
 import { KeyActors } from './key-actors.ts'
-import { handOffAtClose } from './closing-handoff.ts'
-import { type HandoffReceiver, KEYS_PER_MESSAGE, type ShardHandoffWire } from './handoff.ts'
+import { collectHandoffs, type DepartingHost, handOffAtClose } from './closing-handoff.ts'
+import { type HandoffReceiver, KEYS_PER_MESSAGE } from './handoff.ts'
+import { FirstCatchUp, furthestAhead } from './first-catch-up.ts'
+import { announceArrival } from './host-arrival.ts'
+import type { Snapshot } from './protocol/journal.ts'
+import { Resignation } from './resignation.ts'
 import { LayeredState } from './layered-state.ts'
 import { type RoutedCalls, Router, type RouterHost } from './router.ts'
 import { type AvailableSettings, findHostOn } from './settings.ts'
@@ -67,6 +73,17 @@ interface PeerHost {
   /** True if the peer accepts the status of all shards in one summary message. False until its handshake arrives. */
   readonly hearsAll: boolean
 }
+/** What a host takes to another thread of its node. */
+export interface MovedGroup {
+  readonly members: MemberTable
+  readonly peers: ReadonlyMap<string, PeerHost>
+  readonly actors: KeyActors['refs']
+  /** The keys whose handler `merged` is due. */
+  readonly merged: readonly string[]
+  /** The snapshot of each shard, unless the disk has it. Sealed, as only the behavior's module has the codecs of its values. */
+  readonly snapshots: Sealed
+  readonly hasResigned: boolean
+}
 /** The status of one node in an available group. */
 export interface Owner {
   /** The name of the node. */
@@ -87,6 +104,8 @@ const MEMBER_TIMEOUT_MS = 600_000
 const HANDSHAKE_TIMEOUT_MS = 3_000
 /** The time within which a message normally arrives. A replica waits this long before it requests a missing change. */
 const MESSAGE_DELAY_MS = 200
+/** A replica is dropped only if the members have not changed for this long, so that all agree on who keeps one. */
+const STABLE_MEMBERS_MS = 2_000
 /** The default of the option `standIn`: how much a node stores for shards that it does not own. */
 const DEFAULT_STAND_IN_BYTES = 2 ** 30
 
@@ -123,18 +142,23 @@ export class ReplicaGroup implements ReplicaActorHost {
   #merged = new Set<string>()
   readonly #startedAt: number
   readonly #incarnation: string
+  readonly #firstCatchUp = new FirstCatchUp()
+  #resignation: Resignation | undefined
+  #isMember = true
+  #membersChangedAt = -Infinity
+  isPaused = false
   #replicasCreated = 0
   #hasTooFewNodes = false
   #isExpelled = false
   #isClosed = false
 
-  static async open(ctx: GroupContext, settings: AvailableSettings): Promise<ReplicaGroup> {
+  static async open(ctx: GroupContext, settings: AvailableSettings, moved?: MovedGroup): Promise<ReplicaGroup> {
     const inner = await behaviorNamed(ctx, settings.behavior)
     const states = new LayeredState(settings.group, inner, settings.init)
     const self = ctx.self as unknown as Ref<{ broken(why: string): void }>
     const broken = (error: Error): void => self.tell.broken(error.message)
     const store = await ReplicaStore.open(lastingScope(ctx), settings.group, settings.isDurable, broken)
-    return new ReplicaGroup(ctx, settings, inner, states, store)
+    return new ReplicaGroup(ctx, settings, inner, states, store, moved)
   }
   private constructor(
     ctx: GroupContext,
@@ -142,17 +166,18 @@ export class ReplicaGroup implements ReplicaActorHost {
     inner: AnyBehavior,
     states: LayeredState,
     store: ReplicaStore,
+    moved: MovedGroup | undefined,
   ) {
     this.#ctx = ctx
     this.settings = settings
     this.#scope = lastingScope(ctx)
     this.states = states
     this.#store = store
-    this.#members = new Members(settings.copies, store.loadMembers())
+    this.#members = new Members(settings.copies, moved?.members ?? store.loadMembers())
     this.#reportDamage()
     this.#incarnation = Math.floor(ctx.random() * 2 ** 40).toString(36)
     this.#summarySender = new SummarySender(this.#incarnation)
-    this.#startedAt = clock(ctx)
+    this.#startedAt = moved === undefined ? clock(ctx) : -Infinity
     const all = sites(ctx, 'changed')
     this.#sites = byName(all)
     this.#self = all[0]!
@@ -169,14 +194,87 @@ export class ReplicaGroup implements ReplicaActorHost {
       reach: shard => this.#reach(shard),
       copyOf: shard => this.#replicas.get(shard),
       hostAt: node => this.#peerAt(node)?.ref,
+      sourceOf: key => this.#sourceOf(this.shardOf(key)),
       isLeaving: node => this.#sites.get(node)?.state === 'leaving',
       hasStopped: () => this.#isClosed || this.#isExpelled || isEnding(this.#scope, self),
     }
     this.router = new Router(this.#scope, host, inner, this.actors)
-    this.#members.set(this.node, true, zone)
+    if (moved !== undefined) this.#unpack(moved)
+    this.#members.set(this.node, this.#isMember, zone)
     this.#saveMembers()
     for (const shard of store.shards) this.#ensureReplica(shard)
     for (let shard = 0; shard < settings.shards; shard++) if (this.#owns(shard)) this.#ensureReplica(shard)
+  }
+
+  // ── upgrades ───────────────────────────────────────────────────────────────────────────────────────────────────
+
+  get inner(): AnyBehavior {
+    return this.actors.inner
+  }
+  pause(isPaused: boolean): void {
+    if (this.#isClosed) return
+    this.isPaused = isPaused
+    if (isPaused) return
+    announceArrival(this.#scope)
+    if (this.#merged.size > 0) this.#scheduleMerged()
+  }
+  isQuiet(): boolean {
+    return this.isReady && !this.actors.holdsMessages && this.#replicas.values().every(({ isQuiet }) => isQuiet)
+  }
+  /** Called after `close`. */
+  pack(): MovedGroup {
+    const replicas = this.settings.isDurable ? [] : [...this.#replicas]
+    const snapshots = seal(
+      this.#scope,
+      replicas.map(([shard, replica]) => [shard, replica.snapshot()]),
+    )
+    return {
+      members: this.#members.table,
+      peers: this.#peers,
+      actors: this.actors.refs,
+      merged: [...this.#merged],
+      snapshots,
+      hasResigned: !this.#isMember,
+    }
+  }
+  #unpack({ peers, actors, merged, snapshots, hasResigned }: MovedGroup): void {
+    this.#isMember = !hasResigned
+    this.actors.adopt(actors)
+    for (const [name, peer] of peers) this.#peers.set(name, peer)
+    for (const [shard, snapshot] of unseal(this.#scope, snapshots) as [number, Snapshot][])
+      this.#ensureReplica(shard, snapshot)
+    this.#greetPeers()
+    this.#tellMerged(merged)
+  }
+
+  // ── leaving ────────────────────────────────────────────────────────────────────────────────────────────────────
+
+  toOtherNodes(): boolean {
+    if (this.#isClosed || this.#isExpelled) return true
+    this.#resignation ??= new Resignation({
+      ...this.#departing,
+      setMember: isMember => this.#setMember(isMember),
+      greetPeers: () => this.#greetPeers(),
+      reportOf: (node, shard) => this.#reportOf(node, shard),
+    })
+    return this.#resignation.poll()
+  }
+  #setMember(isMember: boolean): void {
+    if (isMember === this.#isMember) return
+    this.#isMember = isMember
+    this.#mergeMembers(new Map())
+    this.changed()
+  }
+  get #departing(): DepartingHost {
+    return {
+      node: this.node,
+      incarnation: this.#incarnation,
+      replicas: this.#replicas,
+      members: this.#members,
+      now: () => clock(this.#scope),
+      sites: () => sites(this.#scope).filter(({ self }) => !self),
+      hostAt: node => this.#peerAt(node)?.ref,
+    }
   }
 
   // ── shutdown ───────────────────────────────────────────────────────────────────────────────────────────────────
@@ -201,20 +299,11 @@ export class ReplicaGroup implements ReplicaActorHost {
     })
   }
   async #handOver(): Promise<void> {
-    const members = this.#members.names
-    const hostAt = (node: string): Ref<HostCalls> => this.#peerAt(node)!.ref
-    const { unconfirmed, stopping } = await handOffAtClose(
-      { incarnation: this.#incarnation, replicas: this.#replicas, members, hostAt },
-      this.#collectHandoffs(name => this.#peerAt(name) !== undefined),
-    )
-    // when the whole cluster closes, no node is left that could miss the changes
-    const stays = ({ name, state }: Site): boolean =>
-      state === 'suspect' ? members.includes(name) : state === 'up' && !stopping.has(name) && !!this.#peerAt(name)
-    if (unconfirmed === 0 || !sites(this.#scope).some(stays)) return
+    const problem = await handOffAtClose(this.#departing, this.#resignation !== undefined)
+    if (problem === undefined) return
     const { group, isDurable } = this.settings
     const outcome = isDurable ? 'start it again with its folder to deliver them' : 'they may be lost'
-    const what = `no other node has confirmed its last changes in ${unconfirmed} of ${this.#replicas.size} shards`
-    this.#scope.log.warn(`${group}: this node stops, and ${what}: ${outcome}`)
+    this.#scope.log.warn(`${group}: this node stops, and ${problem}: ${outcome}`)
   }
   /**
    * Stops all turns after the cluster has declared this node down. Returns the handoff data that other nodes lack, if
@@ -224,7 +313,7 @@ export class ReplicaGroup implements ReplicaActorHost {
     this.#isExpelled = true
     await this.actors.stopAll()
     for (const replica of this.#replicas.values()) this.#closeReplica(replica)
-    const handoffs = this.#collectHandoffs(() => true)
+    const handoffs = this.#members.table.size === 1 ? [] : collectHandoffs(this.#departing, this.#members.names)
     return handoffs.length === 0 ? undefined : seal(this.#scope, handoffs)
   }
   get isOver(): boolean {
@@ -233,23 +322,12 @@ export class ReplicaGroup implements ReplicaActorHost {
   get life(): string {
     return this.#incarnation
   }
-  /**
-   * Collects for each shard the changes that its recipients are not known to have. The recipients are the eligible
-   * owners, or else the first eligible node on the preference list.
-   */
-  #collectHandoffs(isEligible: (name: string) => boolean): ShardHandoffWire[] {
-    return [...this.#replicas].flatMap(([shard, replica]) => {
-      const [first, ...others] = this.#members.listOf(shard).filter(name => name !== this.node && isEligible(name))
-      if (first === undefined) return []
-      const owners = [first, ...others.filter(name => this.#members.ownersOf(shard).includes(name))]
-      const left = replica.handoffFor(common(owners.map(owner => replica.peerStatus(owner)?.seen ?? new Map())))
-      return left === undefined ? [] : [{ shard, owners, left }]
-    })
-  }
   inherit(from: string, shard: number, part: HandoffWire & AnswerPart, kept: (seen: VersionVector) => void): void {
     this.#ensureReplica(shard).inherit(from, part, kept)
   }
   #saveMembers(): void {
+    this.#membersChangedAt = clock(this.#scope)
+    this.#resignation?.onMembersChanged()
     this.#store.keepMembers(this.#members.table)
   }
 
@@ -271,11 +349,24 @@ export class ReplicaGroup implements ReplicaActorHost {
   #owns(shard: number): boolean {
     return this.#members.ownersOf(shard).includes(this.node)
   }
-  #ensureReplica(shard: number): Replica<object> {
+  /** What a node has listed for a shard in its last summary. Unlike a replica's record, that shows a dropped replica. */
+  #reportOf(node: string, shard: number): VersionVector {
+    return this.#summaryReceivers.get(node)?.statusOf(shard)?.seen ?? new Map()
+  }
+  #sourceOf(shard: number): string | undefined {
+    const replica = this.#replicas.get(shard)
+    if (replica !== undefined && !this.#firstCatchUp.has(shard)) return undefined
+    const reachable = [...this.#peers.keys()].filter(name => this.#peerAt(name) !== undefined)
+    return furthestAhead(
+      replica?.seen ?? new Map(),
+      reachable.map(name => [name, this.#reportOf(name, shard)]),
+    )
+  }
+  #ensureReplica(shard: number, snapshot?: Snapshot): Replica<object> {
     const known = this.#replicas.get(shard)
     if (known !== undefined) return known
     const scope = this.#scope
-    const { merged, write } = this.settings
+    const { write } = this.settings
     const replica = new Replica<object>({
       make: () => this.states.make(),
       node: this.node,
@@ -292,7 +383,10 @@ export class ReplicaGroup implements ReplicaActorHost {
             this.#standInBytes.set(shard, this.#standInFor(shard) + seal(scope, entries).bytes.length)
           this.#store.keep(shard, entries, whole, () => replica.onSaved())
         },
-        ...(merged !== undefined && { merged: (keys: readonly string[]) => this.#tellMerged(keys) }),
+        merged: (keys, mayHaveEmptiedOthers) => {
+          this.actors.refresh(mayHaveEmptiedOthers ? undefined : keys)
+          this.#tellMerged(keys)
+        },
       },
       now: () => clock(scope),
       time: () => scope.now(),
@@ -300,10 +394,11 @@ export class ReplicaGroup implements ReplicaActorHost {
       messageDelayMs: MESSAGE_DELAY_MS,
       transferAt: from => this.#transfers.get(from) ?? -Infinity,
       values: this.#values,
-      saved: this.#store.load(shard),
+      saved: snapshot === undefined ? this.#store.load(shard) : { snapshot, entries: [] },
       isFull: () => this.#isFull,
     })
     this.#replicas.set(shard, replica)
+    if (this.#owns(shard)) this.#firstCatchUp.begin(shard, clock(scope))
     this.#reportDamage()
     return replica
   }
@@ -378,18 +473,21 @@ export class ReplicaGroup implements ReplicaActorHost {
       peer !== undefined && site?.id === peer.id && site.state !== 'suspect' && !isGone(this.#scope, peer.ref)
     return isReachable ? peer : undefined
   }
-  /** Returns the protocol release of a node, or 0 if it is unknown. */
   #reach(shard: number): Reach {
     const isReachable = (name: string): boolean => name === this.node || this.#peerAt(name) !== undefined
     const members = this.#members.listOf(shard)
     const nodes = members.filter(isReachable)
     const owners = this.#members.ownersOf(shard).filter(isReachable).length
-    return { nodes, owners, isWhole: nodes.length === members.length }
+    const resigning = [...this.#peers.keys()].filter(name => !members.includes(name) && isReachable(name))
+    return { nodes, owners, resigning, isWhole: nodes.length === members.length }
   }
   /** Updates replicas and routes after nodes have joined, left or become unreachable. */
   changed(): void {
     this.#sites = byName(sites(this.#scope))
-    for (const [shard, replica] of this.#replicas) replica.reaches(this.#members.ownersOf(shard), this.#reach(shard))
+    for (const [shard, replica] of this.#replicas) {
+      if (this.#owns(shard) && !replica.isOwner) this.#firstCatchUp.begin(shard, clock(this.#scope))
+      replica.reaches(this.#members.ownersOf(shard), this.#reach(shard))
+    }
     for (let shard = 0; shard < this.settings.shards; shard++) if (this.#owns(shard)) this.#ensureReplica(shard)
     this.router.changed()
     this.#warn()
@@ -423,12 +521,19 @@ export class ReplicaGroup implements ReplicaActorHost {
   #sendHandshake(ref: Ref<HostCalls>, isAnswer: boolean): void {
     ref.tell.meet(this.#self.id, this.node, this.#members.table, isAnswer, true)
   }
+  /** Sends all peers this node's table and statuses, and asks for theirs. */
+  #greetPeers(): void {
+    const names = [...this.#peers.keys()]
+    this.#announce(names) // first, so that a node knows where the data are by the time that it owns a shard
+    for (const { ref } of names.flatMap(name => this.#peerAt(name) ?? [])) this.#sendHandshake(ref, false)
+    this.#announce(names) // and again, for the replicas that it then creates
+  }
   meet(ref: Ref<HostCalls>, id: string, name: string, members: MemberTable, isAnswer: boolean, hearsAll = false): void {
     const known = this.#peers.get(name)
     this.#peers.set(name, { id, ref, hasAnswered: isAnswer || (known?.id === id && known.hasAnswered), hearsAll })
     this.#mergeMembers(members)
     this.changed()
-    if (isAnswer) return
+    if (isAnswer) return this.#resignation?.onAnswer(name, members)
     this.#summarySender.forget(name)
     this.#announce([name])
     this.#sendHandshake(ref, true)
@@ -441,10 +546,11 @@ export class ReplicaGroup implements ReplicaActorHost {
     )
   }
   #mergeMembers(members: MemberTable): void {
-    let isNew = this.#members.merge(members)
-    // a running node is a member, even if the others have removed it meanwhile
-    isNew = this.#members.set(this.node, true, this.#self.zone) || isNew
-    if (isNew) this.#saveMembers()
+    const isNew = this.#members.merge(members)
+    // a running node is a member until it resigns, even if the others have removed it meanwhile
+    const isOwnRecordNew = this.#members.set(this.node, this.#isMember, this.#self.zone)
+    if (isNew || isOwnRecordNew) this.#saveMembers()
+    if (isOwnRecordNew) this.#greetPeers()
   }
   hear(from: string, shard: number, message: Message): void {
     if (message.is === 'news' && message.of > 1) this.#transfers.set(from, clock(this.#scope))
@@ -489,21 +595,25 @@ export class ReplicaGroup implements ReplicaActorHost {
 
   async beat(round: number): Promise<void> {
     this.#removeAbsentMembers()
-    this.#announce(this.#members.names)
+    this.#announce([...this.#peers.keys()])
+    this.#resignation?.poll() // a drained node becomes a member again if the others go
+    this.#firstCatchUp.review(clock(this.#scope), shard => this.#sourceOf(shard) !== undefined)
+    // a node that has resigned keeps its data, as it may return with its disk
+    const mayDrop = this.#isMember && clock(this.#scope) > this.#membersChangedAt + STABLE_MEMBERS_MS
     for (const [shard, replica] of this.#replicas) {
       if (round % 10 === 0) replica.tidy()
-      if (!replica.isOver) continue
+      if (!mayDrop || !replica.isOver) continue
       this.#closeReplica(replica)
       this.#replicas.delete(shard)
       this.#standInBytes.delete(shard)
       this.#store.forget(shard)
     }
-    this.actors.endIdle()
+    if (!this.isPaused) this.actors.endIdle()
     await this.seek()
   }
   #removeAbsentMembers(): void {
     const now = clock(this.#scope)
-    for (const name of this.#members.names) {
+    for (const name of new Set([...this.#members.names, ...this.#peers.keys()])) {
       if (this.#sites.has(name)) this.#absentSince.delete(name)
       else if (!this.#absentSince.has(name)) this.#absentSince.set(name, now)
       else if (now - this.#absentSince.get(name)! > MEMBER_TIMEOUT_MS) this.#removeMember(name)
@@ -513,6 +623,7 @@ export class ReplicaGroup implements ReplicaActorHost {
     this.#absentSince.delete(name)
     this.#summaryReceivers.delete(name)
     this.#transfers.delete(name)
+    this.#peers.delete(name)
     this.#streams.get(name)?.stream.close()
     this.#streams.delete(name)
     if (!this.#members.set(name, false)) return
@@ -522,7 +633,7 @@ export class ReplicaGroup implements ReplicaActorHost {
   }
   /** Removes a node that will not come back from the members. Throws InvalidCall if it is unknown or running. */
   replace(name: string): void {
-    if (!this.#members.names.includes(name))
+    if (!this.#members.table.has(name))
       throw new InvalidCall(
         `${this.settings.group}: there is no node '${name}'; there are ${this.#members.names.join(', ')}`,
       )
@@ -555,11 +666,15 @@ export class ReplicaGroup implements ReplicaActorHost {
   // ── the handler `merged` ───────────────────────────────────────────────────────────────────────────────────────
 
   #tellMerged(keys: readonly string[]): void {
-    if (keys.length === 0 || this.#isExpelled) return
-    if (this.#merged.size === 0) (this.#ctx.self as unknown as Ref<{ merged(): void }>).tell.merged()
+    if (this.settings.merged === undefined || keys.length === 0 || this.#isExpelled) return
+    if (this.#merged.size === 0) this.#scheduleMerged()
     for (const key of keys) this.#merged.add(key)
   }
+  #scheduleMerged(): void {
+    ;(this.#ctx.self as unknown as Ref<{ merged(): void }>).tell.merged()
+  }
   merged(): void {
+    if (this.isPaused) return
     const keys = this.#merged
     this.#merged = new Set()
     for (const key of keys) this.actors.send(key, actor => actor.tell[this.settings.merged!]!())

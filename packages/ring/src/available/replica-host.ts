@@ -3,7 +3,8 @@
 //
 // Invariants:
 // - No other node takes its keys away, so it keeps serving them when this node is cut off.
-// - The host never moves. If its thread is lost or its disk fails, it restarts from what is on the disk.
+// - Only an upgrade moves the host, within its node. If its thread is lost or its disk fails, it
+//   restarts from what is on the disk.
 import { behavior, type Context, type Later, type Ref } from '@troupe/actors'
 import {
   declareTraits,
@@ -19,13 +20,16 @@ import type { AnswerPart, HandoffWire, Message } from './protocol/messages.ts'
 import type { Summary } from './protocol/summary.ts'
 import type { VersionVector } from '../mergeable/version-vector.ts'
 import { deferReply } from '../sharding/deferred-reply.ts'
+import { announceArrival } from './host-arrival.ts'
 import { hostInspection } from './inspection.ts'
-import { ReplicaGroup, type GroupContext, type HostCalls, type Owner } from './replica-group.ts'
+import { ReplicaGroup, type GroupContext, type HostCalls, type MovedGroup, type Owner } from './replica-group.ts'
 import { type AvailableSettings, describeDifference, HOST } from './settings.ts'
 
 interface State {
   readonly settings: AvailableSettings
   group: ReplicaGroup | undefined
+  /** What stands for `group` during a move. */
+  moved?: MovedGroup | undefined
   rounds: number
 }
 type Ctx = Context<State>
@@ -49,22 +53,31 @@ const MAILBOX_BYTES = 1 << 30
 export const replicaHost = behavior(import.meta, {
   name: HOST,
   state: (settings: AvailableSettings): State => ({ settings, group: undefined, rounds: 0 }),
-  async started(ctx) {
+  async started(ctx, why) {
+    const { state } = ctx
     pinToNode(ctx)
     keepChildrenAvailable(ctx)
-    ctx.state.group = await ReplicaGroup.open(ctx as unknown as GroupContext, ctx.state.settings)
+    const group = (state.group = await ReplicaGroup.open(ctx as unknown as GroupContext, state.settings, state.moved))
+    state.moved = undefined
+    pinToNode(ctx, group)
+    if (why === 'moved') return announceArrival(ctx)
     ctx.every(HEARTBEAT_INTERVAL_MS, 'beat')
-    await ctx.state.group.seek()
+    await group.seek()
   },
-  async stopping(ctx, why) {
-    await ctx.state.group?.close(why === 'stopped')
+  async stopping({ state }, why) {
+    await state.group?.close(why === 'stopped')
+    if (why !== 'moved') return
+    state.moved = state.group!.pack()
+    state.group = undefined
   },
   handlers: {
     /**
      * Replies with undefined when the host is ready, or with a description of how its settings differ from `wanted`.
+     * The `idle` of a node that only calls does not matter.
      */
-    async opened(ctx, wanted: AvailableSettings): Promise<string | undefined> {
-      const other = describeDifference(ctx.state.settings, wanted)
+    async opened(ctx, wanted: AvailableSettings, onlyCalls?: boolean): Promise<string | undefined> {
+      const { settings } = ctx.state
+      const other = describeDifference(settings, onlyCalls ? { ...wanted, idle: settings.idle } : wanted)
       if (other === undefined) await waitUntilReady(ctx)
       return other
     },

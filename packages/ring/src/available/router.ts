@@ -26,6 +26,8 @@ export interface RouterHost {
   copyOf(shard: number): Replica<object> | undefined
   /** Returns the replica host on a node, or undefined if the node is unreachable. */
   hostAt(node: string): Ref<RoutedCalls> | undefined
+  /** Returns the node that has a shard's data, while this one is new to the shard and lacks them. */
+  sourceOf(key: string): string | undefined
   /** Whether another node is leaving the cluster, so that its replicas are about to stop. */
   isLeaving(node: string): boolean
   /** Whether this node's replicas have stopped, so that no call can run here. */
@@ -49,6 +51,8 @@ interface Call {
  * owner.
  */
 const MAX_HOPS = 2
+/** The hop count of a message that a new owner has passed to the node with its data, which must handle it. */
+const TO_SOURCE = MAX_HOPS + 1
 
 export class Router {
   readonly #scope: LastingScope
@@ -91,17 +95,18 @@ export class Router {
   #choose(shard: number): string {
     const { nodes, owners } = this.#host.reach(shard)
     const candidates = nodes.slice(0, Math.max(1, owners))
-    const first = candidates.find(node => !this.#host.isLeaving(node)) ?? candidates[0]!
+    const first = candidates.find(node => !this.#host.isLeaving(node)) ?? candidates[0] ?? this.#host.node
     const current = this.#routes.get(shard)
     // a node without a replica cannot tell which owner is behind, but the first owner can
     if (current === first || this.#host.copyOf(shard) === undefined) return this.#setRoute(shard, first)
     // The current node is leaving, so switch now: the next owner itself passes messages on until it has caught up.
     if (current !== undefined && first !== this.#host.node && this.#host.isLeaving(current))
       return this.#setRoute(shard, first)
-    if (current === undefined || !candidates.includes(current)) {
+    if (current === undefined || (current !== this.#host.node && this.#host.hostAt(current) === undefined)) {
       const all = candidates.map(node => this.#seenAt(node, shard))
       const best = candidates.find((_, at) => all.every(seen => covers(all[at]!, seen)))
-      return this.#setRoute(shard, best ?? candidates.find((_, at) => all[at]!.size > 0) ?? first)
+      this.#setRoute(shard, best ?? candidates.find((_, at) => all[at]!.size > 0) ?? first)
+      return this.#choose(shard) // again, so that the first owner takes over once it has caught up
     }
     const next = this.#pendingRoutes.get(shard)
     if (next?.to !== first) this.#pendingRoutes.set(shard, { to: first, seen: copyOf(this.#seenAt(current, shard)) })
@@ -124,18 +129,21 @@ export class Router {
 
   route(ctx: Context, hops: number, key: string, method: string, args: readonly unknown[]): void | Later<unknown> {
     const handler = method.startsWith('~') ? readCall(method, args).handler : method
-    const to = hops >= MAX_HOPS ? this.#host.node : this.#destinationOf(key, handler)
+    const owner = hops >= MAX_HOPS ? this.#host.node : this.#destinationOf(key, handler)
+    const source = owner === this.#host.node && hops < TO_SOURCE ? this.#host.sourceOf(key) : undefined
+    const to = source ?? owner
+    const nextHops = source === undefined ? hops + 1 : TO_SOURCE
     const peer = to === this.#host.node ? undefined : this.#host.hostAt(to)
     if (peer === undefined) return this.#actors.forward(ctx, key, ...this.#host.envelopes.wrap(method, args))
     const { readonly, idempotent } = rulesOf(this.#inner, handler) ?? {}
     const ms = remainingTime(ctx)
     if (ms === Infinity || (readonly !== true && idempotent !== true))
-      return ctx.forward(peer, 'run', hops + 1, key, method, ...args)
+      return ctx.forward(peer, 'run', nextHops, key, method, ...args)
     // a readonly or idempotent call is safe to run twice, so it is tracked and retried elsewhere if the node is lost
     const reply = ctx.later<unknown>()
     const call: Call = { key, method, args, reply, until: clock(ctx) + ms, to, tries: 0 }
     this.#calls.add(call)
-    this.#askPeer(call, peer, hops + 1, ms)
+    this.#askPeer(call, peer, nextHops, ms)
     return reply
   }
   #retry(call: Call, to = this.#choose(slotOf(call.key, this.#host.settings.shards))): void {

@@ -1,4 +1,4 @@
-// The settings of a sharded group, on which all nodes that open it must agree.
+// The settings of a sharded group, on which all nodes that open it must agree, except for `idle` (local-idle.ts).
 //
 // Invariant: a caller gets a handle to a group only if it asked for the same settings. Regions and the coordinator each
 // compare the requested settings with those that they were spawned with.
@@ -60,7 +60,6 @@ export function nameOnNode(node: string, group: string): string {
 export function describeDifference(existing: GroupWire, requested: GroupWire): string | undefined {
   if (existing.behavior !== requested.behavior || existing.shards !== requested.shards)
     return `as ${existing.shards} shards of '${existing.behavior}'; this one has ${requested.shards} of '${requested.behavior}'`
-  if (existing.idle !== requested.idle) return `with idle ${existing.idle}; this one has ${requested.idle}`
   if (existing.init !== requested.init) return `with the init ${existing.init}; this one has ${requested.init}`
   return undefined
 }

@@ -6,17 +6,16 @@
 // - The behavior's handlers see its own state, without a wrapper.
 // - Returning the state is the actor's last action. Later messages wait for the next incarnation, which starts from it.
 // - Only behaviors with a `checkpoint` keep their state: they declare that it can be plain data and is worth keeping.
-// - The wrapper has no checkpoint: an actor lost with its thread must not revive beside the one that its shard
-//   respawns.
 import type { AnyBehavior, Behavior, Context } from '@troupe/actors'
-import { composed, declareTraits, isWorking, stopAsIdle } from '@troupe/actors/hosting'
+import { composed, declareTraits, isWorking, stateOfParent, stopAsIdle } from '@troupe/actors/hosting'
 import { definitionOf } from './definition.ts'
+import type { KeptState, ShardKeys } from './saved-keys.ts'
 
 /** The init of a passivatable actor. The field names are fixed, as the init moves between nodes with the actor. */
 export interface PassivatableInit {
   readonly init: unknown
   /** The state that the key's previous incarnation left when it was passivated. */
-  readonly kept: { readonly state: unknown } | undefined
+  readonly kept: KeptState | undefined
 }
 type Handlers = Record<string, (ctx: Context, ...args: never[]) => unknown>
 /**
@@ -46,8 +45,19 @@ export const passivatable = composed<undefined, Behavior<[PassivatableInit], unk
   import.meta,
   'attended',
   inner => {
-    const { state, handlers, snapshot, restore, upgrade, started, stopping, options, mailbox, supervision } =
-      definitionOf(inner)
+    const {
+      state,
+      handlers,
+      snapshot,
+      restore,
+      upgrade,
+      started,
+      stopping,
+      options,
+      mailbox,
+      supervision,
+      checkpoint,
+    } = definitionOf(inner)
     const toPlain = (current: unknown): unknown => (snapshot === undefined ? current : snapshot(current))
     return {
       state: ({ init, kept }: PassivatableInit) => {
@@ -59,12 +69,14 @@ export const passivatable = composed<undefined, Behavior<[PassivatableInit], unk
         [PASSIVATE](ctx: Context) {
           if (isWorking(ctx)) return undefined
           const state = toPlain(ctx.state)
+          // the actor's checkpoint ends before its shard gets this reply
+          ;(stateOfParent(ctx) as ShardKeys | undefined)?.save?.(ctx.key!, { state })
           stopAsIdle(ctx)
           return { state }
         },
         [READ_STATE]: (ctx: Context) => toPlain(ctx.state),
       },
-      ...{ snapshot, restore, upgrade, started, stopping, mailbox, supervision },
+      ...{ snapshot, restore, upgrade, started, stopping, mailbox, supervision, checkpoint },
       options: { ...options, [READ_STATE]: { readonly: true } },
     } as never
   },

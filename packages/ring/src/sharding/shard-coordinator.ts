@@ -24,6 +24,7 @@ export interface Shard extends Router {
    */
   report(key?: string, has?: string): ShardReport
   gathered(): void
+  sweep(request: 'idle'): void
 }
 export interface ShardCoordinator {
   /**

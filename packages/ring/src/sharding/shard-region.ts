@@ -34,8 +34,16 @@ import {
   spawnRoot,
 } from '@troupe/actors/hosting'
 import { deferReply } from './deferred-reply.ts'
-import { describeConflict, type GroupWire, groupOf, type GroupSettings, nameOnNode } from './group.ts'
+import {
+  describeConflict,
+  describeDifference,
+  type GroupWire,
+  groupOf,
+  type GroupSettings,
+  nameOnNode,
+} from './group.ts'
 import { regionInspection } from './inspection.ts'
+import { ASK_FOR_IDLE } from './local-idle.ts'
 import { shard } from './shard.ts'
 import { type Shard, shardCoordinator, type ShardCoordinator } from './shard-coordinator.ts'
 import { type TableState, NO_TABLE, type Table, write } from './shard-table.ts'
@@ -51,17 +59,22 @@ interface State extends TableState {
   /** The settings of an existing group with the same name, if they conflict with this region's. */
   other: GroupWire | undefined
   loggedRefusal?: string
+  /** The `idle` of this node's program, once that has opened the group. An invited region has another node's till then. */
+  idle?: number
 }
+/** Who calls `opened` from the region's own node. */
+type LocalCaller = 'program' | 'shard'
 export interface OpenableRegion {
   /**
    * Replies with undefined once the group has its shards, or with the existing settings if they conflict with `wanted`.
+   * A shard always gets the settings.
    */
-  opened(wanted: GroupWire): GroupWire | undefined
+  opened(wanted: GroupWire, by?: LocalCaller): GroupWire | undefined
 }
 type Ctx = Context<State, keyof Handlers>
 type Handlers = {
   seek(ctx: Ctx): Promise<void>
-  opened(ctx: Ctx, wanted: GroupWire): GroupWire | undefined | Later<GroupWire | undefined>
+  opened(ctx: Ctx, wanted: GroupWire, by?: LocalCaller): GroupWire | undefined | Later<GroupWire | undefined>
   write(ctx: Ctx, by: string, table: Table): boolean
   make(ctx: Ctx, coordinator: Ref<ShardCoordinator>, threads: readonly number[]): Later<Ref<Shard>[]>
   invite(ctx: Ctx, node: string, id: string): Later<boolean>
@@ -100,34 +113,35 @@ export const shardRegion = composed<GroupSettings, Behavior<[], State, Handlers>
           state.by = coordinator.id
           ctx.watch(coordinator, 'seek')
           state.other = await coordinator.ask.join(ctx.self, state.node, group, state.table)
+          // a coordinator of protocol 9 compares `idle` too
+          if (state.other !== undefined && describeDifference(state.other, group) === undefined)
+            state.other = await coordinator.ask.join(
+              ctx.self,
+              state.node,
+              { ...group, idle: state.other.idle },
+              state.table,
+            )
           if (state.other !== undefined) replyToOpeners(ctx, state.other)
         } catch (error) {
           // retry: the coordinator or the name registry may just have been lost
           if (!(error instanceof SystemClosed)) ctx.after(RETRY_DELAY_MS, 'seek')
         }
       },
-      opened(ctx, wanted) {
-        const { table, other, opening } = ctx.state
-        if (other !== undefined) ctx.stop() // the settings conflict with the running group's, so this region is useless
-        if (other !== undefined) return other
-        const group = groupOf(inner, settings)
-        if (describeConflict(group, wanted) !== undefined) return group
-        if (table.epoch > 0) return undefined
-        const later = ctx.later<GroupWire | undefined>()
-        opening.push(later)
-        return later
-      },
+      opened: (ctx, wanted, by) => opened(ctx, groupOf(inner, localSettings(ctx, settings)), wanted, by),
       write(ctx, by, table) {
         const isAccepted = write(ctx.state, by, table)
+        // the table may list shards that were made or moved here before the program opened the group
+        if (isAccepted && localSettings(ctx, settings) !== settings) announceIdle(ctx)
         if (isAccepted) replyToOpeners(ctx, undefined)
         return isAccepted
       },
       make(ctx, coordinator, threads) {
-        const kind = shard(inner, settings)
+        const kind = shard(inner, localSettings(ctx, settings))
         const all = threads.map(n => spawnRoot(ctx, kind, coordinator, { on: thread(n), pinned: true }))
         return deferReply<Ref<Shard>[]>(ctx, Promise.all(all))
       },
-      invite: (ctx, name, id): Later<boolean> => invite(ctx, shardRegion(inner, settings), settings, name, id),
+      invite: (ctx, name, id): Later<boolean> =>
+        invite(ctx, shardRegion(inner, localSettings(ctx, settings)), settings, name, id),
     },
     supervision: { onFault: 'resume' },
   }),
@@ -137,8 +151,31 @@ declareTraits(shardRegion, {
   label: 'shard region',
   internal: true,
   inspection: regionInspection,
-  expendable: ['write', 'make', 'invite'],
+  expendable: ['write', 'make', 'invite', 'opened'],
 })
+
+function opened(ctx: Ctx, group: GroupWire, wanted: GroupWire, by?: LocalCaller): ReturnType<Handlers['opened']> {
+  const { table, other, opening } = ctx.state
+  if (by === 'shard') return group
+  if (other !== undefined) ctx.stop() // the settings conflict with the running group's, so this region is useless
+  if (other !== undefined) return other
+  if (describeConflict(group, wanted) !== undefined) return group
+  if (by === 'program') {
+    if ((ctx.state.idle ??= wanted.idle) !== wanted.idle) return group
+    if (wanted.idle !== group.idle) announceIdle(ctx)
+  }
+  if (table.epoch > 0) return undefined
+  const later = ctx.later<GroupWire | undefined>()
+  opening.push(later)
+  return later
+}
+function localSettings({ state: { idle } }: Ctx, settings: GroupSettings): GroupSettings {
+  return idle === undefined || idle === settings.idle ? settings : { ...settings, idle }
+}
+/** Tells all shards, as a drain may have put any of them here. */
+function announceIdle({ state }: Ctx): void {
+  for (const router of state.table.routers) (router as Ref<Shard>).tell.sweep(ASK_FOR_IDLE)
+}
 
 function invite(ctx: Ctx, region: AnyBehavior, settings: GroupSettings, name: string, id: string): Later<boolean> {
   const there = { name: nameOnNode(id, settings.group), on: { node: name } }

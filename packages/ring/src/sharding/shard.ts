@@ -16,6 +16,7 @@ import {
   type Ref,
   Refusal,
   SystemClosed,
+  thread,
   type Timer,
 } from '@troupe/actors'
 import {
@@ -25,6 +26,7 @@ import {
   environmentOf,
   FLUSH,
   handOver,
+  isEnding,
   isGone,
   isHosted,
   isWorking,
@@ -46,6 +48,8 @@ import { initialColocation, type Colocation, colocationHandlers } from './coloca
 import { failureLogger, openHost } from './open-host.ts'
 import type { GroupSettings } from './group.ts'
 import { shardInspection } from './inspection.ts'
+import { ASK_FOR_IDLE, localIdle } from './local-idle.ts'
+import { restoreKeys, type ShardKeys, startSaving } from './saved-keys.ts'
 import { isRepeat, type SeenTells } from './seen-tells.ts'
 import { isPublished, scheduleStarts, SINGLETON_KEY, type SingletonStart } from './singleton-start.ts'
 import type { ShardCoordinator } from './shard-coordinator.ts'
@@ -60,11 +64,8 @@ export interface ShardReport {
 }
 
 /** A shard's state. It moves between nodes, so the field names are fixed. */
-interface State extends Colocation, SingletonStart {
+interface State extends ShardKeys, Colocation, SingletonStart {
   passed: number
-  readonly live: Map<string, KeyedActor>
-  /** The states of passivated actors, by key. */
-  readonly kept: Map<string, { readonly state: unknown }>
   /**
    * The coordinator that spawned this shard. The shard stops with it, until the first `report` shows that the shard is
    * in the table and clears this field.
@@ -76,9 +77,12 @@ interface State extends Colocation, SingletonStart {
    * start, so that simulated months cost no steps. Protocol 9 would not restart it for other groups.
    */
   sweepTimer?: Timer | undefined
+  /** The `idle` of this node, once it has differed from the shard's own; and its timer, unless `sweepTimer` serves. */
+  idle?: number
+  idleTimer?: Timer | undefined
 }
 /** `isNamed` and `isNaming` tell a node of protocol 9 that each replicated actor has its key already. */
-type ShardStateWire = Omit<State, 'live'> & {
+type ShardStateWire = Omit<State, 'live' | 'save'> & {
   isNaming: false
   live: (Pick<KeyedActor, 'child' | 'isHosted' | 'resting' | 'used' | 'ending'> & { isNamed: true; key: string })[]
 }
@@ -90,7 +94,7 @@ type Handlers = {
   opened(ctx: Ctx, key: string, child: UntypedRef | Refusal | undefined): void
   ended(ctx: Ctx, key: string): void
   rest(ctx: Ctx, key: string): Promise<void>
-  sweep(ctx: Ctx): void | Promise<void>
+  sweep(ctx: Ctx, request?: typeof ASK_FOR_IDLE): void | Promise<void>
   report(ctx: Ctx, key?: string, has?: string): ShardReport
   abandoned(ctx: Ctx): void
   gather(ctx: Ctx): void
@@ -99,6 +103,9 @@ type Handlers = {
 }
 export type ShardBehavior = Behavior<[Ref<ShardCoordinator>], State, Handlers>
 
+/** The delay before a shard asks again for the `idle` of its node. */
+const IDLE_RETRY_MS = 1_000
+
 export const shard = composed<GroupSettings, ShardBehavior>(import.meta, 'shard', (inner, settings) => ({
   state: maker => ({ live: new Map(), kept: new Map(), passed: 0, maker, ...initialColocation() }),
   snapshot: toWire,
@@ -106,6 +113,9 @@ export const shard = composed<GroupSettings, ShardBehavior>(import.meta, 'shard'
   upgrade: (from, old: ShardStateWire) => upgradeShard(inner, from, old),
   async started(ctx, why) {
     registerRouter(ctx, keyed(ctx, inner, shardProxy, settings.group))
+    const savesKeys = !isHosted(inner) && hasCheckpoint(inner)
+    if (savesKeys) startSaving(ctx)
+    if (why !== 'spawned' && !settings.isSingleton && sites(ctx)[0]!.id !== '') ctx.after(0, 'sweep', ASK_FOR_IDLE)
     if (why === 'moved') {
       unpipe(ctx)
       return ctx.self.tell.gather()
@@ -114,6 +124,7 @@ export const shard = composed<GroupSettings, ShardBehavior>(import.meta, 'shard'
     if (persistentName(inner) === undefined) startSweeps(ctx, settings)
     else if (settings.isSingleton) ctx.state.sweepTimer = startSweeps(ctx, settings)
     if (why === 'spawned') return ctx.watch(ctx.state.maker!, 'abandoned')
+    if (savesKeys && (await restoreKeys(ctx))) return
     // the shard restarted without its records: stop its former actors on other threads, so that no key gets two
     await stopOrphans(ctx, [ctx.self])
   },
@@ -143,7 +154,8 @@ export const shard = composed<GroupSettings, ShardBehavior>(import.meta, 'shard'
     /** Handles the termination of a key's actor, for any reason. The next message spawns a new actor. */
     ended: (ctx, key) => ended(ctx, inner, settings, key),
     rest: (ctx, key) => keepState(ctx, inner, settings, key),
-    sweep: ctx => sweep(ctx, inner, settings),
+    sweep: (ctx, request) =>
+      request === ASK_FOR_IDLE ? followLocalIdle(ctx, inner, settings) : sweep(ctx, inner, settings),
     report: (ctx, key, has) => report(ctx, inner, settings, key, has) as never,
     /** Stops a shard whose coordinator stopped before it had published the shard, so nothing can refer to it. */
     abandoned: ctx => ctx.stop(),
@@ -169,7 +181,7 @@ declareTraits(shard, {
   router: true,
   internal: true,
   inspection: shardInspection,
-  expendable: ['report', 'gathered'],
+  expendable: ['report', 'gathered', 'sweep'],
 })
 
 /**
@@ -199,7 +211,7 @@ function stopKeyActor(
   drain: boolean,
 ): void | Promise<void> | Later<void> {
   const actor = ctx.state.live.get(key)
-  if (actor === undefined) return void ctx.state.kept.delete(key)
+  if (actor === undefined) return ctx.state.kept.delete(key) ? ctx.state.save?.(key) : undefined
   if (actor.isHosted) {
     const refused = ctx.later<void>()
     refused.reject(new InvalidCall(`${group}/${key}: it is replicated, and cannot be stopped through its ref`))
@@ -236,6 +248,7 @@ function opened({ state }: Ctx, { group }: GroupSettings, key: string, child: Un
 
 /** Converts a shard's state to plain data for a move. No message is held at that point. */
 function toWire({ live, ...rest }: State): ShardStateWire {
+  delete rest.save
   return {
     ...rest,
     isNaming: false,
@@ -271,8 +284,19 @@ function pauseSweeps(ctx: Ctx): void {
   ctx.cancel(ctx.state.sweepTimer)
   ctx.state.sweepTimer = undefined
 }
-function startSweeps(ctx: Ctx, { idle, isSingleton }: GroupSettings): Timer | undefined {
-  if (isSingleton) return scheduleStarts(ctx)
+async function followLocalIdle(ctx: Ctx, inner: AnyBehavior, settings: GroupSettings): Promise<void> {
+  const { state } = ctx
+  const idle = await localIdle(ctx, inner, settings).catch(() => void ctx.after(IDLE_RETRY_MS, 'sweep', ASK_FOR_IDLE))
+  if (idle === undefined || idle === (state.idle ?? settings.idle)) return
+  state.idle = idle
+  for (const actor of state.live.values()) actor.used = Math.min(actor.used, ctx.now())
+  const timer = persistentName(inner) === undefined ? 'idleTimer' : 'sweepTimer'
+  ctx.cancel(state[timer])
+  state[timer] = startSweeps(ctx, settings)
+}
+function startSweeps(ctx: Ctx, settings: GroupSettings): Timer | undefined {
+  if (settings.isSingleton) return scheduleStarts(ctx)
+  const { idle = settings.idle } = ctx.state
   return idle < Infinity ? ctx.every(Math.max(1, idle / 2), 'sweep') : undefined
 }
 /** Handles a `FLUSH`, with which a key's actor may ask to be passivated before its idle time is over. */
@@ -280,7 +304,9 @@ function flushed(ctx: Ctx, { isSingleton }: GroupSettings, key: string, request:
   const actor = request === PASSIVATE_IF_IDLE && !isSingleton ? ctx.state.live.get(key) : undefined
   if (actor?.ending === false && actor.waiting === 0) passivate(ctx, key, actor)
 }
-function passivateIdle(ctx: Ctx, { idle }: GroupSettings): void {
+function passivateIdle(ctx: Ctx, settings: GroupSettings): void {
+  const { idle = settings.idle } = ctx.state
+  if (idle === Infinity) return
   if (ctx.state.live.size === 0) pauseSweeps(ctx)
   const now = ctx.now()
   for (const [key, actor] of ctx.state.live) {
@@ -303,12 +329,16 @@ function passivate(ctx: Ctx, key: string, actor: KeyedActor): void {
 async function keepState(ctx: Ctx, inner: AnyBehavior, settings: GroupSettings, key: string): Promise<void> {
   const { live, kept: all } = ctx.state
   const actor = live.get(key)!
+  // only on this thread can the actor save its state in the shard's checkpoints before it stops
+  const isElsewhere = isEnding(ctx, actor.child)
+  if (isElsewhere && hasCheckpoint(inner)) await actor.child.move(thread(environmentOf(ctx).thread)).catch(() => {})
   // no deadline: the actor may be busy for any time, and after a timeout the shard would not know whether it stops
   const asked = hasCheckpoint(inner)
     ? actor.child.with({ deadline: Infinity }).ask[PASSIVATE]!()
     : stopIfIdle(ctx, actor.child)
   const ends = (await asked.catch(() => undefined)) as { state: unknown } | boolean | undefined
   if (typeof ends === 'object') all.set(key, ends)
+  ctx.state.save?.(key)
   const hasEnded = actor.resting === 'ended'
   actor.resting = undefined
   if (hasEnded) ended(ctx, inner, settings, key)
@@ -322,6 +352,7 @@ function ended(ctx: Ctx, inner: AnyBehavior, settings: GroupSettings, key: strin
   // the actor is being passivated: `keepState` handles its termination once its state arrives
   if (actor.resting !== undefined) return void (actor.resting = 'ended')
   live.delete(key)
+  ctx.state.save?.(key)
   if (settings.isSingleton && persistentName(inner) !== undefined) ctx.state.sweepTimer ??= startSweeps(ctx, settings)
   if (actor.waiting === 0) return
   const next = spawnActor(ctx, inner, settings, key)
@@ -341,6 +372,7 @@ function spawnActor(ctx: Ctx, inner: AnyBehavior, settings: GroupSettings, key: 
     throw error
   }
   ctx.state.live.set(key, actor)
+  ctx.state.save?.(key)
   if (persistentName(inner) !== undefined) ctx.state.sweepTimer ??= startSweeps(ctx, settings)
   return actor
 }

@@ -52,7 +52,7 @@ export interface ShardOptions {
   shards?: number
   /**
    * After how many ms without a message an actor ends. Its state ends with it, unless the behavior is persistent or
-   * has a `checkpoint`. The next message starts the actor again.
+   * has a `checkpoint`. The next message starts the actor again. Each node follows its own value.
    * @default never; 60,000 for a persistent behavior
    */
   idle?: number
@@ -148,9 +148,11 @@ export async function openGroup(
   const other =
     hosts === false
       ? await askElsewhere(system, call, find, region => region.ask.opened(requested))
-      : await (await findOrSpawn(() => find(id), spawn)).with({ deadline: Infinity }).ask.opened(requested)
+      : await (await findOrSpawn(() => find(id), spawn)).with({ deadline: Infinity }).ask.opened(requested, 'program')
   if (other !== undefined)
-    throw new InvalidCall(`${call}: a group of this name exists, ${describeConflict(other, requested)}`)
+    throw new InvalidCall(
+      `${call}: a group of this name exists, ${describeConflict(other, requested) ?? `with idle ${other.idle}; this one has ${requested.idle}`}`,
+    )
   const handle = keyed(system, inner, shardProxy, group)
   // a script that only calls the group must not impose its code on the index
   if (hosts !== false) await maintainIndex(system, inner, group, settings.init)

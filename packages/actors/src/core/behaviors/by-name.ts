@@ -70,7 +70,13 @@ export function findSourceOnMain(core: BehaviorThread, from: NamedSource, protoc
 }
 function resolve(core: BehaviorThread, from: NamedSource, index: SourceIndex): Source {
   const inner = 'inner' in from ? resolve(core, from.inner, index) : undefined
-  const url = core.upgrades.urlOf(from.name) ?? urlIn(index, from)
+  const url =
+    core.upgrades.urlOf(from.name) ??
+    urlIn(
+      index.filter(({ url }) => !core.upgrades.offered.has(url)),
+      from,
+    ) ??
+    urlIn(index, from)
   if (url === undefined) {
     const what = inner === undefined ? 'behavior or goroutine' : 'wrapper'
     const text = `this node has no ${what} named '${from.name}': import the module that defines it in the program of this node`

@@ -132,6 +132,8 @@ export interface Upgrade {
 }
 
 export class Upgrades {
+  /** On the main thread: the modules that upgrades have imported. A name means the old code until this thread's turn. */
+  readonly offered = new Set<string>()
   readonly #core: BehaviorThread
   readonly #newest = new Map<string, { readonly upgrade: Upgrade; behavior: BehaviorValue | undefined }>()
   /**

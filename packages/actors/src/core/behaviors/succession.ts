@@ -3,7 +3,8 @@
 // - A higher version that has an `upgrade` function: yes, with the state that it returns.
 // - Anything else: no.
 //
-// Invariants: an actor never moves to older code. A refusal states which side is older, and what to do.
+// Invariants: an actor never moves to a lower version, and to fewer handlers only as a last resort.
+// A refusal states which side is older, and what to do.
 import type { LoadedBehavior, Protocol } from './protocol.ts'
 
 /** Returns why the local behavior cannot take over an actor with the given protocol, or undefined if it can. */
@@ -24,6 +25,13 @@ export function findIncompatibility(
   if (lacks.length === 0) return undefined
   if (has.length === 0) return `${older}, without ${lacks.join(', ')}, ${never}`
   return `'${name}' has ${has.join(', ')} there and lacks ${lacks.join(', ')}, though its version is ${version} on both nodes: give the newer code a higher version, and an upgrade(fromVersion, old)`
+}
+/**
+ * Returns the protocol under which an actor goes to code of its version whatever handlers that has, as when a release
+ * is rolled back. A node of any release accepts it, since it lacks none of no handlers.
+ */
+export function withoutHandlers({ core, name, version }: Protocol): Protocol {
+  return core.behaviors.protocol(core.platform.protocols.intern(JSON.stringify({ name, version, methods: [] })))
 }
 /** Compares two protocols by handler names: those that the first one lacks, and those that only it has. */
 export function differences(found: Protocol, known: Protocol): { lacks: string[]; has: string[] } {

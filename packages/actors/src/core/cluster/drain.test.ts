@@ -44,6 +44,6 @@ test('an actor goes where its own version is', async () => {
 
 test('it is offered to all who have its behavior before it is given up', async () => {
   expect(await emptied({ b: 'thing@3', c: 'thing@2', d: 'thing@1' }, 'b')).toEqual([['d', 'c', 'b'], 1, []])
-  const left = [{ actor: 'thing#1', why: 'not on b; not on c' }]
-  expect(await emptied({ b: 'thing@1', c: 'thing@2' }, 'nobody')).toEqual([['b', 'c'], 0, left])
+  const left = [{ actor: 'thing#1', why: 'not on c; not on b' }]
+  expect(await emptied({ b: 'thing@1', c: 'thing@2' }, 'nobody')).toEqual([['b', 'c', 'b'], 0, left])
 })

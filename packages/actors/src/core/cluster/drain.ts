@@ -1,8 +1,8 @@
 // Drains one thread of a node: moves its actors to the other nodes, round-robin, so that the process can exit.
 //
 // Invariants:
-// - An actor moves only to a node that is up and has its behavior, preferably in the same version. It stays only after
-//   all such nodes have refused it.
+// - An actor moves only to a node that is up and has its behavior, preferably in the same version. If all such nodes
+//   refuse it, it is offered again without its handlers, as after a rollback. It stays only if they refuse that too.
 // - An actor that cannot move stays alive here, and is reported with the reason.
 // - Actors that are pinned to this node stay, and are not reported.
 // - Actors that start during the drain move too. The drain ends when only immovable actors remain, or at the deadline.
@@ -46,6 +46,7 @@ export class Drain {
   readonly #staying = new Map<Cell, string>()
   /** For each actor, by node id: why that node's code refused the actor. */
   readonly #refusals = new Map<Cell, Map<string, string>>()
+  readonly #lastResorts = new Set<Cell>()
   #moved = 0
   readonly #seen = new Set<Cell>()
   /** True if an actor was moving to or from this thread during the drain. */
@@ -117,6 +118,7 @@ export class Drain {
       cell => this.#pickTarget(cell),
       until,
       () => cutAt,
+      this.#lastResorts,
     )
     this.#moved += moved
     for (const { cell, to, error } of refused) {
@@ -146,6 +148,11 @@ export class Drain {
     const name = `${baseName(behavior[source])}@`
     const refusals = this.#refusals.get(cell)
     const capable = up.filter(node => !refusals?.has(node.id) && node.behaviors.some(known => known.startsWith(name)))
+    if (capable.length === 0 && refusals !== undefined && !this.#lastResorts.has(cell)) {
+      this.#lastResorts.add(cell)
+      for (const { id, behaviors } of up) if (behaviors.includes(`${name}${behavior.version}`)) refusals.delete(id)
+      return this.#pickTarget(cell)
+    }
     if (capable.length === 0) {
       const why = [...(refusals?.values() ?? [])].join('; ') || `no other node has the behavior '${protocol.name}'`
       this.#staying.set(cell, why)

@@ -7,6 +7,7 @@
 import type { Home } from '../channels/home.ts'
 import { FIRST_REMOTE_THREAD } from '../platform.ts'
 import { cutGoroutine, cutLeftWork, reportCut } from '../supervision/cuts.ts'
+import { warnOfDropped } from '../supervision/standing-work.ts'
 import type { Cell } from '../turns/cell.ts'
 import { hasWorkUnderWay, managesOwnWork, type Work, workOf } from '../turns/under-way.ts'
 import type { ClusterThread } from './thread.ts'
@@ -29,11 +30,15 @@ export class RemainingWork {
   readonly #order: DrainOrder
   /** The program's transactions from before the drain. Later ones could keep the node for ever. */
   readonly #earlier: ReadonlySet<Work>
+  /** The pinned hosts that have data to give to other nodes. */
+  readonly #hosts: readonly Cell[]
 
   constructor(core: ClusterThread, order: DrainOrder) {
     this.#core = core
     this.#order = order
     this.#earlier = new Set(core.work.values().filter(({ kind }) => kind === 'transaction' && !core.phase.isLeaving))
+    this.#hosts = [...core.directory].filter(({ extra }) => extra?.handover !== undefined)
+    this.#handOver()
   }
 
   /** True if the drain should go on waiting, although no actor is left to move. */
@@ -42,12 +47,23 @@ export class RemainingWork {
     const { until, cutAt, stage } = this.#order
     const isEarly = platform.now() < cutAt
     const lastCall = until === Infinity ? cutAt : until - (until - cutAt) * RESERVED_SHARE
+    if (!this.#handOver() && (until === Infinity || platform.now() < lastCall)) return true
     if (platform.now() >= lastCall) return false
     if (work.values().some(entry => this.#earlier.has(entry) || isOwedElsewhere(entry))) return true
     if (!isEarly || stage === 'drain') return false
     if (work.values().some(({ cell, kind }) => kind === 'piped promise' && isUsersActor(cell!))) return true
     if (!this.#clusterGoesOn) return false
-    return [...directory].some(isAtWork) || [...channels.entries].some(({ known }) => isStillRead(known?.home))
+    return (
+      [...directory].some(cell => isAtWork(cell) || isAwaitedKey(cell, cutAt)) ||
+      [...channels.entries].some(({ known }) => isStillRead(known?.home))
+    )
+  }
+  /** Lets each host take its next step, and returns true if all have finished. */
+  #handOver(): boolean {
+    return (
+      this.#hosts.filter(host => host.status === 'running' && host.extra!.handover?.toOtherNodes() === false).length ===
+      0
+    )
   }
   get #clusterGoesOn(): boolean {
     return this.#core.nodes.hosting.some(({ state }) => state === 'up')
@@ -57,6 +73,7 @@ export class RemainingWork {
   cut(): void {
     if (!this.#clusterGoesOn) return // all actors stop with their work, as in a close
     cutLeftWork(this.#core, NODE_LEAVES)
+    for (const cell of this.#core.directory) if (isPinnedKey(cell)) warnOfDropped(cell, NODE_LEAVES)
     for (const cell of [...this.#core.directory].filter(isAtWork)) {
       if (cell.extra?.run !== undefined) cutGoroutine(cell, NODE_LEAVES)
       else for (const kind of workOf(cell)) reportCut(cell, kind)
@@ -67,6 +84,16 @@ export class RemainingWork {
 /** What is pinned to the node serves until the end, and may never be without work. Keys get no more messages. */
 function isUsersActor(cell: Cell): boolean {
   return !managesOwnWork(cell) && (cell.extra?.resident !== true || cell.extra.as !== undefined)
+}
+
+const isPinnedKey = ({ extra }: Cell): boolean => extra?.resident === true && extra.as !== undefined
+
+/** A key that cannot move gets the time to handle its messages, and the timers that those have set. */
+function isAwaitedKey(cell: Cell, until: number): boolean {
+  if (!isPinnedKey(cell)) return false
+  const { turn, mailbox, extra } = cell
+  if (turn !== undefined || mailbox?.count || extra!.concurrentTurns?.size) return true
+  return extra!.timers?.values().some(({ isAwaited, due }) => isAwaited && due < until) === true
 }
 
 /** True for the work of an actor that has moved, and of a proxy, which passes on the messages of others. */

@@ -120,6 +120,7 @@ export abstract class ActorScope extends Scope {
     if (routed !== undefined) {
       const child = core.directory.at(address)!
       child.ensureExtra().as = routed
+      if (child.record !== 0) core.checkpoints.placed(child) // again, now with its key
       if (cell.extra?.merges !== true) core.leaseGate.bind(child)
     }
     return new ActorRef(address, cell)

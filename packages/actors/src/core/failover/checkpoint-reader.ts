@@ -36,6 +36,9 @@ export class SavedActor {
   /** The actor's protocol (its behavior's name, version and handlers) at the time the record was written. */
   readonly #protocol: Protocol
   readonly #state: Uint8Array | undefined
+  readonly #as: SpawnExtras[3]
+  /** The records of its keys, if the actor is a host. */
+  readonly keys: Uint8Array[] = []
   readonly address: Address
   readonly epoch: number
   readonly parent: Address | undefined
@@ -46,7 +49,8 @@ export class SavedActor {
     const { home, birth, serial, protocol, bytes } = record
     const [flags, epoch, , first] = headOf(bytes)
     const extras = (flags & HAS_EXTRAS) === 0 ? undefined : this.#decodeExtras(core, bytes, first)
-    const [parent, name, sealed] = extras ?? []
+    const [parent, name, sealed, as] = extras ?? []
+    this.#as = as
     this.#core = core
     this.#spawnRecord = bytes
     this.#initAt = (flags & INIT) === 0 ? -1 : HEAD_BYTES + first
@@ -85,6 +89,10 @@ export class SavedActor {
     cell.turns = (core.platform.random() * 2 ** 30) | 0 // not negative, or other nodes would refuse its move
     cell.ensureExtra().epoch = this.epoch
     cell.ensureExtra().name = this.name
+    if (this.#as !== undefined) {
+      cell.ensureExtra().as = core.copyFor(this.#as, cell) as SpawnExtras[3]
+      core.leaseGate.bind(cell)
+    }
     if (this.#state !== undefined) restore(cell, this.#state, this.#protocol)
     return cell
   }
@@ -114,16 +122,24 @@ export function savedActors(core: FailoverThread, thread: number): SavedActor[] 
   const sources = new Map<number, Source>()
   const spawnRecords = new Map<string, VaultRecord>()
   const states = new Map<string, VaultRecord>()
+  const keyRecords: VaultRecord[] = []
   for (const record of core.platform.vaultOf(thread)) {
     const { kind, handle, bytes } = record
     if (kind === 'source') sources.set(handle, core.platform.codec.decode(bytes, 0, bytes.length, core) as Source)
+    else if (kind === 'key') keyRecords.push(record)
     else keepNewer(kind === 'birth' ? spawnRecords : states, record)
   }
-  return [...spawnRecords].map(([key, birth]) => {
+  const actors = new Map<string, SavedActor>()
+  for (const [key, birth] of spawnRecords) {
     const state = states.get(key)
     const source = sources.get(headOf(birth.bytes)[2])
-    return new SavedActor(core, birth, source, state && epochOf(state) === epochOf(birth) ? state.bytes : undefined)
-  })
+    actors.set(
+      key,
+      new SavedActor(core, birth, source, state && epochOf(state) === epochOf(birth) ? state.bytes : undefined),
+    )
+  }
+  for (const record of keyRecords) actors.get(actorOf(record))?.keys.push(record.bytes)
+  return [...actors.values()]
 }
 
 /**
@@ -138,9 +154,10 @@ export function* spawnRecordsOf(core: FailoverThread, thread: number): Iterable<
   }
 }
 
+const actorOf = ({ home, birth, serial }: VaultRecord): string => `${home}.${birth}.${serial}`
+
 function keepNewer(all: Map<string, VaultRecord>, record: VaultRecord): void {
-  const { home, birth, serial } = record
-  const key = `${home}.${birth}.${serial}`
+  const key = actorOf(record)
   const known = all.get(key)
   if (known === undefined || epochOf(known) < epochOf(record)) all.set(key, record)
 }

@@ -3,11 +3,13 @@
 //   source  {url, name} of a behavior, as msgpack; written once for all its actors
 //   birth   the spawn record. Header: flags, epoch, source handle, length of the extras. Then `SpawnExtras`; the init.
 //   state   Header: epoch, incarnations, encoding, length of the state. Then the state; `StateExtras`, if any.
+//   key     [key, value] of a host's key, as msgpack, without a header
 //
 // Invariants:
 // - A record holds no reference into this thread's heap.
 // - All records share one buffer, whose content is valid until the next write.
 // - Writing a record does not transfer the channel ends in it, since the record may never be read.
+import type { RoutedRef } from '../actors/keyed-ref.ts'
 import { ActorRef } from '../actors/ref.ts'
 import { copyBytes, packState, type RefuseMove, type RuntimeStateWire, runtimeStateOf } from '../moving/snapshot.ts'
 import { type Source, source } from '../behaviors/definition.ts'
@@ -28,7 +30,12 @@ export const INIT = 8
  * The optional part of the record from which an actor is respawned after a thread loss. A wrapped behavior has its
  * source (where to load it from) here, serialized, as its options may be instances.
  */
-export type SpawnExtras = [parent: ActorRef | undefined, name: string | undefined, source: Uint8Array | undefined]
+export type SpawnExtras = [
+  parent: ActorRef | undefined,
+  name: string | undefined,
+  source: Uint8Array | undefined,
+  as: RoutedRef | undefined,
+]
 /** The runtime state (timers, watches, restarts) that follows the actor's state in a state record. */
 export type StateExtras = RuntimeStateWire & { timersMade: number; restarts: readonly number[] }
 
@@ -75,7 +82,7 @@ export class RecordWriter {
     if (parent !== undefined || extra?.name !== undefined || sourceRecord === 0) {
       flags |= HAS_EXTRAS
       const sealed = sourceRecord === 0 ? copyBytes(core.platform.codec.pack(loaded!.behavior[source])) : undefined
-      const extras: SpawnExtras = [parent && new ActorRef(parent, undefined), extra?.name, sealed]
+      const extras: SpawnExtras = [parent && new ActorRef(parent, undefined), extra?.name, sealed, extra?.as]
       at = this.#writeValue(at, extras)
     }
     const first = at - HEAD_BYTES
@@ -85,6 +92,16 @@ export class RecordWriter {
     }
     this.#writeHeader(flags, epochOf(cell), sourceRecord, first)
     return at
+  }
+
+  key(key: string, value: unknown): number {
+    const { entries } = this.#core.channels
+    entries.begin()
+    try {
+      return this.#writeValue(0, [key, value])
+    } finally {
+      if (entries.gave) entries.undo()
+    }
   }
 
   /** Writes a state record. Throws the error that `refuse` creates if the state cannot be serialized. */

@@ -27,6 +27,9 @@ export class Checkpoints {
    * spawn record instead.
    */
   readonly #sources = new Map<LoadedBehavior, number>()
+  /** By host: the handles of the records of its keys. */
+  readonly #keyRecords = new Map<Cell, Map<string, number>>()
+  readonly #revivedKeys = new WeakMap<Cell, Map<string, unknown>>()
 
   constructor(core: FailoverThread) {
     this.#core = core
@@ -43,9 +46,13 @@ export class Checkpoints {
     if (vault === undefined || !canBeRevived(cell)) return
     const sourceRecord = this.#sourceOf(cell)
     const end = sourceRecord < 0 ? -1 : this.#writer.birth(cell, sourceRecord)
-    cell.record = end < 0 ? 0 : vault.put(0, 'birth', cell.address, this.#writer.bytes, 0, end)
+    // The address may know a newer protocol than the code that runs here, as after a rollback.
+    const { home, birth, serial } = cell.address
+    const actor = { home, birth, serial, protocol: cell.loaded!.protocol }
+    const record = end < 0 ? 0 : vault.put(cell.record, 'birth', actor, this.#writer.bytes, 0, end)
     this.#writer.shrink()
-    if (cell.record === 0) this.#onVaultFull(cell)
+    if (record === 0) this.#onVaultFull(cell)
+    else cell.record = record
   }
   /**
    * Returns the handle of the stored record that names the behavior's module; 0 if that must be embedded in the actor's
@@ -91,7 +98,40 @@ export class Checkpoints {
   gone(cell: Cell): void {
     if (cell.record !== 0) this.#core.platform.vault!.drop(cell.record)
     cell.record = 0
+    if (this.#keyRecords.size > 0) this.#dropKeys(cell)
     this.lifeEnded(cell)
+  }
+
+  // ── the keys of hosts (hosting/keys/key-checkpoints.ts) ───────────────────────────────────────────────────────
+
+  saveKey(host: Cell, key: string, value: unknown): void {
+    if (host.record === 0) return
+    const vault = this.#core.platform.vault!
+    const records = this.#keyRecords.get(host) ?? new Map<string, number>()
+    this.#keyRecords.set(host, records)
+    const known = records.get(key) ?? 0
+    if (value === undefined) return records.delete(key) ? vault.drop(known) : undefined
+    const end = this.#writer.key(key, value)
+    const record = vault.put(known, 'key', host.address, this.#writer.bytes, 0, end)
+    this.#writer.shrink()
+    if (record === 0) this.#onVaultFull(host)
+    else records.set(key, record)
+  }
+  /** Copies the records of a revived host's keys from the lost thread's vault, before that is emptied. */
+  reviveKeys(host: Cell, records: readonly Uint8Array[]): void {
+    const { codec } = this.#core.platform
+    const values = new Map(records.map(bytes => codec.decode(bytes, 0, bytes.length, host) as [string, unknown]))
+    for (const [key, value] of values) this.saveKey(host, key, value)
+    this.#revivedKeys.set(host, values)
+  }
+  takeRevivedKeys(host: Cell): ReadonlyMap<string, unknown> {
+    const values = this.#revivedKeys.get(host)
+    this.#revivedKeys.delete(host)
+    return values ?? new Map()
+  }
+  #dropKeys(host: Cell): void {
+    for (const record of this.#keyRecords.get(host)?.values() ?? []) this.#core.platform.vault!.drop(record)
+    this.#keyRecords.delete(host)
   }
 
   // ── incarnations ──────────────────────────────────────────────────────────────────────────────────────────────

@@ -45,6 +45,8 @@ interface Task {
 }
 
 export class Revival {
+  /** Called when it is known which actors are alive, and where. */
+  readonly onEnd: (() => void)[] = []
   readonly #core: FailoverThread
   /** The queue of revivals, each of which restores the actors of some lost threads here. The first is in progress. */
   readonly #tasks: Task[] = []
@@ -211,6 +213,7 @@ export class Revival {
     this.#elsewhere.clear()
     this.#ended.clear()
     for (const id of [...this.#unknown.keys()]) this.releaseFrames(id)
+    for (const run of this.onEnd.splice(0)) run()
   }
 
   async #revive(lost: readonly number[], quarantined: ReadonlySet<ActorId>): Promise<string[]> {
@@ -242,7 +245,7 @@ export class Revival {
     return route.epoch > epoch && !route.guessed && !this.#core.peers.hasLost(route.threadId)
   }
 
-  #place(cell: Cell, { epoch, hasState }: SavedActor): void {
+  #place(cell: Cell, { epoch, hasState, keys }: SavedActor): void {
     const core = this.#core
     const { address } = cell
     const { routes, platform, outbound, timers, peers } = core
@@ -250,7 +253,7 @@ export class Revival {
     // The revived actor's epoch (move count) must also exceed that of a move which the lost thread committed but never
     // completed.
     more.epoch = Math.max(epoch + 1, address.route?.epoch ?? 0) + 1
-    more.revivedFresh = !hasState
+    more.revivedFresh = !hasState && keys.length === 0
     core.directory.add(cell)
     routes.revived(cell)
     this.releaseFrames(address.id)
@@ -265,6 +268,9 @@ export class Revival {
     for (const timer of more.timers?.values() ?? []) if (!timer.idle) timers.set(timer, timer.due)
     if (hasState) core.checkpoints.arrived(cell)
     else core.checkpoints.placed(cell)
+    if (keys.length > 0) core.checkpoints.reviveKeys(cell, keys)
+    // The actor of a key stops unless its host still knows it, or the key would get a second one.
+    if (more.as !== undefined) this.onEnd.push(() => core.calls.orphaned(cell.parent!, cell))
     core.emit('revived', { actor: address.id, checkpoint: hasState })
     life.revive(cell, hasState)
   }

@@ -40,6 +40,7 @@ import { isAlive } from '../supervision/lifecycle.ts'
 import * as turns from '../turns/turns.ts'
 import { upgradeInPlace } from './restore.ts'
 import { FIRST_REMOTE_THREAD } from '../platform.ts'
+import { withoutHandlers } from '../behaviors/succession.ts'
 import { toRemoteBehavior } from '../behaviors/by-name.ts'
 import type { LoadedBehavior } from '../behaviors/protocol.ts'
 import { cutContext } from '../supervision/cuts.ts'
@@ -149,7 +150,7 @@ export class Departure {
 }
 
 /** How a move treats its actor's work under way. */
-export type MoveTerms = Pick<MoveRequest, 'isAutomatic' | 'cutAt' | 'isRetried'>
+export type MoveTerms = Pick<MoveRequest, 'isAutomatic' | 'cutAt' | 'isRetried' | 'isLastResort'>
 /** Balancing waits for a moment without work, and never cuts any. */
 const BALANCING: MoveTerms = { isAutomatic: true, cutAt: Infinity, isRetried: false }
 
@@ -255,7 +256,8 @@ export class Departures {
     const refusal = this.#refusal(cell, request.to)
     if (refusal !== undefined) return this.#finishRequest(cell, request, refusal)
     if (request.to === core.platform.thread) {
-      if (!core.upgrades.replaces(cell.loaded!)) return this.#finishRequest(cell, request, undefined)
+      if (!core.upgrades.replaces(cell.loaded!) && extra!.handover === undefined)
+        return this.#finishRequest(cell, request, undefined)
     } else {
       const route = core.routes.routeTo(address)
       if (extra!.senderFence !== undefined) return
@@ -283,7 +285,10 @@ export class Departures {
       if (error === undefined) this.tryStartMove(cell)
       else this.#finishRequest(cell, request, notLoadable(cell, to, error))
     }
-    return this.loadable.has(loaded, to, onResult)
+    const offered = request.isLastResort
+      ? { behavior: loaded.behavior, protocol: withoutHandlers(loaded.protocol) }
+      : loaded
+    return this.loadable.has(offered, to, onResult)
   }
 
   /** Completes one move request, and starts the next. */
@@ -589,7 +594,11 @@ export class LoadableBehaviors {
   /**
    * True if the thread is known to have loaded the behavior. Otherwise asks it, and calls `onResult` with any error.
    */
-  has({ protocol, behavior }: LoadedBehavior, thread: number, onResult: (error: unknown) => void): boolean {
+  has(
+    { protocol, behavior }: Pick<LoadedBehavior, 'protocol' | 'behavior'>,
+    thread: number,
+    onResult: (error: unknown) => void,
+  ): boolean {
     let known = this.#known.get(thread)
     if (known === undefined) this.#known.set(thread, (known = new Map()))
     const found = known.get(protocol.number)

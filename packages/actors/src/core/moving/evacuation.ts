@@ -21,6 +21,7 @@ export interface RefusedMove {
 /**
  * Moves the given actors to other threads. `targetOf` returns each actor's target, or undefined to skip it. `until` is
  * the deadline, on the clock that all threads share. `cutAtOf` returns the time until which an actor's work keeps it.
+ * The actors in `lastResorts` may go to code that lacks some of their handlers.
  */
 export async function moveAway(
   core: MovingThread,
@@ -28,6 +29,7 @@ export async function moveAway(
   targetOf: (cell: Cell) => number | undefined,
   until: number,
   cutAtOf: (cell: Cell) => number,
+  lastResorts?: ReadonlySet<Cell>,
 ): Promise<{ moved: number; refused: RefusedMove[] }> {
   const refused: RefusedMove[] = []
   let moved = 0
@@ -39,7 +41,12 @@ export async function moveAway(
       // The actor may have stopped or left while earlier actors were moved.
       const to = cell.status === 'running' ? targetOf(cell) : undefined
       if (to === undefined) continue
-      const terms = { isAutomatic: false, cutAt: cutAtOf(cell), isRetried: true }
+      const terms = {
+        isAutomatic: false,
+        cutAt: cutAtOf(cell),
+        isRetried: true,
+        isLastResort: lastResorts?.has(cell) === true,
+      }
       try {
         await core.handoffs.departures.request(
           cell,

@@ -85,6 +85,7 @@ function populateCell(
     more.as = as
     threadOf(cell).leaseGate.bind(cell)
   }
+  if (sourceProtocol.methods.size === 0 && sourceProtocol.version === loaded.protocol.version) dropUnknownCalls(cell)
   checkCalls(cell, sourceProtocol)
   const { stateChecks, upgrades } = threadOf(cell)
   if (isRemoteBehavior(from) || upgrades.isUpgraded(loaded.behavior)) stateChecks.compareFields(cell)
@@ -102,6 +103,22 @@ function restoreState(cell: Cell, sourceProtocol: Protocol, plain: unknown): voi
   } catch (error) {
     if (!(error instanceof UpgradeRefused)) throw error
     throw moveFailure(cell.address, 'upgrade', error.message, error.cause)
+  }
+}
+/** After a rollback (`withoutHandlers`): ends the timers and watches whose handlers only the newer release had. */
+function dropUnknownCalls(cell: Cell): void {
+  const { extra, loaded, core } = cell
+  for (const calls of [extra!.timers, extra!.watching] as (Map<unknown, UserTimer | Watch> | undefined)[]) {
+    for (const [key, call] of calls ?? []) {
+      if (loaded!.methods[call.method] !== undefined) continue
+      call.cancelled = true
+      calls!.delete(key)
+      const what = `${call instanceof Watch ? 'watch' : 'timer'} for '${core.platform.methods.text(call.method)}'`
+      threadOf(cell).stateChecks.warnOnce(
+        cell,
+        `an actor of '${loaded!.protocol.name}' has lost its ${what}, as the code of this node has no such handler`,
+      )
+    }
   }
 }
 /** Throws MoveFailed if a newer version of the behavior lacks a handler that a timer or a watch will call. */

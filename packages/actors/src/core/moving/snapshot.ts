@@ -14,6 +14,7 @@ import type { MoveRequest } from '../turns/extra.ts'
 import { MoveFailed, NotSendable, type TroupeError, messageOf } from '../errors.ts'
 import { type SelfCall, type TimerData, UserTimer, type Watch, type WatchData } from '../turns/self-calls.ts'
 import { type RemoteBehavior, toRemoteBehavior } from '../behaviors/by-name.ts'
+import { withoutHandlers } from '../behaviors/succession.ts'
 import type { Mailbox, TakenMessage } from '../turns/mailbox.ts'
 import type { PackedActor } from '../frames/move-frame.ts'
 import { FIRST_REMOTE_THREAD, MAX_REMOTE_FRAME_BYTES, type Packed } from '../platform.ts'
@@ -75,11 +76,11 @@ const nonEmpty = <T extends readonly unknown[]>(list: T): T | undefined => (list
 // ── packing ───────────────────────────────────────────────────────────────────────────────────────────────────
 
 /** Serializes an actor without changing it. Throws a MoveFailed that names the value that is not sendable. */
-export function pack(cell: Cell, { to, isAutomatic }: MoveRequest): PackedActor {
+export function pack(cell: Cell, { to, isAutomatic, isLastResort = false }: MoveRequest): PackedActor {
   const { entries } = threadOf(cell).channels
   entries.begin()
   try {
-    const snapshot = packed(cell, to)
+    const snapshot = packed(cell, to, isLastResort)
     if (isAutomatic) refuseLoss(cell)
     return snapshot
   } catch (error) {
@@ -105,8 +106,8 @@ function copiedParts(behavior: BehaviorValue, state: unknown): unknown[] {
   const layers = state as Record<string, unknown>
   return [layers[OWN], ...copiedParts(inner, layers[INNER])]
 }
-function packed(cell: Cell, to: number): PackedActor {
-  const rest = metadataOf(cell, to)
+function packed(cell: Cell, to: number, isLastResort: boolean): PackedActor {
+  const rest = metadataOf(cell, to, isLastResort)
   // For another node, encode in the wire format directly. Encoding twice would double the time for which the actor is
   // suspended.
   const write = to < FIRST_REMOTE_THREAD ? packPlain : packForRemoteNode
@@ -120,7 +121,7 @@ function packed(cell: Cell, to: number): PackedActor {
     `it has ${bytes} bytes; another node takes at most ${MAX_REMOTE_FRAME_BYTES}, so keep the state in several smaller actors`,
   )
 }
-function metadataOf(cell: Cell, to: number): unknown[] {
+function metadataOf(cell: Cell, to: number, isLastResort: boolean): unknown[] {
   const { extra, loaded, turns, pinned, init, parent } = cell
   const from = loaded!.behavior[source]
   // The target has already loaded the behavior. Its protocol number identifies it only within this process, and only if
@@ -128,7 +129,7 @@ function metadataOf(cell: Cell, to: number): unknown[] {
   const isSameNode = to < FIRST_REMOTE_THREAD
   const composed = 'inner' in from ? from : undefined
   const rest: SnapshotMetadata = [
-    isSameNode ? composed : toRemoteBehavior(from, loaded!.protocol),
+    isSameNode ? composed : toRemoteBehavior(from, isLastResort ? withoutHandlers(loaded!.protocol) : loaded!.protocol),
     isSameNode ? loaded!.protocol.number : undefined,
     turns >>> 0, // other nodes reject a negative number here
     extra?.endedIncarnations ?? 0,
@@ -200,7 +201,8 @@ export function packState(cell: Cell, refuse: RefuseMove, write = packPlain): Pa
   const packed = plainState(cell, refuse, write)
   const bytes = packed.end - packed.start
   const maxBytes = core.limits.snapshot
-  if (bytes <= maxBytes) return packed
+  // A host with a handover has the states of many actors, and moves only within its process.
+  if (bytes <= maxBytes || cell.extra?.handover !== undefined) return packed
   throw refuse(
     address,
     'too-large',

@@ -333,6 +333,8 @@ export class ActorCalls extends Calls<CallName, CalledThread> {
   watch(address: Address, watcher: Address): void {
     const { cell, gone } = this.#locate(address)
     const { core } = this
+    // An actor of a lost thread may yet come back here.
+    if (gone && core.takeover.isReviving) return core.takeover.afterRevival(() => this.watch(address, watcher))
     if (cell !== undefined || gone) return watched(core, address, cell, watcher)
     const threadId = core.routes.threadIdOf(address)
     if (core.peers.isGone(threadId)) this.ended(watcher, lostWith(address, threadId))

@@ -5,6 +5,7 @@
 // Invariants:
 // - `attention` is set while anything here must be handled before the next turn.
 // - Local children are linked by cell. Remote children are keyed by id, because each ref has its own Address object.
+import type { Handover } from './handover.ts'
 import type { Cell } from './cell.ts'
 import type { Address } from '../actors/address.ts'
 import type { ActorTransactions } from './transactions.ts'
@@ -58,6 +59,8 @@ export interface MoveRequest {
   readonly cutAt: number
   /** True if the requester tries again, so that the request fails at once while work keeps the actor. */
   readonly isRetried: boolean
+  /** True if the actor may go to code that lacks some of its handlers, as it would otherwise end with its node. */
+  readonly isLastResort?: boolean
   readonly done: (error: TroupeError | undefined) => void
 }
 
@@ -101,6 +104,7 @@ class RareFields {
   merges = false
   /** True if the actor stays on its node when the node retires, and stops last (core/cluster/retire.ts). */
   resident = false
+  handover: Handover | undefined = undefined
   /** True if the actor serves other actors, so a closing system stops it only after their `stopping` hooks. */
   stopsLast = false
   /** The goroutine's runner, if the actor is a goroutine. */

@@ -12,13 +12,13 @@ import type { Cell } from '../turns/cell.ts'
 import { leaveChannels } from '../channels/relocation.ts'
 import { rejectAsks } from '../supervision/shutdown.ts'
 import { ActorStopped, SystemClosed, UpgradeFailed } from '../errors.ts'
+import { familyOf, isFamilyMember } from './family.ts'
 import { isGroupProxy } from '../groups/groups.ts'
 import { moveAway } from '../moving/evacuation.ts'
 import { requestStop } from '../supervision/lifecycle.ts'
 import { RESOURCE_CLOSE_TIMEOUT_MS, resourcesOf } from '../resources.ts'
 import type { UpgradeThread } from './thread.ts'
-import type { Address } from '../actors/address.ts'
-import { layersIn } from '../behaviors/traits.ts'
+import { layersIn, type Named } from '../behaviors/traits.ts'
 import { type Cut, cutGoroutine, cutLeftWork } from '../supervision/cuts.ts'
 import { isSettling, settle, SETTLE_POLL_MS } from '../supervision/settling.ts'
 import { managesOwnWork } from '../turns/under-way.ts'
@@ -105,10 +105,16 @@ class Evacuation {
       if (core.phase.isStoppingAll) throw new SystemClosed('upgrade: the system is closed')
       if (left.length > 0 && now > until) return this.#onDeadline(left)
       for (const cell of left) if (cell.extra?.run !== undefined) this.#endGoroutine(cell, now)
-      const actors = left.filter(({ extra }) => extra?.run === undefined)
+      const actors = left.filter(({ extra }) => extra?.run === undefined && extra?.handover === undefined)
       const { moved, refused } = await moveAway(core, actors, () => this.#target, until, cutAtOf)
       this.#moved += moved
       if (refused.length > 0) throw refused[0]!.error
+      for (const host of left.filter(({ extra }) => extra?.handover !== undefined))
+        this.#moved += await familyOf(core, host).tryMove(
+          this.#target,
+          until,
+          this.#hasUpgradedKeys(host) ? cutAt : Infinity,
+        )
       await core.sleep(actors.length > 0 ? POLL_INTERVAL_MS : SETTLE_POLL_MS)
     }
     if (isForced) cutLeftWork(core, THREAD_ENDS)
@@ -130,13 +136,22 @@ class Evacuation {
   }
   #mustGo(cell: Cell): boolean {
     const { loaded, extra, address, parent } = cell
+    if (isFamilyMember(this.#core, cell)) return false
+    // A family of other behaviors follows when the upgrade is over.
+    if (extra?.handover !== undefined)
+      return this.#hasUpgradedKeys(cell) || limitsByThread.get(this.#core) === this.#limits
     if (this.#inPlace) return loaded !== undefined && extra?.run === undefined && this.#core.upgrades.replaces(loaded)
     if (isGroupProxy(cell)) return false
     if (this.#isUpgraded(address)) return true
     if (extra?.run !== undefined) return parent === undefined || this.#isUpgraded(parent)
     return !isSettling(cell) || settle(cell, Infinity)
   }
-  #isUpgraded({ protocol }: Address): boolean {
+  #hasUpgradedKeys(host: Cell): boolean {
+    return this.#inPlace
+      ? familyOf(this.#core, host).isOutdated
+      : this.#isUpgraded({ protocol: host.extra!.handover!.inner.name })
+  }
+  #isUpgraded({ protocol }: { readonly protocol: Named }): boolean {
     const { names, isForced } = this.#limits
     return isForced || this.#inPlace || layersIn(protocol).some(({ name }) => names.includes(name))
   }

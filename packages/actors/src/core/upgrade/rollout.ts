@@ -99,6 +99,7 @@ async function rollOut(
   if (core.phase.isStoppingAll) throw new SystemClosed('upgrade: the system is closed')
   const behaviors = await core.platform.module!(url)
   if (behaviors.length === 0) throw new InvalidCall(`upgrade: ${url} defines no behavior at module level`)
+  for (const behavior of behaviors) core.upgrades.offered.add(behavior[source].url)
   const upgraded = behaviors.map(behavior => ({
     name: behavior.name,
     from: previousVersion(core, behavior),

@@ -13,10 +13,20 @@ import { receiver, type Sends } from '../host.ts'
 
 /** True if an actor of this thread has stopped or is about to, so that it would not handle a new message. */
 export function isEnding(by: Sends, ref: AnyRef): boolean {
-  const cell = receiver(by).core.directory.at((ref as unknown as ActorRef).address)
+  const cell = localCell(by, ref)
   if (cell === undefined) return true
   const { status, extra } = cell
   return status === 'stopping' || status === 'stopped' || extra?.stopping === true || extra?.draining === true
+}
+
+/** Tells the followers of an actor of this thread that its state has changed outside its turns, as by a merge. */
+export function refreshLiveAnswers(by: Sends, ref: AnyRef): void {
+  localCell(by, ref)?.extra?.feed?.onChangedElsewhere(false)
+}
+
+function localCell(by: Sends, ref: AnyRef): Cell | undefined {
+  const { directory, routes } = receiver(by).core
+  return directory.at(routes.of((ref as unknown as ActorRef).address))
 }
 
 /** The size of the messages that each host holds. */

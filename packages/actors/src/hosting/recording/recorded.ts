@@ -79,7 +79,8 @@ export function namesIn(behavior: AnyBehavior): BehaviorNames {
 export async function behaviorNamed(by: Sends, name: string | BehaviorNames): Promise<AnyBehavior> {
   const { core } = receiver(by)
   const names = typeof name === 'string' ? { name, isInternal: true as const } : name
-  const load = async (): Promise<AnyBehavior> => await core.platform.load(await findLocalSource(core, names))
+  const load = async (): Promise<AnyBehavior> =>
+    core.upgrades.newest(await core.platform.load(await findLocalSource(core, names)))
   return await core.noted(load(), `the behavior '${names.name}'`)
 }
 /**

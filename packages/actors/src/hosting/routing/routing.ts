@@ -5,6 +5,7 @@
 // is reported as ended has ended.
 import type { AnyBehavior } from '../../api/behavior.ts'
 import type { ActorRef } from '../../core/actors/ref.ts'
+import type { Handover } from '../../core/turns/handover.ts'
 import { receiver, type Sends } from '../host.ts'
 import { endChildren } from '../../core/supervision/dependents.ts'
 import type { KeyedRefs } from '../../core/actors/keyed-ref.ts'
@@ -108,10 +109,13 @@ export function unpipe(ctx: Sends): void {
 /**
  * Pins the calling actor to this node, because it holds something that cannot move, such as a file. Call it in each
  * `started`. When the node is drained or leaves, the actor stays, is not reported as left behind, and stops after all
- * other actors have moved or stopped. A pinned actor stops after the pinned actors that it watches.
+ * other actors have moved or stopped. A pinned actor stops after the pinned actors that it watches. A host that
+ * holds the data of its children passes a `handover`, by which a drain and an upgrade take that data along.
  */
-export function pinToNode(ctx: Sends): void {
-  receiver(ctx).cell!.ensureExtra().resident = true
+export function pinToNode(ctx: Sends, handover?: Handover): void {
+  const extra = receiver(ctx).cell!.ensureExtra()
+  extra.resident = true
+  extra.handover = handover
 }
 
 /**
@@ -120,7 +124,14 @@ export function pinToNode(ctx: Sends): void {
  * parent.
  */
 export function keepChildrenAvailable(ctx: Sends): void {
-  receiver(ctx).cell!.ensureExtra().merges = true
+  const { core, cell } = receiver(ctx)
+  const extra = cell!.ensureExtra()
+  extra.merges = true
+  // Children that have moved here before their parent were bound to the leases on arrival.
+  for (const address of extra.remoteChildren?.values() ?? []) {
+    const child = core.directory.at(core.routes.of(address))
+    if (child !== undefined) child.ensureExtra().leased = false
+  }
 }
 
 /**
@@ -129,7 +140,7 @@ export function keepChildrenAvailable(ctx: Sends): void {
  */
 export function stateOfParent(ctx: Sends): unknown {
   const { core, cell } = receiver(ctx)
-  return cell?.parent && core.directory.at(cell.parent)?.state
+  return cell?.parent && core.directory.at(core.routes.of(cell.parent))?.state
 }
 
 /**

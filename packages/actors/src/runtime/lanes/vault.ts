@@ -31,7 +31,7 @@ export const FREE = 0
 const HALF_BITS = 2
 const HALF_MASK = 3
 
-const KINDS: readonly VaultRecordKind[] = ['source', 'birth', 'state']
+const KINDS: readonly VaultRecordKind[] = ['source', 'birth', 'state', 'key']
 /** Builds a record's STATE word. `half`, 1 or 2, selects which of the record's two buffers holds the current data. */
 export function stateWord(kind: VaultRecordKind, half: number): number {
   return ((KINDS.indexOf(kind) + 1) << HALF_BITS) | half

@@ -44,6 +44,8 @@ const MAX_EXPULSION_DELAY_MS = 60
 const UNKNOWN_NODE_TIMEOUT_MS = 1_000
 /** How long a node that has left waits for others to acknowledge what it sent last, as a real node does. */
 const LINGER_MS = 500
+/** After a test, nodes learn this late of each other's end, so that only a close that waits for one takes steps for it. */
+const LAST_NOTICE_MS = 2_000
 
 export class SimCluster {
   readonly scheduler: SimScheduler
@@ -51,7 +53,7 @@ export class SimCluster {
   readonly database: SimDatabase
   readonly #options: SimClusterOptions
   #registryNode = ''
-  /** True once the test is over. The nodes then close without noticing each other's end. */
+  /** True once the test is over. All nodes then close at once. */
   #isEnding = false
 
   constructor(scheduler: SimScheduler, options: SimClusterOptions) {
@@ -268,7 +270,14 @@ export class SimCluster {
     }
   }
   async #announceLeft(node: SimNode): Promise<void> {
-    const isMember = (): boolean => !this.#isEnding && this.members.includes(node)
+    if (this.#isEnding) {
+      for (const other of this.#others(node))
+        void this.scheduler
+          .after(LAST_NOTICE_MS, undefined)
+          .then(() => other.world.threads[0]!.core.phase.isClosed || this.#markDown(other, node, 'it has left', true))
+      return
+    }
+    const isMember = (): boolean => this.members.includes(node)
     const lingerEnd = this.scheduler.now + LINGER_MS
     while (isMember() && node.hub.hub.pending && this.scheduler.now < lingerEnd)
       await this.scheduler.after(1, undefined)

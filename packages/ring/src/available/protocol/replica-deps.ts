@@ -12,7 +12,7 @@ import type { Reach } from './replicator.ts'
  */
 export interface ReplicaEffects {
   /** Reports that changes from other replicas were merged into these keys. */
-  merged?(keys: readonly string[]): void
+  merged?(keys: readonly string[], mayHaveEmptiedOthers?: boolean): void
   /**
    * Reports that a state is changing, possibly outside any handler. The implementer must call the replica's `flush`
    * after the running code ends.

@@ -102,7 +102,7 @@ export class Replica<S extends object> {
     this.#states = new States(deps, this.#writer, (key, part) => this.#record(key, part))
     this.#catchUp = new CatchUp(ANSWER_TIMEOUT_TRIPS * deps.messageDelayMs, deps.transferAt)
     this.#owners = owners
-    this.#reach = new Set(reach.nodes)
+    this.#reach = new Set([...reach.nodes, ...(reach.resigning ?? [])])
     this.#reportedReach = reach
     this.#log = new ChangeLog(saved?.snapshot?.log)
     this.#replicator = new Replicator(node, write, reach, (to, message) => effects.send(to, message))
@@ -340,7 +340,10 @@ export class Replica<S extends object> {
   #mergeAndJournal({ seen, over, gone, whole }: AnswerHeaderWire, news: readonly KeyStateWire[]): void {
     const all = { seen, over, gone, whole, news }
     this.#mergeAnswer(all)
-    this.#deps.effects.merged?.(news.map(({ key }) => key))
+    this.#deps.effects.merged?.(
+      news.map(({ key }) => key),
+      whole,
+    )
     this.#entries.push({ is: 'news', ...all })
   }
   #mergeAnswer({
@@ -416,7 +419,7 @@ export class Replica<S extends object> {
       this.#writer.retireSpareNames()
     this.#owners = owners
     const before = this.#reach
-    this.#reach = new Set(reach.nodes)
+    this.#reach = new Set([...reach.nodes, ...(reach.resigning ?? [])])
     this.#reportedReach = reach
     // a peer that returns has changes that it will not push, so they are requested without delay
     for (const [node, peer] of this.#peers) {
@@ -451,6 +454,9 @@ export class Replica<S extends object> {
       life: this.#deps.life,
       isFull: this.#isFull || undefined,
     }
+  }
+  get isOwner(): boolean {
+    return this.#owners.includes(this.#deps.node)
   }
   get life(): string {
     return this.#deps.life
@@ -522,7 +528,7 @@ export class Replica<S extends object> {
     this.#entries = []
     this.#replies = new Set()
     if (entries.length === 0) this.onSaved(0)
-    else this.#deps.effects.keep(entries, () => this.#snapshot())
+    else this.#deps.effects.keep(entries, () => this.snapshot())
   }
   /** Called when the journal entries that this replica passed to `keep` are on disk. */
   onSaved(saves = 1): void {
@@ -535,7 +541,11 @@ export class Replica<S extends object> {
     for (const answer of answers) answer()
     this.#sync()
   }
-  #snapshot(): Snapshot {
+  /** True if no reply waits for a disk. */
+  get isQuiet(): boolean {
+    return this.#replicator.isOver
+  }
+  snapshot(): Snapshot {
     const states = [...this.#states.all].map(([key, state]): [string, DeltaWire] => {
       return [key, { seen: new Map(), whole: true, fields: fullStateOf(state).fields }]
     })

@@ -18,6 +18,8 @@ export interface Reach {
   readonly nodes: readonly string[]
   /** How many of the first `nodes` are owners, which receive every change. */
   readonly owners: number
+  /** The reachable nodes that are no members any more. They get no changes, but owners catch up from them. */
+  readonly resigning?: readonly string[]
   /** True if every node that may have a replica is reachable. */
   readonly isWhole: boolean
 }

@@ -89,6 +89,9 @@ export class SummaryReceiver {
   #number = 0
   #statuses = new Map<number, ReplicaStatusWire>()
 
+  statusOf(shard: number): ReplicaStatusWire | undefined {
+    return this.#statuses.get(shard)
+  }
   /**
    * Applies a summary, and returns the status of all the sender's replicas by shard. Returns undefined if an earlier
    * summary was lost.

@@ -1,0 +1,45 @@
+// What a shard saves of keys whose behavior has a `checkpoint`, so that they survive the loss of its thread. An actor
+// comes back from its own checkpoint. The shard saves which actor that is, and the states of passivated keys.
+//
+// Invariant: from the spawn of its actor on, a key's state is in that actor's checkpoint, or in the shard's record.
+import type { Context } from '@troupe/actors'
+import { keyCheckpoints } from '@troupe/actors/hosting'
+import type { KeyedActor, UntypedRef } from './keyed-actor.ts'
+
+export interface KeptState {
+  readonly state: unknown
+}
+export interface ShardKeys {
+  readonly live: Map<string, KeyedActor>
+  /** The states of passivated actors, by key. */
+  readonly kept: Map<string, KeptState>
+  /** Saves what the shard has of a key. Undefined if the behavior has no checkpoint. It does not move. */
+  save?: ((key: string, kept?: KeptState) => void) | undefined
+}
+type SavedKey = readonly [child: UntypedRef | undefined, kept: KeptState | undefined]
+
+/** Saves all keys of a shard that has started or arrived, and sets `save`. */
+export function startSaving(ctx: Context<ShardKeys>): void {
+  const { state } = ctx
+  const checkpoints = keyCheckpoints<SavedKey>(ctx)
+  state.save = (key, kept = state.kept.get(key)) => {
+    const child = state.live.get(key)?.child
+    checkpoints.set(key, child === undefined && kept === undefined ? undefined : [child, kept])
+  }
+  for (const key of [...state.live.keys(), ...state.kept.keys()]) state.save(key)
+}
+
+/** Gives a revived shard its keys back. Resolves with false if it had saved none. */
+export async function restoreKeys(ctx: Context<ShardKeys, 'ended'>): Promise<boolean> {
+  const saved = await keyCheckpoints<SavedKey>(ctx).revived()
+  for (const [key, [child, kept]] of saved) {
+    if (kept !== undefined) ctx.state.kept.set(key, kept)
+    if (child === undefined) continue
+    // An actor that has handed in its state was about to stop.
+    const ending = kept !== undefined
+    ctx.state.live.set(key, { child, isHosted: false, used: ctx.now(), ending, waiting: 0, gone: undefined })
+    ctx.watch(child, 'ended', key)
+    if (ending) child.stop().catch(() => {})
+  }
+  return saved.size > 0
+}
