@@ -54,7 +54,7 @@ export function collectHandoffs(
 /** Resolves with a warning if nodes stay that may miss changes. A node that leaves answers for all that it has. */
 export async function handOffAtClose(host: DepartingHost, isLeaving: boolean): Promise<string | undefined> {
   const { replicas, members } = host
-  const { confirmed, stopping } = await transfer(host)
+  const { confirmed, stopping } = await transfer(host, isLeaving)
   if (isLeaving && whoStays(host) === 'node')
     return 'no node that stays and has opened the group can be reached to take its changes'
   const lacking = [...replicas].filter(
@@ -70,6 +70,7 @@ export async function handOffAtClose(host: DepartingHost, isLeaving: boolean): P
 /** Resolves with what other nodes have of each shard, and with the nodes that refused, as they stop too. */
 async function transfer(
   host: DepartingHost,
+  isLeaving: boolean,
 ): Promise<{ confirmed: ReadonlyMap<number, VersionVector>; stopping: ReadonlySet<string> }> {
   const confirmed = new Map<number, VersionVector>()
   for (const [shard, replica] of host.replicas) confirmed.set(shard, reportedBy(host.members.names, replica))
@@ -86,7 +87,7 @@ async function transfer(
     })
   }
   const until = host.now() + HANDOFF_TIMEOUT_MS
-  // what a node refuses, as it stops too, goes to the next one
+  // what a node refuses, as it stops too, goes to the next one; in a close, only what no other node has
   for (let failures = -1; failures < failed.size && host.now() < until;) {
     failures = failed.size
     const reachable = host
@@ -95,7 +96,11 @@ async function transfer(
     if (reachable.length === 0) break
     const staying = reachable.filter(({ state }) => state !== 'leaving')
     const eligible = (staying.length > 0 ? staying : reachable).map(({ name }) => name)
-    const transfers = collectHandoffs(host, eligible).flatMap(handoff =>
+    const replicas =
+      failures === 0 || isLeaving
+        ? host.replicas
+        : new Map([...host.replicas].filter(([shard, replica]) => !covers(confirmed.get(shard)!, ownChanges(replica))))
+    const transfers = collectHandoffs({ ...host, replicas }, eligible).flatMap(handoff =>
       handoff.owners.map(owner => send(handoff, owner)),
     )
     await select({ given: settled(Promise.all(transfers)), later: after(Math.max(0, until - host.now())) })

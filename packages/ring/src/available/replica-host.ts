@@ -137,7 +137,7 @@ declareTraits(replicaHost, {
   router: true,
   internal: true,
   inspection: hostInspection,
-  expendable: ['hear', 'hearAll', 'meet'],
+  expendable: ['hear', 'hearAll', 'meet', 'inherit'],
 })
 
 function route(

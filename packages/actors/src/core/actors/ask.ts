@@ -193,6 +193,10 @@ export class Ask extends TimerNode implements Asker {
     if (this.number >= 0) core.asks.remove(this)
     this.#hooks?.unfollow?.()
   }
+  /** True if the reply goes on to another caller, who would miss it if this thread ended. */
+  get isRelay(): boolean {
+    return false
+  }
 }
 
 const MIN_SLOTS = 64

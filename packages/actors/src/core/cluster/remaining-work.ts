@@ -53,6 +53,7 @@ export class RemainingWork {
     if (!isEarly || stage === 'drain') return false
     if (work.values().some(({ cell, kind }) => kind === 'piped promise' && isUsersActor(cell!))) return true
     if (!this.#clusterGoesOn) return false
+    if ([...this.#core.asks].some(({ isRelay }) => isRelay)) return true
     return (
       [...directory].some(cell => isAtWork(cell) || isAwaitedKey(cell, cutAt)) ||
       [...channels.entries].some(({ known }) => isStillRead(known?.home))

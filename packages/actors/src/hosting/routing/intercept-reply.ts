@@ -118,6 +118,9 @@ class Relay extends Ask {
   onValue!: (value: unknown) => void
   onError!: (error: TroupeError) => void
 
+  override get isRelay(): boolean {
+    return true
+  }
   override settle(value: unknown): void {
     if (this.settled) return
     super.settle(value)
