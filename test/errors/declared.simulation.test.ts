@@ -3,7 +3,7 @@ import { declareRefusals, node, pool, type Ref, Refusal, type System } from '@tr
 import { persistent, transaction, workflow } from '@troupe/actors/persistent'
 import { simulate, simulateNodes } from '@troupe/actors/testing'
 import { replicated } from '@troupe/paxos'
-import { available, sharded } from '@troupe/ring'
+import { available, sharded, singleton } from '@troupe/ring'
 import { expect, test, vi } from 'vitest'
 import { HttpError, mergingShop, NotFound, search, shop } from './shop.ts'
 
@@ -18,6 +18,9 @@ async function expectNotFound(call: Promise<unknown>): Promise<void> {
 const HOSTS: Record<string, (system: System) => Promise<unknown>> = {
   plain: system => system.spawn(shop),
   pool: system => system.spawn(pool(shop, { size: 1 })),
+  singleton: system => system.spawn(singleton(shop)),
+  'replicated keys': async system =>
+    (await system.spawn(sharded(replicated(shop, { replicas: 1, durable: false })))).at('a'),
   sharded: async system => (await system.spawn(sharded(shop))).at('a'),
   persistent: async system => (await system.spawn(sharded(persistent(shop)))).at('a'),
   replicated: system => system.spawn(replicated(shop, { replicas: 1, durable: false })),

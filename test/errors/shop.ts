@@ -4,6 +4,7 @@ import { counter, mergeable } from '@troupe/ring/mergeable'
 
 export class HttpError extends Error {
   readonly status: number
+  readonly options = { cause: new Error('the password is wrong'), retry: (): void => {}, of: this }
   constructor(status: number) {
     super(`status ${status}`)
     this.name = new.target.name

@@ -4,7 +4,7 @@ import { anyone, door, gateway } from '@troupe/actors/http'
 import { sharded } from '@troupe/ring'
 import { afterAll, expect, test } from 'vitest'
 import { createTestSystem } from '../harness/system.ts'
-import { HttpError, shop } from './shop.ts'
+import { HttpError, lookUp, shop } from './shop.ts'
 
 declareRefusals({ HttpError })
 const system = (await createTestSystem({ threads: 1 })).on('fault', () => {})
@@ -32,13 +32,20 @@ test.each(Object.entries(refs))('an ask to %s', async (_, ref) => {
   expect(fault.stack).toMatch(/^ActorFault: .*\n +at parseItem [^]*checkOut /)
 })
 
+test('a run', async () => {
+  const refused = await checkOut(() => system.run(lookUp, true))
+  expect(refused).toBeInstanceOf(HttpError)
+  expect(refused.stack).toMatch(/at findItem [^]*checkOut /)
+  expect((await checkOut(() => system.run(lookUp, false))).stack).toMatch(/at parseItem [^]*checkOut /)
+})
+
 test('a door refuses with the declared name and the fields, and without a stack', async () => {
   const api = gateway(system, { shop: door(refs['another thread'], { calls: ['find'], allow: anyone }) })
   const headers = { 'content-type': 'application/json' }
   const response = await api.fetch(new Request('http://localhost/shop/find', { method: 'POST', headers, body: '[]' }))
   const text = await response.text()
   expect(JSON.parse(text)).toMatchObject({ code: 'HttpError', refused: true, data: { status: 404 } })
-  expect(text).not.toContain('findItem')
+  expect(text).not.toMatch(/findItem|password/)
 })
 
 test.each(Object.entries(refs))('answers and errors of %s keep their order, also in a flood', async (_, ref) => {

@@ -51,10 +51,25 @@ export function toRefusal<T>(error: T): T | Refusal {
   if (original !== undefined) return original
   const code = codeOf(error)
   if (code === undefined) return error
-  // A refusal's data is stored and shown to callers of doors, which a cause and a stack are not meant for.
-  const fields = Object.entries(error).filter(([name]) => !/^(cause|stack|message)$/.test(name))
-  const data = { ...Object.fromEntries(fields), name: error.name }
+  const { stack: _, message: __, ...fields } = error
+  const data = { ...(publicPart(fields, [error]) as object), name: error.name }
   return Object.assign(new Refusal(code, data, { message: error.message }), { stack: error.stack ?? '' })
+}
+
+/**
+ * Leaves out functions and cycles, which would keep the error from its caller. It also leaves out each cause, such as
+ * Nest's `options.cause`: a refusal's data is stored, and shown to the callers of doors.
+ */
+function publicPart(value: unknown, ancestors: readonly unknown[]): unknown {
+  if (typeof value === 'function' || ancestors.includes(value)) return undefined
+  const inner = (item: unknown): unknown => publicPart(item, [...ancestors, value])
+  if (Array.isArray(value)) return value.map(inner)
+  if (typeof value !== 'object' || value === null || Object.getPrototypeOf(value) !== Object.prototype) return value
+  const isCause = (name: string, item: unknown): boolean =>
+    name === 'cause' && (ancestors.length === 1 || item instanceof Error)
+  return Object.fromEntries(
+    Object.entries(value).flatMap(([name, item]) => (isCause(name, item) ? [] : [[name, inner(item)]])),
+  )
 }
 
 /** Returns an instance of the declared class that a Refusal stands for, and any other value as it is. */

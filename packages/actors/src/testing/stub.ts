@@ -23,6 +23,7 @@ import { Extra } from '../core/turns/extra.ts'
 import type { Core } from '../core/thread/core.ts'
 import { serializerKey, type Serializer } from '../core/values/copy.ts'
 import type { Ref } from '../api/ref.ts'
+import { toRefusal } from '../core/declared-refusals.ts'
 
 /** The answers of a stub, by method. A method that is left out ignores `tell` and rejects `ask`. */
 export type Answers<P> = {
@@ -112,7 +113,7 @@ class StubRef extends ActorRef {
     try {
       return this.#copied(await this.#call(method, args), `the answer of ${method}`, this.#holder)
     } catch (error) {
-      if (error instanceof TroupeError) throw error
+      if (toRefusal(error) instanceof TroupeError) throw error
       const text = `${this.id}.${method} threw: ${messageOf(error)}`
       throw new ActorFault(text, { actor: this.id, method, ran: 'yes', cause: error })
     }

@@ -6,7 +6,16 @@
 // - Byte arguments travel in separate buffers if they are transferred, or share nothing with another argument.
 // - `perform` never throws: an error from the user's function becomes an outcome.
 // - Once the function has been called, no error says `ran: 'no'`.
-import { ActorFault, NotSendable, type Ran, Refusal, TroupeError, messageOf, withRan } from '../errors.ts'
+import {
+  ActorFault,
+  NotSendable,
+  type Ran,
+  Refusal,
+  TroupeError,
+  messageOf,
+  withRan,
+  tracedRefusals,
+} from '../errors.ts'
 import { type BareBytes, copiedBytes, restoreView, MovedBytes } from '../values/transfer.ts'
 import {
   type Attached,
@@ -18,6 +27,7 @@ import {
 } from './attachments.ts'
 import type { OffloadValue, Work } from './offload.ts'
 import { assertNever, type FrameCodec } from '../platform.ts'
+import { toRefusal } from '../declared-refusals.ts'
 
 const MIN_TRANSFER_BYTES = 16 * 1024
 
@@ -149,7 +159,9 @@ function outcomeOf(value: unknown, name: string, what: string, codec: FrameCodec
 }
 
 /** Converts an error to an outcome for the caller. An error that cannot be serialized is replaced by its message. */
-export function failed(error: unknown, codec: FrameCodec): JobOutcome {
+export function failed(thrown: unknown, codec: FrameCodec): JobOutcome {
+  const error = toRefusal(thrown)
+  if (error instanceof Refusal) tracedRefusals.add(error)
   return { kind: 'error', packed: packedError(error, codec) }
 }
 export function packedError(error: unknown, codec: FrameCodec): PackedBytes {

@@ -1,7 +1,8 @@
 // One call of an offloaded function, on the thread that made it.
 //
 // Invariant: a run settles once. Its listeners get all progress that arrived before its outcome, and nothing afterwards.
-import type { Ran } from '../errors.ts'
+import type { Failures } from '../actors/failures.ts'
+import { type Ran, TroupeError } from '../errors.ts'
 import type { JobOutcome } from './job.ts'
 import type { QueuedRun } from './queue.ts'
 
@@ -20,6 +21,7 @@ export class Run {
    * settles.
    */
   readonly #lists: readonly Set<Run>[]
+  readonly #failures: Failures
   #cleanups: (() => void)[] | undefined = undefined
   /** The progress that has arrived, and the function that starts its delivery. */
   #progress: [listener: number, value: JobOutcome][] | undefined = undefined
@@ -28,7 +30,8 @@ export class Run {
   #resolve!: (value: unknown) => void
   #reject!: (error: unknown) => void
 
-  constructor(name: string, number: number, lists: readonly Set<Run>[]) {
+  constructor(name: string, number: number, lists: readonly Set<Run>[], failures: Failures) {
+    this.#failures = failures
     this.name = name
     this.number = number
     this.#lists = lists
@@ -69,13 +72,15 @@ export class Run {
     try {
       this.#resolve(result())
     } catch (error) {
-      this.#reject(error)
+      this.#failures.reject(error, this.#resolve, this.#reject)
     }
     this.#close()
   }
   fail(error: unknown): void {
     if (this.#settled) return
-    this.#reject(error)
+    // Any other error is the caller's own, such as the reason of its signal.
+    if (error instanceof TroupeError) this.#failures.reject(error, this.#resolve, this.#reject)
+    else this.#reject(error)
     this.#close()
   }
   #close(): void {

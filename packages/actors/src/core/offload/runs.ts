@@ -74,7 +74,7 @@ export class Offloads {
     if (options?.signal?.aborted === true) throw abortedError(offload.name, 'no', options.signal)
     const listeners: ProgressListener[] = []
     const job = jobOf(offload, args, core.platform.offloading.codec, listeners)
-    const run = new Run(job.name, ++this.#lastNumber, lists)
+    const run = new Run(job.name, ++this.#lastNumber, lists, core.failures)
     if (options !== undefined) this.#limit(run, options)
     if (listeners.length > 0) this.#listen(run, listeners)
     this.#outcomeOf(run, job).then(

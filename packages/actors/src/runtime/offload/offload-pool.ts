@@ -18,6 +18,7 @@ import { isRequired } from './own-files.ts'
 import { PoolThread, type PoolThreadEvents } from './pool-thread.ts'
 import type { TaskWorkerOptions } from './task-worker.ts'
 import { MAX_DELAY_MS, within } from './time-limit.ts'
+import { declaredRefusals } from '../../core/declared-refusals.ts'
 
 export interface OffloadPoolOptions {
   /** The shared table of object key lists, which the pool's threads need to decode arguments and encode results. */
@@ -69,7 +70,7 @@ export class OffloadPool {
       idle: Infinity, // this class ends idle threads, as Piscina would not let them close their resources
       resourceLimits,
       // Mark the thread as Troupe's, so that a program file loaded there halts at its createSystem call.
-      workerData: { ...hostMark, shapes },
+      workerData: { ...hostMark, shapes, refusals: declaredRefusals() },
     }
     this.#events = {
       stray: (thread, kind, packed) => {
