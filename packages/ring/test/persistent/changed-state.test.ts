@@ -125,7 +125,6 @@ describe('fields', () => {
     'beside a field': name => () => ({ credits: { total: 0, [name]: 100 } }),
     'by another function': name => () => ({ credits: giftOf(name) }),
     'with a year': name => () => ({ orders: 0, ...giftOf(`${name} 2027`) }),
-    'under a condition': name => () => ({ orders: 0, ...(name === 'June' && { gift: 100 }) }),
   }
   test.for(Object.entries(COMPUTED))('a name that state() computes is no gained field: %s', ([, stateIn]) => {
     const state = { ...stateIn('May')(), orders: 1 }
@@ -134,6 +133,12 @@ describe('fields', () => {
       expect(service.warnings).toEqual([])
     })
   })
+
+  test('a field that a flag switches on is gained', () =>
+    stored(first, { orders: 1 }, async service => {
+      const state = (isOn = true): object => ({ orders: 0, ...(isOn && { points: 7 }) })
+      expect(await service.stateUnder(release({}, { state }))).toMatchObject({ orders: 1, points: 7 })
+    }))
 
   test('a field is gained beside a computed name', () =>
     stored(first, { credits: { May: 1 } }, async service => {

@@ -10,8 +10,6 @@ const PROPERTY =
   /(?<!\.)\.([\p{ID_Continue}$]+)|(?<![\p{ID_Continue}$])([\p{ID_Continue}$]+)\s*[:,}]|['"]([^'"\n]*)['"]\s*:/gu
 /** `{ [name]: … }`, `record[name] = …` and `Object.fromEntries`. */
 const COMPUTED_PROPERTY = /\]\s*(:|=(?![=>]))|fromEntries/
-/** `...(condition && { … })` and `...(condition ? { … } : {})`. */
-const CONDITIONAL_SPREAD = /\.\.\.[^{},]*(?:&&|\?(?![?.]))\s*(\{[^{}]*\})/g
 /** A year, a timestamp, or an id. */
 const LONG_NUMBER = /\d{4}/
 
@@ -21,24 +19,18 @@ const namesIn = (code: string): Set<string> =>
 export class ComputedNames {
   readonly #fields: Fields
   readonly #written: ReadonlySet<string>
-  /** The names that `state()` sets only under a condition, so that a new actor may lack them, too. */
-  readonly #optional: ReadonlySet<string>
   readonly #computesNames: boolean
 
   /** `fields` are those of a new actor's state. */
   constructor({ state, handlers, started }: BehaviorValue, fields: Fields) {
-    const code = String(state)
-    const conditional = [...code.matchAll(CONDITIONAL_SPREAD)].map(match => match[1]).join('\n')
     this.#fields = fields
     this.#written = namesIn([state, started, ...Object.values(handlers)].map(String).join('\n'))
-    this.#optional = namesIn(conditional).difference(namesIn(code.replaceAll(CONDITIONAL_SPREAD, '')))
-    this.#computesNames = COMPUTED_PROPERTY.test(code)
+    this.#computesNames = COMPUTED_PROPERTY.test(String(state))
   }
 
   /** True if what the stored state lacks at this path is no field of the code. `depth` counts the wrappers around it. */
   has(stored: unknown, path: FieldPath, depth: number): boolean {
     const [parent, name] = [path.slice(0, -1), path.at(-1)!]
-    if (this.#optional.has(name)) return true
     if (this.#written.has(name)) return false
     if (LONG_NUMBER.test(name)) return true
     const defaults = new Map(parent.reduce((fields, step) => new Map(fields).get(step)!, this.#fields))
