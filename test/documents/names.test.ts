@@ -23,7 +23,7 @@ test('docs/reference/errors.md names every error class with its code', () => {
 test('the pages about hosts name all that @troupe/actors/hosting exports', () => {
   const source = read('packages/actors/src/hosting/index.ts').replaceAll(/\/\*\* @deprecated .*\n.*\n/g, '')
   const lists = [...source.matchAll(/^export (?:type )?\{([^}]+)\}/gm)]
-  const names = lists.flatMap(([, list]) => list!.replaceAll(/\btype /g, '').match(/\w+/g)!)
+  const names = lists.flatMap(([, list]) => list!.replaceAll(/\btype |\w+ as /g, '').match(/\w+/g)!)
   expect(names.length).toBeGreaterThan(30)
   const named = new Set((read('docs/internals/hosting.md') + read('docs/reference/hosting.md')).match(/\w+/g))
   expect(names.filter(name => !named.has(name))).toEqual([])

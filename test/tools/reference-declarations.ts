@@ -61,9 +61,10 @@ const KNOWN = new Set(['NodeOptions', 'System', 'SystemOptions', 'SimulationOpti
 
 /** All names that a package's main entry exports, but for those that are deprecated as a whole. */
 export function exportsOf(of: string): string[] {
-  return entryOf(of).body.flatMap(node =>
-    node.type === 'ExportNamedDeclaration' ? node['specifiers'].map((one: Syntax) => one['exported'].name) : [],
-  )
+  return entryOf(of).body.flatMap(node => {
+    if (node.type !== 'ExportNamedDeclaration') return []
+    return node['declaration']?.id?.name ?? node['specifiers'].map((one: Syntax) => one['exported'].name)
+  })
 }
 
 /** Follows a name through imports and exports to its declaration. */

@@ -18,7 +18,7 @@ import { Timers } from '../src/core/timers.ts'
 import { Turn } from '../src/core/turns/turn.ts'
 import { SimLane } from '../src/testing/simulation/lane.ts'
 import { SimThread } from '../src/testing/simulation/thread.ts'
-import { breaks } from './breaking.ts'
+import { breaks } from './fixtures/breaking.ts'
 import { runProgram } from './simulation-program.ts'
 
 const RUNS = Number(process.env['SIMULATION_RUNS'] ?? 1_000)

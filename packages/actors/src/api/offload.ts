@@ -10,6 +10,7 @@ import type { Moved } from './transfer.ts'
 
 /** A blocking function declared with `offload`. Pass it to `run` to execute it on a separate thread pool. */
 export interface Offload<A extends unknown[], R> {
+  /** The name by which threads find the function in its module. */
   readonly name: string
   /**
    * Returns the function with a deadline or a signal for its runs: `system.run(hash.with({ deadline: 500 }), text)`. The

@@ -5,7 +5,7 @@
 // walks.
 import { describe, expect, test } from 'vitest'
 import { Random } from '../../src/testing/simulation/random.ts'
-import { breaks } from '../breaking.ts'
+import { breaks } from '../fixtures/breaking.ts'
 import { broken } from './explore-broken.ts'
 import { Moving } from './explore-model.ts'
 import { type Kind, kinds, more, programsOf, randomProgram } from './explore-programs.ts'

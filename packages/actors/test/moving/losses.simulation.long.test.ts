@@ -9,7 +9,7 @@ import { Takeover } from '../../src/core/failover/takeover.ts'
 import { Revival } from '../../src/core/failover/revival.ts'
 import { LiveRoute } from '../../src/core/moving/live-route.ts'
 import { Route } from '../../src/core/moving/route.ts'
-import { breaks } from '../breaking.ts'
+import { breaks } from '../fixtures/breaking.ts'
 import { runLosses } from './loss-program.ts'
 
 const SEEDS = Number(process.env['SEEDS'] ?? 200)

@@ -7,7 +7,7 @@ import { Route } from '../../src/core/moving/route.ts'
 import { Routes } from '../../src/core/moving/routes.ts'
 import type { LiveRoute } from '../../src/core/moving/live-route.ts'
 import type { Core } from '../../src/core/thread/core.ts'
-import { breaks } from '../breaking.ts'
+import { breaks } from '../fixtures/breaking.ts'
 
 /** A copy lives as soon as its commit has come. */
 export function liveAtCommit(): void {

@@ -5,7 +5,7 @@
 // EXPLORE=all takes larger cases too, which need minutes.
 import { describe, expect, test } from 'vitest'
 import { Arrivals } from '../../src/core/moving/arrivals.ts'
-import { breaks } from '../breaking.ts'
+import { breaks } from '../fixtures/breaking.ts'
 import { confirmedTooEarly, liveAtCommit, takenBackInDoubt } from './broken-moves.ts'
 import { Exploration, type Small } from './explore-nodes.ts'
 

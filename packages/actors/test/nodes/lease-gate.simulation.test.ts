@@ -5,7 +5,7 @@ import { direct, keyed, type Router, registerRouter } from '@troupe/actors/hosti
 import { simulateNodes } from '@troupe/actors/testing'
 import { expect, test } from 'vitest'
 import { LeaseGate } from '../../src/core/groups/lease-gate.ts'
-import { breaks } from '../breaking.ts'
+import { breaks } from '../fixtures/breaking.ts'
 
 /** Turns of the key's actor, by the course's time, whatever becomes of its node. */
 const ticks: number[] = []

@@ -9,7 +9,7 @@ import type { TroupeError } from '../../src/core/errors.ts'
 import { runCluster } from '../../src/testing/simulation/cluster.ts'
 import { LastSequenceNumbers } from '../../src/runtime/paths/numbers.ts'
 import { Random } from '../../src/testing/simulation/random.ts'
-import { breaks } from '../breaking.ts'
+import { breaks } from '../fixtures/breaking.ts'
 
 const SEEDS = Number(process.env['SEEDS'] ?? 100)
 const FIRST = Number(process.env['SEED'] ?? 0)

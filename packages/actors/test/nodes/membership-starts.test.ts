@@ -4,7 +4,7 @@ import type { HeartbeatWire } from '../../src/core/membership/messages.ts'
 import { PeerLeases } from '../../src/core/membership/peer/leases.ts'
 import { nameOf } from '../../src/core/membership/membership-view.ts'
 import { Random } from '../../src/testing/simulation/random.ts'
-import { breaks } from '../breaking.ts'
+import { breaks } from '../fixtures/breaking.ts'
 import { Audit, expectAgreement } from './membership-audit.ts'
 import { type SimNode, World } from './membership-world.ts'
 

@@ -21,7 +21,7 @@ import type { Core } from '../../src/core/thread/core.ts'
 import { Hub } from '../../src/runtime/hub/hub.ts'
 import { PathWriter } from '../../src/runtime/paths/writer.ts'
 import { SimLink } from '../../src/testing/simulation/link.ts'
-import { breaks } from '../breaking.ts'
+import { breaks } from '../fixtures/breaking.ts'
 import { confirmedTooEarly, liveAtCommit, sentBeforeConfirmation, takenBackInDoubt } from './broken-moves.ts'
 import { type Chances, runNodes } from './sim-program.ts'
 

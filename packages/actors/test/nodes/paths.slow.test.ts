@@ -3,7 +3,7 @@
 import { describe, expect, test } from 'vitest'
 import { SequenceNumbers } from '../../src/runtime/paths/numbers.ts'
 import { PathWriter } from '../../src/runtime/paths/writer.ts'
-import { breaks } from '../breaking.ts'
+import { breaks } from '../fixtures/breaking.ts'
 import { explorePaths, type Rule, type Scene } from './explore-paths.ts'
 
 const scenes: [what: string, states: number, scene: Scene][] = [

@@ -4,7 +4,7 @@
 import { expect, test } from 'vitest'
 import { Quorum } from '../../src/core/membership/quorum.ts'
 import { Referee } from '../../src/core/membership/referee.ts'
-import { breaks } from '../breaking.ts'
+import { breaks } from '../fixtures/breaking.ts'
 import type { SimNode } from './membership-world.ts'
 import { refereeFailure } from './referee-faults.ts'
 import { RefereeWorld, SimStore } from './referee-world.ts'

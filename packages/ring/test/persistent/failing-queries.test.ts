@@ -1,7 +1,7 @@
 // Queries that fail each time, while the store answers all other calls.
 import { countKeys, findKeys, keysOf, rows } from '@troupe/actors/persistent'
 import { expect, test } from 'vitest'
-import { breaks } from '../../../actors/test/breaking.ts'
+import { breaks } from '../../../actors/test/fixtures/breaking.ts'
 import { MemoryIndex, MemoryStore } from '../../../actors/test/fixtures/store-access.ts'
 import { type Ctx, run, script, type State } from './script.ts'
 
