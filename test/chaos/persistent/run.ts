@@ -79,6 +79,8 @@ class Run implements Stage {
     writeFileSync(this.#effects, '')
     await Promise.all(NODES.map(node => this.processes.start(node, NODES))) // all three find the store empty
     await this.store.instrument()
+    // The fence of nodes would hide a fault in that of epochs, so odd seeds do without it.
+    if (this.#options.seed % 2 === 1 || this.#options.without === 'fence') await this.store.ignoreExpulsions()
     this.clients.start(this.#options.clients ?? 12)
   }
 

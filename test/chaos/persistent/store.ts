@@ -23,9 +23,13 @@ export interface ChaosStore {
   descriptionFor(node: string): StoreDescription
   /** Call it when the nodes have created the tables. It starts to count fenced commits, and takes the protection out. */
   instrument(): Promise<void>
+  /** Drops the records of expelled nodes, so that only epochs stop their late batches, as before such a record arrives. */
+  ignoreExpulsions(): Promise<void>
   counts(): Promise<Record<string, number>>
   close(): Promise<void>
 }
+
+const IS_EXPULSION = `(new.id like 'expelled %')`
 
 /** For each protection: the functions that have it, the text that implements it, and what replaces that text. */
 const REMOVALS: Record<Protection, readonly (readonly [routine: string, text: string, replacement: string])[]> = {
@@ -61,6 +65,12 @@ export class ProxiedPostgres implements ChaosStore {
     return postgres(viaPort(server.url, this.proxies.get(node)!.port), { schema })
   }
 
+  ignoreExpulsions(): Promise<void> {
+    return this.database.execute(`
+      create function skip_row() returns trigger language plpgsql as $$ begin return null; end $$;
+      create trigger ignore_expulsions before insert on writer for each row when ${IS_EXPULSION} execute function skip_row()`)
+  }
+
   async instrument(): Promise<void> {
     const { database } = this
     await database.execute(`
@@ -68,7 +78,7 @@ export class ProxiedPostgres implements ChaosStore {
       create function count_fenced() returns trigger language plpgsql
         as $$ begin insert into ${database.schema}.fenced values (new.id); return null; end $$;
       create trigger count_fenced after insert or update on writer
-        for each row when (-1 = any (new.verdicts)) execute function count_fenced()`)
+        for each row when (-1 = any (new.verdicts) and not ${IS_EXPULSION}) execute function count_fenced()`)
     for (const [routine, text, replacement] of this.#without === undefined ? [] : REMOVALS[this.#without]) {
       const [found] = await database.query<{ code: string }>(`select pg_get_functiondef('${routine}'::regproc) as code`)
       if (!found!.code.includes(text)) throw new Error(`the function ${routine} does not contain '${text}'`)
@@ -97,10 +107,15 @@ class SharedSqlite implements ChaosStore {
   descriptionFor(): StoreDescription {
     return this.database.store
   }
+  ignoreExpulsions(): Promise<void> {
+    return this.database.execute(
+      `create trigger ignore_expulsions before insert on writer when ${IS_EXPULSION} begin select raise(ignore); end`,
+    )
+  }
   instrument(): Promise<void> {
     return this.database.execute(`
       create table fenced (writer text);
-      create trigger count_fenced after insert on writer when new.verdicts like '%-1%'
+      create trigger count_fenced after insert on writer when new.verdicts like '%-1%' and not ${IS_EXPULSION}
         begin insert into fenced values (new.id); end`)
   }
   async counts(): Promise<Record<string, number>> {
