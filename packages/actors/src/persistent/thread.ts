@@ -24,7 +24,7 @@ import type { LateChangeSampling } from './state/late-changes.ts'
 import { StoredRefs } from './state/stored-refs.ts'
 import { Sweeper } from './messages/sweeper.ts'
 
-/** What persistent actors need of their thread: what any group does, and the ended nodes. The store comes from `storeOf`. */
+/** The services that persistent actors need from their thread. The store comes from `storeOf`. */
 export type StoringThread = GroupThread & { readonly nodes: Pick<Nodes, 'all' | 'hasDown'> }
 
 const threads = new WeakMap<StoringThread, PersistentThread>()

@@ -198,7 +198,7 @@ export abstract class IndexQueries {
     return this.#dialect.walk(bounds, reverse)
   }
 
-  /** Selects the keys whose field is null or absent. Each other key that it passes gives a null, and so uses up the budget. */
+  /** Selects the keys whose field is null or absent. Each other key gives a null, and so counts for the budget. */
   #nulls(bind: Bind, group: string, walk: Walk, length: number): string {
     const [behind, direction] = walk.reverse ? ['<', 'desc'] : ['>', 'asc']
     const isNull = `fields is not null and ${this.#valueOf(bind, walk)} = '${NULL_VALUE}'`
