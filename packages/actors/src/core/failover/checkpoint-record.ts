@@ -17,6 +17,7 @@ import type { Cell } from '../turns/cell.ts'
 import type { Checkpoint } from '../turns/checkpoint.ts'
 import { FLAT, PACKED } from '../frames/frame.ts'
 import type { Packed } from '../platform.ts'
+import { threadOf } from '../moving/thread.ts'
 import type { FailoverThread } from './thread.ts'
 
 export const HEAD_BYTES = 16
@@ -121,6 +122,7 @@ export class RecordWriter {
         ? core.platform.codec.writeFlat(state, this.bytes, HEAD_BYTES)
         : -1
     const end = flat < 0 ? this.#copy(HEAD_BYTES, packState(cell, refuse)) : flat
+    if (--cell.loaded!.copiesUntilCheck < 0) threadOf(cell).stateChecks.copies.check(cell)
     this.#repack(cell, packing)
     this.#writeHeader(epochOf(cell), extra!.endedIncarnations, flat < 0 ? PACKED : FLAT, end - HEAD_BYTES)
     const { runtimeState } = packing

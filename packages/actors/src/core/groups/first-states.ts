@@ -20,6 +20,8 @@ const CALLS_PER_VALUE = 16
 
 /** Each object as its first actor got it. Simulated threads share their objects, so they share this, too. */
 const firstSeen = new WeakMap<object, { readonly actor: string; readonly part: StatePart }>()
+/** True if a check has seen this object in a first state. */
+export const isFromFirstState = (object: object): boolean => firstSeen.has(object)
 
 interface Findings {
   checks: number

@@ -12,6 +12,7 @@ import type { Context } from '../context/context.ts'
 import { scopeOwner } from '../context/scope.ts'
 import type { Cell } from '../turns/cell.ts'
 import { fieldsOf, formatPath, missingFields } from '../values/fields.ts'
+import { StateCopies } from './state-copies.ts'
 import type { GroupThread } from './thread.ts'
 import { ValueHasher } from '../actors/value-hash.ts'
 
@@ -30,6 +31,7 @@ class BoundedHasher extends ValueHasher {
 }
 
 export class StateChecks {
+  readonly copies: StateCopies
   readonly #core: GroupThread
   readonly #warnings = new Set<string>()
   /** The names of the behaviors whose fields have been compared. */
@@ -37,6 +39,7 @@ export class StateChecks {
 
   constructor(core: GroupThread) {
     this.#core = core
+    this.copies = new StateCopies(core)
   }
 
   warnOnce(cell: Cell, text: string): void {

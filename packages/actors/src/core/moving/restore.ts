@@ -140,6 +140,7 @@ export function upgradeInPlace(cell: Cell): TroupeError | undefined {
   const { core, loaded, state } = cell
   try {
     const { bytes, start, end } = packState(cell, moveFailure)
+    if (--cell.loaded!.copiesUntilCheck < 0) threadOf(cell).stateChecks.copies.check(cell)
     const plain = core.platform.codec.decode(bytes, start, end, cell)
     cell.loaded = core.behaviors.load(core.upgrades.newest(loaded!.behavior))
     restoreState(cell, loaded!.protocol, plain)

@@ -82,6 +82,7 @@ export function pack(cell: Cell, { to, isAutomatic, isLastResort = false }: Move
   try {
     const snapshot = packed(cell, to, isLastResort)
     if (isAutomatic) refuseLoss(cell)
+    else if (--cell.loaded!.copiesUntilCheck < 0) threadOf(cell).stateChecks.copies.check(cell)
     return snapshot
   } catch (error) {
     entries.undo() // the move has failed, so take back the ends of Go-style channels that were serialized

@@ -28,12 +28,13 @@ export function partsOf(state: unknown): { parts: StatePart[]; isPlain: boolean 
     isPlain &&= values !== undefined
     if (values === undefined) continue
     room -= values.length
+    if (isRecord(object) && !isOrdinary(object, values.length / 2)) isPlain = false
     // A frozen constant may be compared by its identity.
     if (Object.isFrozen(object)) isPlain = false
     else parts.push({ object, path, values })
     values.forEach((value, at) => {
       if (isPrimitive(value) || paths.has(value as object)) return
-      paths.set(value as object, path + (isRecord(object) ? formatKey(String(values[at - 1])) : '[…]'))
+      paths.set(value as object, path + (isRecord(object) ? formatKey(String(values[at - (at % 2)])) : '[…]'))
     })
   }
   return { parts, isPlain }
@@ -43,6 +44,10 @@ export function hasChanged({ object, values }: StatePart): boolean {
   const now = contentOf(object, values.length)
   return now?.length !== values.length || now.some((value, at) => !Object.is(value, values[at]))
 }
+
+/** False if a copy would gain a prototype, or lose a property that is not enumerable. */
+const isOrdinary = (record: object, keyCount: number): boolean =>
+  Object.getPrototypeOf(record) !== null && Object.keys(record).length === keyCount
 
 const isPrimitive = (value: unknown): boolean => Object(value) !== value && typeof value !== 'symbol'
 

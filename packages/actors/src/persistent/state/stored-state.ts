@@ -47,6 +47,8 @@ export class StoredState {
   readonly #schema: Schema | undefined
   /** True if an asynchronous schema has rejected the latest state that it has answered for. */
   #isMisfit = false
+  /** Set while objects that occur twice in the state are watched for a change. */
+  #watchRepeats: (() => boolean) | undefined = undefined
   #text: JsonText = ''
   /** The version under which the state is stored; undefined if the key has no state in the store. */
   #version: number | undefined = undefined
@@ -218,6 +220,7 @@ export class StoredState {
     const { cell, thread } = this.#owner
     if (cell === undefined || this.#describe !== undefined) return
     if (--cell.loaded!.statesUntilCheck < 0) thread.core.firstStates.check(cell)
+    if (--cell.loaded!.copiesUntilCheck < 0) thread.core.stateChecks.copies.check(cell)
     if (this.#behavior.snapshot === undefined && this.#behavior.restore === undefined) this.rollBack()
   }
   /** Starts to follow the fields of a new actor's state. Pass that state as `fresh` if it is at hand. */
@@ -273,6 +276,10 @@ export class StoredState {
     if (text === this.#text && !isOutdated && !this.isMigrated) return
     if (this.#schema !== undefined) this.#refuseMisfit(this.#schema, text)
     const index = this.#indexer && this.#indexed(this.#indexer)
+    const { cell, thread } = this.#owner
+    if (this.#watchRepeats?.() === false) this.#watchRepeats = undefined
+    if (cell !== undefined && --cell.loaded!.copiesUntilCheck < 0)
+      this.#watchRepeats = thread.core.stateChecks.copies.checkStored(cell)
     this.#absent?.save(plain, changes)
     this.isMigrated = false
     changes.state = {

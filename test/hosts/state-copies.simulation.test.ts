@@ -1,0 +1,97 @@
+// A state that would act differently after a move, a checkpoint or a commit is reported, and no other is.
+import { behavior, type System, thread } from '@troupe/actors'
+import { persistent } from '@troupe/actors/persistent'
+import { simulate, type Simulation } from '@troupe/actors/testing'
+import { replicated } from '@troupe/paxos'
+import { sharded } from '@troupe/ring'
+import { describe, expect, test } from 'vitest'
+
+function warningsOf(run: (sim: Simulation) => Promise<unknown>): Promise<string[]> {
+  return simulate(1, async sim => {
+    const warnings: string[] = []
+    sim.on('log', ({ text }) => warnings.push(text))
+    await run(sim)
+    await sim.sleep(1_000)
+    return warnings
+  })
+}
+
+type State = Record<string, unknown>
+const holder = (state: () => State, more: object = {}) =>
+  behavior(import.meta, {
+    name: 'holder',
+    state,
+    handlers: {
+      group: ctx => void (ctx.state['groups'] = Object.groupBy([1, 2], String)),
+      knows: (ctx, word: string) => word in (ctx.state['words'] as object),
+    },
+    ...more,
+  })
+const withGetter = (): State => ({
+  get size() {
+    return Object.keys(this).length
+  },
+})
+const withDictionary = (): State => ({ words: Object.create(null) })
+
+const COPIES = {
+  async move(system: System, state: () => State, more?: object) {
+    const ref = await system.spawn(holder(state, more), undefined, { on: thread(1) })
+    await ref.ask.group()
+    await ref.move(thread(2))
+  },
+  async checkpoint(system: System, state: () => State, more?: object) {
+    const ref = await system.spawn(holder(state, { ...more, checkpoint: 'turn' }), undefined, { on: thread(1) })
+    await ref.ask.group()
+  },
+  async commit(system: System, state: () => State, more?: object) {
+    const group = await system.spawn(sharded(persistent(holder(state, more))))
+    for (const key of 'abc') await group.at(key).ask.group()
+  },
+}
+
+describe.for(Object.entries(COPIES))('a %s', ([, copy]) => {
+  test.for([
+    ['the getter state.size becomes a fixed value', withGetter],
+    ['state.words has no prototype', withDictionary],
+    ['loses its hidden property Symbol(id)', () => ({ [Symbol('id')]: 1 })],
+    ['loses its hidden property id', () => Object.defineProperty({}, 'id', { value: 1 })],
+  ] as const)('warns once: %s', async ([text, state]) => {
+    expect(await warningsOf(sim => copy(sim, state))).toEqual([expect.stringContaining(text)])
+  })
+  test('does not warn of plain data, or of a state that restore rebuilds', async () => {
+    expect(await warningsOf(sim => copy(sim, () => ({ at: new Date(0), all: new Map([[1, {}]]) })))).toEqual([])
+    expect(await warningsOf(sim => copy(sim, withGetter, { snapshot: () => 0, restore: withGetter }))).toEqual([])
+  })
+})
+
+test('the first state of a key or a replica keeps its dictionary without a prototype', async () => {
+  await simulate(1, async sim => {
+    const words = holder(withDictionary)
+    expect(await (await sim.spawn(sharded(words))).at('a').ask.knows('constructor')).toBe(false)
+    expect(await (await sim.spawn(replicated(words, { durable: false }))).ask.knows('constructor')).toBe(false)
+  })
+})
+
+const game = behavior(import.meta, {
+  name: 'game',
+  state: () => ({ round: 0, players: [{ cards: [1] }], current: { cards: [0] } }),
+  handlers: {
+    choose: ({ state }) => void (state.current = state.players[0]!),
+    draw: ({ state }) => state.current.cards.push(2),
+    next: ({ state }) => state.round++,
+    retire: ({ state }) => state.players.pop()!.cards.pop(),
+  },
+})
+
+test.for([
+  ['draw', [expect.stringContaining('state.current.cards is also in another place')]],
+  ['next', []],
+  ['retire', []],
+] as const)('an object that is stored twice is reported only if it changes in both places: %s', async ([call, all]) => {
+  const warnings = await warningsOf(async sim => {
+    const { ask } = (await sim.spawn(sharded(persistent(game)))).at('a')
+    for (const method of ['choose', 'next', call] as const) await ask[method]()
+  })
+  expect(warnings).toEqual(all)
+})
