@@ -11,6 +11,7 @@ import { copySchemas } from '../api/takes.ts'
 import type { BalanceThread } from '../core/balance/thread.ts'
 import { type BehaviorValue, checkOptionKeys, type Handler, type HandlerRules } from '../core/behaviors/definition.ts'
 import { dispatcher } from '../core/behaviors/dispatcher.ts'
+import { grantsLeases } from '../core/behaviors/traits.ts'
 import { ActorStopped, InvalidCall, describeValue } from '../core/errors.ts'
 import { withTimeout } from '../core/timeout.ts'
 import { checkChoice, checkOption } from '../core/option-checks.ts'
@@ -100,6 +101,10 @@ export function pool<B extends AnyBehavior>(behavior: B, options: PoolOptions = 
   const isSize = size === undefined || (Number.isInteger(size) && size >= 1 && size <= MAX_SIZE)
   checkOption('pool', 'size', size, isSize, `a whole number from 1 to ${MAX_SIZE}`)
   checkChoice('pool', 'strategy', strategy, STRATEGIES)
+  if (size !== 1 && strategy !== 'byKey' && grantsLeases(behavior.name)) {
+    const advice = 'spawn it by itself, or under singleton, sharded or replicated'
+    throw new InvalidCall(`pool: each member of '${behavior.name}' would grant the same locks; ${advice}`)
+  }
   return poolRouter(behavior, { size, strategy }) as B
 }
 

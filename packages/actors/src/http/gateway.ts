@@ -114,6 +114,8 @@ export class OpenGateway implements ObservedGateway {
   #upgrades: SocketUpgrades | undefined
   #openapi = { text: '', hash: '' }
   #openapiAt = Number.NEGATIVE_INFINITY
+  /** False after the warning, and outside production, as a test that calls `fetch` rightly has no address. */
+  #expectsAddresses = process.env['NODE_ENV'] === 'production'
   #warnedAt = Number.NEGATIVE_INFINITY
 
   constructor(system: System, doors: Readonly<Record<string, AnyDoor>>, options: GatewayOptions) {
@@ -294,11 +296,18 @@ export class OpenGateway implements ObservedGateway {
     this.#warnedAt = now
     this.#log('warn', 'identify has thrown an error, so a caller was refused (reported once a minute)', error)
   }
+  #warnOfNoAddress(): void {
+    if (!this.#expectsAddresses) return
+    this.#expectsAddresses = false
+    const advice = "Let your proxy set X-Forwarded-For, or give the gateway the option 'address'"
+    this.#log('warn', `an anonymous caller has no address, so no rate limit applies to it. ${advice}`, undefined)
+  }
 
   async #answer(incoming: Incoming, path: string, query: string | undefined): Promise<HttpAnswer> {
     if (incoming.method === 'OPTIONS') return { status: 204, headers: preflightHeaders(incoming) }
     if (path.includes('.') && !path.includes('/')) return await this.#serveOwnPath(incoming, path, query)
     const request = await this.#admission.admit(incoming, await this.#admission.identify(incoming))
+    if (request.limitKey === undefined && incoming.isLocal !== true) this.#warnOfNoAddress()
     const answer = await this.#dispatch(incoming, request)
     if (answer.body instanceof ReplyStream) this.#feeds.addReply(answer.body, request, incoming.isLocal === true)
     return answer

@@ -61,6 +61,12 @@ const SIGNALS = ['SIGTERM', 'SIGINT'] as const
 /** How many systems of this process are shutting down. The last one exits. */
 let shutdowns = 0
 
+/** npm passes a signal only to the shell of its script, which `exec` replaces with the program. */
+function isDeployedUnderNpm(env: NodeJS.ProcessEnv): boolean {
+  const isNpmStart = env['npm_lifecycle_event'] === 'start' && env['npm_config_user_agent']?.startsWith('npm/') === true
+  return isNpmStart && env['NODE_ENV'] === 'production' && !/\bexec /.test(env['npm_lifecycle_script'] ?? '')
+}
+
 export class SignalShutdown {
   readonly #target: SignalTarget
   readonly #options: SignalOptions
@@ -84,6 +90,10 @@ export class SignalShutdown {
   async listen(): Promise<void> {
     const { probes } = this.#options
     for (const signal of SIGNALS) process.on(signal, this.#onSignal)
+    if (isDeployedUnderNpm(process.env)) {
+      const problem = "under 'npm start', SIGTERM may not reach this process, which is then killed with its actors"
+      this.#target.log('warn', `${problem}. Start it with node`)
+    }
     if (probes !== undefined) await once((this.#probes = serveChecks(probes, () => this.#target.health())), 'listening')
   }
 

@@ -37,6 +37,12 @@ export function tooFewCopiesError(id: string, copies: number, least: number, ran
 
 const NOT_REPLACED = 'the state of an available actor cannot be replaced: change its fields, or use fill(ctx.state, …)'
 
+/** A `merged` handler may repair a state now and then. So many changes in a row are a loop. */
+const ECHOES_TO_WARN = 20
+/** By a key's state: how many turns of `merged` in a row have changed it. */
+const echoes = new WeakMap<object, number>()
+const warnedHosts = new WeakSet<TurnHost>()
+
 export class KeyTurn implements ReplyInterceptor {
   readonly #ctx: Context
   readonly #self: Context['self']
@@ -45,6 +51,7 @@ export class KeyTurn implements ReplyInterceptor {
   readonly #replica: Replica<object>
   readonly #format: ReplyFormat
   #turn: Turn | undefined = undefined
+  #isMerged = false
 
   constructor(ctx: Context, host: TurnHost, format: ReplyFormat) {
     this.#ctx = ctx
@@ -55,7 +62,9 @@ export class KeyTurn implements ReplyInterceptor {
     this.#format = format
   }
 
-  run(handler: () => unknown): unknown {
+  /** Runs a hook, or the handler `method`. */
+  run(handler: () => unknown, method?: string): unknown {
+    this.#isMerged = method !== undefined && method === this.#host.settings.merged
     const ctx = this.#ctx
     const merged = this.#replica.state(this.#key)
     if (ctx.state !== merged && this.#host.states.isForeign(ctx.state)) {
@@ -100,9 +109,19 @@ export class KeyTurn implements ReplyInterceptor {
   #end(merged: object, state: unknown, value: unknown): unknown {
     const refused = this.#finish()
     if (refused !== undefined) throw refused.error
+    if (this.#isMerged) this.#countEcho(merged)
     if (!this.#host.states.isReplaced(merged, state, this.#ctx.state)) return value
     this.#ctx.state = state
     throw new InvalidCall(`${this.#self.id}: ${NOT_REPLACED}`)
+  }
+  /** Reports a `merged` handler that keeps changing the state: each change calls that of the other replicas. */
+  #countEcho(state: object): void {
+    const count = this.#turn!.changes.length === 0 ? 0 : (echoes.get(state) ?? 0) + 1
+    echoes.set(state, count)
+    if (count < ECHOES_TO_WARN || warnedHosts.has(this.#host)) return
+    warnedHosts.add(this.#host)
+    const problem = `the handler '${this.#host.settings.merged}' changes the state after every merge, so the copies may call each other forever`
+    this.#ctx.log.warn(`${problem}. Let it only read, emit and send`)
   }
 
   replied(value: unknown, caller: Reply, isDeferred: boolean): void {

@@ -76,7 +76,7 @@ export const replicaActor = composed<undefined, Behavior<[], unknown, Record<str
         if (options?.[method]?.readonly !== true) checkReach(ctx, host, method)
         const turn = new KeyTurn(ctx, host, format)
         interceptReply(ctx, turn)
-        return turn.run(() => handler(ctx, ...args))
+        return turn.run(() => handler(ctx, ...args), method)
       }
       const { read = 1 } = hostOf(ctx)!.settings
       return read > 1 ? waitForReadQuorum(ctx, read).then(run) : run()
