@@ -1,0 +1,14 @@
+import { expect, test } from 'vitest'
+import { Sources } from './by-name.ts'
+import type { BehaviorThread } from './thread.ts'
+
+test("a wrapper that has the name of one of Troupe's is refused, with both modules", async () => {
+  const sources = new Sources({ upgrades: { urlOf() {} }, sleep() {} } as unknown as BehaviorThread)
+  sources.learn([
+    { kind: 'behavior', name: 'cart', url: 'file:///cart.ts', isInternal: false },
+    { kind: 'wrapper', name: 'pool', url: 'file:///troupe.js', isInternal: true },
+    { kind: 'wrapper', name: 'pool', url: 'file:///mine.ts', isInternal: false },
+  ])
+  const found = sources.find({ name: 'pool', options: [], inner: { name: 'cart' } })
+  await expect(found).rejects.toThrow("several modules define 'pool': file:///troupe.js, file:///mine.ts")
+})
