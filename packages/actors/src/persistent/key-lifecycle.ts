@@ -96,12 +96,18 @@ export class KeyLifecycle {
     this.#answer!.resolve()
     this.#answer = undefined
     if (cell.status !== 'running') return
-    if (answer.kind === 'failed') return this.#failStart(new NotStored(this.#activation.id, answer.reason))
+    if (answer.kind === 'failed') return this.#claimFailed(answer)
     const action = this.#ownership.claimed(answer.epoch, this.#conditions)
     if (action === 'retry') this.#retry()
     else if (action === 'load') this.#loadAfterProbation(answer)
     else if (action === 'reload') this.#loadAgain(answer).catch(() => this.#restart())
     else if (this.#mayServe(action)) inbox.receive(answer.inbox)
+  }
+  #claimFailed({ why, reason }: Failed): void {
+    const conditions = this.#conditions
+    if (why !== 'expelled' || conditions.isLeased) return this.#failStart(new NotStored(this.#activation.id, reason))
+    // Without a lease the claim would not have counted, so its refusal is no fault of the key.
+    if (this.#ownership.claimed(0, conditions) === 'retry') this.#retry()
   }
   /** Gives the key up if the verdict is a loss. */
   #mayServe(verdict: Verdict | undefined): boolean {
