@@ -9,6 +9,7 @@
 // - Only the server's own answer becomes Busy or WaitTimeout.
 import { Expired, MailboxFull, MoveInDoubt, NodeLost, type Ref, ThreadLost } from '@troupe/actors'
 import { allSupport, detached, holderOf, lifeOf, localNodeOf } from '@troupe/actors/hosting'
+import { Backlog } from './backlog.ts'
 import type { LockOptions, LockServer } from './client.ts'
 import { type LockPlatform, platformOf } from './client-platform.ts'
 import { type DefaultOwner, defaultOwner } from './default-owner.ts'
@@ -47,6 +48,7 @@ export class Acquisition {
   readonly #repeatMs: number
   /** The signals that end the wait. */
   readonly #signals: readonly AbortSignal[]
+  readonly #callerSignal: AbortSignal | undefined
   /** The signal that also ends the held lock. A goroutine has none, as it finishes its own code. */
   readonly #actorSignal: AbortSignal | undefined
   readonly #goroutineSignal: AbortSignal | undefined
@@ -65,6 +67,7 @@ export class Acquisition {
     this.#wait = wait
     this.#lease = lease
     this.#repeatMs = Math.max(MIN_REPEAT_MS, lease * RENEWAL_SHARE || 0)
+    this.#callerSignal = signal
     this.#actorSignal = lifeOf(locks)
     // A goroutine that has been stopped already may need a lock to clean up.
     this.#goroutineSignal = this.#actorSignal === undefined && !holder?.signal.aborted ? holder?.signal : undefined
@@ -80,7 +83,13 @@ export class Acquisition {
   }
 
   async run(): Promise<HeldLock> {
+    const { locks, name, owner } = this.#target
+    // The search for deadlocks must see the request of a named owner.
+    const backlog = owner === undefined ? Backlog.of(locks, name) : undefined
+    // The end of an actor or goroutine fails the requests ahead, so the backlog needs only the caller's signal.
+    const admitted = backlog?.enter(this.#wait, this.#callerSignal, this.#platform)
     try {
+      if (admitted !== undefined) await admitted
       const answer = await this.#awaitGrant()
       this.#goroutineSignal?.throwIfAborted()
       return this.#toHeldLock(answer)
@@ -88,6 +97,7 @@ export class Acquisition {
       this.#owner?.ended()
       throw this.#withdraw(error)
     } finally {
+      backlog?.leave()
       this.#owner?.answered()
     }
   }

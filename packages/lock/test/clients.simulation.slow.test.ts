@@ -1,6 +1,6 @@
 // Clients that fan out, disagree on permits, die or are stopped, and servers that are slow: plain and replicated.
 import { behavior, goroutine, node, type Ref } from '@troupe/actors'
-import { type SimulatedNodes, simulateNodes } from '@troupe/actors/testing'
+import { simulate, type SimulatedNodes, simulateNodes } from '@troupe/actors/testing'
 import { type LockServer, lockServer, mutex, readWrite, semaphore } from '@troupe/lock'
 import { replicated } from '@troupe/paxos'
 import { describe, expect, test } from 'vitest'
@@ -37,6 +37,10 @@ const enter = goroutine(import.meta, 'enter', async (_ctx, locks: Locks) => {
     .using(() => 'entered')
     .catch(codeOf)
   return [outcome, await mutex(locks, 'cleanup').using(() => 'cleaned')]
+})
+const flood = goroutine(import.meta, 'flood', async (_ctx, locks: Locks) => {
+  const enterOnce = (): Promise<string> => semaphore(locks, 's', 1).using(() => 'entered')
+  return new Set(await Promise.all(times(1_010, () => enterOnce().catch(codeOf))))
 })
 const worker = behavior(import.meta, {
   name: 'lock worker',
@@ -164,4 +168,37 @@ test.for([
     unblock()
     expect(await Promise.all(all)).toEqual([outcome, outcome])
   })
+})
+
+describe('a fan-out beyond 1,000 requests', () => {
+  test('waits in the client, in order, where waits and signals still apply', () =>
+    simulate(1, async sim => {
+      const locks = await sim.spawn(lockServer)
+      const slots = semaphore(locks, 's', 1)
+      const held = await slots.acquire()
+      const order: number[] = []
+      const all = Promise.all(times(1_010, n => slots.using(() => order.push(n), { lease: 60_000 })))
+      const abort = new AbortController()
+      const aborted = slots.acquire({ signal: abort.signal }).catch(codeOf)
+      expect(await slots.acquire({ wait: 500 }).catch(codeOf)).toBe('lock-wait-timeout')
+      expect(await slots.tryAcquire()).toBeUndefined()
+      abort.abort()
+      expect(await aborted).toBe('aborted')
+      expect(await locks.ask.inspect()).toMatchObject({ waiters: 1_000 })
+      await held.release()
+      await all
+      expect(order).toEqual(times(1_010, n => n))
+    }))
+
+  test('ends with its goroutine', () =>
+    simulate(1, async sim => {
+      const locks = await sim.spawn(lockServer)
+      await using _held = await semaphore(locks, 's', 1).acquire()
+      const task = sim.go(flood(locks))
+      await sim.sleep(500)
+      await task.stop()
+      expect(await task.done).toEqual(new Set(['stopped']))
+      await sim.sleep(500)
+      expect(await locks.ask.inspect()).toMatchObject({ waiters: 0 })
+    }))
 })
