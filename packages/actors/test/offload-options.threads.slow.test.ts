@@ -4,6 +4,7 @@ import { prometheus } from '@troupe/actors/metrics'
 import { simulate } from '@troupe/actors/testing'
 import { afterAll, beforeAll, describe, expect, test } from 'vitest'
 import * as runs from './fixtures/runs.ts'
+import { increment } from './fixtures/slow-to-load.ts'
 
 const range = (length: number): number[] => Array.from({ length }, (_, n) => n)
 const sharedWord = (): Int32Array => new Int32Array(new SharedArrayBuffer(4))
@@ -32,6 +33,25 @@ describe.each([0, 1])('from thread %i', n => {
       'SyntaxError',
     ])
   })
+  test('an async listener slows its function down, and its rejection fails the call', async () => {
+    const out = system.channel<number>()
+    const { done } = system.go(runs.streaming(Infinity, out), on)
+    for (const value of range(300)) expect(await out.receive()).toMatchObject({ value })
+    out.close()
+    expect(await done).toBe('ChannelClosed')
+  })
+  test('the result waits for an async listener, but the next call on its thread does not', async () => {
+    const out = system.channel<number>()
+    const { done } = system.go(runs.streaming(257, out), on)
+    await out.receive()
+    expect(await system.go(runs.counting(300), on).done).toEqual(range(300))
+    for (const value of range(257).slice(1)) expect(await out.receive()).toMatchObject({ value })
+    expect(await done).toBe(257)
+  })
+  test('only the deadline ends the wait for a listener', () =>
+    simulate(n, async sim => {
+      expect(await sim.go(runs.streaming(3, sim.channel<number>(), 600_000), on).done).toBe('Expired')
+    }))
   test('memory is shared and moved, also inside objects', async () => {
     expect(await system.go(runs.sharing(), on).done).toEqual(SHARED)
   })
@@ -69,6 +89,20 @@ test('a call that exceeds the memory limit, or throws from a timer, fails alone'
     { reason: { code: 'thread-lost', message: expect.stringContaining('JSON') } },
     { value: { limit: 64 } },
   ])
+})
+
+test('calls whose deadline is shorter than the start of a thread succeed again after a bad one', async () => {
+  await expect(system.run(runs.guilty)).rejects.toThrow('JSON')
+  const first = sharedWord()
+  const hurried = increment.with({ deadline: 200 })
+  await expect(system.run(hurried, first)).rejects.toMatchObject({ code: 'expired' })
+  await expect.poll(() => system.run(hurried, sharedWord()), SOON).toBe(1)
+  expect(first[0]).toBe(0)
+})
+
+test('a callback or a signal among the arguments is refused with the way to pass it', async () => {
+  await expect(system.run(runs.spin, () => {})).rejects.toThrow('progress(…)')
+  await expect(system.run(runs.spin, { signal: AbortSignal.abort() } as never)).rejects.toThrow('with({ signal })')
 })
 
 test('the timers of an idle thread run', async () => {

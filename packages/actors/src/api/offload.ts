@@ -65,9 +65,10 @@ type HoldsMoved<T, Depth extends 0[]> = 0 extends 1 & T
 /**
  * Passes a callback to an offloaded function: `system.run(hashAll, texts, progress(done => bar.update(done)))`. Each
  * value that the function passes to it is copied to the listener, in order and before the result. The function gets
- * nothing back. If the listener throws, the run is cancelled and rejects with that error. Throws InvalidCall.
+ * nothing back. An async listener is awaited. If it throws, the run is cancelled and rejects with that error.
+ * Throws InvalidCall.
  */
-export function progress<T>(listener: (value: T) => void): Progress<T> {
+export function progress<T>(listener: (value: T) => unknown): Progress<T> {
   if (typeof listener !== 'function')
     throw new InvalidCall(`progress: pass a function, and not ${describeValue(listener)}`)
   return new ProgressListener(listener as (value: unknown) => void) as unknown as Progress<T>

@@ -172,10 +172,11 @@ export class NotSendable extends TroupeError {
   readonly path: string
   /** A description of the offending part, such as `a function`. */
   readonly what: string
-  constructor(path: string, what: string, about: ErrorAbout & { root?: string } = {}) {
+  constructor(path: string, what: string, about: ErrorAbout & { root?: string; advice?: string | undefined } = {}) {
+    const { advice = 'send plain data, or register a codec for its class' } = about
     super(
       'not-sendable',
-      `${about.root ?? 'value'}${path} is ${what}, which cannot travel in a message; send plain data, or register a codec for its class`,
+      `${about.root ?? 'value'}${path} is ${what}, which cannot travel in a message; ${advice}`,
       about,
     )
     this.path = path

@@ -207,7 +207,7 @@ export class Failures {
   }
   unknownMethod({ id, protocol }: Address, method: string): TroupeError {
     if (method === ONCE) return new UnknownMethod(`${inMessage(id)} takes no idempotency key`, { actor: id, method })
-    const known = [...protocol.methods.keys()].join(', ') || 'none'
+    const known = [...protocol.methods.keys()].filter(name => !name.startsWith('~')).join(', ') || 'none'
     return new UnknownMethod(`${inMessage(id)} has no method '${method}'; it has: ${known}`, { actor: id, method })
   }
   /** Builds the AskCycle error for an ask whose target is already in the call chain (innermost entry first). */

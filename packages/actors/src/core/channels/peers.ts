@@ -67,9 +67,9 @@ export class ChannelPeers {
   readonly dropped = new Set<string>()
   /** Caches the last result of `find`. */
   #last: ChannelPeer | undefined = undefined
-  /** The other thread that sent to the channel most recently. The next credit (reserved buffer space) goes to it. */
   /** True once a waiter of another thread has got the channel's end. A leaving node waits for that. */
   hasSentEnd = false
+  /** The other thread that sent to the channel most recently. The next credit (reserved buffer space) goes to it. */
   #latestSender: ChannelPeer | undefined = undefined
   /**
    * Set after the channel's buffer has moved to this thread, while operations that this thread sent to the old location

@@ -27,8 +27,8 @@ export interface SharedBytesPost {
 
 /** The result of `progress(listener)`. The listener stays on the caller's thread. */
 export class ProgressListener {
-  readonly listener: (value: unknown) => void
-  constructor(listener: (value: unknown) => void) {
+  readonly listener: (value: unknown) => unknown
+  constructor(listener: (value: unknown) => unknown) {
     this.listener = listener
   }
 }

@@ -30,6 +30,11 @@ import { assertNever, type FrameCodec } from '../platform.ts'
 import { toRefusal } from '../declared-refusals.ts'
 
 const MIN_TRANSFER_BYTES = 16 * 1024
+/** The way out for the unsendable arguments that `run` takes in another form. */
+const ARGUMENT_ADVICE: ReadonlyMap<string, string> = new Map([
+  ['a function', 'wrap a callback in progress(…)'],
+  ['an instance of AbortSignal', 'to cancel the call, write run(work.with({ signal }), …)'],
+])
 
 export type PackedBytes = Uint8Array<ArrayBuffer>
 
@@ -210,7 +215,10 @@ function pack(codec: FrameCodec, value: unknown, root: string, collector?: Attac
     const { bytes, start, end } = collect(collector, () => codec.pack(value))
     return new Uint8Array(bytes.subarray(start, end))
   } catch (error) {
-    if (error instanceof NotSendable) throw new NotSendable(error.path, error.what, { root })
+    if (error instanceof NotSendable) {
+      const advice = collector?.listeners && ARGUMENT_ADVICE.get(error.what)
+      throw new NotSendable(error.path, error.what, { root, advice })
+    }
     if (error instanceof TroupeError) throw error
     // A getter or a user's codec threw.
     throw new ActorFault(`${root}: ${messageOf(error)}`, { cause: error })

@@ -24,7 +24,7 @@ export class Run {
   readonly #failures: Failures
   #cleanups: (() => void)[] | undefined = undefined
   /** The progress that has arrived, and the function that starts its delivery. */
-  #progress: [listener: number, value: JobOutcome][] | undefined = undefined
+  #progress: Set<{ listener: number; value: JobOutcome; done: () => void }> | undefined = undefined
   #wake: (() => void) | undefined = undefined
   #settled = false
   #resolve!: (value: unknown) => void
@@ -52,18 +52,30 @@ export class Run {
     ;(this.#cleanups ??= []).push(cleanUp)
   }
 
-  /** Passes progress to `deliver` until the run settles. The loop keeps the async context of the run's caller. */
-  async deliverProgress(deliver: (listener: number, value: JobOutcome) => void): Promise<void> {
-    this.#progress = []
-    while (!this.#settled) {
+  /** Passes progress to `deliver`, one value at a time, until the run settles. It keeps the caller's async context. */
+  async deliverProgress(deliver: (listener: number, value: JobOutcome) => Promise<void>): Promise<void> {
+    const progress = (this.#progress ??= new Set())
+    while (this.#progress !== undefined) {
       await new Promise<void>(resolve => (this.#wake = resolve))
-      for (const [listener, value] of this.#progress.splice(0)) if (!this.#settled) deliver(listener, value)
+      for (const next of progress) {
+        await deliver(next.listener, next.value)
+        progress.delete(next)
+        next.done()
+      }
     }
   }
-  addProgress(listener: number, value: JobOutcome): undefined {
-    if (this.#settled) return
-    this.#progress!.push([listener, value])
+  /** Resolves when the listener has handled the value, or never will. */
+  addProgress(listener: number, value: JobOutcome): Promise<void> | undefined {
+    if (this.#progress === undefined) return undefined
     this.#wake!()
+    return new Promise(done => this.#progress!.add({ listener, value, done }))
+  }
+  /** Ends the delivery, so that a cancelled run does not wait for its listeners. */
+  dropProgress(): void {
+    for (const { done } of this.#progress ?? []) done()
+    this.#progress?.clear()
+    this.#progress = undefined
+    this.#wake?.()
   }
 
   /** Settles the offloaded call's promise with the value that `result` returns, or the error that it throws. */
@@ -86,7 +98,7 @@ export class Run {
   #close(): void {
     this.#settled = true
     this.#cleanups?.forEach(cleanUp => cleanUp())
-    this.#wake?.()
+    this.dropProgress()
     for (const list of this.#lists) list.delete(this)
   }
 }

@@ -78,7 +78,11 @@ export class Offloads {
     if (options !== undefined) this.#limit(run, options)
     if (listeners.length > 0) this.#listen(run, listeners)
     this.#outcomeOf(run, job).then(
-      outcome => run.settle(() => resultOf(outcome, run.name, core.platform.offloading.codec)),
+      outcome => {
+        // A result would hide that the abort has dropped progress.
+        if (listeners.length > 0 && signal?.aborted === true) run.fail(signal.reason)
+        else run.settle(() => resultOf(outcome, run.name, core.platform.offloading.codec))
+      },
       (error: unknown) => run.fail(signal?.aborted === true ? signal.reason : error),
     )
     return run
@@ -90,8 +94,13 @@ export class Offloads {
       const outcome = await core.calls.ask(0, 'run', [run.number, this.#forFrame(0, job)], true)
       return this.#fromFrame(0, outcome as JobOutcome)
     }
-    run.queued = this.#pool.add(job, (listener, value) => run.addProgress(listener, value))
-    return await run.queued.outcome
+    let delivered: Promise<void> | undefined
+    run.queued = this.#pool.add(job, (listener, value) => (delivered = run.addProgress(listener, value)))
+    try {
+      return await run.queued.outcome
+    } finally {
+      if (delivered !== undefined) await delivered
+    }
   }
 
   /** Sends a message's shared memory ahead, and puts its ticket in its place. */
@@ -110,20 +119,21 @@ export class Offloads {
   #listen(run: Run, listeners: readonly ProgressListener[]): void {
     const { codec } = this.#core.platform.offloading
     this.#listening.set(run.number, run)
-    const deliver = (index: number, value: JobOutcome): void => {
+    run.onSettled(() => this.#listening.delete(run.number))
+    const deliver = async (index: number, value: JobOutcome): Promise<void> => {
       try {
-        listeners[index]!.listener(resultOf(value, run.name, codec))
+        await listeners[index]!.listener(resultOf(value, run.name, codec))
       } catch (error) {
         run.fail(withRan(error, 'yes'))
         this.#stop(run, cancelledError())
       }
     }
-    void run.deliverProgress(deliver).then(() => this.#listening.delete(run.number))
+    void run.deliverProgress(deliver)
   }
   /** Handles progress that thread 0 has passed on. */
-  progress(number: number, listener: number, value: JobOutcome): void {
+  progress(number: number, listener: number, value: JobOutcome): Promise<void> | undefined {
     const received = this.#fromFrame(0, value)
-    this.#listening.get(number)?.addProgress(listener, received)
+    return this.#listening.get(number)?.addProgress(listener, received)
   }
 
   /** Ends the run at its deadline, or when its signal is aborted. */
@@ -198,6 +208,7 @@ export class Offloads {
   }
   #stop(run: Run, error: TroupeError): void {
     const core = this.#core
+    run.dropProgress()
     run.queued?.end(error)
     if (core.platform.thread !== 0 && !core.peers.hasLost(0)) core.calls.send(0, 'cancelRun', [run.number])
   }

@@ -4,6 +4,8 @@
 // - A thread runs one function at a time, and exits after an idle timeout. It first closes its resources.
 //   `minThreads` threads start with the pool, and stay.
 // - Aborting a run terminates its thread at once, even inside a loop. The run rejects when the thread has exited.
+// - A thread that still starts or loads for the run is kept. Otherwise deadlines shorter than a start would end every
+//   new thread, and no run would succeed again.
 // - A thread that exits or cannot start fails its run. If an earlier run may have ended it before this one began, this
 //   one gets another thread.
 // - A function's exception is returned as an outcome, so a rejected request means that the thread has ended.
@@ -89,7 +91,10 @@ export class OffloadPool {
     signal.throwIfAborted()
     const thread = this.#free.pop() ?? this.#start()
     const transfer = buffersOf(job)
+    let isWithdrawn = false
     const end = (): void => {
+      isWithdrawn = thread.withdraw(signal.reason)
+      if (isWithdrawn) return this.#giveBack(thread)
       void thread.end()
       this.#retire(thread)
     }
@@ -97,16 +102,18 @@ export class OffloadPool {
     try {
       return await thread.request(job, transfer, onProgress)
     } catch (cause) {
-      await thread.end()
+      if (isWithdrawn) throw cause
+      if (thread.isLoading) void thread.end()
+      else await thread.end()
       if (signal.aborted) throw signal.reason
-      if (thread.hasBegun || !thread.hasServed || transfer.length > 0 || this.#isClosed) {
+      const canRetry = thread.isLoading || (!thread.hasBegun && thread.hasServed && transfer.length === 0)
+      if (!canRetry || this.#isClosed) {
         const text = `run '${job.name}': the thread for it has ended: ${messageOf(cause)}`
         throw new ThreadLost(text, { method: job.name, ran: thread.hasBegun ? 'unknown' : 'no', cause })
       }
     } finally {
       signal.removeEventListener('abort', end)
-      if (thread.isUsable) this.#giveBack(thread)
-      else this.#retire(thread)
+      if (!isWithdrawn) this.#giveBack(thread)
     }
     return await this.run(job, signal, onProgress)
   }
@@ -120,7 +127,9 @@ export class OffloadPool {
     while (this.#serving.size < this.#minThreads) this.#free.unshift(this.#start())
   }
   #giveBack(thread: PoolThread): void {
-    this.#free.push(thread)
+    if (!thread.isUsable) return this.#retire(thread)
+    if (thread.isLoading) this.#free.unshift(thread)
+    else this.#free.push(thread)
     thread.idleTimer =
       thread.idleTimer?.refresh() ?? setTimeout(() => this.#retireIfSpare(thread), this.#idleMs).unref()
   }
@@ -141,7 +150,7 @@ export class OffloadPool {
     this.#retiring.set(thread, retired)
   }
   async #closeResourcesOf(thread: PoolThread, withinMs: number): Promise<void> {
-    if (!thread.hasServed) return
+    if (!thread.hasServed || thread.isLoading) return
     const closed = thread.request({ closeWithinMs: Math.min(withinMs, MAX_DELAY_MS) }).then(
       outcome => (outcome as { value: string[] }).value,
       () => [], // the thread has ended meanwhile, so nothing is left to close

@@ -18,10 +18,13 @@ import { adoptTrust } from '../modules/authorities.ts'
 import { ModuleLoader } from '../modules/module-loader.ts'
 import { SharedTable } from '../codec/shared-table.ts'
 import {
-  HAS_BEGUN,
+  advance,
+  CALLED,
+  LOADING,
   type OffloadNotice,
   type OffloadRequest,
   type OffloadTask,
+  POSTED,
   UNDELIVERED,
 } from './offload-protocol.ts'
 import { expectRefusals } from '../../core/declared-refusals.ts'
@@ -77,7 +80,7 @@ class JobServer {
   }
 
   async handle(request: OffloadRequest): Promise<void> {
-    Atomics.store(this.#task.words, HAS_BEGUN, 1)
+    advance(this.#task.words, POSTED, LOADING)
     const outcome = await ('args' in request ? this.#run(request) : closeResources(request.closeWithinMs))
     // The thread may be terminated right after its outcome, and what it has printed would be lost.
     for (const stream of [process.stdout, process.stderr])
@@ -89,6 +92,7 @@ class JobServer {
     this.#isRunning = true
     try {
       const { work } = definedOffload(job) ?? (await loader.loadOffload(job))
+      if (!advance(this.#task.words, LOADING, CALLED)) return { kind: 'value', value: undefined }
       return await jobContext.run(number, perform, work, job, codec, this.#reportProgress)
     } catch (error) {
       return failed(error, codec)

@@ -2,17 +2,26 @@
 //
 // Invariants:
 // - The thread has at most one request at a time, and each request settles.
+// - A request behind a withdrawn one is posted only when the thread has answered that.
 // - All that a thread has posted before it ends by itself is handled before its end.
+import { clearTimeout, setTimeout } from 'node:timers'
 import { MessageChannel, type MessagePort, receiveMessageOnPort } from 'node:worker_threads'
 import type { JobOutcome, OnProgress, PackedBytes } from '../../core/offload/job.ts'
 import {
-  HAS_BEGUN,
+  advance,
+  LOADING,
   type OffloadNotice,
   type OffloadRequest,
   type OffloadTask,
+  POSTED,
+  STAGE,
   UNDELIVERED,
+  WITHDRAWN,
 } from './offload-protocol.ts'
 import { TaskWorker, type TaskWorkerOptions } from './task-worker.ts'
+
+/** How long a thread may go on starting and loading for a withdrawn request. After that it counts as stuck. */
+const LOAD_TIMEOUT_MS = 30_000
 
 export interface PoolThreadEvents {
   stray(thread: PoolThread, kind: 'rejection' | 'exception', packed: PackedBytes): void
@@ -32,6 +41,10 @@ export class PoolThread {
   readonly #words = new Int32Array(new SharedArrayBuffer(8))
   #pending: PromiseWithResolvers<JobOutcome> | undefined = undefined
   #onProgress: OnProgress | undefined = undefined
+  /** Set while the thread still works on a withdrawn request. */
+  #loadTimer: NodeJS.Timeout | undefined = undefined
+  /** The request that waits behind the withdrawn one. */
+  #next: [request: OffloadRequest, transfer: ArrayBuffer[]] | undefined = undefined
   #exited: Promise<void> | undefined = undefined
 
   constructor(options: TaskWorkerOptions, events: PoolThreadEvents) {
@@ -48,26 +61,61 @@ export class PoolThread {
   }
   /** False if the thread has not taken up its latest request. */
   get hasBegun(): boolean {
-    return Atomics.load(this.#words, HAS_BEGUN) === 1
+    return !this.isLoading && Atomics.load(this.#words, STAGE) !== POSTED
+  }
+  /** True if the thread has not answered a withdrawn request, and so has not been sent any later one. */
+  get isLoading(): boolean {
+    return this.#loadTimer !== undefined
   }
 
   /** Rejects with the cause of the thread's end. */
   request(request: OffloadRequest, transfer: ArrayBuffer[] = [], onProgress?: OnProgress): Promise<JobOutcome> {
-    Atomics.store(this.#words, HAS_BEGUN, 0)
-    this.#port.postMessage(request, transfer)
+    if (this.isLoading) this.#next = [request, transfer]
+    else this.#post(request, transfer)
     this.#onProgress = onProgress
     return (this.#pending = Promise.withResolvers()).promise
+  }
+  #post(request: OffloadRequest, transfer: ArrayBuffer[]): void {
+    Atomics.store(this.#words, STAGE, POSTED)
+    Atomics.store(this.#words, UNDELIVERED, 0)
+    this.#port.postMessage(request, transfer)
+  }
+
+  /**
+   * Rejects the request, if it only waits for the thread to start or to load a module. Returns false otherwise: its
+   * function has been called, or something that an earlier job left behind may block the thread.
+   */
+  withdraw(reason: unknown): boolean {
+    if (this.#pending === undefined || !this.isUsable) return false
+    if (!this.isLoading) {
+      const wasStarting = !this.hasServed && advance(this.#words, POSTED, WITHDRAWN)
+      if (!wasStarting && !advance(this.#words, LOADING, WITHDRAWN)) return false
+      const giveUp = (): void => this.#ended(new Error(`it has not loaded a module within ${LOAD_TIMEOUT_MS} ms`))
+      this.#loadTimer = setTimeout(giveUp, LOAD_TIMEOUT_MS).unref()
+    }
+    this.#pending.reject(reason)
+    this.#pending = this.#onProgress = this.#next = undefined
+    return true
+  }
+  #loaded(): void {
+    if (this.hasEnded) return
+    clearTimeout(this.#loadTimer)
+    this.hasServed = true
+    if (this.#next !== undefined) this.#post(...this.#next)
+    this.#loadTimer = this.#next = undefined
   }
 
   #receive(notice: OffloadNotice): void {
     if (notice.kind === 'progress') {
+      const request = this.#pending
       const delivered = this.#onProgress?.(notice.listener, notice.value)
       if (delivered === undefined) this.#noteDelivered()
-      else void delivered.then(() => this.#noteDelivered())
+      else void delivered.then(() => this.#pending === request && this.#noteDelivered())
     } else if (notice.kind === 'rejection' || notice.kind === 'exception') {
       if (notice.kind === 'exception') this.isUsable = false
       this.#events.stray(this, notice.kind, notice.packed)
-    } else {
+    } else if (this.isLoading) this.#loaded()
+    else {
       this.hasServed = true
       this.#pending?.resolve(notice)
       this.#pending = this.#onProgress = undefined
@@ -90,6 +138,7 @@ export class PoolThread {
   /** Terminates the thread. Resolves when it has exited, so never if it is stuck. */
   end(): Promise<void> {
     this.isUsable = false
+    clearTimeout(this.#loadTimer)
     return (this.#exited ??= this.#worker.end())
   }
 }
