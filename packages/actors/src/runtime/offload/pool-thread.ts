@@ -5,6 +5,7 @@
 // - A request behind a withdrawn one is posted only when the thread has answered that.
 // - All that a thread has posted before it ends by itself is handled before its end.
 import { clearTimeout, setTimeout } from 'node:timers'
+import { setImmediate } from 'node:timers/promises'
 import { MessageChannel, type MessagePort, receiveMessageOnPort } from 'node:worker_threads'
 import type { JobOutcome, OnProgress, PackedBytes } from '../../core/offload/job.ts'
 import {
@@ -38,6 +39,7 @@ export class PoolThread {
   readonly #worker: TaskWorker
   readonly #events: PoolThreadEvents
   readonly #port: MessagePort
+  readonly #portClosed: Promise<unknown>
   readonly #words = new Int32Array(new SharedArrayBuffer(8))
   #pending: PromiseWithResolvers<JobOutcome> | undefined = undefined
   #onProgress: OnProgress | undefined = undefined
@@ -52,6 +54,7 @@ export class PoolThread {
     const task: OffloadTask = { port: port2, words: this.#words }
     this.#events = events
     this.#port = port1.on('message', (notice: OffloadNotice) => this.#receive(notice))
+    this.#portClosed = new Promise(resolve => port1.once('close', resolve))
     this.#worker = new TaskWorker(options)
     this.#worker.run(task, [port2]).catch((cause: unknown) => this.#ended(cause))
   }
@@ -139,6 +142,7 @@ export class PoolThread {
   end(): Promise<void> {
     this.isUsable = false
     clearTimeout(this.#loadTimer)
-    return (this.#exited ??= this.#worker.end())
+    // A quick exit overtakes the closing of the ports, ours and Piscina's, which takes until the event loop has turned.
+    return (this.#exited ??= Promise.all([this.#worker.end(), this.#portClosed]).then(() => setImmediate()))
   }
 }
