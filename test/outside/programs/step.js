@@ -1,1 +1,1 @@
-export const step = 1
+export const step = 0
