@@ -23,7 +23,7 @@ const api = sharedSystem(import.meta, { threads: 0 }, async system =>
 )
 
 export const GET = async (request: Request) => (await api()).fetch(request)
-export const POST = GET
+export const POST = (request: Request) => GET(request)
 
 // app/page.tsx: a server component needs no network; a client component uses client<…>('/api')
 const { guests: book } = client(await api())
