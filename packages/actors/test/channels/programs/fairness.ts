@@ -44,7 +44,7 @@ export const choices = goroutine(import.meta, 'choices', async (ctx, on: Placeme
 })
 
 export const BACKLOG = 1_000
-export const busyWorker = goroutine(
+const busyWorker = goroutine(
   import.meta,
   'busyWorker',
   async (ctx, quit: Receiver<void>, up: Sender<void>, polls: boolean) => {
@@ -100,18 +100,14 @@ async function insist<T>(
     }
   }
 }
-export const impatientSender = goroutine(
-  import.meta,
-  'impatientSender',
-  async (ctx, to: Sender<number>, count: number) => {
-    for (let n = 0; n < count; n++) {
-      await ctx.sleep(6 * ctx.random())
-      await insist(ctx, options => to.send(n, options))
-    }
-    to.close()
-  },
-)
-export const impatientReceiver = goroutine(import.meta, 'impatientReceiver', async (ctx, from: Receiver<number>) => {
+const impatientSender = goroutine(import.meta, 'impatientSender', async (ctx, to: Sender<number>, count: number) => {
+  for (let n = 0; n < count; n++) {
+    await ctx.sleep(6 * ctx.random())
+    await insist(ctx, options => to.send(n, options))
+  }
+  to.close()
+})
+const impatientReceiver = goroutine(import.meta, 'impatientReceiver', async (ctx, from: Receiver<number>) => {
   const values: number[] = []
   for (;;) {
     await ctx.sleep(6 * ctx.random())
