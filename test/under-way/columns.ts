@@ -36,7 +36,7 @@ function rollback(step: Step, fail: FailingTurn): Column {
   const applies = (row: RowName): boolean => step === 'none' || ROWS[row][step] !== undefined
   return {
     hosts: ['persistent'],
-    cutsUnder: step === 'none' ? [] : ['persistent'],
+    cutsUnder: step === 'cancel' ? ['persistent'] : [],
     applies,
     [step === 'begin' ? step : 'act']: run,
   }
@@ -82,7 +82,7 @@ const COLUMNS: Record<string, Column> = {
   idle: { hosts: KEYED, cutsUnder: KEYED, idle: 2_000 },
   'hot upgrade': {
     hosts: ALL,
-    cutsUnder: ['available'],
+
     upgrades: true,
     act: ({ system, next }) => system.upgrade(next),
   },

@@ -3,6 +3,7 @@
 // Invariants:
 // - Each error that a cut causes has a WorkCut among its causes, so supervision keeps the actor's state.
 // - The log has one warning for each behavior and kind of work. A drain, a leave and an upgrade list all their cuts.
+import { inMessage } from '../actors/display-names.ts'
 import { layersIn } from '../behaviors/traits.ts'
 import { type ActorId, WorkCut } from '../errors.ts'
 import type { Cell } from '../turns/cell.ts'
@@ -62,7 +63,7 @@ export function cutGoroutine(cell: Cell, why: string): WorkCut {
 }
 
 function cutError({ address: { id } }: Cell, kind: WorkKind, why: string): WorkCut {
-  return new WorkCut(`${id}: a ${kind} was cut, as ${why}`, { actor: id, ran: 'unknown' })
+  return new WorkCut(`${inMessage(id)}: a ${kind} was cut, as ${why}`, { actor: id, ran: 'unknown' })
 }
 
 export function reportCut(cell: Cell, work: WorkKind): void {
