@@ -42,7 +42,9 @@ export function allSupport(ref: AnyRef, feature: Parameters<typeof supports>[1])
 /** Returns the id and `ctx.signal` of the actor or goroutine that holds the ref. Undefined for other code. */
 export function holderOf(ref: AnyRef): { readonly id: string; readonly signal: AbortSignal } | undefined {
   const owner = (ref as unknown as ActorRef).owner as Cell | undefined
-  return owner && { id: owner.address.id, signal: (owner.context ??= owner.core.contextOf(owner, undefined)).signal }
+  return (
+    owner && { id: owner.address.id, signal: (owner.context ??= owner.core.contextOf(owner, undefined)).lifeSignal }
+  )
 }
 
 /**
