@@ -126,9 +126,12 @@ const MAX_CAUSES = 16
 
 /** True if the error is a WorkCut, or has one among its causes. */
 export function isCut(error: unknown): boolean {
+  return isCausedBy(error, WorkCut)
+}
+export function isCausedBy(error: unknown, kind: new (message: string) => Error): boolean {
   try {
     for (let depth = 0; depth < MAX_CAUSES && error instanceof Error; depth++, error = error.cause)
-      if (error instanceof WorkCut) return true
+      if ((error as unknown) instanceof kind) return true
   } catch {
     // A user's getter threw.
   }

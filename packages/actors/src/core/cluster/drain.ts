@@ -67,16 +67,21 @@ export class Drain {
   get #actorsToMove(): Cell[] {
     return [...this.#core.directory].filter(cell => !isGroupProxy(cell) && cell.extra?.resident !== true)
   }
+  get #movable(): Cell[] {
+    return this.#actorsToMove.filter(cell => !this.#staying.has(cell))
+  }
 
   /** Resolves when all movable actors have left, or at the deadline. */
   async run(): Promise<ThreadDrainResult> {
     const core = this.#core
     const cuts = (core.cuts = [])
     core.handoffs.departures.evacuations++
+    const cancelLimit = this.#work.limitTurns(() => this.#movable)
     try {
       await this.#empty()
       if (this.#order.stage === 'last') this.#work.cut()
     } finally {
+      cancelLimit()
       core.handoffs.departures.evacuations--
       core.cuts = undefined
     }
@@ -87,7 +92,7 @@ export class Drain {
     const { handoffs, platform } = this.#core
     const { until } = this.#order
     for (;;) {
-      const here = this.#actorsToMove.filter(cell => !this.#staying.has(cell))
+      const here = this.#movable
       const moving = handoffs.departures.leaving.length + handoffs.arrivals.size
       if (platform.now() > until) break
       for (const cell of here) this.#seen.add(cell)

@@ -6,9 +6,10 @@
 // - Only a leave waits for that other work and cuts it, since a drained node keeps running.
 import type { Home } from '../channels/home.ts'
 import { FIRST_REMOTE_THREAD } from '../platform.ts'
-import { cutGoroutine, cutLeftWork, reportCut } from '../supervision/cuts.ts'
+import { cutGoroutine, cutLeftWork, cutTurns, reportCut } from '../supervision/cuts.ts'
 import { warnOfDropped } from '../supervision/standing-work.ts'
 import type { Cell } from '../turns/cell.ts'
+import { openTurns } from '../turns/turns.ts'
 import { hasWorkUnderWay, managesOwnWork, type Work, workOf } from '../turns/under-way.ts'
 import type { ClusterThread } from './thread.ts'
 
@@ -41,12 +42,36 @@ export class RemainingWork {
     this.#handOver()
   }
 
+  /** The time from which no work is awaited. */
+  get #lastCall(): number {
+    const { until, cutAt } = this.#order
+    return until === Infinity ? cutAt : until - (until - cutAt) * RESERVED_SHARE
+  }
+
+  /**
+   * In a leave, cuts each turn of the `movable` actors that stays open from `cutAt` until the last call. Returns a
+   * function that cancels this.
+   */
+  limitTurns(movable: () => Cell[]): () => void {
+    const core = this.#core
+    const { until, cutAt, stage } = this.#order
+    if (stage !== 'leave' || until === Infinity) return () => {}
+    let cancel = core.later(cutAt - core.platform.now(), () => {
+      const earlier = new Map(movable().map(cell => [cell, new Set(openTurns(cell).map(({ serial }) => serial))]))
+      const isStuck = (cell: Cell): boolean => openTurns(cell).some(({ serial }) => earlier.get(cell)?.has(serial))
+      cancel = core.later(this.#lastCall - core.platform.now(), () => {
+        if (this.#clusterGoesOn) for (const cell of movable().filter(isStuck)) cutTurns(cell, NODE_LEAVES)
+      })
+    })
+    return () => cancel()
+  }
+
   /** True if the drain should go on waiting, although no actor is left to move. */
   get isAwaited(): boolean {
     const { work, platform, directory, channels } = this.#core
     const { until, cutAt, stage } = this.#order
     const isEarly = platform.now() < cutAt
-    const lastCall = until === Infinity ? cutAt : until - (until - cutAt) * RESERVED_SHARE
+    const lastCall = this.#lastCall
     if (!this.#handOver() && (until === Infinity || platform.now() < lastCall)) return true
     if (platform.now() >= lastCall) return false
     if (work.values().some(entry => this.#earlier.has(entry) || isOwedElsewhere(entry))) return true

@@ -3,13 +3,20 @@
 // Invariants:
 // - Each error that a cut causes has a WorkCut among its causes, so supervision keeps the actor's state.
 // - The log has one warning for each behavior and kind of work. A drain, a leave and an upgrade list all their cuts.
+// - What `started` has piped gets no warning. That hook runs again, and an error that it does not catch is a fault.
 import { inMessage } from '../actors/display-names.ts'
 import { layersIn } from '../behaviors/traits.ts'
 import { type ActorId, WorkCut } from '../errors.ts'
 import type { Cell } from '../turns/cell.ts'
+import { endTurns, openTurns, proceed } from '../turns/turns.ts'
 import { movedOnError } from '../turns/waits.ts'
 import { endWork, hasWorkUnderWay, managesOwnWork, type WorkKind, workOf } from '../turns/under-way.ts'
 import { type SupervisionThread, threadOf } from './thread.ts'
+
+const ADVICE: Partial<Record<WorkKind, string>> = {
+  turn: 'as the state keeps what the handler had changed until then',
+  goroutine: 'or begin the work again in started(), and stop its task when ctx.signal aborts',
+}
 
 /** Work that was cut, because it did not end in time. */
 export interface Cut {
@@ -28,6 +35,8 @@ export function cutContext(cell: Cell): void {
   const { context, extra } = cell
   const record = extra!.underWay
   const kinds = hasWorkUnderWay(cell) ? workOf(cell) : undefined
+  const pipes = kinds && [...(record?.entries ?? [])].filter(({ kind }) => kind === 'piped promise')
+  const isRenewed = Boolean(pipes?.length) && pipes!.every(({ isBegunByStarted }) => isBegunByStarted)
   cell.context = undefined
   context?.cut()
   if (kinds !== undefined) {
@@ -38,9 +47,27 @@ export function cutContext(cell: Cell): void {
     kinds.delete('transaction')
     if (kinds.size > 1 || context?.hasInterrupted !== true) kinds.delete('piped promise')
     if (kinds.size > 0) context?.noteInterrupted()
-    for (const kind of kinds) reportCut(cell, kind)
+    for (const kind of kinds) reportCut(cell, kind, isRenewed && kind !== 'lock')
   }
   if (record !== undefined) record.isBegunByStarted = false
+}
+
+/**
+ * Ends the open turns of an actor that would otherwise stop with its node, so that it can move with its state as it is.
+ * A persistent actor has its state in the store, and one with checkpoints must never show half of a turn.
+ */
+export function cutTurns(cell: Cell, why: string): void {
+  const { transactions, checkpoint, run } = cell.ensureExtra()
+  if (cell.status !== 'running' || (transactions ?? checkpoint ?? run) !== undefined || managesOwnWork(cell)) return
+  for (const { context } of openTurns(cell)) {
+    context?.suspend()
+    context?.cut()
+  }
+  endTurns(cell, () => cutError(cell, 'turn', why))
+  cell.context?.suspend()
+  cutContext(cell)
+  reportCut(cell, 'turn')
+  proceed(cell)
 }
 
 /** Cuts the work that moved actors have left on a thread that is about to end. */
@@ -66,11 +93,15 @@ function cutError({ address: { id } }: Cell, kind: WorkKind, why: string): WorkC
   return new WorkCut(`${inMessage(id)}: a ${kind} was cut, as ${why}`, { actor: id, ran: 'unknown' })
 }
 
-export function reportCut(cell: Cell, work: WorkKind): void {
+export function reportCut(cell: Cell, work: WorkKind, isRenewed = false): void {
   if (managesOwnWork(cell)) return
   const { cuts, stateChecks } = threadOf(cell)
   const owner = work === 'goroutine' ? (cell.parent ?? cell.address) : cell.address
   cuts?.push({ actor: cell.extra?.as?.id ?? owner.id, work })
+  if (isRenewed) return
   const what = `a ${work} of '${layersIn(owner.protocol).at(-1)!.name}' did not end in time for a move, a leave or an upgrade, and was cut`
-  stateChecks.warnOnce(cell, `${what}; give that a longer deadline, or begin the work again in started()`)
+  stateChecks.warnOnce(
+    cell,
+    `${what}; give that a longer deadline, ${ADVICE[work] ?? 'or begin the work again in started()'}`,
+  )
 }

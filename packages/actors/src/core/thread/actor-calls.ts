@@ -23,7 +23,7 @@ import type { SlotRequest } from '../failover/suspects.ts'
 import { hasWork, stopIfIdle } from '../supervision/idle.ts'
 import { holdPipedResults, queuePipedResult } from '../turns/end-notices.ts'
 import type { RoutedRef } from '../actors/keyed-ref.ts'
-import { pipeOf } from '../turns/pipes.ts'
+import { failPipe, pipeOf } from '../turns/pipes.ts'
 import { waitForRoom, isAlive, requestStop, stopped } from '../supervision/lifecycle.ts'
 import { stallCalls } from './stall-calls.ts'
 import { threadCalls } from './thread-calls.ts'
@@ -125,7 +125,7 @@ const calls = {
     (core, [ref, incarnation, number, error]: [ActorRef, number, number, TroupeError]) => {
       const cell = cellOf(core, ref)
       const pipe = cell && pipeOf(cell, incarnation, number)
-      if (pipe !== undefined) cell!.fault(error, pipe.method, undefined)
+      if (pipe !== undefined) failPipe(cell!, pipe, error)
     },
   ),
   /**

@@ -366,15 +366,22 @@ function close(cell: Cell, turn: Turn): void {
 
 /** Ends all open turns, although their handlers may still run. Fails their asks, and revokes their contexts. */
 export function revoke(cell: Cell, error: () => TroupeError): void {
-  const turns = [...(cell.extra?.concurrentTurns ?? [])]
-  if (cell.turn !== undefined) turns.push(cell.turn)
-  for (const turn of turns) {
+  endTurns(cell, error)
+  endContext(cell)
+}
+export function openTurns({ extra, turn }: Cell): Turn[] {
+  const turns = [...(extra?.concurrentTurns ?? [])]
+  if (turn !== undefined) turns.push(turn)
+  return turns
+}
+/** Like `revoke`, but leaves the context that exclusive turns share to the caller. */
+export function endTurns(cell: Cell, error: () => TroupeError): void {
+  for (const turn of openTurns(cell)) {
     close(cell, turn)
     turn.context?.revoke()
     turn.asker?.fail(error())
   }
   cell.extra?.feed?.discard()
-  endContext(cell)
 }
 
 /** Revokes the context of an ended incarnation, and rejects the channel operations that it was waiting for. */

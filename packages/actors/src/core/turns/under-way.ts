@@ -11,13 +11,14 @@ import type { Cell } from './cell.ts'
 import type { TurnThread } from './thread.ts'
 
 /** A kind of work, as reports name it. */
-export type WorkKind = 'piped promise' | 'run' | 'channel wait' | 'lock' | 'transaction' | 'goroutine'
+export type WorkKind = 'piped promise' | 'run' | 'channel wait' | 'lock' | 'transaction' | 'goroutine' | 'turn'
 
 export interface Work {
   readonly kind: WorkKind
   readonly core: TurnThread
   /** Undefined for the work of code outside actors. */
   readonly cell: Cell | undefined
+  readonly isBegunByStarted: boolean
   /** Ends work that has outlived its actor's move, because its thread ends. */
   readonly cut: ((error: WorkCut) => void) | undefined
 }
@@ -38,12 +39,12 @@ export class UnderWay {
 
 /** Records work until `endWork`, or until its actor stops or restarts on this thread. */
 export function beginWork(core: TurnThread, cell: Cell | undefined, kind: WorkKind, cut?: Work['cut']): Work {
-  const work: Work = { kind, core, cell, cut }
+  const work: Work = { kind, core, cell, cut, isBegunByStarted: cell?.turn?.method.name === 'started' }
   core.work.add(work)
   if (cell === undefined) return work
   const record = cell.extra?.underWay ?? recordOf(cell)
   record.entries.add(work)
-  if (cell.turn?.method.name === 'started') record.isBegunByStarted = true
+  if (work.isBegunByStarted) record.isBegunByStarted = true
   return work
 }
 /** Returns false if the work has ended already. */

@@ -1,0 +1,125 @@
+// Work that never ends by itself: loops that `started` begins, and turns that hang.
+import { behavior, goroutine, node, type Receiver, type Sender, TurnEnded } from '@troupe/actors'
+import { persistent } from '@troupe/actors/persistent'
+import { type Simulation, simulateNodes } from '@troupe/actors/testing'
+import { sharded } from '@troupe/ring'
+import { expect, test } from 'vitest'
+
+const KEYS = ['p', 'q', 'r', 's', 't', 'u']
+let loops = 0
+
+const loop = goroutine(import.meta, 'loop', async ctx => {
+  loops++
+  try {
+    for (;;) await ctx.sleep(1_000)
+  } finally {
+    loops--
+  }
+})
+const count = goroutine(import.meta, 'count', async (ctx, out: Sender<number>) => {
+  for (const n of [1, 2, 3, 4]) {
+    await ctx.sleep(1_000)
+    await out.send(n)
+  }
+  out.close()
+})
+const aborted = (signal: AbortSignal): Promise<void> =>
+  new Promise(resolve => signal.addEventListener('abort', () => resolve()))
+
+const poller = behavior(import.meta, {
+  name: 'poller',
+  state: () => ({}),
+  started(ctx) {
+    const task = ctx.go(loop())
+    ctx.signal.addEventListener('abort', () => void task.stop())
+    ctx.pipe(aborted(ctx.signal), 'wake')
+  },
+  handlers: { wake() {} },
+})
+const tally = behavior(import.meta, {
+  name: 'tally',
+  state: () => ({ count: 0 }),
+  handlers: {
+    add: ctx => ++ctx.state.count,
+    async hang(ctx, on: Receiver<void>) {
+      await on.receive().catch(() => {})
+      ctx.state.count = -1
+    },
+    peek: (_ctx, on: Receiver<void>) => on.receive(),
+    stream(ctx) {
+      const numbers = ctx.channel<number>({ capacity: 2 })
+      ctx.go(count(numbers.sender))
+      return numbers.receiver
+    },
+    pipe: ctx => ctx.pipe(outside.promise, 'add'),
+  },
+  options: { peek: { readonly: true } },
+})
+const outside = Promise.withResolvers<void>()
+
+function onNodes(run: (a: Simulation, b: Simulation, reports: string[]) => Promise<void>): Promise<void> {
+  return simulateNodes(1, cluster => {
+    const reports: string[] = []
+    for (const name of ['a', 'b', 'c']) {
+      cluster.system(name).on('fault', ({ error, decision }) => reports.push(`${(error as Error).name}: ${decision}`))
+      cluster.system(name).on('log', ({ text }) => reports.push(text))
+    }
+    return run(cluster.system('a'), cluster.system('b'), reports)
+  })
+}
+
+test('work of started() that ends with ctx.signal runs once, and gets no warning', () =>
+  onNodes(async (a, b, reports) => {
+    const ref = await a.spawn(poller, undefined, { on: node('a') })
+    const group = await a.spawn(sharded(persistent(poller), { shards: 6 }))
+    for (const key of KEYS) await group.at(key).ask.wake()
+    await ref.move(node('b'))
+    const { left } = await b.leave({ deadline: 4_000 })
+    await a.sleep(1_000)
+    expect({ left, loops, reports }).toEqual({ left: [], loops: KEYS.length + 1, reports: [] })
+  }))
+
+test.for(['hang', 'peek'] as const)('a turn of %s that outlasts a leave costs neither state nor mailbox', handler =>
+  onNodes(async (a, b, reports) => {
+    const group = await a.spawn(sharded(tally, { shards: 6 }))
+    const plain = await a.spawn(tally, undefined, { on: node('b') })
+    const refs = [plain, ...KEYS.map(key => group.at(key))].map(ref => ref.with({ deadline: 20_000 }))
+    const never = a.channel<void>()
+    for (const ref of refs) await ref.ask.add()
+    const ends = refs.map(ref => ref.ask[handler](never).catch((error: Error) => error.name))
+    const counts = Promise.all(refs.map(ref => ref.ask.add()))
+    await a.sleep(100)
+    const { left, cut } = await b.leave({ deadline: 8_000 })
+    never.close()
+    expect(left).toEqual([])
+    expect(cut).toContainEqual({ actor: plain.id, work: 'turn' })
+    const wereCut = (await Promise.all(ends)).map(end => end === 'WorkCut')
+    expect(wereCut.filter(Boolean).length).toBeGreaterThan(1)
+    expect(await counts).toEqual(wereCut.map(wasCut => (wasCut || handler === 'peek' ? 2 : 0)))
+    expect(reports).toContainEqual(expect.stringContaining("a turn of 'tally'"))
+  }),
+)
+
+test('the bare TurnEnded with which an older node cuts a pipe does not cost the state', () =>
+  onNodes(async (a, _b, reports) => {
+    const ref = await a.spawn(tally, undefined, { on: node('b') })
+    await ref.ask.add()
+    await ref.ask.pipe()
+    await ref.move(node('a'))
+    outside.reject(new Error('aborted', { cause: new TurnEnded('the actor has stopped') }))
+    await a.sleep(500)
+    expect([await ref.ask.add(), reports]).toEqual([2, ['WorkCut: resume']])
+  }))
+
+test('the streamed replies of keys keep a leave only until they are read', () =>
+  onNodes(async (a, b) => {
+    const group = await a.spawn(sharded(tally, { shards: 6 }))
+    const reading = KEYS.map(async key => {
+      const numbers = await group.at(key).ask.stream()
+      while (!(await numbers.receive({ deadline: 30_000 })).done);
+    })
+    await a.sleep(100)
+    const startedAt = a.now()
+    await Promise.all([b.leave(), ...reading])
+    expect(a.now() - startedAt).toBeLessThan(6_000)
+  }))
