@@ -1,4 +1,4 @@
-// Work that never ends by itself: loops that `started` begins, and turns that hang.
+// What could hold up a leave: loops that `started` begins, turns that hang, and streams.
 import { behavior, goroutine, node, type Receiver, type Sender, TurnEnded } from '@troupe/actors'
 import { persistent } from '@troupe/actors/persistent'
 import { type Simulation, simulateNodes } from '@troupe/actors/testing'
@@ -122,4 +122,14 @@ test('the streamed replies of keys keep a leave only until they are read', () =>
     const startedAt = a.now()
     await Promise.all([b.leave(), ...reading])
     expect(a.now() - startedAt).toBeLessThan(6_000)
+  }))
+
+test('a stream that a select knows to have ended still ends when its node has left', () =>
+  onNodes(async (a, b) => {
+    const numbers = await (await a.spawn(tally, undefined, { on: node('b') })).ask.stream()
+    for (let left = 4; left > 0; left--) await numbers.receive({ deadline: 30_000 })
+    await b.leave()
+    await a.sleep(2_000)
+    const ends = [await numbers.receive({ deadline: 100 }), await numbers.receive(), numbers.tryReceive()]
+    expect(ends.map(end => end?.done)).toEqual([true, true, true])
   }))

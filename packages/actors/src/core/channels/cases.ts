@@ -30,7 +30,7 @@ export class ChannelCase extends AnyCase {
   try(name: string): object | undefined {
     const { chan } = this
     if (this.sends) return chan.sendNow(this.value, 'send') ? { case: name } : undefined
-    if (chan.broken !== undefined) throw chan.broken
+    if (chan.broken !== undefined && !chan.proxy?.readiness?.isDrained) throw chan.broken
     const got = chan.receiveNow(this.owner)
     return got && { case: name, value: got.value, done: got.done }
   }

@@ -174,8 +174,13 @@ export class Chan {
           return Promise.reject(error) // a user's codec has failed
         }
       }
-    } else if (this.broken !== undefined) return Promise.reject(this.broken)
+    } else if (this.proxy!.readiness?.isDrained === true) return this.#receiveEnd()
+    else if (this.broken !== undefined) return Promise.reject(this.broken)
     return this.#wait(undefined, owner, false, loops) as Promise<Received>
+  }
+  #receiveEnd(): Promise<Received> {
+    const failure = this.stream?.failure
+    return failure === undefined ? this.core.channels.yieldThen(END) : Promise.reject(failure)
   }
 
   /** Receives a value, or the end, if this thread knows it to be there. Otherwise returns undefined. */
@@ -190,8 +195,8 @@ export class Chan {
 
   tryReceive(owner: Cell | undefined): Received | undefined {
     checkNotStopped(owner)
-    if (this.broken !== undefined) throw this.broken
-    this.proxy?.missed(false)
+    if (this.broken !== undefined && !this.proxy?.readiness?.isDrained) throw this.broken
+    if (this.broken === undefined) this.proxy?.missed(false)
     return this.receiveNow(owner)
   }
 

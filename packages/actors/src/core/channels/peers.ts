@@ -67,7 +67,7 @@ export class ChannelPeers {
   readonly dropped = new Set<string>()
   /** Caches the last result of `find`. */
   #last: ChannelPeer | undefined = undefined
-  /** True once a waiter of another thread has got the channel's end. A leaving node waits for that. */
+  /** True once a reader on another thread has got the channel's end. A leaving node waits for that. */
   hasSentEnd = false
   /** The other thread that sent to the channel most recently. The next credit (reserved buffer space) goes to it. */
   #latestSender: ChannelPeer | undefined = undefined
@@ -339,6 +339,7 @@ export class ChannelPeers {
     const { chan, core } = this.home
     peer.awaitedFlags &= ~flags
     const reported = ALL_FLAGS & ~peer.awaitedFlags
+    if (peer.received && (reported & IS_DRAINED) !== 0) this.hasSentEnd = true
     core.channels.sendToPeer(peer.thread, chan.key!, frame.READY, peer.probe, reported, peer.incarnation)
   }
 
