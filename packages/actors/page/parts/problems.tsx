@@ -16,6 +16,7 @@ const TITLES: Readonly<Record<ProblemKind, string>> = {
   'leaving-node': 'Drained node',
   'blocked-thread': 'Blocked thread',
   'full-heap': 'Full heap',
+  overload: 'Overload',
   'link-down': 'Link down',
   'hot-actor': 'Hot actor',
   'full-mailbox': 'Full mailbox',

@@ -129,6 +129,8 @@ export interface Platform {
   busy(): number
   /** Returns the used fraction of this thread's heap, from 0 to 1. */
   heap(): number
+  /** Reports how full the usable heap is after each full garbage collection. The watcher is held weakly. */
+  watchHeap?(watcher: { onCollected(heap: number): void }): void
   /** The overhead of a turn in ms, added to its measured time; 0.0002 by default. */
   readonly turnTime?: number
   emit(event: string, data: unknown): void

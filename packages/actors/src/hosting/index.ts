@@ -37,6 +37,7 @@ export {
 } from './detached.ts'
 export { sinceStateLoss } from './keys/state-loss.ts'
 export { FLUSH, isWorking, PASSIVATE_IF_IDLE, stopAsIdle, stopIfIdle, stopsLast, watchAs } from './lifetime.ts'
+export { allowEviction, shedIfOverloaded } from './overload/key-load.ts'
 export type { SimulatedTime } from '../core/platform.ts'
 export {
   announce,

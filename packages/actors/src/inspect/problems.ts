@@ -34,6 +34,10 @@ const HOT_KEY = { callsPerSecond: 50, share: 0.5, actors: 5 }
 const FULL_MAILBOX = { share: 0.8, minMessages: 100, backlogSeconds: 10 }
 const LONG_TURN_MS = 5_000
 const FULL_HEAP = 0.85
+const SHORTAGES = {
+  store: { cause: 'the store cannot keep up', advice: 'Give the database more capacity, or send fewer calls.' },
+  memory: { cause: 'it has no memory for more keys', advice: 'Add memory or nodes, or keep fewer keys awake.' },
+}
 /** A lock is reported if a request has waited for it this long. */
 const LOCK_WAIT_MS = 5_000
 const MAX_REPLICA_LAG = 1_000
@@ -124,7 +128,7 @@ function* ofNode({ node, self, state, why, threads, links }: NodeRow, view: Node
     const advice = 'Restart it when its maintenance is done. Nothing else ends a drain.'
     yield report('leaving-node', `Node ${node} is drained or leaving, and takes no actors`, subject(), advice)
   }
-  for (const { thread, blocked, heap } of threads) {
+  for (const { thread, blocked, heap, shortage } of threads) {
     const name = `${thread === 0 ? 'The main thread' : `Thread ${thread}`} of node ${node}`
     if (blocked !== null)
       yield error(
@@ -133,6 +137,10 @@ function* ofNode({ node, self, state, why, threads, links }: NodeRow, view: Node
         subject(thread),
       )
     if (heap > FULL_HEAP) yield warning('full-heap', `${name} uses ${percent(heap)} of its heap`, subject(thread))
+    if (shortage !== undefined) {
+      const { cause, advice } = SHORTAGES[shortage]
+      yield error('overload', `${name} refuses calls, as ${cause}`, subject(thread), advice)
+    }
   }
   for (const { kind, up, lastError } of links) {
     const what = `Node ${node} cannot reach ${kind === 'nats' ? 'NATS' : 'its store'}`

@@ -97,6 +97,7 @@ export type ProblemKind =
   | 'leaving-node'
   | 'blocked-thread'
   | 'full-heap'
+  | 'overload'
   | 'link-down'
   | 'hot-actor'
   | 'full-mailbox'
@@ -162,6 +163,8 @@ export interface ThreadRow {
   readonly heap: number
   readonly actors: number
   readonly turnsPerSecond: number
+  /** What was short, if the thread has refused asks to persistent keys in the last ten seconds. */
+  readonly shortage?: 'store' | 'memory'
   /** Set while the thread is blocked: for how long, and in which handler if that is known. */
   readonly blocked: { readonly ms: number; readonly actor: string | null; readonly handler: string | null } | null
 }

@@ -48,6 +48,20 @@ export const instruments = {
     'thread.id',
     'Messages, timers and other calls that the thread has handled',
   ],
+  evictions: [
+    'troupe.overload.evictions',
+    'total',
+    '{actor}',
+    'thread.id',
+    'Persistent keys that have left memory early, as the heap was filling up',
+  ],
+  shed: [
+    'troupe.overload.refusals',
+    'total',
+    '{call}',
+    'thread.id, troupe.reason',
+    'Asks to persistent keys that were refused, by what was short: `store` or `memory`',
+  ],
   offloadsRunning: ['troupe.offload.running', 'count', '{call}', '', 'Calls of offloaded functions that have a thread'],
   offloadsWaiting: [
     'troupe.offload.waiting',

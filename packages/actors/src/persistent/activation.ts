@@ -97,6 +97,7 @@ export class Activation implements ActorTransactions, CommitOwner {
     extra.transactions = this
     this.thread.register(extra.as!, false)
     this.lifecycle = new KeyLifecycle(this, previous?.isForgotten === true ? 'spawned' : why)
+    this.thread.overload.add(this)
   }
 
   get id(): ActorId {
@@ -123,6 +124,9 @@ export class Activation implements ActorTransactions, CommitOwner {
   follow(transaction: Transaction, run: () => unknown): unknown {
     return this.hooks.followsWork ? this.core.platform.asyncContext!.run(transaction.origin, run) : run()
   }
+  evict(): boolean {
+    return this.thread.overload.evict(this)
+  }
   /** Ends the activation, and gives up the changes that are not stored. The next one claims the key again. */
   lose(why: string): void {
     this.lifecycle.onLost(why)
@@ -132,6 +136,7 @@ export class Activation implements ActorTransactions, CommitOwner {
   // ── what the core and the commit queue call ───────────────────────────────────────────────────────────────────
 
   get hasWork(): boolean {
+    if (this.lifecycle.isClaimPutOff) return false
     return !this.isReady || !this.commits.isStored || this.inbox.hasWork || this.data.holds > 0
   }
   get isStored(): boolean {

@@ -40,7 +40,10 @@ export class Admission {
     const { cell, commits, inbox } = activation
     const head = queue.peek()
     const name = cell.loaded!.methods[head >> METHOD_SHIFT]?.name
-    if (!activation.isReady) return name === WAKE
+    if (!activation.isReady) {
+      if (activation.lifecycle.isClaimPutOff) activation.lifecycle.resumeClaim()
+      return name === WAKE
+    }
     if (!activation.thread.sharing.permits(activation, queue === cell.extra!.interleavedQueue && name !== WAKE))
       return false
     if (name === WAKE || activation.visit !== undefined) return true

@@ -27,6 +27,8 @@ const LEASE_POLL_MS = 50
 const ENDED = 'the activation has ended'
 
 export class KeyLifecycle {
+  /** True if the first claim was not sent, as all callers had left. The next message submits it again. */
+  isClaimPutOff = false
   readonly #activation: Activation
   readonly #ownership: Ownership
   readonly #why: Started
@@ -71,15 +73,24 @@ export class KeyLifecycle {
 
   #claim(): void {
     const activation = this.#activation
-    const { core, thread, group, key, inbox, admission, cell } = activation
+    const { core, thread } = activation
     const action = this.#ownership.leaseChecked(core.platform.leased?.() ?? true)
     if (action === 'pollLease') core.later(LEASE_POLL_MS, () => this.#claim())
     if (action !== 'lock' || !thread.sharing.permits(activation, true)) return
     this.#ownership.locked(thread.sharing.term)
+    this.#submitClaim()
+  }
+  #submitClaim(): void {
+    const activation = this.#activation
+    const { thread, group, key, inbox, admission, cell } = activation
+    thread.overload.claims++
     thread.store.submit(
       activation,
       () => {
-        if (this.#ownership.phase !== 'claiming' || !inbox.sending()) return undefined
+        if (this.#ownership.phase !== 'claiming' || this.#putsOffClaim() || !inbox.sending()) {
+          thread.overload.claims--
+          return undefined
+        }
         this.#answer = Promise.withResolvers()
         admission.covered = cell.mailbox?.count ?? 0
         return { kind: 'claim', group, key } as const
@@ -87,12 +98,26 @@ export class KeyLifecycle {
       answer => this.#claimed(answer),
     )
   }
+  #putsOffClaim(): boolean {
+    const activation = this.#activation
+    if (this.#why !== 'spawned' || this.#ownership.hasStarted || !activation.thread.overload.dropsExpired(activation))
+      return false
+    this.#ownership.putOff()
+    this.isClaimPutOff = true
+    activation.evict()
+    return true
+  }
+  resumeClaim(): void {
+    this.isClaimPutOff = false
+    this.#claim()
+  }
   #retry(): void {
     this.#activation.inbox.expect()
     this.#claim()
   }
   #claimed(answer: Claimed | Failed): void {
-    const { cell, inbox } = this.#activation
+    const { cell, inbox, thread } = this.#activation
+    thread.overload.claims--
     this.#answer!.resolve()
     this.#answer = undefined
     if (cell.status !== 'running') return
@@ -321,6 +346,7 @@ export class KeyLifecycle {
     if (this.#ownership.end() !== 'release') return
     this.#activation.inbox.close()
     this.#stopWatchingStore()
+    this.#activation.thread.overload.awake.remove(this.#activation)
     this.#abort?.abort(ENDED)
   }
   #reincarnateSoon(why: string): void {

@@ -55,6 +55,7 @@ const EXPECTED_IN = {
   leaseChecked: ['awaitingLease', 'awaitingLock'],
   locked: ['awaitingLock'],
   visit: ['awaitingLock'],
+  putOff: ['claiming'],
   claimed: ['claiming'],
   loaded: ['loading'],
   started: ['starting'],
@@ -106,6 +107,10 @@ export class Ownership {
     this.#purpose = 'visit'
     this.epoch = VOID_EPOCH
     return this.#enterStarting()
+  }
+  /** The claim was not sent, as nobody waits for it any more. */
+  putOff(): void {
+    if (this.#accepts('putOff')) this.#retry(this.#purpose)
   }
   /** The store has answered the claim. */
   claimed(epoch: number, now: Conditions): 'retry' | 'load' | 'reload' | Verdict | undefined {

@@ -17,6 +17,7 @@ import { idOf } from '../store/names.ts'
 import type { RefHooks } from '../store/values.ts'
 import { NotStored } from './errors.ts'
 import type { GroupIndex } from './indexes/group-index.ts'
+import { OverloadGuard } from './overload.ts'
 import { Sharing } from './sharing.ts'
 import { storeOf } from './store-of.ts'
 import type { ComputedNames } from './state/computed-names.ts'
@@ -35,6 +36,7 @@ export class PersistentThread {
   readonly scope: Sends
   readonly store: StoreClient
   readonly sharing: Sharing
+  readonly overload: OverloadGuard
   readonly refs: StoredRefs
   /** The hooks for values whose refs belong to no actor. */
   readonly detachedRefs: RefHooks
@@ -53,6 +55,7 @@ export class PersistentThread {
     this.scope = { [scopeOwner]: () => core } as unknown as Sends
     this.store = storeOf(this.scope)
     this.sharing = new Sharing(core, this.store)
+    this.overload = new OverloadGuard(core, this.store)
     this.refs = new StoredRefs(core)
     this.detachedRefs = this.refs.hooks(undefined)
     this.#sweeper = new Sweeper(core, this.store, this.refs.groups)

@@ -67,6 +67,10 @@ export class StoreClient extends QueryForwarder {
     connection.onRewound = () => this.#rewound()
   }
 
+  /** The queue of this thread's operations, for measuring it. */
+  get queue(): Pick<GroupCommit, 'size' | 'observer'> {
+    return this.#commits
+  }
   get isClosed(): boolean {
     return this.#isClosed
   }

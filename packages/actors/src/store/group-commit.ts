@@ -74,7 +74,15 @@ const EXPELLED: Failed = {
   reason: 'the store refuses this node, as the cluster has gone on without it',
 }
 
+export interface QueueObserver {
+  /** The store has answered a batch after `ms`. Its `count` operations are still part of `size`. */
+  onAnswered(count: number, ms: number, isFull: boolean): void
+  /** A call to the store has failed. */
+  reset(): void
+}
+
 export class GroupCommit {
+  observer: QueueObserver | undefined = undefined
   readonly #store: Pick<StateStore, 'exchange'>
   readonly #platform: CommitPlatform
   readonly #options: GroupCommitOptions
@@ -94,6 +102,13 @@ export class GroupCommit {
     this.#options = options
     this.#writers = Array.from({ length: options.lanes }, () => new Writers(() => platform.uniqueId()))
     this.#lanes = this.#writers.map(writers => this.#newLane(writers))
+  }
+
+  /** The number of operations that are queued or in flight, except those that hold up no other. */
+  get size(): number {
+    let size = 0
+    for (const lane of this.#lanes) size += lane.backlog
+    return size
   }
 
   /**
@@ -144,6 +159,7 @@ export class GroupCommit {
       } catch (error) {
         if (this.#isClosed) break
         if ((error as { code?: unknown } | null)?.code === 'invalid-call') throw error
+        this.observer?.reset()
         await this.#pause(++failures)
         if (!isWanted()) throw error
       }
@@ -199,6 +215,7 @@ export class GroupCommit {
     writers.answered(batch, outcome.kind === 'applied' ? outcome.recorded : outcome.kind === 'withdrawn')
     switch (outcome.kind) {
       case 'applied':
+        if (!isAside) this.observer?.onAnswered(entries.length, this.#platform.wall() - batch.now, lane.isFull(entries))
         return this.#applied(lane, entries, outcome.answers)
       case 'withdrawn':
         return this.#withdrawn(lane, entries, outcome, isAside)

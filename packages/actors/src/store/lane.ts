@@ -62,6 +62,7 @@ class Track {
   /** The batches that are formed, and wait to leave. */
   readonly waiting: (readonly Entry[])[] = []
   inFlight = 0
+  operationsInFlight = 0
   /** The batch in flight for which the next one waits. */
   leader: readonly Entry[] | undefined
   cancelOvertaking: (() => void) | undefined
@@ -91,6 +92,19 @@ export class Lane {
 
   get isBusy(): boolean {
     return this.#queue.length > 0 || this.#unsettled.size > 0
+  }
+
+  /** The number of operations for which a new one would wait. */
+  get backlog(): number {
+    let count = this.#queue.length + this.#main.operationsInFlight
+    for (const batch of this.#main.waiting) count += batch.length
+    return count
+  }
+  /** True if the batch could not have been larger: it is at its limit, or a larger one has had to be split. */
+  isFull(batch: readonly Entry[]): boolean {
+    let chars = 0
+    for (const entry of batch) chars += entry.chars
+    return this.#main.waiting.length > 0 || !hasRoom(batch, chars)
   }
 
   submit(submitted: Submitted): void {
@@ -184,10 +198,12 @@ export class Lane {
   async #send(track: Track, entries: readonly Entry[]): Promise<void> {
     track.leader = entries
     track.inFlight++
+    track.operationsInFlight += entries.length
     for (const entry of entries) entry.isSent = true
     const sorted = entries.toSorted((a, b) => compareKeys(a.operation, b.operation))
     await this.#deps.send(sorted, track === this.#side)
     track.inFlight--
+    track.operationsInFlight -= entries.length
     if (track.leader === entries) track.dropLeader()
     if (this.isBusy) this.#schedule()
     else this.#deps.onIdle()

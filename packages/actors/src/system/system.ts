@@ -46,6 +46,7 @@ import type { AnyRef } from '../api/ref.ts'
 import { MAJORITY_REPORT, type MajorityReport } from '../hosting/nodes/group-majority.ts'
 import { Gateways, gateways } from './gateways.ts'
 import { GroupHealth } from './group-health.ts'
+import { threadIdHealth } from './thread-id-health.ts'
 import type { NodeStore } from './node-store.ts'
 import { type SignalOptions, SignalShutdown, type SignalTarget } from './signals.ts'
 import { type ClosingProcess, Shutdown } from './shutdown.ts'
@@ -389,7 +390,12 @@ class LocalSystem extends SystemScope implements Methods<System> {
     const health = this.#cluster?.health(isClosing) ?? standaloneHealth(this.#core, isClosing)
     const groupsWithoutMajority = isClosing ? [] : this.#groupHealth.withoutMajority(performance.now())
     const store = this.#store?.health
-    return { ...health, ...(groupsWithoutMajority.length > 0 && { groupsWithoutMajority }), ...(store && { store }) }
+    return {
+      ...health,
+      ...(groupsWithoutMajority.length > 0 && { groupsWithoutMajority }),
+      ...(store && { store }),
+      ...threadIdHealth(this.#core.platform),
+    }
   }
 
   async [links](): ReturnType<Linked[typeof links]> {

@@ -50,6 +50,7 @@ import type { GroupSettings } from './group.ts'
 import { shardInspection } from './inspection.ts'
 import { ASK_FOR_IDLE, localIdle } from './local-idle.ts'
 import { restoreKeys, type ShardKeys, startSaving } from './saved-keys.ts'
+import { offerForEviction, withShedding } from './overload.ts'
 import { isRepeat, type SeenTells } from './seen-tells.ts'
 import { isPublished, scheduleStarts, SINGLETON_KEY, type SingletonStart } from './singleton-start.ts'
 import type { ShardCoordinator } from './shard-coordinator.ts'
@@ -116,6 +117,7 @@ export const shard = composed<GroupSettings, ShardBehavior>(import.meta, 'shard'
     const savesKeys = !isHosted(inner) && hasCheckpoint(inner)
     if (savesKeys) startSaving(ctx)
     if (why !== 'spawned' && !settings.isSingleton && sites(ctx)[0]!.id !== '') ctx.after(0, 'sweep', ASK_FOR_IDLE)
+    offerForEviction(ctx, inner, settings)
     if (why === 'moved') {
       unpipe(ctx)
       return ctx.self.tell.gather()
@@ -129,10 +131,7 @@ export const shard = composed<GroupSettings, ShardBehavior>(import.meta, 'shard'
     await stopOrphans(ctx, [ctx.self])
   },
   handlers: {
-    route: (ctx, key, method, ...args) =>
-      method === FLUSH
-        ? flushed(ctx, settings, key, args[0])
-        : send(ctx, inner, settings, key, ({ child }) => handOver(ctx, child, method, args)),
+    route: withShedding(inner, settings, routeHandler(inner, settings)),
     /**
      * Forwards a tell that is numbered for deduplication, and replies when the key's actor has it. That may take long
      * for a replicated actor, so the reply is deferred.
@@ -183,6 +182,13 @@ declareTraits(shard, {
   inspection: shardInspection,
   expendable: ['report', 'gathered', 'sweep'],
 })
+
+function routeHandler(inner: AnyBehavior, settings: GroupSettings): Handlers['route'] {
+  return (ctx, key, method, ...args) =>
+    method === FLUSH
+      ? flushed(ctx, settings, key, args[0])
+      : send(ctx, inner, settings, key, ({ child }) => handOver(ctx, child, method, args))
+}
 
 /**
  * Answers three queries: with `has`, whether that key has an actor; with `key`, the ref of its replicated actor;

@@ -1,0 +1,30 @@
+// Lets the shard of a persistent group shed load: it refuses asks before it spawns their actors, and gives up idle keys.
+import type { AnyBehavior, Context } from '@troupe/actors'
+import { allowEviction, FLUSH, persistentName, shedIfOverloaded } from '@troupe/actors/hosting'
+import type { GroupSettings } from './group.ts'
+import type { KeyedActor } from './keyed-actor.ts'
+
+type ShardContext = Context<{ readonly live: ReadonlyMap<string, KeyedActor> }, never>
+type Route<Ctx> = (ctx: Ctx, key: string, method: string, ...args: unknown[]) => unknown
+
+/** Keys leave early only if they would leave some time, and have their state in the store. */
+export function offerForEviction(
+  ctx: ShardContext,
+  inner: AnyBehavior,
+  { group, idle, isSingleton }: GroupSettings,
+): void {
+  if (persistentName(inner) !== undefined && idle < Infinity && !isSingleton) allowEviction(ctx, group)
+}
+
+/** Wraps a shard's `route` handler. Other groups get the handler itself, so that they pay nothing. */
+export function withShedding<Ctx extends ShardContext>(
+  inner: AnyBehavior,
+  { group }: GroupSettings,
+  route: Route<Ctx>,
+): Route<Ctx> {
+  if (persistentName(inner) === undefined) return route
+  return (ctx, key, method, ...args) =>
+    method !== FLUSH && shedIfOverloaded(ctx, group, key, method, ctx.state.live.get(key)?.child)
+      ? undefined
+      : route(ctx, key, method, ...args)
+}
