@@ -35,6 +35,7 @@ interface Round {
 export class Backlog implements QueueObserver {
   /** False if no call would be refused. It is no getter, as each call reads it. */
   isCongested = false
+  isMeasuring = false
   readonly #now: () => number
   readonly #size: () => number
   #startedAt: number | undefined = undefined
@@ -59,6 +60,7 @@ export class Backlog implements QueueObserver {
   onAnswered(count: number, ms: number, isFull: boolean): void {
     const left = this.#size() - count
     if (left < MIN_OPERATIONS && this.#startedAt === undefined) return
+    this.isMeasuring = true
     const now = this.#now()
     const isCalm = now - this.#refusedAt > CALM_MS
     if (left < MIN_OPERATIONS && isCalm) return this.reset()
@@ -77,7 +79,7 @@ export class Backlog implements QueueObserver {
   }
   /** Forgets what was measured, as when the store has failed. */
   reset(): void {
-    this.isCongested = false
+    this.isCongested = this.isMeasuring = false
     this.#startedAt = this.#latest = undefined
     this.#answered = this.#missedMs = 0
     this.#fastestBatchMs = Infinity

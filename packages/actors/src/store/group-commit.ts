@@ -75,6 +75,8 @@ const EXPELLED: Failed = {
 }
 
 export interface QueueObserver {
+  /** While false, it is not told of a batch that leaves its lane empty. */
+  readonly isMeasuring: boolean
   /** The store has answered a batch after `ms`. Its `count` operations are still part of `size`. */
   onAnswered(count: number, ms: number, isFull: boolean): void
   /** A call to the store has failed. */
@@ -215,7 +217,8 @@ export class GroupCommit {
     writers.answered(batch, outcome.kind === 'applied' ? outcome.recorded : outcome.kind === 'withdrawn')
     switch (outcome.kind) {
       case 'applied':
-        if (!isAside) this.observer?.onAnswered(entries.length, this.#platform.wall() - batch.now, lane.isFull(entries))
+        if (!isAside && (this.observer?.isMeasuring === true || lane.backlog > entries.length))
+          this.observer?.onAnswered(entries.length, this.#platform.wall() - batch.now, lane.isFull(entries))
         return this.#applied(lane, entries, outcome.answers)
       case 'withdrawn':
         return this.#withdrawn(lane, entries, outcome, isAside)
