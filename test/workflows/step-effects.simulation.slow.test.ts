@@ -80,6 +80,13 @@ async function twoAttempts(
 }
 const says = (text: string): unknown => expect.stringContaining(text)
 
+const readsFirst: Work = async step => ((await addAll(step, ['a'], 0)) === 'a' ? await addAll(step, ['b']) : 'misread')
+const fallsBack: Work = step =>
+  addAll(step, ['closed']).then(
+    () => 'by card',
+    ({ code }: Refusal) => addAll(step, ['b']).then(() => `in cash, as ${code}`),
+  )
+
 describe.each(BREAKS)('after a %s', how => {
   test.each<[string, Work, Work, object]>([
     [
@@ -118,6 +125,8 @@ describe.each(BREAKS)('after a %s', how => {
       step => addAll(step, ['b']),
       { result: 'a', counts: '1000', why: says('has not run') },
     ],
+    ['a read before a transaction gets its own result', readsFirst, readsFirst, { result: 'b', counts: '0100' }],
+    ['a refusal before a fallback is repeated', fallsBack, fallsBack, { result: 'in cash, as closed', counts: '0100' }],
     [
       'a loop goes on with its other items',
       step => addAll(step, ['a']),
@@ -140,6 +149,21 @@ describe.each(BREAKS)('after a %s', how => {
     inWorld(async world => expect(await twoAttempts(world, how, first, next)).toEqual(expected)),
   )
 })
+
+test.each([new Refusal('closed'), new Error('down')])('a retry keeps to the fallback after %s', error =>
+  inWorld(async world => {
+    let attempts = 0
+    const work: Work = async step => {
+      const isFirst = attempts++ === 0
+      const paidBy = await transaction(step, [step.group(counter).at('a')], ({ ask }) =>
+        isFirst ? Promise.reject(error) : ask.add(1),
+      ).catch(() => addAll(step, ['b']))
+      if (isFirst) throw new Refusal('later')
+      return paidBy
+    }
+    expect(await twoAttempts(world, 'retry', work, work)).toEqual({ result: 'b', counts: '0100' })
+  }),
+)
 
 test('an ask to another actor is also reported if a third attempt only repeats it', () =>
   inWorld(async world => {

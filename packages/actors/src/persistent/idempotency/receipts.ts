@@ -73,10 +73,14 @@ export function replayOf(key: CallKey, body: ReceiptBody | undefined, isIdempote
   return log => {
     if (decision.action === 'refuse') throw decision.error
     if (decision.warning !== undefined) log?.warn(decision.warning)
-    const { value, refusal } = body!
-    if (refusal === undefined) return value
-    throw fromRefusal(new Refusal(refusal.code, refusal.data, { message: refusal.message }))
+    return outcomeIn(body!)
   }
+}
+
+/** Returns a receipt's value, or throws its refusal. */
+export function outcomeIn({ value, refusal }: ReceiptBody): unknown {
+  if (refusal === undefined) return value
+  throw fromRefusal(new Refusal(refusal.code, refusal.data, { message: refusal.message }))
 }
 
 /** Returns what a receipt, or the lack of one, says about the earlier calls under this key. */

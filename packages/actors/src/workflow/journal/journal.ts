@@ -48,6 +48,8 @@ export interface CallId {
 export interface SentCall extends ReceiptAddress {
   /** For a transaction: the hash of its actors. */
   readonly digest?: string | undefined
+  /** For a transaction: an attempt has gone on from it to another one under the same key. */
+  isFollowed?: true
 }
 
 /** A step's wait for a group, with the times of the first and the last attempt that has lacked it. */

@@ -110,12 +110,16 @@ export class StepCalls implements TransactionFollower {
     for (const { group } of transaction.refs) this.groups.add(group.name)
     transactions.admit(transaction)
     for (const earlier of this.#earlier.filter(other => isAlike(other, call) && !isSame(other, call))) {
-      const receipt = await transactions.standInFor(transaction, earlier)
+      const receipt = await transactions.effectOf(earlier)
       if (receipt === undefined) continue
+      const isFollowed = this.#earlier.some(other => isSame(other, call) && other.isFollowed)
+      if (isFollowed) return await transactions.repeat(transaction)
+      transactions.replace(transaction, receipt)
       this.#made.add(earlier)
       this.#learn(earlier, receipt)
       return receipt.value
     }
+    for (const made of this.#made) if (isAlike(made, call)) made.isFollowed = true
     this.sending(call)
     const notListed = await this.#listed
     if (notListed !== undefined) throw notListed

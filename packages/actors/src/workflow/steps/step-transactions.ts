@@ -4,12 +4,13 @@
 // - An idempotency key names one transaction, unless an attempt has used it for several, as a loop does. Those are told
 //   apart by their actors.
 // - A transaction that was refused, or has changed nothing, stands in for no other.
+// - A read or a failure that has led an attempt to its transaction keeps its outcome, so that the next one gets there too.
 import { InvalidCall } from '../../core/errors.ts'
-import { hadEffect, type ReceiptBody } from '../../persistent/idempotency/receipts.ts'
+import { hadEffect, outcomeIn, type ReceiptBody } from '../../persistent/idempotency/receipts.ts'
 import type { StepTransaction } from '../../persistent/transactions/joint-transaction.ts'
 import type { SentCall } from '../journal/journal.ts'
 import type { AttemptEnd } from './attempt.ts'
-import { awaitReceipt } from './sent-calls.ts'
+import { awaitReceipt, readReceipt } from './sent-calls.ts'
 import type { CallingStep } from './step-calls.ts'
 
 export const CHOOSE_EARLIER = 'choose the actors in an earlier step, or in a loop give each call its own idempotencyKey'
@@ -36,13 +37,25 @@ export class StepTransactions {
     if (!transaction.mayHaveEffect()) this.#usedKeys.delete(transaction.call.idempotencyKey)
   }
 
-  /** Resolves with the receipt of the `earlier` transaction if this one must not run. */
-  async standInFor(transaction: StepTransaction, earlier: SentCall): Promise<ReceiptBody | undefined> {
+  /** Resolves with the receipt of the `earlier` transaction if no other may run under its key. */
+  async effectOf(earlier: SentCall): Promise<ReceiptBody | undefined> {
     const { keyData, entry } = this.#step
     const receipt = entry.hasManyTransactions ? undefined : await awaitReceipt(keyData, earlier)
-    if (!hadEffect(receipt) || entry.hasManyTransactions) return undefined
-    this.#replaced.set(transaction, receipt!)
-    return receipt
+    return hadEffect(receipt) && !entry.hasManyTransactions ? receipt : undefined
+  }
+
+  /** Notes that a transaction does not run, and gets the result in another one's receipt. */
+  replace(transaction: StepTransaction, receipt: ReceiptBody): void {
+    this.#replaced.set(transaction, receipt)
+  }
+
+  /** Returns or throws the earlier outcome of a transaction that has changed nothing, even in a retried run. */
+  async repeat(transaction: StepTransaction): Promise<unknown> {
+    const receipt = await readReceipt(this.#step.keyData, transaction.call).finally(() => this.ended(transaction))
+    if (receipt !== undefined) return outcomeIn(receipt)
+    throw new InvalidCall(
+      'transaction: it has failed in an earlier attempt, which has stored another one instead, so it does not run again; give each transaction its own step',
+    )
   }
 
   /** Returns how an attempt ends whose function has ended so. */
