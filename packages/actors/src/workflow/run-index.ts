@@ -6,7 +6,7 @@
 // - The input is no part of the state, so the state keeps the fields that were computed from it.
 import type { IndexFields } from '../api/behavior.ts'
 import { InvalidCall } from '../core/errors.ts'
-import { isSelfContained, mentions, shapeOf } from '../persistent/indexes/index-source.ts'
+import { isSelfContained, mentions, readsClock, shapeOf } from '../persistent/indexes/index-source.ts'
 import { definitionOf, type IndexHook } from '../persistent/indexes/indexer.ts'
 import type { JsonText } from '../store/contract.ts'
 import { encodeFields } from '../store/index-values.ts'
@@ -60,6 +60,7 @@ export function runIndexOf(definition: AnyDefinition): IndexHook<RunState> {
     source,
     names: RUN_FIELDS,
     isSelfContained: trustsStored,
+    readsClock: readsClock(text),
     mayLack: field => (RUN_FIELDS.includes(field) ? OPTIONAL_FIELDS.includes(field) : varies),
     mayGive: field => varies && mentions(text, field),
     fieldsOf(state) {

@@ -333,6 +333,17 @@ test('a thread that has not spawned the group repairs nothing, and says what is 
     expect((await reader.ask.count(shop.orders)).incomplete.why).toContain('waits for a node')
   }))
 
+test.each<Index>([
+  ({ total }) => ({ isOverdue: total < Date.now() }),
+  ({ total }) => ({ isOverdue: new Date(total) < new Date() }),
+])('an index that reads the clock is reported once (%#)', index =>
+  shopWith(index, async shop => {
+    await shop.keys({})
+    await shop.sim.spawn(sharded(workflow(import.meta, { name: 'bill', run: async () => {}, index }), { shards: 1 }))
+    expect(shop.logs).toEqual(['order', 'bill'].map(name => expect.stringContaining(`'${name}' reads the clock`)))
+  }),
+)
+
 describe('an index that throws', () => {
   test('takes back the turn that makes it throw', () =>
     shopWith(byCustomer, async shop => {

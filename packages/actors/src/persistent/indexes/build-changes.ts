@@ -75,6 +75,6 @@ export class BuildChanges {
     const { core, sharing } = this.#thread
     if (sharing.mode === 'alone') this.#loneTerm = sharing.term
     const ended = core.nodes.all.filter(({ id, hosts }) => hosts !== false && core.nodes.hasDown(id))
-    return `${ended.length} ${ended.at(-1)?.id} ${this.#loneTerm} ${this.#rewinds}`
+    return `${ended.length} ${ended.at(-1)?.id} ${this.#loneTerm} ${sharing.departedAt} ${this.#rewinds}`
   }
 }

@@ -23,6 +23,8 @@ const MAX_AWAITED_KEYS = 1_000
 const MAX_WAIT_MS = 2_000
 const NOT_SELF_CONTAINED =
   'This recurs whenever a process starts or ends, as `index`, `upgrade` or `restore` uses constants or functions from outside. To avoid that, move them into it'
+const READS_CLOCK =
+  'reads the clock, but runs only when a key is written or reindexed, so queries will find outdated values. Index a time from the state, such as dueAt, and compare it in `where`'
 
 export const remainingOf = ({ unscanned, stale }: IndexStatus): number => unscanned + stale
 
@@ -47,6 +49,7 @@ export class IndexFiller {
     this.#thread = thread
     this.#id = { group, definition: indexer.definition }
     this.#init = init
+    if (indexer.readsClock) this.#log('warn', `the index of '${group}' ${READS_CLOCK}`)
   }
 
   /** Starts whatever work the index needs, waits for it if it is little, and returns the status. */

@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest'
-import { isSelfContained, shapeOf } from './index-source.ts'
+import { isSelfContained, readsClock, shapeOf } from './index-source.ts'
 
 test.each([
   "state => ({ isOpen: state.status === 'open', total: state.total * 1e3, city: state.address?.city ?? null })",
@@ -7,6 +7,7 @@ test.each([
   'index(s) { const { lines } = s; return { sum: lines.reduce((sum, line) => sum + line.price, 0) } }',
   'function (s) { if (!s.at) return; return { at: new Date(s.at), both: `${s.a} and ${Math.round(s.b / 2)}` } }',
   '() => ({})',
+  's => ({ zip: isNaN(s.zip) ? null : parseInt(s.zip, 10) })',
 ])('%s is self-contained', source => expect(isSelfContained(source)).toBe(true))
 
 test.each([
@@ -27,6 +28,9 @@ test.each([
   'index(s) { return { a: this.limit } }',
   'function () { [native code] }',
 ])('%s is not self-contained', source => expect(isSelfContained(source)).toBe(false))
+
+test('a date of the state, a text and a comment read no clock', () =>
+  expect(readsClock("s => ({ a: new Date(s.a), b: new Date('2020'), c: 'new Date()' }) // Date.now()")).toBe(false))
 
 test.each([
   ['({ a, b }) => ({ a, c: b ? 1 : f(...b), "d": a[0] })', 'fixed'],

@@ -16,7 +16,8 @@ const BINDINGS =
 const BUILT_INS = { Array, BigInt, Boolean, Date, Error, JSON, Map, Math, Number, Object, Set, String }
 const KEYWORDS =
   'break case continue default delete else false for if in instanceof new null return switch throw true typeof void'
-const KNOWN_VARIABLES = new Set([...Object.keys(BUILT_INS), ...KEYWORDS.split(' '), 'undefined', 'Infinity'])
+const GLOBALS = 'undefined Infinity NaN isFinite isNaN parseFloat parseInt structuredClone encodeURIComponent'
+const KNOWN_VARIABLES = new Set([...Object.keys(BUILT_INS), ...KEYWORDS.split(' '), ...GLOBALS.split(' ')])
 
 /** True if the function uses only its arguments and the language, so that equal text gives equal results. */
 export function isSelfContained(source: string): boolean {
@@ -30,6 +31,10 @@ export function isSelfContained(source: string): boolean {
 
 function isBuiltInMethod(name: string): boolean {
   return Object.values(BUILT_INS).some(type => name in type || ('prototype' in type && name in Object(type.prototype)))
+}
+
+export function readsClock(source: string): boolean {
+  return /\bDate\.now\(|\bnew Date\b(?!\(\s*[^\s)])|\bTemporal\.Now\b/.test(codeOf(source) ?? '')
 }
 
 export function mentions(source: string, name: string): boolean {

@@ -9,7 +9,7 @@ import type { JsonText } from '../../store/contract.ts'
 import type { StoredFields } from '../../store/index-contract.ts'
 import { encodeFields } from '../../store/index-values.ts'
 import { decode } from '../../store/values.ts'
-import { isSelfContained, mentions, shapeOf } from './index-source.ts'
+import { isSelfContained, mentions, readsClock, shapeOf } from './index-source.ts'
 import { migrationSource } from './migration-source.ts'
 import { innermostOf, type StateOwner, StoredState } from '../state/stored-state.ts'
 
@@ -21,6 +21,8 @@ export interface IndexHook<State = never> {
   readonly names: readonly string[]
   /** False if the fields may depend on more than `source` shows, such as a constant. */
   readonly isSelfContained: boolean
+  /** True if the fields depend on the time at which they are computed. */
+  readonly readsClock?: boolean
   /** False if all keys of the index have the field, or none has. That makes some queries faster. */
   readonly mayLack: (field: string) => boolean
   /** True if the code names a field that it gives only to some keys, and so perhaps to none yet. */
@@ -43,7 +45,10 @@ export interface KeyAtRest extends Pick<StateOwner, 'id' | 'group' | 'thread' | 
 }
 
 /** Its functions throw what the user's code throws, or InvalidCall for a value that cannot be indexed. */
-export interface Indexer extends Pick<IndexHook, 'checkWhere' | 'isSelfContained' | 'mayLack' | 'mayGive'> {
+export interface Indexer extends Pick<
+  IndexHook,
+  'checkWhere' | 'isSelfContained' | 'readsClock' | 'mayLack' | 'mayGive'
+> {
   readonly definition: string
   /** The fields that are known without a stored key. There may be more. */
   readonly names: readonly string[]
@@ -73,6 +78,7 @@ function usersIndexer(outer: BehaviorValue): Indexer | undefined {
     definition: definitionOf(`${version} ${names.join()} ${source}`),
     names,
     isSelfContained: [index, upgrade, restore].every(code => code === undefined || isSelfContained(String(code))),
+    readsClock: readsClock(source),
     mayLack: () => varies,
     mayGive: field => varies && mentions(source, field),
     migrationOf: init => definitionOf(migrationSource(behavior, init)),
