@@ -1,5 +1,5 @@
 // A declared error class is a refusal under every host, and arrives as an instance.
-import { declareRefusals, node, pool, type Ref, Refusal, type System } from '@troupe/actors'
+import { behavior, declareRefusals, node, pool, type Ref, Refusal, type System } from '@troupe/actors'
 import { persistent, transaction, workflow } from '@troupe/actors/persistent'
 import { simulate, simulateNodes } from '@troupe/actors/testing'
 import { replicated } from '@troupe/paxos'
@@ -56,6 +56,34 @@ test('from a goroutine, a receipt and a transaction', () =>
     }
     expect(await ref.ask.visits()).toBe(1)
   }))
+
+class Gone extends HttpError {}
+Object.assign(Gone.prototype, { statusCode: 410, toString: () => 'gone' })
+const front = behavior(import.meta, {
+  name: 'front',
+  state: () => 0,
+  handlers: {
+    leave: () => Promise.reject(new Gone(410)),
+    amend: (_, ref: Ref<typeof shop>, changes: object) =>
+      ref.ask.find().catch((error: Error) => Promise.reject(Object.assign(error, changes))),
+  },
+})
+
+test('the fields on the prototype of a subclass arrive, without its methods', () =>
+  simulate(1, async sim => {
+    const error = await (await sim.spawn(front)).ask.leave().catch((thrown: unknown) => thrown)
+    expect(error).toMatchObject({ statusCode: 410 })
+    expect(Object.keys(error as object)).not.toContain('toString')
+  }))
+
+test.each([{ status: 403 }, { message: 'hidden' }, { order: 7 }])(
+  'one that is thrown again with %o keeps that',
+  changes =>
+    simulate(1, async sim => {
+      const ref = await sim.spawn(front)
+      await expect(ref.ask.amend(await sim.spawn(shop), changes)).rejects.toMatchObject(changes)
+    }),
+)
 
 let attempts = 0
 const order = workflow(import.meta, {

@@ -9,9 +9,11 @@ interface AnyClass {
 const families = new WeakMap<object, object>()
 const MAX_MINIFIED_NAME_LENGTH = 2
 
+export const seemsMinified = ({ name }: { readonly name: string }): boolean => name.length <= MAX_MINIFIED_NAME_LENGTH
+
 /** True if two classes have the same name, or a bundler may have renamed both. */
 export function mayBeCopies(a: AnyClass, b: AnyClass): boolean {
-  return a.name === b.name || [a, b].every(({ name }) => name.length <= MAX_MINIFIED_NAME_LENGTH)
+  return a.name === b.name || [a, b].every(seemsMinified)
 }
 
 /** Lets `instanceof` of either class accept the instances of both. */

@@ -2,25 +2,33 @@
 // again where user code catches it. In between, hosts, stores, doors and older nodes see an ordinary Refusal.
 //
 // Invariants:
-// - The Refusal's `code` is the declared name, and its `data` has the error's own fields.
+// - The Refusal's `code` is the declared name, and its `data` has the error's enumerable fields, inherited ones too.
 // - No constructor runs, as its parameters are not known.
 // - Like codecs, the declarations belong to the thread's modules and not to one system.
 import { describeValue, InvalidCall, Refusal, TroupeError } from './errors.ts'
-import { uniteCopies } from './class-copies.ts'
+import { seemsMinified, uniteCopies } from './class-copies.ts'
 
 type ErrorClass = abstract new (...args: never[]) => Error
+
+/** Describes a declared class to a thread that has not loaded the declaration. */
+export interface DeclaredClass {
+  readonly code: string
+  readonly name: string
+  readonly source: string
+}
 
 /** The declared name of each class, by its prototype. */
 const codes = new Map<object, string>()
 const prototypes = new Map<string, object>()
-/** The names that the main thread has declared. They identify a class on a thread that has not loaded the declaration. */
-const expected = new Set<string>()
-/** The Refusal that each rebuilt instance stands for, so that throwing it again changes nothing. */
+/** The classes that only the main thread has declared, by their declared names. */
+const expected = new Map<string, DeclaredClass>()
+const warned = new Set<string>()
+/** The Refusal that each rebuilt instance stands for, so that throwing it again unchanged keeps its details. */
 const originals = new WeakMap<object, Refusal>()
 
 /**
  * Declares error classes, and their subclasses, as refusals: `declareRefusals({ HttpException })`. A handler that throws one
- * keeps its state, and the caller gets an instance of the nearest declared class, with the error's own fields. Call it at the
+ * keeps its state, and the caller gets an instance of the nearest declared class, with the error's fields. Call it at the
  * top level of a module, before `createSystem`. Throws InvalidCall for anything but your own subclass of Error.
  */
 export function declareRefusals(classes: Readonly<Record<string, ErrorClass>>): void {
@@ -35,25 +43,49 @@ export function declareRefusals(classes: Readonly<Record<string, ErrorClass>>): 
     uniteCopies(prototypes.get(code)?.constructor ?? Class, Class)
     codes.set(prototype, code)
     prototypes.set(code, prototype)
+    expected.delete(code)
   }
 }
 
-export const declaredRefusals = (): string[] => [...prototypes.keys()]
+export function declaredRefusals(): DeclaredClass[] {
+  return [...prototypes].map(([code, { constructor }]) => ({
+    code,
+    name: constructor.name,
+    source: String(constructor),
+  }))
+}
 
-export function expectRefusals(names: readonly string[] = []): void {
-  for (const name of names) expected.add(name)
+export function expectRefusals(classes: readonly DeclaredClass[] = []): void {
+  for (const declared of classes) if (!prototypes.has(declared.code)) expected.set(declared.code, declared)
 }
 
 /** Returns the Refusal for an instance of a declared class, and any other value as it is. */
 export function toRefusal<T>(error: T): T | Refusal {
   if (codes.size + expected.size === 0 || !(error instanceof Error) || error instanceof TroupeError) return error
   const original = originals.get(error)
-  if (original !== undefined) return original
+  if (original !== undefined && isUnchanged(error, original)) return original
   const code = codeOf(error)
   if (code === undefined) return error
-  const { stack: _, message: __, ...fields } = error
-  const data = { ...(publicPart(fields, [error]) as object), name: error.name }
+  const data = { ...(publicPart(fieldsOf(error), [error]) as object), name: error.name }
   return Object.assign(new Refusal(code, data, { message: error.message }), { stack: error.stack ?? '' })
+}
+
+/** Includes inherited fields, as the caller may get a superclass: `http-errors` keeps `status` on each subclass. */
+function fieldsOf(error: Error): Record<string, unknown> {
+  const fields: [string, unknown][] = []
+  for (const name in error) {
+    const value: unknown = Reflect.get(error, name)
+    if (name !== 'stack' && name !== 'message' && typeof value !== 'function') fields.push([name, value])
+  }
+  return Object.fromEntries(fields)
+}
+
+/** Nested values need no comparison, as a rebuilt instance shares them with its Refusal. */
+function isUnchanged(error: Error, { message, data }: Refusal): boolean {
+  const before = { ...(data as object), message }
+  return [...Object.keys(error), ...Object.keys(before)].every(name =>
+    Object.is(Reflect.get(error, name), Reflect.get(before, name)),
+  )
 }
 
 /**
@@ -89,9 +121,36 @@ export function fromRefusal<T>(error: T): T | Error {
 /** Finds the name of the nearest declared class. */
 function codeOf(error: Error): string | undefined {
   for (let at: object = Object.getPrototypeOf(error); at instanceof Error; at = Object.getPrototypeOf(at)) {
-    const { name } = at.constructor
-    if (expected.has(name) && !prototypes.has(name)) declareRefusals({ [name]: at.constructor as ErrorClass })
-    if (codes.has(at)) return codes.get(at)
+    const code = codes.get(at) ?? recognize(at)
+    if (code !== undefined) return code
   }
   return undefined
+}
+
+/** Returns the name under which the main thread has declared this class. Warns if that is not certain. */
+function recognize(prototype: object): string | undefined {
+  const { name } = prototype.constructor
+  const source = String(prototype.constructor)
+  const alike = [...expected.values()].filter(
+    one => one.name === name && (!seemsMinified(one) || one.source === source),
+  )
+  // The classes of a factory share their name and source, so those identify only a class that a bundler has renamed.
+  const renamed = alike.length === 1 ? alike.find(isRenamed) : undefined
+  const code = (expected.get(name) ?? renamed)?.code
+  if (code !== undefined) {
+    codes.set(prototype, code)
+    if (!prototypes.has(code)) prototypes.set(code, prototype)
+  } else if (alike[0] !== undefined && !warned.has(name)) {
+    warned.add(name)
+    console.warn(
+      `TroupeWarning: this thread cannot tell whether the class '${name}' is the refusal '${alike[0].code}'. Import the module that calls declareRefusals in the file that throws it`,
+    )
+  }
+  return code
+}
+
+/** Bundlers turn `NotFound` into `_NotFound`, `NotFound2`, `NotFound$1` or `e`. */
+function isRenamed({ code, name, source }: DeclaredClass): boolean {
+  if (seemsMinified({ name })) return name !== '' && source.startsWith('class')
+  return name.includes(code) && /^_?\$?\d*$/.test(name.replace(code, ''))
 }

@@ -4,6 +4,7 @@
 // Invariants:
 // - Frames posted to one thread arrive in order, except that system frames may overtake user frames.
 // - `wake` causes one later `Scheduler.run`, and `wakeAt` one later `Timers.advance`.
+import type { DeclaredClass } from './declared-refusals.ts'
 import type { MailboxSize, TransitLimit } from './transit.ts'
 
 /** Threads of other nodes have ids from this value up to 65,535. */
@@ -340,8 +341,8 @@ export interface SystemLimits {
   snapshot: number
   /** The bytes of shared memory in which each thread keeps its actors' spawn records and checkpoints for failover. */
   vault: number
-  /** The names of the error classes that the main thread has declared as refusals. */
-  refusals?: readonly string[]
+  /** The error classes that the main thread has declared as refusals. */
+  refusals?: readonly DeclaredClass[]
   /** Which calls of readonly handlers are checked for changes of the state. None are in production. */
   readonlyChecks?: 'all' | 'sampled' | undefined
 }

@@ -27,7 +27,7 @@ import {
   POSTED,
   UNDELIVERED,
 } from './offload-protocol.ts'
-import { expectRefusals } from '../../core/declared-refusals.ts'
+import { type DeclaredClass, expectRefusals } from '../../core/declared-refusals.ts'
 
 /** A function that has reported this many progress values more than its caller has received waits for the caller. */
 const MAX_UNDELIVERED = 256
@@ -35,7 +35,7 @@ const MAX_UNDELIVERED = 256
 const EXCEPTION_GRACE_MS = 60_000
 
 adoptTrust()
-expectRefusals((workerData as { refusals: string[] }).refusals)
+expectRefusals((workerData as { refusals: DeclaredClass[] }).refusals)
 const codec = new Codec(new SharedTable((workerData as { shapes: SharedArrayBuffer }).shapes), [attachmentSerializer])
 const loader = new ModuleLoader(codec)
 /** The number of the job that started the running code. */
