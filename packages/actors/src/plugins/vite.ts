@@ -4,9 +4,9 @@
 import { isInstalled, SCRIPT, TROUPE_PACKAGES } from '../runtime/modules/application-files.ts'
 import { shareToolSettings } from '../runtime/modules/tool-settings.ts'
 import { seemsToDefine } from './defining-source.ts'
+import { type EnvConfig, serverEnv } from './vite-env.ts'
 
-interface ResolvedConfig {
-  readonly env: object
+interface ResolvedConfig extends EnvConfig {
   readonly resolve: { readonly alias: readonly { readonly find: string | RegExp; readonly replacement: string }[] }
 }
 interface PluginContext {
@@ -24,9 +24,12 @@ export function troupe(): { name: string } {
   const plugin = {
     name: 'troupe',
     config: (): object => ({ ssr: { external: [...TROUPE_PACKAGES] } }),
-    configResolved({ env, resolve }: ResolvedConfig): void {
-      const plain = resolve.alias.filter(({ find }) => typeof find === 'string')
-      shareToolSettings({ env, aliases: plain.map(({ find, replacement }) => [String(find), replacement]) })
+    configResolved(config: ResolvedConfig): void {
+      const plain = config.resolve.alias.filter(({ find }) => typeof find === 'string')
+      shareToolSettings({
+        env: serverEnv(config),
+        aliases: plain.map(({ find, replacement }) => [String(find), replacement]),
+      })
     },
     transform(this: PluginContext, code: string, id: string): void {
       const { mode = 'build', config } = this.environment ?? {}

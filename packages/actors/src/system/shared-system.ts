@@ -10,6 +10,7 @@ import { InvalidCall } from '../core/errors.ts'
 import { displayPath } from '../runtime/modules/application-files.ts'
 import { halt, isHostThread, isLoadingModule } from '../runtime/modules/host-mark.ts'
 import { findEditedFile } from '../runtime/modules/import-graph.ts'
+import { toolSettings } from '../runtime/modules/tool-settings.ts'
 import type { AutoNodeOptions } from './auto-options.ts'
 import { createSystem } from './create-system.ts'
 import type { NodeOptions } from './node-options.ts'
@@ -54,12 +55,17 @@ export function sharedSystem<T>(
     try {
       return { system, value: await setUp(system) }
     } catch (error) {
-      await system.close()
+      await system.close().catch(warnOfClose)
       throw error
     }
   }
   const use = (): Promise<T> => (isHostThread() ? useOnHostThread(url) : (declaration.use() as Promise<T>))
   return Object.assign(use, { close: () => declaration.close() })
+}
+
+/** Reports a failed close that the application has not asked for, and so cannot catch. */
+function warnOfClose(error: unknown): void {
+  process.emitWarning(`sharedSystem: ${String(error)}`, 'TroupeWarning')
 }
 
 function useOnHostThread(url: string): Promise<never> {
@@ -75,9 +81,10 @@ class Declaration {
   #closing: Promise<unknown> = Promise.resolve()
   #replacements = replacementCount()
   #currentAt = Date.now()
+  #settings = JSON.stringify(toolSettings())
 
   async use(): Promise<unknown> {
-    if (this.#takeEdit()) void this.close()
+    if (this.#takeEdit()) this.close().catch(warnOfClose)
     const running = (this.#running ??= this.#closing.then(() => this.start()))
     try {
       return (await running).value
@@ -97,12 +104,15 @@ class Declaration {
     await (closing ?? this.#closing)
   }
 
-  /** True once for each edit, when a tool has evaluated the new code on this thread. */
+  /** True once for each edit of code or settings, when a tool has evaluated the new code on this thread. */
   #takeEdit(): boolean {
     if (this.#replacements === replacementCount()) return false
     this.#replacements = replacementCount()
     const urls = definingModules().map(({ url }) => url)
-    if (process.env['NODE_ENV'] === 'production' || findEditedFile(urls, this.#currentAt) === undefined) return false
+    if (process.env['NODE_ENV'] === 'production') return false
+    const settings = JSON.stringify(toolSettings())
+    if (settings === this.#settings && findEditedFile(urls, this.#currentAt) === undefined) return false
+    this.#settings = settings
     this.#currentAt = Date.now()
     return true
   }

@@ -163,3 +163,35 @@ test('the copies of a class with a codec, or of a declared error, are one class,
   })
   expect(lines).toEqual(['true false true', 'true false true'])
 })
+
+test('a file that a new build has deleted is named as missing', async () => {
+  const lines = await linesOf({
+    'cart.js': `TROUPE\n${defining('cart', '1')}`,
+    'main.js': main(
+      `rmSync('cart.js')\nconsole.log(await get(cart))`,
+      `import { rmSync } from 'node:fs'\nimport { cart } from './cart.js'`,
+    ),
+  })
+  expect(lines.join()).toMatch(/cart\.js fails there.*keep the files of a build/)
+})
+
+test('a thread knows declared errors that a bundler has renamed, and warns where it cannot', async () => {
+  const folder = project({
+    'errors.js': `TROUPE
+      const create = () => class Made extends Error {}
+      export const classes = {
+        Gone: class _Gone extends Error {}, Late: class Late$1 extends Error {}, Full: class e extends Error { full },
+        Shut: create(), Other: class e extends Error { other },
+      }
+      export const fail = offload(import.meta, 'fail', name => { throw new classes[name]() })`,
+    'main.js': main(
+      `for (const name in classes) console.log(await system.run(fail, name).catch(error => Object.keys(classes).find(one => error instanceof classes[one])))`,
+      `import { declareRefusals } from '@troupe/actors'\nimport { classes, fail } from './errors.js'
+      const { Other, ...declared } = classes
+      declareRefusals(declared)`,
+    ),
+  })
+  const { stdout, stderr } = await runIn(folder, 'main.js')
+  expect(stdout.split('\n')).toEqual(['Gone', 'Late', 'Full', 'undefined', 'undefined'])
+  expect(stderr.match(/Warning.*/g)).toEqual([expect.stringMatching(/'Made' is the refusal 'Shut'. Import/)])
+})

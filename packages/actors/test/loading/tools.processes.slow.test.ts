@@ -96,6 +96,45 @@ test.each([0, 1])('an edit restarts a shared system of %i threads, and a mere re
   })
 })
 
+test('a close that fails after an edit is a warning, and the next system starts', async () => {
+  const system = `TROUPE\nimport { cart } from './cart'
+    const stuck = behavior(import.meta, { name: 'stuck', state: () => 0, handlers: {}, stopping: () => new Promise(() => {}) })
+    export const actors = sharedSystem(import.meta, { threads: 0 }, async system => {
+      system.close = system.close.bind(system, { deadline: 50 })
+      await system.spawn(stuck)
+      return system.spawn(cart)
+    })`
+  const { stdout, stderr } = await runIn(project({ ...DEVELOPMENT, 'system.ts': system }), 'main.js')
+  expect(stdout.match(/\d/g)).toEqual(['3', '3', '5', '5'])
+  expect(stderr).toContain('TroupeWarning: sharedSystem: CloseIncomplete')
+})
+
+test.each([
+  ['other', 'a,,home\nb,,home'],
+  ['astro:env', 'a,key-a,home\nb,key-b,home'],
+])('threads follow the edits of .env, beside the plugin %s', async (name, stdout) => {
+  const folder = project({
+    'node_modules/astro/package.json': '{}',
+    'cart.ts': `TROUPE\n${defining('cart', `['VITE_SHOP', 'KEY', 'SITE'].map(name => import.meta.env[name]).join()`)}
+      export const actors = sharedSystem(import.meta, { threads: 1 }, system => system.spawn(cart))`,
+    'main.js': `import { writeFileSync } from 'node:fs'
+      import { troupe } from '@troupe/actors/vite'
+      import { createServer } from 'vite'
+      for (const shop of ['a', 'b']) {
+        writeFileSync('.env', 'VITE_SHOP=' + shop + '\\nKEY=key-$VITE_SHOP')
+        const vite = await createServer({
+          plugins: [troupe(), { name: '${name}' }],
+          define: { 'import.meta.env.SITE': '"home"', 'import.meta.env.NONE': 'undefined' },
+          ssr: { resolve: { externalConditions: process.env.NODE_OPTIONS.match(/troupe-\\S+/g) ?? [] } },
+          server: { middlewareMode: true, ws: false, watch: null },
+        })
+        console.log(await (await (await vite.ssrLoadModule('/cart.ts')).actors()).ask.get())
+      }
+      process.exit()`,
+  })
+  expect(await runIn(folder, 'main.js')).toEqual({ stdout, stderr: '' })
+})
+
 test('a system that outlives an edit warns of its old code', async () => {
   const system = `TROUPE\nimport { cart } from './cart'
     export const actors = async () => (await (globalThis.kept ??= createSystem({ threads: 1 }))).spawn(cart)`

@@ -20,6 +20,7 @@ test.each([
   ['main.js', "import '#step'", "If '#step' is an alias"],
   ['main.js', "import './missing.js'", 'otherwise.'],
   ['main.js', "throw new Error('of its own')", 'otherwise.'],
+  ['main.js', "throw Object.assign(new Error(), { code: 'EADDRINUSE' })", 'must not start a server'],
   ['main.tsx', '', 'compile the file'],
   ['main.ts', 'enum Kind { A }', 'Node.js only removes types'],
 ])('%s with %s', (file, text, words) => {

@@ -5,6 +5,7 @@
 import { existsSync, statSync } from 'node:fs'
 import { basename } from 'node:path'
 import { fileURLToPath } from 'node:url'
+import { pathOf } from './application-files.ts'
 import { COMPILER_PACKAGE, isCompilerMissing } from './compiler.ts'
 
 const EXTENSIONS = ['.ts', '.js', '.mts', '.mjs', '.cts', '.cjs', '.tsx', '.jsx']
@@ -14,6 +15,13 @@ export function adviceOn(error: unknown, otherwise: string): string {
   const advice = remedyFor(error, otherwise)
   if (!isCompilerMissing()) return advice
   return `${advice} Threads follow tsconfig.json only with the binary of ${COMPILER_PACKAGE}, which is missing: install the packages on this platform, with optional dependencies.`
+}
+
+/** Returns advice if the module's own file does not exist. */
+export function adviceOnMissingFile(url: string): string | undefined {
+  const path = pathOf(url)
+  if (path === undefined || existsSync(path)) return undefined
+  return 'That file does not exist here. Threads load it when they first need it: deploy it, and keep the files of a build until its process has ended.'
 }
 
 function remedyFor(error: unknown, otherwise: string): string {
@@ -33,6 +41,8 @@ function remedyFor(error: unknown, otherwise: string): string {
       if (name === undefined) break
       return `If '${name}' is an alias, import the file by its relative path and extension, or add it to "paths" in tsconfig.json; the plugin of @troupe/actors/vite passes on those of Vite. If a framework generates that module, threads cannot have it: read process.env, or pass its values to the actor.`
     }
+    case 'EADDRINUSE':
+      return 'Each thread runs that file and its imports, so they must not start a server. Move the definition into a file of its own, which in a bundle needs a chunk of its own.'
     case 'ERR_UNKNOWN_FILE_EXTENSION':
       if (!EXTENSIONS.some(extension => message.includes(`"${extension}"`)))
         return 'Only a bundler can import such a file: read it with node:fs, or import it in a module that the behavior does not use.'

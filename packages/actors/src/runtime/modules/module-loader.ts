@@ -14,7 +14,7 @@ import { displayPath } from './application-files.ts'
 import { haltStacks, isHostThread, loadedCopies, onHalt } from './host-mark.ts'
 import { hasTopLevelAwait, importGraph } from './import-graph.ts'
 import { importModule, isLoadingPackage } from './importer.ts'
-import { adviceOn } from './load-advice.ts'
+import { adviceOn, adviceOnMissingFile } from './load-advice.ts'
 
 /**
  * On a worker thread, a module hangs by design at its `await createSystem`, and so do modules that import it. Once one
@@ -108,7 +108,9 @@ export class ModuleLoader {
     } catch (error) {
       if (error instanceof TroupeError) throw error
       const what = `'${name}' cannot be loaded on another thread: ${displayPath(url)} fails there: ${String(error)}`
-      throw new BehaviorUnavailable(`${what}. ${adviceOn(error, otherwise)}`, { cause: error })
+      throw new BehaviorUnavailable(`${what}. ${adviceOnMissingFile(url) ?? adviceOn(error, otherwise)}`, {
+        cause: error,
+      })
     }
   }
 
