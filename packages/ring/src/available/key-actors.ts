@@ -15,7 +15,7 @@ import {
   slotOf,
   stopIfIdle,
 } from '@troupe/actors/hosting'
-import type { UntypedRef } from '../sharding/keyed-actor.ts'
+import type { UntypedRef } from '../sharding/keys/keyed-actor.ts'
 import { replicaActor } from './replica-actor.ts'
 import { availableProxy } from './available-proxy.ts'
 import type { AvailableSettings } from './settings.ts'

@@ -7,7 +7,7 @@
 // - An actor that cannot move stays reachable where it is. A move that failed temporarily is retried.
 import { type Context, type Later, MoveFailed, thread } from '@troupe/actors'
 import { environmentOf } from '@troupe/actors/hosting'
-import type { KeyedActor } from './keyed-actor.ts'
+import type { KeyedActor } from './keys/keyed-actor.ts'
 
 /**
  * A shard's progress in moving its actors to its own thread. Part of the shard's state, so the field names are fixed.

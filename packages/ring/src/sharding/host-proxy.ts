@@ -24,7 +24,7 @@ import {
 } from '@troupe/actors/hosting'
 import { closingError } from './closed.ts'
 import { deferReply } from './deferred-reply.ts'
-import type { UntypedRef } from './keyed-actor.ts'
+import type { UntypedRef } from './keys/keyed-actor.ts'
 
 /** A reserved method name that asks the shard proxy for the ref of a key's replicated actor. */
 export const FIND_HOST = '~host'

@@ -4,7 +4,7 @@
 // Invariant: from the spawn of its actor on, a key's state is in that actor's checkpoint, or in the shard's record.
 import type { Context } from '@troupe/actors'
 import { keyCheckpoints } from '@troupe/actors/hosting'
-import type { KeyedActor, UntypedRef } from './keyed-actor.ts'
+import type { KeyedActor, UntypedRef } from './keys/keyed-actor.ts'
 
 export interface KeptState {
   readonly state: unknown

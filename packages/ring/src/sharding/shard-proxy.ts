@@ -34,7 +34,7 @@ import {
 } from '@troupe/actors/hosting'
 import { countActors } from './census.ts'
 import { closingError } from './closed.ts'
-import type { UntypedRef } from './keyed-actor.ts'
+import type { UntypedRef } from './keys/keyed-actor.ts'
 import { ANY, FIND_HOST, hostProxy, hostProxyName, NoShard, ONCE } from './host-proxy.ts'
 import { type Shard, shardCoordinator } from './shard-coordinator.ts'
 import { NO_TABLE, type Table } from './shard-table.ts'

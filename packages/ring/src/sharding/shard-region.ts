@@ -43,7 +43,7 @@ import {
   nameOnNode,
 } from './group.ts'
 import { regionInspection } from './inspection.ts'
-import { ASK_FOR_IDLE } from './local-idle.ts'
+import { ASK_FOR_IDLE } from './keys/local-idle.ts'
 import { shard } from './shard.ts'
 import { type Shard, shardCoordinator, type ShardCoordinator } from './shard-coordinator.ts'
 import { type TableState, NO_TABLE, type Table, write } from './shard-table.ts'

@@ -1,7 +1,7 @@
 // Lets the shard of a persistent group shed load: it refuses asks before it spawns their actors, and gives up idle keys.
 import type { AnyBehavior, Context } from '@troupe/actors'
 import { allowEviction, FLUSH, persistentName, shedIfOverloaded } from '@troupe/actors/hosting'
-import type { GroupSettings } from './group.ts'
+import type { GroupSettings } from '../group.ts'
 import type { KeyedActor } from './keyed-actor.ts'
 
 type ShardContext = Context<{ readonly live: ReadonlyMap<string, KeyedActor> }, never>

@@ -4,7 +4,7 @@
 /* oxlint-disable typescript/no-explicit-any -- as in `ctx.self`, only the names of the handlers are known */
 import { type AnyBehavior, type Context, type ContextOf, InvalidCall, type Keyed } from '@troupe/actors'
 import { ownGroup } from '@troupe/actors/hosting'
-import { shardProxy } from './shard-proxy.ts'
+import { shardProxy } from '../shard-proxy.ts'
 
 /**
  * In a handler of a key's actor: returns the handle of its group, as in `groupOf(ctx).at('bob').tell.deposit(30)`. The

@@ -2,8 +2,8 @@
 // can change it. The node's region has that value.
 import type { AnyBehavior, Context, Ref } from '@troupe/actors'
 import { sites } from '@troupe/actors/hosting'
-import { groupOf, type GroupSettings, nameOnNode } from './group.ts'
-import type { OpenableRegion } from './shard-region.ts'
+import { groupOf, type GroupSettings, nameOnNode } from '../group.ts'
+import type { OpenableRegion } from '../shard-region.ts'
 
 /** The argument with which a shard's `sweep` first asks for the node's `idle`. Nodes of protocol 9 only sweep. */
 export const ASK_FOR_IDLE = 'idle'

@@ -2,7 +2,7 @@
 // see the key as `ctx.key`.
 import type { AnyBehavior, AnyRef, Context } from '@troupe/actors'
 import { closing, openHosted, perThread } from '@troupe/actors/hosting'
-import type { GroupSettings } from './group.ts'
+import type { GroupSettings } from '../group.ts'
 import { OpeningQueue } from './opening-queue.ts'
 
 type Ctx = Context<object>
