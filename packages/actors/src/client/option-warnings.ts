@@ -24,8 +24,13 @@ export function warnOfOptions<Options extends object>(
     const text = isKnown
       ? `${call}: ${name} must be of type ${wanted}, not ${type}`
       : `${call}: there is no option ${JSON.stringify(name)}; there are ${Object.keys(types).join(', ')}`
-    if (warned.has(text) || warned.size >= MAX_WARNINGS) continue
-    warned.add(text)
-    console.warn(`TroupeWarning: ${text}`)
+    warnOnce(text)
   }
+}
+
+/** For a mistake in a program's declarations, which belong to no system that could log it. */
+export function warnOnce(text: string): void {
+  if (warned.has(text) || warned.size >= MAX_WARNINGS) return
+  warned.add(text)
+  console.warn(`TroupeWarning: ${text}`)
 }

@@ -5,6 +5,7 @@
 // - The Refusal's `code` is the declared name, and its `data` has the error's enumerable fields, inherited ones too.
 // - No constructor runs, as its parameters are not known.
 // - Like codecs, the declarations belong to the thread's modules and not to one system.
+import { warnOnce } from '../client/option-warnings.ts'
 import { describeValue, InvalidCall, Refusal, TroupeError } from './errors.ts'
 import { seemsMinified, uniteCopies } from './class-copies.ts'
 
@@ -22,7 +23,6 @@ const codes = new Map<object, string>()
 const prototypes = new Map<string, object>()
 /** The classes that only the main thread has declared, by their declared names. */
 const expected = new Map<string, DeclaredClass>()
-const warned = new Set<string>()
 /** The Refusal that each rebuilt instance stands for, so that throwing it again unchanged keeps its details. */
 const originals = new WeakMap<object, Refusal>()
 
@@ -140,10 +140,9 @@ function recognize(prototype: object): string | undefined {
   if (code !== undefined) {
     codes.set(prototype, code)
     if (!prototypes.has(code)) prototypes.set(code, prototype)
-  } else if (alike[0] !== undefined && !warned.has(name)) {
-    warned.add(name)
-    console.warn(
-      `TroupeWarning: this thread cannot tell whether the class '${name}' is the refusal '${alike[0].code}'. Import the module that calls declareRefusals in the file that throws it`,
+  } else if (alike[0] !== undefined) {
+    warnOnce(
+      `this thread cannot tell whether the class '${name}' is the refusal '${alike[0].code}'. Import the module that calls declareRefusals in the file that throws it`,
     )
   }
   return code

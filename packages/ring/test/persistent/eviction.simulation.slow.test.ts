@@ -1,8 +1,7 @@
 // Under a full heap, keys come and go all the time, and lose no message or reminder.
 import { remind } from '@troupe/actors/persistent'
 import { expect, test } from 'vitest'
-import { receiver } from '../../../actors/src/hosting/host.ts'
-import { PersistentThread } from '../../../actors/src/persistent/thread.ts'
+import { PersistentThread, receiver } from '../../../actors/test/fixtures/store-access.ts'
 import { type Ctx, outcome, run, script } from './script.ts'
 
 const KEYS = Array.from({ length: 60 }, (_, n) => `${n}`)

@@ -1,8 +1,7 @@
 // A store that is offered more than it can do keeps answering in time. Any load that fits is served whole.
 import { simulate, type Simulation } from '@troupe/actors/testing'
 import { afterEach, expect, test, vi } from 'vitest'
-import { MemoryStore } from '../../../actors/src/store/memory.ts'
-import { SimDatabase } from '../../../actors/src/testing/simulation/store.ts'
+import { MemoryStore, SimDatabase } from '../../../actors/test/fixtures/store-access.ts'
 import { type Group, open, outcome, script } from './script.ts'
 
 const OPERATIONS_PER_SECOND = 100

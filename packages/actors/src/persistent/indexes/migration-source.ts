@@ -8,7 +8,8 @@ import { mentions } from './index-source.ts'
 
 /** Bounds the work for a large or recursive schema. */
 const MAX_VALUES = 10_000
-const CURRENT_WITHIN_MS = 60_000
+const [EARLIEST_TIME, LATEST_TIME] = [Date.UTC(2025), Date.UTC(2100)]
+const MINUTE_MS = 60_000
 
 export function migrationSource({ index, state, schema, upgrade, restore }: BehaviorValue, init: unknown): string {
   const defaults = (): unknown =>
@@ -47,7 +48,8 @@ function partsOf(value: object): Iterable<unknown> {
   return isRecord(rules) ? Object.entries(rules).flat() : []
 }
 
+/** A simulation's clock is not the one that user code reads. But a date that people write is a whole minute. */
 function isCurrentTime(value: unknown): boolean {
   const time = typeof value === 'string' ? Date.parse(value) : value
-  return typeof time === 'number' && Math.abs(time - Date.now()) < CURRENT_WITHIN_MS
+  return typeof time === 'number' && time > EARLIEST_TIME && time < LATEST_TIME && time % MINUTE_MS !== 0
 }
