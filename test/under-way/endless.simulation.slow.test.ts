@@ -1,8 +1,9 @@
 // What could hold up a leave: loops that `started` begins, turns that hang, and streams.
-import { behavior, goroutine, node, type Receiver, type Sender, TurnEnded } from '@troupe/actors'
+import { behavior, goroutine, node, type Receiver, type Ref, type Sender, TurnEnded } from '@troupe/actors'
 import { persistent } from '@troupe/actors/persistent'
 import { type Simulation, simulateNodes } from '@troupe/actors/testing'
-import { sharded } from '@troupe/ring'
+import { available, sharded } from '@troupe/ring'
+import { counter, mergeable } from '@troupe/ring/mergeable'
 import { expect, test } from 'vitest'
 
 const KEYS = ['p', 'q', 'r', 's', 't', 'u']
@@ -55,6 +56,40 @@ const tally = behavior(import.meta, {
   },
   options: { peek: { readonly: true } },
 })
+const saved = behavior(import.meta, {
+  name: 'saved',
+  checkpoint: 'turn',
+  state: () => ({ count: 0 }),
+  handlers: {
+    add: ctx => ++ctx.state.count,
+    async hang(ctx, witness: Ref<{ add(): number }>) {
+      ctx.state.count++
+      const never = ctx.channel<void>().receive()
+      witness.tell.add()
+      await never
+    },
+  },
+})
+const wait = goroutine(import.meta, 'wait', ctx => ctx.sleep(1e9))
+const starter = behavior(import.meta, {
+  name: 'starter',
+  state: (way: 'always' | 'once' | 'until aborted') => way,
+  started(ctx, why) {
+    if (ctx.state === 'once' && why === 'moved') return
+    const task = ctx.go(wait())
+    if (ctx.state === 'until aborted') ctx.signal.addEventListener('abort', () => void task.stop())
+  },
+  handlers: { go: ctx => void ctx.go(wait()) },
+})
+const mergingPoller = behavior(import.meta, {
+  name: 'merging poller',
+  state: () => mergeable({ count: counter() }),
+  started(ctx) {
+    const task = ctx.go(wait())
+    ctx.signal.addEventListener('abort', () => void task.stop())
+  },
+  handlers: { add: ctx => ctx.state.count.add(1) },
+})
 const outside = Promise.withResolvers<void>()
 
 function onNodes(run: (a: Simulation, b: Simulation, reports: string[]) => Promise<void>): Promise<void> {
@@ -99,6 +134,44 @@ test.for(['hang', 'peek'] as const)('a turn of %s that outlasts a leave costs ne
     expect(reports).toContainEqual(expect.stringContaining("a turn of 'tally'"))
   }),
 )
+
+test('an actor with checkpoints resumes after a leave has cut its turn', () =>
+  onNodes(async (a, b) => {
+    const witness = await a.spawn(tally)
+    const ref = await a.spawn(saved, undefined, { on: node('b') })
+    await ref.ask.add()
+    void ref
+      .with({ deadline: 20_000 })
+      .ask.hang(witness)
+      .catch(() => {})
+    await a.sleep(100)
+    expect(await b.leave({ deadline: 4_000 })).toMatchObject({
+      left: [],
+      cut: [{ work: 'channel wait' }, { work: 'turn' }],
+    })
+    expect([await ref.ask.add(), await witness.ask.add()]).toEqual([3, 2])
+  }))
+
+test.for(['always', 'once', 'until aborted'] as const)('only a doubled goroutine of started() is reported: %s', way =>
+  onNodes(async (a, _b, reports) => {
+    const ref = await a.spawn(starter, way)
+    for (const name of ['b', 'c']) {
+      await ref.ask.go()
+      await ref.move(node(name))
+    }
+    await a.sleep(11_000)
+    expect(reports).toEqual(way === 'always' ? [expect.stringContaining("'wait' of 'starter' runs twice")] : [])
+  }),
+)
+
+test('a leave does not warn of the goroutine that started() of an available key ends with ctx.signal', () =>
+  onNodes(async (a, b, reports) => {
+    const pollers = sharded(available(mergingPoller, { durable: false }), { shards: 6 })
+    const [group] = await Promise.all([a.spawn(pollers), b.spawn(pollers)])
+    for (const key of KEYS) await group.at(key).ask.add()
+    await b.leave({ deadline: 2_000 })
+    expect(reports).toEqual([])
+  }))
 
 test('the bare TurnEnded with which an older node cuts a pipe does not cost the state', () =>
   onNodes(async (a, _b, reports) => {

@@ -140,7 +140,7 @@ export class Upgrades {
    * A cache for hot code upgrades: maps a behavior with wrappers (middleware) to the same wrappers around its new
    * version.
    */
-  readonly #composed = new WeakMap<BehaviorValue, BehaviorValue>()
+  #composed = new WeakMap<BehaviorValue, BehaviorValue>()
   #loading: Promise<void> | undefined = undefined
 
   constructor(core: BehaviorThread) {
@@ -165,15 +165,18 @@ export class Upgrades {
     await Promise.all(upgrades.map(upgrade => this.#load(upgrade)))
     this.#loading = undefined
   }
-  async #load({ name, version, source: from }: Upgrade): Promise<void> {
+  async #load(upgrade: Upgrade): Promise<void> {
+    const { name, version, source: from } = upgrade
     const behavior = await this.#core.platform.load(from)
     const found = this.#newest.get(name)!
+    if (found.upgrade !== upgrade) return // a fresh thread loads all upgrades at once, and only the last one counts
     if (behavior.version !== version) {
       throw new BehaviorUnavailable(
         `'${name}' in ${from.url} is version ${behavior.version} now, but the upgrade began with version ${version}: do not change the file during an upgrade`,
       )
     }
     found.behavior = behavior
+    this.#composed = new WeakMap()
   }
 
   /** Returns the upgraded version of a behavior, or the behavior itself if it has not been upgraded. */

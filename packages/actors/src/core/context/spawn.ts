@@ -37,6 +37,7 @@ import { GoroutineSpread } from './goroutine-spread.ts'
 import { PendingStarts } from './pending-starts.ts'
 import { type NumberedSource, SourceNumbers } from './source-numbers.ts'
 import type { ContextThread } from './thread.ts'
+import { noteStartedGoroutine } from '../supervision/started-goroutines.ts'
 import { identify } from '../actors/keys.ts'
 
 export interface SpawnOptions {
@@ -105,7 +106,9 @@ export class Spawning {
   /** Spawns a child of an actor. A failed start emits an event in the parent's name. */
   child(parent: Cell, known: BehaviorValue, init: unknown, options: SpawnOptions): Address {
     const core = this.#core
-    const behavior = core.upgrades.newest(known)
+    // The keys of a host that holds their data get new code only together with it (core/upgrade/family.ts).
+    const newest = core.upgrades.newest(known)
+    const behavior = newest !== known && parent.extra?.handover !== undefined ? known : newest
     const here = core.platform.thread
     if (options.name !== undefined || (options.on !== undefined && threadOf(core, options.on, 'spawn') !== here)) {
       return this.#spawnChildAsync(parent, behavior, init, options)
@@ -189,6 +192,7 @@ export class Spawning {
     if (by === undefined && options.on === undefined)
       this.goroutines.add(address.home, address.protocol.number, outcome)
     if (parent === undefined) return started
+    if (by!.turn?.method.name === 'started') noteStartedGoroutine(by!, address, outcome)
     const { directory, calls } = this.#core
     const child = directory.at(address)
     const parentCell = directory.at(parent)

@@ -185,7 +185,8 @@ export function runtimeStateOf(cell: Cell): RuntimeStateWire {
  */
 function feedOf(cell: Cell): CallData[] {
   const { extra, parent } = cell
-  const standing = parent !== undefined && extra?.hasRareFields === true ? standingWorkOf(cell) : undefined
+  const mayHaveStanding = extra?.hasRareFields === true && (parent !== undefined || extra.origins !== undefined)
+  const standing = mayHaveStanding ? standingWorkOf(cell) : undefined
   if (extra?.feed === undefined && extra?.subscriptions === undefined && standing === undefined) return []
   const data = [extra!.feed?.data(), [...(extra!.subscriptions ?? [])]]
   // Nodes of protocol 9 ignore a third item, but would refuse a new field.

@@ -11,6 +11,7 @@ import type { Cell } from '../turns/cell.ts'
 import { endTurns, openTurns, proceed } from '../turns/turns.ts'
 import { movedOnError } from '../turns/waits.ts'
 import { endWork, hasWorkUnderWay, managesOwnWork, type WorkKind, workOf } from '../turns/under-way.ts'
+import { endsWithContext } from './started-goroutines.ts'
 import { type SupervisionThread, threadOf } from './thread.ts'
 
 const ADVICE: Partial<Record<WorkKind, string>> = {
@@ -54,16 +55,17 @@ export function cutContext(cell: Cell): void {
 
 /**
  * Ends the open turns of an actor that would otherwise stop with its node, so that it can move with its state as it is.
- * A persistent actor has its state in the store, and one with checkpoints must never show half of a turn.
+ * A persistent actor has its state in the store. One with checkpoints resumes as it does after a fault.
  */
 export function cutTurns(cell: Cell, why: string): void {
-  const { transactions, checkpoint, run } = cell.ensureExtra()
-  if (cell.status !== 'running' || (transactions ?? checkpoint ?? run) !== undefined || managesOwnWork(cell)) return
+  const { transactions, run } = cell.ensureExtra()
+  if (cell.status !== 'running' || (transactions ?? run) !== undefined || managesOwnWork(cell)) return
   for (const { context } of openTurns(cell)) {
     context?.suspend()
     context?.cut()
   }
   endTurns(cell, () => cutError(cell, 'turn', why))
+  threadOf(cell).checkpoints.resumed(cell, undefined)
   cell.context?.suspend()
   cutContext(cell)
   reportCut(cell, 'turn')
@@ -85,7 +87,7 @@ export function cutLeftWork(core: SupervisionThread, why: string): void {
 /** Marks an actor's goroutine as cut, before it is stopped. Returns the cause. */
 export function cutGoroutine(cell: Cell, why: string): WorkCut {
   const error = cutError(cell, 'goroutine', why)
-  if (cell.extra!.run!.cut(error)) reportCut(cell, 'goroutine')
+  if (cell.extra!.run!.cut(error)) reportCut(cell, 'goroutine', endsWithContext(cell))
   return error
 }
 

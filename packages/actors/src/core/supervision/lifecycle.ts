@@ -28,6 +28,7 @@ import {
   TurnExpired,
 } from '../errors.ts'
 import { decideIdleStop } from './idle.ts'
+import { watchForDoubles } from './started-goroutines.ts'
 import { endLost } from '../turns/pipes.ts'
 import { type SupervisionDecision, supervise, WORKER_SUPERVISION } from './strategy.ts'
 import { type SupervisionThread, threadOf } from './thread.ts'
@@ -143,6 +144,7 @@ export function arrive(cell: Cell, runsHook: boolean): void {
 function runStartedHook(cell: Cell, why: 'moved' | 'revived'): void {
   const { started } = cell.loaded!.behavior
   if (started === undefined) return hasStarted(cell, why)
+  if (cell.extra?.origins !== undefined) watchForDoubles(cell)
   turns.hook(
     cell,
     'started',

@@ -137,7 +137,7 @@ class RareFields {
   idleStop: ((stops: boolean) => void) | undefined = undefined
   /** The ids of the children on other threads that had no work at the last idle check. */
   idleChildren: Set<string> | undefined = undefined
-  /** For a keyed actor: the origins of its timers, watches, subscriptions and children, by name. */
+  /** By name: the origins of a key's timers, watches, subscriptions and children, and the goroutines of `started`. */
   origins: Map<string, WorkOrigin> | undefined = undefined
   owedReplies: OwedReplies | undefined = undefined
 }

@@ -10,7 +10,7 @@
 // - The main thread cannot be replaced, so its actors are upgraded in place.
 import type { Cell } from '../turns/cell.ts'
 import { leaveChannels } from '../channels/relocation.ts'
-import { rejectAsks } from '../supervision/shutdown.ts'
+import { CLOSE_GRACE_MS, rejectAsks } from '../supervision/shutdown.ts'
 import { ActorStopped, SystemClosed, UpgradeFailed } from '../errors.ts'
 import { familyOf, isFamilyMember } from './family.ts'
 import { isGroupProxy } from '../groups/groups.ts'
@@ -33,6 +33,8 @@ const EXIT_POLL_INTERVAL_MS = 50
  * failure.
  */
 const RETRY_DELAY_MS = 5_000
+/** The end of a deadline that is kept for stopping the goroutines of actors. It shortens their grace period. */
+const STOP_RESERVE_MS = CLOSE_GRACE_MS + 1_000
 
 const THREAD_ENDS = 'its thread is about to end, for an upgrade'
 
@@ -160,14 +162,15 @@ class Evacuation {
   #endGoroutine(cell: Cell, now: number): void {
     const { workMs, graceMs } = this.#limits
     const { address, parent } = cell
-    const abortAt = this.#startedAt + (parent === undefined ? 0 : Math.max(0, workMs - graceMs))
+    const abortAt = this.#startedAt + (parent === undefined ? 0 : workMs)
+    const stopAt = abortAt + (parent === undefined ? graceMs : Math.min(graceMs, workMs - STOP_RESERVE_MS))
     if (now < abortAt) return
     if (!this.#aborted.has(cell)) {
       this.#aborted.add(cell)
       const cause = parent && cutGoroutine(cell, THREAD_ENDS)
       cell.context?.abort(new ActorStopped(`${address.id}: ${THREAD_ENDS}`, { actor: address.id, cause }))
     }
-    if (now > abortAt + graceMs) requestStop(cell, false)
+    if (now > stopAt) requestStop(cell, false)
   }
 }
 

@@ -67,7 +67,9 @@ class SimSpawning extends Spawning {
     this.#behaviors = behaviors
   }
   override child(parent: Cell, behavior: BehaviorValue, init: unknown, options: SpawnOptions): Address {
-    return super.child(parent, this.#simulated(behavior), init, options)
+    const keepsVersion = parent.extra?.handover !== undefined
+    const simulated = keepsVersion ? this.#behaviors.simulated(behavior) : this.#simulated(behavior)
+    return super.child(parent, simulated, init, options)
   }
   override root(behavior: BehaviorValue, init: unknown, options: SpawnOptions, isHost?: boolean): Promise<Address> {
     const started = super.root(this.#simulated(behavior), init, options, isHost)
