@@ -32,6 +32,11 @@ export const mergedTally = behavior(import.meta, {
     version: () => version,
   },
 })
+export const relay = behavior(import.meta, {
+  name: `relay${copy}`,
+  state: () => ({}),
+  handlers: { add: (_ctx, to: Counter) => to.ask.add(1) },
+})
 
 export interface Counter {
   readonly ask: { add(by: number): Promise<number>; version(): Promise<number> }

@@ -4,8 +4,8 @@ import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { setTimeout as sleep } from 'node:timers/promises'
 import { createSystem } from '@troupe/actors'
-import { expect, onTestFinished, test } from 'vitest'
-import { addDuring, HOSTS } from './counters.ts'
+import { expect, onTestFinished, test, vi } from 'vitest'
+import { addDuring, HOSTS, relay } from './counters.ts'
 
 test('no call fails, and none is forgotten', { timeout: 120_000 }, async () => {
   const dataDir = mkdtempSync(join(tmpdir(), 'upgrade-'))
@@ -24,4 +24,15 @@ test('no call fails, and none is forgotten', { timeout: 120_000 }, async () => {
     () => sleep(20),
   )
   for (const { ask } of counters) expect([await ask.add(0), await ask.version()]).toEqual([rounds.length, 2])
+})
+
+test('a replaced thread ends although its actors have called a sharded group', { timeout: 120_000 }, async () => {
+  await using system = await createSystem({ threads: 1, askDeadline: 60_000 })
+  const [key] = await HOSTS.sharded(system)
+  const caller = await system.spawn(relay)
+  // There is room for two replaced threads, and one takes a moment to end.
+  for (const count of [1, 2, 3]) {
+    expect(await caller.ask.add(key!)).toBe(count)
+    await vi.waitFor(() => system.upgrade(new URL('./bystander.ts', import.meta.url)), { timeout: 30_000 })
+  }
 })

@@ -8,6 +8,7 @@
 // - If no coordinator is found for LOOKUP_TIMEOUT_MS, the proxy fails all waiting messages and stops. In a closing
 //   system it gives up earlier, which is not a fault.
 import {
+  Aborted,
   after,
   behavior,
   type Context,
@@ -238,12 +239,14 @@ async function nextTable(ctx: Ctx, last: ReceivedTable): Promise<ReceivedTable |
         const { promise: givenUp, reject: giveUp } = Promise.withResolvers<never>()
         ctx.state.poll = { by: coordinator.id, giveUp } // throws if the proxy has ended, so it precedes the ask
         ctx.watch(coordinator, 'learned', undefined) // a coordinator that stops never answers what it has deferred
+        // an open ask would keep a replaced thread alive. The signal is its own, as polls that were given up keep listening
+        const signal = AbortSignal.any([ctx.signal])
         // no deadline: the table serves all messages, not only the ask that happens to be waiting
-        const asked = detached(coordinator).with({ deadline: Infinity }).ask.table(known)
+        const asked = detached(coordinator).with({ deadline: Infinity, signal }).ask.table(known)
         return { by: coordinator.id, table: await Promise.race([asked, givenUp]) }
       }
     } catch (error) {
-      if (error instanceof SystemClosed || error instanceof TurnEnded) return 'closing'
+      if (error instanceof SystemClosed || error instanceof TurnEnded || error instanceof Aborted) return 'closing'
     }
     return isClosing() ? 'closing' : undefined
   })
