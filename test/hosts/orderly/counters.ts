@@ -35,7 +35,12 @@ export const mergedTally = behavior(import.meta, {
 export const relay = behavior(import.meta, {
   name: `relay${copy}`,
   state: () => ({}),
-  handlers: { add: (_ctx, to: Counter) => to.ask.add(1) },
+  handlers: {
+    add: (_ctx, to: Counter) => to.ask.add(1),
+    waitForEver(ctx): void {
+      ctx.pipe(new Promise<never>(() => {}), 'add')
+    },
+  },
 })
 
 export interface Counter {

@@ -4,7 +4,7 @@ import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { setTimeout as sleep } from 'node:timers/promises'
 import { createSystem } from '@troupe/actors'
-import { expect, onTestFinished, test, vi } from 'vitest'
+import { expect, onTestFinished, test } from 'vitest'
 import { addDuring, HOSTS, relay } from './counters.ts'
 
 test('no call fails, and none is forgotten', { timeout: 120_000 }, async () => {
@@ -33,6 +33,20 @@ test('a replaced thread ends although its actors have called a sharded group', {
   // There is room for two replaced threads, and one takes a moment to end.
   for (const count of [1, 2, 3]) {
     expect(await caller.ask.add(key!)).toBe(count)
-    await vi.waitFor(() => system.upgrade(new URL('./bystander.ts', import.meta.url)), { timeout: 30_000 })
+    await system.upgrade(new URL('./bystander.ts', import.meta.url))
   }
+})
+
+test('endless work on replaced threads is cut when an upgrade needs their room', { timeout: 120_000 }, async () => {
+  await using system = await createSystem({ threads: 1, askDeadline: 60_000 })
+  system.on('log', () => {}).on('fault', () => {})
+  const ids: string[] = []
+  const cuts: unknown[] = []
+  for (let round = 0; round < 3; round++) {
+    const waiting = await system.spawn(relay)
+    ids.push(waiting.id)
+    await waiting.ask.waitForEver()
+    cuts.push((await system.upgrade(new URL('./bystander.ts', import.meta.url), { deadline: 4_000 })).cut)
+  }
+  expect(cuts).toEqual([undefined, undefined, [{ actor: ids[0], work: 'piped promise' }]])
 })

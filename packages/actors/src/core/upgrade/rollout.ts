@@ -21,6 +21,9 @@ const DEFAULT_DEADLINE_MS = 60_000
 const DEFAULT_GOROUTINE_GRACE_MS = 5_000
 /** How many replaced threads of one logical thread may stay for their work. Each takes a place in shared memory. */
 const MAX_LINGERING_THREADS = 2
+/** How long a replaced thread may take to end and free its place, and how often that is checked. */
+const ROOM_TIMEOUT_MS = 5_000
+const ROOM_POLL_MS = 20
 
 /**
  * The logical worker threads. Users address a logical thread by a stable number, while its real thread may be replaced.
@@ -36,6 +39,8 @@ export interface LogicalThreads {
   adopt(logicalThread: number, thread: number): Promise<readonly number[]>
   /** Terminates a started thread that is not needed after all. */
   drop(thread: number): void
+  /** Undefined if another thread can start. Otherwise the replaced threads that still run, the oldest first. */
+  blocking?(): readonly number[] | undefined
 }
 
 /** The options of `system.upgrade`. */
@@ -115,6 +120,7 @@ async function rollOut(
   })
   const results: Evacuated[] = []
   for (const logicalThread of logicalThreads.lines) {
+    results.push(...(await attributeFailureTo(logicalThread, () => makeRoom(core, logicalThreads, limits))))
     const replace = (): Promise<Evacuated[]> => replaceThread(core, logicalThread, logicalThreads, upgrades, limits)
     results.push(...(await attributeFailureTo(logicalThread, replace)))
   }
@@ -122,6 +128,25 @@ async function rollOut(
   results.push(await attributeFailureTo(0, () => evacuate(core, limits())))
   const actors = results.reduce((sum, [moved]) => sum + moved, 0)
   return { behaviors: upgraded, actors, ...listOf(results.flatMap(([, cuts]) => cuts)) }
+}
+
+/** Waits until another thread can start. If no replaced thread ends by itself, the work of the oldest is cut. */
+async function makeRoom(
+  core: UpgradeThread,
+  threads: LogicalThreads,
+  limits: () => EvacuationLimits,
+): Promise<Evacuated[]> {
+  const awaitRoom = async (ms: number): Promise<void> => {
+    const until = core.platform.now() + ms
+    while (threads.blocking?.() !== undefined && core.platform.now() < until && !core.phase.isStoppingAll)
+      await core.sleep(ROOM_POLL_MS)
+  }
+  await awaitRoom(Math.min(ROOM_TIMEOUT_MS, limits().workMs))
+  const oldest = threads.blocking?.()?.[0]
+  if (oldest === undefined) return []
+  const evacuated = await evacuateThread(core, oldest, { ...limits(), isForced: true })
+  await awaitRoom(ROOM_TIMEOUT_MS)
+  return [evacuated]
 }
 
 /**

@@ -271,6 +271,11 @@ export class HostThreads implements LogicalThreads {
     return this.#logicalThreads.map((_, index) => index + 1)
   }
 
+  blocking(): readonly number[] | undefined {
+    if (this.#findSlot() !== undefined) return undefined
+    return this.#logicalThreads.flatMap(({ retiring }) => [...retiring]).toSorted((a, b) => a - b)
+  }
+
   async start(number: number, upgrades: readonly Upgrade[]): Promise<number> {
     const logicalThread = this.#logicalThreads[number - 1]!
     const { threadTable } = this.#deps.memory
