@@ -16,6 +16,7 @@ export function warnOfOptions<Options extends object>(
   options: Options | undefined,
   types: NoInfer<OptionTypes<Options>>,
 ): void {
+  if (typeof options !== 'object') return
   for (const name in options) {
     const wanted = (types as Record<string, unknown>)[name]
     const type = typeof (options[name] ?? undefined)

@@ -29,10 +29,11 @@ const VIEW_TIMEOUT_MS = 15_000
 
 /** Returns the inspector of the dashboard at a URL. It sends nothing until it is used. */
 export function connect(options: ConnectOptions): Inspector {
-  warnOfOptions('connect', options, { url: 'string or object', token: 'string' })
   const { url, token } = options
   const base = new URL(url)
   const secret = token ?? new URLSearchParams(base.hash.slice(1)).get('token') ?? ''
+  // Programs pass a whole dashboard, so other fields matter only if one of them may be a misspelt token.
+  if (secret === '') warnOfOptions('connect', options, { url: 'string or object', token: 'string' })
   if (!/^[\x21-\x7e]*$/.test(secret))
     throw new InspectError('unauthorized', 'a token has only visible ASCII characters')
   if (!base.pathname.endsWith('/')) base.pathname += '/'

@@ -3,7 +3,7 @@ import { Sources } from './by-name.ts'
 import type { BehaviorThread } from './thread.ts'
 
 test("a wrapper that has the name of one of Troupe's is refused, with both modules", async () => {
-  const sources = new Sources({ upgrades: { urlOf() {} }, sleep() {} } as unknown as BehaviorThread)
+  const sources = new Sources({ upgrades: { urlOf() {}, offered: new Set() }, sleep() {} } as unknown as BehaviorThread)
   sources.learn([
     { kind: 'behavior', name: 'twin cart', url: 'file:///cart.ts', isInternal: false },
     { kind: 'wrapper', name: 'twin wrapper', url: 'file:///troupe.js', isInternal: true },
