@@ -57,7 +57,7 @@ interface ClientDeps {
 }
 
 /** Identifies an actor of one client. Each handle to it is a new object, so the React hooks compare this instead. */
-export type Target = readonly [client: Pick<Requests, 'onLogin'>, path: string]
+export type Target = readonly [client: Pick<Requests, 'onLogin'>, path: string, options: CallOptions]
 
 /**
  * Creates the client's handle (a remote) to the actor or group at `path`. It has the members of both kinds; the door's
@@ -90,7 +90,7 @@ function remote(deps: ClientDeps, path: string, options: CallOptions): object {
   const follow = (of: string, onData: (data: unknown) => void, missed: () => void): Stop =>
     feeds.follow(`${path}/${of}`, { onData, missed, problem, state }, options.signal)
   return {
-    '~target': [requests, path] satisfies Target,
+    '~target': [requests, path, options] satisfies Target,
     at: (key: string) => remote(deps, `${path}/${encodeKey(key)}`, options),
     with: (more: CallOptions) => remote(deps, path, { ...options, ...more }),
     ask: lazyRecord(

@@ -17,10 +17,16 @@ export const EMPTY: Snapshot<never> = { value: undefined, state: 'connecting', e
 /** Starts the feed with these options. `update` replaces the value. */
 export type Follow<Value> = (options: CallOptions, update: (next: (value: Value | undefined) => Value) => void) => Stop
 
+/** A component, with the options of `remote.with(…)` in its latest render. */
+export interface Subscriber {
+  readonly notify: () => void
+  readonly options: { readonly current: CallOptions | undefined }
+}
+
 export class FeedStore<Value> {
   snapshot: Snapshot<Value> = EMPTY
   readonly #follow: Follow<Value>
-  readonly #subscribers = new Set<() => void>()
+  readonly #subscribers = new Set<Subscriber>()
   #stop: Stop | undefined
 
   constructor(follow: Follow<Value>) {
@@ -30,13 +36,13 @@ export class FeedStore<Value> {
     return this.#subscribers.size === 0
   }
 
-  subscribe(notify: () => void): Stop {
+  subscribe(subscriber: Subscriber): Stop {
     const isFirst = this.isUnused
-    this.#subscribers.add(notify)
+    this.#subscribers.add(subscriber)
     if (isFirst) this.#start()
     else this.retry() // a component that mounts after a login must not inherit the refusal
     return () => {
-      this.#subscribers.delete(notify)
+      this.#subscribers.delete(subscriber)
       if (this.isUnused) this.#stop?.()
     }
   }
@@ -48,14 +54,22 @@ export class FeedStore<Value> {
   #start(): void {
     this.#set(EMPTY)
     const options: CallOptions = {
-      state: (state, error) =>
-        this.#set({ value: state === 'refused' ? undefined : this.snapshot.value, state, error }),
-      problem: () => {}, // `state` gets the same errors
+      state: (state, error) => {
+        this.#set({ value: state === 'refused' ? undefined : this.snapshot.value, state, error })
+        for (const callback of this.#callbacks('state')) queueMicrotask(() => callback?.(state, error))
+      },
+      problem: error => {
+        for (const callback of this.#callbacks('problem')) queueMicrotask(() => callback?.(error))
+      },
     }
     this.#stop = this.#follow(options, next => this.#set({ ...this.snapshot, value: next(this.snapshot.value) }))
   }
+  /** A function that several components share is called once. */
+  #callbacks<Name extends 'state' | 'problem'>(name: Name): Set<CallOptions[Name] | undefined> {
+    return new Set(Array.from(this.#subscribers, ({ options }) => options.current?.[name]))
+  }
   #set(snapshot: Snapshot<Value>): void {
     this.snapshot = snapshot
-    for (const notify of this.#subscribers) notify()
+    for (const { notify } of this.#subscribers) notify()
   }
 }

@@ -9,7 +9,7 @@ import type { Target } from '../client/client.ts'
 import type { ArgumentsIn, FeedState, Remote, ReplyIn } from '../client/door-types.ts'
 import { warnOfOptions } from '../client/option-warnings.ts'
 import { toJson } from '../client/value.ts'
-import { EMPTY, FeedStore, type Follow, type Snapshot } from './feed-store.ts'
+import { EMPTY, FeedStore, type Follow, type Snapshot, type Subscriber } from './feed-store.ts'
 
 /** The status of a live subscription to an actor, which `useLive` and `useEvents` both return. */
 export interface FeedResult {
@@ -110,11 +110,17 @@ function useFeed<Value>(
   feedKey: string,
   follow: Follow<Value>,
 ): Omit<FeedResult, 'loading'> & Pick<Snapshot<Value>, 'value'> {
-  const [client, path] = remote ? (remote as { readonly '~target': Target })['~target'] : []
-  const key = `${path} ${feedKey}`
+  const [client, path, callOptions] = remote ? (remote as { readonly '~target': Target })['~target'] : []
+  const options = useRef(callOptions)
+  useEffect(() => {
+    options.current = callOptions
+  })
+  // The first signal counts: one that is new in each render would restart the feed for ever.
+  const key = useMemo(() => `${path} ${feedKey} ${idOf(callOptions?.signal)}`, [client, path, feedKey])
   const current = useCallback(() => client && stores.get(client)?.get(key), [client, key])
   const subscribe = useMemo(
-    () => (notify: () => void) => (client ? subscribeTo(client, key, follow as Follow<unknown>, notify) : () => {}),
+    () => (notify: () => void) =>
+      client ? subscribeTo(client, key, follow as Follow<unknown>, { notify, options }) : () => {},
     [client, key],
   )
   const snapshot = useSyncExternalStore(
@@ -126,12 +132,22 @@ function useFeed<Value>(
   return { ...snapshot, state: client ? snapshot.state : 'idle', retry }
 }
 
-function subscribeTo(client: Target[0], key: string, follow: Follow<unknown>, notify: () => void): () => void {
+const signalIds = new WeakMap<AbortSignal, number>()
+let lastSignalId = 0
+
+/** A signal ends its feed, so only components with the same signal may share one. */
+function idOf(signal: AbortSignal | undefined): number {
+  if (!signal) return 0
+  if (!signalIds.has(signal)) signalIds.set(signal, ++lastSignalId)
+  return signalIds.get(signal)!
+}
+
+function subscribeTo(client: Target[0], key: string, follow: Follow<unknown>, subscriber: Subscriber): () => void {
   const clientStores = stores.get(client) ?? new Map<string, FeedStore<unknown>>()
   const store = clientStores.get(key) ?? new FeedStore(follow)
   stores.set(client, clientStores.set(key, store))
   client.onLogin ??= () => clientStores.forEach(other => other.retry())
-  const unsubscribe = store.subscribe(notify)
+  const unsubscribe = store.subscribe(subscriber)
   return () => {
     unsubscribe()
     if (store.isUnused) clientStores.delete(key)
