@@ -154,6 +154,18 @@ describe('a query', () => {
       await expect(countKeys(orders, { customer: 'ann' } as never)).rejects.toThrow("there is no 'customer'")
     }))
 
+  test('that mixes up numbers and bigints is reported once', () =>
+    shopWith(
+      ({ total }) => ({ total, cents: BigInt(total) }),
+      async shop => {
+        await shop.keys({ total: 5, cents: 5n })
+        expect(shop.logs).toEqual([])
+        for (const cents of [{ gte: 5 }, 10]) await shop.keys({ cents })
+        await countKeys(shop.orders, { where: { total: { lt: 50n } } })
+        expect(shop.logs).toEqual(['cents is a number', 'total is a bigint'].map(text => expect.stringContaining(text)))
+      },
+    ))
+
   test('of a workflow without runs is empty', () =>
     simulate(1, async sim => {
       const mail = workflow(import.meta, { name: 'mail', run: async (_ctx, to: string) => to, index: to => ({ to }) })
@@ -408,20 +420,33 @@ test('in a rolling deployment the index follows the code that came last, until t
     expect([items, incomplete]).toEqual([[{ key: 'a', fields: { customer: 'ann' } }], undefined])
   }))
 
-test('what an old node has indexed with another constant is repaired when it has gone', () =>
-  simulateNodes(1, async cluster => {
-    let large = 50
-    const code = sharded(persistent(release(({ total }) => ({ isLarge: total >= large }), { name: 'sized' })), {
-      shards: 2,
-    })
-    const orders = (await cluster.system('a').spawn(code)) as unknown as Shop['orders']
-    large = 100 // Simulated nodes share their modules, so the constant changes for the old node's turn.
-    await orders.at('a').ask.set({ total: 70 })
-    large = 50
-    await cluster.leave('c')
-    await cluster.system('a').sleep(100)
-    expect(await countKeys(orders, { where: { isLarge: true } })).toEqual({ count: 1 })
-  }))
+test.each([false, true])(
+  'what an old node has indexed with another constant is repaired when it has gone (noticed: %s)',
+  isNoticed =>
+    simulateNodes(1, async cluster => {
+      let large = 50
+      const code = sharded(
+        persistent(release(({ total }) => ({ isLarge: total >= large }), { name: `sized ${isNoticed}` })),
+        {
+          shards: 2,
+        },
+      )
+      const orders = (await cluster.system('a').spawn(code)) as unknown as Shop['orders']
+      large = 100 // Simulated nodes share their modules, so the constant changes for the old node's turn.
+      await orders.at('a').ask.set({ total: 70 })
+      large = 50
+      if (isNoticed) {
+        await cluster
+          .system('a')
+          .on('log', () => {})
+          .sleep(1_000)
+        expect((await countKeys(orders)).incomplete?.why).toContain('compute different fields')
+      }
+      await cluster.leave('c')
+      await cluster.system('a').sleep(100)
+      expect(await countKeys(orders, { where: { isLarge: true } })).toEqual({ count: 1 })
+    }),
+)
 
 test('a run does not bring back the fields that another build has computed', () =>
   simulate(1, async first => {

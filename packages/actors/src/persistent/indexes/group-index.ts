@@ -9,6 +9,7 @@ import { receiver, type Sends } from '../../hosting/host.ts'
 import type { FieldRange, IndexStatus } from '../../store/index-contract.ts'
 import { decodeFields, typeOf, type ValueType } from '../../store/index-values.ts'
 import { checkName, MAX_GROUP_BYTES } from '../../store/names.ts'
+import { hasConflict } from './build-conflict.ts'
 import type { FindOptions, FoundKeys, Incomplete } from './find-keys.ts'
 import { IndexFiller, remainingOf } from './index-filler.ts'
 import { cursorOf, indexQueryOf, rangesOf } from './index-query.ts'
@@ -35,6 +36,7 @@ export class GroupIndex {
   #spawned: { readonly init: unknown } | undefined = undefined
   #filler: IndexFiller | undefined = undefined
   #checkAt = -Infinity
+  readonly #typedFields = new Set<string>()
 
   constructor(thread: PersistentThread, group: string) {
     this.#thread = thread
@@ -69,6 +71,7 @@ export class GroupIndex {
     )
     const unseen = ranges.filter(({ field }) => !matches.some(({ fields }) => Object.hasOwn(fields, field)))
     await this.#checkFields(unseen, incomplete)
+    if (matches.length === 0) await this.#warnOfNumberTypes(ranges)
     const items = matches.slice(0, limit).map(({ key, fields }) => ({ key, fields: decodeFields(fields) }))
     return { items, next: matches.length > limit ? cursorOf(query, matches[limit - 1]!) : undefined, incomplete }
   }
@@ -81,13 +84,17 @@ export class GroupIndex {
     this.#indexer?.checkWhere?.(options.where ?? {})
     const [count, incomplete] = await this.#answer(() => this.#thread.store.index.count(this.#group, ranges))
     await this.#checkFields(count === 0 ? ranges : ranges.filter(({ orAbsent }) => orAbsent), incomplete)
+    if (count === 0) await this.#warnOfNumberTypes(ranges)
     return { count, incomplete }
   }
 
   /** Returns undefined if the group has no index, or the store cannot hold one. */
   async describe(): Promise<IndexDescription | undefined> {
     try {
-      return { incomplete: this.#incompleteOf(await this.#update()), fields: await this.#fields() }
+      return {
+        incomplete: this.#incompleteOf(await this.#update()) ?? (await this.#conflict()),
+        fields: await this.#fields(),
+      }
     } catch (error) {
       if (error instanceof InvalidCall) return undefined
       throw error
@@ -124,7 +131,32 @@ export class GroupIndex {
   async #answer<T>(query: () => Promise<T>): Promise<[answer: T, incomplete: Incomplete | undefined]> {
     const before = this.#incompleteOf(await this.#update())
     const answer = await query()
-    return [answer, before ?? this.#incompleteOf(await this.#thread.store.index.status(this.#group))]
+    return [
+      answer,
+      before ?? this.#incompleteOf(await this.#thread.store.index.status(this.#group)) ?? (await this.#conflict()),
+    ]
+  }
+
+  async #conflict(): Promise<Incomplete | undefined> {
+    const indexer = this.#indexer
+    await this.#filler?.compareBuilds()
+    if (!indexer || !(await hasConflict(this.#thread, this.#group, indexer))) return undefined
+    const why = `the index of '${this.#group}' is written by builds that compute different fields, as during a deployment`
+    return { remaining: 0, failed: 0, why }
+  }
+
+  /** Reports a number that is compared with bigints, or the reverse: JavaScript's `<` allows that, and an index does not. */
+  async #warnOfNumberTypes(ranges: readonly FieldRange[]): Promise<void> {
+    for (const { field, from } of ranges) {
+      const asked = typeOf(from)
+      if ((asked !== 'number' && asked !== 'bigint') || this.#typedFields.has(`${field} ${asked}`)) continue
+      const stored = (await this.#fields())[field] ?? 'null'
+      if (stored === 'null') continue
+      this.#typedFields.add(`${field} ${asked}`)
+      if (stored !== (asked === 'number' ? 'bigint' : 'number')) continue
+      const text = `where.${field} is a ${asked}, which matches none of the ${stored}s in that field; pass a ${stored}`
+      this.#thread.core.platform.emit('log', { actor: this.#group, level: 'warn', text, data: undefined })
+    }
   }
 
   #incompleteOf(status: IndexStatus | null): Incomplete | undefined {

@@ -12,17 +12,22 @@ import type { JsonText } from '../../store/contract.ts'
 import type { IndexedKey, IndexId, IndexStatus, KeyStatus, Repair, StoredFields } from '../../store/index-contract.ts'
 import { nextName, storedError } from '../../store/names.ts'
 import { BuildChanges } from './build-changes.ts'
+import { clearConflict, CONFLICT_MS, mayConflict, recordConflict } from './build-conflict.ts'
 import type { Indexer } from './indexer.ts'
 import type { PersistentThread } from '../thread.ts'
 
 const RENEW_AFTER_MS = 10_000
 const TAKE_OVER_AFTER_MS = 30_000
 const PAGE_KEYS = 200
+const COMPARE_INTERVAL_MS = 1_000
+const CLOCK_TICK_MS = 2
 /** A query waits for the repair of up to so many keys, for up to so long. A larger repair is logged instead. */
 const MAX_AWAITED_KEYS = 1_000
 const MAX_WAIT_MS = 2_000
 const NOT_SELF_CONTAINED =
   'This recurs whenever a process starts or ends, as `index`, `upgrade` or `restore` uses constants or functions from outside. To avoid that, move them into it'
+const BUILDS_DIFFER =
+  'queries are incomplete, as another process computes other fields by the same text of `index`. Finish the deployment, or give all processes the same constants'
 const READS_CLOCK =
   'reads the clock, but runs only when a key is written or reindexed, so queries will find outdated values. Index a time from the state, such as dueAt, and compare it in `where`'
 
@@ -40,6 +45,10 @@ export class IndexFiller {
   #settling: Promise<void> | undefined = undefined
   #filling: Promise<void> | undefined = undefined
   #verifyFrom: string | undefined = ''
+  #comparing: Promise<void> | undefined = undefined
+  #compareFrom = ''
+  #comparedAt = -Infinity
+  #conflictAt = -Infinity
   #hasRetriedFailed = false
   #hasLoggedFailure = false
 
@@ -72,9 +81,20 @@ export class IndexFiller {
     return await this.#status()
   }
 
+  /** Looks for a conflict of builds, if there may be one. */
+  async compareBuilds(): Promise<void> {
+    if (this.builds.followsOthers || !mayConflict(this.#thread, this.indexer)) return
+    await (this.#comparing ??= this.#comparePage()
+      .catch(() => {}) // A store that can only be read still answers queries.
+      .finally(() => (this.#comparing = undefined)))
+  }
+
   /** The regular work, which no query waits for. */
   async check(): Promise<void> {
-    if ((await this.update())?.definition === this.#id.definition) await this.#verifyPage()
+    const status = await this.update()
+    if (status?.definition !== this.#id.definition) return
+    await this.#verifyPage()
+    if (status.unscanned === 0) await this.compareBuilds()
   }
 
   /**
@@ -96,6 +116,37 @@ export class IndexFiller {
     await this.#reset()
   }
 
+  /**
+   * Looks in the next page for fields that another running build has computed. It stores its own there and stays on that
+   * page, so two builds keep seeing their difference until one ends.
+   */
+  async #comparePage(): Promise<void> {
+    const { core, store } = this.#thread
+    const now = core.platform.now()
+    if (now < this.#comparedAt + COMPARE_INTERVAL_MS) return
+    this.#comparedAt = now
+    const from = this.#compareFrom
+    const { items, more } = await store.index.read({ group: this.#id.group, status: 'current', from, limit: PAGE_KEYS })
+    const repairs = await Promise.all(items.map(item => this.#repairOf(item)))
+    const changed = repairs.filter(({ fields, error }, at) => error === null && !areEqual(fields, items[at]!.fields))
+    if (changed.length > 0 && (await this.#isStable(changed[0]!))) {
+      if (this.#conflictAt === -Infinity) this.#log('warn', BUILDS_DIFFER)
+      this.#conflictAt = now
+      await recordConflict(this.#thread, this.#id)
+      // A key without fields would leave the page, and take the evidence with it.
+      await store.index.repair(
+        this.#id,
+        changed.filter(({ fields }) => fields !== null),
+      )
+    } else if (now >= this.#conflictAt + CONFLICT_MS) this.#compareFrom = more ? nextName(items.at(-1)!.key) : ''
+  }
+
+  /** False if the fields differ each time, as when a missing field defaults to the time or a random id. */
+  async #isStable(repair: Repair): Promise<boolean> {
+    await this.#thread.core.noted(this.#thread.core.sleep(CLOCK_TICK_MS), 'the store')
+    return areEqual(repair.fields, (await this.#repairOf(repair)).fields)
+  }
+
   async #open(): Promise<void> {
     await ((await this.#status())?.definition === this.#id.definition ? this.#verifyPage() : this.#reset())
   }
@@ -104,6 +155,8 @@ export class IndexFiller {
     await this.builds.rebuild(this.#id, this.#now())
     this.awaitsRebuild = false
     this.#verifyFrom = undefined
+    this.#comparedAt = -Infinity
+    await clearConflict(this.#thread, this.#id.group, this.indexer)
   }
 
   /** Renews the index, or takes over one that is missing or abandoned. Returns its status. */

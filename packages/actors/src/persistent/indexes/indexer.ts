@@ -52,6 +52,8 @@ export interface Indexer extends Pick<
   readonly definition: string
   /** The fields that are known without a stored key. There may be more. */
   readonly names: readonly string[]
+  /** True if one build computes the same fields for a key at rest as it did in the key's last turn. */
+  readonly isRepeatable?: boolean
   /** Identifies what happens to a stored state before its fields are computed, if anything does. */
   migrationOf?(init: unknown): string
   fieldsOf(state: unknown): StoredFields
@@ -68,7 +70,7 @@ export function indexerOf(behavior: BehaviorValue, hook: IndexHook | undefined):
 
 function usersIndexer(outer: BehaviorValue): Indexer | undefined {
   const { behavior, path } = innermostOf(outer)
-  const { index, version, upgrade, restore } = behavior
+  const { index, version, upgrade, restore, schema } = behavior
   if (index === undefined) return undefined
   const names = namesOf(behavior)
   const source = String(index)
@@ -79,6 +81,7 @@ function usersIndexer(outer: BehaviorValue): Indexer | undefined {
     names,
     isSelfContained: [index, upgrade, restore].every(code => code === undefined || isSelfContained(String(code))),
     readsClock: readsClock(source),
+    isRepeatable: restore === undefined && schema === undefined && !readsClock(source),
     mayLack: () => varies,
     mayGive: field => varies && mentions(source, field),
     migrationOf: init => definitionOf(migrationSource(behavior, init)),
