@@ -42,7 +42,7 @@ function rollback(step: Step, fail: FailingTurn): Column {
   }
 }
 
-const COLUMNS: Record<string, Column> = {
+export const COLUMNS: Record<string, Column> = {
   'move to a thread': {
     hosts: MOVABLE,
     cutsUnder: ['plain'],

@@ -2,7 +2,7 @@
 import { receiver, type Sends } from '../host.ts'
 
 /** One value for each key of a host, in the memory that outlives its thread. */
-interface KeyCheckpoints<T> {
+type KeyCheckpoints<T> = {
   /** Saves a sendable value at once. `undefined` deletes it. */
   set(key: string, value: T | undefined): void
   /** In `started(ctx, 'revived')`: the saved values, once all actors of the lost thread are back or have ended. */
