@@ -13,16 +13,17 @@ export interface Budget extends Cost {
 export const BUDGETS: Readonly<Record<string, Budget>> = {
   tell: { calls: 30.46, margin: 0.02 },
   ask: { calls: 39.47, margin: 0.02 },
-  channel: { calls: 27.6, margin: 0.02 },
+  channel: { calls: 27.05, margin: 0.02 },
   child: { calls: 203.6, margin: 0.02 },
   'thread-tell': { calls: 94.95, margin: 0.02 },
   'thread-ask': { calls: 131.5, margin: 0.02 },
-  'thread-channel': { calls: 83.8, margin: 0.02 },
-  'thread-spawn': { calls: 605, margin: 0.02 },
-  move: { calls: 2330, margin: 0.06 },
+  'thread-channel': { calls: 80.5, margin: 0.02 },
+  'thread-spawn': { calls: 503, margin: 0.02 },
+  move: { calls: 2060, margin: 0.06 },
   put: { calls: 9950, syncs: 3.1, margin: 0.1 },
-  write: { calls: 411, roundTrips: 1, statements: 4, commits: 1, syncs: 1, logBytes: 210, margin: 0.05 },
-  transaction: { calls: 1546, roundTrips: 1, statements: 8, commits: 1, syncs: 1, logBytes: 484, margin: 0.05 },
+  // The store's polls add to these three by the time that a pass takes.
+  write: { calls: 422, roundTrips: 1.02, statements: 4, commits: 1, syncs: 1, logBytes: 210, margin: 0.05 },
+  transaction: { calls: 1570, roundTrips: 1.02, statements: 8, commits: 1, syncs: 1, logBytes: 484, margin: 0.05 },
   job: { calls: 4470, roundTrips: 6.6, statements: 55, commits: 5, syncs: 5, logBytes: 6440, margin: 0.1 },
 }
 
