@@ -6,7 +6,6 @@
 // - An error has a status of STATUS_OF_ERROR, and the body `{ code, message }`.
 // The link to the page has the token in its fragment, `#token=…`, which browsers send to no server.
 import { eventsOf } from '../client/event-stream.ts'
-import { warnOfOptions } from '../client/option-warnings.ts'
 import {
   InspectError,
   type InspectErrorCode,
@@ -28,12 +27,9 @@ export interface ConnectOptions {
 const VIEW_TIMEOUT_MS = 15_000
 
 /** Returns the inspector of the dashboard at a URL. It sends nothing until it is used. */
-export function connect(options: ConnectOptions): Inspector {
-  const { url, token } = options
+export function connect({ url, token }: ConnectOptions): Inspector {
   const base = new URL(url)
   const secret = token ?? new URLSearchParams(base.hash.slice(1)).get('token') ?? ''
-  // Programs pass a whole dashboard, so other fields matter only if one of them may be a misspelt token.
-  if (secret === '') warnOfOptions('connect', options, { url: 'string or object', token: 'string' })
   if (!/^[\x21-\x7e]*$/.test(secret))
     throw new InspectError('unauthorized', 'a token has only visible ASCII characters')
   if (!base.pathname.endsWith('/')) base.pathname += '/'
