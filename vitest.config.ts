@@ -42,6 +42,8 @@ const QUICK_SEARCH = {
   UPGRADES: '3',
   LOCK_SEEDS: '3',
   RING_RUNS: '3',
+  ROUNDS: '100',
+  GRAPHS: '100',
   WEEKS: '1',
 }
 

@@ -1,6 +1,6 @@
 // The documents' code runs as it stands, each program as a user would start it: by Node.js, as a whole program in one
 // file, threads included, on the packages as they are published. It prints what the `text` block behind it says. (A
-// block that is a test file, as in docs/testing/actors.md, is run by packages/actors/test/simulation-docs.test.ts.)
+// block that is a test file, as in docs/testing/actors.md, is run by packages/actors/test/simulation-docs.medium.test.ts.)
 import { globSync, mkdirSync, mkdtempDisposableSync, readFileSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'

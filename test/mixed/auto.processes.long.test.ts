@@ -1,4 +1,4 @@
-// `node: 'auto'` with real processes and databases. packages/actors/test/nodes/referee.simulation.quick.test.ts has the splits.
+// `node: 'auto'` with real processes and databases. packages/actors/test/nodes/referee.simulation.test.ts has the splits.
 import { join } from 'node:path'
 import { setTimeout as sleep } from 'node:timers/promises'
 import type { AutoNodeOptions, NodeOptions } from '@troupe/actors'
