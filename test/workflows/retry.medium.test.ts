@@ -124,6 +124,56 @@ test('a clean-up is not repeated when the failure recurs', () =>
     expect([await retry(world, 'ship'), await retry(world)]).toEqual([[], ['ship', 'mark shipped']])
   }))
 
+describe('a step that a catch may have compensated', () => {
+  const order =
+    (first: string, reaction: string, end = (error: unknown) => error): Script =>
+    async ctx => {
+      await step(ctx, first)
+      await step(ctx, 'pay 1').catch((error: unknown) => step(ctx, reaction).then(() => Promise.reject(end(error))))
+    }
+  const orders: Script = async ctx => {
+    const errors: unknown[] = []
+    for (const n of [1, 2])
+      await steps(ctx, 'hold', `pay ${n}`).catch(error => (errors.push(error), step(ctx, 'release')))
+    if (errors.length > 0) throw errors[0]
+  }
+  const releasing: Script = async ctx => {
+    try {
+      await steps(ctx, 'hold', 'pay 1')
+    } finally {
+      await step(ctx, 'release')
+    }
+  }
+  const plainLoop: Script = async ctx => {
+    const errors: unknown[] = []
+    for (const n of [0, 1, 2]) await steps(ctx, 'hold', `pay ${n}`, 'mail').catch(error => errors.push(error))
+    if (errors.length > 0) throw errors[0]
+  }
+
+  test.for<[string, number, Script]>([
+    ['a rethrow', 1, order('hold', 'release')],
+    ['a refusal of its own', 1, order('hold', 'release', () => No())],
+    ['a finally', 1, releasing],
+    ['a loop', 1, orders],
+    ['a step that has an undo', 0, order('hold*', 'notify')],
+    ['a notification that has an undo', 0, order('hold', 'notify*')],
+    ['a loop that only goes on', 0, plainLoop],
+    ['no catch', 0, ctx => steps(ctx, 'hold', 'pay 1')],
+  ])('with %s, two retries give %i warnings', ([, count, code]) =>
+    inWorld(async world => {
+      const warnings: string[] = []
+      world.sim.on('runProblem', ({ kind, why }) => kind === 'warning' && warnings.push(why))
+      deployed.job = code
+      await fail(world, 'pay 1')
+      await retry(world, 'pay 1')
+      await retry(world)
+      expect(warnings).toEqual(
+        Array(count).fill(expect.stringMatching(/skips step 'hold', but step 'release' .* undo/)),
+      )
+    }),
+  )
+})
+
 test('a step between a failure and a refusal of the function is not taken for a clean-up', () =>
   inWorld(async world => {
     deployed.job = async ctx => {

@@ -71,6 +71,10 @@ export class KeyData {
   get isEnded(): boolean {
     return this.#activation.ownership.phase === 'ended'
   }
+  /** Grows with each claim of the key. It is 0 while the key is not stored. */
+  get epoch(): number {
+    return this.#activation.ownership.epoch
+  }
   /** Aborted when the activation has ended. */
   get signal(): AbortSignal {
     return this.#activation.lifecycle.signal

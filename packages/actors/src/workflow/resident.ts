@@ -1,23 +1,18 @@
 // What a run's key keeps in memory while it has an actor: the run itself while it is loaded, and the callers that wait
 // for its result. It decides when the run is loaded, and when it leaves memory.
 //
-// Invariants:
-// - A key has at most one loaded run. `goOn` marks it as busy in the transaction that gives it a reason to go on.
-// - A caller that waits for the result gets it from whichever actor the key has when the run ends.
-import type { Later } from '../api/behavior.ts'
-import type { Ref } from '../api/ref.ts'
+// Invariant: a key has at most one loaded run. `goOn` marks it as busy in the transaction that gives it a reason to go on.
 import { mayBeDeadlocked, searchDeadlock } from './waiting/deadlock.ts'
 import { Handover } from './handover.ts'
-import { fromStored, type Notice, noticeRow } from './journal/journal.ts'
+import { type Notice, noticeRow } from './journal/journal.ts'
 import { LimiterHost } from './limits/limiter-host.ts'
 import { deployedAt } from './limits/limits.ts'
 import { MAX_CRASHES, ReplayTrial } from './journal/replay-trial.ts'
 import { Run, type RunListener } from './run.ts'
 import { RunStore } from './run-store.ts'
 import { forgetOverdue } from './steps/stragglers.ts'
+import { ResultWaiters } from './waiting/results.ts'
 
-/** The handler that takes over the waiting callers of the key's previous actor. */
-export const AWAIT_RESULT = '~awaitResult'
 /**
  * How long a run that waits stays in memory, in case something comes soon. A long journal adds to this, because it
  * takes longer to replay.
@@ -28,20 +23,12 @@ const MAX_LINGER_MS = 60_000
 /** How long steps may go on when their actor is stopped, as by `ref.stop()`. Calls to the key wait meanwhile. */
 const STOP_GRACE_MS = 3_000
 
-/** A caller that waits for the result, until the time at which its ask expires. */
-export interface ResultWaiter {
-  readonly reply: Later<unknown>
-  readonly until: number
-}
-
 export class Resident extends RunStore implements RunListener {
   readonly handover: Handover = new Handover(this, () => this.#run)
   #run: Run | undefined
   #trial: ReplayTrial | undefined
   #limiter: LimiterHost | undefined
-  #waiters: ResultWaiter[] = []
-  /** The number of waiters at which the expired ones are next removed. */
-  #pruneAt = 8
+  #waiters: ResultWaiters | undefined
   #allowPassivation: (() => void) | undefined
   #cancelLinger: (() => void) | undefined
   #firstCommit: PromiseWithResolvers<void> | undefined
@@ -51,10 +38,14 @@ export class Resident extends RunStore implements RunListener {
     return (this.#limiter ??= new LimiterHost(this))
   }
 
+  get waiters(): ResultWaiters {
+    return (this.#waiters ??= new ResultWaiters(this))
+  }
+
   /** Goes on with a run that was busy, and watches for the end of the activation. */
   activate(): Promise<void> | void {
     this.keyData.signal.addEventListener('abort', () => this.#onActivationEnd())
-    if (this.keyData.isVisiting) return
+    if (this.keyData.isVisiting) return this.waiters.pollDuringVisit()
     this.keyData.setSteps(this.handover)
     const { limiter, status, isBusy, endedAt } = this.state
     deployedAt(this)
@@ -127,23 +118,9 @@ export class Resident extends RunStore implements RunListener {
     this.#run?.notify(number, keyData.decodeDetached(text) as Notice)
   }
 
-  addWaiters(waiters: readonly ResultWaiter[]): void {
-    for (const waiter of waiters) this.#waiters.push(waiter)
-    if (this.#waiters.length >= this.#pruneAt) {
-      this.#prune()
-      this.#pruneAt = 2 * this.#waiters.length + 8
-    }
-    this.answerWaiters()
-  }
-
   /** Gives the outcome to the callers that wait for it, if the run has ended. */
   answerWaiters(): void {
-    const { outcome } = this.state
-    if (outcome === undefined) return
-    for (const { reply } of this.#waiters.splice(0)) {
-      if ('value' in outcome) reply.resolve(outcome.value)
-      else reply.reject(fromStored(outcome.error))
-    }
+    this.#waiters?.answer()
   }
 
   async stop(): Promise<void> {
@@ -215,18 +192,9 @@ export class Resident extends RunStore implements RunListener {
     else void search.then(() => keyData.passivate())
   }
 
-  #prune(): void {
-    const now = this.now()
-    this.#waiters = this.#waiters.filter(({ until }) => until > now)
-  }
-
   #onActivationEnd(): void {
-    const { keyData } = this
     this.#run?.leave()
     this.#cancelLinger?.()
-    this.#prune()
-    if (this.#waiters.length === 0 || keyData.core.phase.isStoppingAll) return
-    const self = keyData.refTo(keyData.group, keyData.key) as Ref<Record<string, (waiters: unknown) => void>>
-    self.tell[AWAIT_RESULT]!(this.#waiters.splice(0))
+    this.#waiters?.handOver()
   }
 }

@@ -8,6 +8,7 @@ import type { ChildStart, Reservation } from './waiting/children.ts'
 import { type RunOutcome, toStored } from './journal/journal.ts'
 import { isLimiterKey } from './limits/limiter-protocol.ts'
 import { addParent, removeParent } from './waiting/parents.ts'
+import { forgetRun } from './waiting/results.ts'
 import type { Resident } from './resident.ts'
 import type { Watcher } from './run-state.ts'
 import { addSignal, reportUnreceived } from './waiting/signals.ts'
@@ -72,7 +73,7 @@ export function resume(run: Resident): boolean {
 export function onDue(run: Resident): void {
   const { state } = run
   if (state.status === 'new') reportUnreceived(run)
-  if (state.status === 'new' || state.endedAt !== undefined) return run.keyData.forget()
+  if (state.status === 'new' || state.endedAt !== undefined) return forgetRun(run)
   // the reminder has been used up
   delete state.dueAt
   state.isBusy = false

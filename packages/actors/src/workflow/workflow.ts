@@ -16,7 +16,7 @@ import { fromStored, timelineEntryOf, timelineQuery } from './journal/journal.ts
 import { LIMITER_STATUS, type LimiterRequest, PAUSED_STATUS, type PermitCheck } from './limits/limiter-protocol.ts'
 import { onGrant, onPermitCheck } from './limits/permit-handlers.ts'
 import { checkLabel } from './options.ts'
-import { AWAIT_RESULT, Resident, type ResultWaiter } from './resident.ts'
+import { Resident } from './resident.ts'
 import { changeIf, deleteRun, onChildRetry, retry, type RunChange } from './retries/retry-handlers.ts'
 import * as runs from './run-handlers.ts'
 import { runIndexOf } from './run-index.ts'
@@ -36,6 +36,7 @@ import {
 import { takingSignals, timelineSchema } from './schemas.ts'
 import type { RunFields, RunInfo, TimelineEntry, TimelineOptions } from './status.ts'
 import { threadOf } from './thread.ts'
+import { AWAIT_RESULT, type ResultWaiter } from './waiting/results.ts'
 
 /** The arguments of `start` and `run`. An input that may be undefined can be left out. */
 type InputArguments<Input> = undefined extends Input ? [input?: Input] : [input: Input]
@@ -179,7 +180,7 @@ function handlersOf({ input, signals, run }: AnyDefinition): Record<string, Hand
     delete: own(deleteRun),
     status: (ctx: Ctx) => runInfoOf(ctx.state),
     timeline: takes(timelineSchema, (ctx: Ctx, options) => timeline(ctx, options as TimelineOptions | undefined)),
-    [AWAIT_RESULT]: own((resident, waiters: ResultWaiter[]) => resident.addWaiters(waiters)),
+    [AWAIT_RESULT]: own((resident, waiters: ResultWaiter[]) => resident.waiters.takeOver(waiters)),
     [DUE]: own(runs.onDue),
     [GRANTED]: own(onGrant),
     [CHECK_PERMIT]: (ctx: Ctx, check: PermitCheck) => onPermitCheck(residentOf(ctx), check, () => ctx.later()),
@@ -209,7 +210,7 @@ function result(ctx: Ctx): unknown {
     return outcome.value
   }
   const reply: Later<unknown> = ctx.later()
-  residentOf(ctx).addWaiters([{ reply, until: ctx.now() + remainingTime(ctx) }])
+  residentOf(ctx).waiters.add({ reply, until: ctx.now() + remainingTime(ctx) })
   return reply
 }
 

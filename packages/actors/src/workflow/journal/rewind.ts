@@ -7,6 +7,7 @@ import type { JsonText } from '../../store/contract.ts'
 import { earlierRow, isOutdatedRow, type Journal, noticeRow, readJournal, RETRY_GUARD_ROW } from './journal.ts'
 import { Ledger } from './ledger.ts'
 import type { TryOut } from './replay.ts'
+import { report } from '../reports.ts'
 import { planRetry } from '../retries/retry-plan.ts'
 import type { RunStore } from '../run-store.ts'
 
@@ -19,11 +20,14 @@ export async function loadJournal(store: RunStore, tryOut: TryOut): Promise<Jour
   const journal = readJournal(rows, text => keyData.decodeDetached(text), isPlanning ? retries - 1 : retries)
   if (!isRewinding) return journal
   if (isPlanning) {
-    const { calls, mustFit } = planRetry(journal, failure)
+    const { calls, mustFit, warning } = planRetry(journal, failure)
     const mismatch = store.state.isCancelled ? undefined : (await tryOut({ ...journal, ended: mustFit })).mismatch
     if (mismatch !== undefined) return { ...journal, mismatch }
     const plan = calls.map(call => [earlierRow(retries, call.id), keyData.encode(call)] as const)
-    await writeRows(store, plan, () => delete store.state.failure)
+    await writeRows(store, plan, () => {
+      delete store.state.failure
+      if (warning !== undefined && !store.state.isCancelled) report(keyData, { kind: 'warning', why: warning })
+    })
   }
   const outdated = [
     ...rows.map(([name]) => name).filter(name => isOutdatedRow(name, retries)),

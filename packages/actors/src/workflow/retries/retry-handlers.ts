@@ -9,6 +9,7 @@ import { report } from '../reports.ts'
 import type { Resident } from '../resident.ts'
 import { cancel, onChildStart, resume, terminate } from '../run-handlers.ts'
 import { runInfoOf } from '../run-state.ts'
+import { forgetRun } from '../waiting/results.ts'
 import { usesQueue } from './queue-order.ts'
 
 const CHANGES = { retry, delete: deleteRun, cancel, terminate }
@@ -39,7 +40,7 @@ export function retry(run: Resident): boolean {
 
 export function deleteRun(run: Resident): boolean {
   if (run.state.endedAt === undefined) return false
-  run.keyData.forget()
+  forgetRun(run)
   return true
 }
 

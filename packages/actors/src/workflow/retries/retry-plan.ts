@@ -4,7 +4,14 @@
 // - Work that is done and not undone keeps its outcome. A clean-up keeps it only for the case that its failure recurs.
 // - A step that may have taken effect, and was not undone, keeps its idempotency key. Any other gets a new one.
 // - The plan of the retry before is part of the next, so a retry that fails early forgets nothing.
-import { type EarlierCall, idempotencyKeyOf, type Journal, type JournalEntry, keyOfCall } from '../journal/journal.ts'
+import {
+  describeCall,
+  type EarlierCall,
+  idempotencyKeyOf,
+  type Journal,
+  type JournalEntry,
+  keyOfCall,
+} from '../journal/journal.ts'
 import type { Failure } from '../run-state.ts'
 import { firstCallOf } from '../steps/step-keys.ts'
 
@@ -12,6 +19,8 @@ export interface RetryPlan {
   readonly calls: readonly EarlierCall[]
   /** The entries up to the first failure. Today's code must come to them, or it might repeat them by other names. */
   readonly mustFit: readonly JournalEntry[]
+  /** Set if the function may have taken back, in a `catch` or `finally`, work that the retry counts as done. */
+  readonly warning: string | undefined
 }
 
 export function planRetry({ ended, earlier = [] }: Journal, failure: Failure): RetryPlan {
@@ -37,7 +46,21 @@ export function planRetry({ ended, earlier = [] }: Journal, failure: Failure): R
     })
   }
   const firstFailure = history.entries.findIndex(entry => history.repeated.has(entry) || wasCutOff(entry))
-  return { calls: [...calls.values()], mustFit: history.entries.slice(0, firstFailure < 0 ? undefined : firstFailure) }
+  const mustFit = history.entries.slice(0, firstFailure < 0 ? undefined : firstFailure)
+  return { calls: [...calls.values()], mustFit, warning: compensationWarning(history) }
+}
+
+/** A journal cannot tell a compensation from a notification, so repeating the earlier steps could do them twice. */
+function compensationWarning(history: History): string | undefined {
+  // the retry before has reported what it took over
+  const reaction = history.reactions.values().find(entry => history.isInEffect(entry) && entry.redoes === undefined)
+  if (reaction === undefined) return undefined
+  const skipped = history.entries
+    .slice(0, reaction.round)
+    .filter(entry => history.isInEffect(entry) && !history.reactions.has(entry))
+  if (skipped.length === 0) return undefined
+  const more = skipped.length === 1 ? '' : ` and ${skipped.length - 1} before it`
+  return `its retry skips ${describeCall(skipped.at(-1)!)}${more}, but ${describeCall(reaction)} ran after the failure; if that took work back, redo the work by hand and compensate with undo from now on; otherwise give '${reaction.name}' an empty undo`
 }
 
 function fateOf(entry: JournalEntry, history: History, key: string): Partial<EarlierCall> {
@@ -71,11 +94,15 @@ class History {
   readonly cleanUp = new Map<JournalEntry, JournalEntry>()
   /** The calls of a loop that has gone on to its next items after a failure. */
   readonly restOfLoop = new Set<JournalEntry>()
+  /** The calls that the function may have made only because of a failure, whether or not it has rethrown that. */
+  readonly reactions = new Set<JournalEntry>()
   readonly #undos: ReadonlySet<string>
+  readonly #byName: ReadonlyMap<string, JournalEntry[]>
   readonly #loopTriggers: ReadonlySet<JournalEntry | undefined>
 
   constructor(ended: readonly JournalEntry[], failure: Failure) {
     this.entries = ended.filter(({ kind }) => kind !== 'undo')
+    this.#byName = Map.groupBy(this.entries, ({ name }) => name)
     this.#undos = new Set(ended.filter(({ kind, status }) => kind === 'undo' && status === 'done').map(keyOfCall))
     const known = this.entries.findLast(({ index, error }) =>
       failure.index === undefined ? error?.message === failure.message : index === failure.index,
@@ -87,6 +114,7 @@ class History {
       const isLoop = hasFailed(cause) && followers.some(({ name }) => name === cause.name)
       if (isLoop) for (const entry of followers) this.restOfLoop.add(entry)
       else if (known !== undefined) for (const entry of followers) this.cleanUp.set(entry, cause)
+      for (const entry of isLoop ? this.#reactionsInLoop(cause, followers) : followers) this.reactions.add(entry)
     }
     this.#loopTriggers = new Set(Array.from(this.restOfLoop, entry => this.triggerOf(entry)))
   }
@@ -102,6 +130,17 @@ class History {
 
   isUndone({ kind, name, count }: JournalEntry): boolean {
     return this.#undos.has(keyOfCall({ kind: 'undo', name: kind === 'step' ? name : `${kind} ${name}`, count }))
+  }
+
+  isInEffect(entry: JournalEntry): boolean {
+    const { kind, status } = entry
+    return status === 'done' && kind !== 'sleep' && kind !== 'receive' && !this.isUndone(entry)
+  }
+
+  /** Returns the calls between a failure and the loop's next item, which starts with a name that the run has used. */
+  #reactionsInLoop(cause: JournalEntry, followers: readonly JournalEntry[]): JournalEntry[] {
+    const nextItem = followers.findIndex(({ name }) => this.#byName.get(name)![0]!.order! <= cause.order!)
+    return followers.slice(0, nextItem)
   }
 
   /** For a refusal of the function's own: the failure or timeout just before it, or before one last call. */
