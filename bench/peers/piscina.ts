@@ -7,6 +7,7 @@
 
 import { move, Piscina } from 'piscina'
 import { fanOut, idleCpu, inFlight, oneAtATime, type Trials } from '../harness/measure.ts'
+import { BUSY_CALLS } from '../workloads/busy-work.ts'
 import { transferTime } from '../workloads/channels.ts'
 
 function pool(threads: number, concurrentTasksPerWorker = 1): Piscina {
@@ -36,6 +37,10 @@ export const trials: Trials = {
   },
   'thread-fan-out': plan => fanOut(plan, [crunch(pool(1))], [crunch(pool(2))]),
   offload: plan => oneAtATime(plan, add(pool(1))),
+  'offload-busy': plan => {
+    const two = pool(2)
+    return inFlight(plan, BUSY_CALLS, n => two.run(n, { name: 'addSlowly' }))
+  },
   'offload-moved': plan => {
     const one = pool(1)
     return transferTime(plan, bytes => one.run(move(bytes), { name: 'ends' }))

@@ -15,11 +15,13 @@ import {
   type Sender,
   type System,
 } from '@troupe/actors'
-import { oneAtATime, type Plan, type Trial, type Trials } from '../harness/measure.ts'
+import { inFlight, oneAtATime, type Plan, type Trial, type Trials } from '../harness/measure.ts'
+import { BUSY_CALLS } from '../workloads/busy-work.ts'
 import { transferTime, valuesPerSecond, shares, together, type Pass, type Tally } from '../workloads/channels.ts'
 import {
   add,
   adding,
+  busy,
   echo,
   ends,
   receiveNumbers,
@@ -139,6 +141,10 @@ export const trials: Trials = {
   offload: async plan => {
     const system = await createSystem({ threads: 0 })
     return oneAtATime(plan, n => system.run(add, n))
+  },
+  'offload-busy': async plan => {
+    const system = await createSystem({ threads: 0, offload: { minThreads: 2, maxThreads: 2 } })
+    return inFlight(plan, BUSY_CALLS, n => system.run(busy, n))
   },
   'offload-moved': async plan => {
     const system = await createSystem({ threads: 0 })

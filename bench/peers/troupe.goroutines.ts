@@ -5,6 +5,7 @@
 // they have received, as the peers' receivers do.
 
 import { behavior, goroutine, offload, select, type Receiver, type Sender } from '@troupe/actors'
+import { addSlowly } from '../workloads/busy-work.ts'
 import type { Tally } from '../workloads/channels.ts'
 
 export interface Small {
@@ -149,4 +150,5 @@ export const adding = behavior(import.meta, {
 })
 
 export const add = offload(import.meta, 'bench-add', (n: number) => n + 1)
+export const busy = offload(import.meta, 'bench-busy', addSlowly)
 export const ends = offload(import.meta, 'bench-ends', (bytes: Uint8Array) => bytes[0]! + bytes[bytes.length - 1]!)

@@ -119,6 +119,11 @@ const acrossThreads: Work[] = [
 
 const elsewhere: Work[] = [
   { id: 'offload', contenders: ['troupe', 'piscina'], figures: roundTrip('run, a small call') },
+  {
+    id: 'offload-busy',
+    contenders: ['troupe', 'piscina'],
+    figures: rate('run, 1 ms of work on two threads', { kind: 'ratio', against: 'piscina', atLeast: 0.9 }),
+  },
   { id: 'offload-moved', contenders: ['troupe', 'piscina'], figures: roundTrip('run, 4 MB handed over') },
 ]
 
