@@ -130,11 +130,13 @@ export class Codec {
    * Decodes the value at [start, end). `to` is the receiving context, which is passed to each serializer's `unpack`.
    */
   decode(bytes: Uint8Array, start: number, end: number, to: unknown): unknown {
-    const primitive = readPrimitive(bytes, start)
-    if (primitive !== NOT_PRIMITIVE) return this.#recordStats(primitive, end - start, 0)
-    const list = this.#short.read(bytes, start, to)
-    if (list !== undefined) return this.#recordStats(list, this.#short.heapBytes, this.#short.instances)
     const isWire = bytes[start] === WIRE
+    if (!isWire) {
+      const primitive = readPrimitive(bytes, start)
+      if (primitive !== NOT_PRIMITIVE) return this.#recordStats(primitive, end - start, 0)
+      const list = this.#short.read(bytes, start, to)
+      if (list !== undefined) return this.#recordStats(list, this.#short.heapBytes, this.#short.instances)
+    }
     const decoder = isWire ? this.#wireDecoder : this.#decoder
     const tree = this.#tree(decoder, bytes, isWire ? start + 1 : start, end)
     const { heapBytes } = decoder

@@ -27,6 +27,12 @@ export const STRING_BYTES = 24
 const DOUBLE_BYTES = 16
 const BIGINT_BYTES = 24
 
+/** By its first byte: the encoded size of null, a boolean or an integer of up to 32 bits. 0 for any other value. */
+const SCALAR_SIZES = new Uint8Array(256).fill(1, 0, 0x80).fill(1, 0xe0)
+for (const token of [0xc0, 0xc2, 0xc3]) SCALAR_SIZES[token] = 1
+SCALAR_SIZES.set([2, 3, 5], 0xcc)
+SCALAR_SIZES.set([2, 3, 5], 0xd0)
+
 const decoder = new TextDecoder('utf-8', { ignoreBOM: true })
 const NOTHING = new Uint8Array(0)
 
@@ -52,17 +58,21 @@ export class WireBytes {
 
   /** Throws BadFrame unless at least `bytes` bytes remain. */
   protected need(bytes: number): void {
-    if (bytes > this.end - this.at) throw this.bad(`a value of ${bytes} bytes or more ends beyond its frame`)
+    if (bytes > this.end - this.at) throw this.#truncated(bytes)
+  }
+  #truncated(bytes: number): BadFrame {
+    return this.bad(`a value of ${bytes} bytes or more ends beyond its frame`)
   }
   /** Advances by `bytes` bytes, and returns the offset at which they start. */
   protected skip(bytes: number): number {
-    this.need(bytes)
     const { at } = this
+    if (bytes > this.end - at) throw this.#truncated(bytes)
     this.at = at + bytes
     return at
   }
   protected token(): number {
-    return this.bytes[this.skip(1)]!
+    if (this.at >= this.end) throw this.#truncated(1)
+    return this.bytes[this.at++]!
   }
   /** Reads a length field that is `size` bytes wide. */
   protected length(size: 1 | 2 | 4): number {
@@ -70,18 +80,44 @@ export class WireBytes {
     return size === 1 ? this.bytes[at]! : size === 2 ? this.view.getUint16(at) : this.view.getUint32(at)
   }
 
+  /**
+   * Skips scalars and short ASCII strings, which make up most of a message, and stops before anything else. `left` items
+   * of an array or map remain, keys included. Returns how many remain afterwards.
+   */
+  protected skipSimpleItems(left: number, isMap: boolean): number {
+    const { bytes, end } = this
+    let { at, heap } = this
+    for (; left > 0 && at < end; left--) {
+      const token = bytes[at]!
+      const isKey = isMap && left % 2 === 0
+      const isString = token >= 0xa0 && token < 0xc0
+      const next = at + (isString ? 1 + (token & 31) : SCALAR_SIZES[token]!)
+      if (next === at || next > end || (isKey && !isString)) break
+      if (isString) {
+        let bits = 0
+        for (let index = at + 1; index < next; index++) bits |= bytes[index]!
+        if (bits > 0x7f) break
+        heap += STRING_BYTES + (token & 31)
+      }
+      if (!isKey) heap += SLOT_BYTES
+      at = next
+    }
+    this.at = at
+    this.heap = heap
+    return left
+  }
+
   /** Skips the primitive that starts with `token`. Returns false if the token starts another kind of value. */
   protected leaf(token: number): boolean {
-    if (token < 0x80 || token >= 0xe0) return true
+    if (SCALAR_SIZES[token] !== 0) {
+      this.skip(SCALAR_SIZES[token]! - 1)
+      return true
+    }
     if (token >= 0xa0 && token < 0xc0) {
       this.text(token & 31)
       return true
     }
     switch (token) {
-      case 0xc0:
-      case 0xc2:
-      case 0xc3:
-        return true
       case 0xcb:
         this.heap += DOUBLE_BYTES
         this.skip(8)
@@ -90,18 +126,6 @@ export class WireBytes {
       case 0xd3:
         this.heap += BIGINT_BYTES
         this.skip(8)
-        return true
-      case 0xcc:
-      case 0xd0:
-        this.skip(1)
-        return true
-      case 0xcd:
-      case 0xd1:
-        this.skip(2)
-        return true
-      case 0xce:
-      case 0xd2:
-        this.skip(4)
         return true
       case 0xd4:
         if (this.length(2) !== 0) throw this.bad('an extension that is not for undefined')

@@ -166,3 +166,28 @@ describe('short primitives', () => {
     expect(() => primitives(count, ...body)).toThrow(BadFrame)
   })
 })
+
+test('skipping simple items in one loop gives the verdict and the memory of scanning them one by one', () => {
+  class Judge extends WireScan {
+    verdict(bytes: Uint8Array, end: number): string {
+      try {
+        return `${this.body(bytes, 0, end, known)} of ${this.heap} bytes`
+      } catch (error) {
+        return (error as BadFrame).message
+      }
+    }
+  }
+  class OneByOne extends Judge {
+    protected override skipSimpleItems(left: number): number {
+      return left
+    }
+  }
+  const [fast, slow] = [new Judge(systemSerializers), new OneByOne(systemSerializers)]
+  const body = [0xc1, 0x82, ...str('a'), ...list([0xcd, 1, 2], str('bc'), nothing), ...str('d'), 0xd0, 5]
+  const expectSame = (bytes: number[], end: number): void =>
+    expect(fast.verdict(Uint8Array.from(bytes), end)).toBe(slow.verdict(Uint8Array.from(bytes), end))
+  for (let at = 1; at < body.length; at++) {
+    expectSame(body, at)
+    for (let byte = 0; byte < 256; byte++) expectSame(body.with(at, byte), body.length)
+  }
+})

@@ -12,6 +12,7 @@ import { MAX_SEALED_DEPTH } from '../../core/values/sealed.ts'
 import type { Serializer } from '../../core/values/sendable.ts'
 import { MAX_DEPTH } from '../../core/values/walk.ts'
 import { isList, itemsOf, type WireField } from '../../core/values/wire-schema.ts'
+import { ARRAY_16, FIX_ARRAY, FIX_MAP, MAP_16 } from './format.ts'
 import { SLOT_BYTES } from './wire-bytes.ts'
 import { type BodyShape, WireMarks } from './wire-marks.ts'
 
@@ -105,13 +106,12 @@ export class WireScan extends WireMarks {
   protected override value(): BodyShape {
     this.heap += SLOT_BYTES
     const token = this.token()
+    if ((token & 0xf0) === FIX_ARRAY) return this.#array(token & 15)
+    if ((token & 0xf0) === FIX_MAP) return this.#map(token & 15)
     if (this.leaf(token)) return 'other'
-    const items = this.arrayLength(token)
-    if (items >= 0) return this.#array(items)
-    const keys = token < 0x90 ? token & 15 : token === 0xde ? this.length(2) : token === 0xdf ? this.length(4) : -1
-    if (keys < 0) throw this.bad(`an unknown kind of value (0x${token.toString(16)})`)
-    this.#map(keys)
-    return 'object'
+    if (token === ARRAY_16 || token === ARRAY_16 + 1) return this.#array(this.arrayLength(token))
+    if (token === MAP_16 || token === MAP_16 + 1) return this.#map(this.length(token === MAP_16 ? 2 : 4))
+    throw this.bad(`an unknown kind of value (0x${token.toString(16)})`)
   }
   #array(count: number): BodyShape {
     this.#enter(count)
@@ -120,20 +120,25 @@ export class WireScan extends WireMarks {
     if (this.marked && count > 0 && this.isMark()) shape = this.parts(count - 1)
     else {
       this.objectCount++
-      for (let left = count; left > 0; left--) this.value()
+      for (let left = count; left > 0; left--) {
+        left = this.skipSimpleItems(left, false)
+        if (left > 0) this.value()
+      }
     }
     this.#depth--
     return shape
   }
-  #map(count: number): void {
+  #map(count: number): BodyShape {
     this.#enter(2 * count)
     this.heap += OBJECT_BYTES
     this.objectCount++
-    for (let left = count; left > 0; left--) {
-      this.anyString('a key')
-      this.value()
+    for (let left = 2 * count; left > 0; left--) {
+      left = this.skipSimpleItems(left, true)
+      if (left % 2 === 1) this.value()
+      else if (left > 0) this.anyString('a key')
     }
     this.#depth--
+    return 'object'
   }
   /** Descends into a container of `count` values, and checks the depth and the remaining bytes. */
   #enter(count: number): void {
