@@ -164,3 +164,9 @@ test('it is crowded when more threads run or spin than there are cores', () => {
   on.declareLost(0)
   expect(on.crowded()).toBe(false)
 })
+
+test('a single core is always crowded', () => {
+  const on = board(2, 1)
+  on.enter(0)
+  expect(on.crowded()).toBe(true)
+})

@@ -302,9 +302,10 @@ export class ThreadTable {
     Atomics.add(this.words, TICKS, 1)
   }
 
-  /** True if more threads run or spin than there are cores, so that spinning would slow the working threads. */
+  /** True if spinning would slow the awaited work: there is one core, or more threads run or spin than there are cores. */
   crowded(): boolean {
     const cores = this.words[CORES] as number
+    if (cores === 1) return true
     let busy = 0
     for (let slot = 0; slot < this.slots; slot++) {
       const state = Atomics.load(this.words, block(slot) + STATE) & STATE_MASK
