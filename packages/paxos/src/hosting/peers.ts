@@ -19,6 +19,8 @@ export class Peers {
   #leader: string | undefined = undefined
   #watched: Ref<ReplicaPeer> | undefined = undefined
   readonly #known = new Map<string, Ref<ReplicaPeer>>()
+  /** The ids of the known refs, which take long to compute and are compared for each message. */
+  readonly #ids = new Map<string, string>()
   /** When each member was last looked up, in ms by `clock`. */
   readonly #lookedUpAt = new Map<string, number>()
 
@@ -71,7 +73,9 @@ export class Peers {
     return this.#known.get(member)
   }
   remember(member: string, ref: AnyRef): void {
-    if (this.#known.get(member)?.id === ref.id) return
+    const { id } = ref
+    if (this.#ids.get(member) === id) return
+    this.#ids.set(member, id)
     this.#known.set(member, ref as unknown as Ref<ReplicaPeer>)
     if (member === this.#leader) this.follow(member)
   }

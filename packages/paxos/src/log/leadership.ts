@@ -97,11 +97,10 @@ export class Leadership<Command, Reply> {
   /** Proposes all queued requests in one message and one record. The message need not wait for the disk. */
   propose(now: number): void {
     const proposer = this.#proposer
-    if (proposer === undefined || !proposer.isLeading || proposer.isClosed) return
+    if (proposer === undefined || !this.#requests.hasQueued || !proposer.isLeading || proposer.isClosed) return
     const from = proposer.last + 1
     const time = this.#deps.clock.timeAt(now)
     const entries = this.#requests.take(from, time)
-    if (entries.length === 0) return
     this.#deps.clock.observe(time, now)
     proposer.append(entries)
     this.#write(proposer, from, entries)

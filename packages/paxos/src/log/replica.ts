@@ -156,6 +156,14 @@ export class Replica<Command, Reply> {
   get decided(): number {
     return this.#decided
   }
+  /** The same as `status.voters`, but cheaper. */
+  get voters(): readonly string[] {
+    return this.#learner.state.members.quorums.members
+  }
+  /** The same as `status.isWhole`, but cheaper. */
+  get isWhole(): boolean {
+    return this.#learner.log.isWhole && this.#rollback.isSure
+  }
   /** The latest snapshot that this replica has taken or received. */
   get lastSnapshot(): Snapshot | undefined {
     return this.#learner.lastSnapshot
@@ -175,7 +183,7 @@ export class Replica<Command, Reply> {
       decided: this.#learner.log.decided,
       first: this.#learner.log.first,
       last: this.#learner.log.end,
-      isWhole: this.#view.isWhole,
+      isWhole: this.isWhole,
       sessions: this.#learner.state.sessions,
       acked,
     }
@@ -230,7 +238,7 @@ export class Replica<Command, Reply> {
     const { log, state } = this.#learner
     const { promised } = this.#acceptor
     const { members } = state
-    const isWhole = log.isWhole && this.#rollback.isSure
+    const { isWhole } = this
     return { members, promised, leads: this.#leadership.ballot, decided: log.decided, isWhole, abstains: this.abstains }
   }
   #receive(from: string, message: LogMessage<Command>, now: number): void {
@@ -269,7 +277,7 @@ export class Replica<Command, Reply> {
     if (from !== this.#member) this.#progress.note(from, ballot)
     if (!this.#isOfThisEpoch(from, ballot, decided) || this.#lease.blocks(ballot, now)) return
     // a replica whose disk has lost votes makes no promise, as a promise must report all its votes
-    if (!this.#view.isWhole) return
+    if (!this.isWhole) return
     const promise = this.#acceptor.promise(ballot)
     if (promise === undefined) return
     this.#leadership.yieldTo(ballot)

@@ -46,6 +46,10 @@ export class Requests<Command, Reply> {
   get size(): number {
     return this.#queue.length + this.#waiting.size
   }
+  /** True if a request has yet to be proposed. */
+  get hasQueued(): boolean {
+    return this.#queue.length > 0
+  }
   command({ id, session, number, answered, command }: Call<Command>): void {
     const call = { time: 0, session, number, answered }
     const entry =
@@ -81,7 +85,6 @@ export class Requests<Command, Reply> {
 
   /** Removes and returns the entries to propose in the slots from `from` on. Stops after a change of members. */
   take(from: number, time: number): Entry<Command>[] {
-    if (this.#queue.length === 0) return []
     const change = this.#isChanging ? this.#queue.findIndex(({ entry }) => entry.kind === 'members') : -1
     const taken = this.#queue.splice(0, change === -1 ? this.#queue.length : change + 1)
     for (const [at, { id, entry }] of taken.entries()) {

@@ -34,3 +34,15 @@ test('objects that all refer to each other are hashed in few steps', () => {
   expect(hasher.hash(all)).toBe(hash(structuredClone(all)))
   expect(hasher.size).toBeLessThan(10_000)
 })
+
+test('the cache of strings changes neither hash nor size, and keeps only strings of the latest value', () => {
+  let strings = new Map<string, number>()
+  for (const count of [3, 4, 300, 300, 2]) {
+    const texts = Array.from({ length: count }, (_, n) => String(n).padEnd(40 + n, 'é'))
+    const value = [texts, { [texts[0]!]: 'short' }, 'x'.repeat(20_000)]
+    const [cached, plain] = [new ValueHasher(undefined, strings), new ValueHasher(undefined)]
+    expect([cached.hash(value), cached.size]).toEqual([plain.hash(value), plain.size])
+    strings = cached.strings!
+    expect([...strings.keys()]).toEqual(texts.slice(0, 256))
+  }
+})

@@ -19,6 +19,11 @@ const UNITS_PER_VALUE = 16
 /** The number of values from which an object's hash is cached. Hashing a smaller shared object again is cheaper. */
 const MIN_REMEMBERED_VALUES = 64
 
+/** Shorter strings are hashed faster than they are looked up. Longer ones collide in a Map: V8 hashes only their length. */
+const MIN_CACHED_STRING_LENGTH = 32
+const MAX_CACHED_STRING_LENGTH = 16_383
+const MAX_CACHED_STRINGS = 256
+
 const float = new DataView(new ArrayBuffer(8))
 
 /** Adds a 32-bit word to a hash. The order of the words matters. */
@@ -26,6 +31,9 @@ export function mix(hash: number, word: number): number {
   const product = Math.imul(hash ^ word, 0x9e3779b1)
   return (Math.imul(product ^ (product >>> 15), 0x85ebca6b) + 0x27d4eb2f) | 0
 }
+
+/** The hashes of the long strings in a value. Most of a state's strings are still there when it is next hashed. */
+export type StringHashes = Map<string, number>
 
 export class ValueHasher {
   /** The number of values visited so far: a measure of work that does not depend on a clock. */
@@ -35,9 +43,14 @@ export class ValueHasher {
   /** The ancestors of the object being hashed, to detect cycles. */
   readonly #path: object[] = []
   readonly #core: unknown
+  readonly #earlierStrings: StringHashes | undefined
+  /** For the hasher of the value's next version. Kept only if this hasher was given `earlierStrings`. */
+  readonly strings: StringHashes | undefined
 
   /** `core`: the thread that the values belong to. */
-  constructor(core: unknown) {
+  constructor(core: unknown, earlierStrings?: StringHashes) {
+    this.#earlierStrings = earlierStrings
+    this.strings = earlierStrings && new Map()
     this.#core = core
   }
 
@@ -58,7 +71,7 @@ export class ValueHasher {
       case 'bigint':
         return this.#string(BIGINT, value.toString(16))
       case 'string':
-        return this.#string(STRING, value)
+        return value.length < MIN_CACHED_STRING_LENGTH ? this.#string(STRING, value) : this.#longString(value)
       case 'object':
         return value === null ? NULL : this.#once(value)
       case 'function':
@@ -108,6 +121,16 @@ export class ValueHasher {
     for (const key of Object.keys(value))
       sum = (sum + mix(this.#string(OBJECT, key), this.hash((value as Record<string, unknown>)[key]))) | 0
     return mix(OBJECT, sum)
+  }
+  #longString(text: string): number {
+    const { strings } = this
+    if (strings === undefined || strings.size >= MAX_CACHED_STRINGS || text.length > MAX_CACHED_STRING_LENGTH)
+      return this.#string(STRING, text)
+    const known = this.#earlierStrings!.get(text)
+    if (known !== undefined) this.size += Math.floor(text.length / UNITS_PER_VALUE)
+    const hash = known ?? this.#string(STRING, text)
+    strings.set(text, hash)
+    return hash
   }
   #string(seed: number, text: string): number {
     let hash = seed

@@ -11,7 +11,7 @@ import type { AnyRef } from '../../api/ref.ts'
 import { withoutCaller } from '../../core/actors/call.ts'
 import { DeferredReply } from '../../core/actors/deferred-reply.ts'
 import { RoutedRef } from '../../core/actors/keyed-ref.ts'
-import { mix, ValueHasher } from '../../core/actors/value-hash.ts'
+import { mix, type StringHashes, ValueHasher } from '../../core/actors/value-hash.ts'
 import { handlerIn, hasCaller } from '../../core/behaviors/built-in.ts'
 import { type BehaviorValue, plainOf, stateOf } from '../../core/behaviors/definition.ts'
 import { stateFrom } from '../../core/behaviors/registry.ts'
@@ -93,6 +93,7 @@ export class RecordedActor {
   readonly #recording: Recording
   /** True if the behavior, or one that it wraps, has the trait `grantsLeases`. */
   readonly grantsLeases: boolean
+  #stateStrings: StringHashes = new Map()
 
   /** `self` is the ref of the whole replicated actor, by which other actors address this one. Throws InvalidCall. */
   constructor(by: Sends, behavior: AnyBehavior, self: AnyRef) {
@@ -293,8 +294,9 @@ export class RecordedActor {
   hashState(): { readonly hash: number; readonly size: number } {
     const { state, timers, watches, feed } = this.#plain()
     const [, count = 0, events = []] = (feed ?? []) as Partial<FeedData>
-    const hasher = new ValueHasher(this.#recording.core)
+    const hasher = new ValueHasher(this.#recording.core, this.#stateStrings)
     const hash = hasher.hash([state, timers, watches, count, events.slice(-HASHED_EVENTS)])
+    this.#stateStrings = hasher.strings!
     return { hash, size: hasher.size }
   }
   /** True if `upgrade` from the version `from` would leave the current state unchanged. Throws if a hook throws. */

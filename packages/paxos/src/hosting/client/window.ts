@@ -77,6 +77,10 @@ export class Costs {
       restore: state => machine.restore(state),
     }
   }
+  /** True if the current step has run a call. Other steps need not be timed. */
+  get hasCalls(): boolean {
+    return this.#writes > 0 || this.#readMs > 0
+  }
   /** Records that a step of the replica took `ms`. */
   stepped(ms: number): void {
     if (this.#writes > 0) this.write.add(this.#writes, ms - this.#readMs)

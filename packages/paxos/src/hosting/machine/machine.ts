@@ -8,7 +8,7 @@
 import type { AnyRef } from '@troupe/actors'
 import type { RecordedActor, Outcome, Sealed, Wanted } from '@troupe/actors/hosting'
 import type { Machine } from '../../log/state-machine.ts'
-import type { CallResult, Command } from './command.ts'
+import type { CallResult, Checksum, Command } from './command.ts'
 import { NotBegun } from '../group-errors.ts'
 import { KeyedAnswers, type StoredAnswers } from './keyed-answers.ts'
 import type { ActorReport } from '../effects/reports.ts'
@@ -82,6 +82,8 @@ export class GroupMachine implements Machine<Sealed, Sealed> {
   readonly keyed = new KeyedAnswers()
   /** Cached serializations of the commonest answers: undefined, true and false. Sealed values are immutable. */
   readonly #commonAnswers = new Map<boolean | undefined, Sealed>()
+  /** The commands that are known to hold only a checksum. They change nothing, so `apply` need not deserialize them. */
+  readonly #checksums = new WeakSet<Sealed>()
   /** Pending lines for the system's log. Only the leader writes them. */
   logged: Extract<Wanted, { do: 'log' }>[] = []
   /** Called for each turn that a command runs, with the hash of its outcome. Not called for `readonly` handlers. */
@@ -136,6 +138,19 @@ export class GroupMachine implements Machine<Sealed, Sealed> {
   seal(value: Command | CallResult): Sealed {
     return this.#actor.seal(value)
   }
+  /** Returns the command that puts a checksum into the log. */
+  sealChecksum(checksum: Checksum): Sealed {
+    const sealed = this.seal(['heard', [], checksum])
+    this.#checksums.add(sealed)
+    return sealed
+  }
+  /** Returns the checksum in a command. Returns undefined if it has none, or this code cannot read it. */
+  checksumIn(sealed: Sealed): Checksum | undefined {
+    const command = this.read(sealed)
+    if (command?.[0] !== 'heard') return undefined
+    if (command[1].length === 0) this.#checksums.add(sealed)
+    return command[2]
+  }
   /** Deserializes a command without applying it. Returns undefined if this code cannot read it. */
   read(sealed: Sealed): Command | undefined {
     try {
@@ -159,6 +174,7 @@ export class GroupMachine implements Machine<Sealed, Sealed> {
         this.#forgetReply(replyNumber)
       }
       this.keyed.expire(at.time)
+      if (this.#checksums.delete(sealed)) return this.#sealAnswer({ value: undefined })
       command = this.#actor.unseal(sealed) as Command
       if (command[0] === 'call' && command.length > 5) return this.#applyOnce(command[5]!, command[6], command)
       answer = this.#apply(command, this.#at)

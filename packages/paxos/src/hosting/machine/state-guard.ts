@@ -56,8 +56,8 @@ interface Deps {
 export function readChecksums(entries: readonly Entry<Sealed>[], machine: GroupMachine, checked: CheckedMachine): void {
   for (const entry of entries) {
     if (entry.kind !== 'command' || entry.session !== NO_SESSION) continue
-    const command = machine.read(entry.command)
-    if (command?.[0] === 'heard' && command[2] !== undefined) checked.expect(command[2])
+    const checksum = machine.checksumIn(entry.command)
+    if (checksum !== undefined) checked.expect(checksum)
   }
 }
 
@@ -151,7 +151,7 @@ export class StateGuard {
   #record(isFinal = false): Sealed {
     const { machine, checked } = this.#deps
     this.#recordAt = Infinity
-    return machine.seal(['heard', [], checked.record(isFinal)])
+    return machine.sealChecksum(checked.record(isFinal))
   }
   #hold(since: number): void {
     if (++this.#awaited === 1) this.#deps.holds(true)
@@ -194,7 +194,7 @@ export class StateGuard {
     this.#recordFinal()
     if (!spec.isDurable) {
       // log the last checksum: followers may have missed it, and this replica forgets it if it restarts and leads again
-      if (checked.isAuthor && this.#latest !== undefined) propose(machine.seal(['heard', [], this.#latest]))
+      if (checked.isAuthor && this.#latest !== undefined) propose(machine.sealChecksum(this.#latest))
       return []
     }
     const effects = this.#snapshots.take()
