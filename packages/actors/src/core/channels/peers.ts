@@ -150,7 +150,7 @@ export class ChannelPeers {
       return
     }
     this.#apply(peer, message, value)
-    this.#catchUp(peer)
+    if (peer.early !== undefined || peer === this.formerProxy) this.#catchUp(peer)
   }
 
   #drop(thread: number, incarnation: number): void {
@@ -191,6 +191,10 @@ export class ChannelPeers {
 
   #apply(peer: ChannelPeer, message: ChannelFrame, value: HeldValue): void {
     peer.next = (peer.next + 1) | 0
+    if (message.op === frame.PUT) this.#put(peer, value)
+    else this.#applyRequest(peer, message, value)
+  }
+  #applyRequest(peer: ChannelPeer, message: ChannelFrame, value: HeldValue): void {
     const { home } = this
     const { channels } = home.core
     switch (message.op) {
@@ -199,8 +203,6 @@ export class ChannelPeers {
         home.chan.stream?.publish(peer.thread)
         if (home.state !== 'open') this.#notifyClosed(peer)
         return channels.entries.registered(home.chan.key!, message.ticket)
-      case frame.PUT:
-        return this.#put(peer, value)
       case frame.SEND:
         peer.sent = true
         this.placement.sent(peer.thread)
@@ -284,12 +286,15 @@ export class ChannelPeers {
    */
   grantCredit(): void {
     const { home } = this
+    const free = home.capacity - home.buffer.count - home.granted
+    if (free * 2 >= home.capacity && free > 0) this.#offerCredit(free)
+  }
+  #offerCredit(free: number): void {
+    const { home } = this
     const peer = this.#latestSender
     if (peer === undefined || peer === this.formerProxy || peer.revoking) return
     if (home.state !== 'open' || home.senders.first !== undefined) return
     if (this.placement.leaving || home.overflow !== 'wait') return
-    const free = home.capacity - home.buffer.count - home.granted
-    if (free * 2 < home.capacity || free === 0) return
     this.#grant(peer, free)
   }
   #grant(peer: ChannelPeer, free: number): void {

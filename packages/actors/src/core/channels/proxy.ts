@@ -114,7 +114,7 @@ export class Proxy extends TimerNode {
   }
   /** Unwraps transferred bytes. Other values need no copy, because they are encoded immediately. */
   #unwrapBytes(value: unknown): unknown {
-    return value instanceof MovedBytes ? value.take() : value
+    return typeof value === 'object' && value instanceof MovedBytes ? value.take() : value
   }
 
   /** Queues a blocked send or receive on the other thread, which holds the channel's buffer. Throws NotSendable. */

@@ -272,12 +272,12 @@ export class Outbound {
    */
   value(has: boolean, claims: boolean, value: unknown): void {
     const at = (CHANNEL_WORDS + (claims ? CLAIM_WORDS : 0)) * 4
-    this.#ends = value instanceof EndsParcel
-    if (!(value instanceof Parcel)) {
+    if (typeof value !== 'object' || !(value instanceof Parcel)) {
       this.arguments(at, has ? ONE_ARGUMENT : 0, value)
       this.#ends = this.encoding === frame.PACKED && this.core.channels.entries.gave
       return
     }
+    this.#ends = value instanceof EndsParcel
     this.parcel(at, value, 1)
   }
   channel(thread: number, message: ChannelFrame, system: boolean, alone: boolean): boolean {

@@ -93,7 +93,7 @@ export class Lanes {
    */
   send(to: number, frame: Uint8Array, length: number, system: boolean): boolean {
     const writer = this.#writers[to] ?? this.#open(to)
-    if (writer === undefined || this.fenced) return false
+    if (writer === undefined) return false
     if (frame !== this.#scratch) this.#adopt(frame)
     const posted = writer.post(this.#scratchWords, frame, length, system, false)
     writer.flush()

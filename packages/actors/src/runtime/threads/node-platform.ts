@@ -150,6 +150,7 @@ export class NodePlatform implements ThreadPlatform {
       clock: this.#clock,
       ticks: this.lanes?.memory.threadTable.ticks ?? new Int32Array(1),
       noteProgress: () => this.#loop?.noteProgress(),
+      hasFrames: () => this.lanes?.hasWork() === true,
     })
     this.#emit = emit
     this.#openPaths = openPaths
@@ -360,7 +361,7 @@ export class NodePlatform implements ThreadPlatform {
   }
   readonly afterMicrotasks: () => Promise<void> = afterMicrotasks
   overdue(): boolean {
-    return this.timeSlice.isOver() || this.lanes?.hasWork() === true
+    return this.timeSlice.isOver()
   }
   get pace(): number {
     return this.timeSlice.pace

@@ -8,6 +8,8 @@
 
 /** Code that never really waits, such as a tight loop of sends, must yield to the event loop after this long. */
 const SLICE_MS = 2
+/** Such code yields earlier to waiting frames, but not at once: with a steady stream of them, it would do little else. */
+const MIN_SLICE_MS = 0.1
 /** The most operations between two readings of the clock, with a watchdog and without one. */
 const MAX_PACE = 64
 const MAX_PACE_WITHOUT_TICKS = 4
@@ -18,6 +20,8 @@ export interface TimeSliceDeps {
   readonly ticks: Int32Array
   /** Shows other threads that this one is at work, and not stuck. */
   readonly noteProgress: () => void
+  /** True if frames of other threads wait to be read. */
+  readonly hasFrames: () => boolean
 }
 
 export class TimeSlice {
@@ -26,14 +30,16 @@ export class TimeSlice {
   /** The number of operations until `isOver` should be called again. */
   pace = 1
   readonly #clock: TimeSliceDeps['clock']
+  readonly #hasFrames: () => boolean
   #startedAt = 0
   #checkedAt = 0
   #pendingYield: Promise<void> | undefined = undefined
   /** The functions that resume the code that has yielded, in order. */
   readonly #yielded: (() => void)[] = []
 
-  constructor({ clock, ticks, noteProgress }: TimeSliceDeps) {
+  constructor({ clock, ticks, noteProgress, hasFrames }: TimeSliceDeps) {
     this.#clock = clock
+    this.#hasFrames = hasFrames
     this.ticks = ticks
     this.noteProgress = noteProgress
   }
@@ -43,7 +49,8 @@ export class TimeSlice {
     const maxPace = this.ticks[0] === 0 ? MAX_PACE_WITHOUT_TICKS : MAX_PACE
     this.pace = now - this.#checkedAt >= SLICE_MS ? 1 : Math.min(maxPace, 2 * this.pace)
     this.#checkedAt = now
-    return now - this.#startedAt >= SLICE_MS
+    const ms = now - this.#startedAt
+    return ms >= SLICE_MS || (ms >= MIN_SLICE_MS && this.#hasFrames())
   }
 
   /** Yields to the event loop. All callers resume together, at the start of the next slice. */
