@@ -16,7 +16,7 @@ import type { ActorId } from '../errors.ts'
 import { InvalidCall, NotSendable } from '../errors.ts'
 import { fenceTo, refuseToWait, flush } from './gate.ts'
 import { isOnNode, type ThreadLocation, threadOf } from '../peers/thread-ids.ts'
-import { serializerKey, type Serializer } from '../values/copy.ts'
+import { type RefCopier, serializerKey, type Serializer } from '../values/copy.ts'
 import { ASKED, MANY_ARGUMENTS, METHOD_SHIFT, ONE_ARGUMENT } from '../frames/message.ts'
 import type { ActorThread } from './thread.ts'
 import { identify } from './keys.ts'
@@ -301,6 +301,12 @@ export const refSerializer: Serializer<ActorRef> = {
   },
 }
 Object.defineProperty(ActorRef.prototype, serializerKey, { value: refSerializer })
+
+export const refCopier: RefCopier = {
+  prototype: ActorRef.prototype,
+  copy: ({ address }: ActorRef, { core, cell }: RefReceiver) =>
+    address.protocol.core === core ? new ActorRef(address, cell) : undefined,
+}
 
 /** Returns the ref's address. Throws NotSendable if the ref belongs to another system. */
 function checkedAddress({ address }: { readonly address: Address }, core: unknown): Address {

@@ -5,7 +5,7 @@
 // - A message ends as a turn, a failed ask or a dead letter.
 // - The messages of a sender that has just moved are held until its earlier ones have arrived.
 import { argumentList } from '../actors/caller.ts'
-import { ActorRef, type RefReceiver } from '../actors/ref.ts'
+import { ActorRef, refCopier, type RefReceiver } from '../actors/ref.ts'
 import type { Address } from '../actors/address.ts'
 import { Ask, type Asker, type PendingAsks, type From } from '../actors/ask.ts'
 import type { DeadReason, Undelivered } from '../actors/dead-letters.ts'
@@ -42,7 +42,7 @@ export abstract class Messaging implements RefReceiver {
   abstract undeliverable(to: Address, head: number, from: From, reason: Undelivered, argument?: unknown): void
 
   /** Copies the messages of this thread. Its `bytes` field holds the size of the last copy. */
-  readonly #copier = new Copier(array => this.platform.isBareArray?.(array) === true)
+  readonly #copier = new Copier(array => this.platform.isBareArray?.(array) === true, refCopier)
   /** Counts tells, asks and the replies to these, so that balancing can tell a handler's talk from its work. */
   sentMessages = 0
 

@@ -62,6 +62,7 @@ export function proceed(cell: Cell): void {
   if (mailbox !== undefined && mailbox.count === 0) {
     cell.mailbox = undefined
     core.giveMailbox(mailbox)
+    if (extra === undefined) return
   }
   if (extra !== undefined && extra.attention && cell.attend()) return
   if (next(cell) !== undefined) core.scheduler.enqueue(cell)

@@ -7,7 +7,7 @@
 //   properties of byte arrays, and lastIndex. An array hole becomes undefined.
 // - Getters and codecs may start another copy in the middle of one. A busy Copier delegates that to a new one.
 
-import { define, isLongAndNumeric } from './names.ts'
+import { define, type IsBare, isLongAndNumeric } from './names.ts'
 import type { Native } from './natives.ts'
 import { describe, type Serializer } from './sendable.ts'
 import { Walk } from './walk.ts'
@@ -16,8 +16,16 @@ export { codec, codecNamed, serializerKey, type Serializer } from './sendable.ts
 
 // Rough heap sizes. The mailbox's byte limit needs only the order of magnitude.
 const OBJECT_BYTES = 32
+const INSTANCE_BYTES = 64
 const SLOT_BYTES = 8
 const STRING_BYTES = 16
+
+/** The refs of a system, which are the commonest objects among arguments. */
+export interface RefCopier {
+  readonly prototype: object
+  /** Returns the receiver's copy of a ref, or undefined if the ref cannot be sent to it. */
+  copy(ref: unknown, to: unknown): unknown
+}
 
 export class Copier extends Walk {
   /** The estimated heap size of the last copy. */
@@ -29,22 +37,40 @@ export class Copier extends Walk {
   #kinds = 0
   #to: unknown = undefined
   #busy = false
+  readonly #refs: RefCopier | undefined
+
+  constructor(isBare?: IsBare, refs?: RefCopier) {
+    super(isBare)
+    this.#refs = refs
+  }
 
   /** Returns a deep copy of `value` for the receiver `to`. Throws NotSendable. */
   copy(value: unknown, to: unknown): unknown {
     return this.#copy(value, to, false)
   }
 
-  /** Copies the arguments of a call. The list is not a user's array, so it is not checked for named properties. */
+  /**
+   * Copies the arguments of a call. The list is not a user's array, so it is not checked for named properties. Primitives
+   * and one ref need no walk, as nothing can be shared among them.
+   */
   copyArguments(list: readonly unknown[], to: unknown): unknown[] {
     let bytes = SLOT_BYTES + OBJECT_BYTES + SLOT_BYTES * list.length
-    for (const value of list) {
+    let refAt = -1
+    for (let i = 0; i < list.length; i++) {
+      const value = list[i]
+      if (typeof value === 'number' || typeof value === 'boolean' || value === undefined || value === null) continue
       if (typeof value === 'string') bytes += STRING_BYTES + value.length
-      else if (typeof value !== 'number' && typeof value !== 'boolean') return this.#copy(list, to, true) as unknown[]
+      else if (refAt < 0 && Object.getPrototypeOf(value) === this.#refs?.prototype) refAt = i
+      else return this.#copy(list, to, true) as unknown[]
     }
-    this.bytes = bytes
-    this.kinds = 0
-    return list.slice()
+    const copy = list.slice()
+    if (refAt >= 0) {
+      copy[refAt] = this.#refs!.copy(list[refAt], to)
+      if (copy[refAt] === undefined) return this.#copy(list, to, true) as unknown[] // the walk reports why
+    }
+    this.kinds = refAt < 0 ? 0 : 1
+    this.bytes = bytes + this.kinds * INSTANCE_BYTES
+    return copy
   }
 
   #copy(value: unknown, to: unknown, isArguments: boolean): unknown {
@@ -183,7 +209,7 @@ export class Copier extends Walk {
 
   protected override kind(value: object, kind: Serializer<unknown>): unknown {
     this.#kinds++
-    this.#bytes += 2 * OBJECT_BYTES
+    this.#bytes += INSTANCE_BYTES
     const quick = kind.copy !== undefined
     if (!quick) this.enterPending(value)
     let result: unknown
