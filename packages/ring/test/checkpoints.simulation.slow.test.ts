@@ -68,13 +68,13 @@ test.each(seeds)('no answered change is lost with a thread, while keys idle out 
       const disturb = async (): Promise<void> => {
         await a.sleep(500)
         const b = await cluster.join('b')
-        for (const thread of [1, 2]) {
+        // The first loss comes while shards and their keys are on their way.
+        await new Promise(moved => a.on('moved', moved))
+        await a.sleep(a.random() * 40)
+        for (const system of seed % 3 === 0 ? [a, b, a] : [b, a, a]) {
+          system.loseThread(system === a && a.random() < 0.5 ? 2 : 1)
           await a.sleep(a.random() * 600)
-          a.loseThread(thread)
         }
-        // Later, since any actor is lost whose new thread dies just as it arrives from another node.
-        await a.sleep(2_000)
-        b.loseThread(1)
       }
       await Promise.all([disturb(), ...['p', 'q', 'r', 's', 't', 'u', 'v', 'w'].map(use)])
     },

@@ -24,6 +24,7 @@ const TRAITS = [
   'sessions',
   'census',
   'userKey',
+  'savedKeys',
   'inspection',
 ]
 

@@ -13,12 +13,20 @@ export interface ShardKeys {
   readonly live: Map<string, KeyedActor>
   /** The states of passivated actors, by key. */
   readonly kept: Map<string, KeptState>
-  /** Saves what the shard has of a key. Undefined if the behavior has no checkpoint. It does not move. */
+  /** True if the behavior has a checkpoint. Neither this nor `save` moves. */
+  savesKeys?: boolean
+  /** Saves what the shard has of a key, if it `savesKeys`. */
   save?: ((key: string, kept?: KeptState) => void) | undefined
 }
 type SavedKey = readonly [child: UntypedRef | undefined, kept: KeptState | undefined]
 
-/** Saves all keys of a shard that has started or arrived, and sets `save`. */
+/** Lists what must be saved of a shard that arrives on a thread. */
+export function savedKeys({ savesKeys, live, kept }: ShardKeys): Iterable<[string, SavedKey]> | undefined {
+  if (savesKeys !== true) return undefined
+  return new Set([...live.keys(), ...kept.keys()]).values().map(key => [key, [live.get(key)?.child, kept.get(key)]])
+}
+
+/** Sets `save`. */
 export function startSaving(ctx: Context<ShardKeys>): void {
   const { state } = ctx
   const checkpoints = keyCheckpoints<SavedKey>(ctx)
@@ -26,7 +34,6 @@ export function startSaving(ctx: Context<ShardKeys>): void {
     const child = state.live.get(key)?.child
     checkpoints.set(key, child === undefined && kept === undefined ? undefined : [child, kept])
   }
-  for (const key of [...state.live.keys(), ...state.kept.keys()]) state.save(key)
 }
 
 /** Gives a revived shard its keys back. Resolves with false if it had saved none. */

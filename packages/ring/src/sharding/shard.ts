@@ -15,6 +15,7 @@ import {
   type Later,
   type Ref,
   Refusal,
+  type Started,
   SystemClosed,
   thread,
   type Timer,
@@ -49,7 +50,7 @@ import { failureLogger, openHost } from './keys/open-host.ts'
 import type { GroupSettings } from './group.ts'
 import { shardInspection } from './inspection.ts'
 import { ASK_FOR_IDLE, localIdle } from './keys/local-idle.ts'
-import { restoreKeys, type ShardKeys, startSaving } from './saved-keys.ts'
+import { restoreKeys, savedKeys, type ShardKeys, startSaving } from './saved-keys.ts'
 import { offerForEviction, withShedding } from './keys/overload.ts'
 import { isRepeat, type SeenTells } from './keys/seen-tells.ts'
 import { isPublished, scheduleStarts, SINGLETON_KEY, type SingletonStart } from './singleton-start.ts'
@@ -83,7 +84,7 @@ interface State extends ShardKeys, Colocation, SingletonStart {
   idleTimer?: Timer | undefined
 }
 /** `isNamed` and `isNaming` tell a node of protocol 9 that each replicated actor has its key already. */
-type ShardStateWire = Omit<State, 'live' | 'save'> & {
+type ShardStateWire = Omit<State, 'live' | 'save' | 'savesKeys'> & {
   isNaming: false
   live: (Pick<KeyedActor, 'child' | 'isHosted' | 'resting' | 'used' | 'ending'> & { isNamed: true; key: string })[]
 }
@@ -108,28 +109,18 @@ export type ShardBehavior = Behavior<[Ref<ShardCoordinator>], State, Handlers>
 const IDLE_RETRY_MS = 1_000
 
 export const shard = composed<GroupSettings, ShardBehavior>(import.meta, 'shard', (inner, settings) => ({
-  state: maker => ({ live: new Map(), kept: new Map(), passed: 0, maker, ...initialColocation() }),
+  state: maker => ({
+    live: new Map(),
+    kept: new Map(),
+    savesKeys: savesKeysOf(inner),
+    passed: 0,
+    maker,
+    ...initialColocation(),
+  }),
   snapshot: toWire,
-  restore: fromWire,
+  restore: (wire: ShardStateWire) => fromWire(inner, wire),
   upgrade: (from, old: ShardStateWire) => upgradeShard(inner, from, old),
-  async started(ctx, why) {
-    registerRouter(ctx, keyed(ctx, inner, shardProxy, settings.group))
-    const savesKeys = !isHosted(inner) && hasCheckpoint(inner)
-    if (savesKeys) startSaving(ctx)
-    if (why !== 'spawned' && !settings.isSingleton && sites(ctx)[0]!.id !== '') ctx.after(0, 'sweep', ASK_FOR_IDLE)
-    offerForEviction(ctx, inner, settings)
-    if (why === 'moved') {
-      unpipe(ctx)
-      return ctx.self.tell.gather()
-    }
-    if (settings.isSingleton) ctx.after(0, 'sweep')
-    if (persistentName(inner) === undefined) startSweeps(ctx, settings)
-    else if (settings.isSingleton) ctx.state.sweepTimer = startSweeps(ctx, settings)
-    if (why === 'spawned') return ctx.watch(ctx.state.maker!, 'abandoned')
-    if (savesKeys && (await restoreKeys(ctx))) return
-    // the shard restarted without its records: stop its former actors on other threads, so that no key gets two
-    await stopOrphans(ctx, [ctx.self])
-  },
+  started: (ctx, why) => start(ctx, inner, settings, why),
   handlers: {
     route: withShedding(inner, settings, routeHandler(inner, settings)),
     /**
@@ -180,8 +171,30 @@ declareTraits(shard, {
   router: true,
   internal: true,
   inspection: shardInspection,
+  savedKeys,
   expendable: ['report', 'gathered', 'sweep'],
 })
+
+const savesKeysOf = (inner: AnyBehavior): boolean => !isHosted(inner) && hasCheckpoint(inner)
+
+async function start(ctx: Ctx, inner: AnyBehavior, settings: GroupSettings, why: Started): Promise<void> {
+  registerRouter(ctx, keyed(ctx, inner, shardProxy, settings.group))
+  const { savesKeys } = ctx.state
+  if (savesKeys) startSaving(ctx)
+  if (why !== 'spawned' && !settings.isSingleton && sites(ctx)[0]!.id !== '') ctx.after(0, 'sweep', ASK_FOR_IDLE)
+  offerForEviction(ctx, inner, settings)
+  if (why === 'moved') {
+    unpipe(ctx)
+    return ctx.self.tell.gather()
+  }
+  if (settings.isSingleton) ctx.after(0, 'sweep')
+  if (persistentName(inner) === undefined) startSweeps(ctx, settings)
+  else if (settings.isSingleton) ctx.state.sweepTimer = startSweeps(ctx, settings)
+  if (why === 'spawned') return ctx.watch(ctx.state.maker!, 'abandoned')
+  if (savesKeys && (await restoreKeys(ctx))) return ctx.self.tell.gather()
+  // the shard restarted without its records: stop its former actors on other threads, so that no key gets two
+  await stopOrphans(ctx, [ctx.self])
+}
 
 function routeHandler(inner: AnyBehavior, settings: GroupSettings): Handlers['route'] {
   return (ctx, key, method, ...args) =>
@@ -255,6 +268,7 @@ function opened({ state }: Ctx, { group }: GroupSettings, key: string, child: Un
 /** Converts a shard's state to plain data for a move. No message is held at that point. */
 function toWire({ live, ...rest }: State): ShardStateWire {
   delete rest.save
+  delete rest.savesKeys
   return {
     ...rest,
     isNaming: false,
@@ -266,11 +280,11 @@ function toWire({ live, ...rest }: State): ShardStateWire {
 /** Upgrades the states that the shard keeps for its passivated keys. */
 function upgradeShard(inner: AnyBehavior, from: number, old: ShardStateWire): State {
   const kept = [...old.kept].map(([key, { state }]) => [key, { state: upgradeSavedState(inner, from, state) }] as const)
-  return fromWire({ ...old, kept: new Map(kept) })
+  return fromWire(inner, { ...old, kept: new Map(kept) })
 }
-function fromWire({ live, ...rest }: ShardStateWire): State {
+function fromWire(inner: AnyBehavior, { live, ...rest }: ShardStateWire): State {
   const all = live.map(({ key, ...fields }): [string, KeyedActor] => [key, { ...fields, waiting: 0, gone: undefined }])
-  return { ...rest, live: new Map(all) }
+  return { ...rest, savesKeys: savesKeysOf(inner), live: new Map(all) }
 }
 
 /** Passivates idle actors, but never replicated ones. The shard of a singleton starts that actor if it is missing. */

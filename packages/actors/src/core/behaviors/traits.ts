@@ -32,6 +32,8 @@ export interface Traits {
   readonly census?: boolean
   /** Of a proxy that routes by keys of its own: gives the key that errors show instead. @default none */
   readonly userKey?: (group: string) => string | undefined
+  /** Of a user of `keyCheckpoints`: gives the values that a move saves on the new thread, if any. @default none */
+  readonly savedKeys?: (state: never) => Iterable<readonly [key: string, value: unknown]> | undefined
 }
 /** `hostedAs` sets `isHost`, and `keepsSessions` sets `sessionMethod`. */
 export type AllTraits = Traits & { isHost?: boolean; sessionMethod?: string; inspection?: object }

@@ -14,6 +14,8 @@ import {
   HEAD_BYTES,
   INIT,
   HAS_EXTRAS,
+  OFFERED,
+  type PendingMove,
   PINNED,
   type StateExtras,
   UNPINNED,
@@ -44,12 +46,14 @@ export class SavedActor {
   readonly parent: Address | undefined
   readonly name: string | undefined
   readonly pinned: boolean | undefined
+  readonly move: PendingMove | undefined
 
   constructor(core: FailoverThread, record: VaultRecord, source: Source | undefined, state: Uint8Array | undefined) {
     const { home, birth, serial, protocol, bytes } = record
     const [flags, epoch, , first] = headOf(bytes)
     const extras = (flags & HAS_EXTRAS) === 0 ? undefined : this.#decodeExtras(core, bytes, first)
-    const [parent, name, sealed, as] = extras ?? []
+    const [parent, name, sealed, as, move] = extras ?? []
+    this.move = move
     this.#as = as
     this.#core = core
     this.#spawnRecord = bytes
@@ -127,7 +131,7 @@ export function savedActors(core: FailoverThread, thread: number): SavedActor[] 
     const { kind, handle, bytes } = record
     if (kind === 'source') sources.set(handle, core.platform.codec.decode(bytes, 0, bytes.length, core) as Source)
     else if (kind === 'key') keyRecords.push(record)
-    else keepNewer(kind === 'birth' ? spawnRecords : states, record)
+    else if (!isOffered(record)) keepNewer(kind === 'birth' ? spawnRecords : states, record)
   }
   const actors = new Map<string, SavedActor>()
   for (const [key, birth] of spawnRecords) {
@@ -149,12 +153,20 @@ export function savedActors(core: FailoverThread, thread: number): SavedActor[] 
 export function* spawnRecordsOf(core: FailoverThread, thread: number): Iterable<{ address: Address; epoch: number }> {
   for (const record of core.platform.vaultOf(thread)) {
     const { kind, home, birth, serial, protocol } = record
-    if (kind !== 'birth') continue
+    if (kind !== 'birth' || isOffered(record)) continue
     yield { address: core.address(core.behaviors.protocol(protocol), home, birth, serial), epoch: epochOf(record) }
   }
 }
 
-const actorOf = ({ home, birth, serial }: VaultRecord): string => `${home}.${birth}.${serial}`
+/** Returns a test for whether a lost thread had a copy of an actor that it had not saved, and so had never started. */
+export function unsavedCopiesOf(core: FailoverThread, thread: number): (address: Address) => boolean {
+  const offered = new Set<string>()
+  for (const record of core.platform.vaultOf(thread)) if (isOffered(record)) offered.add(actorOf(record))
+  return address => offered.has(actorOf(address))
+}
+
+const isOffered = ({ kind, bytes }: VaultRecord): boolean => kind === 'birth' && (headOf(bytes)[0] & OFFERED) !== 0
+const actorOf = ({ home, birth, serial }: VaultRecord | Address): string => `${home}.${birth}.${serial}`
 
 function keepNewer(all: Map<string, VaultRecord>, record: VaultRecord): void {
   const key = actorOf(record)

@@ -17,6 +17,7 @@ import type { Cell } from '../turns/cell.ts'
 import type { Checkpoint } from '../turns/checkpoint.ts'
 import { FLAT, PACKED } from '../frames/frame.ts'
 import type { Packed } from '../platform.ts'
+import type { LiveRoute } from '../moving/live-route.ts'
 import { threadOf } from '../moving/thread.ts'
 import type { FailoverThread } from './thread.ts'
 
@@ -26,6 +27,7 @@ export const HAS_EXTRAS = 1 // the record has `SpawnExtras`
 export const PINNED = 2
 export const UNPINNED = 4
 export const INIT = 8
+export const OFFERED = 16
 
 /**
  * The optional part of the record from which an actor is respawned after a thread loss. A wrapped behavior has its
@@ -36,7 +38,13 @@ export type SpawnExtras = [
   name: string | undefined,
   source: Uint8Array | undefined,
   as: RoutedRef | undefined,
+  move: PendingMove | undefined,
 ]
+/**
+ * A move whose outcome this thread does not know yet, and the thread at its other end. The target has an `offered` copy,
+ * which is never revived, or one that another node has `committed`. The source has `given` the actor to another node.
+ */
+export type PendingMove = [stage: 'offered' | 'committed' | 'given', peer: number]
 /** The runtime state (timers, watches, restarts) that follows the actor's state in a state record. */
 export type StateExtras = RuntimeStateWire & { timersMade: number; restarts: readonly number[] }
 
@@ -67,23 +75,24 @@ export class RecordWriter {
    * Writes the record from which an actor is respawned after a thread loss. `sourceRecord`: the handle of the record
    * that names its behavior's module, or 0 to embed that.
    */
-  birth(cell: Cell, sourceRecord: number): number {
+  birth(cell: Cell, sourceRecord: number, move: PendingMove | undefined): number {
     const { entries } = this.#core.channels
     entries.begin()
     try {
-      return this.#writeSpawnRecord(cell, sourceRecord)
+      return this.#writeSpawnRecord(cell, sourceRecord, move)
     } finally {
       if (entries.gave) entries.undo()
     }
   }
-  #writeSpawnRecord(cell: Cell, sourceRecord: number): number {
+  #writeSpawnRecord(cell: Cell, sourceRecord: number, move: PendingMove | undefined): number {
     const { core, parent, extra, init, pinned, loaded } = cell
     let flags = pinned === undefined ? 0 : pinned ? PINNED : UNPINNED
+    if (move?.[0] === 'offered') flags |= OFFERED
     let at = HEAD_BYTES
-    if (parent !== undefined || extra?.name !== undefined || sourceRecord === 0) {
+    if (parent !== undefined || extra?.name !== undefined || sourceRecord === 0 || move !== undefined) {
       flags |= HAS_EXTRAS
       const sealed = sourceRecord === 0 ? copyBytes(core.platform.codec.pack(loaded!.behavior[source])) : undefined
-      const extras: SpawnExtras = [parent && new ActorRef(parent, undefined), extra?.name, sealed, extra?.as]
+      const extras: SpawnExtras = [parent && new ActorRef(parent, undefined), extra?.name, sealed, extra?.as, move]
       at = this.#writeValue(at, extras)
     }
     const first = at - HEAD_BYTES
@@ -187,5 +196,7 @@ export class RecordWriter {
 
 /** The actor's epoch, which grows with each move. */
 function epochOf({ address, extra }: Cell): number {
-  return address.route?.epoch ?? extra?.epoch ?? 0
+  const route = address.route as LiveRoute | undefined
+  if (route?.phase === 'arriving') return route.arrivingEpoch
+  return route?.epoch ?? extra?.epoch ?? 0
 }

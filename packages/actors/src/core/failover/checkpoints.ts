@@ -3,6 +3,7 @@
 // Invariants:
 // - A revivable actor has a spawn record from its placement here until it starts to stop, or is known to live
 //   elsewhere.
+// - The target of a move saves the actor before it lets the source drop its records.
 // - A checkpoint exists from the start of an incarnation, or the actor's arrival, until that incarnation ends.
 // - With checkpoint 'turn', a turn's reply and messages are held until its state is in the vault
 //   (core/turns/outbox.ts).
@@ -13,7 +14,9 @@ import { plainState, type RefuseMove } from '../moving/snapshot.ts'
 import { body, source } from '../behaviors/definition.ts'
 import type { Cell } from '../turns/cell.ts'
 import { Checkpoint } from '../turns/checkpoint.ts'
-import { RecordWriter } from './checkpoint-record.ts'
+import { traitsOf } from '../behaviors/traits.ts'
+import { unsavedCopiesOf } from './checkpoint-reader.ts'
+import { type PendingMove, RecordWriter } from './checkpoint-record.ts'
 import { CheckpointFailed, type TroupeError } from '../errors.ts'
 import type { LoadedBehavior } from '../behaviors/protocol.ts'
 import type { FailoverThread } from './thread.ts'
@@ -41,11 +44,11 @@ export class Checkpoints {
   /**
    * Stores what a replacement thread needs to respawn an actor that has been placed here, if the actor is revivable.
    */
-  placed(cell: Cell): void {
+  placed(cell: Cell, move?: PendingMove): void {
     const { vault } = this.#core.platform
     if (vault === undefined || !canBeRevived(cell)) return
     const sourceRecord = this.#sourceOf(cell)
-    const end = sourceRecord < 0 ? -1 : this.#writer.birth(cell, sourceRecord)
+    const end = sourceRecord < 0 ? -1 : this.#writer.birth(cell, sourceRecord, move)
     // The address may know a newer protocol than the code that runs here, as after a rollback.
     const { home, birth, serial } = cell.address
     const actor = { home, birth, serial, protocol: cell.loaded!.protocol }
@@ -70,15 +73,37 @@ export class Checkpoints {
     return record
   }
 
-  /** Saves an actor that has moved here. The spawn record is written last, because it marks the arrival as complete. */
-  arrived(cell: Cell): void {
+  /** Marks a copy whose state must be saved when it arrives. That takes time and memory, so the thread may end in it. */
+  offered(cell: Cell, from: number): void {
+    const { behavior } = cell.loaded!
+    if (behavior.checkpoint !== undefined || ('inner' in behavior[source] && keysToSave(cell) !== undefined))
+      this.placed(cell, ['offered', from])
+  }
+  unsavedCopiesOf(thread: number): (address: Address) => boolean {
+    return unsavedCopiesOf(this.#core, thread)
+  }
+  given(cell: Cell, to: number): void {
+    if (cell.record !== 0) this.placed(cell, ['given', to])
+  }
+  confirmed(cell: Cell): void {
+    if (cell.record !== 0) this.placed(cell)
+  }
+  /**
+   * Saves an actor that has moved here. The spawn record is written last, because it marks the arrival as complete.
+   * `unconfirmedBy`: the source, if it is on another node and may still take the actor back.
+   */
+  arrived(cell: Cell, unconfirmedBy?: number): void {
+    if (cell.record !== 0) {
+      for (const [key, value] of keysToSave(cell) ?? []) this.saveKey(cell, key, value)
+      if (cell.record === 0) return // the checkpoint store is full
+    }
     const { checkpoint } = cell.loaded!.behavior
     if (this.#core.platform.vault !== undefined && checkpoint !== undefined) {
       const created = this.#begin(cell, checkpoint)
       this.#save(created)
       if (cell.extra!.checkpoint === undefined) return // the checkpoint store is full
     }
-    this.placed(cell)
+    this.placed(cell, unconfirmedBy === undefined ? undefined : ['committed', unconfirmedBy])
   }
   /**
    * Rewrites the records of an actor whose move to a lost thread was rolled back, so that they carry its higher epoch.
@@ -257,6 +282,10 @@ function canBeRevived({ parent, extra, loaded }: Cell): boolean {
   const { behavior } = loaded!
   if (body in behavior || extra?.group !== undefined) return false
   return parent === undefined || extra?.name !== undefined || behavior.checkpoint !== undefined
+}
+
+function keysToSave({ loaded, state }: Cell): Iterable<readonly [string, unknown]> | undefined {
+  return traitsOf(loaded!.protocol)?.savedKeys?.(state as never)
 }
 
 /** True if the actor has an unfinished turn that may change its state. */

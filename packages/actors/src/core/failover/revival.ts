@@ -28,6 +28,7 @@ import * as life from '../supervision/lifecycle.ts'
 import { nameKey } from '../behaviors/protocol.ts'
 import { FIRST_REMOTE_THREAD } from '../platform.ts'
 import { spawnRecordsOf, type SavedActor, savedActors } from './checkpoint-reader.ts'
+import { judgeMoveInDoubt, type Verdict } from './moves-in-doubt.ts'
 import { threadNumbers } from '../values/local-numbers.ts'
 import { type LiveRoute, routeOf } from '../moving/live-route.ts'
 import type { FailoverThread } from './thread.ts'
@@ -174,8 +175,18 @@ export class Revival {
     const core = this.#core
     const { lost, quarantined } = this.#tasks[0]!
     this.readOtherVaults()
-    const names = await this.#revive(lost, quarantined)
-    if (lost[0]! < FIRST_REMOTE_THREAD && core.threadIds.self !== '') await this.#awaitOtherNodes()
+    const all = [...newest(core, lost)]
+    const inDoubt = new Set(all.filter(({ move }) => move !== undefined))
+    const certain = all.filter(saved => !inDoubt.has(saved))
+    const names = await this.#revive(certain, quarantined)
+    if (lost[0]! < FIRST_REMOTE_THREAD && core.threadIds.self !== '') await this.#awaitOtherNodes(inDoubt)
+    if (inDoubt.size > 0)
+      names.push(
+        ...(await this.#revive(
+          [...inDoubt].filter(saved => this.#judge(saved) === 'revive'),
+          quarantined,
+        )),
+      )
     for (const thread of lost) {
       core.platform.emptyVault(thread)
       if (thread >= FIRST_REMOTE_THREAD) this.#noticed.delete(thread) // a local thread's entry may be needed again
@@ -195,19 +206,24 @@ export class Revival {
   }
   /**
    * Waits for the reports of other nodes, which a new thread does not know at first. They may host actors that were
-   * spawned on the lost thread. A thread that started after the loss never reports, hence the timeout.
+   * spawned on the lost thread. A thread that started after the loss never reports, hence the timeout. It does not
+   * apply to the actors `inDoubt`, from which this removes those that live elsewhere.
    */
-  async #awaitOtherNodes(): Promise<void> {
+  async #awaitOtherNodes(inDoubt: Set<SavedActor>): Promise<void> {
     const { nodes, platform, stalls } = this.#core
     const until = platform.now() + OTHER_NODES_TIMEOUT_MS
     const hasReported = (thread: number): boolean =>
       this.#others.has(thread) || this.#hasReported(thread) || stalls.isBlocked(thread)
-    while (
-      !(nodes.areKnown && nodes.hosts.every(hasReported)) &&
-      platform.now() < until &&
-      !this.#core.phase.isStoppingAll
-    )
+    while (!this.#core.phase.isStoppingAll) {
+      // The route that proves this may be swept during a long wait.
+      for (const saved of inDoubt) if (this.#livesElsewhere(saved)) inDoubt.delete(saved)
+      const isComplete = (nodes.areKnown && nodes.hosts.every(hasReported)) || platform.now() >= until
+      if (isComplete && inDoubt.values().every(saved => this.#judge(saved) !== 'wait')) return
       await this.#core.sleep(POLL_INTERVAL_MS)
+    }
+  }
+  #judge(saved: SavedActor): Verdict {
+    return judgeMoveInDoubt(this.#core, saved, thread => this.#hasReported(thread))
   }
   #end(): void {
     this.#elsewhere.clear()
@@ -216,9 +232,9 @@ export class Revival {
     for (const run of this.onEnd.splice(0)) run()
   }
 
-  async #revive(lost: readonly number[], quarantined: ReadonlySet<ActorId>): Promise<string[]> {
+  async #revive(actors: readonly SavedActor[], quarantined: ReadonlySet<ActorId>): Promise<string[]> {
     const names: string[] = []
-    for (const saved of newest(this.#core, lost)) {
+    for (const saved of actors) {
       const { address, name } = saved
       if (this.#ended.has(address.id)) continue
       if (!this.#livesElsewhere(saved)) {
@@ -245,7 +261,7 @@ export class Revival {
     return route.epoch > epoch && !route.guessed && !this.#core.peers.hasLost(route.threadId)
   }
 
-  #place(cell: Cell, { epoch, hasState, keys }: SavedActor): void {
+  #place(cell: Cell, { epoch, hasState, keys, move }: SavedActor): void {
     const core = this.#core
     const { address } = cell
     const { routes, platform, outbound, timers, peers } = core
@@ -269,6 +285,7 @@ export class Revival {
     if (hasState) core.checkpoints.arrived(cell)
     else core.checkpoints.placed(cell)
     if (keys.length > 0) core.checkpoints.reviveKeys(cell, keys)
+    if (move?.[0] === 'committed' && more.name !== undefined) core.names.moved(more.name, address, platform.thread)
     // The actor of a key stops unless its host still knows it, or the key would get a second one.
     if (more.as !== undefined) this.onEnd.push(() => core.calls.orphaned(cell.parent!, cell))
     core.emit('revived', { actor: address.id, checkpoint: hasState })

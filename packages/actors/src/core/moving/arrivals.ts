@@ -3,6 +3,7 @@
 // Invariants:
 // - A copy runs no code before its commit, and is dropped if no commit arrives.
 // - The actor's mailbox arrives unchanged before the commit.
+// - The copy is in the vault before the source learns that it has arrived.
 import { inMessage } from '../actors/display-names.ts'
 import type { Address } from '../actors/address.ts'
 import { type ReceivedSnapshot, moveFailure } from './snapshot.ts'
@@ -86,6 +87,7 @@ export class Arrivals {
     if (this.#arrivals.get(route) !== arrival) return
     const { outbound, platform } = this.#core
     arrival.cell = route.cell = cell
+    this.#core.checkpoints.offered(cell, arrival.from)
     this.#core.stalls.noteGuest(arrival.from, route.address.home, (cell.parent ?? route.address).home)
     outbound.handoff(arrival.from, route.address, moveFrame.READY, arrival.ticket, arrival.epoch, platform.thread)
     this.installed(route)
@@ -124,6 +126,7 @@ export class Arrivals {
   ended(route: LiveRoute): void {
     const arrival = this.#arrivals.get(route)
     this.#arrivals.delete(route)
+    if (arrival?.cell !== undefined) this.#core.checkpoints.gone(arrival.cell)
     for (const frame of arrival?.waiting ?? []) this.#core.inbound.undeliverable(frame)
   }
 
@@ -137,6 +140,7 @@ export class Arrivals {
     const arrival = route && this.#arrivals.get(route)
     if (arrival?.from !== from || arrival.ticket !== ticket) return
     arrival.subscribers = numbersOf(value() as ThreadNumber[])
+    core.checkpoints.arrived(arrival.cell!, from < FIRST_REMOTE_THREAD ? undefined : from)
     // A partitioned node may undo its commit, so a copy from another node runs only after the source confirms.
     if (from < FIRST_REMOTE_THREAD) this.#activate(route!, arrival)
     else core.outbound.handoff(from, route!.address, moveFrame.ARRIVED, ticket, epoch, core.platform.thread)
@@ -153,6 +157,7 @@ export class Arrivals {
     const core = this.#core
     const cell = restored!
     this.#arrivals.delete(route)
+    if (from >= FIRST_REMOTE_THREAD) core.checkpoints.confirmed(cell)
     route.address.learn(cell.loaded!.protocol)
     route.committed(epoch, subscribers!, from)
     core.arrived(cell)
@@ -165,7 +170,6 @@ export class Arrivals {
       core.names.moved(cell.extra.name, route.address, route.self)
     core.routes.settled(route)
     core.routes.scheduleSweep()
-    core.checkpoints.arrived(cell)
     lifecycle.arrive(cell, true)
     for (const frame of waiting) core.inbound.takeIn(frame, cell)
     if (core.phase.isStoppingAll) void core.stop(cell.address, false)
@@ -183,6 +187,7 @@ export class Arrivals {
   #drop(route: LiveRoute): void {
     this.#arrivals.delete(route)
     route.cancelled()
+    if (route.cell !== undefined) this.#core.checkpoints.gone(route.cell)
     route.cell = undefined
     this.#core.takeover.check(route) // the actor's last known thread may have been lost meanwhile
     this.#core.checkClosed()

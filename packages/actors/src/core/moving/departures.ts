@@ -6,7 +6,7 @@
 // - The moves of one actor run in request order. Requests that are still queued follow the actor.
 // - While an offer is outstanding, the actor starts no turn and calls for it wait.
 // - A move waits for work under way (core/supervision/settling.ts). Only its commit cuts what is left.
-// - A commit is undone only if the target is lost before it reads the commit.
+// - A commit is undone only if the target is lost before it can have started the actor.
 // - A move to the actor's own thread upgrades it, if newer code is loaded (core/behaviors/registry.ts).
 import { ASKED } from '../frames/message.ts'
 import type { Asker } from '../actors/ask.ts'
@@ -84,6 +84,7 @@ export class Departure {
     const { address, extra } = cell
     const { subscribers } = route
     const { to } = request
+    if (to >= FIRST_REMOTE_THREAD) core.checkpoints.given(cell, to)
     cutContext(cell)
     cell.status = 'moved'
     core.left(cell)
@@ -113,7 +114,7 @@ export class Departure {
       else threadOf(cell).inbound.takeIn(pending, cell)
     }
   }
-  /** Undoes a commit that the target never read: the local copy continues with its mailbox and timers. */
+  /** Undoes a commit that the target never acted on: the local copy continues with its mailbox and timers. */
   undoCommit(route: LiveRoute): void {
     const { cell, sent, timers } = this
     const core = threadOf(cell)
@@ -564,11 +565,15 @@ export class Departures {
     return route !== undefined && route.phase === 'given' && stamp === route.epoch && this.#departures.has(route)
   }
   lost(thread: number): void {
+    let isUnsaved: ((address: Address) => boolean) | undefined
+    // Another node starts the actor only when this thread has confirmed the move.
+    const hasNotStarted = ({ address }: LiveRoute): boolean =>
+      thread >= FIRST_REMOTE_THREAD || (isUnsaved ??= this.#core.checkpoints.unsavedCopiesOf(thread))(address)
     for (const [route, departure] of [...this.#departures]) {
       if (departure.request.to !== thread) continue
       const gone = moveFailure(route.address, 'gone', `${this.#core.threadIds.describe(thread)} has ended`)
       if (route.phase === 'leaving') this.#abort(route, departure, gone)
-      else if (this.#core.nodes.isDown(thread)) this.#undoCommit(route, departure)
+      else if (hasNotStarted(route)) this.#undoCommit(route, departure)
       else route.updateLocation(thread, route.epoch)
     }
     this.loadable.lost(thread)

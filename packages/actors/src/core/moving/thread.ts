@@ -41,8 +41,15 @@ export interface MovingThread extends SupervisionThread {
      * committed move was undone because the target was lost.
      */
     leaving(cell: Cell): void
-    arrived(cell: Cell): void
+    arrived(cell: Cell, unconfirmedBy?: number): void
     returned(cell: Cell): void
+    /** On the target: the copy is ready. */
+    offered(cell: Cell, from: number): void
+    /** `given`: the source commits a move to another node. `confirmed`: the target may start such an actor. */
+    given(cell: Cell, to: number): void
+    confirmed(cell: Cell): void
+    /** Returns a test for the actors that a lost thread of this node was offered, and has not saved. */
+    unsavedCopiesOf(thread: number): (address: Address) => boolean
   }
   readonly feeds: SupervisionThread['feeds'] & {
     /**

@@ -10,8 +10,8 @@ type KeyCheckpoints<T> = {
 }
 
 /**
- * Returns the checkpoints of the calling actor's keys. They do not move, so set them again after a move. An actor that
- * is revived with any keeps its children, as if it had a `checkpoint`.
+ * Returns the checkpoints of the calling actor's keys. A move saves those that the trait `savedKeys` gives. An actor
+ * that is revived with any keeps its children, as if it had a `checkpoint`.
  */
 export function keyCheckpoints<T>(ctx: Sends): KeyCheckpoints<T> {
   const { core, cell } = receiver(ctx)
