@@ -20,10 +20,13 @@ import { SenderFences } from '../../src/core/moving/sender-fence.ts'
 import type { Core } from '../../src/core/thread/core.ts'
 import { Hub } from '../../src/runtime/hub/hub.ts'
 import { PathWriter } from '../../src/runtime/paths/writer.ts'
+import { node } from '../../src/index.ts'
+import { runCluster } from '../../src/testing/simulation/cluster.ts'
 import { SimLink } from '../../src/testing/simulation/link.ts'
 import { breaks } from '../fixtures/breaking.ts'
 import { confirmedTooEarly, liveAtCommit, sentBeforeConfirmation, takenBackInDoubt } from './broken-moves.ts'
-import { type Chances, runNodes } from './sim-program.ts'
+import { mover } from './sim-actors.ts'
+import { type Chances, LIMITS, runNodes } from './sim-program.ts'
 
 const SEEDS = Number(process.env['SEEDS'] ?? 50)
 const FIRST = Number(process.env['SEED'] ?? 0)
@@ -51,6 +54,37 @@ const WANTED = [
 function asIfMany(): Partial<Chances> {
   breaks(RollCalls.prototype, 'isMany', () => () => true)
   return { nodes: 5 }
+}
+
+/**
+ * Asks an actor whose origin is down, while the only node that knows its location is cut off. Fewer than one in a
+ * hundred random programs do that.
+ */
+async function askUnreportedOrphan(seed: number): Promise<string> {
+  let outcome = ''
+  await runCluster({ seed, counts: [2, 2, 2, 2, 2], limits: LIMITS, latency: 6, steps: 400_000 }, async cluster => {
+    const { nodes, scheduler } = cluster
+    const [origin, host, asker] = [nodes[2]!, nodes[3]!, nodes[4]!]
+    const ref = await asker.system.spawn(mover, undefined, { on: node(origin.name) })
+    ref.tell.go(node(host.name))
+    await scheduler.sleep(5_000)
+    const others = nodes.filter(one => one !== host && one !== origin)
+    for (const other of others) cluster.cut(host, other)
+    cluster.kill(origin)
+    while (asker.view.get(origin.id) !== 'down') await scheduler.sleep(5)
+    await scheduler.sleep(50)
+    const asked = ref
+      .with({ deadline: 5_000 })
+      .ask.inc()
+      .then(
+        () => 'answered',
+        (error: Error) => error.name,
+      )
+    await scheduler.sleep(200)
+    for (const other of others) cluster.mend(host, other)
+    outcome = await asked
+  })
+  return outcome
 }
 
 // Each error takes a stack, which nobody looks at here.
@@ -283,7 +317,8 @@ describe('a rule that is broken on purpose is found out', { timeout: 300_000 }, 
     expect(await shows(/still|heard of its end/, {}, 160)).toBe(true)
   })
   test('a roll call ends before all have answered', async () => {
-    const many = asIfMany()
+    asIfMany()
+    for (const seed of [1, 2, 3]) expect(await askUnreportedOrphan(seed)).toBe('answered')
     const cores = new WeakMap<RollCalls, NodeLosses>()
     breaks(NodeLosses.prototype, 'down', old => {
       return function (this: NodeLosses, ...args: Parameters<typeof old>) {
@@ -296,7 +331,7 @@ describe('a rule that is broken on purpose is found out', { timeout: 300_000 }, 
         queueMicrotask(() => cores.get(this)!.allPresent(id, [], chair))
       }
     })
-    expect(await shows(/does not answer|heard of its end: lost/, many, 378)).toBe(true)
+    for (const seed of [1, 2, 3]) expect(await askUnreportedOrphan(seed)).toBe('NodeLost')
   })
   test('nobody says where those are that were spawned on a node that is gone', async () => {
     breaks(Routes.prototype, 'isOrphan', () => () => false)

@@ -18,7 +18,7 @@ const LONG = 10_000
 const DEADLINE = 300
 /** ms that an answer that is due may take until it is heard. */
 const SLACK = 60
-const LIMITS = {
+export const LIMITS = {
   askDeadline: DEADLINE,
   turnLimit: 2_000,
   capacity: 10_000,

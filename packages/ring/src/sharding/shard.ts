@@ -15,7 +15,6 @@ import {
   type Later,
   type Ref,
   Refusal,
-  type Started,
   SystemClosed,
   thread,
   type Timer,
@@ -177,7 +176,12 @@ declareTraits(shard, {
 
 const savesKeysOf = (inner: AnyBehavior): boolean => !isHosted(inner) && hasCheckpoint(inner)
 
-async function start(ctx: Ctx, inner: AnyBehavior, settings: GroupSettings, why: Started): Promise<void> {
+async function start(
+  ctx: Ctx,
+  inner: AnyBehavior,
+  settings: GroupSettings,
+  why: 'spawned' | 'restarted' | 'moved' | 'revived',
+): Promise<void> {
   registerRouter(ctx, keyed(ctx, inner, shardProxy, settings.group))
   const { savesKeys } = ctx.state
   if (savesKeys) startSaving(ctx)
