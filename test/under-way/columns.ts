@@ -17,14 +17,14 @@ export interface Column extends Disturbance {
 export const UNRELATED_MODULE = new URL('./unrelated.ts', import.meta.url)
 const ALL: Host[] = ['plain', 'checkpoint', 'pool', 'singleton', 'sharded', 'persistent', 'replicated', 'available']
 const MOVABLE: Host[] = ['plain', 'checkpoint'] // of a pool, only the router would move
-const KEYED: Host[] = ['sharded', 'persistent', 'available']
+export const KEYED: Host[] = ['sharded', 'persistent', 'available']
 /** No actor moves in the middle of a turn, so an order with a shorter deadline fails. */
 const endsItsTurn = (row: RowName): boolean => ROWS[row].turn === undefined
 
 type FailingTurn = (stage: SimulatedStage, step: Step, props: Props) => Promise<unknown>
-const byFault: FailingTurn = ({ subject }, step, props) =>
+export const byFault: FailingTurn = ({ subject }, step, props) =>
   subject.with({ deadline: 20_000 }).ask.runAndFail(step, props)
-const byTransaction: FailingTurn = ({ system, subject }, step, props) =>
+export const byTransaction: FailingTurn = ({ system, subject }, step, props) =>
   transaction(system, [subject], async held => {
     await held.ask.run(step, props)
     throw new Error('on purpose')
@@ -82,7 +82,6 @@ export const COLUMNS: Record<string, Column> = {
   idle: { hosts: KEYED, cutsUnder: KEYED, idle: 2_000 },
   'hot upgrade': {
     hosts: ALL,
-
     upgrades: true,
     act: ({ system, next }) => system.upgrade(next),
   },

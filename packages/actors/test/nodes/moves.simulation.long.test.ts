@@ -57,12 +57,13 @@ function asIfMany(): Partial<Chances> {
 }
 
 /**
- * Asks an actor whose origin is down, while the only node that knows its location is cut off. Fewer than one in a
- * hundred random programs do that.
+ * Asks an actor whose origin is down, while the only node that knows its location is cut off. Random programs
+ * do that too rarely.
  */
 async function askUnreportedOrphan(seed: number): Promise<string> {
   let outcome = ''
-  await runCluster({ seed, counts: [2, 2, 2, 2, 2], limits: LIMITS, latency: 6, steps: 400_000 }, async cluster => {
+  const options = { seed, counts: [2, 2, 2, 2, 2], limits: LIMITS, latency: 6, steps: 400_000, room: 1 << 20 }
+  await runCluster(options, async cluster => {
     const { nodes, scheduler } = cluster
     const [origin, host, asker] = [nodes[2]!, nodes[3]!, nodes[4]!]
     const ref = await asker.system.spawn(mover, undefined, { on: node(origin.name) })
