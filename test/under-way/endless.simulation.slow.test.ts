@@ -4,12 +4,13 @@ import { persistent } from '@troupe/actors/persistent'
 import { type Simulation, simulateNodes } from '@troupe/actors/testing'
 import { available, sharded } from '@troupe/ring'
 import { counter, mergeable } from '@troupe/ring/mergeable'
-import { expect, test } from 'vitest'
+import { beforeEach, expect, test } from 'vitest'
 
 const KEYS = ['p', 'q', 'r', 's', 't', 'u']
 let loops = 0
+beforeEach(() => void (loops = 0))
 
-const loop = goroutine(import.meta, 'loop', async ctx => {
+const loop = goroutine(import.meta, 'loop', async (ctx, _argument?: unknown) => {
   loops++
   try {
     for (;;) await ctx.sleep(1_000)
@@ -71,15 +72,35 @@ const saved = behavior(import.meta, {
   },
 })
 const wait = goroutine(import.meta, 'wait', ctx => ctx.sleep(1e9))
+type Way =
+  | 'always'
+  | 'once'
+  | 'until aborted'
+  | `with ${'other arguments' | 'a channel' | 'its result' | 'its mailbox'}`
 const starter = behavior(import.meta, {
   name: 'starter',
-  state: (way: 'always' | 'once' | 'until aborted') => way,
+  state: (way: Way) => way,
   started(ctx, why) {
     if (ctx.state === 'once' && why === 'moved') return
-    const task = ctx.go(wait())
+    const changing = ctx.state === 'with a channel' ? ctx.channel() : ctx.state === 'with other arguments' && ctx.now()
+    const task = ctx.go(loop({ self: ctx.self, changing }))
+    if (ctx.state === 'with its result') void task.done
+    if (ctx.state === 'with its mailbox') void task.mailbox
     if (ctx.state === 'until aborted') ctx.signal.addEventListener('abort', () => void task.stop())
   },
-  handlers: { go: ctx => void ctx.go(wait()) },
+  handlers: { go: ctx => void ctx.go(loop({ self: ctx.self, changing: false })) },
+})
+const caller = behavior(import.meta, {
+  name: 'caller',
+  state: () => ({}),
+  started: ctx => void ctx.go(loop(ctx.self)),
+  handlers: { wake() {} },
+})
+const mergingCaller = behavior(import.meta, {
+  name: 'merging caller',
+  state: () => mergeable({ count: counter() }),
+  started: ctx => void ctx.go(loop(ctx.self)),
+  handlers: { wake() {} },
 })
 const mergingPoller = behavior(import.meta, {
   name: 'merging poller',
@@ -152,15 +173,59 @@ test('an actor with checkpoints resumes after a leave has cut its turn', () =>
     expect([await ref.ask.add(), await witness.ask.add()]).toEqual([3, 2])
   }))
 
-test.for(['always', 'once', 'until aborted'] as const)('only a doubled goroutine of started() is reported: %s', way =>
+test.for<[Way, number]>([
+  ['always', 1],
+  ['once', 1],
+  ['until aborted', 1],
+  ['with other arguments', 3],
+  ['with a channel', 3],
+  ['with its result', 3],
+  ['with its mailbox', 3],
+])('a move replaces the goroutine of started(), or reports that it runs twice: %s', ([way, copies]) =>
   onNodes(async (a, _b, reports) => {
     const ref = await a.spawn(starter, way)
     for (const name of ['b', 'c']) {
       await ref.ask.go()
       await ref.move(node(name))
     }
+    await a.sleep(100)
+    expect(loops).toBe(copies + 2)
     await a.sleep(11_000)
-    expect(reports).toEqual(way === 'always' ? [expect.stringContaining("'wait' of 'starter' runs twice")] : [])
+    expect(reports).toEqual(copies > 1 ? [expect.stringContaining("'loop' of 'starter' runs twice")] : [])
+  }),
+)
+
+test.for(
+  (['sharded', 'persistent', 'available', 'available everywhere'] as const).flatMap(host =>
+    (['drain', 'leave', 'join'] as const).map(change => [host, change] as const),
+  ),
+)('each %s key has one goroutine of started() after a %s', ([host, change]) =>
+  simulateNodes(1, async cluster => {
+    const copies = host === 'available' ? 2 : Infinity
+    const inner =
+      host === 'sharded'
+        ? caller
+        : host === 'persistent'
+          ? persistent(caller)
+          : available(mergingCaller, { durable: false, copies })
+    const kind = sharded(inner, { shards: 6 })
+    const [a, b] = [cluster.system('a'), cluster.system('b')]
+    const [group] = await Promise.all(cluster.names.map(name => cluster.system(name).spawn(kind)))
+    await a.sleep(2_000)
+    const reports: unknown[] = []
+    for (const name of cluster.names)
+      for (const event of ['log', 'fault', 'deadLetter'] as const)
+        cluster.system(name).on(event, data => reports.push(data))
+    for (const key of KEYS) await group!.at(key).ask.wake()
+    const startedAt = a.now()
+    await (change === 'join' ? (await cluster.join('d')).spawn(kind) : b[change]())
+    expect(a.now() - startedAt).toBeLessThan(5_000)
+    await a.sleep(5_000)
+    expect({ loops, reports }).toEqual({ loops: KEYS.length, reports: [] })
+    for (const key of KEYS) await group!.at(key).ask.wake()
+    await a.sleep(100)
+    // Where every node has a copy, every node may have an actor.
+    if (host !== 'available everywhere' || change !== 'join') expect(loops).toBe(KEYS.length)
   }),
 )
 

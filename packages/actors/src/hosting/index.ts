@@ -36,7 +36,16 @@ export {
   trackLock,
 } from './detached.ts'
 export { sinceStateLoss } from './keys/state-loss.ts'
-export { FLUSH, isWorking, PASSIVATE_IF_IDLE, stopAsIdle, stopIfIdle, stopsLast, watchAs } from './lifetime.ts'
+export {
+  FLUSH,
+  isWorking,
+  PASSIVATE_IF_IDLE,
+  stopAsIdle,
+  stopIfIdle,
+  stopIfRenewable,
+  stopsLast,
+  watchAs,
+} from './lifetime.ts'
 export { allowEviction, shedIfOverloaded } from './overload/key-load.ts'
 export type { SimulatedTime } from '../core/platform.ts'
 export {

@@ -6,7 +6,7 @@ import type { AnyRef } from '../api/ref.ts'
 import type { ActorRef } from '../core/actors/ref.ts'
 import type { Context } from '../core/context/context.ts'
 import type { RoutedRef } from '../core/actors/keyed-ref.ts'
-import { hasWork, WAS_IDLE } from '../core/supervision/idle.ts'
+import { hasOnlyStartedWork, hasWork, WAS_IDLE } from '../core/supervision/idle.ts'
 import { receiver, type Sends } from './host.ts'
 import { warnOfDropped } from '../core/supervision/standing-work.ts'
 
@@ -29,6 +29,19 @@ export function isWorking(ctx: Sends, ref?: AnyRef): boolean {
 export function stopIfIdle(ctx: Sends, ref: AnyRef): Promise<boolean> {
   const { core, cell } = receiver(ctx)
   return core.calls.stopIfIdle((ref as unknown as ActorRef).address, cell)
+}
+
+/**
+ * For a key that another node serves now: stops its actor on this thread, if only goroutines and pipes of `started`
+ * keep it awake. If this returns true, start the key on that node, where the hook begins them again.
+ */
+export function stopIfRenewable(ctx: Sends, ref: AnyRef): boolean {
+  const { core } = receiver(ctx)
+  const cell = core.directory.at(core.routes.of((ref as unknown as ActorRef).address))
+  if (cell === undefined || !hasOnlyStartedWork(cell)) return false
+  warnOfDropped(cell, 'another node serves it now')
+  void core.stop(cell.address, true)
+  return true
 }
 
 /** Like `ctx.stop()`, for an idle actor. It warns of the timers, watches and children that a message has asked for. */

@@ -9,6 +9,7 @@ import type { Started, Stopping } from '../core/behaviors/definition.ts'
 import type { Context } from '../core/context/context.ts'
 import { SpawnFailed, TroupeError } from '../core/errors.ts'
 import { beginStopping, reincarnate } from '../core/supervision/lifecycle.ts'
+import { watchForDoubles } from '../core/supervision/started-goroutines.ts'
 import * as turns from '../core/turns/turns.ts'
 import type { Claimed } from '../store/contract.ts'
 import type { Failed } from '../store/group-commit.ts'
@@ -193,14 +194,16 @@ export class KeyLifecycle {
       if (storedState.isMigrated) data.transact(() => {})
       return started()
     }
+    const endDoubles = cell.extra!.origins === undefined ? undefined : watchForDoubles(cell)
     turns.hook(
       cell,
       'started',
       // Through the loaded behavior, which a simulation has instrumented. It calls `runStarted`.
       ctx => cell.loaded!.behavior.started!(ctx, this.#why),
       error => {
-        if (error !== undefined) this.#failStart(error)
-        else if (startReminders === undefined) started()
+        if (error !== undefined) return this.#failStart(error)
+        endDoubles?.()
+        if (startReminders === undefined) started()
         else startReminders.whenCompared(started)
       },
     )

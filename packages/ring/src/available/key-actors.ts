@@ -14,6 +14,7 @@ import {
   refreshLiveAnswers,
   slotOf,
   stopIfIdle,
+  stopIfRenewable,
 } from '@troupe/actors/hosting'
 import type { UntypedRef } from '../sharding/keys/keyed-actor.ts'
 import { replicaActor } from './replica-actor.ts'
@@ -27,6 +28,8 @@ interface KeyActor {
   readonly ref: UntypedRef
   /** When the actor last received a message or was found working, in ms by `clock`. */
   usedAt: number
+  /** True if a message has come since the last `endDisplaced`. */
+  wasCalled: boolean
   /** The messages held for the key's next actor while this one stops. */
   held: Delivery[] | undefined
 }
@@ -73,6 +76,7 @@ export class KeyActors {
   #at(key: string): KeyActor {
     const actor = this.#actors.get(key) ?? this.#spawn(key)
     actor.usedAt = clock(this.#scope)
+    actor.wasCalled = true
     return actor
   }
   #spawn(key: string): KeyActor {
@@ -82,7 +86,7 @@ export class KeyActors {
       as,
       pinned: true,
     }) as unknown as UntypedRef
-    const actor: KeyActor = { ref, usedAt: clock(ctx), held: undefined }
+    const actor: KeyActor = { ref, usedAt: clock(ctx), wasCalled: true, held: undefined }
     this.#actors.set(key, actor)
     this.#count(key, 1)
     ctx.watch(ref, 'ended', key, ref.id)
@@ -118,7 +122,7 @@ export class KeyActors {
   /** Takes over the actors that have moved with the host, which still watches them. */
   adopt(refs: ReadonlyMap<string, UntypedRef>): void {
     for (const [key, ref] of refs) {
-      this.#actors.set(key, { ref, usedAt: clock(this.#scope), held: undefined })
+      this.#actors.set(key, { ref, usedAt: clock(this.#scope), wasCalled: true, held: undefined })
       this.#count(key, 1)
     }
   }
@@ -150,6 +154,19 @@ export class KeyActors {
     for (const actor of this.#actors.values()) refuseHeld(actor)
   }
 
+  /**
+   * Stops the actors of these shards whose `started` has begun goroutines, and returns their keys. They would never be
+   * idle, and so run for ever beside the actors of the node that serves the shards now.
+   */
+  endDisplaced(shards: ReadonlySet<number>): string[] {
+    const keys: string[] = []
+    for (const [key, actor] of this.#actors) {
+      if (!shards.has(slotOf(key, this.#settings.shards))) continue
+      if (!actor.wasCalled && stopIfRenewable(this.#scope, actor.ref)) keys.push(key)
+      actor.wasCalled = false
+    }
+    return keys
+  }
   endIdle(): void {
     const { idle } = this.#settings
     if (idle === Infinity) return

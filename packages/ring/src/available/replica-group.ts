@@ -608,7 +608,10 @@ export class ReplicaGroup implements ReplicaActorHost {
       this.#standInBytes.delete(shard)
       this.#store.forget(shard)
     }
-    if (!this.isPaused) this.actors.endIdle()
+    if (!this.isPaused) {
+      this.actors.endIdle()
+      this.router.handOverGoroutines()
+    }
     await this.seek()
   }
   #removeAbsentMembers(): void {

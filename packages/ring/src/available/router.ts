@@ -5,7 +5,16 @@
 // Invariant: messages for a shard keep going to the same node until the preferred owner has caught up with it. So
 // callers do not see an older state when a node comes back.
 import { ActorStopped, type AnyBehavior, type Context, type Later, type Ref, SystemClosed } from '@troupe/actors'
-import { clock, detached, type LastingScope, readCall, remainingTime, slotOf, rulesOf } from '@troupe/actors/hosting'
+import {
+  clock,
+  detached,
+  FLUSH,
+  type LastingScope,
+  readCall,
+  remainingTime,
+  slotOf,
+  rulesOf,
+} from '@troupe/actors/hosting'
 import type { Replica } from './protocol/replica.ts'
 import type { Reach } from './protocol/replicator.ts'
 import { copyOf, covers, type VersionVector } from '../mergeable/version-vector.ts'
@@ -85,6 +94,27 @@ export class Router {
    */
   heard(shard: number): void {
     if (this.#pendingRoutes.has(shard)) this.#choose(shard)
+  }
+
+  /** Lets the goroutines that `started` has begun follow their keys, once another node serves those. */
+  handOverGoroutines(): void {
+    const { shards } = this.#host.settings
+    const displaced = new Set(
+      Array.from({ length: shards }, (_, shard) => shard).filter(shard => this.#isDisplaced(shard)),
+    )
+    if (displaced.size === 0) return
+    for (const key of this.#actors.endDisplaced(displaced))
+      this.#host.hostAt(this.#routes.get(slotOf(key, shards))!)!.tell.run(MAX_HOPS, key, FLUSH)
+  }
+  #isDisplaced(shard: number): boolean {
+    if (this.#actors.countIn(shard) === 0) return false
+    const { node, settings } = this.#host
+    const to = this.#routes.get(shard) ?? node
+    if (to === node || this.#host.hostAt(to) === undefined) return false
+    // `merged` and local reads run on every owner
+    if (settings.merged === undefined && settings.copies !== Infinity) return true
+    const { nodes, owners } = this.#host.reach(shard)
+    return !nodes.slice(0, owners).includes(node)
   }
 
   #seenAt(node: string, shard: number): VersionVector {

@@ -192,7 +192,8 @@ export class Spawning {
     if (by === undefined && options.on === undefined)
       this.goroutines.add(address.home, address.protocol.number, outcome)
     if (parent === undefined) return started
-    if (by!.turn?.method.name === 'started') noteStartedGoroutine(by!, address, outcome)
+    // The last item of `init` is the goroutine's mailbox.
+    if (by!.turn?.method.name === 'started') noteStartedGoroutine(by!, address, init.slice(0, -1), outcome)
     const { directory, calls } = this.#core
     const child = directory.at(address)
     const parentCell = directory.at(parent)

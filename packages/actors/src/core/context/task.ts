@@ -7,6 +7,7 @@
 // - The mailbox is an ordinary channel. The caller's thread creates it, and closes it when the goroutine has ended.
 import type { Address } from '../actors/address.ts'
 import { fromRefusal } from '../declared-refusals.ts'
+import { noteTaskInUse } from '../supervision/started-goroutines.ts'
 import type { Cell } from '../turns/cell.ts'
 import { Channel } from '../channels/ends.ts'
 import {
@@ -25,7 +26,7 @@ import { type ContextThread, type ScopeOwner, threadOf } from './thread.ts'
 
 /** The handle of a goroutine that `go` returns. */
 export class Task {
-  readonly mailbox: Channel['sender']
+  readonly #mailbox: Channel['sender']
   readonly #core: ContextThread
   readonly #address: Address
   readonly #by: Cell | undefined
@@ -37,7 +38,7 @@ export class Task {
     this.#core = core
     this.#by = by
     this.#address = address
-    this.mailbox = mailbox.sender
+    this.#mailbox = mailbox.sender
     ended.catch((error: unknown) => this.#reportUnobserved(error))
     this.#ended = ended.catch((error: unknown) => {
       throw this.#reason(error)
@@ -50,10 +51,15 @@ export class Task {
   get id(): ActorId {
     return this.#address.id
   }
+  get mailbox(): Channel['sender'] {
+    if (this.#by?.extra?.origins !== undefined) noteTaskInUse(this.#by, this.#address)
+    return this.#mailbox
+  }
   /** Resolves with the goroutine's result, or rejects with the error that its body threw. */
   get done(): Promise<unknown> {
     flush(this.#by)
     if (this.#done === undefined) {
+      if (this.#by?.extra?.origins !== undefined) noteTaskInUse(this.#by, this.#address)
       const ended = this.#by === undefined ? this.#ended : this.#endedAfterMessages(this.#by)
       this.#done = this.#core.noted(ended, `the end of ${this.id}`)
       this.#done.catch(() => {}) // The caller may attach its handler later.

@@ -8,6 +8,7 @@
 // - `hasWork` is synchronous. For remote children and askers it uses the last answer, and queries again for the next
 //   check. It assumes work until the first answer.
 // - An actor that `stopIfIdle` stops starts no turn between the check and its end.
+import type { Address } from '../actors/address.ts'
 import { grantsLeases } from '../behaviors/traits.ts'
 import type { Cell } from '../turns/cell.ts'
 import { TIMED } from '../frames/message.ts'
@@ -16,6 +17,7 @@ import type { Turn } from '../turns/turn.ts'
 import { threadOf } from './thread.ts'
 import { hasWorkUnderWay } from '../turns/under-way.ts'
 import { awaitsTimer, warnOfDropped } from './standing-work.ts'
+import { isStartedGoroutine, startedGoroutines } from './started-goroutines.ts'
 
 export const WAS_IDLE = 'it was idle'
 
@@ -24,7 +26,26 @@ export function hasWork(cell: Cell, asking?: Turn): boolean {
   // Do not short-circuit these checks: each clears a flag or queries other threads for the next idle check.
   const hasCalledItself = takeSelfCalls(cell)
   const childrenWork = hasWorkingChildren(cell)
-  return owesReplies(cell) || childrenWork || hasCalledItself || hasOwnWork(cell, asking)
+  return (
+    owesReplies(cell) ||
+    childrenWork ||
+    hasCalledItself ||
+    hasOwnWork(cell, asking) ||
+    hasWorkUnderWay(cell) ||
+    Boolean(cell.extra?.pipes?.size)
+  )
+}
+
+/** True if the actor is between turns, and has goroutines of `started`, but no work that this hook has not begun. */
+export function hasOnlyStartedWork(cell: Cell): boolean {
+  const { extra } = cell
+  if (extra?.origins === undefined || isInTurn(cell) || startedGoroutines(cell).length === 0) return false
+  const entries = [...(extra.underWay?.entries ?? [])]
+  if (entries.length === 0 ? hasWorkUnderWay(cell) : entries.some(work => !work.isBegunByStarted)) return false
+  const isAtWork = (child: Cell): boolean => !isStartedGoroutine(cell, child.address) && hasWork(child)
+  const mayWork = (child: Address): boolean => !isStartedGoroutine(cell, child) && !extra.idleChildren?.has(child.id)
+  if (extra.children().some(isAtWork) || extra.remoteChildren?.values().some(mayWork)) return false
+  return !owesReplies(cell) && !hasOwnWork(cell, undefined)
 }
 
 /** True if a keyed actor has sent itself a message since the last check. Clears the flag. */
@@ -39,9 +60,8 @@ function hasOwnWork(cell: Cell, asking: Turn | undefined): boolean {
   if (status !== 'running' || mailbox?.count) return true
   if ([turn, ...(extra?.concurrentTurns ?? [])].some(open => open !== undefined && open !== asking && !isOwnCall(open)))
     return true
-  if (hasWorkUnderWay(cell)) return true
   if (extra === undefined) return false
-  if (extra.run !== undefined || extra.interleavedQueue?.count || extra.pipes?.size || awaitsTimer(cell)) return true
+  if (extra.run !== undefined || extra.interleavedQueue?.count || awaitsTimer(cell)) return true
   if (extra.feed?.hasListeners === true || extra.transactions?.hasWork === true) return true
   if (extra.timers?.size && grantsLeases(cell.address.protocol)) return true
   const isResult = (argument: unknown): boolean => !(argument instanceof UserTimer)

@@ -144,12 +144,16 @@ export function arrive(cell: Cell, runsHook: boolean): void {
 function runStartedHook(cell: Cell, why: 'moved' | 'revived'): void {
   const { started } = cell.loaded!.behavior
   if (started === undefined) return hasStarted(cell, why)
-  if (cell.extra?.origins !== undefined) watchForDoubles(cell)
+  const endDoubles = cell.extra?.origins === undefined ? undefined : watchForDoubles(cell)
   turns.hook(
     cell,
     'started',
     ctx => started(ctx, why),
-    error => (error === undefined ? hasStarted(cell, why) : startFailed(cell, why, error)),
+    error => {
+      if (error !== undefined) return startFailed(cell, why, error)
+      endDoubles?.()
+      hasStarted(cell, why)
+    },
   )
 }
 

@@ -1,9 +1,13 @@
 // Knows which goroutines an actor's `started` hook has begun. They outlive a move, after which that hook runs again.
 //
-// Invariant: each is listed among the actor's `origins`, which move with it, until it ends or the actor moves without it.
+// Invariants:
+// - Each is listed among the actor's `origins`, which move with it, until it ends or the actor moves without it.
+// - One is stopped only if the hook has begun it again with equal arguments, and nobody has taken its result or its
+//   mailbox. Any other may have work of its own, so it gets only a warning.
 import type { Address } from '../actors/address.ts'
 import { layersIn } from '../behaviors/traits.ts'
 import type { Cell } from '../turns/cell.ts'
+import { argumentText } from './argument-text.ts'
 import { threadOf } from './thread.ts'
 
 /** How long a goroutine may run beside its successor. It exceeds the time that a stopped one has to clean up. */
@@ -12,12 +16,22 @@ const LABEL_PREFIX = '~goroutine '
 
 const labelOf = ({ id }: Address): string => LABEL_PREFIX + id
 
-export function noteStartedGoroutine(cell: Cell, goroutine: Address, outcome: Promise<unknown>): void {
+export function noteStartedGoroutine(cell: Cell, goroutine: Address, args: unknown[], outcome: Promise<unknown>): void {
   const origins = (cell.ensureExtra().origins ??= new Map())
   const label = labelOf(goroutine)
   const forget = (): void => void origins.delete(label)
-  origins.set(label, 'started')
+  const text = argumentText([goroutine.protocol.name, ...args])
+  origins.set(label, text === undefined ? 'started' : `started as ${text}`)
   outcome.then(forget, forget)
+}
+
+/** Keeps a goroutine from being replaced, because somebody has taken its result or its mailbox. */
+export function noteTaskInUse(cell: Cell, goroutine: Address): void {
+  if (isStartedGoroutine(cell, goroutine)) cell.extra!.origins!.set(labelOf(goroutine), 'started')
+}
+
+export function isStartedGoroutine({ extra }: Cell, child: Address): boolean {
+  return extra?.origins?.has(labelOf(child)) === true
 }
 
 /** True if the goroutine's actor is still here, and its `started` has begun it beside work that ends with `ctx`. */
@@ -27,13 +41,33 @@ export function endsWithContext(goroutine: Cell): boolean {
   return extra?.underWay?.isBegunByStarted === true && extra.origins?.has(labelOf(goroutine.address)) === true
 }
 
-/** Called before `started` runs again. Warns later if it has begun a goroutine whose predecessor still runs. */
-export function watchForDoubles(cell: Cell): void {
-  const core = threadOf(cell)
+/** Called before `started` runs again. Call the result after it, to deal with the goroutines that it has doubled. */
+export function watchForDoubles(cell: Cell): (() => void) | undefined {
   const origins = cell.extra!.origins!
   const earlier = new Set(startedGoroutines(cell).map(labelOf))
   for (const label of origins.keys()) if (label.startsWith(LABEL_PREFIX) && !earlier.has(label)) origins.delete(label)
-  if (earlier.size === 0) return
+  if (earlier.size === 0) return undefined
+  return () => {
+    stopReplaced(cell, earlier)
+    warnOfDoubles(cell, earlier)
+  }
+}
+
+/** Stops one earlier goroutine for each equal one that is new. */
+function stopReplaced(cell: Cell, earlier: ReadonlySet<string>): void {
+  const { origins } = cell.extra!
+  for (const [origin, equal] of Map.groupBy(startedGoroutines(cell), goroutine => origins!.get(labelOf(goroutine)))) {
+    if (origin === 'started') continue
+    const old = equal.filter(goroutine => earlier.has(labelOf(goroutine)))
+    for (const goroutine of old.slice(0, equal.length - old.length)) {
+      origins!.delete(labelOf(goroutine))
+      void threadOf(cell).stop(goroutine, false)
+    }
+  }
+}
+
+function warnOfDoubles(cell: Cell, earlier: ReadonlySet<string>): void {
+  const core = threadOf(cell)
   core.later(MAX_OVERLAP_MS, () => {
     if (cell.status !== 'running') return
     for (const [name, all] of Map.groupBy(startedGoroutines(cell), ({ protocol }) => protocol.name)) {
@@ -48,7 +82,8 @@ export function watchForDoubles(cell: Cell): void {
   })
 }
 
-function startedGoroutines({ extra }: Cell): Address[] {
+export function startedGoroutines(cell: Cell): Address[] {
+  const { extra } = cell
   const children = [...extra!.children().map(({ address }) => address), ...(extra!.remoteChildren?.values() ?? [])]
-  return children.filter(child => extra!.origins?.has(labelOf(child)))
+  return children.filter(child => isStartedGoroutine(cell, child))
 }

@@ -75,8 +75,11 @@ interface Body {
   finish(error: TroupeError | undefined): void
 }
 
-/** Who has made an actor set up a timer, a watch, a subscription or a child (core/supervision/standing-work.ts). */
-export type WorkOrigin = 'started' | 'message'
+/**
+ * Who has made an actor set up a timer, a watch, a subscription or a child (core/supervision/standing-work.ts). A
+ * goroutine that may be replaced also has its name and arguments here (core/supervision/started-goroutines.ts).
+ */
+export type WorkOrigin = 'started' | 'message' | `started as ${string}`
 
 const NONE: readonly number[] = []
 
