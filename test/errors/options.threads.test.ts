@@ -1,13 +1,14 @@
 // A misspelt or mistyped option is named, in an error or in a warning, and correct options cause neither.
 import { balancePolicy, behavior, createSystem, pool } from '@troupe/actors'
 import { client } from '@troupe/actors/client'
+import { connect } from '@troupe/actors/dashboard'
 import { anyone, door, gateway } from '@troupe/actors/http'
 import { observe } from '@troupe/actors/metrics'
-import { postgres, postgresSchema } from '@troupe/actors/persistent'
+import { persistent, postgres, postgresSchema } from '@troupe/actors/persistent'
 import { judge, register } from '@troupe/actors/testing'
 import { fenced } from '@troupe/lock'
 import { replicated } from '@troupe/paxos'
-import { copies, sharded } from '@troupe/ring'
+import { copies, ring, sharded } from '@troupe/ring'
 import { afterAll, expect, test, vi } from 'vitest'
 import { shop } from './shop.ts'
 
@@ -49,6 +50,9 @@ test.each<[options: object, call: (options: never) => unknown]>([
   [{ within: 1, group: 'a' }, options => copies(system, shop, options)],
   [{ idel: 1 }, options => sharded(shop, options)],
   [{ durable: 'false' }, options => replicated(shop, options)],
+  [{ idle: 1 }, options => Reflect.apply(persistent, undefined, [shop, options])],
+  [{ url: 'http://localhost', tokn: 'a' }, connect],
+  [{ bounds: 2 }, options => ring(['a']).assign(['k'], options)],
   [{ sise: 1 }, options => pool(shop, options)],
 ])('%j', async (options, call) => {
   expect(await complaintsOf(() => call(options as never))).toContain(Object.keys(options).at(-1))
@@ -59,4 +63,7 @@ test('a warning comes once, and not for correct or undefined options', async () 
   expect(await complaintsOf(wrong)).toMatch(/"dedline"; there are deadline, signal, caller, idempotencyKey$/)
   expect(await complaintsOf(wrong)).toBe('')
   expect(await complaintsOf(() => ref.with({ deadline: 1, signal: undefined }))).toBe('')
+  const dashboard = { url: 'http://localhost', token: 'a', port: 80, close() {} }
+  const correct = (): unknown => [connect(dashboard), [shop].map(persistent), ring(['a']).assign(['k'], { bound: 2 })]
+  expect(await complaintsOf(correct)).toBe('')
 })

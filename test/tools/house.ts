@@ -73,6 +73,7 @@ const ROOMS: readonly Room[] = [
   room('nodes', /^packages\/ring\/src\/hashing\/(node|ring-error)\.ts$/, NOTHING, true),
   room('hash', /^packages\/ring\/src\/hashing\/hash\//, /^node:crypto$/),
   room('strategies', /^packages\/ring\/src\/hashing\/strategies\//, NOTHING, true),
+  room('warning', /^packages\/ring\/src\/hashing\/option-warning\.ts$/, NOTHING),
   room('ring', /^packages\/ring\/src\/hashing\/(ring|options|plan|preference|description)\.ts$/, NOTHING, true),
   room('mergeable', /^packages\/ring\/src\/mergeable\/(?!text|codec|index)/, NOTHING, true),
   room('text', /^packages\/ring\/src\/mergeable\/text\.ts$/, /^(node:(module|url)|yjs)$/),

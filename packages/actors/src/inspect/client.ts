@@ -6,6 +6,7 @@
 // - An error has a status of STATUS_OF_ERROR, and the body `{ code, message }`.
 // The link to the page has the token in its fragment, `#token=…`, which browsers send to no server.
 import { eventsOf } from '../client/event-stream.ts'
+import { warnOfOptions } from '../client/option-warnings.ts'
 import {
   InspectError,
   type InspectErrorCode,
@@ -27,7 +28,10 @@ export interface ConnectOptions {
 const VIEW_TIMEOUT_MS = 15_000
 
 /** Returns the inspector of the dashboard at a URL. It sends nothing until it is used. */
-export function connect({ url, token }: ConnectOptions): Inspector {
+export function connect(options: ConnectOptions): Inspector {
+  // A whole dashboard is a valid argument, and has more fields.
+  if (!('close' in Object(options))) warnOfOptions('connect', options, { url: 'string or object', token: 'string' })
+  const { url, token } = options
   const base = new URL(url)
   const secret = token ?? new URLSearchParams(base.hash.slice(1)).get('token') ?? ''
   if (!/^[\x21-\x7e]*$/.test(secret))

@@ -8,6 +8,7 @@ import type { AnyBehavior } from '../api/behavior.ts'
 import type { Turn as AnyContext } from '../api/identity.ts'
 import { checkInner } from '../api/inner-behavior.ts'
 import { copySchemas } from '../api/takes.ts'
+import { warnOnce } from '../client/option-warnings.ts'
 import type { CallKey } from '../core/actors/call.ts'
 import { DeferredReply } from '../core/actors/deferred-reply.ts'
 import type { KeyedRefs } from '../core/actors/keyed-ref.ts'
@@ -60,7 +61,11 @@ declareTraits(wrap, { label: '' })
  * transaction, which is stored before its reply leaves. The system needs a `dataDir` or a `store`. Throws InvalidCall if
  * a handler interleaves.
  */
-export function persistent<B extends AnyBehavior>(behavior: B): B {
+export function persistent<B extends AnyBehavior>(behavior: B): B
+export function persistent<B extends AnyBehavior>(behavior: B, options?: unknown): B {
+  // `behaviors.map(persistent)` passes an index, which has no keys.
+  for (const name of Object.keys(options ?? {}))
+    warnOnce(`persistent: there is no option ${JSON.stringify(name)}; give options to sharded(), or to createSystem()`)
   return wrap(behavior as unknown as BehaviorValue) as unknown as B
 }
 

@@ -10,6 +10,7 @@ import { describeRing } from './description.ts'
 import { hashNamed, type HashName } from './hash/hash.ts'
 import type { Key } from './hash/key-bytes.ts'
 import { nodesOf, type NodeSpec, type RingNode } from './node.ts'
+import { warnOfAssignOptions } from './option-warning.ts'
 import { resolveOptions, type RingOptions } from './options.ts'
 import { placementOf, type Placement, type Settings, type Strategy } from './strategies/placement.ts'
 import { planOf, type Plan, type PlannableRing } from './plan.ts'
@@ -105,10 +106,9 @@ class PlacedRing implements Ring, PlannableRing {
       )
     return preferenceList(this.#placement, this.#zones, key, count).map(node => this.#ids[node]!)
   }
-  assign<K extends Key>(
-    keys: Iterable<K>,
-    { bound = DEFAULT_LOAD_BOUND }: { readonly bound?: number } = {},
-  ): Map<K, string> {
+  assign<K extends Key>(keys: Iterable<K>, options: { readonly bound?: number } = {}): Map<K, string> {
+    warnOfAssignOptions(options)
+    const { bound = DEFAULT_LOAD_BOUND } = options
     const list = [...keys]
     const hash = hashNamed(this.hash)
     const owners = assignBounded(list, this.nodes, { placement: this.#placement, hash, bound })
