@@ -13,6 +13,7 @@ async function expectNotFound(call: Promise<unknown>): Promise<void> {
   const error = await call.catch((thrown: unknown) => thrown)
   expect(error).toBeInstanceOf(HttpError)
   expect(error).toMatchObject({ name: 'NotFound', message: 'status 404', status: 404 })
+  expect((error as HttpError).violations).toEqual([{ field: 'size', help: 'https://shop.example/sizes' }])
 }
 
 const HOSTS: Record<string, (system: System) => Promise<unknown>> = {

@@ -1,10 +1,17 @@
 // Behaviors that throw an application's own errors. The tests declare these, so worker threads do not load the declaration.
+import { EventEmitter } from 'node:events'
 import { behavior, goroutine, offload, takes } from '@troupe/actors'
 import { counter, mergeable } from '@troupe/ring/mergeable'
 
+class Violation {
+  readonly field = 'size'
+  readonly help = new URL('https://shop.example/sizes')
+  readonly connection = Object.assign(new EventEmitter(), { secret: 'the password is wrong' })
+}
 export class HttpError extends Error {
   readonly status: number
   readonly options = { cause: new Error('the password is wrong'), retry: (): void => {}, of: this }
+  readonly violations = [new Violation()]
   constructor(status: number) {
     super(`status ${status}`)
     this.name = new.target.name

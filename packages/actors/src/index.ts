@@ -69,7 +69,7 @@ export {
   UpgradeFailed,
   WorkCut,
 } from './core/errors.ts'
-export { declareRefusals } from './core/declared-refusals.ts'
+export { declareRefusals } from './core/values/declared-refusals.ts'
 export type { ActorId, CutOff, Ran, RefusalKind } from './core/errors.ts'
 export type { SignalOptions } from './system/signals.ts'
 export type { CloseOptions } from './core/supervision/close.ts'

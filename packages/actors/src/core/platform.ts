@@ -4,7 +4,6 @@
 // Invariants:
 // - Frames posted to one thread arrive in order, except that system frames may overtake user frames.
 // - `wake` causes one later `Scheduler.run`, and `wakeAt` one later `Timers.advance`.
-import type { DeclaredClass } from './declared-refusals.ts'
 import type { MailboxSize, TransitLimit } from './transit.ts'
 
 /** Threads of other nodes have ids from this value up to 65,535. */
@@ -361,3 +360,10 @@ export function assertNever(value: never): never {
 
 /** A thread that is preferred for a new actor gets it, unless it has this many more actors than another thread. */
 export const PREFERENCE_IN_ACTORS = 1_024
+
+/** Describes a class of `declareRefusals` to a thread that has not loaded the declaration. */
+export interface DeclaredClass {
+  readonly code: string
+  readonly name: string
+  readonly source: string
+}

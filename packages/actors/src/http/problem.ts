@@ -8,7 +8,7 @@
 import { randomBytes } from 'node:crypto'
 import { STATUS_CODES } from 'node:http'
 import type { Problem } from '../client/door-types.ts'
-import { toRefusal } from '../core/declared-refusals.ts'
+import { toRefusal } from '../core/values/declared-refusals.ts'
 import { ActorStopped, type Ran, Refusal, SpawnFailed, TroupeError } from '../core/errors.ts'
 import type { HttpAnswer } from './answer.ts'
 import { jsonOf } from './values.ts'

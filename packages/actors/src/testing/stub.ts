@@ -23,7 +23,7 @@ import { Extra } from '../core/turns/extra.ts'
 import type { Core } from '../core/thread/core.ts'
 import { serializerKey, type Serializer } from '../core/values/copy.ts'
 import type { Ref } from '../api/ref.ts'
-import { toRefusal } from '../core/declared-refusals.ts'
+import { toRefusal } from '../core/values/declared-refusals.ts'
 
 /** The answers of a stub, by method. A method that is left out ignores `tell` and rejects `ask`. */
 export type Answers<P> = {

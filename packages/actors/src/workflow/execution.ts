@@ -9,7 +9,7 @@
 import type { Log } from '../api/behavior.ts'
 import { checkOptionKeys } from '../core/behaviors/definition.ts'
 import { scopeOwner } from '../core/context/scope.ts'
-import { fromRefusal, toRefusal } from '../core/declared-refusals.ts'
+import { fromRefusal, toRefusal } from '../core/values/declared-refusals.ts'
 import { InvalidCall, describeValue, Refusal } from '../core/errors.ts'
 import { mayGoUnhandled, RejectionScope } from '../core/harmless-rejections.ts'
 import type { AsyncContext } from '../core/platform.ts'

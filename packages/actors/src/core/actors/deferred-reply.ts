@@ -4,7 +4,7 @@
 // Invariants:
 // - Only the first resolve or reject counts. A reply to an ask that has already ended is dropped.
 // - If no asker waits for the turn, the thread is -1 and the reply is dropped.
-import { toRefusal } from '../declared-refusals.ts'
+import { toRefusal } from '../values/declared-refusals.ts'
 import type { RefReceiver } from './ref.ts'
 import type { LiveActor } from './live-actor.ts'
 import { InvalidCall, Refusal, TroupeError } from '../errors.ts'

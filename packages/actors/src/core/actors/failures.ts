@@ -5,7 +5,7 @@
 // - An error that reaches a user names the actor, the method, and whether the handler ran.
 // - Building an error never throws.
 import { ONCE } from '../behaviors/built-in.ts'
-import { fromRefusal, toRefusal } from '../declared-refusals.ts'
+import { fromRefusal, toRefusal } from '../values/declared-refusals.ts'
 import { inMessage } from './display-names.ts'
 import type { Address } from './address.ts'
 import type { Chain } from './ask.ts'

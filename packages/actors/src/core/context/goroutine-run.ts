@@ -8,7 +8,7 @@
 // - A goroutine that ends leaves the goroutines that it started running, as in Go. One that is stopped stops them.
 // - All of them end with the actor whose turn started the first one, or with the system.
 import { type BehaviorValue, body } from '../behaviors/definition.ts'
-import { toRefusal } from '../declared-refusals.ts'
+import { toRefusal } from '../values/declared-refusals.ts'
 import type { Cell } from '../turns/cell.ts'
 import { Channel, End, producerDied, Sender } from '../channels/ends.ts'
 import { isReaderLeft } from '../channels/stream.ts'

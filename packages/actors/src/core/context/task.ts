@@ -6,7 +6,7 @@
 // - A failure emits an event if `done` was never read. Faults, stops, a close and lost threads are not reported again.
 // - The mailbox is an ordinary channel. The caller's thread creates it, and closes it when the goroutine has ended.
 import type { Address } from '../actors/address.ts'
-import { fromRefusal } from '../declared-refusals.ts'
+import { fromRefusal } from '../values/declared-refusals.ts'
 import { noteTaskInUse } from '../supervision/started-goroutines.ts'
 import type { Cell } from '../turns/cell.ts'
 import { Channel } from '../channels/ends.ts'

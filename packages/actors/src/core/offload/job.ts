@@ -27,7 +27,7 @@ import {
 } from './attachments.ts'
 import type { OffloadValue, Work } from './offload.ts'
 import { assertNever, type FrameCodec } from '../platform.ts'
-import { toRefusal } from '../declared-refusals.ts'
+import { toRefusal } from '../values/declared-refusals.ts'
 
 const MIN_TRANSFER_BYTES = 16 * 1024
 /** The way out for the unsendable arguments that `run` takes in another form. */

@@ -8,7 +8,7 @@
 // - Messages, timers and piped results are served round-robin, so none of them starves the others.
 import type { Asker, Chain } from '../actors/ask.ts'
 import { routedCall } from '../actors/call.ts'
-import { toRefusal } from '../declared-refusals.ts'
+import { toRefusal } from '../values/declared-refusals.ts'
 import type { Cell } from './cell.ts'
 import { ROUTE } from '../actors/keyed-ref.ts'
 import { type ActorId, Expired, describeValue, Refusal, type TroupeError, TurnEnded } from '../errors.ts'

@@ -8,7 +8,7 @@
 import { Ask } from '../../core/actors/ask.ts'
 import type { HeldActors } from '../../core/actors/held-actors.ts'
 import type { RoutedRef } from '../../core/actors/keyed-ref.ts'
-import { fromRefusal, toRefusal } from '../../core/declared-refusals.ts'
+import { fromRefusal, toRefusal } from '../../core/values/declared-refusals.ts'
 import { Aborted, ActorFault, Expired, InvalidCall, SystemClosed, type TroupeError } from '../../core/errors.ts'
 import type { StoreClient } from '../../store/client.ts'
 import type { Commit } from '../../store/contract.ts'

@@ -20,7 +20,7 @@ import { isRequired } from './own-files.ts'
 import { PoolThread, type PoolThreadEvents } from './pool-thread.ts'
 import type { TaskWorkerOptions } from './task-worker.ts'
 import { MAX_DELAY_MS, within } from './time-limit.ts'
-import { declaredRefusals } from '../../core/declared-refusals.ts'
+import { declaredRefusals } from '../../core/values/declared-refusals.ts'
 
 export interface OffloadPoolOptions {
   /** The shared table of object key lists, which the pool's threads need to decode arguments and encode results. */

@@ -27,7 +27,8 @@ import {
   POSTED,
   UNDELIVERED,
 } from './offload-protocol.ts'
-import { type DeclaredClass, expectRefusals } from '../../core/declared-refusals.ts'
+import type { DeclaredClass } from '../../core/platform.ts'
+import { expectRefusals } from '../../core/values/declared-refusals.ts'
 
 /** A function that has reported this many progress values more than its caller has received waits for the caller. */
 const MAX_UNDELIVERED = 256

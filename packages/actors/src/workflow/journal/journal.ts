@@ -4,7 +4,7 @@
 // - An entry is written when the run comes to its step, and has an `order` once the step has ended. The workflow's
 //   function gets outcomes in that order, in the first execution and in each replay.
 // - This is a stored format: only add to it.
-import { toRefusal } from '../../core/declared-refusals.ts'
+import { toRefusal } from '../../core/values/declared-refusals.ts'
 import type { ReceiptAddress } from '../../core/actors/ref.ts'
 import { InvalidCall, describeValue, Refusal } from '../../core/errors.ts'
 import type { JsonText, Row } from '../../store/contract.ts'

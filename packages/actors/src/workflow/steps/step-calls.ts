@@ -8,7 +8,7 @@
 //   That question follows the call on its route, and a new owner of the key fences the old one, so its answer is final.
 // - An attempt that has ended changes its entry no more.
 import type { KeyedAsk, KeyedCall } from '../../core/actors/ref.ts'
-import { toRefusal } from '../../core/declared-refusals.ts'
+import { toRefusal } from '../../core/values/declared-refusals.ts'
 import { Aborted, Refusal, type TroupeError } from '../../core/errors.ts'
 import { isAnswer } from '../../persistent/errors.ts'
 import { hadEffect, type ReceiptBody } from '../../persistent/idempotency/receipts.ts'

@@ -5,18 +5,13 @@
 // - The Refusal's `code` is the declared name, and its `data` has the error's enumerable fields, inherited ones too.
 // - No constructor runs, as its parameters are not known.
 // - Like codecs, the declarations belong to the thread's modules and not to one system.
-import { warnOnce } from '../client/option-warnings.ts'
-import { describeValue, InvalidCall, Refusal, TroupeError } from './errors.ts'
-import { seemsMinified, uniteCopies } from './class-copies.ts'
+import { warnOnce } from '../../client/option-warnings.ts'
+import { describeValue, InvalidCall, Refusal, TroupeError } from '../errors.ts'
+import { seemsMinified, uniteCopies } from '../class-copies.ts'
+import type { DeclaredClass } from '../platform.ts'
+import { publicPart } from './public-part.ts'
 
 type ErrorClass = abstract new (...args: never[]) => Error
-
-/** Describes a declared class to a thread that has not loaded the declaration. */
-export interface DeclaredClass {
-  readonly code: string
-  readonly name: string
-  readonly source: string
-}
 
 /** The declared name of each class, by its prototype. */
 const codes = new Map<object, string>()
@@ -66,7 +61,7 @@ export function toRefusal<T>(error: T): T | Refusal {
   if (original !== undefined && isUnchanged(error, original)) return original
   const code = codeOf(error)
   if (code === undefined) return error
-  const data = { ...(publicPart(fieldsOf(error), [error]) as object), name: error.name }
+  const data = { ...publicPart(error, fieldsOf(error)), name: error.name }
   return Object.assign(new Refusal(code, data, { message: error.message }), { stack: error.stack ?? '' })
 }
 
@@ -85,22 +80,6 @@ function isUnchanged(error: Error, { message, data }: Refusal): boolean {
   const before = { ...(data as object), message }
   return [...Object.keys(error), ...Object.keys(before)].every(name =>
     Object.is(Reflect.get(error, name), Reflect.get(before, name)),
-  )
-}
-
-/**
- * Leaves out functions and cycles, which would keep the error from its caller. It also leaves out each cause, such as
- * Nest's `options.cause`: a refusal's data is stored, and shown to the callers of doors.
- */
-function publicPart(value: unknown, ancestors: readonly unknown[]): unknown {
-  if (typeof value === 'function' || ancestors.includes(value)) return undefined
-  const inner = (item: unknown): unknown => publicPart(item, [...ancestors, value])
-  if (Array.isArray(value)) return value.map(inner)
-  if (typeof value !== 'object' || value === null || Object.getPrototypeOf(value) !== Object.prototype) return value
-  const isCause = (name: string, item: unknown): boolean =>
-    name === 'cause' && (ancestors.length === 1 || item instanceof Error)
-  return Object.fromEntries(
-    Object.entries(value).flatMap(([name, item]) => (isCause(name, item) ? [] : [[name, inner(item)]])),
   )
 }
 
