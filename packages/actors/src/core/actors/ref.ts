@@ -303,7 +303,7 @@ export const refSerializer: Serializer<ActorRef> = {
 Object.defineProperty(ActorRef.prototype, serializerKey, { value: refSerializer })
 
 export const refCopier: RefCopier = {
-  prototype: ActorRef.prototype,
+  type: ActorRef,
   copy: ({ address }: ActorRef, { core, cell }: RefReceiver) =>
     address.protocol.core === core ? new ActorRef(address, cell) : undefined,
 }

@@ -57,7 +57,7 @@ export class Home {
     this.overflow = chan.overflow
   }
 
-  get #hasRoom(): boolean {
+  #hasRoom(): boolean {
     return this.buffer.count + this.granted < this.capacity
   }
 
@@ -74,7 +74,7 @@ export class Home {
 
   /** Whether a send would have to wait. */
   get blocked(): boolean {
-    return this.receivers.first === undefined && !this.#hasRoom && this.overflow === 'wait'
+    return this.receivers.first === undefined && !this.#hasRoom() && this.overflow === 'wait'
   }
 
   /**
@@ -90,7 +90,7 @@ export class Home {
       receiver.deliver(takeOffered(value))
       return true
     }
-    if (this.#hasRoom) {
+    if (this.#hasRoom()) {
       this.buffer.push(takeOffered(value))
       if (this.receivers.first !== undefined) this.settle()
       else if (this.awaitedFlags !== 0) this.peers?.announceReadiness()
@@ -189,7 +189,7 @@ export class Home {
   /** Moves the values of waiting senders into free buffer space. Returns true if it moved any. */
   #admit(): boolean {
     let any = false
-    while (this.state === 'open' && this.#hasRoom) {
+    while (this.state === 'open' && this.#hasRoom()) {
       const sender = this.#takeSender()
       if (sender === undefined) break
       any = true

@@ -53,7 +53,7 @@ export class Context extends ActorScope {
     this.#turn = turn
   }
 
-  get #lazyFields(): LazyFields {
+  #lazyFields(): LazyFields {
     return (this.#lazy ??= {
       self: undefined,
       abort: undefined,
@@ -84,7 +84,7 @@ export class Context extends ActorScope {
   }
   /** For a persistent actor that has taken a turn back: makes each use check that it is not late work of that turn. */
   guard(): void {
-    this.#lazyFields.guarded ??= this.#cell
+    this.#lazyFields().guarded ??= this.#cell
     this.#cell = undefined
     this.#lazy!.layers?.forEach(layer => layer.guard())
   }
@@ -102,7 +102,7 @@ export class Context extends ActorScope {
     this.end()
   }
   suspend(): void {
-    const lazy = this.#lazyFields
+    const lazy = this.#lazyFields()
     this.#cell = lazy.guarded = undefined
     lazy.move = 'unnoticed'
     lazy.layers?.forEach(layer => layer.suspend())
@@ -123,7 +123,7 @@ export class Context extends ActorScope {
     return lazy?.move === 'interrupted' || lazy?.layers?.values().some(layer => layer.hasInterrupted) === true
   }
   noteInterrupted(): void {
-    this.#lazyFields.move = 'interrupted'
+    this.#lazyFields().move = 'interrupted'
   }
   /**
    * Aborts the signal because the actor is about to stop. Creates the signal if needed, so later readers see the abort.
@@ -149,7 +149,7 @@ export class Context extends ActorScope {
   }
   get self(): ActorRef {
     const cell = this[scopeOwner]()
-    return (this.#lazyFields.self ??= cell.extra?.as?.bound(cell) ?? new ActorRef(cell.address, cell))
+    return (this.#lazyFields().self ??= cell.extra?.as?.bound(cell) ?? new ActorRef(cell.address, cell))
   }
   get sender(): ActorRef | undefined {
     const cell = this[scopeOwner]()
@@ -174,13 +174,13 @@ export class Context extends ActorScope {
   }
   /** Aborted when the actor stops, restarts or has moved, or when its turn exceeds its time limit. */
   get signal(): AbortSignal {
-    this.#lazyFields.isSignalTaken = true
+    this.#lazyFields().isSignalTaken = true
     return this.lifeSignal
   }
   get lifeSignal(): AbortSignal {
     const cell = this[scopeOwner]()
     if (cell.turn?.method.name === 'started') recordOf(cell).isBegunByStarted = true
-    return (this.#lazyFields.abort ??= new AbortController()).signal
+    return (this.#lazyFields().abort ??= new AbortController()).signal
   }
   /** True if handlers must return without awaiting, as in a replicated actor (hosting/recording/recording-context.ts). */
   get synchronous(): boolean {
@@ -302,7 +302,7 @@ export class Context extends ActorScope {
   /** Returns a context whose `state` is one property of this context's state, for a wrapper or its inner behavior. */
   layer(key: string): Context {
     const cell = this[scopeOwner]()
-    const layers = (this.#lazyFields.layers ??= new Map())
+    const layers = (this.#lazyFields().layers ??= new Map())
     let layer = layers.get(key)
     if (layer === undefined) layers.set(key, (layer = new Layer(cell, this.#turn, this, key)))
     return layer

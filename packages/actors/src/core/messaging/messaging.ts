@@ -89,7 +89,7 @@ export abstract class Messaging implements RefReceiver {
     if (typeof argument !== 'number' && typeof argument !== 'boolean') {
       argument = this.#copyArgument(argument, cell, shape, to, method)
       bytes += this.#copier.bytes
-      head |= this.#unbound
+      head |= this.#unbound()
     }
     cell.accept(head, owner === undefined ? undefined : owner.address, argument, bytes)
   }
@@ -106,7 +106,7 @@ export abstract class Messaging implements RefReceiver {
     argument: unknown,
   ): void {
     const copy = this.#copyArgument(argument, cell, shape, to, method)
-    const head = (method << METHOD_SHIFT) | shape | this.#unbound
+    const head = (method << METHOD_SHIFT) | shape | this.#unbound()
     outbox.send(to, cell, head, outbox.owner, copy, MESSAGE_BYTES + this.#copier.bytes)
   }
 
@@ -165,7 +165,7 @@ export abstract class Messaging implements RefReceiver {
    * Returns the message flag UNBOUND if the last copied argument has no class instances such as refs, which are tied to
    * their receiver. Such a message can be forwarded without another copy. Otherwise returns 0.
    */
-  get #unbound(): number {
+  #unbound(): number {
     return this.#copier.kinds === 0 ? UNBOUND : 0
   }
 
@@ -237,7 +237,7 @@ export abstract class Messaging implements RefReceiver {
     if (typeof argument !== 'number' && typeof argument !== 'boolean' && argument !== undefined) {
       argument = this.#copy(argument, cell, shape)
       bytes += this.#copier.bytes
-      head |= this.#unbound
+      head |= this.#unbound()
     }
     this.deliver(cell, head, ask, argument, bytes)
   }
@@ -272,7 +272,7 @@ export abstract class Messaging implements RefReceiver {
     if (cell !== undefined && (outbox !== undefined || fence === undefined)) {
       const copy = givenBytes === undefined ? this.#copyArgument(argument, cell, shape, to, method) : argument
       const bytes = givenBytes ?? MESSAGE_BYTES + this.#copier.bytes
-      head |= givenBytes === undefined ? this.#unbound : UNBOUND
+      head |= givenBytes === undefined ? this.#unbound() : UNBOUND
       asker?.retarget(to)
       if (outbox === undefined) this.deliver(cell, head, from, copy, bytes)
       else outbox.send(to, cell, head, from, copy, bytes)

@@ -22,7 +22,8 @@ const STRING_BYTES = 16
 
 /** The refs of a system, which are the commonest objects among arguments. */
 export interface RefCopier {
-  readonly prototype: object
+  /** Instances of its subclasses do not count. */
+  readonly type: abstract new (...args: never[]) => object
   /** Returns the receiver's copy of a ref, or undefined if the ref cannot be sent to it. */
   copy(ref: unknown, to: unknown): unknown
 }
@@ -55,12 +56,13 @@ export class Copier extends Walk {
    */
   copyArguments(list: readonly unknown[], to: unknown): unknown[] {
     let bytes = SLOT_BYTES + OBJECT_BYTES + SLOT_BYTES * list.length
+    const type = this.#refs?.type
     let refAt = -1
     for (let i = 0; i < list.length; i++) {
       const value = list[i]
       if (typeof value === 'number' || typeof value === 'boolean' || value === undefined || value === null) continue
       if (typeof value === 'string') bytes += STRING_BYTES + value.length
-      else if (refAt < 0 && Object.getPrototypeOf(value) === this.#refs?.prototype) refAt = i
+      else if (refAt < 0 && type !== undefined && value instanceof type && value.constructor === type) refAt = i
       else return this.#copy(list, to, true) as unknown[]
     }
     const copy = list.slice()
