@@ -150,7 +150,7 @@ export class NodePlatform implements ThreadPlatform {
       clock: this.#clock,
       ticks: this.lanes?.memory.threadTable.ticks ?? new Int32Array(1),
       noteProgress: () => this.#loop?.noteProgress(),
-      hasFrames: () => this.lanes?.hasWork() === true,
+      lanes: this.lanes,
     })
     this.#emit = emit
     this.#openPaths = openPaths

@@ -9,7 +9,8 @@ test.each([
 ])('after $ms ms, with frames: $hasFrames, a slice is over: $isOver', async ({ ms, hasFrames, isOver }) => {
   let now = 100
   const clock = { now: () => now }
-  const slice = new TimeSlice({ clock, ticks: new Int32Array(1), noteProgress() {}, hasFrames: () => hasFrames })
+  const lanes = { hasWork: () => hasFrames }
+  const slice = new TimeSlice({ clock, ticks: new Int32Array(1), noteProgress() {}, lanes })
   await slice.yieldToEventLoop()
   now += ms
   expect(slice.isOver()).toBe(isOver)

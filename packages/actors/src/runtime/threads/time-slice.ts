@@ -20,8 +20,8 @@ export interface TimeSliceDeps {
   readonly ticks: Int32Array
   /** Shows other threads that this one is at work, and not stuck. */
   readonly noteProgress: () => void
-  /** True if frames of other threads wait to be read. */
-  readonly hasFrames: () => boolean
+  /** Tells whether frames of other threads wait to be read. Undefined in a single-threaded system. */
+  readonly lanes: { hasWork(): boolean } | undefined
 }
 
 export class TimeSlice {
@@ -30,16 +30,16 @@ export class TimeSlice {
   /** The number of operations until `isOver` should be called again. */
   pace = 1
   readonly #clock: TimeSliceDeps['clock']
-  readonly #hasFrames: () => boolean
+  readonly #lanes: TimeSliceDeps['lanes']
   #startedAt = 0
   #checkedAt = 0
   #pendingYield: Promise<void> | undefined = undefined
   /** The functions that resume the code that has yielded, in order. */
   readonly #yielded: (() => void)[] = []
 
-  constructor({ clock, ticks, noteProgress, hasFrames }: TimeSliceDeps) {
+  constructor({ clock, ticks, noteProgress, lanes }: TimeSliceDeps) {
     this.#clock = clock
-    this.#hasFrames = hasFrames
+    this.#lanes = lanes
     this.ticks = ticks
     this.noteProgress = noteProgress
   }
@@ -50,7 +50,7 @@ export class TimeSlice {
     this.pace = now - this.#checkedAt >= SLICE_MS ? 1 : Math.min(maxPace, 2 * this.pace)
     this.#checkedAt = now
     const ms = now - this.#startedAt
-    return ms >= SLICE_MS || (ms >= MIN_SLICE_MS && this.#hasFrames())
+    return ms >= SLICE_MS || (ms >= MIN_SLICE_MS && this.#lanes?.hasWork() === true)
   }
 
   /** Yields to the event loop. All callers resume together, at the start of the next slice. */
