@@ -17,10 +17,10 @@ export const BUDGETS: Readonly<Record<string, Budget>> = {
   child: { calls: 203.6, margin: 0.02 },
   'thread-tell': { calls: 94.95, margin: 0.02 },
   'thread-ask': { calls: 131.5, margin: 0.02 },
-  'thread-channel': { calls: 80.5, margin: 0.02 },
+  'thread-channel': { calls: 76.5, margin: 0.02 },
   'thread-spawn': { calls: 503, margin: 0.02 },
   move: { calls: 2060, margin: 0.06 },
-  put: { calls: 9950, syncs: 3.1, margin: 0.1 },
+  put: { calls: 7500, syncs: 3.1, margin: 0.1 },
   // The store's polls add to these three by the time that a pass takes.
   write: { calls: 422, roundTrips: 1.02, statements: 4, commits: 1, syncs: 1, logBytes: 210, margin: 0.05 },
   transaction: { calls: 1570, roundTrips: 1.02, statements: 8, commits: 1, syncs: 1, logBytes: 484, margin: 0.05 },
