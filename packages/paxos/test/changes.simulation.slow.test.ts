@@ -68,3 +68,23 @@ test('a group without a majority refuses any change', async () => {
     expect(await outcomeOf(group => group.remove('d'))).toMatch('no majority to decide a change')
   })
 })
+
+test.for([
+  { what: 'adding a third', nodes: ['a', 'd'], stallMs: 4_000, change: (group: Replicas) => group.add('b') },
+  { what: 'removing another', nodes: ['a', 'b', 'd'], stallMs: 3_400, change: (group: Replicas) => group.remove('b') },
+])('a replica that stalls only delays $what', async ({ nodes, stallMs, change }) => {
+  await simulateNodes(6, async cluster => {
+    const { system, ref } = await groupOn(cluster, nodes)
+    await Promise.all([system.sleep(stallMs).then(cluster.block('d')), change(replicas(ref))])
+    expect(await ref.ask.deposit(1)).toBe(2)
+  })
+})
+
+test.for([50, 100, 150, 200, 300, 600])('a new replica that stalls after %i ms is added all the same', async ms => {
+  await simulateNodes(7, async cluster => {
+    const { system, ref } = await groupOn(cluster, ['a'])
+    const stall = system.sleep(ms).then(() => system.sleep(4_000).then(cluster.block('d')))
+    await Promise.all([stall, replicas(ref).add('d')])
+    expect((await replicas(ref).inspect()).voters).toHaveLength(2)
+  })
+})

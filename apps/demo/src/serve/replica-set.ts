@@ -52,8 +52,13 @@ export class ReplicaSet {
   }
 }
 
-function exchange(ref: AnyRef, leaving: string | undefined, joining: string | undefined): Promise<void> {
+/** Does nothing if an attempt whose answer was lost has made the change. */
+async function exchange(ref: AnyRef, leaving: string | undefined, joining: string | undefined): Promise<void> {
   const group = replicas(ref)
+  const report = await group.inspect()
+  const voting = report.replicas.filter(({ member }) => report.voters.includes(member)).map(({ node }) => node)
+  const isComplete = voting.length > 0 && voting.length === report.voters.length
+  if (joining === undefined ? isComplete && !voting.includes(leaving!) : voting.includes(joining)) return
   if (leaving === undefined) return group.add(joining!)
   return joining === undefined ? group.remove(leaving) : group.replace(leaving, joining)
 }

@@ -3,6 +3,7 @@
 // Invariants:
 // - Changes are made one at a time, in order, so each is judged by the voters that the one before has left.
 // - A change goes on only if a status that was collected after its request shows that the group can afford it.
+// - A replica that may only be slow delays a change. It causes a refusal only if the change would rely on it.
 import type { Context, Later } from '@troupe/actors'
 import { clock } from '@troupe/actors/hosting'
 import { GroupRefused } from '../group-errors.ts'
@@ -32,6 +33,8 @@ type Supervisor = Context<{ wanted: ChangeRequestWire[] }>
 
 /** How long a change must look unsafe before it is refused. One check may miss a replica that is starting or moving. */
 const CONFIRMATION_MS = 300
+/** The same, if the change would be safe with the replicas that are silent on nodes that are up. */
+const SLOW_CONFIRMATION_MS = 2_500
 
 /**
  * Returns the change to work on now, if any. Answers the requests that are done or impossible, and drops those past
@@ -66,20 +69,27 @@ function judge(
 ): 'done' | 'proceed' | 'wait' {
   const { leader, report } = status
   if (report.voters.length === 0) return 'wait'
-  const health = healthOf(status)
-  let obstacle = lackOfQuorum(health)
   if (leader !== undefined) {
     const change = (request.wish ??= changeOf(ctx, group, leader.voters, request))
     if (isDone(change, leader.voters)) return 'done'
     if (votersAfter(change, leader.voters).length === 0)
       throw new GroupRefused(`${group}: its last replica cannot be removed. Add another first, or use replace`)
-    obstacle ??= lossOfQuorum(health, change)
   }
+  const health = healthOf(status)
+  const mayWork = (voter: string): boolean => nodesOf(ctx).includes(nodeOf(voter)) && !status.lost.includes(voter)
+  const atBest = { ...health, working: [...health.working, ...report.voters.filter(mayWork)] }
+  const lossWith = (assumed: GroupHealth): string | undefined => leader && lossOfQuorum(assumed, request.wish!)
+  const certain = lackOfQuorum(atBest) ?? lossWith(atBest)
+  const hasQuorum = leader !== undefined && lackOfQuorum(health) === undefined
+  const likely = hasQuorum ? lossWith(health) : undefined
+  // The refusal of a proposed change cannot say what became of it, so only a certain obstacle is worth one.
+  const obstacle = certain ?? (request.isProposed ? undefined : likely)
   if (obstacle === undefined) {
     request.unsafeSince = undefined
-    return leader === undefined ? 'wait' : 'proceed'
+    return hasQuorum && likely === undefined ? 'proceed' : 'wait'
   }
-  if (clock(ctx) < (request.unsafeSince ??= clock(ctx)) + CONFIRMATION_MS) return 'wait'
+  const confirmationMs = certain === undefined ? SLOW_CONFIRMATION_MS : CONFIRMATION_MS
+  if (clock(ctx) < (request.unsafeSince ??= clock(ctx)) + confirmationMs) return 'wait'
   throw new GroupRefused(`${group}: ${obstacle}`, false, request.isProposed ? 'unknown' : 'no')
 }
 
