@@ -65,11 +65,11 @@ export async function postgresUrl(): Promise<string> {
 }
 
 /** Runs statements on a connection of their own. */
-export async function query(url: string, text: string): Promise<void> {
+export async function query(url: string, text: string): Promise<Record<string, string>[]> {
   const client = new pg.Client(url)
   await client.connect()
   try {
-    await client.query(text)
+    return (await client.query<Record<string, string>>(text)).rows
   } finally {
     await client.end()
   }

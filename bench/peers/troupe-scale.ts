@@ -7,15 +7,17 @@
 import { DatabaseSync } from 'node:sqlite'
 import { setTimeout as sleep } from 'node:timers/promises'
 import { createSystem, type System } from '@troupe/actors'
-import { persistent, type StoreDescription } from '@troupe/actors/persistent'
+import { keysOf, persistent, type StoreDescription } from '@troupe/actors/persistent'
 import { sharded } from '@troupe/ring'
 import { idleCpu, type Trial, type Trials } from '../harness/measure.ts'
-import { type Content, type FilledStore, FILLED_STORES, type Size } from '../workloads/scale.ts'
+import { type Content, type FilledStore, FILLED_STORES, type Size, TOUCH_ONCE } from '../workloads/scale.ts'
 import { query } from './postgres.ts'
-import { subscription, trialPeriod } from './troupe-stored.actors.ts'
+import { counter, subscription, trialPeriod } from './troupe-stored.actors.ts'
 
 /** Keys are numbers of one length, so they are inserted in the order of the indexes. */
 const FIRST_KEY = 10_000_000
+const CALLERS = 256
+const KEYS_PER_SAMPLE = 100
 const COLUMNS = {
   actor: 'epoch, version, status, expires, state',
   entry: 'name, value',
@@ -73,9 +75,37 @@ function starting({ store, content, count }: FilledStore): Trial {
   }
 }
 
+/** Writes each key once, on one worker thread, and then counts the keys in the store. */
+function touchingOnce({ store, count }: FilledStore): Trial {
+  return async () => {
+    const system = await createSystem({ store, threads: 1 })
+    const threadLost = new Promise<never>((_, reject) => system.on('threadLost', ({ error }) => reject(error)))
+    const counters = await system.spawn(sharded(persistent(counter)))
+    const peakByQuarter = [0, 0, 0, 0]
+    let [next, stored] = [0, 0]
+    const call = async (): Promise<void> => {
+      for (let n = next++; n < count; n = next++) {
+        if ((await counters.at(String(FIRST_KEY + n)).ask.add(1)) !== 1) throw new Error(`key ${n} has counted twice`)
+        const quarter = Math.floor((4 * n) / count)
+        if (n % KEYS_PER_SAMPLE === 0 || peakByQuarter[quarter] === 0)
+          peakByQuarter[quarter] = Math.max(peakByQuarter[quarter]!, process.memoryUsage.rss())
+      }
+    }
+    const start = performance.now()
+    await Promise.race([threadLost, Promise.all(Array.from({ length: CALLERS }, call))])
+    const rate = count / ((performance.now() - start) / 1_000)
+    for await (const _key of keysOf(counters)) stored++
+    if (stored !== count) throw new Error(`${stored} of ${count} keys are in the store`)
+    const growth = (100 * peakByQuarter[3]!) / peakByQuarter[1]!
+    return { memory: Math.max(...peakByQuarter) / 1e6, growth, rate }
+  }
+}
+
 export function trialsOf(size: Size): Trials {
   const filled = process.env[FILLED_STORES]
   if (filled === undefined) throw new Error('only `pnpm bench scale` fills the stores for this trial')
   const stores = (JSON.parse(filled) as FilledStore[]).filter(store => store.size === size)
-  return Object.fromEntries(stores.map(store => [store.work, starting(store)]))
+  return Object.fromEntries(
+    stores.map(store => [store.work, (store.work === TOUCH_ONCE ? touchingOnce : starting)(store)]),
+  )
 }

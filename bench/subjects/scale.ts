@@ -1,14 +1,14 @@
 // Subject "scale": what a node costs on a large store, beside the same node on a store with a tenth of the content.
 //
 // A ratio near 1 says that keys, reminders and runs at rest cost the node nothing. The memory of PostgreSQL's own
-// processes is not counted.
+// processes is not counted. One more work wakes far more keys than its heap holds.
 
 import { join } from 'node:path'
 import { type Plan, scaled } from '../harness/measure.ts'
 import { type Goal, OURS, type Prepared, type Subject, type Work } from '../harness/runner.ts'
 import { findPostgres, startPostgres } from '../peers/postgres.ts'
 import { folder } from '../peers/processes.ts'
-import { type Content, FILLED_STORES, type FilledStore } from '../workloads/scale.ts'
+import { type Content, FILLED_STORES, type FilledStore, TOUCH_ONCE } from '../workloads/scale.ts'
 import { NO_POSTGRES } from './stores.ts'
 
 const TENTH = 'troupe, a tenth'
@@ -31,6 +31,27 @@ function workOf(content: Content, store: 'PostgreSQL' | 'SQLite'): Work {
   }
 }
 
+const TOUCHED = 'a million keys touched once in a heap of 256 MB'
+const touchOnce: Work = {
+  id: TOUCH_ONCE,
+  isBuilt: true,
+  rounds: 1,
+  limit: 3_600_000,
+  nodeFlags: ['--max-old-space-size=256'],
+  contenders: [OURS],
+  figures: [
+    { key: 'memory', work: `${TOUCHED}: resident memory`, unit: 'MB', better: 'less' },
+    {
+      key: 'growth',
+      work: `${TOUCHED}: last quarter's memory to second's`,
+      unit: '%',
+      better: 'less',
+      goals: [{ kind: 'atMost', value: 110 }],
+    },
+    { key: 'rate', work: TOUCHED, unit: 'keys/s', better: 'more' },
+  ],
+}
+
 async function prepare(chosen: readonly Work[], plan: Plan): Promise<Prepared> {
   // imported here, as no other subject needs Troupe in the process that starts the trials
   const { postgres, sqlite } = await import('@troupe/actors/persistent')
@@ -43,7 +64,7 @@ async function prepare(chosen: readonly Work[], plan: Plan): Promise<Prepared> {
   for (const work of works) {
     const content = work.id.split('-')[1] as Content
     for (const size of work.contenders.map(name => (name === OURS ? 'full' : 'tenth'))) {
-      const name = `${content}_${size}`
+      const name = work.id === TOUCH_ONCE ? 'touched' : `${content}_${size}`
       const store = needsServer(work) ? postgres(server!.url, { schema: name }) : sqlite(join(folder(), name))
       stores.push({
         work: work.id,
@@ -54,7 +75,7 @@ async function prepare(chosen: readonly Work[], plan: Plan): Promise<Prepared> {
       })
     }
   }
-  for (const store of stores) await fill(store)
+  for (const store of stores) if (store.work !== TOUCH_ONCE) await fill(store)
   return {
     env: { [FILLED_STORES]: JSON.stringify(stores) },
     works,
@@ -66,5 +87,8 @@ async function prepare(chosen: readonly Work[], plan: Plan): Promise<Prepared> {
 export const scale: Subject = {
   name: 'scale',
   prepare,
-  works: (['keys', 'runs'] as const).flatMap(content => [workOf(content, 'PostgreSQL'), workOf(content, 'SQLite')]),
+  works: [
+    ...(['keys', 'runs'] as const).flatMap(content => [workOf(content, 'PostgreSQL'), workOf(content, 'SQLite')]),
+    touchOnce,
+  ],
 }

@@ -129,8 +129,8 @@ export interface Platform {
   busy(): number
   /** Returns the used fraction of this thread's heap, from 0 to 1. */
   heap(): number
-  /** Reports how full the usable heap is after each full garbage collection. The watcher is held weakly. */
-  watchHeap?(watcher: { onCollected(heap: number): void }): void
+  /** Undefined where memory is unlimited, as in a simulation. */
+  readonly heapGauge?: HeapGauge
   /** The overhead of a turn in ms, added to its measured time; 0.0002 by default. */
   readonly turnTime?: number
   emit(event: string, data: unknown): void
@@ -366,4 +366,15 @@ export interface DeclaredClass {
   readonly code: string
   readonly name: string
   readonly source: string
+}
+
+/** Measures the part of a thread's heap that a program can use. All shares are of `bytes`. */
+export interface HeapGauge {
+  readonly bytes: number
+  /** Returns the shares that old and young objects take, garbage included. */
+  use(): { readonly old: number; readonly young: number }
+  /** Runs a full garbage collection, which blocks the thread. */
+  collect(): void
+  /** Reports the share of old objects after each full collection. The watcher is held weakly. */
+  watch(watcher: { onCollected(heap: number): void }): void
 }

@@ -46,7 +46,8 @@ export {
   stopsLast,
   watchAs,
 } from './lifetime.ts'
-export { allowEviction, shedIfOverloaded } from './overload/key-load.ts'
+export { keyGate } from './overload/key-gate.ts'
+export { shedIfOverloaded } from './overload/key-load.ts'
 export type { SimulatedTime } from '../core/platform.ts'
 export {
   announce,

@@ -9,7 +9,7 @@ import { behavior } from '../api/behavior.ts'
 import { sample, type Sampler } from '../core/balance/sampling.ts'
 import { declareTraits } from '../hosting/declare-traits.ts'
 import { receiver } from '../hosting/host.ts'
-import { keyGuards, type OverloadFigures } from '../hosting/overload/key-load.ts'
+import { overloadFigures, type OverloadFigures } from '../hosting/overload/key-load.ts'
 import { pinToNode } from '../hosting/routing/routing.ts'
 import { scanActors, USERS_ACTORS } from '../inspect/probe/scan.ts'
 import type { ProbedThread } from '../inspect/probe/thread.ts'
@@ -38,7 +38,7 @@ export interface ThreadFigures {
   readonly turns: number
   /** The thread's direct connections to threads of other nodes: the node's id, and the transport. */
   readonly paths: readonly (readonly [node: string, scheme: string])[]
-  /** Absent on a thread without persistent groups. */
+  /** Absent on a thread without keys. */
   readonly overload?: OverloadFigures | undefined
   readonly behaviors: ReadonlyMap<string, BehaviorFigures>
 }
@@ -68,7 +68,7 @@ async function figuresOf(core: ProbedThread, sent: number): Promise<ThreadFigure
   behaviors.delete(meter.name)
   const paths = Array.from(platform.paths?.() ?? [], ([to, scheme]) => [core.threadIds.node(to), scheme] as const)
   const stalled = platform.stalled?.() === true
-  const overload = keyGuards.get(core)?.figures
+  const overload = overloadFigures(core)
   return { thread: platform.thread, waited, busy, heap, stalled, turns, paths, overload, behaviors }
 }
 

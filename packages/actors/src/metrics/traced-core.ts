@@ -194,6 +194,7 @@ class TracedMailbox extends Mailbox {
   readonly #traces = new Map<number, MessageTrace>()
   #pushed = 0
   #taken = 0
+  #takenTrace: MessageTrace | undefined = undefined
   constructor(core: TracedCore) {
     super()
     this.#core = core
@@ -212,7 +213,16 @@ class TracedMailbox extends Mailbox {
     this.#taken++
     if (into instanceof Turn) this.#core.taken = carried
     else this.#core.withdrawn = carried
+    this.#takenTrace = carried
     super.take(into)
+  }
+  override get takenTrace(): unknown {
+    return this.#takenTrace
+  }
+  override unshift(message: TakenMessage, bytes: number, trace: unknown): void {
+    this.#taken--
+    if (trace !== undefined) this.#traces.set(this.#taken, trace as MessageTrace)
+    super.unshift(message, bytes, trace)
   }
 }
 

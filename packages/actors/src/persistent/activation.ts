@@ -10,6 +10,7 @@ import type { Cell } from '../core/turns/cell.ts'
 import type { Mailbox } from '../core/turns/mailbox.ts'
 import type { ActorTransactions, RunningSteps } from '../core/turns/transactions.ts'
 import * as turns from '../core/turns/turns.ts'
+import { LARGE_COMMIT_CHARS } from '../hosting/overload/write-budget.ts'
 import type { Claimed, JsonText } from '../store/contract.ts'
 import { encode, type RefHooks } from '../store/values.ts'
 import { Admission } from './admission.ts'
@@ -208,7 +209,13 @@ export class Activation implements ActorTransactions, CommitOwner {
     if (this.isStarting && this.startReminders?.intercept(changes) === true) return
     this.inbox.changed(changes)
     if (changes.receipts) for (const receipt of changes.receipts) this.receipts.add(receipt)
+    // A state that replaces an unstored one takes no more memory.
+    const { chars, state } = changes
+    const size =
+      chars +
+      (state !== undefined && state.state.length > LARGE_COMMIT_CHARS && this.commits.isStored ? state.state.length : 0)
     this.commits.add(changes)
+    if (size > LARGE_COMMIT_CHARS) this.commits.after(this.thread.memory.writes.spend(size))
   }
   onStored(changes: Changes): void {
     this.inbox.stored(changes)

@@ -55,6 +55,8 @@ export class Admission {
     // The built-in handlers of feeds touch no state, and the core reports unknown methods.
     if (handler === undefined) return true
     if (activation.lifecycle.renewIfOutdated()) return false
+    const { writes } = activation.thread.memory
+    if (writes.isSpent && !cell.loaded!.methods[head >> METHOD_SHIFT]!.readonly) return writes.wait(activation)
     if (commits.isStored) {
       this.#isDraining = false
       if (isMail && activation.ownership.epoch === 0 && this.covered <= 0) return activation.lifecycle.recheck()

@@ -11,6 +11,7 @@ import { SpawnFailed, TroupeError } from '../core/errors.ts'
 import { beginStopping, reincarnate } from '../core/supervision/lifecycle.ts'
 import { watchForDoubles } from '../core/supervision/started-goroutines.ts'
 import * as turns from '../core/turns/turns.ts'
+import type { WakeQueue } from '../hosting/overload/wake-queue.ts'
 import type { Claimed } from '../store/contract.ts'
 import type { Failed } from '../store/group-commit.ts'
 import { checkName } from '../store/names.ts'
@@ -33,6 +34,7 @@ export class KeyLifecycle {
   readonly #activation: Activation
   readonly #ownership: Ownership
   readonly #why: Started
+  readonly #wakes: WakeQueue
   readonly #stopWatchingStore: () => void
   /** Settles when the claim in flight has its answer. */
   #answer: PromiseWithResolvers<void> | undefined = undefined
@@ -44,6 +46,9 @@ export class KeyLifecycle {
     this.#activation = activation
     this.#ownership = activation.ownership
     this.#why = why
+    this.#wakes = activation.thread.memory.queueOf(activation.group)
+    this.#wakes.awake++
+    this.#wakes.onLoading(this)
     this.#stopWatchingStore = store.onRewound(() => activation.lose('the store has lost confirmed commits'))
     activation.inbox.expect()
     store
@@ -77,7 +82,8 @@ export class KeyLifecycle {
     const { core, thread } = activation
     const action = this.#ownership.leaseChecked(core.platform.leased?.() ?? true)
     if (action === 'pollLease') core.later(LEASE_POLL_MS, () => this.#claim())
-    if (action !== 'lock' || !thread.sharing.permits(activation, true)) return
+    if (action !== 'lock' || !thread.sharing.permits(activation, true)) return this.#wakes.onLoaded(this)
+    this.#wakes.onLoading(this)
     this.#ownership.locked(thread.sharing.term)
     this.#submitClaim()
   }
@@ -105,6 +111,7 @@ export class KeyLifecycle {
       return false
     this.#ownership.putOff()
     this.isClaimPutOff = true
+    this.#wakes.onLoaded(this)
     activation.evict()
     return true
   }
@@ -119,6 +126,7 @@ export class KeyLifecycle {
   #claimed(answer: Claimed | Failed): void {
     const { cell, inbox, thread } = this.#activation
     thread.overload.claims--
+    this.#wakes.onLoaded(this)
     this.#answer!.resolve()
     this.#answer = undefined
     if (cell.status !== 'running') return
@@ -350,6 +358,8 @@ export class KeyLifecycle {
     this.#activation.inbox.close()
     this.#stopWatchingStore()
     this.#activation.thread.overload.awake.remove(this.#activation)
+    this.#wakes.awake--
+    this.#wakes.onLoaded(this)
     this.#abort?.abort(ENDED)
   }
   #reincarnateSoon(why: string): void {

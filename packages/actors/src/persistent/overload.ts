@@ -3,42 +3,34 @@
 //
 // Invariants:
 // - Only asks are refused, and before they reach their key. The sender of a tell could not try again.
-// - A wake-up may be dropped, as its messages stay in the store and a later sweep finds them.
 // - A key leaves through its router, like an idle one, so that no message is lost.
 import { Address } from '../core/actors/address.ts'
 import type { Asker } from '../core/actors/ask.ts'
 import type { ActorRef } from '../core/actors/ref.ts'
-import { FLUSH, handlerIn, ONCE, PASSIVATE_IF_IDLE, WAKE } from '../core/behaviors/built-in.ts'
+import { FLUSH, handlerIn, ONCE, PASSIVATE_IF_IDLE } from '../core/behaviors/built-in.ts'
 import type { ActorId } from '../core/errors.ts'
 import { hasWork } from '../core/supervision/idle.ts'
 import type { TakenMessage } from '../core/turns/mailbox.ts'
 import type { Turn } from '../core/turns/turn.ts'
-import { AwakeKeys } from '../hosting/overload/awake-keys.ts'
-import { evictableGroups, type KeyGuard, keyGuards, type OverloadFigures } from '../hosting/overload/key-load.ts'
+import type { AwakeKeys } from '../hosting/overload/awake-keys.ts'
+import { KeyMemory } from '../hosting/overload/key-memory.ts'
+import { type KeyGuard, keyGuards, REPORTED_MS } from '../hosting/overload/key-load.ts'
 import type { StoreClient } from '../store/client.ts'
 import type { Activation } from './activation.ts'
 import { Backlog } from './backlog.ts'
 import { NotStored } from './errors.ts'
 import type { StoringThread } from './thread.ts'
 
-const REASONS = {
-  store: 'the store is overloaded; try again later',
-  memory: 'its thread has no memory for another key; try again later',
-}
-type Shortage = keyof typeof REASONS
-/** How long the dashboard shows a shortage after the last refusal. */
-const REPORTED_MS = 10_000
-
 export class OverloadGuard implements KeyGuard {
-  readonly awake: AwakeKeys = new AwakeKeys()
+  readonly awake: AwakeKeys
   /** The number of claims that are queued or in flight. */
   claims = 0
   readonly #core: StoringThread
   readonly #backlog: Backlog
   /** By group: the options of its handlers. */
   readonly #options = new Map<string, Activation['behavior']['options']>()
-  readonly #refusals = { store: 0, memory: 0 }
-  #latest: { readonly shortage: Shortage; readonly at: number } | undefined = undefined
+  #refusals = 0
+  #refusedAt = -Infinity
 
   constructor(core: StoringThread, { queue }: StoreClient) {
     this.#core = core
@@ -47,13 +39,12 @@ export class OverloadGuard implements KeyGuard {
       () => queue.size,
     )
     keyGuards.set(core, this)
-    core.platform.watchHeap?.(this.awake)
+    this.awake = KeyMemory.of(core).awake
   }
 
-  get figures(): OverloadFigures {
-    const { shortage, at = -Infinity } = this.#latest ?? {}
-    const isRecent = this.#core.platform.now() - at < REPORTED_MS
-    return { evictions: this.awake.evictions, refusals: this.#refusals, shortage: isRecent ? shortage : undefined }
+  get figures(): KeyGuard['figures'] {
+    const isRecent = this.#core.platform.now() - this.#refusedAt < REPORTED_MS
+    return { refusals: this.#refusals, shortage: isRecent ? 'store' : undefined }
   }
 
   add(activation: Activation): void {
@@ -62,17 +53,14 @@ export class OverloadGuard implements KeyGuard {
   }
 
   sheds(turn: Turn, group: string, key: string, method: string, actor: ActorRef | undefined): boolean {
-    const lacksMemory = actor === undefined && !this.awake.makeRoom()
-    if (!lacksMemory && !this.#backlog.isCongested) return false
-    if (method === WAKE) return lacksMemory
+    if (!this.#backlog.isCongested) return false
     const { asker } = turn
-    if (asker === undefined || !(lacksMemory || this.#isTooMany(asker, group, method, actor))) return false
-    const shortage = lacksMemory ? 'memory' : 'store'
-    this.#refusals[shortage]++
-    this.#latest = { shortage, at: this.#core.platform.now() }
+    if (asker === undefined || !this.#isTooMany(asker, group, method, actor)) return false
+    this.#refusals++
+    this.#refusedAt = this.#core.platform.now()
     turn.forwarded()
     const id = (key === '' ? group : `${group}/${key}`) as ActorId
-    asker.fail(this.#core.failures.toTroupeError(new NotStored(id, REASONS[shortage])))
+    asker.fail(this.#core.failures.toTroupeError(new NotStored(id, 'the store is overloaded; try again later')))
     return true
   }
   #isTooMany({ until, chain }: Asker, group: string, method: string, actor: ActorRef | undefined): boolean {
@@ -97,7 +85,7 @@ export class OverloadGuard implements KeyGuard {
     return true
   }
   #isEvictable(group: string): boolean {
-    return !this.#core.phase.isStopping && evictableGroups.get(this.#core)?.has(group) === true
+    return !this.#core.phase.isStopping && KeyMemory.of(this.#core).queueOf(group).isEvictable
   }
 
   /** Under overload: if a new key has only asks whose callers have left, drops them and returns true. */

@@ -10,6 +10,7 @@ import type { ActorId, Ran } from '../core/errors.ts'
 import type { GroupThread } from '../core/groups/thread.ts'
 import type { Fields } from '../core/values/fields.ts'
 import { receiver, type Sends } from '../hosting/host.ts'
+import { KeyMemory } from '../hosting/overload/key-memory.ts'
 import type { StoreClient } from '../store/client.ts'
 import type { JsonText, ReadValue, StoredTell, Value } from '../store/contract.ts'
 import type { Failed } from '../store/group-commit.ts'
@@ -34,6 +35,7 @@ export class PersistentThread {
   readonly core: StoringThread
   /** The thread itself, for functions that take a context or a system. */
   readonly scope: Sends
+  readonly memory: KeyMemory
   readonly store: StoreClient
   readonly sharing: Sharing
   readonly overload: OverloadGuard
@@ -52,6 +54,7 @@ export class PersistentThread {
 
   private constructor(core: StoringThread) {
     this.core = core
+    this.memory = KeyMemory.of(core)
     this.scope = { [scopeOwner]: () => core } as unknown as Sends
     this.store = storeOf(this.scope)
     this.sharing = new Sharing(core, this.store)

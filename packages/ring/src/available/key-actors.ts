@@ -10,6 +10,7 @@ import {
   isEnding,
   isWorking,
   keyed,
+  keyGate,
   type LastingScope,
   refreshLiveAnswers,
   slotOf,
@@ -59,6 +60,7 @@ export class KeyActors {
 
   /** Forwards the message that the host is handling to the key's actor. */
   forward(ctx: Context, key: string, method: string, args: readonly unknown[]): void {
+    if (!this.#actors.has(key) && key !== '' && keyGate(ctx, this.#settings.group).parks(ctx, key)) return
     const actor = this.#at(key)
     if (this.#acceptsMessages(actor)) return ctx.forward(actor.ref, method, ...args)
     const send = holdMessage(ctx)
@@ -88,6 +90,7 @@ export class KeyActors {
     }) as unknown as UntypedRef
     const actor: KeyActor = { ref, usedAt: clock(ctx), wasCalled: true, held: undefined }
     this.#actors.set(key, actor)
+    keyGate(ctx, this.#settings.group).release(key) // a merge may start the actor, and later messages must not overtake
     this.#count(key, 1)
     ctx.watch(ref, 'ended', key, ref.id)
     return actor

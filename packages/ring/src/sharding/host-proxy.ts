@@ -6,7 +6,17 @@
 // Invariants:
 // - Messages bypass the shard, which could be lost with them. The host's delivery guarantees apply.
 // - Messages keep their order. Until the host is known they wait in this actor's mailbox, which bounds them.
-import { behavior, type Context, Expired, InvalidCall, type Later, NodeLost, refusal, ThreadLost } from '@troupe/actors'
+import {
+  behavior,
+  type Context,
+  Expired,
+  InvalidCall,
+  type Later,
+  MailboxFull,
+  NodeLost,
+  refusal,
+  ThreadLost,
+} from '@troupe/actors'
 import {
   behaviorNamed,
   closing,
@@ -89,6 +99,8 @@ async function findHostAndForward(ctx: Ctx, how: string, method: string, args: u
   try {
     state.to = await findHost(ctx)
   } catch (error) {
+    if (remainingTime(ctx) < Infinity && error instanceof MailboxFull)
+      return deferReply(ctx, Promise.reject<void>(error))
     if (remainingTime(ctx) < Infinity) throw error
     // a tell becomes a dead letter here: a throw would report it under this proxy's name, not under the key's
     const to = `${state.group}/${state.key}`

@@ -30,6 +30,7 @@ import {
   direct,
   isGone,
   keyed,
+  keyGate,
   retry,
   slotOf,
 } from '@troupe/actors/hosting'
@@ -171,7 +172,8 @@ async function waitForChange(ctx: Ctx): Promise<void> {
 }
 function tryForward(ctx: Ctx, key: string, toShard: ToShard, toHost: ToHost | undefined): boolean {
   if (toHost !== undefined && ctx.state.table.isHosted === true) {
-    toHost(hostProxyOf(ctx, key))
+    const { hosts, group } = ctx.state
+    if (hosts.has(key) || !keyGate(ctx, group).parks(ctx, key)) toHost(hostProxyOf(ctx, key))
     return true
   }
   const router = routerOf(ctx, key)

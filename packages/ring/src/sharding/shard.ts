@@ -31,6 +31,7 @@ import {
   isHosted,
   isWorking,
   keyed,
+  keyGate,
   PASSIVATE_IF_IDLE,
   persistentName,
   registerRouter,
@@ -50,7 +51,7 @@ import type { GroupSettings } from './group.ts'
 import { shardInspection } from './inspection.ts'
 import { ASK_FOR_IDLE, localIdle } from './keys/local-idle.ts'
 import { restoreKeys, savedKeys, type ShardKeys, startSaving } from './saved-keys.ts'
-import { offerForEviction, withShedding } from './keys/overload.ts'
+import { lacksRoom, offerForEviction, withShedding } from './keys/overload.ts'
 import { isRepeat, type SeenTells } from './keys/seen-tells.ts'
 import { isPublished, scheduleStarts, SINGLETON_KEY, type SingletonStart } from './singleton-start.ts'
 import type { ShardCoordinator } from './shard-coordinator.ts'
@@ -127,6 +128,7 @@ export const shard = composed<GroupSettings, ShardBehavior>(import.meta, 'shard'
      * for a replicated actor, so the reply is deferred.
      */
     async routeOnce(ctx, key, from, number, method, ...args) {
+      if (!ctx.state.live.has(key) && lacksRoom(ctx, settings, key)) return undefined
       const arrived = ctx.later<void>()
       const fail = (error: Error): void => arrived.reject(error)
       await send(ctx, inner, settings, key, ({ child }) => {
@@ -201,10 +203,12 @@ async function start(
 }
 
 function routeHandler(inner: AnyBehavior, settings: GroupSettings): Handlers['route'] {
-  return (ctx, key, method, ...args) =>
-    method === FLUSH
-      ? flushed(ctx, settings, key, args[0])
-      : send(ctx, inner, settings, key, ({ child }) => handOver(ctx, child, method, args))
+  return (ctx, key, method, ...args) => {
+    if (method === FLUSH) return flushed(ctx, settings, key, args[0])
+    const actor = ctx.state.live.get(key)
+    if (actor === undefined && lacksRoom(ctx, settings, key)) return undefined
+    return send(ctx, inner, settings, key, ({ child }) => handOver(ctx, child, method, args), actor)
+  }
 }
 
 /**
@@ -213,7 +217,8 @@ function routeHandler(inner: AnyBehavior, settings: GroupSettings): Handlers['ro
  * move to a node of protocol 9.
  */
 function report(ctx: Ctx, inner: AnyBehavior, settings: GroupSettings, key?: string, has?: string): unknown {
-  if (has !== undefined) return ctx.state.live.has(has) || ctx.state.kept.has(has)
+  if (has !== undefined)
+    return ctx.state.live.has(has) || ctx.state.kept.has(has) || keyGate(ctx, settings.group).has(has)
   return key === undefined ? buildReport(ctx) : hostOf(ctx, inner, settings, key)
 }
 /**
@@ -234,6 +239,8 @@ function stopKeyActor(
   drain: boolean,
 ): void | Promise<void> | Later<void> {
   const actor = ctx.state.live.get(key)
+  const gate = keyGate(ctx, group)
+  if (gate.has(key) && gate.parks(ctx, key)) return undefined
   if (actor === undefined) return ctx.state.kept.delete(key) ? ctx.state.save?.(key) : undefined
   if (actor.isHosted) {
     const refused = ctx.later<void>()
@@ -255,6 +262,7 @@ async function hostOf(
   settings: GroupSettings,
   key: string,
 ): Promise<UntypedRef | undefined> {
+  if (!ctx.state.live.has(key) && lacksRoom(ctx, settings, key)) return undefined
   let host: UntypedRef | undefined
   await send(ctx, inner, settings, key, ({ child }) => void (host = child))
   return host
@@ -437,8 +445,9 @@ function send(
   settings: GroupSettings,
   key: string,
   pass: (actor: KeyedActor) => void,
+  awake = ctx.state.live.get(key),
 ): void | Promise<void> {
-  const actor = ctx.state.live.get(key) ?? spawnActor(ctx, inner, settings, key)
+  const actor = awake ?? spawnActor(ctx, inner, settings, key)
   if (actor === undefined) return turnAway(ctx)
   const deliver = (): void => {
     actor.used = ctx.now()

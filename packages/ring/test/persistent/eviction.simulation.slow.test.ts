@@ -1,15 +1,19 @@
 // Under a full heap, keys come and go all the time, and lose no message or reminder.
 import { remind } from '@troupe/actors/persistent'
+import { simulate } from '@troupe/actors/testing'
+import { sharded } from '@troupe/ring'
 import { expect, test } from 'vitest'
-import { PersistentThread, receiver } from '../../../actors/test/fixtures/store-access.ts'
-import { type Ctx, outcome, run, script } from './script.ts'
+import { KeyMemory, receiver } from '../../../actors/test/fixtures/store-access.ts'
+import { type Ctx, type Group, open, outcome, run, script } from './script.ts'
 
 const KEYS = Array.from({ length: 60 }, (_, n) => `${n}`)
 /** Reports a collection, which a simulation does not have, and returns the number of evictions. */
 function collect(ctx: Ctx, heap: number): number {
-  const { awake } = PersistentThread.of(receiver(ctx).core).overload
-  awake.onCollected(heap)
-  return awake.evictions
+  const { core } = receiver(ctx)
+  const heapGauge = { bytes: 2 ** 25, use: () => ({ old: heap, young: 0 }), collect() {}, watch() {} }
+  Object.assign(core.platform, { heapGauge })
+  KeyMemory.of(core).onCollected(heap)
+  return KeyMemory.of(core).awake.evictions
 }
 
 test('tells keep their order while their keys are evicted', () =>
@@ -50,3 +54,124 @@ test('a reminder waits in the store until there is room for its key', () => {
     1,
   )
 })
+
+const MANY = Array.from({ length: 150 }, (_, n) => `${n}`)
+
+test('in a full heap, a flood wakes a few keys at a time, and asks pass it', () => {
+  let [peak, done] = [0, 0]
+  const b = script({
+    collect,
+    async relay(ctx) {
+      await (ctx.group(b) as Group).at(`after ${ctx.key}`).ask.add(1)
+      peak = Math.max(peak, KeyMemory.of(receiver(ctx).core).awake.size)
+      done++
+    },
+  })
+  return run(
+    b,
+    async ({ sim, group, a, faults }) => {
+      await a.ask.collect(0.85)
+      for (const key of MANY) group.at(key).tell.relay()
+      await group.at('urgent').ask.add(1)
+      expect(done).toBeLessThan(20)
+      await sim.sleep(10_000)
+      expect([done, faults]).toEqual([MANY.length, []])
+      expect(peak).toBeLessThan(20)
+    },
+    {},
+    1,
+  )
+})
+
+test.for([1, 2, 3])('parked messages move with their shard, in order; seed %i', seed =>
+  simulate(
+    seed,
+    async sim => {
+      const b = script({
+        collect,
+        moveShard(ctx) {
+          const { core, cell } = receiver(ctx)
+          void core.move(cell!.parent!, 3 - core.platform.thread, 5_000)
+          return KeyMemory.of(core).parkedBytes
+        },
+        thread: ctx => receiver(ctx).core.platform.thread,
+      })
+      const group: Group = await open(sim, b, { shards: 1 })
+      const { ask } = group.at('a')
+      const before = await ask.thread()
+      await ask.collect(0.5)
+      for (const n of [0, 1, 2]) {
+        for (const key of MANY) group.at(key).tell.note(n)
+        if (n === 1) expect(await ask.moveShard()).toBeGreaterThan(0)
+      }
+      for (const key of MANY) expect((await group.at(key).ask.state()).log).toEqual([0, 1, 2])
+      expect(await ask.thread()).not.toBe(before)
+    },
+    { threads: 2 },
+  ),
+)
+
+test('a tell beyond the limit of parked ones is a dead letter, unless its sender awaits ready()', () =>
+  run(
+    script({ collect, take: ctx => void ctx.state.count++ }),
+    async ({ sim, group, a }) => {
+      let dead = 0
+      sim.on('deadLetter', ({ count }) => (dead += count))
+      const load = 'x'.repeat(50_000)
+      const taken = async (): Promise<number> => {
+        let sum = 0
+        for (const key of MANY) sum += (await group.at(key).ask.state()).count
+        return await sim.sleep(2_000).then(() => sum)
+      }
+      await a.ask.collect(0.95)
+      for (const key of MANY)
+        await group
+          .at(key)
+          .ready()
+          .then(() => group.at(key).tell.take(load))
+      expect([await taken(), dead]).toEqual([MANY.length, 0])
+      for (const key of MANY) group.at(key).tell.take(load)
+      expect((await taken()) + dead).toBe(2 * MANY.length)
+      expect(dead).toBeGreaterThan(0)
+    },
+    {},
+    1,
+  ))
+
+test('a close reports the tells that are still parked', () => {
+  let handled = 0
+  return run(
+    script({ collect, take: () => void handled++ }),
+    async ({ sim, group, a }) => {
+      let dead = 0
+      sim.on('deadLetter', ({ count }) => (dead += count))
+      await a.ask.collect(0.85)
+      for (const key of MANY) group.at(key).tell.take()
+      await a.ask.state()
+      await sim.close()
+      expect(dead).toBeGreaterThan(0)
+      expect(handled + dead).toBe(MANY.length)
+    },
+    {},
+    1,
+  )
+})
+
+test('a group in memory refuses new keys while the heap is full, and keeps the others', () =>
+  simulate(
+    1,
+    async sim => {
+      const dead: unknown[] = []
+      sim.on('deadLetter', ({ key, method, reason }) => dead.push([key, method, reason]))
+      const group: Group = await sim.spawn(sharded(script({ collect }), { idle: 60_000 }))
+      const [old, fresh] = [group.at('old'), group.at('new')]
+      await old.ask.add(1)
+      await old.ask.collect(0.85)
+      fresh.tell.add(1)
+      expect([await outcome(fresh.ask.add(1)), await old.ask.add(1)]).toEqual(['mailbox-full, ran: no', 2])
+      await sim.sleep(2_000)
+      await old.ask.collect(0.5)
+      expect([await fresh.ask.add(1), dead]).toEqual([1, [['new', 'add', 'full']]])
+    },
+    { threads: 1 },
+  ))

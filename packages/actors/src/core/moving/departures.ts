@@ -88,6 +88,7 @@ export class Departure {
     cutContext(cell)
     cell.status = 'moved'
     core.left(cell)
+    extra?.parked?.putBackAll()
     this.sendAhead(route, extra?.interleavedQueue)
     this.sendAhead(route, cell.mailbox)
     cell.mailbox = undefined

@@ -100,6 +100,7 @@ export class HookMessages {
     for (const open of [turn, ...(extra?.concurrentTurns ?? [])]) {
       if (open !== undefined && open.serial > backlog && open.serial <= lastTurn && isSender(open.from)) return true
     }
+    if (extra?.parked?.hasMessageFrom(isSender) === true) return true
     if (turns >= lastTurn) return false
     if (extra?.interleavedQueue?.some((_argument, from) => isSender(from)) === true) return true
     return mailbox?.some((_argument, from, index) => turns + index >= backlog && isSender(from)) === true
@@ -107,6 +108,7 @@ export class HookMessages {
 }
 
 const nextPause = (ms: number): number => Math.min(2 * ms, MAX_CHECK_INTERVAL_MS)
-const waitingFor = ({ mailbox, extra }: Cell): number => (mailbox?.count ?? 0) + (extra?.interleavedQueue?.count ?? 0)
+const waitingFor = ({ mailbox, extra }: Cell): number =>
+  (mailbox?.count ?? 0) + (extra?.interleavedQueue?.count ?? 0) + (extra?.parked?.count ?? 0)
 const isIdle = ({ mailbox, turn, extra }: Cell): boolean =>
   mailbox === undefined && turn === undefined && extra === undefined

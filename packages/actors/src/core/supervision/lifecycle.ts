@@ -375,7 +375,8 @@ export function isAlive(cell: Cell | undefined): cell is Cell {
 }
 
 /** True if a mailbox holds at most half of its limits for paced senders, so that these may continue. */
-function hasRoom({ mailbox, paced }: Cell): boolean {
+function hasRoom({ mailbox, paced, extra }: Cell): boolean {
+  if (extra?.parked?.isCrowded === true) return false
   return mailbox === undefined || (mailbox.count * 2 <= paced.capacity && mailbox.bytes * 2 <= paced.bytes)
 }
 
@@ -501,6 +502,7 @@ function stopChildren(cell: Cell, then: () => void): void {
 
 /** Reports a stopping actor's queued messages as undeliverable. Timer calls and notices are dropped silently. */
 function returnMessages(cell: Cell, error: TroupeError | undefined): void {
+  cell.extra?.parked?.putBackAll()
   const { core, mailbox, extra } = cell
   if (extra?.interleavedQueue !== undefined) returnQueue(cell, extra.interleavedQueue, error)
   if (mailbox !== undefined) {

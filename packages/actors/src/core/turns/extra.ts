@@ -16,7 +16,7 @@ import type { OwedReplies } from './owed-replies.ts'
 import type { ActorFeed, ActorSubscriptions } from './actor-feed.ts'
 import type { ActorId, TroupeError } from '../errors.ts'
 import type { Intake } from './intake.ts'
-import type { Mailbox } from './mailbox.ts'
+import type { Mailbox, ParkedMessages } from './mailbox.ts'
 import type { UserTimer, Watch } from './self-calls.ts'
 import type { Pipe } from './pipes.ts'
 import type { KeyedGroup, RoutedRef } from '../actors/keyed-ref.ts'
@@ -180,6 +180,7 @@ export class Extra extends (WithRareFields as unknown as new () => RareFields & 
   endNotices: EndNotices | undefined = undefined
   /** Set if the actor adjusts at run time how many asks may wait in its mailbox. */
   intake: Intake | undefined = undefined
+  parked: ParkedMessages | undefined = undefined
   /** True if nothing waits outside the mailbox: no reentrant message, and no call from a timer, watch or pipe. */
   get empty(): boolean {
     return !this.interleavedQueue?.count && !this.systemQueue?.count && !this.interleavedSystemQueue?.count
@@ -251,7 +252,7 @@ export class Extra extends (WithRareFields as unknown as new () => RareFields & 
    * because a periodic timer would keep the drain going forever.
    */
   isDrained(mailbox: Mailbox | undefined): boolean {
-    if (mailbox?.count || this.interleavedQueue?.count) return false
+    if (mailbox?.count || this.interleavedQueue?.count || this.parked?.count) return false
     if (this.owed < 0) this.owed = (this.systemQueue?.count ?? 0) + (this.interleavedSystemQueue?.count ?? 0)
     // A restart discards the queued timer, watch and pipe calls, so the count may never reach 0.
     return this.owed === 0 || this.empty

@@ -15,6 +15,16 @@ export interface TakenMessage {
   argument: unknown
 }
 
+/** The messages that a router has taken and set aside, as their keys cannot wake yet (hosting/overload/key-gate.ts). */
+export interface ParkedMessages {
+  readonly count: number
+  /** True if senders that can wait should. */
+  readonly isCrowded: boolean
+  hasMessageFrom(isSender: (from: From) => boolean): boolean
+  /** Returns them to the front of their queues. */
+  putBackAll(): void
+}
+
 const STRIDE = 4
 const MIN_SLOTS = 4 * STRIDE
 /** An empty mailbox keeps at most this many slots, so that the memory of a burst is freed. */
@@ -64,6 +74,24 @@ export class Mailbox {
     slots[at + 2] = undefined
     if (--this.count === 0) this.#startOver()
     else this.#first = (at + STRIDE) & this.#mask
+  }
+
+  /** With tracing: the trace of the message that was taken last. */
+  get takenTrace(): unknown {
+    return undefined
+  }
+  /** Puts a taken message back, ahead of all others. */
+  unshift({ head, from, argument }: TakenMessage, bytes: number, _trace: unknown): void {
+    if (this.count * STRIDE > this.#mask) this.#grow()
+    const slots = this.#slots
+    const at = (this.#first = (this.#first - STRIDE) & this.#mask)
+    slots[at] = head
+    slots[at + 1] = from
+    slots[at + 2] = argument
+    slots[at + 3] = bytes
+    this.count++
+    if ((head & ASKED) !== 0) this.asks++
+    this.bytes += bytes
   }
 
   /** Returns the head (method number and flags) of the oldest message. The mailbox must not be empty. */

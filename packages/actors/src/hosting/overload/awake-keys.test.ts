@@ -30,13 +30,12 @@ test('the least recently used keys without work leave, until the rest fits into 
   expect(awake.evictions).toBe(evicted.length)
 })
 
-test('a full heap has no room until a key can leave, or memory is freed', () => {
+test('on demand, a key leaves as soon as it is idle', () => {
   let isIdle = false
-  const { awake } = filled(100, n => isIdle && n === 50)
-  awake.onCollected(0.85)
-  expect(awake.makeRoom()).toBe(false)
+  const { awake, keys } = filled(100, n => isIdle && n === 50)
+  expect(awake.evictIdle()).toBe(false)
   isIdle = true
-  expect([awake.makeRoom(), awake.makeRoom()]).toEqual([true, false])
-  awake.onCollected(0.4)
-  expect(awake.makeRoom()).toBe(true)
+  expect(awake.evictIdle()).toBe(true)
+  awake.remove(keys[50]!)
+  expect(awake.evictIdle()).toBe(false)
 })

@@ -5,11 +5,9 @@
 // - There is no limit until a collection leaves the heap over TIGHT_HEAP full. Garbage never counts.
 // - The least recently used keys leave first. A key that has work stays, and counts as used.
 
-/** V8 collects again at the latest halfway to its limit, so a heap below this is next measured below FULL_HEAP. */
+/** V8 collects again at the latest halfway to its limit, so a heap below this is next measured below 80 %. */
 const TIGHT_HEAP = 0.6
 const TARGET_HEAP = 0.5
-/** Beyond this, V8 ends a thread whose collections free too little. */
-const FULL_HEAP = 0.8
 /** Other data may be what fills the heap. So this many keys stay, until the heap is over CRITICAL_HEAP full. */
 const WORKING_SET = 1_000
 const CRITICAL_HEAP = 0.7
@@ -22,6 +20,8 @@ const STAYED_AFTER_COLLECTIONS = 3
 const KEYS_PER_STEP = 256
 /** A step goes down to this share of the limit, so that not every new key needs one. */
 const LOW_WATER = 0.98
+/** Keys that are leaving may exceed the limit up to this share, so that a new key need not wait for them. */
+const HIGH_WATER = 1.1
 
 export interface AwakeKey {
   /** Asks the key's host to passivate it. Returns false if the key must stay. */
@@ -37,8 +37,14 @@ export class AwakeKeys {
   readonly #leaving = new Map<AwakeKey, number>()
   #collections = 0
   #limit = Infinity
-  #isFull = false
 
+  get size(): number {
+    return this.#keys.size + this.#leaving.size
+  }
+  /** How many more keys fit. If none can leave, only a full heap limits them. */
+  get vacancies(): number {
+    return this.#leaving.size === 0 ? Infinity : Math.floor(this.#limit * HIGH_WATER) - this.size
+  }
   add(key: AwakeKey): void {
     if (this.#keys.size >= this.#limit) this.#evictSome()
     this.#keys.add(key)
@@ -51,32 +57,30 @@ export class AwakeKeys {
     this.evictions++
     if (this.#keys.size > this.#limit && this.#leaving.size < MAX_LEAVING / 2) this.#evictSome()
   }
-  /** Returns false if the heap is full, and no key can leave for a new one. */
-  makeRoom(): boolean {
-    return !this.#isFull || this.#keys.size < this.#limit || this.#evictSome()
+  /** Evicts some idle keys, whatever the limit is. Returns true if any key is leaving. */
+  evictIdle(): boolean {
+    if (this.#leaving.size < MAX_LEAVING) this.#evictSome(0)
+    return this.#leaving.size > 0
   }
 
   /** `heap` is the share of the heap that is in use after a full collection. */
   onCollected(heap: number): void {
     this.#collections++
     for (const [key, at] of this.#leaving) if (this.#collections - at > STAYED_AFTER_COLLECTIONS) this.touch(key)
-    const fitting = Math.floor(((this.#keys.size + this.#leaving.size) * TARGET_HEAP) / heap)
+    const fitting = Math.floor((this.size * TARGET_HEAP) / heap)
     if (heap > TIGHT_HEAP) this.#limit = Math.max(fitting, heap > CRITICAL_HEAP ? MIN_KEYS : WORKING_SET)
     else this.#limit = heap < TARGET_HEAP / 2 ? Infinity : Math.max(this.#limit, fitting)
-    this.#isFull = heap > FULL_HEAP
     if (this.#keys.size > this.#limit) this.#evictSome()
   }
 
-  /** Returns true if a key leaves. */
-  #evictSome(): boolean {
+  #evictSome(target = this.#limit * LOW_WATER): void {
     const keys = this.#keys
     const before = keys.size
     for (const key of keys.values().take(Math.min(before, KEYS_PER_STEP))) {
-      if (keys.size <= this.#limit * LOW_WATER || (keys.size < before && this.#leaving.size >= MAX_LEAVING)) break
+      if (keys.size <= target || (keys.size < before && this.#leaving.size >= MAX_LEAVING)) break
       keys.delete(key)
       if (key.evict()) this.#leaving.set(key, this.#collections)
       else keys.add(key)
     }
-    return keys.size < before
   }
 }

@@ -4,7 +4,8 @@ import type { AnyRef } from '../../api/ref.ts'
 import type { ActorRef } from '../../core/actors/ref.ts'
 import type { Context } from '../../core/context/context.ts'
 import type { Turn } from '../../core/turns/turn.ts'
-import { receiver, type Sends } from '../host.ts'
+import type { Sends } from '../host.ts'
+import { keyMemories } from './key-memory.ts'
 
 export interface OverloadFigures {
   readonly evictions: number
@@ -14,27 +15,32 @@ export interface OverloadFigures {
   readonly shortage: 'store' | 'memory' | undefined
 }
 export interface KeyGuard {
-  readonly figures: OverloadFigures
+  readonly figures: { readonly refusals: number; readonly shortage: 'store' | undefined }
   sheds(turn: Turn, group: string, key: string, method: string, actor: ActorRef | undefined): boolean
 }
 
 /** By thread. A thread has a guard once it has opened or hosted a persistent group. */
 export const keyGuards: WeakMap<object, KeyGuard> = new WeakMap()
-/** By thread: the groups whose keys may leave memory early. */
-export const evictableGroups: WeakMap<object, Set<string>> = new WeakMap()
 
-/**
- * Lets this thread send `PASSIVATE_IF_IDLE` for the keys of a persistent group when memory is short. Call it in each
- * `started` of the group's router.
- */
-export function allowEviction(ctx: Sends, group: string): void {
-  const { core } = receiver(ctx)
-  evictableGroups.set(core, (evictableGroups.get(core) ?? new Set<string>()).add(group))
+/** How long the dashboard shows a shortage after the last refusal. */
+export const REPORTED_MS = 10_000
+
+/** Returns undefined for a thread that has no keys. */
+export function overloadFigures(core: object): OverloadFigures | undefined {
+  const memory = keyMemories.get(core)
+  if (memory === undefined) return undefined
+  const { awake, refusals, shortAt } = memory
+  const guard = keyGuards.get(core)?.figures
+  return {
+    evictions: awake.evictions,
+    refusals: { ...refusals, store: refusals.store + (guard?.refusals ?? 0) },
+    shortage: memory.core.platform.now() - shortAt < REPORTED_MS ? 'memory' : guard?.shortage,
+  }
 }
 
 /**
- * In the router of a persistent group: refuses this turn's ask if the store is too far behind for its deadline, or no
- * memory is left for its key. Returns true if it has. `actor` is the key's actor, if it is awake.
+ * In the router of a persistent group: refuses this turn's ask if the store is too far behind for its deadline.
+ * Returns true if it has. `actor` is the key's actor, if it is awake.
  */
 export function shedIfOverloaded(ctx: Sends, group: string, key: string, method: string, actor?: AnyRef): boolean {
   const turn = (ctx as unknown as Context).turn!

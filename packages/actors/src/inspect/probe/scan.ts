@@ -101,7 +101,7 @@ function newCount(protocol: Protocol, filter: ActorFilter): BehaviorCount {
 }
 
 export function queuedAt({ mailbox, extra }: Cell): number {
-  return (mailbox?.count ?? 0) + (extra?.interleavedQueue?.count ?? 0)
+  return (mailbox?.count ?? 0) + (extra?.interleavedQueue?.count ?? 0) + (extra?.parked?.count ?? 0)
 }
 
 /**

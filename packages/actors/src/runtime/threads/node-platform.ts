@@ -26,7 +26,7 @@ import { asyncContext } from './async-context.ts'
 import { EventLoop } from './event-loop.ts'
 import { RemoteLanes, type PostToHub, receiveRemote } from '../lanes/remote-lanes.ts'
 import { afterMicrotasks } from './microtasks.ts'
-import { heapUse, watchHeap } from './heap.ts'
+import { heapGauge, heapUse } from './heap.ts'
 import type { Receive } from '../lanes/lane.ts'
 import { Lanes } from '../lanes/lanes.ts'
 import { leaseOf, overridesOf } from '../lanes/lease.ts'
@@ -354,7 +354,7 @@ export class NodePlatform implements ThreadPlatform {
     const { used, limit } = heapUse()
     return used / limit
   }
-  readonly watchHeap: typeof watchHeap = watchHeap
+  readonly heapGauge: typeof heapGauge = heapGauge
 
   yieldToEventLoop(): Promise<void> {
     return this.timeSlice.yieldToEventLoop()

@@ -1,7 +1,7 @@
 // Opens the host of a key's actor for a shard, as in `sharded(replicated(counter))`, and passes the key to it. Handlers
 // see the key as `ctx.key`.
 import type { AnyBehavior, AnyRef, Context } from '@troupe/actors'
-import { closing, openHosted, perThread } from '@troupe/actors/hosting'
+import { closing, keyGate, openHosted, perThread } from '@troupe/actors/hosting'
 import type { GroupSettings } from '../group.ts'
 import { OpeningQueue } from './opening-queue.ts'
 
@@ -18,7 +18,11 @@ const openingQueueOf = perThread(() => new OpeningQueue())
  */
 export function openHost(ctx: Ctx, inner: AnyBehavior, { group, init }: GroupSettings, key: string): Promise<AnyRef> {
   const options = { name: `${group}/${key}`, key }
-  return openingQueueOf(ctx).run(() => openHosted(ctx, inner, init, options)!)
+  const endReservation = keyGate(ctx, group).reserve()
+  return openingQueueOf(ctx).run(() => {
+    endReservation()
+    return openHosted(ctx, inner, init, options)!
+  })
 }
 
 /**

@@ -1,6 +1,6 @@
 // Lets the shard of a persistent group shed load: it refuses asks before it spawns their actors, and gives up idle keys.
 import type { AnyBehavior, Context } from '@troupe/actors'
-import { allowEviction, FLUSH, persistentName, shedIfOverloaded } from '@troupe/actors/hosting'
+import { FLUSH, keyGate, persistentName, shedIfOverloaded } from '@troupe/actors/hosting'
 import type { GroupSettings } from '../group.ts'
 import type { KeyedActor } from './keyed-actor.ts'
 
@@ -13,7 +13,12 @@ export function offerForEviction(
   inner: AnyBehavior,
   { group, idle, isSingleton }: GroupSettings,
 ): void {
-  if (persistentName(inner) !== undefined && idle < Infinity && !isSingleton) allowEviction(ctx, group)
+  if (persistentName(inner) !== undefined) keyGate(ctx, group, idle < Infinity && !isSingleton ? 'evictable' : 'stored')
+}
+
+/** For a key without an actor: returns true if the turn's message must wait for room, or is refused. */
+export function lacksRoom(ctx: ShardContext, { group, isSingleton }: GroupSettings, key: string): boolean {
+  return !isSingleton && keyGate(ctx, group).parks(ctx, key)
 }
 
 /** Wraps a shard's `route` handler. Other groups get the handler itself, so that they pay nothing. */

@@ -1,0 +1,203 @@
+// Parks the messages of a router whose keys cannot wake yet (wake-queue.ts). A parked message returns to the front of
+// the router's queue, and gets a second turn. So it holds up no other key, and moves or ends like any queued message.
+//
+// Invariants:
+// - The messages of one key keep their order: they return together, ahead of all that have come later.
+// - A refused ask has not run. A refused tell is a dead letter. A wake-up is dropped, as a later sweep repeats it.
+import type { Asker, From } from '../../core/actors/ask.ts'
+import { WAKE } from '../../core/behaviors/built-in.ts'
+import type { Context } from '../../core/context/context.ts'
+import { type ActorId, MailboxFull, TroupeError } from '../../core/errors.ts'
+import { ASKED, METHOD_SHIFT, PARCEL } from '../../core/frames/message.ts'
+import { userTargetOf } from '../../core/groups/routed-message.ts'
+import type { Cell } from '../../core/turns/cell.ts'
+import { KINDS } from '../../core/turns/extra.ts'
+import type { Mailbox, ParkedMessages } from '../../core/turns/mailbox.ts'
+import { receiver, type Sends } from '../host.ts'
+import { KeyMemory } from './key-memory.ts'
+import type { WakeQueue } from './wake-queue.ts'
+
+/** What parking takes beyond the bytes of a message. */
+const TELL_BYTES = 256
+const ASK_BYTES = 512
+/** An ask waits for this share of its time, so that no key wakes for a caller that is about to leave. */
+const WAITING_SHARE = 0.75
+/** `ready()` waits while parked messages take more than this share of their limit. */
+const CROWDED_SHARE = 1 / 16
+const REASONS = {
+  store: 'too many keys are waiting for the store; try again later',
+  memory: 'its thread has no memory for another key; try again later',
+}
+
+export interface ParkedMessage {
+  readonly gate: KeyGate
+  readonly key: string
+  readonly head: number
+  readonly from: From
+  argument: unknown
+  readonly bytes: number
+  readonly trace: unknown
+  /** When an ask is refused if it is still parked. */
+  readonly until: number
+  /** The key's previous message. */
+  readonly earlier: ParkedMessage | undefined
+  isParked: boolean
+}
+
+/** Where the state of a group's keys is. `evictable` keys are stored, and get `PASSIVATE_IF_IDLE` when memory is short. */
+type KeyStorage = 'memory' | 'stored' | 'evictable'
+interface RouterGate {
+  /** Call this before waking a key. If it returns true, the turn's message is parked or refused, and the turn must end. */
+  parks(ctx: Sends, key: string): boolean
+  /** True if messages for the key are parked. */
+  has(key: string): boolean
+  /** Returns the key's messages to the router, which may then wake it. */
+  release(key: string): void
+  /** Counts a key as waking until the returned function is called, for one that takes its memory later. */
+  reserve(): () => void
+}
+
+/** Returns the calling router's gate, which lets the keys of its group wake only as fast as its thread has room. */
+export function keyGate(ctx: Sends, group: string, storage: KeyStorage = 'memory'): RouterGate {
+  const { core, cell } = receiver(ctx)
+  return (cell!.ensureExtra().parked ??= new KeyGate(cell!, KeyMemory.of(core).queueOf(group), storage)) as KeyGate
+}
+
+export class KeyGate implements RouterGate, ParkedMessages {
+  count = 0
+  readonly #cell: Cell
+  readonly #queue: WakeQueue
+  readonly #isStored: boolean
+  /** By key: its latest parked message. */
+  readonly #latest = new Map<string, ParkedMessage>()
+  /** The keys whose messages have returned to the router. */
+  readonly #released = new Set<string>()
+  /** At most so many turns after `#turnsAtRelease`, the router has taken all that has returned. */
+  #turnsNeeded = 0
+  #turnsAtRelease = 0
+
+  constructor(cell: Cell, queue: WakeQueue, storage: KeyStorage) {
+    this.#cell = cell
+    this.#queue = queue
+    this.#isStored = storage !== 'memory'
+    queue.isEvictable ||= storage === 'evictable'
+  }
+
+  /** True if a key that may wake has not started yet. */
+  get isSpawning(): boolean {
+    const { status, turns, mailbox, extra } = this.#cell
+    if (status !== 'running') return false
+    const hasMessages = Boolean(mailbox?.count || extra!.interleavedQueue?.count)
+    if (hasMessages && this.#released.size > 0 && (turns - this.#turnsAtRelease) >>> 0 < this.#turnsNeeded) return true
+    this.#turnsNeeded = 0
+    return extra!.firstChild?.status === 'placed'
+  }
+  get isCrowded(): boolean {
+    const { memory } = this.#queue
+    return this.count > 0 && memory.parkedBytes > CROWDED_SHARE * memory.maxParkedBytes
+  }
+  has(key: string): boolean {
+    return this.#latest.has(key)
+  }
+  hasMessageFrom(isSender: (from: From) => boolean): boolean {
+    return this.#latest.values().some(latest => newestFirst(latest).some(({ from }) => isSender(from)))
+  }
+  reserve(): () => void {
+    const done = (): void => this.#queue.onLoaded(done)
+    this.#queue.onLoading(done)
+    return done
+  }
+
+  parks(ctx: Sends, key: string): boolean {
+    if (this.#released.size > 0) {
+      if (this.#released.delete(key)) return false
+      this.#released.clear() // Released messages come first, so these have expired or been shed.
+    }
+    if (this.#queue.admits(this)) return false
+    const { memory } = this.#queue
+    const turn = (ctx as unknown as Context).turn!
+    const { asker, from, argument, bytes } = turn
+    const head = turn.head & ~PARCEL
+    const now = memory.core.platform.now()
+    const until = asker === undefined ? Infinity : now + WAITING_SHARE * (asker.until - now)
+    const trace = this.#queueFor(head).takenTrace
+    const earlier = this.#latest.get(key)
+    const message = { gate: this, key, head, from, argument, bytes, trace, until, earlier, isParked: true }
+    turn.forwarded()
+    const isFull = memory.parkedBytes > memory.maxParkedBytes
+    // Tells must not crowd out asks, least of all those of the handlers that they wait for.
+    if (isFull && (asker === undefined || memory.parkedBytes > (1 + CROWDED_SHARE) * memory.maxParkedBytes)) {
+      this.#report(message, 'memory')
+      return true
+    }
+    this.#latest.set(key, message)
+    this.count++
+    memory.parkedBytes += sizeOf(message)
+    this.#queue.add(message, asker === undefined ? 'tells' : asker.chain === undefined ? 'asks' : 'begun')
+    return true
+  }
+
+  release(key: string): void {
+    if (!this.#latest.has(key)) return
+    const { count } = this
+    this.#putBack(key)
+    this.#turnsNeeded += KINDS * (count - this.count)
+    this.#released.add(key)
+    this.#turnsAtRelease = this.#cell.turns
+    this.#proceed()
+  }
+  putBackAll(): void {
+    for (const key of [...this.#latest.keys()].toReversed()) this.#putBack(key)
+  }
+  #putBack(key: string): void {
+    for (const message of newestFirst(this.#latest.get(key))) {
+      this.#queueFor(message.head).unshift(message, message.bytes, message.trace)
+      this.#remove(message)
+    }
+    this.#latest.delete(key)
+  }
+  refuse(message: ParkedMessage): void {
+    this.#report(message, this.#isStored && this.#queue.pressure === 'none' ? 'store' : 'memory')
+    this.#remove(message)
+    const [latest] = newestFirst(this.#latest.get(message.key))
+    if (latest === undefined) this.#latest.delete(message.key)
+    else this.#latest.set(message.key, latest)
+    this.#proceed()
+  }
+  #remove(message: ParkedMessage): void {
+    message.isParked = false
+    message.argument = undefined
+    this.count--
+    this.#queue.memory.parkedBytes -= sizeOf(message)
+  }
+  /** Lets the router take its messages, and answer those who wait in `ready()`. */
+  #proceed(): void {
+    if (this.#cell.status === 'running') this.#cell.core.scheduler.enqueue(this.#cell)
+  }
+  #queueFor(head: number): Mailbox {
+    const cell = this.#cell
+    if (cell.loaded!.methods[head >> METHOD_SHIFT]!.interleave)
+      return (cell.extra!.interleavedQueue ??= cell.core.newMailbox())
+    return (cell.mailbox ??= cell.core.takeMailbox())
+  }
+
+  #report({ key, head, from, argument }: ParkedMessage, shortage: keyof typeof REASONS): void {
+    const { memory, group } = this.#queue
+    const { core } = memory
+    const { address } = this.#cell
+    const { method } = userTargetOf(core, address, core.platform.methods.text(head >> METHOD_SHIFT), argument)
+    if (method !== WAKE) memory.refusals[shortage]++
+    if (shortage === 'memory') memory.shortAt = core.platform.now()
+    const actor = `${group}/${key}` as ActorId
+    const detail = REASONS[shortage]
+    if ((head & ASKED) === 0) return core.deadLetters.add(actor, method, 'full', { detail, ran: 'no' }, key)
+    const [text, about] = [`${actor}: ${detail}`, { actor, ran: 'no' as const }]
+    ;(from as Asker).fail(this.#isStored ? new TroupeError('not-stored', text, about) : new MailboxFull(text, about))
+  }
+}
+
+const sizeOf = ({ head, bytes }: ParkedMessage): number => bytes + ((head & ASKED) === 0 ? TELL_BYTES : ASK_BYTES)
+
+function* newestFirst(latest: ParkedMessage | undefined): Generator<ParkedMessage> {
+  for (let message = latest; message !== undefined; message = message.earlier) if (message.isParked) yield message
+}

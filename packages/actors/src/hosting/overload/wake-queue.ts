@@ -1,0 +1,159 @@
+// Paces how fast one thread wakes the keys of one group. Each look at the heap grants a credit of keys. Beyond it,
+// messages stay parked at their routers (key-gate.ts), which takes a fraction of the memory of an actor.
+//
+// Invariants:
+// - The asks of handlers go first, as their callers hold memory meanwhile. Other asks and tells take turns.
+// - In a full heap, keys that can leave again still wake a few at a time. All other new keys are refused.
+// - Without a heap to measure, as in a simulation, nothing waits.
+import { RingQueue } from '../../core/turns/ring-queue.ts'
+import type { KeyGate, ParkedMessage } from './key-gate.ts'
+import type { KeyMemory, Pressure } from './key-memory.ts'
+
+/** How many keys may be awake beyond the fewest since memory became short. Half are reserved for the asks of handlers. */
+const SPARE_KEYS = 16
+const POLL_MS = 20
+const INITIAL_CAPACITY = 16
+
+type Line = 'begun' | 'asks' | 'tells'
+const emptyLines = (): Record<Line, RingQueue<ParkedMessage>> => ({
+  begun: new RingQueue(INITIAL_CAPACITY),
+  asks: new RingQueue(INITIAL_CAPACITY),
+  tells: new RingQueue(INITIAL_CAPACITY),
+})
+
+export class WakeQueue {
+  readonly memory: KeyMemory
+  readonly group: string
+  /** True if the group's keys may leave memory early. */
+  isEvictable = false
+  /** For a persistent group: how many of its keys are in this thread's memory. */
+  awake = 0
+  pressure: Pressure = 'none'
+  /** The keys that have been admitted, and whose state is yet to come. */
+  readonly #loading = new Set<object>()
+  #lines = emptyLines()
+  #credit = 0
+  /** The credit at which it is renewed, so that steady traffic never uses it up. */
+  #renewsAt = 0
+  #fewestAwake = Infinity
+  #prefersTells = false
+  /** The routers that have been let wake a key. Until it has started, it takes no memory that could be measured. */
+  readonly #spawning = new Set<KeyGate>()
+  #seenEvictions = 0
+  #isScheduled = false
+  #cancelPoll: (() => void) | undefined = undefined
+
+  constructor(memory: KeyMemory, group: string) {
+    this.memory = memory
+    this.group = group
+    if (memory.core.platform.heapGauge !== undefined) this.#renew()
+  }
+
+  /** Returns true if a key may wake at once. */
+  admits(gate: KeyGate): boolean {
+    if (this.#credit === 0) return this.memory.core.platform.heapGauge === undefined
+    this.#spawning.add(gate)
+    if (--this.#credit === this.#renewsAt) this.#schedule()
+    return true
+  }
+  revokeCredit(): void {
+    this.#credit = 0
+  }
+  add(message: ParkedMessage, line: Line): void {
+    this.#lines[line].push(message)
+    this.#credit = 0
+    this.#schedule()
+  }
+  onLoading(key: object): void {
+    this.#loading.add(key)
+  }
+  /** Also for a key that has ended, or that waits for something other than its state. */
+  onLoaded(key: object): void {
+    this.#loading.delete(key)
+    if (this.#cancelPoll !== undefined) this.#schedule()
+  }
+
+  #schedule(): void {
+    if (this.#isScheduled) return
+    this.#isScheduled = true
+    void this.memory.core.platform.yieldToEventLoop().then(() => this.#renew())
+  }
+  #renew(): void {
+    const { memory } = this
+    this.#isScheduled = false
+    this.#cancelPoll?.()
+    this.#cancelPoll = undefined
+    this.#refuseHopeless(false)
+    for (const gate of this.#spawning) if (!gate.isSpawning) this.#spawning.delete(gate)
+    if (this.#spawning.size > 0) return this.#retry(memory.core.scheduler.ready > 0)
+    const { pressure, window } = memory.measure(this.awake - this.#loading.size)
+    this.pressure = pressure
+    if (pressure === 'full' && (!this.isEvictable || memory.core.phase.isStopping)) this.#refuseHopeless(true)
+    const room = pressure === 'none' ? this.#room(window) : this.#spareRoom()
+    const released = this.#release(room)
+    if (this.#hasParked) {
+      if (pressure === 'full') memory.shortAt = memory.core.platform.now()
+      return this.#retry(released > 0)
+    }
+    if (released > 0) this.#lines = emptyLines() // frees the buffers of a flood
+    this.#credit = pressure === 'none' ? Math.max(0, room - released) : 0
+    this.#renewsAt = this.#credit >> 1
+  }
+  get #hasParked(): boolean {
+    return (this.#first('begun') ?? this.#first('asks') ?? this.#first('tells')) !== undefined
+  }
+  #retry(isUrgent: boolean): void {
+    if (!this.#hasParked) return
+    if (isUrgent) this.#schedule()
+    else this.#cancelPoll = this.memory.core.later(POLL_MS, () => this.#schedule())
+  }
+  /** A key wakes faster than it leaves. So while too many are awake, one may wake for two that have left. */
+  #room(window: number): number {
+    const { evictions, vacancies } = this.memory.awake
+    const replacing = (evictions - this.#seenEvictions) >> 1
+    this.#seenEvictions = evictions
+    this.#fewestAwake = Infinity
+    return Math.min(window - this.#loading.size, this.isEvictable ? Math.max(1, vacancies, replacing) : Infinity)
+  }
+  #spareRoom(): number {
+    this.memory.awake.evictIdle()
+    this.#fewestAwake = Math.min(this.#fewestAwake, this.awake)
+    return this.isEvictable ? this.#fewestAwake + SPARE_KEYS - this.awake : 0
+  }
+
+  /** Lets up to `room` keys wake, and returns their number. */
+  #release(room: number): number {
+    const forNewWork = this.pressure === 'none' ? room : room - SPARE_KEYS / 2
+    const chosen: ParkedMessage[] = []
+    while (chosen.length < room) {
+      const message = this.#take('begun') ?? (chosen.length < forNewWork ? this.#takeNew() : undefined)
+      if (message === undefined) break
+      chosen.push(message)
+    }
+    // Each goes to the front of its router's queue, so the oldest must be the last.
+    for (const { gate, key } of chosen.toReversed()) {
+      gate.release(key)
+      this.#spawning.add(gate)
+    }
+    return chosen.length
+  }
+  #takeNew(): ParkedMessage | undefined {
+    this.#prefersTells = !this.#prefersTells
+    return (this.#prefersTells ? this.#take('tells') : undefined) ?? this.#take('asks') ?? this.#take('tells')
+  }
+  #take(line: Line): ParkedMessage | undefined {
+    return this.#first(line) && this.#lines[line].shift()
+  }
+  #refuseHopeless(refusesAll: boolean): void {
+    const now = refusesAll ? Infinity : this.memory.core.platform.now()
+    for (const line of ['begun', 'asks', 'tells'] as const)
+      for (let first = this.#first(line); first !== undefined && first.until <= now; first = this.#first(line))
+        first.gate.refuse(first)
+  }
+  /** Returns the oldest message of a line that is still parked. */
+  #first(line: Line): ParkedMessage | undefined {
+    const messages = this.#lines[line]
+    while (messages.count > 0 && !messages.at(0).isParked) messages.shift()
+    return messages.count === 0 ? undefined : messages.at(0)
+  }
+}
