@@ -16,8 +16,8 @@ import { encode, type RefHooks } from '../store/values.ts'
 import { Admission } from './admission.ts'
 import type { Changes, Effect } from './changes.ts'
 import { type CommitOwner, CommitQueue } from './commit-queue.ts'
-import { divertsTell } from './diverted-tells.ts'
-import { refuseEarlyReply } from './early-reply.ts'
+import { followTurns } from './diverted-tells.ts'
+import { checkEarlyReply } from './early-reply.ts'
 import { Inbox } from './messages/inbox.ts'
 import { indexerOf } from './indexes/indexer.ts'
 import { type Origin, runningOrigin } from './origin.ts'
@@ -93,7 +93,7 @@ export class Activation implements ActorTransactions, CommitOwner {
     this.outbox = new TransactionOutbox(this)
     this.lateChanges = hooks.followsWork ? new LateChanges(this) : undefined
     this.disowned = previous?.disowned
-    if (hooks.followsWork) this.core.divertsTell = divertsTell
+    if (hooks.followsWork) followTurns(this.core)
     previous?.lifecycle.end()
     extra.transactions = this
     this.thread.register(extra.as!, false)
@@ -160,9 +160,8 @@ export class Activation implements ActorTransactions, CommitOwner {
     if (!origin.isReported) this.data.log('warn', `${text}. Open what must outlive a turn in started, or as a resource`)
     return (origin.isReported = true)
   }
-  refuseEarlyReply(call: string, value: unknown): void {
-    const turn = this.transactions.open?.turn
-    if (turn?.fate === 'later') refuseEarlyReply(this.id, turn, call, value)
+  onReplyDeferred(): void {
+    this.core.checkEarlyReply ??= checkEarlyReply.bind(undefined, this.core.platform)
   }
   admits(queue: Mailbox): boolean {
     return this.admission.admits(queue)

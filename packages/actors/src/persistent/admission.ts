@@ -5,6 +5,7 @@
 // - No handler starts before the key is claimed and its `started` hook has ended.
 // - A handler that may await starts only when all earlier turns are stored, as it may tell the world about them.
 // - A key that is not stored has no owner, so each message needs a claim that was sent after it had arrived.
+import type { Asker } from '../core/actors/ask.ts'
 import { ONCE, WAKE } from '../core/behaviors/built-in.ts'
 import type { Handler } from '../core/behaviors/definition.ts'
 import { METHOD_SHIFT, TIMED } from '../core/frames/message.ts'
@@ -27,6 +28,8 @@ export class Admission {
   yielding = 0
   /** How long each of the last two transactions that came to a commit has taken, from its first call. */
   transactionMs: readonly [number, number] | undefined = undefined
+  /** The callers whose replies were deferred by turns that are not stored yet. */
+  unstoredReplies: Set<Asker> | undefined = undefined
   readonly #activation: Activation
   /** True while a handler waits for all turns to be stored. No other turn starts meanwhile, or it would starve. */
   #isDraining = false
@@ -74,6 +77,8 @@ export class Admission {
 
   /** The record of a failed message does not hold up the next stored one, or each would cost a round trip. */
   #waitsForStore(handler: Handler, isMail: boolean): boolean {
+    // A timer or a pipe may bring a deferred reply, which its handler may pass on in any way.
+    if (!isMail && this.unstoredReplies?.size) return true
     return this.#mayAwait(handler) && (isMail || !this.#activation.commits.areTurnsStored)
   }
   /** A handler counts as awaiting until it has returned a value on this thread, and for good once it has awaited. */

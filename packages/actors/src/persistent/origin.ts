@@ -6,7 +6,7 @@
 // - An origin keeps no lists once its turn has ended, as a socket that the turn has opened keeps it alive.
 import type { Address } from '../core/actors/address.ts'
 import type { HeldActors } from '../core/actors/held-actors.ts'
-import type { LastingEffect, RevocableTurn } from '../core/actors/revocable-turn.ts'
+import { type LastingEffect, NO_ORIGIN, type RevocableTurn, type TurnTracker } from '../core/actors/revocable-turn.ts'
 import type { Context } from '../core/context/context.ts'
 import { TurnEnded } from '../core/errors.ts'
 import type { Platform } from '../core/platform.ts'
@@ -20,6 +20,8 @@ const REPORTS: Readonly<Record<LastingEffect, string>> = {
   child: `it has started a child or a goroutine. That is stopped, but what it sends to other actors stays. ${AFTER_COMMIT}`,
   foreignChange:
     'code outside that turn has changed the key meanwhile, and its change is lost, too. Await all work inside its handler, or let it call ctx.self.tell',
+  lentRef:
+    "work that it has left running has told through another actor's ref, which is sent. Use a ref from its own ctx, state or message",
   unknownSender:
     'a callback of unknown origin has made a tell meanwhile, which is sent. If it belongs to the turn, tell after an await instead. If it is a listener, add it in started, wrapped in AsyncResource.bind',
 }
@@ -43,6 +45,8 @@ export class Origin implements RevocableTurn {
   /** Set while the work is part of a transaction over several actors. */
   held: HeldActors | undefined = undefined
   #work: TurnWork | undefined = undefined
+  /** The callback of the event loop in which the handler has begun to await. */
+  #awaitsSince: number | undefined = undefined
 
   constructor(activation: Activation) {
     this.activation = activation
@@ -80,6 +84,13 @@ export class Origin implements RevocableTurn {
     if (this.#work?.children.has(actor) !== true) this.cannotUndo('stop')
   }
 
+  onAwait(): void {
+    if (this.activation.hooks.followsWork) this.#awaitsSince = this.#tracker.callback()
+  }
+  get #tracker(): OriginTracker {
+    return this.activation.core.turnTracker as OriginTracker
+  }
+
   commit(): void {
     // A refused transaction over several actors commits its receipt after the rollback.
     if (this.status !== 'open') return
@@ -90,6 +101,9 @@ export class Origin implements RevocableTurn {
   }
   /** Ends what the turn has started, and makes all that its work does from now on late. */
   takeBack(): void {
+    // A callback that tells, and then lets a waiting turn fail, has probably worked for that turn.
+    if (this.#awaitsSince !== undefined && this.#tracker.isStrayCallbackAfter(this.#awaitsSince))
+      this.cannotUndo('unknownSender')
     this.status = 'takenBack'
     ;(this.activation.cell.context as Context | undefined)?.guard()
     this.#undo()
@@ -103,6 +117,37 @@ export class Origin implements RevocableTurn {
     this.#work = undefined
     for (const effect of work.effects)
       core.stateChecks.warnOnce(cell, `a turn of '${group}' was rolled back, but ${REPORTS[effect]}`)
+  }
+}
+
+export class OriginTracker implements TurnTracker {
+  /** True once a turn of this thread has awaited. Until then no callback can work for one. */
+  hasAwaited = false
+  #callbacks = 0
+  #isCounted = false
+  /** The latest callback that has told in the name of no open turn. */
+  #strayCallback = -1
+  readonly #platform: Platform
+
+  constructor(platform: Platform) {
+    this.#platform = platform
+  }
+  get running(): Origin | undefined {
+    const origin = runningOrigin(this.#platform)
+    return origin?.status === 'committed' ? undefined : origin
+  }
+  /** Returns a number for the running callback of the event loop, its microtasks included. */
+  callback(): number {
+    if (this.#isCounted) return this.#callbacks
+    this.#isCounted = this.hasAwaited = true
+    void this.#platform.afterMicrotasks?.().then(() => (this.#isCounted = false))
+    return ++this.#callbacks
+  }
+  onStrayTell(): void {
+    if (this.#platform.asyncContext!.getStore() !== NO_ORIGIN) this.#strayCallback = this.callback()
+  }
+  isStrayCallbackAfter(callback: number): boolean {
+    return this.#strayCallback > callback && this.#strayCallback === this.callback()
   }
 }
 

@@ -36,7 +36,7 @@ import { indexerOf } from './indexes/indexer.ts'
 import { runKeyedCall } from './idempotency/keyed-call.ts'
 import { activationOf, keyDataOf } from './key-data.ts'
 import { warnIfRenamed } from './renamed-groups.ts'
-import { divertsTell } from './diverted-tells.ts'
+import { followTurns } from './diverted-tells.ts'
 import { storeOf } from './store-of.ts'
 import { PersistentThread } from './thread.ts'
 import { runTurn } from './turn.ts'
@@ -155,7 +155,7 @@ function persistentValue(inner: BehaviorValue): BehaviorValue {
       },
       register(by: Sends, group: KeyedRefs) {
         const { core, cell } = receiver(by)
-        if (!hooksByState.has(inner.state)) core.divertsTell = divertsTell
+        if (!hooksByState.has(inner.state)) followTurns(core)
         PersistentThread.of(core).register(group, cell === undefined)
       },
       maintainIndex: (by: Sends, group: string, init: unknown) => groupIndex(by, group).maintain(init),

@@ -55,6 +55,7 @@ export function runTurn(
     return call.end({ value }, false)
   }
   awaits.set(handler, true)
+  transaction?.origin.onAwait()
   return Promise.resolve(value).then(
     result => call.end({ value: result }, true),
     (error: unknown) => call.end({ error: toRefusal(error) }, true),
@@ -206,7 +207,14 @@ class HandlerCall {
       return
     }
     const fail = (error: TroupeError): void => asker.fail(core.failures.toTroupeError(error))
-    if (isDeferred) return commits.after(error => error !== undefined && fail(error), reads)
+    if (isDeferred) {
+      const { admission, hooks } = this.#activation
+      if (hooks.followsWork && turn.fate === 'later') (admission.unstoredReplies ??= new Set()).add(asker)
+      return commits.after(error => {
+        admission.unstoredReplies?.delete(asker)
+        if (error !== undefined) fail(error)
+      }, reads)
+    }
     // The core must not reply when the handler returns.
     turn.from = asker.sender
     turn.head &= ~ASKED

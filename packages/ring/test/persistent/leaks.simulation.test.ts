@@ -1,5 +1,5 @@
 // Nothing leaks out of a persistent actor's transaction: no work of a turn that was taken back, and no early answer.
-import { behavior, goroutine, type Later, offload, Refusal, wrapper } from '@troupe/actors'
+import { behavior, codec, goroutine, type Later, offload, Refusal, wrapper } from '@troupe/actors'
 import { rows } from '@troupe/actors/persistent'
 import { groupOf } from '@troupe/ring'
 import { describe, expect, test } from 'vitest'
@@ -158,13 +158,36 @@ describe('a deferred reply', () => {
     started: ctx => ctx.state.reply.resolve('done'),
     handlers: {},
   })
+  class Envelope {
+    readonly #reply: Later<string>
+    constructor(reply: Later<string>) {
+      this.#reply = reply
+    }
+    open(): Later<string> {
+      return this.#reply
+    }
+  }
+  codec(Envelope, {
+    name: 'envelope',
+    pack: envelope => envelope.open(),
+    unpack: reply => new Envelope(reply as Later<string>),
+  })
+  let ofModule: { readonly ref: AnyKey; readonly channel: ReturnType<Ctx['channel']> }
   const ways: Record<string, (ctx: Ctx, reply: Later<string>, to: AnyKey) => unknown> = {
     ask: (_ctx, reply, to) => to.ask.answer(new Set([reply])),
+    'ask, in a class': (_ctx, reply, to) => to.ask.answer(new Envelope(reply)),
+    "ask, by the module's ref": (_ctx, reply) => ofModule.ref.ask.answer(new Set([reply])),
+    send: (ctx, reply) => ctx.channel().send({ reply }),
+    'send, in a select': (ctx, reply) => ctx.channel().sending(reply),
+    "send, on the module's channel": (_ctx, reply) => ofModule.channel.trySend(reply),
+    timer: (ctx, reply) => ctx.after(0, 'handOut', reply),
+    callback: (_ctx, reply) => Promise.resolve().then(() => ofModule.channel.send(reply)),
     spawn: (ctx, reply) => ctx.spawn(child, reply),
     go: (ctx, reply) => ctx.go(answer(reply)),
     tell: (_ctx, reply, to) => to.tell.answer(new Set([reply])),
   }
   const b = script({
+    handOut: (_ctx, reply) => void ofModule.channel.trySend(reply),
     pass(ctx, how: string, to: AnyKey) {
       const reply = ctx.later<string>()
       ctx.state.count++
@@ -173,13 +196,43 @@ describe('a deferred reply', () => {
     },
   })
 
-  test.each(['ask', 'spawn', 'go'])('is refused where it would leave before the commit: %s', async how => {
-    await run(b, async ({ sim, a }) => {
-      const to = await sim.spawn(helper)
-      await expect(a.ask.pass(how, to)).rejects.toThrow(`${how}: the reply of ctx.later() could be given before`)
-      expect([(await a.ask.state()).count, await a.ask.pass('tell', to)]).toEqual([0, 'done'])
-    })
+  const REFUSED = Object.keys(ways).filter(how => /^(ask|spawn|go|send)/.test(how))
+  test.each(REFUSED)('is refused where it would leave before the commit: %s', async how => {
+    await run(
+      b,
+      async ({ sim, a }) => {
+        const to = await sim.spawn(helper)
+        ofModule = { ref: to, channel: sim.channel() }
+        await expect(a.ask.pass(how, to)).rejects.toThrow(
+          `${how.split(',')[0]}: the reply of ctx.later() could be given before`,
+        )
+        expect([(await a.ask.state()).count, await a.ask.pass('tell', to)]).toEqual([0, 'done'])
+      },
+      {},
+      how.includes('module') ? 0 : 2,
+    )
   })
+
+  test.each([
+    ['timer', []],
+    ['callback', [expect.stringContaining('before its turn was stored')]],
+  ])('waits for the commit, or is reported once: %s', (how, reports) =>
+    run(
+      b,
+      async ({ sim, a }) => {
+        const logs: string[] = []
+        sim.on('log', ({ text }) => logs.push(text))
+        ofModule = { ref: a, channel: sim.channel({ capacity: 1 }) }
+        for (let n = 0; n < 20; n++) {
+          void ofModule.channel.receive().then(({ value }) => (value as Later<string>).resolve('done'))
+          expect(await a.ask.pass(how, a)).toBe('done')
+        }
+        expect(logs).toEqual(reports)
+      },
+      {},
+      0,
+    ),
+  )
 })
 
 test("a refusal with ran: 'no' waits for the turns whose state it may show", () => {

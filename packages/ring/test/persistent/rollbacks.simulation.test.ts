@@ -22,6 +22,7 @@ const fail = (): never => {
 const news = event<string>('news')
 const subject = script({
   run: (ctx, ...args) => void handler(ctx, ...args),
+  awaited: ctx => handler(ctx),
   slow: (ctx, ...args) =>
     sleep(1)
       .then(() => (handler(ctx, ...args), sleep(100)))
@@ -73,6 +74,63 @@ describe.for(Object.entries(ROLLBACKS))('%s', ([, rollBack]) => {
       await it.turn(() => tell('sent'))
       expect([await it.notes('b'), heard]).toEqual([['sent'], ['sent', 'sent']])
     }, threads),
+  )
+
+  test("drops a tell through a plain actor's ref, and reports one of its late work", () =>
+    stage(async it => {
+      const lender: AnyKey = await it.sim.spawn(subject)
+      let lent: AnyKey
+      handler = ctx => (lent = ctx.self)
+      await lender.ask.run()
+      await rollBack(it, () => lent.tell.note('lost'))
+      await it.turn(() => lent.tell.note('sent'))
+      expect([await it.notes(), (await lender.ask.state()).log, it.logs]).toEqual([[], ['sent'], []])
+      await rollBack(it, () => sleep(500).then(() => lent.tell.note('late')))
+      expect([await it.notes(), it.logs]).toEqual([[], [expect.stringContaining("another actor's ref")]])
+    }))
+
+  const LASTING: Record<string, [report: string, prepare: (it: Stage) => Code | Promise<Code>]> = {
+    "a send on the module's channel": [
+      'used a channel',
+      ({ sim }) =>
+        () =>
+          sim.channel({ capacity: 1 }).send(1),
+    ],
+    "a close of the module's channel": [
+      'used a channel',
+      ({ sim }) =>
+        () =>
+          sim.channel().close(),
+    ],
+    "a wait at the module's channel": [
+      'used a channel',
+      ({ sim }) =>
+        () =>
+          sim
+            .channel()
+            .receive()
+            .catch(() => {}),
+    ],
+    'the stop of another key': ['stopped an actor', () => ctx => ctx.group(subject).at('b').stop()],
+    "a stop through the module's ref": ['stopped an actor', it => it.sim.spawn(subject).then(ref => () => ref.stop())],
+  }
+  test.for(Object.entries(LASTING))('reports %s once, unlike a commit', ([, [report, prepare]]) =>
+    stage(async it => {
+      await it.turn(await prepare(it))
+      expect([await it.notes(), it.logs]).toEqual([[], []])
+      for (const _time of [1, 2]) await rollBack(it, await prepare(it))
+      expect([await it.notes(), it.logs]).toEqual([[], [expect.stringContaining(report)]])
+    }),
+  )
+
+  test.for<Code>([ctx => ctx.stop(), ctx => ctx.self.stop()])('takes back its own stop, unlike a commit: %#', stop =>
+    stage(async it => {
+      await it.turn(ctx => ctx.after(1_000, 'note', 'kept'))
+      await rollBack(it, stop)
+      expect(await it.notes()).toEqual(['kept'])
+      await it.turn(ctx => (ctx.after(1_000, 'note', 'dropped'), stop(ctx)))
+      expect(await it.notes()).toEqual(['kept'])
+    }),
   )
 
   test("keeps what a listener of the system's log tells", () =>
@@ -165,6 +223,21 @@ describe.for(Object.entries(ROLLBACKS).slice(1))('other code during %s', ([, rol
       expect([await it.notes(), it.logs]).toEqual([[], [expect.stringContaining('its change is lost')]])
     }))
 })
+
+test.for(['an earlier turn', 'the program'])(
+  "a tell in a turn's callback from a connection of %s is reported",
+  opener =>
+    stage(async it => {
+      let onResult: () => void
+      const connect = (): void => void sleep(500).then(() => onResult())
+      if (opener === 'the program') connect()
+      else await it.turn(connect)
+      handler = () =>
+        new Promise((_, reject) => (onResult = () => (it.group.at('b').tell.note('sent'), reject(new Error('broken')))))
+      await it.a.ask.awaited().catch(() => {})
+      expect([await it.notes('b'), it.logs]).toEqual([['sent'], [expect.stringContaining('unknown origin')]])
+    }),
+)
 
 describe('a change after its turn', () => {
   const storedCount = async (it: Stage): Promise<number> => (await (await it.restart()).a.ask.state()).count

@@ -129,7 +129,10 @@ export class RoutedRef extends ActorRef {
   }
   /** Stops the key's current actor, if there is one. The next message starts a new one. */
   override stop({ drain = false }: { drain?: boolean } = {}): Promise<void> {
-    return this.#directRef?.stop({ drain }) ?? (this.#ask(STOP_KEY, 'stop', [this.key, drain]) as Promise<void>)
+    const direct = this.#directRef
+    if (direct !== undefined) return direct.stop({ drain })
+    this.group.core.turnTracker?.running?.stops(this.id)
+    return this.#ask(STOP_KEY, 'stop', [this.key, drain]) as Promise<void>
   }
   #unsupported(method: string, why: string): InvalidCall {
     return new InvalidCall(`${this.id}: ${method} does not work for an actor of a group: ${why}`, {

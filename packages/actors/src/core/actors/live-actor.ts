@@ -111,8 +111,8 @@ export interface TransactionGate {
   whenStored(then: (error?: TroupeError) => void): void
   /** Adds a tell to a persistent actor to the transaction. Returns false if it must be sent instead. */
   storeTell(to: RoutedRef, method: string, args: readonly unknown[]): boolean
-  /** Throws InvalidCall if `value`, which `call` sends without waiting for the commit, holds the open turn's reply. */
-  refuseEarlyReply(call: string, value: unknown): void
+  /** Is told of each `ctx.later()`. */
+  onReplyDeferred(): void
   /** Runs `send` with the outbox closed, for messages that show only what is stored. */
   bypass(send: () => void): void
 }

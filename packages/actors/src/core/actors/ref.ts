@@ -185,10 +185,12 @@ export class ActorRef {
     warnOfOptions('stop', how, { drain: 'boolean' })
     const isSelf = this.owner?.address.equals(this.address) === true
     if (!isSelf) flush(this.owner) // Send the calling actor's held-back tells first, so the stop cannot overtake them.
-    if (!isSelf) this.owner?.extra?.transactions?.ownTurn()?.stops(this.id)
     const { address } = this
     const { core } = address
     const stop = (): Promise<void> => core.stop(address, how.drain ?? false, isSelf ? undefined : this.owner)
+    const ownTurn = isSelf ? this.owner.extra?.transactions?.ownTurn() : undefined
+    if (ownTurn !== undefined) return Promise.resolve(ownTurn.onCommit(() => void stop()))
+    core.turnTracker?.running?.stops(this.id)
     // If the calling actor has just moved, its earlier tells may still be in flight, and the stop must wait for them.
     const fence = isSelf ? undefined : fenceTo(this.owner, address)
     const stopped = fence === undefined ? stop() : new Promise<void>(done => fence.after(address, () => done(stop())))
@@ -199,7 +201,10 @@ export class ActorRef {
   sendTell(method: number, shape: number, argument: unknown): void {
     const { address, owner } = this
     const core = address.protocol.core as ActorThread
-    const mayDivert = core.divertsTell !== undefined && (owner === undefined || owner.extra?.transactions !== undefined)
+    // While a plain actor's handler runs synchronously, no other code can be using its refs.
+    const mayDivert =
+      core.divertsTell !== undefined &&
+      (core.spare.ended || core.spare.cell !== owner || owner.extra?.transactions !== undefined)
     if (mayDivert && core.divertsTell!(this, method, shape, argument)) return
     core.tell(address, owner, method, shape, argument)
   }

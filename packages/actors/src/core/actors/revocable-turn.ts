@@ -1,7 +1,7 @@
 // The turn of a persistent actor, as the core sees it wherever work begins or is cancelled (persistent/origin.ts).
 //
-// Invariant: the core gets it from `ownTurn`, and never from the actor's open turn. A socket's listener may run while
-// another turn awaits.
+// Invariant: the core gets it from `ownTurn` or a TurnTracker, and never from the actor's open turn. A socket's listener
+// may run while another turn awaits.
 import type { Address } from './address.ts'
 
 export interface RevocableTurn {
@@ -19,4 +19,13 @@ export interface RevocableTurn {
   stops(actor: string): void
 }
 
-export type LastingEffect = 'channel' | 'child' | 'stop' | 'foreignChange' | 'unknownSender'
+/** The async context of code that is known to be the work of no turn, such as a listener of the system. */
+export const NO_ORIGIN: object = {}
+
+/** Finds the turn behind the use of any ref or channel, also of one in a module variable. */
+export interface TurnTracker {
+  /** The turn that has started the running code, unless it has succeeded. */
+  readonly running: RevocableTurn | undefined
+}
+
+export type LastingEffect = 'channel' | 'child' | 'stop' | 'foreignChange' | 'unknownSender' | 'lentRef'

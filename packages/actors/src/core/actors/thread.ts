@@ -8,6 +8,7 @@ import type { DeadReason } from './dead-letters.ts'
 import type { ErrorAbout, TroupeError } from '../errors.ts'
 import type { Failures } from './failures.ts'
 import type { KeyedGroup } from './keyed-ref.ts'
+import type { TurnTracker } from './revocable-turn.ts'
 import type { LiveActor } from './live-actor.ts'
 import type { Protocol } from '../behaviors/protocol.ts'
 import type { ActorRef } from './ref.ts'
@@ -32,6 +33,13 @@ export interface ActorThread extends BehaviorThread {
    * of the ref's owner (persistent/diverted-tells.ts). A method that is given by its name has MANY_ARGUMENTS.
    */
   divertsTell: ((ref: ActorRef, method: number | string, shape: number, argument: unknown) => boolean) | undefined
+  /** Set with `divertsTell`. */
+  turnTracker: TurnTracker | undefined
+  /**
+   * Set once a persistent actor of the thread has deferred a reply. Throws InvalidCall if `value`, which `call` sends without
+   * waiting for a commit, holds the reply of an open turn (persistent/early-reply.ts).
+   */
+  checkEarlyReply: ((owner: LiveActor | undefined, call: string, value: unknown) => void) | undefined
 
   /** Returns the Address for the numbers that identify an actor in a frame. */
   address(protocol: Protocol, home: number, birth: number, serial: number): Address

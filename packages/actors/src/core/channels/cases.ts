@@ -25,6 +25,7 @@ export class ChannelCase extends AnyCase {
     this.owner = owner
     this.sends = sends
     this.value = value
+    if (owner?.extra?.transactions === undefined) chan.core.turnTracker?.running?.cannotUndo('channel')
   }
 
   try(name: string): object | undefined {

@@ -88,7 +88,7 @@ export class Channels {
   }
   /** Converts a value from a channel into the receiving actor's own, decoding it and binding its refs if needed. */
   take(value: HeldValue, owner: Cell | undefined): unknown {
-    owner?.extra?.transactions?.ownTurn()?.cannotUndo('channel')
+    this.core.turnTracker?.running?.cannotUndo('channel')
     return typeof value === 'object' && value !== null ? release(this.core, value, owner) : value
   }
 

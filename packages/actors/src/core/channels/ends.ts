@@ -54,33 +54,40 @@ export class Sender extends End {
   send(value: unknown, options?: WaitOptions): Promise<unknown> {
     // A bound `send` may be the callback of `map`, which passes an index.
     if (typeof options === 'object') return performWithin(this.sending(value), options)
-    const { owner } = this
-    owner?.extra?.transactions?.ownTurn()?.cannotUndo('channel')
-    return this.chan.send(value, owner)
+    const { chan, owner } = this
+    if (chan.core.turnTracker !== undefined) noteSend(chan, owner, value)
+    return chan.send(value, owner)
   }
   trySend(value: unknown): boolean {
-    const { owner } = this
-    owner?.extra?.transactions?.ownTurn()?.cannotUndo('channel')
-    return this.chan.trySend(value, owner)
+    const { chan, owner } = this
+    if (chan.core.turnTracker !== undefined) noteSend(chan, owner, value)
+    return chan.trySend(value, owner)
   }
   sending(value: unknown): ChannelCase {
-    const { owner } = this
-    owner?.extra?.transactions?.ownTurn()?.cannotUndo('channel')
-    return new ChannelCase(this.chan, owner, true, value)
+    const { chan, owner } = this
+    if (chan.core.turnTracker !== undefined) noteSend(chan, owner, value)
+    return new ChannelCase(chan, owner, true, value)
   }
   get closed(): boolean {
     return this.chan.closed
   }
   close(): void {
-    this.owner?.extra?.transactions?.ownTurn()?.cannotUndo('channel')
+    this.chan.core.turnTracker?.running?.cannotUndo('channel')
     this.chan.close()
   }
   fail(error: unknown): void {
+    this.chan.core.turnTracker?.running?.cannotUndo('channel')
     this.chan.ensureStream().fail(error)
   }
   get signal(): AbortSignal {
     return this.chan.ensureStream().signal
   }
+}
+
+/** A value leaves at once, even from a persistent actor's turn, as that turn may await its receiver. */
+function noteSend({ core }: Chan, owner: Cell | undefined, value: unknown): void {
+  core.checkEarlyReply?.(owner, 'send', value)
+  core.turnTracker!.running?.cannotUndo('channel')
 }
 
 export class Receiver extends End {

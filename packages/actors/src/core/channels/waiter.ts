@@ -155,7 +155,10 @@ export class Wait extends Waiter implements WaitNode {
 
   /** Creates the promise of a plain send or receive, and registers the wait with its owner. */
   promise(): Promise<unknown> {
-    this.chan.core.channels.waitsOf(this.owner).add(this)
+    const { core } = this.chan
+    // A rollback ends only the waits of its own actor.
+    if (this.owner?.extra?.transactions === undefined) core.turnTracker?.running?.cannotUndo('channel')
+    core.channels.waitsOf(this.owner).add(this)
     return new Promise((resolve, reject) => {
       this.resolve = resolve
       this.reject = reject

@@ -276,6 +276,7 @@ export class Context extends ActorScope {
     const handle = turn?.asker?.handle()
     if (turn?.fate === 'forwarded') throw alreadyForwarded(cell)
     if (handle !== undefined) turn!.fate = 'later'
+    cell.extra?.transactions?.onReplyDeferred()
     return new DeferredReply(cell.core, handle?.thread ?? -1, handle?.number ?? -1, cell)
   }
   elapsed(): number {
@@ -296,7 +297,9 @@ export class Context extends ActorScope {
   stop(): void {
     const cell = this[scopeOwner]()
     noteSelfStop(cell)
-    cell.requestStop()
+    const turn = cell.extra?.transactions?.ownTurn()
+    if (turn === undefined) cell.requestStop()
+    else turn.onCommit(() => cell.requestStop())
   }
 
   /** Returns a context whose `state` is one property of this context's state, for a wrapper or its inner behavior. */

@@ -107,7 +107,7 @@ export abstract class ActorScope extends Scope {
       const text = `${cell.address.id}: spawn: a behavior with a host, such as sharded or available, cannot be a child: open it with system.spawn, and pass its ref or handle to this actor`
       throw new InvalidCall(text, { actor: cell.address.id })
     }
-    cell.extra?.transactions?.refuseEarlyReply('spawn', init)
+    cell.core.checkEarlyReply?.(cell, 'spawn', init)
     const isKeyed = cell.extra?.as !== undefined
     if (options === undefined && !isKeyed)
       return new ActorRef(threadOf(cell).spawning.child(cell, behavior, init, NO_OPTIONS), cell)

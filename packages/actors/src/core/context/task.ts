@@ -43,9 +43,7 @@ export class Task {
     this.#ended = ended.catch((error: unknown) => {
       throw this.#reason(error)
     })
-    // Without an owner, the close does not count as the work of a persistent actor's turn.
-    const end = by?.extra?.transactions === undefined ? mailbox : (core.copyFor(mailbox, core) as Channel)
-    this.#ended.catch(() => {}).finally(() => close(end))
+    this.#ended.catch(() => {}).finally(() => close(mailbox))
   }
 
   get id(): ActorId {
@@ -79,7 +77,7 @@ export class Task {
   }
   /** Stops the goroutine. Resolves when it has ended. */
   stop(): Promise<void> {
-    this.#by?.extra?.transactions?.ownTurn()?.stops(this.id)
+    this.#core.turnTracker?.running?.stops(this.id)
     return this.#core.stop(this.#address, false, this.#by)
   }
 
@@ -108,7 +106,8 @@ export class Task {
 /** Closes the mailbox channel of an ended goroutine. Ignores that it may be closed already, or lost with a thread. */
 function close(mailbox: Channel): void {
   try {
-    if (!mailbox.closed) mailbox.close()
+    // Not through the end, as this close is not the work of a persistent actor's turn.
+    if (!mailbox.closed) Channel.chanOf(mailbox).close()
   } catch (error) {
     if (!(error instanceof TroupeError)) throw error
   }
@@ -121,7 +120,7 @@ export function go(by: ScopeOwner, what: unknown, rest: readonly unknown[]): { t
   const core = threadOf(by)
   const { cell } = by
   const { goroutine, args, options } = parseGoArguments(what, rest)
-  cell?.extra?.transactions?.refuseEarlyReply('go', args)
+  core.checkEarlyReply?.(cell, 'go', args)
   if (core.phase.isStoppingAll) throw new SystemClosed('go: the system is closed')
   // The system's limit may be Infinity or fractional, but a channel needs an integer.
   const capacity = Math.min(Math.ceil((core.limits.paced ?? core.limits).capacity), Number.MAX_SAFE_INTEGER)

@@ -174,7 +174,7 @@ export abstract class Messaging implements RefReceiver {
     refuseToWait(owner, 'ask')
     this.sentMessages = (this.sentMessages + 2) | 0
     const transactions = owner?.extra?.transactions
-    transactions?.refuseEarlyReply('ask', argument)
+    this.core.checkEarlyReply?.(owner, 'ask', argument)
     const to = ref.address.cell === undefined ? this.routes.of(ref.address) : ref.address
     const turn = owner?.current
     const ask = new Ask(this.core, to, name, owner?.address, turn?.chain)
