@@ -14,6 +14,9 @@ importers:
       '@oxc-node/core':
         specifier: 1.0.3
         version: 1.0.3
+      acorn:
+        specifier: 8.19.2
+        version: 8.19.2
       croner:
         specifier: 11.2.0
         version: 11.2.0
@@ -274,6 +277,9 @@ importers:
       '@oxc-node/core':
         specifier: 1.0.3
         version: 1.0.3
+      acorn:
+        specifier: 8.19.2
+        version: 8.19.2
       croner:
         specifier: 11.2.0
         version: 11.2.0
@@ -1767,6 +1773,11 @@ packages:
   accepts@2.0.0:
     resolution: {integrity: sha512-5cvg6CtKwfgdmVqY1WIiXKc3Q1bkRqGLi+2W/6ao+6Y7gu/RCwRuAhGEzh5B4KlszSuTLgZYuqFqo5bImjNKng==}
     engines: {node: '>= 0.6'}
+
+  acorn@8.19.2:
+    resolution: {integrity: sha512-UlXz1bm+5jr58+6wbIbp2doUeFW8j+aQzLQjdP5o3jymYJ4GzQcYgqEKrMXG+4GSaQ3UB6pF6TmtxQwLmLq6gA==}
+    engines: {node: '>=0.4.0'}
+    hasBin: true
 
   agent-base@7.1.4:
     resolution: {integrity: sha512-MnA+YT8fwfJPgBx3m60MNqakm30XOkyIoH1y6huTQvC0PwZG7ki8NacLBcrPbNoo8vEZy7Jpuk7+jMO+CUovTQ==}
@@ -4180,6 +4191,8 @@ snapshots:
     dependencies:
       mime-types: 3.0.2
       negotiator: 1.1.0
+
+  acorn@8.19.2: {}
 
   agent-base@7.1.4: {}
 

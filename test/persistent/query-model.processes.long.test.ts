@@ -27,6 +27,11 @@ test.skipIf(!hasPostgres).each([1, 2])('a complete answer equals a filter over t
       await system?.close()
       return (system = await createSystem({ store, threads: 0 }))
     },
+    async startAnother() {
+      const another = await createSystem({ store, threads: 0 })
+      onTestFinished(() => another.close())
+      return another
+    },
     async backup() {
       await system!.close()
       if (store.kind === 'postgres') {

@@ -1,11 +1,19 @@
 // Compares queries with a filter and a sort over plain states, through what a seed lets happen to a store: writes,
-// deployments, rollbacks, new fields, imports, restores and copies.
+// deployments, rollbacks, new fields, imports, restores, copies, and another build that runs beside.
 //
 // Invariants:
 // - The model wakes no key, as that would store its migrated state, and so repair its fields.
 // - An answer may be incomplete for a while. A complete one must be right, in content, order and count.
 import { type AnyBehavior, behavior, type Context, type Keyed, type System } from '@troupe/actors'
-import { countKeys, findKeys, type FindOptions, forget, importActors, persistent } from '@troupe/actors/persistent'
+import {
+  countKeys,
+  findKeys,
+  type FindOptions,
+  forget,
+  importActors,
+  persistent,
+  workflow,
+} from '@troupe/actors/persistent'
 import { sharded } from '@troupe/ring'
 import { assert } from 'vitest'
 import { z } from 'zod'
@@ -19,6 +27,8 @@ const MAX_INCOMPLETE_ANSWERS = 20
 /** A store, and the one process that runs on it. `backup` and `copy` may end that process. */
 export interface Site {
   restart(): Promise<System>
+  /** Starts a second process on the store. */
+  startAnother(): Promise<System>
   /** Resolves with a function that restores the backup. */
   backup(): Promise<() => unknown>
   /** Moves to a copy of the store. `prepare` first runs the program on the empty target. */
@@ -43,25 +53,37 @@ const INDEXES: readonly ((large: number) => Index | undefined)[] = [
     ({ total, tier }) =>
       total < large ? { total, tier } : undefined,
   () => undefined,
+  large => {
+    const rules = { large, cap: (total: number): number => Math.min(total, rules.large) }
+    return ({ total, tier }) => ({ total: rules.cap(total), tier })
+  },
 ]
 
 const CHOICES = {
-  index: [0, 0, 1, 2, 3, 4],
+  index: [0, 1, 2, 3, 4, 5],
   /** A constant that some indexes read. */
   large: [3, 5, 8],
   /** The default of a new field, and where it comes from. */
   tier: [undefined, 1, 2, 3],
-  tierFrom: ['state', 'schema'],
+  tierFrom: ['state', 'init', 'schema', 'helper of a schema', 'restore'],
 } as const
 type Release = { readonly [Name in keyof typeof CHOICES]: (typeof CHOICES)[Name][number] }
 
 function codeOf({ index, large, tier, tierFrom }: Release): AnyBehavior {
   const indexOf = INDEXES[index]!(large)
+  const withTier = (order: { total: number }): Order => ({ tier: tier!, ...order })
+  const defaults = {
+    state: { state: () => withTier({ total: 0 }) },
+    init: { state: (init: number) => ({ total: 0, tier: init }) },
+    schema: { schema: z.object({ total: z.number(), tier: z.number().default(tier!) }) },
+    'helper of a schema': { schema: z.looseObject({ total: z.number() }).transform(order => withTier(order)) },
+    restore: { snapshot: (order: Order) => order, restore: (order: Order) => withTier(order) },
+  }
   return persistent(
     behavior(import.meta, {
       name: 'order',
-      state: tier === undefined || tierFrom === 'schema' ? (): Order => ({ total: 0 }) : () => ({ total: 0, tier }),
-      ...(tier && tierFrom === 'schema' && { schema: z.object({ total: z.number(), tier: z.number().default(tier) }) }),
+      state: (): Order => ({ total: 0 }),
+      ...(tier && (defaults[tierFrom] as object)),
       ...(indexOf && { index: indexOf }),
       handlers: {
         set: (ctx: Context<Order>, total: number) => void (ctx.state = { ...(tier && { tier }), ...ctx.state, total }),
@@ -71,6 +93,29 @@ function codeOf({ index, large, tier, tierFrom }: Release): AnyBehavior {
   )
 }
 
+type Group = { at(key: string): { ask: Record<string, (total?: number) => Promise<void>> } } & Keyed<unknown>
+
+interface Process {
+  readonly release: Release
+  readonly system: System
+  readonly orders: Group
+  readonly jobs: Group
+}
+
+async function runRelease(system: System, release: Release): Promise<Process> {
+  const { large, tier } = release
+  const job = workflow(import.meta, {
+    name: 'job',
+    run: async (_ctx, total: number) => total,
+    index: total => ({ isLarge: total >= large }),
+  })
+  system.on('log', () => {})
+  const orders = await system.spawn(sharded(codeOf(release), { shards: 1, init: tier }))
+  return { release, system, orders: orders as never, jobs: (await system.spawn(sharded(job, { shards: 1 }))) as never }
+}
+
+const awake = ({ tier }: Release, order: Order): Order => ({ ...(tier && { tier }), ...order })
+
 export class QueryCheck {
   readonly #site: Site
   readonly #random: () => number
@@ -78,8 +123,9 @@ export class QueryCheck {
   readonly #releases: Release[] = [{ index: 0, large: 5, tier: undefined, tierFrom: 'state' }]
   #stored = new Map<string, Order>()
   #restore: (() => Promise<void>) | undefined
-  #system!: System
-  #orders!: { at(key: string): { ask: Record<string, (total?: number) => Promise<void>> } } & Keyed<unknown>
+  /** The input of each run. */
+  #runs: readonly number[] = []
+  #process!: Process
   #compared = 0
 
   constructor(site: Site, seed: number) {
@@ -103,6 +149,8 @@ export class QueryCheck {
       'change a constant': () => this.#deploy('large'),
       'change a default': () => this.#deploy('tier'),
       'move a default': () => this.#deploy('tierFrom'),
+      'overlap with another constant': () => this.#overlap('large'),
+      'overlap with another default': () => this.#overlap('tier'),
       'roll back': () => this.#start(this.#releases.at(-2)),
       'back up or restore': () => this.#restore?.() ?? this.#backUp(),
       copy: () => this.#site.copy?.(() => this.#start()).then(() => this.#start()),
@@ -130,34 +178,44 @@ export class QueryCheck {
   #anyTotal(): number {
     return 1 + Math.floor(this.#random() * 9)
   }
-  #awake(order: Order): Order {
-    const { tier } = this.#release
-    return { ...(tier && { tier }), ...order }
+  #changed(name: keyof Release): Release {
+    return { ...this.#release, [name]: this.#pick([...CHOICES[name]].filter(value => value !== this.#release[name])) }
   }
 
   async #start(release = this.#release): Promise<void> {
     if (release !== this.#release) this.#releases.push(release)
-    this.#system = await this.#site.restart()
-    this.#system.on('log', () => {})
-    this.#orders = (await this.#system.spawn(sharded(codeOf(release), { shards: 1 }))) as never
+    this.#process = await runRelease(await this.#site.restart(), release)
   }
   #deploy(changed: keyof Release): Promise<void> {
-    const others = [...CHOICES[changed]].filter(value => value !== this.#release[changed])
-    return this.#start({ ...this.#release, [changed]: this.#pick(others) })
+    return this.#start(this.#changed(changed))
   }
-  async #write(key: string): Promise<void> {
+  /** Both builds write and query. Only the later one must get complete answers. Then either of them stays. */
+  async #overlap(changed: keyof Release): Promise<void> {
+    const [older, newer] = [this.#process, await runRelease(await this.#site.startAnother(), this.#changed(changed))]
+    for (const writer of [older, newer, older]) {
+      await this.#write(this.#anyKey(), writer)
+      await this.#compare({}, newer)
+      await this.#compare({}, older, true)
+    }
+    await this.#write(this.#anyKey(), this.#pick([older, newer]))
+    await newer.system.close()
+    await this.#start(this.#pick([older, newer]).release)
+  }
+  async #write(key: string, { orders, jobs, release } = this.#process): Promise<void> {
     const total = this.#anyTotal()
-    await this.#orders.at(key).ask['set']!(total)
-    this.#stored.set(key, this.#awake({ ...this.#stored.get(key), total }))
+    await orders.at(key).ask['set']!(total)
+    this.#stored.set(key, awake(release, { ...this.#stored.get(key), total }))
+    await jobs.at(`r${this.#runs.length}`).ask['run']!(total)
+    this.#runs = [...this.#runs, total]
   }
   async #forget(key: string): Promise<void> {
-    await this.#orders.at(key).ask['forget']!()
+    await this.#process.orders.at(key).ask['forget']!()
     this.#stored.delete(key)
   }
   async #import(keys: readonly string[], total: number): Promise<void> {
     const state = { total, tier: 9 }
     await importActors(
-      this.#system,
+      this.#process.system,
       codeOf(this.#release),
       keys.map(key => ({ key, state, version: 1, timers: [] })),
     )
@@ -165,34 +223,48 @@ export class QueryCheck {
     for (const key of keys) if (!key.startsWith('k')) this.#stored.set(key, state)
   }
   async #backUp(): Promise<void> {
-    const [restore, stored] = [await this.#site.backup(), new Map(this.#stored)]
+    const [restore, stored, runs] = [await this.#site.backup(), new Map(this.#stored), this.#runs]
     this.#restore = async () => {
       await restore()
       this.#stored = stored
+      this.#runs = runs
       this.#restore = undefined
       await this.#start()
     }
     await this.#start()
   }
 
-  async #compare(where: Record<string, number | null>): Promise<void> {
-    const index = INDEXES[this.#release.index]!(this.#release.large)
-    if (index === undefined) return
+  async #compare(
+    where: Record<string, number | null>,
+    { release, orders, jobs } = this.#process,
+    mayBeIncomplete = false,
+  ): Promise<void> {
+    const isExcused = async (group: Group): Promise<boolean> =>
+      mayBeIncomplete && (await countKeys(group)).incomplete !== undefined
+    if (!(await isExcused(jobs))) {
+      const { count } = await whenComplete(() => countKeys(jobs, { where: { isLarge: true } }))
+      assert.equal(count, this.#runs.filter(total => total >= release.large).length, this.#story.join('\n'))
+    }
+    const index = INDEXES[release.index]!(release.large)
+    if (index === undefined || (await isExcused(orders))) return
     const [orderBy, reverse] = [this.#pick(['total', 'tier']), this.#pick([false, true])]
     const rows = [...this.#stored]
-      .flatMap(([key, order]) => [index(this.#awake(order))].flatMap(fields => (fields ? [{ key, fields }] : [])))
+      .flatMap(([key, order]) => [index(awake(release, order))].flatMap(fields => (fields ? [{ key, fields }] : [])))
       .filter(({ fields }) => Object.entries(where).every(([name, value]) => (fields[name] ?? null) === value))
       .toSorted((a, b) => (a.fields[orderBy] ?? -1) - (b.fields[orderBy] ?? -1) || (a.key < b.key ? -1 : 1))
       .map(describeRow)
     const query = { where, orderBy, reverse, limit: Math.ceil((rows.length + 1) / this.#pick([1, 3])) }
     const message = [...this.#story, JSON.stringify(query)].join('\n')
-    assert.deepEqual(await this.#findAll(query), reverse ? rows.toReversed() : rows, message)
-    assert.equal((await whenComplete(() => countKeys(this.#orders, { where }))).count, rows.length, message)
+    assert.deepEqual(await this.#findAll(orders, query), reverse ? rows.toReversed() : rows, message)
+    assert.equal((await whenComplete(() => countKeys(orders, { where }))).count, rows.length, message)
     this.#compared++
   }
-  async #findAll(query: FindOptions): Promise<string[]> {
-    const { items, next } = await whenComplete(() => findKeys(this.#orders, query))
-    return [...items.map(describeRow), ...(next === undefined ? [] : await this.#findAll({ ...query, after: next }))]
+  async #findAll(orders: Group, query: FindOptions): Promise<string[]> {
+    const { items, next } = await whenComplete(() => findKeys(orders, query))
+    return [
+      ...items.map(describeRow),
+      ...(next === undefined ? [] : await this.#findAll(orders, { ...query, after: next })),
+    ]
   }
 }
 

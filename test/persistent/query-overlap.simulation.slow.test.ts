@@ -28,10 +28,9 @@ test.each([1, 2, 3].flatMap(seed => [3, 7].map(next => [next, seed] as const)))(
       const writeAndCompare = async (mustBeComplete: boolean): Promise<void> => {
         for (let key = 0; key < 6; key++) {
           await running[below(running.length)]!.orders.at(`k${key}`).ask.set((totals[key] = below(10)))
-          await processes.sleep(1_100)
           for (const { orders, large } of running) {
             const answer = await countKeys(orders, { where: { isLarge: true } })
-            if (mustBeComplete || !answer.incomplete)
+            if (mustBeComplete || large === next || !answer.incomplete)
               expect(answer).toEqual({ count: totals.filter(total => total >= large).length })
           }
         }
@@ -44,6 +43,16 @@ test.each([1, 2, 3].flatMap(seed => [3, 7].map(next => [next, seed] as const)))(
         await writeAndCompare(next === 7)
       }
       await writeAndCompare(true)
-      expect(processes.problems.some(text => text.includes('computes other fields'))).toBe(next !== 7)
+      expect(processes.problems).toEqual([])
     }, seed),
 )
+
+test('builds that stay side by side are reported once, with the constant', () =>
+  withProcesses(async processes => {
+    const running = [await start(processes, 7), await start(processes, 3)]
+    for (let seconds = 0; seconds < 660; seconds += 20) {
+      for (const { orders } of running) await countKeys(orders)
+      await processes.sleep(20_000)
+    }
+    expect(processes.problems).toEqual([expect.stringContaining('the same values of large')])
+  }))

@@ -35,6 +35,10 @@ export class Processes {
       .on('fault', ({ error }) => this.logs.push(String(error)))
   }
 
+  kill(system: Simulation): void {
+    this.#worlds.get(system)!.store.crash()
+  }
+
   /** Stops a process as SIGSTOP does, until the returned function is called. */
   freeze(system: Simulation): () => void {
     const set = (isFrozen: boolean): void => {

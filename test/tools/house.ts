@@ -55,6 +55,7 @@ const ROOMS: readonly Room[] = [
     ANYTHING,
   ),
   ...folders('api hosting', NOTHING),
+  ...folders('fingerprint', /^(acorn|node:(events|inspector|util))$/),
   room('persistent', /^packages\/actors\/src\/persistent\//, /^croner$/, true),
   ...folders('workflow', NOTHING, true),
   ...folders('inspect system http', ANYTHING),

@@ -87,7 +87,12 @@ export class Activation implements ActorTransactions, CommitOwner {
     this.hooks = hooks
     this.ownership = new Ownership(hooks.reloadsInPlace)
     this.data = new KeyData(this)
-    this.storedState = new StoredState(this.data, cell.init, hooks.describe, indexerOf(behavior, hooks.index))
+    this.storedState = new StoredState(
+      this.data,
+      cell.init,
+      hooks.describe,
+      indexerOf(this, behavior, hooks.index, cell.init),
+    )
     this.commits = new CommitQueue(this, this.thread.store)
     this.commits.singleTurnCommits = previous?.commits.singleTurnCommits ?? 0
     this.outbox = new TransactionOutbox(this)

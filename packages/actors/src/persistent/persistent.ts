@@ -159,7 +159,7 @@ function persistentValue(inner: BehaviorValue): BehaviorValue {
         PersistentThread.of(core).register(group, cell === undefined)
       },
       maintainIndex: (by: Sends, group: string, init: unknown) => groupIndex(by, group).maintain(init),
-      indexer: () => indexerOf(inner, hooksByState.get(inner.state)?.index),
+      indexer: (owner, init) => indexerOf(owner, inner, hooksByState.get(inner.state)?.index, init),
     },
   }
 }

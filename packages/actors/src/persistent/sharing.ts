@@ -28,7 +28,6 @@ const SLOW_BATCH_MS = 1_000
 export class Sharing {
   mode: PresenceView['mode']
   term = 0
-  departedAt: PresenceView['departedAt'] = 0
   /** Resolves when keys can be used. A spawn waits for that, so that the wait counts against no ask's deadline. */
   readonly admitted: Promise<void> | undefined
   readonly #admission = Promise.withResolvers<void>()
@@ -115,9 +114,8 @@ export class Sharing {
     return this.#core.sleep(RETRY_DELAY_MS)
   }
 
-  async #adopt({ mode, term, departedAt, leaseMs }: PresenceView, askedAt: number): Promise<void> {
+  async #adopt({ mode, term, leaseMs }: PresenceView, askedAt: number): Promise<void> {
     this.mode = mode
-    this.departedAt = departedAt
     if (mode !== 'waiting') this.#admission.resolve()
     this.#silentTicks = 0
     if (!this.#hasView) this.#spareOthers()

@@ -3,7 +3,7 @@
 // Invariant: it is created when a thread first opens or hosts a persistent group, and ends with that thread.
 import { KeyedRefs } from '../core/actors/keyed-ref.ts'
 import { WAKE } from '../core/behaviors/built-in.ts'
-import type { Handler } from '../core/behaviors/definition.ts'
+import type { BehaviorValue, Handler } from '../core/behaviors/definition.ts'
 import type { Nodes } from '../core/cluster/nodes.ts'
 import { scopeOwner } from '../core/context/scope.ts'
 import type { ActorId, Ran } from '../core/errors.ts'
@@ -18,6 +18,7 @@ import { idOf } from '../store/names.ts'
 import type { RefHooks } from '../store/values.ts'
 import { NotStored } from './errors.ts'
 import type { GroupIndex } from './indexes/group-index.ts'
+import type { Indexer } from './indexes/indexer.ts'
 import { OverloadGuard } from './overload.ts'
 import { Sharing } from './sharing.ts'
 import { storeOf } from './store-of.ts'
@@ -50,6 +51,8 @@ export class PersistentThread {
   readonly lateChanges = new Map<string, LateChangeSampling>()
   /** The indexes of the groups that the program has spawned on this thread. */
   readonly indexes = new Map<string, GroupIndex>()
+  /** For each group: the indexer of each version of its behavior. */
+  readonly indexers = new Map<string, WeakMap<BehaviorValue, Indexer | undefined>>()
   readonly #sweeper: Sweeper
 
   private constructor(core: StoringThread) {

@@ -22,7 +22,16 @@ const QUERIES: Readonly<Record<StoreQuery, 'read' | 'long read' | 'write'>> = {
   discard: 'write',
 }
 const INDEX_WRITES: readonly (keyof IndexStore)[] = ['reset', 'renew', 'scan', 'repair', 'expire']
-const INDEX_METHODS: readonly (keyof IndexStore)[] = ['status', 'find', 'count', 'fields', 'read', ...INDEX_WRITES]
+const INDEX_METHODS: readonly (keyof IndexStore)[] = [
+  'status',
+  'find',
+  'count',
+  'findIfComplete',
+  'countIfComplete',
+  'fields',
+  'read',
+  ...INDEX_WRITES,
+]
 
 export const isQuery = (name: string): name is StoreQuery => Object.hasOwn(QUERIES, name)
 export const mayTakeLong = (name: StoreQuery): boolean => QUERIES[name] === 'long read'

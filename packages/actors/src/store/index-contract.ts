@@ -92,6 +92,9 @@ export interface IndexStore {
   /** Returns the matching keys, as they were at one moment. */
   find(query: IndexQuery): Promise<IndexMatch[]>
   count(group: string, ranges: readonly FieldRange[]): Promise<number>
+  /** Like `find` and `count`, but null unless at that moment the index has the definition, and all keys are current. */
+  findIfComplete(query: IndexQuery, definition: string): Promise<IndexMatch[] | null>
+  countIfComplete(group: string, ranges: readonly FieldRange[], definition: string): Promise<number | null>
   /** Returns each field that some key has, ordered by name, with its greatest value. */
   fields(group: string): Promise<{ field: string; value: string }[]>
 

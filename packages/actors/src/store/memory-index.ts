@@ -100,6 +100,14 @@ export class MemoryIndex implements IndexStore {
     return this.#matching(group, ranges).length
   }
 
+  async findIfComplete(query: IndexQuery, definition: string): Promise<IndexMatch[] | null> {
+    return this.#isComplete({ group: query.group, definition }) ? await this.find(query) : null
+  }
+
+  async countIfComplete(group: string, ranges: readonly FieldRange[], definition: string): Promise<number | null> {
+    return this.#isComplete({ group, definition }) ? await this.count(group, ranges) : null
+  }
+
   async fields(group: string): Promise<{ field: string; value: string }[]> {
     const entries = this.#matching(group, []).flatMap(({ fields }) => Object.entries(fields))
     const greatest = new Map(entries.toSorted((a, b) => compareNames(a[0], b[0]) || compareNames(a[1], b[1])))
@@ -159,6 +167,11 @@ export class MemoryIndex implements IndexStore {
   #defined({ group, definition }: IndexId): IndexRecords | undefined {
     const records = this.#tables().indexes.get(group)
     return records?.definition === definition ? records : undefined
+  }
+
+  #isComplete(index: IndexId): boolean {
+    const records = this.#defined(index)
+    return records?.unscanned === null && records.keys.values().every(({ status }) => status === 'current')
   }
 
   #stateOf(group: string, key: string): Pick<IndexedKey, 'state' | 'version'> {

@@ -33,8 +33,6 @@ export interface PresenceView {
   /** Changes whenever another process may have used keys since the last view of the mode `alone`. */
   readonly term: number
   readonly beat: number
-  /** The beat at which this process has last noticed the end of another, or 0. */
-  readonly departedAt: number
   /** How long the view holds, from the time at which the thread has asked for it. */
   readonly leaseMs: number
 }
@@ -55,7 +53,7 @@ export interface PresenceDeps {
 
 export class Presence {
   readonly #deps: PresenceDeps
-  #view: Omit<PresenceView, 'leaseMs'> = { mode: 'waiting', term: 0, beat: 0, departedAt: 0 }
+  #view: Omit<PresenceView, 'leaseMs'> = { mode: 'waiting', term: 0, beat: 0 }
   #leaseEnd = 0
   #nextView = Promise.withResolvers<void>()
   #beat: number
@@ -63,7 +61,6 @@ export class Presence {
   /** The other rows by id, whose ages are as this process has measured them. Undefined before the first answer. */
   #others: Map<string, OtherProcess> | undefined = undefined
   #answeredAt = 0
-  #departedAt = 0
   /** The threads that may use keys without locks, each with the time of its last view. */
   readonly #loneThreads = new Map<number, number>()
   #endPause: (() => void) | undefined = undefined
@@ -124,7 +121,7 @@ export class Presence {
     const mode = others.length === 0 ? 'alone' : mustWait ? 'waiting' : 'shared'
     const term = hasNewRow || mode !== this.#view.mode ? this.#beat : this.#view.term
     this.#firstBeat = firstBeat
-    this.#view = { mode, term, beat: this.#beat, departedAt: this.#departedAt }
+    this.#view = { mode, term, beat: this.#beat }
     this.#leaseEnd = sentAt + LEASE_SHARE * lapseMs(isAlone)
     this.#nextView.resolve()
     this.#nextView = Promise.withResolvers()
@@ -149,7 +146,6 @@ export class Presence {
       return known?.beat === beat ? known.ageMs + pauseMs : 0
     }
     this.#others = new Map(others.map(other => [other.id, { ...other, ageMs: ageOf(other) }]))
-    if (earlier?.keys().some(id => !this.#others!.has(id))) this.#departedAt = this.#beat
     this.#answeredAt = this.#deps.clock.now()
   }
 

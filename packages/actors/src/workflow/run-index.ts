@@ -6,8 +6,8 @@
 // - The input is no part of the state, so the state keeps the fields that were computed from it.
 import type { IndexFields } from '../api/behavior.ts'
 import { InvalidCall } from '../core/errors.ts'
-import { isSelfContained, mentions, readsClock, shapeOf } from '../persistent/indexes/index-source.ts'
-import { definitionOf, type IndexHook } from '../persistent/indexes/indexer.ts'
+import { mentions, readsClock, shapeOf } from '../persistent/indexes/index-source.ts'
+import { indexerOf, type IndexHook } from '../persistent/indexes/indexer.ts'
 import type { JsonText } from '../store/contract.ts'
 import { encodeFields } from '../store/index-values.ts'
 import { storedError } from '../store/names.ts'
@@ -26,19 +26,19 @@ const MAX_OWN_FIELDS = 8
 /** So many characters always fit into a field. */
 const MAX_FIELD_CHARS = 300
 
-const sources = new WeakMap<AnyDefinition, string>()
-/** The values of `state.indexed` that this thread has computed. A stored one may be another build's. */
-const computedHere = new WeakSet<object>()
+const hooks = new WeakMap<AnyDefinition, IndexHook<RunState>>()
 
 export function runIndexOf(definition: AnyDefinition): IndexHook<RunState> {
-  const { name, index, version } = definition
-  const source = index === undefined ? 'runs' : definitionOf(`${version} ${String(index)}`)
-  sources.set(definition, source)
+  if (!hooks.has(definition)) hooks.set(definition, createHook(definition))
+  return hooks.get(definition)!
+}
+
+function createHook(definition: AnyDefinition): IndexHook<RunState> {
+  const { name, index, version = 1 } = definition
   if (index === undefined)
     return {
-      source,
+      code: { label: 'runs' },
       names: RUN_FIELDS,
-      isSelfContained: true,
       mayLack: field => OPTIONAL_FIELDS.includes(field),
       mayGive: () => false,
       fieldsOf: state => (whyOf(state) === undefined ? undefined : builtInFields(state)),
@@ -55,18 +55,15 @@ export function runIndexOf(definition: AnyDefinition): IndexHook<RunState> {
     }
   const text = String(index)
   const varies = shapeOf(text) !== 'fixed'
-  const trustsStored = isSelfContained(text)
   return {
-    source,
+    code: { label: String(version), index },
     names: RUN_FIELDS,
-    isSelfContained: trustsStored,
     readsClock: readsClock(text),
     mayLack: field => (RUN_FIELDS.includes(field) ? OPTIONAL_FIELDS.includes(field) : varies),
     mayGive: field => varies && mentions(text, field),
-    fieldsOf(state) {
+    fieldsOf(state, source) {
       if (state.status === 'new') return undefined
-      if (state.indexed?.source !== source || !(trustsStored || computedHere.has(state.indexed)))
-        throw new Error('other code has computed its fields')
+      if (state.indexed?.source !== source) throw new Error('other code has computed its fields')
       return { ...state.indexed.fields, ...builtInFields(state) }
     },
     async fieldsAtRest(state, readRow) {
@@ -80,8 +77,8 @@ export function runIndexOf(definition: AnyDefinition): IndexHook<RunState> {
 export function indexRun({ definition, state, keyData }: RunStore, input: JsonText): void {
   if (definition.index === undefined) return
   const fields = ownFields(definition, keyData.decodeDetached(input), state.progress)
-  state.indexed = { source: sources.get(definition)!, fields }
-  computedHere.add(state.indexed)
+  const indexer = indexerOf(keyData, keyData.behavior, hooks.get(definition), undefined)!
+  state.indexed = { source: indexer.definition, fields }
 }
 
 /** Returns a function like `indexRun` that never throws. It keeps the input as it is, whatever the run does to it. */

@@ -102,6 +102,25 @@ export function indexContract(storeOf: () => StateStore): void {
       }
     })
 
+    test('answers a guarded query only while the index is complete by its definition', async () => {
+      const answers = async (definition: string): Promise<unknown[]> => {
+        const queries = [{}, { a: 1 }, { a: 1, b: 2 }].map(where => indexQueryOf(g.group, { where }))
+        const counts = queries.flatMap(query => [
+          index.findIfComplete(query, definition).then(found => found && found.length),
+          index.countIfComplete(g.group, query.ranges, definition),
+        ])
+        return [...new Set(await Promise.all(counts))]
+      }
+      await index.reset(g, T0)
+      expect(await answers('one')).toEqual([null])
+      await g.create()
+      expect(await answers('one')).toEqual([0])
+      await g.write('a', indexed({ a: 1, b: 2 }))
+      expect([await answers('one'), await answers('two')]).toEqual([[1], [null]])
+      await g.write('b', indexed(undefined, 'two'))
+      expect(await answers('one')).toEqual([null])
+    })
+
     test('keeps text as it is, in the order of its bytes, and apart from other types', async () => {
       await g.create()
       const texts = [

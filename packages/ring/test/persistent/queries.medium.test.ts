@@ -1,5 +1,5 @@
 // `findKeys` and `countKeys` through an ordinary week: deployments, rollbacks, imports, a restore, and bugs in `index`.
-import { type AnyBehavior, behavior, type Context, type Keyed, wrapper } from '@troupe/actors'
+import { type AnyBehavior, behavior, codec, type Context, type Keyed, wrapper } from '@troupe/actors'
 import { keyed, maintainIndex } from '@troupe/actors/hosting'
 import {
   countKeys,
@@ -230,26 +230,49 @@ describe('after a deployment', () => {
     await shopWith(index, async shop => {
       factor = 2
       await shop.deploy(release(index))
-      expect([await shop.keys({ total: 60 }), ...shop.logs]).toEqual(['a', expect.stringContaining('built again')])
+      expect([await shop.keys({ total: 60 }), ...shop.logs]).toEqual(['a'])
     })
   })
 
-  test('so is one in a function that a schema calls, page by page', async () => {
-    let special = -1
+  test('a change that no definition shows is found page by page', async () => {
+    const hidden = new WeakMap<object, number>()
     const code = release(({ isSpecial }) => ({ isSpecial }), {
-      schema: z.object({ total: z.number() }).transform(({ total }) => ({ total, isSpecial: total === special })),
+      schema: z
+        .object({ total: z.number() })
+        .transform(({ total }) => ({ total, isSpecial: total === hidden.get(hidden) })),
     })
     await shopWith(undefined, async shop => {
       await shop.deploy(code)
       await shop.import(500)
       expect(await shop.keys({ isSpecial: true })).toBe('')
-      special = 99
+      hidden.set(hidden, 99)
       await shop.deploy(code)
       expect(shop.logs).toEqual([])
       await shop.sim.sleep(5_000)
       await shop.set('a', { total: 1 }) // an idle simulation does not sweep
       await shop.sim.sleep(500)
       expect(await shop.keys({ isSpecial: true })).toBe('i99')
+    })
+  })
+
+  test('a helper of a codec is followed if the code names its class, and else reported once', async () => {
+    let rate = 1
+    class Price {
+      amount = 7
+    }
+    codec(Price, { name: 'price', pack: () => 0, unpack: () => Object.assign(new Price(), { amount: 7 * rate }) })
+    const index: Index = ({ price }) => ({ amount: price instanceof Price ? price.amount : null })
+    await shopWith(index, async shop => {
+      await shop.import(500)
+      for (const key of 'yz') await shop.set(key, { price: new Price() })
+      expect(await shop.keys({ amount: 7 })).toBe('yz')
+      rate = 2
+      await shop.deploy(release(index))
+      expect(await shop.keys({ amount: 14 })).toBe('yz')
+      await shop.deploy(release(byCustomer))
+      expect(shop.logs).toEqual([])
+      await shop.deploy(release(({ price }) => ({ amount: price?.amount })))
+      expect(shop.logs).toEqual([expect.stringContaining("class of the codec 'price'")])
     })
   })
 
@@ -263,7 +286,7 @@ describe('after a deployment', () => {
       }
     }))
 
-  test('unchanged code is complete at once, also on a full disk, unless index uses more than its argument', () =>
+  test('unchanged code is complete at once, also on a full disk', () =>
     shopWith(undefined, async shop => {
       const limit = 20
       const rest = () => ({
@@ -278,7 +301,7 @@ describe('after a deployment', () => {
         }
         reasons.push((await countKeys(shop.orders)).incomplete?.why)
       }
-      expect(reasons).toEqual([undefined, expect.stringContaining('another build')])
+      expect(reasons).toEqual([undefined, undefined])
     }))
 
   test('many keys are filled in with progress, through a crash and beside turns', () =>
@@ -420,33 +443,20 @@ test('in a rolling deployment the index follows the code that came last, until t
     expect([items, incomplete]).toEqual([[{ key: 'a', fields: { customer: 'ann' } }], undefined])
   }))
 
-test.each([false, true])(
-  'what an old node has indexed with another constant is repaired when it has gone (noticed: %s)',
-  isNoticed =>
-    simulateNodes(1, async cluster => {
-      let large = 50
-      const code = sharded(
-        persistent(release(({ total }) => ({ isLarge: total >= large }), { name: `sized ${isNoticed}` })),
-        {
-          shards: 2,
-        },
-      )
-      const orders = (await cluster.system('a').spawn(code)) as unknown as Shop['orders']
-      large = 100 // Simulated nodes share their modules, so the constant changes for the old node's turn.
-      await orders.at('a').ask.set({ total: 70 })
-      large = 50
-      if (isNoticed) {
-        await cluster
-          .system('a')
-          .on('log', () => {})
-          .sleep(1_000)
-        expect((await countKeys(orders)).incomplete?.why).toContain('compute different fields')
-      }
-      await cluster.leave('c')
-      await cluster.system('a').sleep(100)
-      expect(await countKeys(orders, { where: { isLarge: true } })).toEqual({ count: 1 })
-    }),
-)
+test('what another node indexes with another constant is repaired while it runs', () =>
+  simulateNodes(1, async cluster => {
+    // Simulated nodes share their modules, so each build has its own name.
+    const [older, newer] = [100, 50].map(large =>
+      persistent(release(({ total }) => ({ isLarge: total >= large }), { name: `from ${large}` })),
+    )
+    const old = (await cluster.system('a').spawn(sharded(older!, { shards: 2 }))) as unknown as Shop['orders']
+    await cluster.join('d')
+    const canary: Keyed<unknown> = keyed(cluster.system('d'), newer!, newer!, 'from 100')
+    await maintainIndex(cluster.system('d'), newer!, 'from 100', undefined)
+    await old.at('a').ask.set({ total: 70 })
+    expect((await countKeys(old)).incomplete?.why).toContain('another node')
+    expect(await countKeys(canary, { where: { isLarge: true } })).toEqual({ count: 1 })
+  }))
 
 test('a run does not bring back the fields that another build has computed', () =>
   simulate(1, async first => {

@@ -149,7 +149,7 @@ export interface Persistence {
   /** Makes the caller's thread keep the group's index complete. */
   maintainIndex(by: never, group: string, init: unknown): Promise<void>
   /** Returns the `Indexer` (persistent/indexes/indexer.ts) of a behavior that declares an index. */
-  indexer(): object | undefined
+  indexer(owner: never, init: unknown): object | undefined
 }
 /** Copies a value for the actor that is being started. */
 export type Copy = <T>(value: T) => T

@@ -1,7 +1,7 @@
 // One thread's access to the index of a group: queries, and whether their answers are complete.
 //
 // Invariants:
-// - An answer is complete only if the index was so before and after the query, by the definition of this thread's code.
+// - An answer is complete only if the index was so at the moment of the query, by the definition of this thread's code.
 // - Each call tries once, and rejects while the store is down.
 import { checkOptionKeys, persistence } from '../../core/behaviors/definition.ts'
 import { InvalidCall } from '../../core/errors.ts'
@@ -9,7 +9,6 @@ import { receiver, type Sends } from '../../hosting/host.ts'
 import type { FieldRange, IndexStatus } from '../../store/index-contract.ts'
 import { decodeFields, typeOf, type ValueType } from '../../store/index-values.ts'
 import { checkName, MAX_GROUP_BYTES } from '../../store/names.ts'
-import { hasConflict } from './build-conflict.ts'
 import type { FindOptions, FoundKeys, Incomplete } from './find-keys.ts'
 import { IndexFiller, remainingOf } from './index-filler.ts'
 import { cursorOf, indexQueryOf, rangesOf } from './index-query.ts'
@@ -17,6 +16,8 @@ import type { Indexer } from './indexer.ts'
 import { PersistentThread } from '../thread.ts'
 
 const CHECK_INTERVAL_MS = 5_000
+/** No group has this name. It keeps the indexers that lack their group's init apart from those that commits use. */
+const UNSPAWNED = ''
 
 /** An index as operators see it. A field's type is `'null'` while no key has a value for it. */
 export interface IndexDescription {
@@ -45,15 +46,17 @@ export class GroupIndex {
 
   /** Keeps the index complete from now on, also one that only an upgrade brings. */
   async maintain(init: unknown): Promise<void> {
+    // A node may have hosted keys before the program had set its variables.
+    if (this.#spawned === undefined) this.#thread.indexers.delete(this.#group)
     this.#spawned = { init }
     this.#thread.indexes.set(this.#group, this)
     await this.check()
   }
 
-  /** Looks for stale keys, unless it has just done so and no process has ended since. */
+  /** Looks for stale keys, unless it has just done so. */
   async check(): Promise<void> {
     const { platform } = this.#thread.core
-    if (this.#checkAt === Infinity || (platform.now() < this.#checkAt && !this.#filler?.builds.isInDoubt)) return
+    if (platform.now() < this.#checkAt) return
     this.#checkAt = Infinity
     // The store reports its outages itself, and a query reports a store that can hold no index.
     await this.#currentFiller()
@@ -66,8 +69,11 @@ export class GroupIndex {
     const query = indexQueryOf(this.#group, options, this.#indexer?.mayLack)
     this.#indexer?.checkWhere?.(options.where ?? {})
     const { limit, ranges } = query
-    const [matches, incomplete] = await this.#answer(() =>
-      this.#thread.store.index.find({ ...query, limit: limit + 1 }),
+    const { index } = this.#thread.store
+    const page = { ...query, limit: limit + 1 }
+    const [matches, incomplete] = await this.#answer(
+      definition => index.findIfComplete(page, definition),
+      () => index.find(page),
     )
     const unseen = ranges.filter(({ field }) => !matches.some(({ fields }) => Object.hasOwn(fields, field)))
     await this.#checkFields(unseen, incomplete)
@@ -82,7 +88,11 @@ export class GroupIndex {
     checkOptionKeys('countKeys', options, ['where'])
     const ranges = rangesOf(options.where, this.#indexer?.mayLack)
     this.#indexer?.checkWhere?.(options.where ?? {})
-    const [count, incomplete] = await this.#answer(() => this.#thread.store.index.count(this.#group, ranges))
+    const { index } = this.#thread.store
+    const [count, incomplete] = await this.#answer(
+      definition => index.countIfComplete(this.#group, ranges, definition),
+      () => index.count(this.#group, ranges),
+    )
     await this.#checkFields(count === 0 ? ranges : ranges.filter(({ orAbsent }) => orAbsent), incomplete)
     if (count === 0) await this.#warnOfNumberTypes(ranges)
     return { count, incomplete }
@@ -92,7 +102,7 @@ export class GroupIndex {
   async describe(): Promise<IndexDescription | undefined> {
     try {
       return {
-        incomplete: this.#incompleteOf(await this.#update()) ?? (await this.#conflict()),
+        incomplete: this.#incompleteOf(await this.#update()),
         fields: await this.#fields(),
       }
     } catch (error) {
@@ -106,7 +116,14 @@ export class GroupIndex {
     const { core, refs } = this.#thread
     const protocol = refs.groups.get(this.#group)?.protocol
     const behavior = protocol && core.behaviors.valueOf(protocol)
-    return behavior && ((core.upgrades.newest(behavior)[persistence]!.indexer() as Indexer | undefined) ?? null)
+    const owner = { thread: this.#thread, group: this.#spawned ? this.#group : UNSPAWNED }
+    return (
+      behavior &&
+      ((core.upgrades.newest(behavior)[persistence]!.indexer(owner as never, this.#spawned?.init) as
+        | Indexer
+        | undefined) ??
+        null)
+    )
   }
 
   #currentFiller(): IndexFiller | undefined {
@@ -128,21 +145,16 @@ export class GroupIndex {
     )
   }
 
-  async #answer<T>(query: () => Promise<T>): Promise<[answer: T, incomplete: Incomplete | undefined]> {
-    const before = this.#incompleteOf(await this.#update())
-    const answer = await query()
-    return [
-      answer,
-      before ?? this.#incompleteOf(await this.#thread.store.index.status(this.#group)) ?? (await this.#conflict()),
-    ]
-  }
-
-  async #conflict(): Promise<Incomplete | undefined> {
-    const indexer = this.#indexer
-    await this.#filler?.compareBuilds()
-    if (!indexer || !(await hasConflict(this.#thread, this.#group, indexer))) return undefined
-    const why = `the index of '${this.#group}' is written by builds that compute different fields, as during a deployment`
-    return { remaining: 0, failed: 0, why }
+  async #answer<T>(
+    ifComplete: (definition: string) => Promise<T | null>,
+    query: () => Promise<T>,
+  ): Promise<[answer: T, incomplete: Incomplete | undefined]> {
+    const status = await this.#update()
+    const incomplete = this.#incompleteOf(status)
+    const answer = incomplete ? null : await ifComplete(status!.definition)
+    if (answer !== null) return [answer, undefined]
+    const why = `the index of '${this.#group}' has just been written by other code, or by an import`
+    return [await query(), incomplete ?? { remaining: 1, failed: 0, why }]
   }
 
   /** Reports a number that is compared with bigints, or the reverse: JavaScript's `<` allows that, and an index does not. */
@@ -165,11 +177,10 @@ export class GroupIndex {
     const { failed, definition, error } = status
     const remaining = remainingOf(status)
     const because = (why: string): Incomplete => ({ remaining, failed, why: `${subject} ${why}` })
-    if (definition !== (this.#indexer?.definition ?? definition))
+    const expected = this.#indexer?.definition ?? definition
+    if (this.#spawned ? definition !== expected : !definition.startsWith(expected))
       return because('follows the code of another node, as during a deployment')
     if (remaining > 0) return because(`is being filled in; keys to go: about ${remaining}`)
-    if (this.#filler?.awaitsRebuild)
-      return because('may follow another build of the program, and the store takes no writes')
     return failed > 0 ? because(`fails for ${failed === 1 ? '' : `${failed} keys, such as `}${error}`) : undefined
   }
 

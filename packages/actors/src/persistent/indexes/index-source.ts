@@ -1,37 +1,10 @@
-// What the source text of an `index` function shows: whether it depends on anything but its arguments, and whether all
+// What the source text of an `index` function shows: whether it reads the clock, and whether all
 // keys get the same fields.
 //
 // Invariant: only plain forms are recognized. Any other gets the answer that costs time, and no correctness.
 
 const COMMENT_OR_TEXT = /\/\/.*|\/\*[^]*?\*\/|(['"`])(?:\\[^]|(?!\1)[^\\])*\1/g
 const REGEXP_START = /(?:[(,:=&|?!>[]|return)\s*\//
-/** A name that is neither a property nor the key of one. */
-const VARIABLE = /(?<![\p{IDC}$]|[^.]\.\s*)(?!(?<=[{,]\s*)[\p{IDC}$]+\s*:)[\p{IDS}_$][\p{IDC}$]*/gu
-const METHOD_CALL = /(?<=[^.]\.\s*)[\p{IDC}$]+(?=\s*(?:\?\.)?\()/gu
-const LITERAL_DEFAULT = /=\s*(?:-?[\d.]+|null|true|false|\[\]|\{\})(?=\s*[,)}])/g
-/** The head of a function, parameters, and declarations. One with any other default does not match. */
-const BINDINGS =
-  /^[\w\s$]*\([^()=]*\)\s*\{|(?:\([^()=]*\)|[\w$]+)\s*=>|\b(?:const|let|var)\b[^=;]*?(?:[=;]|\b(?:of|in)\b)/g
-
-const BUILT_INS = { Array, BigInt, Boolean, Date, Error, JSON, Map, Math, Number, Object, Set, String }
-const KEYWORDS =
-  'break case continue default delete else false for if in instanceof new null return switch throw true typeof void'
-const GLOBALS = 'undefined Infinity NaN isFinite isNaN parseFloat parseInt structuredClone encodeURIComponent'
-const KNOWN_VARIABLES = new Set([...Object.keys(BUILT_INS), ...KEYWORDS.split(' '), ...GLOBALS.split(' ')])
-
-/** True if the function uses only its arguments and the language, so that equal text gives equal results. */
-export function isSelfContained(source: string): boolean {
-  const code = codeOf(source)?.replaceAll(LITERAL_DEFAULT, '')
-  if (code === undefined) return false
-  const bindings = (code.match(BINDINGS) ?? []).join(';').replaceAll(/\[[^\]]*\]\s*:/g, '')
-  const bound = new Set(bindings.match(VARIABLE))
-  const isKnown = (name: string): boolean => bound.has(name) || KNOWN_VARIABLES.has(name)
-  return (code.match(VARIABLE) ?? []).every(isKnown) && (code.match(METHOD_CALL) ?? []).every(isBuiltInMethod)
-}
-
-function isBuiltInMethod(name: string): boolean {
-  return Object.values(BUILT_INS).some(type => name in type || ('prototype' in type && name in Object(type.prototype)))
-}
 
 export function readsClock(source: string): boolean {
   return /\bDate\.now\(|\bnew Date\b(?!\(\s*[^\s)])|\bTemporal\.Now\b/.test(codeOf(source) ?? '')

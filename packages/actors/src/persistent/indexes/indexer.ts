@@ -1,7 +1,6 @@
 // Computes the indexed fields of a behavior's states, and names the code that does so.
 //
-// Invariant: the same code has the same definition on all threads and nodes. It changes with the text of `index`, the
-// names of its fields, and the behavior's version.
+// Invariant: each thread defines an index by its own modules, so a commit never claims the definition of other code.
 import type { IndexFields } from '../../api/behavior.ts'
 import type { BehaviorValue } from '../../core/behaviors/definition.ts'
 import { valueAt } from '../../core/values/fields.ts'
@@ -9,18 +8,16 @@ import type { JsonText } from '../../store/contract.ts'
 import type { StoredFields } from '../../store/index-contract.ts'
 import { encodeFields } from '../../store/index-values.ts'
 import { decode } from '../../store/values.ts'
-import { isSelfContained, mentions, readsClock, shapeOf } from './index-source.ts'
-import { migrationSource } from './migration-source.ts'
+import { defineIndex, type IndexCode, type IndexDefinition } from './index-definition.ts'
+import { mentions, readsClock, shapeOf } from './index-source.ts'
 import { innermostOf, type StateOwner, StoredState } from '../state/stored-state.ts'
 
 /** The index of a behavior of Troupe's own, such as a workflow. */
 export interface IndexHook<State = never> {
-  /** Identifies the code. When it changes, all keys are indexed again. */
-  readonly source: string
+  /** When it changes, all keys are indexed again. */
+  readonly code: IndexCode
   /** The fields that may be queried even if no key has them. */
   readonly names: readonly string[]
-  /** False if the fields may depend on more than `source` shows, such as a constant. */
-  readonly isSelfContained: boolean
   /** True if the fields depend on the time at which they are computed. */
   readonly readsClock?: boolean
   /** False if all keys of the index have the field, or none has. That makes some queries faster. */
@@ -30,7 +27,7 @@ export interface IndexHook<State = never> {
   /** For an index that leaves keys out: throws InvalidCall if the query could miss some. */
   readonly checkWhere?: ((where: Readonly<Record<string, unknown>>) => void) | undefined
   /** If it throws, the commit goes on, and leaves the key to `fieldsAtRest`. */
-  readonly fieldsOf: (state: State) => IndexFields | undefined
+  readonly fieldsOf: (state: State, definition: string) => IndexFields | undefined
   /** `readRow` gives a row's decoded value, or undefined. By default, `fieldsOf` is used. */
   readonly fieldsAtRest?: (
     state: State,
@@ -45,46 +42,44 @@ export interface KeyAtRest extends Pick<StateOwner, 'id' | 'group' | 'thread' | 
 }
 
 /** Its functions throw what the user's code throws, or InvalidCall for a value that cannot be indexed. */
-export interface Indexer extends Pick<
-  IndexHook,
-  'checkWhere' | 'isSelfContained' | 'readsClock' | 'mayLack' | 'mayGive'
-> {
-  readonly definition: string
+export interface Indexer extends IndexDefinition, Pick<IndexHook, 'checkWhere' | 'readsClock' | 'mayLack' | 'mayGive'> {
   /** The fields that are known without a stored key. There may be more. */
   readonly names: readonly string[]
-  /** True if one build computes the same fields for a key at rest as it did in the key's last turn. */
-  readonly isRepeatable?: boolean
-  /** Identifies what happens to a stored state before its fields are computed, if anything does. */
-  migrationOf?(init: unknown): string
   fieldsOf(state: unknown): StoredFields
   fieldsAtRest(key: KeyAtRest): Promise<StoredFields>
 }
 
-const indexers = new WeakMap<BehaviorValue, Indexer | undefined>()
+const WITHOUT_PARAMETERS = /^[\w\s$]*\(\s*\)/
 
 /** `behavior` is the one inside `persistent(…)`. Returns undefined if it has no index. */
-export function indexerOf(behavior: BehaviorValue, hook: IndexHook | undefined): Indexer | undefined {
-  if (!indexers.has(behavior)) indexers.set(behavior, hook === undefined ? usersIndexer(behavior) : hookIndexer(hook))
+export function indexerOf(
+  { thread, group }: Pick<StateOwner, 'thread' | 'group'>,
+  behavior: BehaviorValue,
+  hook: IndexHook | undefined,
+  init: unknown,
+): Indexer | undefined {
+  let indexers = thread.indexers.get(group)
+  if (indexers === undefined) thread.indexers.set(group, (indexers = new WeakMap()))
+  if (!indexers.has(behavior))
+    indexers.set(behavior, hook === undefined ? usersIndexer(behavior, init) : hookIndexer(hook))
   return indexers.get(behavior)
 }
 
-function usersIndexer(outer: BehaviorValue): Indexer | undefined {
+function usersIndexer(outer: BehaviorValue, init: unknown): Indexer | undefined {
   const { behavior, path } = innermostOf(outer)
-  const { index, version, upgrade, restore, schema } = behavior
+  const { index, version, state, upgrade, snapshot, restore, schema } = behavior
   if (index === undefined) return undefined
   const names = namesOf(behavior)
   const source = String(index)
   const varies = shapeOf(source) === 'varying'
-  const fieldsOf = (state: unknown): StoredFields => encodeFields(index(valueAt(state, path)))
+  const code = { label: String(version), index, migration: { state, upgrade, snapshot, restore, schema } }
+  const fieldsOf = (whole: unknown): StoredFields => encodeFields(index(valueAt(whole, path)))
   return {
-    definition: definitionOf(`${version} ${names.join()} ${source}`),
+    ...defineIndex(code, WITHOUT_PARAMETERS.test(String(state)) ? undefined : init),
     names,
-    isSelfContained: [index, upgrade, restore].every(code => code === undefined || isSelfContained(String(code))),
     readsClock: readsClock(source),
-    isRepeatable: restore === undefined && schema === undefined && !readsClock(source),
     mayLack: () => varies,
     mayGive: field => varies && mentions(source, field),
-    migrationOf: init => definitionOf(migrationSource(behavior, init)),
     fieldsOf,
     async fieldsAtRest(key) {
       const owner: StateOwner = { ...key, behavior: outer, state: undefined, isEnded: false }
@@ -94,15 +89,17 @@ function usersIndexer(outer: BehaviorValue): Indexer | undefined {
   }
 }
 
-function hookIndexer({ source, fieldsOf, fieldsAtRest, ...rest }: IndexHook): Indexer {
+function hookIndexer({ code, fieldsOf, fieldsAtRest, ...rest }: IndexHook): Indexer {
+  const defined = defineIndex(code)
   return {
     ...rest,
-    definition: definitionOf(source),
-    fieldsOf: state => encodeFields(fieldsOf(state as never)),
+    ...defined,
+    fieldsOf: state => encodeFields(fieldsOf(state as never, defined.definition)),
     async fieldsAtRest({ stored, refs, readRow }) {
       const decodedRow = (name: string): Promise<unknown> =>
         readRow(name).then(text => (text === null ? undefined : decode(text, refs)))
-      return encodeFields(await (fieldsAtRest ?? fieldsOf)(decode(stored.state, refs) as never, decodedRow))
+      const state = decode(stored.state, refs) as never
+      return encodeFields(fieldsAtRest ? await fieldsAtRest(state, decodedRow) : fieldsOf(state, defined.definition))
     },
   }
 }
@@ -114,12 +111,4 @@ function namesOf({ index, state }: BehaviorValue): string[] {
   } catch {
     return []
   }
-}
-
-/** FNV-1a of 64 bits. The layout of the code does not count, as it differs between checkouts and compilers. */
-export function definitionOf(source: string): string {
-  let hash = 0xcbf29ce484222325n
-  for (const char of source.replaceAll(/\s+/g, ' '))
-    hash = BigInt.asUintN(64, (hash ^ BigInt(char.codePointAt(0)!)) * 0x100000001b3n)
-  return hash.toString(36)
 }

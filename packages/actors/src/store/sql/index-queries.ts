@@ -48,6 +48,8 @@ export interface IndexDialect {
 
 /** The entries of a range in one direction, behind a position. */
 type Walk = FieldRange & Partial<Pick<IndexQuery, 'reverse' | 'after'>>
+/** With a definition, the answer is null unless the index is complete by it. */
+type Search = IndexQuery & { readonly definition: string | undefined }
 /** Adds a parameter to a statement, and returns its placeholder. */
 type Bind = (value: SqlValue) => string
 
@@ -75,6 +77,11 @@ export abstract class IndexQueries {
   }
 
   async find(query: IndexQuery): Promise<IndexMatch[]> {
+    return (await this.findIfComplete(query, undefined))!
+  }
+
+  async findIfComplete(page: IndexQuery, definition: string | undefined): Promise<IndexMatch[] | null> {
+    const query = { ...page, definition }
     const { group, ranges, reverse, after, limit } = query
     const [order, ...others] = ranges
     if (order === undefined) return await this.#findAll(query)
@@ -84,14 +91,27 @@ export abstract class IndexQueries {
       const shortest = await this.#shortest(group, [inOrder, ...others], budget)
       if (shortest !== undefined) return await this.#findAlong(shortest, NO_LIMIT, query)
       const matches = await this.#findAlong(inOrder, budget, query)
-      if (matches.length === limit) return matches
+      if (matches === null || matches.length === limit) return matches
     }
   }
 
   async count(group: string, ranges: readonly FieldRange[]): Promise<number> {
+    return (await this.countIfComplete(group, ranges, undefined))!
+  }
+
+  async countIfComplete(
+    group: string,
+    ranges: readonly FieldRange[],
+    definition: string | undefined,
+  ): Promise<number | null> {
     const { prefix } = this.#database
-    const counted = async (rows: (bind: Bind) => string): Promise<number> =>
-      (await this.#select<{ count: number }>(bind => `select count(*) as count from ${rows(bind)}`))[0]!.count
+    const counted = async (rows: (bind: Bind) => string): Promise<number | null> => {
+      const [row] = await this.#select<{ count: number | null }>(
+        bind =>
+          `select case when ${this.#isComplete(bind, group, definition)} then count(*) end as count from ${rows(bind)}`,
+      )
+      return row!.count
+    }
     if (ranges.length === 0)
       return await counted(bind => `${prefix}index_key where grp = ${bind(group)} and fields is not null`)
     if (ranges.length === 1)
@@ -128,13 +148,13 @@ export abstract class IndexQueries {
     return { items: items.map(item => ({ ...item, fields: parseFields(item.fields) })), more }
   }
 
-  #findAll(query: IndexQuery): Promise<IndexMatch[]> {
+  #findAll(query: Search): Promise<IndexMatch[] | null> {
     const keys = `${this.#database.prefix}index_key where fields is not null`
     return this.#page(query, bind => ({ rows: `${keys} and grp = ${bind(query.group)}`, order: ['key'] }))
   }
 
   /** Returns the page of a query among the first `length` entries of a walk. */
-  #findAlong(walk: Walk, length: number, query: IndexQuery): Promise<IndexMatch[]> {
+  #findAlong(walk: Walk, length: number, query: Search): Promise<IndexMatch[] | null> {
     return this.#page(query, bind => ({
       rows: this.#matches(bind, walk, length, query),
       order: [this.#valueOf(bind, query.ranges[0]!), 'key'],
@@ -142,17 +162,29 @@ export abstract class IndexQueries {
   }
 
   async #page(
-    { reverse, after, limit }: IndexQuery,
+    { group, definition, reverse, after, limit }: Search,
     source: (bind: Bind) => { rows: string; order: string[] },
-  ): Promise<IndexMatch[]> {
+  ): Promise<IndexMatch[] | null> {
     const [behind, direction] = reverse ? ['<', 'desc'] : ['>', 'asc']
-    const found = await this.#select<{ key: string; encoded: string }>(bind => {
+    const found = await this.#select<{ key: string; encoded: string | null }>(bind => {
       const { rows, order } = source(bind)
       const start = after ? `and (${order.join()}) ${behind} (${after.slice(-order.length).map(bind).join()})` : ''
-      return `select key, cast(fields as text) as encoded from ${rows} ${start}
+      const page = `select ${order[0]} as sorted, key, cast(fields as text) as encoded from ${rows} ${start}
         order by ${order.map(column => `${column} ${direction}`).join()} limit ${bind(limit)}`
+      return `select * from (${page}) page
+        union all select null, null, null where not (${this.#isComplete(bind, group, definition)})
+        order by sorted ${direction}, key ${direction}`
     })
+    if (found.some(({ encoded }) => encoded === null)) return null
     return found.map(({ key, encoded }) => ({ key, fields: parseFields(encoded)! }))
+  }
+
+  #isComplete(bind: Bind, group: string, definition: string | undefined): string {
+    if (definition === undefined) return 'true'
+    const { prefix } = this.#database
+    // The order makes the planner take the partial index, whatever its statistics say.
+    return `exists (select 1 from ${prefix}index_group where grp = ${bind(group)} and definition = ${bind(definition)} and unscanned = 0)
+      and (select key from ${prefix}index_key where grp = ${bind(group)} and status <> 'current' order by status, key limit 1) is null`
   }
 
   /** Returns the walk with the fewest entries, if it has fewer than `budget`. */
