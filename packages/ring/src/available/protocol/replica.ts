@@ -89,6 +89,8 @@ export class Replica<S extends object> {
   #saving:
     | { readonly seen: VersionVector; readonly replies: ReadonlySet<string>; readonly answers: (() => void)[] }
     | undefined
+  /** The nodes that `#resumeWriterName` has asked since the last announcement. */
+  readonly #askedToResume = new Set<string>()
   #saves = 0
   #rounds = 0
   readonly #incomingHandoffs = new IncomingHandoffs()
@@ -396,10 +398,20 @@ export class Replica<S extends object> {
 
   /**
    * Continues to number changes under an earlier incarnation's writer name, so that version vectors do not grow with
-   * each restart. Waits until every owner has reported its version vector.
+   * each restart. Waits until every node has reported its version vector: the disk may be an old backup, and a stand-in
+   * the only one with the later changes.
    */
   #resumeWriterName(): void {
-    if (!this.#writer.mayResume || !this.#otherOwners.every(owner => this.#peers.has(owner))) return
+    if (!this.#writer.mayResume || !this.#reportedReach.isWhole) return
+    const silent = [...this.#otherOwners, ...this.#reach].filter(
+      node => node !== this.#deps.node && !this.#peers.has(node),
+    )
+    // A node without a replica reports only when it is asked.
+    for (const node of silent.filter(other => !this.#owners.includes(other) && !this.#askedToResume.has(other))) {
+      this.#askedToResume.add(node)
+      this.#sendStatus(node, { asks: true })
+    }
+    if (silent.length > 0) return
     this.#states.commitAll()
     const others = [...this.#peers.values()].map(({ seen }) => seen)
     if (!this.#writer.resume(others)) return
@@ -436,6 +448,8 @@ export class Replica<S extends object> {
    * nodes that get all shards' statuses in one message instead (summary.ts).
    */
   announce(to: Iterable<string>): void {
+    this.#askedToResume.clear()
+    if (this.isOwner) this.#resumeWriterName()
     this.flush()
     for (const node of to) if (node !== this.#deps.node) this.#sendStatus(node)
     this.#requestMissing()

@@ -2,7 +2,7 @@
 //
 // Invariants:
 // - Only one incarnation of one replica uses a name at a time.
-// - A later incarnation resumes a name only if no owner knows more changes under it than the local disk. It then skips
+// - A later incarnation resumes a name only if no node knows more changes under it than the local disk. It then skips
 //   RESTART_GAP numbers, so no number is used twice.
 // - Only the latest gaps stay open, so a version vector does not grow with each restart.
 import type { Writer } from '../../mergeable/mergeable.ts'
