@@ -60,5 +60,6 @@ type ClusterNotice =
   | 'sendBarrier'
   | 'downHeard'
   | 'goneBefore'
+  | 'lostBefore'
   | 'present'
   | 'allPresent'

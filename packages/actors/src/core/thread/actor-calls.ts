@@ -169,6 +169,8 @@ const calls = {
   acquireSlots: byNode((core, request: SlotRequest, from) => core.suspects.acquire(from, request)),
   releaseSlots: byNode((core, [number]: [number], from) => core.suspects.release(from, number)),
   runProgress: byNode((core, call: [number, number, JobOutcome]) => core.offloads.progress(...call)),
+  /** To a node that has joined: how many ms ago its cluster has last lost a node or a thread. */
+  lostBefore: byAll(['whole'], (core, [agoMs]: [number]) => core.nodes.lostBefore(agoMs)),
 }
 export type CallName = keyof typeof calls
 export const callNames: readonly string[] = Object.keys(calls)
