@@ -228,6 +228,8 @@ export interface StoreIdentity {
   readonly location: string
   /** True if the node has found that it shares the store with the others, and runs persistent actors on it. */
   readonly isInUse: boolean
+  /** The node's row in the table of processes, as the store has last confirmed it. Protocol 9 lacks it. */
+  readonly renewal?: { readonly id: string; readonly beat: number }
 }
 
 /** The addresses at which a thread accepts direct connections, and a key that is valid for one connection. */

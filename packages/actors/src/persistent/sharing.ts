@@ -24,6 +24,8 @@ const RETRY_DELAY_MS = 200
 const MAX_BATCH_KEYS = 500
 /** A batch that takes longer may have met an outage, in which others could not renew their locks. */
 const SLOW_BATCH_MS = 1_000
+const TAKEN_FOR_DEAD =
+  "this process went on from memory while it could not reach the store, which has dropped its record meanwhile. If another process has run, reads here may have been old, and steps may have run twice; no commit is lost. To run several processes, give each node: 'auto'"
 
 export class Sharing {
   mode: PresenceView['mode']
@@ -38,6 +40,9 @@ export class Sharing {
   #trustedUntil: number
   /** The end of the latest view's lease. After it, others may have deleted this process's row, and ignore its locks. */
   #viewEnd = Infinity
+  #firstBeat: PresenceView['firstBeat'] = undefined
+  /** True if turns could run from memory after the latest view had run out. */
+  #hasOutrunView = false
   #silentTicks = 0
   #evictsFrom = 0
   /** The latest round of requests. Each round follows the one before it. */
@@ -114,7 +119,13 @@ export class Sharing {
     return this.#core.sleep(RETRY_DELAY_MS)
   }
 
-  async #adopt({ mode, term, leaseMs }: PresenceView, askedAt: number): Promise<void> {
+  async #adopt({ mode, term, firstBeat, leaseMs }: PresenceView, askedAt: number): Promise<void> {
+    if (this.#hasOutrunView && firstBeat !== this.#firstBeat) {
+      const line = { actor: 'store', level: 'warn', text: TAKEN_FOR_DEAD, data: undefined }
+      this.#core.stateChecks.logOnce(line)
+    }
+    this.#hasOutrunView = false
+    this.#firstBeat = firstBeat
     this.mode = mode
     if (mode !== 'waiting') this.#admission.resolve()
     this.#silentTicks = 0
@@ -141,6 +152,7 @@ export class Sharing {
     const now = this.#core.platform.now()
     if (now < this.#trustedUntil || ++this.#silentTicks >= OUTAGE_TICKS) {
       this.#silentTicks = 0
+      this.#hasOutrunView ||= this.mode === 'alone' && now >= this.#viewEnd
       this.#trust(now + MAX_PAUSE_MS)
     }
     this.#core.later(TICK_MS, () => this.#store.isClosed || this.#tick())

@@ -23,7 +23,7 @@ import { QueryForwarder } from './forwarding.ts'
 import { type Failed, GroupCommit } from './group-commit.ts'
 import { PROBE_KEY, RECURRING_AFTER_MS, RECURRING_FAILURES, type StoreHealth } from './health.ts'
 import type { PresenceView } from './presence.ts'
-import type { LockAnswer, LockBatch } from './process-tables.ts'
+import type { Beat, LockAnswer, LockBatch } from './process-tables.ts'
 import { compareStores, type NodeThread } from './same-store.ts'
 import type { OpenedStore, ServiceCall } from './service.ts'
 
@@ -208,7 +208,12 @@ export class StoreClient extends QueryForwarder {
   async #openAndCompare(): Promise<StoreInfo> {
     const { info, isInUse } = (await this.#call('open', [])) as OpenedStore
     if (!isInUse) {
-      await compareStores(this.#thread, info, this.#connection.isInDataDir ? 'all' : 'open')
+      await compareStores(
+        this.#thread,
+        info,
+        this.#connection.isInDataDir ? 'all' : 'open',
+        () => this.#call('beats', []) as Promise<Beat[]>,
+      )
       await this.#call('use', [])
     }
     return (this.#info = info)

@@ -62,6 +62,7 @@ export class FaultyStore extends QueryForwarder implements StateStore {
 
   readonly processes: StateStore['processes'] = {
     renew: renewal => this.#call(true, () => this.#store.processes.renew(renewal)),
+    beats: cluster => this.#call(false, () => this.#store.processes.beats(cluster)),
     lock: batch => this.#call(true, () => this.#store.processes.lock(batch)),
   }
   readonly sweep: StateStore['sweep'] = (...args) => this.#call(true, () => this.#store.sweep(...args))

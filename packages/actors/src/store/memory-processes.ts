@@ -2,6 +2,7 @@
 import type { MemoryTables } from './memory-tables.ts'
 import { idOf } from './names.ts'
 import {
+  type Beat,
   type LockAnswer,
   type LockBatch,
   lockMs,
@@ -36,6 +37,10 @@ export class MemoryProcesses implements ProcessTables {
       .filter(({ cluster }) => cluster !== renewal.cluster)
       .map(({ id, pid, beat, isAlone, now: seen }) => ({ id, pid, beat, isAlone, ageMs: now - seen }))
     return { firstBeat, others }
+  }
+
+  async beats(cluster: string): Promise<Beat[]> {
+    return [...this.#rows.values()].filter(row => row.cluster === cluster).map(({ id, beat }) => ({ id, beat }))
   }
 
   async lock(batch: LockBatch): Promise<LockAnswer[]> {

@@ -9,6 +9,7 @@
 import { StoreUnavailable } from './errors.ts'
 import type { StoreClock } from './health.ts'
 import {
+  type Beat,
   type OtherProcess,
   PIN_MS,
   type ProcessIdentity,
@@ -33,6 +34,8 @@ export interface PresenceView {
   /** Changes whenever another process may have used keys since the last view of the mode `alone`. */
   readonly term: number
   readonly beat: number
+  /** Changes when this process's row has been deleted, as another process has taken it for dead. */
+  readonly firstBeat?: number | undefined
   /** How long the view holds, from the time at which the thread has asked for it. */
   readonly leaseMs: number
 }
@@ -57,7 +60,6 @@ export class Presence {
   #leaseEnd = 0
   #nextView = Promise.withResolvers<void>()
   #beat: number
-  #firstBeat: number | undefined = undefined
   /** The other rows by id, whose ages are as this process has measured them. Undefined before the first answer. */
   #others: Map<string, OtherProcess> | undefined = undefined
   #answeredAt = 0
@@ -72,6 +74,11 @@ export class Presence {
     // A service that replaces another one continues its row, so it must count above it.
     this.#beat = Math.floor(deps.clock.wall())
     this.#running = this.#run()
+  }
+
+  /** The latest renewal that the store has confirmed. */
+  get renewal(): Beat | undefined {
+    return this.#view.firstBeat === undefined ? undefined : { id: this.#deps.process.id, beat: this.#view.beat }
   }
 
   /** Resolves with a newer view than that of `beat`. A thread that is not alone asks once it has locked its busy keys. */
@@ -116,12 +123,11 @@ export class Presence {
     this.#observe(others, sentAt)
     // A restart after a kill finds the old row, and is alone as soon as that is deleted.
     if (this.#lapsed().length > 0 || (others.length === 0 && !isAlone)) return 0
-    const hasNewRow = firstBeat !== this.#firstBeat
+    const hasNewRow = firstBeat !== this.#view.firstBeat
     const mustWait = (hasNewRow || this.#view.mode === 'waiting') && others.some(other => other.isAlone)
     const mode = others.length === 0 ? 'alone' : mustWait ? 'waiting' : 'shared'
     const term = hasNewRow || mode !== this.#view.mode ? this.#beat : this.#view.term
-    this.#firstBeat = firstBeat
-    this.#view = { mode, term, beat: this.#beat }
+    this.#view = { mode, term, beat: this.#beat, firstBeat }
     this.#leaseEnd = sentAt + LEASE_SHARE * lapseMs(isAlone)
     this.#nextView.resolve()
     this.#nextView = Promise.withResolvers()

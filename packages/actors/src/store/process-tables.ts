@@ -27,10 +27,12 @@ export interface ProcessRow extends ProcessIdentity {
   readonly isAlone: boolean
 }
 
+export type Beat = Pick<ProcessRow, 'id' | 'beat'>
+
 export interface Renewal extends ProcessRow {
   readonly now: number
   /** The rows to delete with their locks, unless their beat has changed. A process that closes names itself. */
-  readonly remove: readonly Pick<ProcessRow, 'id' | 'beat'>[]
+  readonly remove: readonly Beat[]
 }
 
 export interface OtherProcess extends Omit<ProcessRow, 'cluster'> {
@@ -79,6 +81,8 @@ export interface LockAnswer {
 export interface ProcessTables {
   /** Writes the process's row. Resolves with undefined if the store's format has no such table. */
   renew(renewal: Renewal): Promise<Renewed | undefined>
+  /** Lists the rows of a cluster, or resolves with undefined like `renew`. */
+  beats(cluster: string): Promise<Beat[] | undefined>
   /** Applies the requests in one transaction, and answers each. */
   lock(batch: LockBatch): Promise<LockAnswer[]>
 }

@@ -40,6 +40,7 @@ export type ServiceCall =
   | 'diagnose'
   | 'measure'
   | 'presence'
+  | 'beats'
   | 'lock'
 
 export interface OpenedStore {
@@ -133,7 +134,8 @@ export class StoreService {
         return void (this.#isInUse = true)
       case 'identify': {
         const { id, location } = await this.#info()
-        return { id, location, isInUse: this.#isInUse } satisfies StoreIdentity
+        const renewal = this.#presence?.renewal
+        return { id, location, isInUse: this.#isInUse, ...(renewal && { renewal }) } satisfies StoreIdentity
       }
       case 'health':
         return this.#monitor.health
@@ -144,6 +146,8 @@ export class StoreService {
       case 'presence':
         await this.#info()
         return await (this.#presence ??= this.#startPresence()).next(...(args as Parameters<Presence['next']>))
+      case 'beats':
+        return await this.#watched(undefined, store => store.processes.beats(this.#deps.process.cluster))
       case 'lock': {
         const sender = { process: this.#deps.process.id, now: Math.floor(this.#deps.clock.wall()) }
         return await this.#watched(undefined, store => store.processes.lock({ ...(args[0] as LockBatch), ...sender }))

@@ -10,6 +10,7 @@ import type { Core } from '../core/thread/core.ts'
 import { isBundled } from '../runtime/offload/own-files.ts'
 import { NodeConnection, PortConnection, type StoreAccess } from '../runtime/store/port-connection.ts'
 import { StoreThread } from '../runtime/store/store-thread.ts'
+import { auditCluster } from '../store/cluster-audit.ts'
 import type { StoreInfo } from '../store/contract.ts'
 import type { StoreDescription } from '../store/description.ts'
 import { StoreUnavailable } from '../store/errors.ts'
@@ -17,7 +18,7 @@ import { expulsionOf, senderOf } from '../store/fencing.ts'
 import { withTimeout } from '../core/timeout.ts'
 import { healthEvents, type StoreHealth } from '../store/health.ts'
 import type { ProcessIdentity } from '../store/process-tables.ts'
-import { compareStores } from '../store/same-store.ts'
+import { compareStores, type ListBeats } from '../store/same-store.ts'
 import type { OpenedStore, ServiceCall, StoreService } from '../store/service.ts'
 import type { StoreSettings } from './options.ts'
 
@@ -45,6 +46,9 @@ export class NodeStore extends NodeConnection {
   #info: StoreInfo | undefined
   #processId: string | undefined
   #isClosed = false
+  /** Resolves when this process first renews its row, as it has a persistent group. */
+  readonly #present = Promise.withResolvers<void>()
+  readonly #listBeats = (() => this.call('beats', [])) as ListBeats
 
   constructor({ description, isInDataDir }: StoreSettings, hasOtherThreads: boolean, emit: Emit, cluster?: string) {
     const [lanes, file] = description.kind === 'sqlite' ? [1, description.path] : [description.lanes, undefined]
@@ -72,6 +76,7 @@ export class NodeStore extends NodeConnection {
     if (name === 'identify' && this.isInDataDir && this.health === undefined) return this.#identifyUnopened(args[0])
     const answer = this.#callService(name as ServiceCall, args)
     if (name === 'sweep' && this.#thread !== undefined) this.#watchForStall(answer)
+    if (name === 'presence') this.#present.resolve()
     return answer
   }
 
@@ -99,8 +104,26 @@ export class NodeStore extends NodeConnection {
 
   /** Rejects with StoreUnusable if the cluster, which this node has just joined, uses another store than the open one. */
   async compare(core: Core): Promise<void> {
-    if (this.#info !== undefined)
-      await withTimeout(core, JOIN_CHECK_TIMEOUT_MS, compareStores(core, this.#info, 'in use'))
+    void this.#audit(core)
+    if (this.#info === undefined) return
+    // An outage does not fail the join: the first use of the store compares again.
+    const listBeats: ListBeats = () => this.#listBeats().catch(() => undefined)
+    await withTimeout(core, JOIN_CHECK_TIMEOUT_MS, compareStores(core, this.#info, 'in use', listBeats))
+  }
+
+  /** One audit is enough, as the later of two processes sees the earlier one. */
+  async #audit(core: Core): Promise<void> {
+    await this.#present.promise
+    while (!this.#isClosed) {
+      try {
+        const text = await auditCluster(core, this.#listBeats, this.#identity().id)
+        if (text !== undefined && !core.phase.isStopping)
+          this.#emit('log', { actor: 'store', level: 'error', text, data: undefined })
+        return
+      } catch {
+        // The health has the reason, and the next attempt starts with a pause.
+      }
+    }
   }
 
   /** Makes the store refuse a node that is down. Only a node with a majority may say so, and waits until it has one. */

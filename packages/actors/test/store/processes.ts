@@ -36,6 +36,7 @@ export function processContract(storeOf: () => StateStore): void {
         { id: 'a', pid: "a's", beat: 7, isAlone: false, ageMs: expect.any(Number) },
       ])
       expect((await renew('c', 1, { cluster: 'a' })).others).toMatchObject([{ id: 'b', isAlone: true }])
+      expect(await storeOf().processes.beats('b')).toEqual([{ id: 'b', beat: 1 }])
     })
 
     test('a row goes with its locks, unless it was renewed meanwhile', async () => {

@@ -1,5 +1,6 @@
 // The processes and locks of a PostgreSQL store (process-tables.ts). Each call is one statement.
 import {
+  type Beat,
   type LockAnswer,
   type LockBatch,
   lockMs,
@@ -21,6 +22,10 @@ export function postgresProcesses(schema: string, pool: Pool, session: Session):
     async renew(renewal: Renewal): Promise<Renewed | undefined> {
       if (session.isFormat1) return undefined
       return await pool.result(`call ${schema}.renew_process($1, $2)`, [JSON.stringify(renewal), PROCESS_RETENTION_MS])
+    },
+    async beats(cluster: string): Promise<Beat[] | undefined> {
+      if (session.isFormat1) return undefined
+      return await pool.query({ text: `select id, beat from ${schema}.process where cluster = $1`, values: [cluster] })
     },
     async lock(batch: LockBatch): Promise<LockAnswer[]> {
       const requests = batch.requests.map(request => ({ ...request, ms: lockMs(request) }))

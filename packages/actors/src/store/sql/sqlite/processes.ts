@@ -2,6 +2,7 @@
 //
 // Invariant: no transaction here syncs the disk. A power cut ends all processes of the file.
 import {
+  type Beat,
   type LockAnswer,
   type LockBatch,
   lockMs,
@@ -43,6 +44,10 @@ export class SqliteProcesses implements ProcessTables {
       const rows = file.each<Omit<OtherProcess, 'isAlone'> & { isAlone: number }>(OTHERS, now, cluster)
       return { firstBeat, others: Array.from(rows, row => ({ ...row, isAlone: row.isAlone === 1 })) }
     })
+  }
+
+  beats(cluster: string): Promise<Beat[]> {
+    return this.#file.select({ text: 'select id, beat from process where cluster = $1', values: [cluster] })
   }
 
   lock(batch: LockBatch): Promise<LockAnswer[]> {
