@@ -44,6 +44,7 @@ test.each([
   'class A { f() { return N } } class B extends A {} return () => new B().f()',
   'class A { constructor(n) { this.n = n } f = s => s > this.n } const a = new A(N); return s => a.f(s)',
   'function A() {} A.prototype.f = () => N; return () => new A().f()',
+  'const mend = old => { old.id = randomUUID(); old.tier = N }; return old => mend(old)',
   'let limit; return () => (limit ??= N)',
   'vi.stubEnv("LIMIT", String(N)); return () => process.env.LIMIT',
   'vi.stubEnv("LIMIT", String(N)); const env = name => process.env[name]; return () => env("LIMIT")',

@@ -14,6 +14,7 @@ export interface FunctionSource {
   readonly writes: Path[]
   /** All its names and strings. */
   readonly words: Set<string>
+  /** True if it gives some object a named property. */
   buildsRecord: boolean
 }
 
@@ -35,7 +36,7 @@ export function parseFunction(text: string): FunctionSource | undefined {
   for (const node of descendantsOf(root)) {
     if (node.type === 'Identifier') source.words.add(node.name)
     else if (node.type === 'Literal') source.words.add(String(node.value))
-    else if (node.type === 'ObjectExpression') source.buildsRecord ||= node.properties.length > 0
+    else source.buildsRecord ||= setsProperty(node)
   }
   const bound = new Set(declaredIn(root).filter(name => name !== 'this' || root.type === 'ClassExpression'))
   for (const child of childrenOf(root)) if (child !== Reflect.get(root, 'id')) collect(child, bound, source)
@@ -52,6 +53,11 @@ function parse(text: string): AnyNode | undefined {
 
 function methodIn(holder: AnyNode | undefined): AnyNode | undefined {
   return holder && descendantsOf(holder).find(({ type }) => type === 'FunctionExpression')
+}
+
+function setsProperty(node: AnyNode): boolean {
+  if (node.type === 'AssignmentExpression') return node.left.type === 'MemberExpression' && !node.left.computed
+  return node.type === 'PropertyDefinition' || (node.type === 'ObjectExpression' && node.properties.length > 0)
 }
 
 function normalized(key: string, value: unknown): unknown {
