@@ -38,7 +38,8 @@ const ROLLBACKS = Object.fromEntries(
       // A second child cannot have the first one's name, and no rollback brings back a stopped child.
       (stage, _deadline, props) =>
         fail(stage, props.row === 'named child with state' ? 'none' : step, props).catch((error: unknown) => {
-          if (!String(error).includes('on purpose')) throw error
+          // A transaction refuses a deferred reply, which rolls it back too.
+          if (!/on purpose|do not work in a transaction/.test(String(error))) throw error
         }),
     ]),
   ),
