@@ -69,11 +69,19 @@ test.each(seeds)('no answered change is lost with a thread, while keys idle out 
         await a.sleep(500)
         const b = await cluster.join('b')
         // The first loss comes while shards and their keys are on their way.
-        await new Promise(moved => a.on('moved', moved))
-        await a.sleep(a.random() * 40)
-        for (const system of seed % 3 === 0 ? [a, b, a] : [b, a, a]) {
-          system.loseThread(system === a && a.random() < 0.5 ? 2 : 1)
+        let moves = 1 + (seed % 2)
+        const [source, target] = await new Promise<[number, number]>(moved =>
+          a.on('moved', ({ from, to }) => --moves === 0 && moved([from.thread, to.thread])),
+        )
+        if (seed % 3 === 0) a.loseThread(source)
+        else b.loseThread(target)
+        for (const [system, thread] of [
+          [a, 1],
+          [a, 2],
+          [b, 1],
+        ] as const) {
           await a.sleep(a.random() * 600)
+          system.loseThread(thread)
         }
       }
       await Promise.all([disturb(), ...['p', 'q', 'r', 's', 't', 'u', 'v', 'w'].map(use)])
