@@ -60,7 +60,8 @@ test.each(seeds)('no answered change is lost with a thread, while keys idle out 
             count === undefined || (count > least && count <= most),
             `${key}: ${String(count)} after ${least}`,
           ).toBe(true)
-          if (count !== undefined) least = most = count
+          // `most` stays, as an ask that has failed with its thread may still run after a later one.
+          if (count !== undefined) least = count
           await a.sleep(a.random() * 300)
         }
         expect(await group.at(key).ask.add(0)).toBeGreaterThanOrEqual(least)
