@@ -5,6 +5,7 @@
 // - Frames posted to one thread arrive in order, except that system frames may overtake user frames.
 // - `wake` causes one later `Scheduler.run`, and `wakeAt` one later `Timers.advance`.
 import type { MailboxSize, TransitLimit } from './transit.ts'
+import type { RemoteThreads } from './remote-threads.ts'
 
 /** Threads of other nodes have ids from this value up to 65,535. */
 export const FIRST_REMOTE_THREAD = 4096
@@ -26,7 +27,9 @@ export interface ActorNumbers {
 export interface LocalNode {
   /** The node's id, in the form `name~incarnation`. */
   readonly id: string
-  readonly places: Symbols
+  readonly places: RemoteThreads
+  /** The share of the local thread ids that this node may use; all by default. */
+  readonly idShare?: number
   readonly zone?: string | undefined
   /** Set if the node only calls actors. */
   readonly hosts?: false | undefined
@@ -105,6 +108,8 @@ export interface Platform {
    * `takeover.returned`.
    */
   abandonThread?(thread: number): void
+  /** Drops all that is kept for these remote threads, whose ids may be given to others. */
+  forgetThreads?(threads: ReadonlySet<number>): void
   /**
    * Sends a marker to a thread of a lost node. The hub (this node's networking thread) returns it behind all
    * undelivered messages for that thread, which shows that they have all come back. If only other nodes know of the

@@ -82,6 +82,7 @@ export {
   closing,
   goneNodes,
   handlerOf,
+  isFromGoneNode,
   isGone,
   isPlaceGone,
   keepChildrenAvailable,

@@ -52,10 +52,10 @@ export interface Health {
    */
   readonly unconfirmedSince?: number
   /**
-   * The used share of the ids that this process has for its own threads, or for those of other nodes, whichever is
-   * greater. Absent below 0.5. Ids are not reused, so restart the process before this reaches 1.
+   * The used share of this process's ids for its own threads, for those of other nodes, or for actors, whichever is
+   * greatest (docs/reference/clusters.md). Absent below 0.5. Restart the process before this reaches 1.
    */
-  readonly threadIdsUsed?: number
+  readonly idsUsed?: number
   /**
    * The health of the store of persistent actors (docs/operate/stores.md). Absent until this node needs its store. While its
    * `state` is `'down'`, their writes wait.

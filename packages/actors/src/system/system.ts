@@ -46,7 +46,7 @@ import type { AnyRef } from '../api/ref.ts'
 import { MAJORITY_REPORT, type MajorityReport } from '../hosting/nodes/group-majority.ts'
 import { Gateways, gateways } from './gateways.ts'
 import { GroupHealth } from './group-health.ts'
-import { threadIdHealth } from './thread-id-health.ts'
+import { idHealth } from './id-health.ts'
 import type { NodeStore } from './node-store.ts'
 import { type SignalOptions, SignalShutdown, type SignalTarget } from './signals.ts'
 import { type ClosingProcess, Shutdown } from './shutdown.ts'
@@ -394,7 +394,7 @@ class LocalSystem extends SystemScope implements Methods<System> {
       ...health,
       ...(groupsWithoutMajority.length > 0 && { groupsWithoutMajority }),
       ...(store && { store }),
-      ...threadIdHealth(this.#core.platform),
+      ...idHealth(this.#core),
     }
   }
 

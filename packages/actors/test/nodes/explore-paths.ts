@@ -13,6 +13,7 @@ import { LastSequenceNumbers, SequenceNumbers } from '../../src/runtime/paths/nu
 import { PathReader } from '../../src/runtime/paths/reader.ts'
 import { PathWriter } from '../../src/runtime/paths/writer.ts'
 import { SimSymbols } from '../../src/testing/simulation/symbols.ts'
+import { RemoteThreads } from '../../src/core/remote-threads.ts'
 
 /**
  * u and s: a user and a system frame. x: a system frame of one that knows of the other sender's loss. L: one too large
@@ -253,7 +254,7 @@ class SmallWorld {
   #open(sender: Sender, i: number): void {
     sender.opened++
     const pipe = new Pipe()
-    const tables = { protocols: new SimSymbols(), methods: new SimSymbols(), places: new SimSymbols() }
+    const tables = { protocols: new SimSymbols(), methods: new SimSymbols(), places: RemoteThreads.create(8) }
     const places = new ThreadIds({ id: 'b~1', places: tables.places })
     const made = { pipe, count: 0 } as (typeof sender.pipes)[number]
     const reader = new PathReader(FIRST + i, pipe, new PeerTables({ ...tables, places, lives: () => 1 }, 'a~1'), {

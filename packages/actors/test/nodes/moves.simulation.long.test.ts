@@ -291,6 +291,14 @@ describe('a rule that is broken on purpose is found out', { timeout: 300_000 }, 
   })
   test('what a node sends that was declared down is taken in', async () => {
     breaks(SimLink.prototype, 'isReceiving', () => () => true)
+    // A hub drops the tables of an ended peer, and without them it would refuse the frames anyway.
+    breaks(Hub.prototype, 'peer', old => {
+      const kept = new WeakMap<Hub, Record<string, ReturnType<typeof old>>>()
+      return function (this: Hub, id: string) {
+        if (!kept.has(this)) kept.set(this, {})
+        return (kept.get(this)![id] ??= old.call(this, id))
+      }
+    })
     breaks(Hub.prototype, 'record', old => {
       return function (this: Hub, link: Parameters<typeof old>[0], ...rest: [number, Uint8Array, number, number]) {
         const peer = this.peer(link.id)

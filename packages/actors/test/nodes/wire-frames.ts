@@ -18,8 +18,8 @@ import { Hub } from '../../src/runtime/hub/hub.ts'
 import { FRAMES, TABLE } from '../../src/runtime/hub/records.ts'
 import { SharedTable } from '../../src/runtime/codec/shared-table.ts'
 import { PeerTables, SentTables, wireNames } from '../../src/runtime/codec/wire-tables.ts'
-import { SimSymbols } from '../../src/testing/simulation/symbols.ts'
 import { SimThread } from '../../src/testing/simulation/thread.ts'
+import { RemoteThreads } from '../../src/core/remote-threads.ts'
 
 const SENDER = 'a~1'
 const RECEIVER = 'b~1'
@@ -93,7 +93,7 @@ export async function sentBy(run: () => Promise<unknown>, ofEach: number): Promi
   SimThread.prototype.post = function (this: SimThread, to, bytes, length, system, alone, kept) {
     if (codec === undefined) {
       const { protocols, methods } = this
-      const places = new SimSymbols()
+      const places = RemoteThreads.create(64)
       tables = new SentTables(places, protocols, methods)
       const names = wireNames(new ThreadIds({ id: SENDER, places }), protocols, () => this.now())
       const shapes = create.mock.results.at(-1)!.value as SharedTable
@@ -214,7 +214,7 @@ export function bodyOf(words: Int32Array): number {
 
 /** Another process, and what it knows of the first. */
 export class Receiver {
-  readonly places = SharedTable.create({ entries: 61_440, units: 2 ** 20 })
+  readonly places = RemoteThreads.create(61_440)
   readonly protocols = SharedTable.create({ entries: 65_536, units: 2 ** 20 })
   readonly methods = SharedTable.create({ entries: 65_536, units: 2 ** 20 })
   readonly own = {

@@ -5,7 +5,15 @@
 //                               ├──────── write ─▶ regions: each has a copy of the table
 //                               └──────── move ──▶ shards, whose keys' actors follow them
 import { behavior, type Context, type Ended, type Later, type Ref } from '@troupe/actors'
-import { declareTraits, isGone, type Router, type Site, sites, stopOrphans } from '@troupe/actors/hosting'
+import {
+  declareTraits,
+  isFromGoneNode,
+  isGone,
+  type Router,
+  type Site,
+  sites,
+  stopOrphans,
+} from '@troupe/actors/hosting'
 import { describeDifference, type GroupWire, nameOnNode } from './group.ts'
 import type { ShardReport } from './shard.ts'
 import { measureLoads, allocatedOwners, type ShardLoadsWire, ThreadAllocation } from './allocation.ts'
@@ -69,7 +77,7 @@ interface State {
   shown: Table
   /** Shards that have stopped and need a replacement. */
   readonly lost: Set<number>
-  readonly waiting: { readonly epoch: number; readonly later: Later<Table> }[]
+  waiting: { readonly epoch: number; readonly later: Later<Table> }[]
   readonly weights: ShardLoadsWire
   /**
    * True while the coordinator runs a round of spawning and moving shards. `again` is true if something has changed
@@ -135,6 +143,8 @@ export const shardCoordinator = behavior(import.meta, {
     table(ctx, epoch: number): Table | Later<Table> {
       if (ctx.state.shown.epoch > epoch) return ctx.state.shown
       const later = ctx.later<Table>()
+      // The table may not change for months, while scripts come and go.
+      ctx.state.waiting = ctx.state.waiting.filter(poll => !isFromGoneNode(ctx, poll.later))
       ctx.state.waiting.push({ epoch, later })
       return later
     },

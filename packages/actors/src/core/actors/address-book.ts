@@ -109,4 +109,10 @@ export class MovedAddresses {
     const place = this.lossOf(address)?.threadId ?? this.threadIdOf(address)
     return [place, route?.threadId ?? home, home].find(thread => this.core.peers.hasLost(thread)) ?? place
   }
+
+  forgetThreads(threads: ReadonlySet<number>): void {
+    for (const key of this.#table.keys())
+      if (threads.has(Math.floor(key / MAX_THREAD_IDS)) || threads.has(key % MAX_THREAD_IDS)) this.#table.delete(key)
+    for (const [id, { threadId }] of this.#losses) if (threads.has(threadId)) this.#losses.delete(id)
+  }
 }

@@ -10,6 +10,8 @@ import type { ActorId } from '../errors.ts'
 import type { LiveActor } from './live-actor.ts'
 import type { Protocol } from '../behaviors/protocol.ts'
 import type { ActorThread } from './thread.ts'
+import type { ThreadPin } from '../peers/thread-ids.ts'
+import { FIRST_REMOTE_THREAD } from '../platform.ts'
 
 /** This thread's knowledge of where a moved actor runs (core/moving/live-route.ts). */
 export interface ActorLocation {
@@ -47,12 +49,20 @@ export class Address {
   readonly serial: number
   cell: LiveActor | undefined = undefined
   route: ActorLocation | undefined = undefined
+  /** Keeps `home` and `birth` from being given to other threads, if they are remote. */
+  readonly pins: ThreadPin | readonly ThreadPin[] | undefined = undefined
 
   constructor(protocol: Protocol, home: number, birth: number, serial: number) {
     this.protocol = protocol
     this.home = home
     this.birth = birth
     this.serial = serial
+    if (home < FIRST_REMOTE_THREAD && birth < FIRST_REMOTE_THREAD) return
+    const { threadIds } = protocol.core
+    const high = Math.max(home, birth)
+    const low = Math.min(home, birth)
+    const pin = threadIds.pins.get(high) ?? threadIds.pin(high)
+    this.pins = low < FIRST_REMOTE_THREAD || low === high ? pin : [pin, threadIds.pins.get(low) ?? threadIds.pin(low)]
   }
 
   /** Adopts `protocol` if it is newer than the known one, because the actor may have been upgraded. */

@@ -210,7 +210,8 @@ const MAX_LATE_ASKS = 10_000
 export class PendingAsks {
   #slots: (Ask | undefined)[] = new Array<Ask | undefined>(MIN_SLOTS).fill(undefined)
   #mask = MIN_SLOTS - 1
-  #last = -1
+  /** The last number that was given to an ask. */
+  last = -1
   /** Asks that timed out or were aborted but still listen for a reply, oldest first. They do not count as pending. */
   readonly #late = new Map<number, Ask>()
   /** The number of pending asks in the table. */
@@ -219,11 +220,11 @@ export class PendingAsks {
   /** Stores the ask, and returns its new number. */
   add(ask: Ask): number {
     if (this.size * 2 > this.#mask) this.#grow()
-    do this.#last = (this.#last + 1) & MAX_ASK_NUMBER
-    while (this.#slots[this.#last & this.#mask] !== undefined)
-    this.#slots[this.#last & this.#mask] = ask
+    do this.last = (this.last + 1) & MAX_ASK_NUMBER
+    while (this.#slots[this.last & this.#mask] !== undefined)
+    this.#slots[this.last & this.#mask] = ask
     this.size++
-    return this.#last
+    return this.last
   }
 
   find(number: number): Ask | undefined {

@@ -11,10 +11,13 @@ import { InvalidCall, Refusal, TroupeError } from '../errors.ts'
 import { reply } from './gate.ts'
 import { serializerKey, type Serializer } from '../values/copy.ts'
 import type { ActorThread } from './thread.ts'
+import type { ThreadPin } from '../peers/thread-ids.ts'
+import { FIRST_REMOTE_THREAD } from '../platform.ts'
 
 export class DeferredReply {
   readonly #core: ActorThread
   readonly #thread: number
+  readonly #pin: ThreadPin | undefined
   readonly #number: number
   /** The actor that holds this reply. */
   readonly #owner: LiveActor | undefined
@@ -22,6 +25,8 @@ export class DeferredReply {
   constructor(core: ActorThread, thread: number, number: number, owner: LiveActor | undefined) {
     this.#core = core
     this.#thread = thread
+    this.#pin =
+      thread < FIRST_REMOTE_THREAD ? undefined : (core.threadIds.pins.get(thread) ?? core.threadIds.pin(thread))
     this.#number = number
     this.#owner = owner
     if (thread >= 0) owner?.owesReply(thread, number)
@@ -62,6 +67,10 @@ export class DeferredReply {
   static parts(reply: DeferredReply): [number, number] {
     return [reply.#thread, reply.#number]
   }
+  /** Like `parts`, but with the name of a remote thread, because bytes cannot pin an id. */
+  static packed(reply: DeferredReply): [number | string, number] {
+    return [reply.#pin === undefined ? reply.#thread : reply.#core.threadIds.text(reply.#thread), reply.#number]
+  }
   declare readonly [serializerKey]: Serializer<DeferredReply>
 }
 
@@ -69,11 +78,11 @@ export const deferredReplySerializer: Serializer<DeferredReply> = {
   tag: 'late reply',
   wire: ['place or none', { least: -1, most: Number.MAX_SAFE_INTEGER }],
   copy: (reply, to) => deferredReplySerializer.unpack(DeferredReply.parts(reply), to),
-  pack: reply => DeferredReply.parts(reply),
+  pack: reply => DeferredReply.packed(reply),
   unpack(plain, to) {
-    const [thread, number] = plain as [number, number]
+    const [thread, number] = plain as [number | string, number]
     const { core, cell } = to as RefReceiver
-    return new DeferredReply(core, thread, number, cell)
+    return new DeferredReply(core, typeof thread === 'number' ? thread : core.threadIds.number(thread), number, cell)
   },
 }
 Object.defineProperty(DeferredReply.prototype, serializerKey, { value: deferredReplySerializer })

@@ -20,6 +20,7 @@ import { type RefCopier, serializerKey, type Serializer } from '../values/copy.t
 import { ASKED, MANY_ARGUMENTS, METHOD_SHIFT, ONE_ARGUMENT } from '../frames/message.ts'
 import type { ActorThread } from './thread.ts'
 import { identify } from './keys.ts'
+import { FIRST_REMOTE_THREAD } from '../platform.ts'
 
 export interface KeyedCall {
   readonly actor: string
@@ -287,7 +288,10 @@ export interface RefReceiver {
   readonly cell: LiveActor | undefined
 }
 
-/** Serializes a ref as [protocol number, the thread it was spawned on, the thread that spawned it, serial number]. */
+/**
+ * Serializes a ref as [protocol number, the thread it was spawned on, the thread that spawned it, serial number]. A remote
+ * thread is given by its name, because bytes cannot pin an id.
+ */
 export const refSerializer: Serializer<ActorRef> = {
   tag: 'ref',
   wire: ['protocol', 'place', 'place', { least: 0, most: 2 ** 40 - 1 }],
@@ -297,12 +301,20 @@ export const refSerializer: Serializer<ActorRef> = {
   },
   pack(ref, from) {
     const { protocol, home, birth, serial } = checkedAddress(ref, from)
-    return [protocol.number, home, birth, serial]
+    const { threadIds } = protocol.core
+    return [
+      protocol.number,
+      home < FIRST_REMOTE_THREAD ? home : threadIds.text(home),
+      birth < FIRST_REMOTE_THREAD ? birth : threadIds.text(birth),
+      serial,
+    ]
   },
   unpack(plain, to) {
-    const [protocol, home, birth, serial] = plain as [number, number, number, number]
+    const [protocol, home, birth, serial] = plain as [number, number | string, number | string, number]
     const { core, cell } = to as RefReceiver
-    return new ActorRef(core.address(core.behaviors.protocol(protocol), home, birth, serial), cell)
+    const homeId = typeof home === 'number' ? home : core.threadIds.number(home)
+    const birthId = typeof birth === 'number' ? birth : core.threadIds.number(birth)
+    return new ActorRef(core.address(core.behaviors.protocol(protocol), homeId, birthId, serial), cell)
   },
 }
 Object.defineProperty(ActorRef.prototype, serializerKey, { value: refSerializer })

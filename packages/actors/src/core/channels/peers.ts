@@ -15,6 +15,7 @@ import type { Home } from './home.ts'
 import { RemoteWaiters, waiterOf } from './remote-waiter.ts'
 import { CAN_RECEIVE, CAN_SEND, IS_DRAINED } from './readiness.ts'
 import type { Proxy } from './proxy.ts'
+import { MAX_MOVES } from '../frames/move-frame.ts'
 
 // ── one peer ─────────────────────────────────────────────────────────────────────────────────────────────────
 //
@@ -366,6 +367,7 @@ export class ChannelPeers {
     if (to === undefined || to === home.core.platform.thread || !this.has(to) || home.core.peers.hasLost(to)) return
     // Never move to another node: the channel would be lost with that node, which its creator does not expect.
     if (to >= FIRST_REMOTE_THREAD) return placement.stay()
+    if (home.core.channels.entries.get(home.chan.key!)!.epoch >= MAX_MOVES) return placement.stay()
     if (home.granted > 0) {
       placement.leaving = true
       return this.revoke()
@@ -387,6 +389,10 @@ export class ChannelPeers {
     if (peer.credit > 0) home.reclaim(peer.credit)
     this.discardOutOfOrder(peer)
     home.core.channels.entries.releaseIfUnshared(home)
+  }
+
+  forgetThreads(threads: ReadonlySet<number>): void {
+    for (const proxy of this.dropped) if (threads.has(Number.parseInt(proxy, 10))) this.dropped.delete(proxy)
   }
 }
 

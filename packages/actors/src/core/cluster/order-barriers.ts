@@ -8,6 +8,7 @@
 // Invariant: frames behind a barrier are processed only after that flush, or after a thread involved is lost.
 import { ThreadNumber } from '../values/local-numbers.ts'
 import type { ClusterThread } from './thread.ts'
+import { hasReached } from '../frames/move-frame.ts'
 
 /**
  * How often a main thread that catches up after a stall checks whether it has read a moved actor's older messages, so
@@ -89,7 +90,8 @@ export class OrderBarriers {
     const { nodes, peers } = this.#core
     // A graceful end of a thread may be known before its last messages are read, so it does not count as a loss.
     const isLost = nodes.isDown(source) || (peers.hasLost(source) && !peers.hasEnded(source))
-    return isLost || (this.#flushes.get(source) ?? 0) >= ticket
+    const read = this.#flushes.get(source)
+    return isLost || (read !== undefined && hasReached(read, ticket))
   }
   /**
    * Holds a copy of an incoming frame, and returns true, if it could overtake messages that a moved actor sent from its
@@ -109,5 +111,9 @@ export class OrderBarriers {
     if (this.raised!.size === 0) this.raised = undefined
     for (const frame of barrier.frames)
       this.#core.inbound.receive(frame, new Int32Array(frame.buffer), 0, frame.length, from)
+  }
+
+  forgetThreads(threads: ReadonlySet<number>): void {
+    for (const thread of threads) this.#flushes.delete(thread)
   }
 }

@@ -155,6 +155,10 @@ export class Stalls {
     if (!this.isMainStalled) return this.unlessVouched(0, { nodes: [] }, answer, fallBack)
     return Promise.race([answer, new Promise<T>(resolve => resolve(fallBack()))])
   }
+
+  forgetNodes(ids: readonly string[]): void {
+    for (const id of ids) if (this.#guestNodes.delete(id)) this.#core.calls.tellHub('hubNotice', ['guestGone', id])
+  }
 }
 
 function ignore(): void {}

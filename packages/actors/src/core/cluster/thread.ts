@@ -17,6 +17,8 @@ export interface ClusterThread extends GroupThread {
   readonly names: Names
   readonly retirements: Retirements
   readonly sites: Sites
+  /** The cache of `systemOf`. */
+  readonly systemAddresses: Map<number, Address>
   readonly stalls: Stalls
   readonly barriers: OrderBarriers
   readonly inbound: GroupThread['inbound'] & {
@@ -60,6 +62,10 @@ type ClusterNotice =
   | 'sendBarrier'
   | 'downHeard'
   | 'goneBefore'
+<<<<<<< HEAD
   | 'lostBefore'
+=======
+  | 'forgotNodes'
+>>>>>>> 54ed4604 (Forget ended nodes, and let counters wrap)
   | 'present'
   | 'allPresent'

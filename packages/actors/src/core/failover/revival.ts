@@ -342,6 +342,11 @@ export class Revival {
         outbound.handoff(thread, address, MOVED, REVIVED, epoch, threadId)
     }
   }
+
+  forgetThreads(threads: ReadonlySet<number>): void {
+    for (const thread of threads) this.#noticed.delete(thread)
+    for (const [lost, reporters] of this.#noticed) this.#noticed.set(lost, reporters.difference(threads))
+  }
 }
 
 /**

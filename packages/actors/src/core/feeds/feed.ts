@@ -18,6 +18,7 @@ import { announce } from './presence.ts'
 import { watch } from '../supervision/death-watch.ts'
 import type { Turn } from '../turns/turn.ts'
 import { sealedBy } from '../values/sealed.ts'
+import type { Address } from '../actors/address.ts'
 
 /**
  * A subscriber's request to an actor whose events it wants. Only the first has `begin`; later ones renew or change the
@@ -285,6 +286,10 @@ export class Feed implements ActorFeed {
   /** Removes all subscriptions of a follower that has stopped. */
   gone(id: string): void {
     for (const [key, { ref }] of this.#followers) if (ref.id === id) this.#drop(key)
+  }
+  dropFollowers(isLost: (address: Address) => boolean): void {
+    for (const [key, { ref, here }] of this.#followers)
+      if (!isListener(ref) && here.size === 0 && isLost(ref.address)) this.#followers.delete(key)
   }
   #drop(key: string): void {
     const follower = this.#followers.get(key)

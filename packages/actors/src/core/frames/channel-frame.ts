@@ -94,6 +94,7 @@ export const CLAIM_WORDS = 2
 /** Identifies a channel: its creating thread (16 bits) and serial (36 bits) in one number, usable as a map key. */
 export type ChannelKey = number
 const SERIALS = 2 ** 36
+export const MAX_SERIAL: number = SERIALS - 1
 export function keyOf(birth: number, serial: number): ChannelKey {
   return birth * SERIALS + serial
 }

@@ -115,3 +115,18 @@ export function fenceFrame(of: ActorNumbers, kind: FenceKind, whose: number, tic
   words[8] = FENCE_KINDS.indexOf(kind)
   return new Uint8Array(words.buffer)
 }
+
+/** The most moves of one actor or channel. An epoch cannot wrap, and undone moves and revivals need some more. */
+export const MAX_MOVES = 2 ** 31 - 2 ** 16
+
+/** Tickets run from 1 to this, and then start again. That of a barrier is doubled, and must still fit into a word. */
+export const MAX_TICKET = 2 ** 30 - 1
+export function ticketAfter(ticket: number): number {
+  return (ticket % MAX_TICKET) + 1
+}
+/** Flushes may go to other threads for weeks, so only a ticket that is less than this ahead of another counts as later. */
+const MAX_TICKET_LEAD = 2 ** 24
+/** True if `ticket` is `other`, or was drawn after it. */
+export function hasReached(ticket: number, other: number): boolean {
+  return (ticket - other + MAX_TICKET) % MAX_TICKET < MAX_TICKET_LEAD
+}

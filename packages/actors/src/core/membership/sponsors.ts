@@ -31,6 +31,8 @@ export class Sponsors {
    * at once.
    */
   next({ members, voters }: MembershipView, isConnected: (id: NodeId) => boolean, now: number): NodeId[] {
+    for (const times of [this.#asked, this.#failed])
+      for (const id of times.keys()) if (!members.includes(id)) times.delete(id)
     const connected = voters.filter(isConnected)
     for (const id of this.#chosen) if (now - (this.#asked.get(id) ?? now) >= this.#timeout) this.fail(id, now)
     this.#chosen = this.#chosen.filter(id => connected.includes(id))

@@ -175,13 +175,15 @@ export abstract class Calls<Name extends string, Thread extends MessagingThread>
     const name = this.#names[operation]!
     const { thread } = core.platform
     const inOrder = this.#calls[operation]?.repliesInOrder === true
+    // The answer may come long after the caller's node has ended.
+    const pin = from < FIRST_REMOTE_THREAD ? undefined : (core.threadIds.pins.get(from) ?? core.threadIds.pin(from))
     const answer = (value: unknown): void => {
       if (number < 0) return
       if (from === thread) core.asks.find(number)?.settle(value)
-      else core.outbound.reply(from, number, value, inOrder)
+      else core.outbound.reply(pin?.thread ?? from, number, value, inOrder)
     }
     const failed = (error: unknown): void => {
-      if (number >= 0) core.failTo(from, number, core.failures.toTroupeError(error), inOrder)
+      if (number >= 0) core.failTo(pin?.thread ?? from, number, core.failures.toTroupeError(error), inOrder)
       else core.deadLetter(core.systemOf(thread), name, 'unreadable')
     }
     try {

@@ -9,11 +9,15 @@ import * as frame from '../frames/frame.ts'
 import { FORWARDED } from '../frames/move-frame.ts'
 import { type HeldFrame, isMessage, wordsOf } from '../frames/frame.ts'
 import type { MessagingThread } from './thread.ts'
+import type { ThreadPin } from '../peers/thread-ids.ts'
+import { FIRST_REMOTE_THREAD } from '../platform.ts'
 
 export class RemoteAsk implements Asker {
   readonly #core: MessagingThread
   readonly #thread: number
   readonly #number: number
+  /** Keeps the asker's id from being given to another thread, which would get the reply. */
+  readonly pin: ThreadPin | undefined
   readonly sender: Address | undefined
   readonly chain: Chain | undefined
   readonly until: number
@@ -29,6 +33,8 @@ export class RemoteAsk implements Asker {
   ) {
     this.#core = core
     this.#thread = thread
+    this.pin =
+      thread < FIRST_REMOTE_THREAD ? undefined : (core.threadIds.pins.get(thread) ?? core.threadIds.pin(thread))
     this.#number = number
     this.sender = sender
     this.chain = chain

@@ -197,7 +197,8 @@ export class Departures {
   forwarded = 0
   /** How many drains and upgrades are emptying this thread. */
   evacuations = 0
-  #tickets = 0
+  /** The last ticket that was drawn. */
+  tickets = 0
 
   constructor(core: MovingThread) {
     this.#core = core
@@ -408,12 +409,14 @@ export class Departures {
     }
     let snapshot: moveFrame.PackedActor
     try {
+      if (route.epoch >= moveFrame.MAX_MOVES)
+        throw moveFailure(address, 'pinned', 'it has moved as often as an actor can')
       snapshot = pack(cell, request)
     } catch (error) {
       this.#finishRequest(cell, request, core.failures.toTroupeError(error))
       return this.#resume(cell)
     }
-    const ticket = ++this.#tickets
+    const ticket = (this.tickets = moveFrame.ticketAfter(this.tickets))
     route.offer()
     const departure = new Departure(cell, request, ticket, startedAt, pauseTimers(cell))
     this.#departures.set(route, departure)

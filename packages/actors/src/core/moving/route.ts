@@ -7,7 +7,7 @@
 // - The mailbox is sent before the commit. A clean stream may have been delivered into that mailbox, and its later
 //   frames must not overtake it on a direct route.
 // - A stream changes its next hop only while it is clean, so it stays FIFO across moves.
-import type { FenceKind } from '../frames/move-frame.ts'
+import { type FenceKind, ticketAfter } from '../frames/move-frame.ts'
 
 // ── the states ───────────────────────────────────────────────────────────────────────────────────────────────
 //
@@ -269,7 +269,7 @@ export class Route<Held = unknown> {
     if (first && this.self === this.origin && to !== this.self) this.#emit({ do: 'known', to, epoch: this.stamp }, this)
   }
   #sendFence(kind: FenceKind): void {
-    this.fence = ++this.fences
+    this.fence = this.fences = ticketAfter(this.fences)
     this.#emit({ do: 'fence', to: this.via, stamp: this.stamp, kind, ticket: this.fence }, this)
   }
   #notifyLocation(to: number): void {

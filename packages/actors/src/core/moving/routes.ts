@@ -369,4 +369,12 @@ export class Routes extends MovedAddresses {
       if (needsSweep) this.scheduleSweep()
     })
   }
+
+  override forgetThreads(threads: ReadonlySet<number>): void {
+    super.forgetThreads(threads)
+    for (const route of this.#all) {
+      route.subscribers = route.subscribers.filter(thread => !threads.has(thread))
+      for (const thread of route.notifiedEpochs.keys()) if (threads.has(thread)) route.notifiedEpochs.delete(thread)
+    }
+  }
 }

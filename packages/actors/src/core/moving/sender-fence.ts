@@ -11,7 +11,7 @@
 import type { Address } from '../actors/address.ts'
 import type { Cell } from '../turns/cell.ts'
 import type { ActorId } from '../errors.ts'
-import { FLUSH, FLUSHED, MARK, SETTLED } from '../frames/move-frame.ts'
+import { FLUSH, FLUSHED, MARK, SETTLED, ticketAfter } from '../frames/move-frame.ts'
 import type { HeldFrame } from '../frames/frame.ts'
 import type { MovingThread } from './thread.ts'
 
@@ -83,7 +83,7 @@ export class FlushRounds<Actor> {
   #startRound(): void {
     this.leaving = this.next
     this.next = []
-    const ticket = (this.round = ++this.tickets)
+    const ticket = (this.round = this.tickets = ticketAfter(this.tickets))
     const others = this.#port.others()
     const pending: PendingFlush = { threads: new Set(others), barriers: 0, counted: false, to: undefined }
     this.pendingFlushes.set(ticket, pending)
@@ -93,14 +93,14 @@ export class FlushRounds<Actor> {
 
   /** Calls `end` once all frames sent to `thread` so far have been delivered, or the thread is lost. */
   flush(thread: number, end: () => void): void {
-    const ticket = ++this.tickets
+    const ticket = (this.tickets = ticketAfter(this.tickets))
     this.pendingFlushes.set(ticket, { threads: new Set([thread]), barriers: 0, counted: true, to: undefined, end })
     this.#port.askFlush(thread, ticket)
   }
 
   /** Handles another thread's request to confirm that all frames it has sent here have reached their actors. */
   asked(thread: number, requestTicket: number): void {
-    const ticket = ++this.tickets
+    const ticket = (this.tickets = ticketAfter(this.tickets))
     const pending: PendingFlush = {
       threads: new Set(),
       barriers: 0,
@@ -141,7 +141,7 @@ export class FlushRounds<Actor> {
     }
   }
   #resendBarriers(ticket: number, pending: PendingFlush): void {
-    const marking = ++this.tickets
+    const marking = (this.tickets = ticketAfter(this.tickets))
     if (pending.resentTicket !== undefined) this.#resentTickets!.delete(pending.resentTicket)
     ;(this.#resentTickets ??= new Map()).set(marking, ticket)
     pending.resentTicket = marking
@@ -259,7 +259,7 @@ type Fence = SenderFence<Address, HeldFrame>
 
 export class SenderFences {
   readonly #core: MovingThread
-  readonly #rounds: FlushRounds<Address>
+  readonly rounds: FlushRounds<Address>
   /**
    * By id of an unanswered ordering marker: the moved actor's buffer of outgoing frames, and the recipient whose frames
    * the answer releases.
@@ -273,13 +273,14 @@ export class SenderFences {
    * stopped since.
    */
   readonly #fences = new Map<ActorId, { readonly senderFence: Fence; readonly cell: Cell }>()
-  #tickets = 0
+  /** The last ticket that was drawn. */
+  tickets = 0
 
   constructor(core: MovingThread) {
     this.#core = core
     // `outbound` is read at each use, as a core with tracing replaces it after this constructor.
     const { routes } = core
-    this.#rounds = new FlushRounds<Address>({
+    this.rounds = new FlushRounds<Address>({
       // A main thread may be blocked for ever, so it is asked to confirm delivery only if it was sent a message since
       // the last flush.
       others: () =>
@@ -288,7 +289,7 @@ export class SenderFences {
         ),
       askFlush: (thread, ticket) => {
         core.outbound.handoff(thread, undefined, FLUSH, ticket, 0, 0, { ordered: true })
-        if (ticket === this.#rounds.round && core.threadIds.isMain(thread)) this.#excuseIfStalled(thread, ticket)
+        if (ticket === this.rounds.round && core.threadIds.isMain(thread)) this.#excuseIfStalled(thread, ticket)
       },
       answerFlush: (thread, ticket) => core.outbound.handoff(thread, undefined, FLUSHED, ticket, 0, 0),
       mark: (ticket, includeOwn) => {
@@ -307,7 +308,7 @@ export class SenderFences {
   }
 
   #excuseIfStalled(main: number, ticket: number): void {
-    const rounds = this.#rounds
+    const rounds = this.rounds
     const targets = rounds.leaving.map(([, to]) => to)
     const isAwaited = (): boolean => rounds.pendingFlushes.get(ticket)?.threads.has(main) === true
     this.#core.barriers.excuse(main, ticket, targets, isAwaited, () => {
@@ -321,29 +322,29 @@ export class SenderFences {
    * freely.
    */
   get pending(): number {
-    return this.#rounds.pendingFlushes.size + this.#fences.size + this.#barriers.size
+    return this.rounds.pendingFlushes.size + this.#fences.size + this.#barriers.size
   }
   /** True if all messages that actors sent from this thread before moving away are known to be delivered. */
   get isSettled(): boolean {
-    return this.#rounds.round === 0
+    return this.rounds.round === 0
   }
   /** Resolves once all frames sent to `thread` so far have been delivered, or the thread is lost. */
   flushed(thread: number): Promise<void> {
-    return new Promise(done => this.#rounds.flush(thread, done))
+    return new Promise(done => this.rounds.flush(thread, done))
   }
   /** Starts confirming delivery of the messages that an actor sent from here before it moved to thread `to`. */
   left(address: Address, to: number): void {
     this.#core.stalls.noteGuest(this.#core.platform.thread)
     this.#core.outbound.markAddressed(to) // the target's answer shows that the actor has arrived
-    this.#rounds.left(address, to)
+    this.rounds.left(address, to)
   }
   /** Handles another thread's request to confirm that all frames it has sent here have been delivered. */
   asked(from: number, ticket: number): void {
     this.#core.barriers.flushRead(from, ticket)
-    this.#rounds.asked(from, ticket)
+    this.rounds.asked(from, ticket)
   }
   answered(from: number, ticket: number): void {
-    this.#rounds.answered(from, ticket)
+    this.rounds.answered(from, ticket)
   }
 
   /**
@@ -355,7 +356,7 @@ export class SenderFences {
     const senderFence: Fence = this.makeFence(
       from,
       (target, ticket) => {
-        const mark = ++this.#tickets
+        const mark = (this.tickets = ticketAfter(this.tickets))
         this.#barriers.set(mark, { senderFence, ticket, target })
         outbound.handoff(from, target, MARK, mark * 2 + 1, 0, platform.thread)
       },
@@ -383,7 +384,7 @@ export class SenderFences {
   }
 
   marked(ticket: number): void {
-    if ((ticket & 1) === 0) return this.#rounds.marked(ticket / 2)
+    if ((ticket & 1) === 0) return this.rounds.marked(ticket / 2)
     const mark = this.#barriers.get((ticket - 1) / 2)
     this.#barriers.delete((ticket - 1) / 2)
     mark?.senderFence.marked(mark.ticket)
@@ -407,7 +408,7 @@ export class SenderFences {
    * from it send freely.
    */
   lost(thread: number): void {
-    this.#rounds.lost(thread)
+    this.rounds.lost(thread)
     const { outbound, platform } = this.#core
     for (const [mark, { senderFence, target }] of this.#barriers) {
       if (senderFence.from !== thread)

@@ -2,7 +2,7 @@
 // whether its actors have been revived. A thread without a record is believed to be alive.
 //
 // Invariants:
-// - A thread that is gone stays gone.
+// - A thread that is gone stays gone, until its node is forgotten.
 // - If its replacement is gone too, the next replacement replaces both.
 // - The checks made for each message cost almost nothing while no thread is gone.
 import { NOBODY } from './thread-ids.ts'
@@ -159,5 +159,18 @@ export class Peers {
   }
   #filter(predicate: (peer: GoneThreadRecord) => boolean): number[] {
     return [...this.#all].flatMap(([thread, peer]) => (predicate(peer) ? [thread] : []))
+  }
+
+  /** Drops the records of these threads, and shortens the chains of replacements that lead through them. */
+  forgetThreads(threads: ReadonlySet<number>): void {
+    for (const [thread, peer] of this.#all) {
+      if (threads.has(thread)) continue
+      while (peer.replacement !== undefined && threads.has(peer.replacement)) {
+        const skipped = this.#all.get(peer.replacement)
+        peer.revived ||= skipped?.revived === true
+        peer.replacement = skipped?.replacement ?? NOBODY
+      }
+    }
+    for (const thread of threads) this.#all.delete(thread)
   }
 }

@@ -4,13 +4,14 @@
 //   text     `name~incarnation/thread`: the same everywhere; `name~incarnation` is the node's id
 //
 // Invariants:
-// - Within a process, texts and numbers correspond one to one, for ever.
+// - Within a process, texts and numbers correspond one to one. A remote number is reused only after its node has
+//   ended, and nothing refers to it (core/thread/forgetting.ts).
 // - Each run of a node has its own incarnation, so a message for an earlier run is never mistaken for one for this run.
 import { InvalidCall, describeValue, NodeLost, SystemClosed } from '../errors.ts'
 import { FIRST_REMOTE_THREAD, type LocalNode } from '../platform.ts'
 import type { PeersThread } from './thread.ts'
 
-/** The number of remote threads that a process can identify in its lifetime. A frame has no room for larger numbers. */
+/** The number of remote threads that a process can identify at a time. A frame has no room for larger numbers. */
 export const MAX_REMOTE_THREADS = 65_536 - FIRST_REMOTE_THREAD
 /** The pseudo thread id of the hub, which connects a process to other nodes. It hosts no actors. */
 export const HUB = FIRST_REMOTE_THREAD - 1
@@ -18,16 +19,25 @@ export const HUB = FIRST_REMOTE_THREAD - 1
 /** The pseudo thread id that means "no replacement". */
 export const NOBODY = -1
 
+/** A garbage collection is forced when the pins that wait for one have grown by this share of the table. */
+const UNCOLLECTED_SHARE = 1 / 64
+
+/** The id of a remote thread keeps its meaning for as long as this object is reachable. */
+export interface ThreadPin {
+  readonly thread: number
+}
+
 export class ThreadIds {
   /** This node's identity; undefined if the process is not a cluster node. */
   readonly #self: LocalNode | undefined
   readonly #texts = new Map<number, string>()
-  /**
-   * By node id: this process's numbers for the node's threads. It caches the first `#indexed` entries of the shared
-   * table of remote thread ids.
-   */
-  readonly #nodes = new Map<string, number[]>()
-  #indexed = 0
+  readonly #numbers = new Map<string, number>()
+  /** The pins that are in recent use. Hot paths look here before they call `pin`. */
+  readonly pins = new Map<number, ThreadPin>()
+  /** The pins of ended nodes, which only their users keep alive. */
+  readonly #weakPins = new Map<number, WeakRef<ThreadPin>>()
+  /** The least number of weak pins since the last forced garbage collection. */
+  #survivingPins = 0
 
   constructor(self: LocalNode | undefined) {
     this.#self = self
@@ -54,6 +64,7 @@ export class ThreadIds {
           ? `${this.self}/${thread}`
           : `${thread}`
     this.#texts.set(thread, text)
+    this.#numbers.set(text, thread)
     return text
   }
   /**
@@ -61,20 +72,19 @@ export class ThreadIds {
    * table of ids is full.
    */
   number(text: string): number {
+    const known = this.#numbers.get(text)
+    if (known !== undefined && (known < FIRST_REMOTE_THREAD || this.#self!.places.use(known - FIRST_REMOTE_THREAD)))
+      return known
     const at = text.lastIndexOf('/')
     if (text.slice(0, at) === this.self) return Number(text.slice(at + 1))
-    const index = this.#intern(text)
-    if (index < MAX_REMOTE_THREADS) return FIRST_REMOTE_THREAD + index
-    throw new InvalidCall(
-      `this node has met ${MAX_REMOTE_THREADS} threads of other nodes, and can tell no more apart: restart it`,
-    )
-  }
-  #intern(text: string): number {
-    try {
-      return this.#self!.places.intern(text)
-    } catch {
-      return MAX_REMOTE_THREADS // the table is full
-    }
+    const { places } = this.#self!
+    const index = places.intern(text)
+    if (index < 0)
+      throw new InvalidCall(
+        `this node knows ${places.capacity} threads of other nodes, and can tell no more apart: restart it`,
+      )
+    this.text(FIRST_REMOTE_THREAD + index) // fills both caches
+    return FIRST_REMOTE_THREAD + index
   }
   /** Returns the id of a thread's node. */
   node(thread: number): string {
@@ -89,15 +99,7 @@ export class ThreadIds {
   }
   /** Lists the threads of another node that have ids in this process. */
   of(id: string): readonly number[] {
-    const { places } = this.#self!
-    for (const { length } = places; this.#indexed < length; this.#indexed++) {
-      const text = places.text(this.#indexed)
-      const node = text.slice(0, text.lastIndexOf('/'))
-      const threads = this.#nodes.get(node)
-      if (threads === undefined) this.#nodes.set(node, [FIRST_REMOTE_THREAD + this.#indexed])
-      else threads.push(FIRST_REMOTE_THREAD + this.#indexed)
-    }
-    return this.#nodes.get(id) ?? []
+    return this.#self!.places.of(id).map(index => FIRST_REMOTE_THREAD + index)
   }
   /** Converts a thread id to the form that users see: a thread number, and a node name if it is remote. */
   place(thread: number): { thread: number; node?: string } {
@@ -108,6 +110,45 @@ export class ThreadIds {
   describe(thread: number): string {
     const place = this.place(thread)
     return `thread ${place.thread}${place.node === undefined ? '' : ` of node ${place.node}`}`
+  }
+
+  // ── the reuse of remote ids ───────────────────────────────────────────────────────────────────────────────────
+
+  pin(thread: number): ThreadPin {
+    const pin = this.pins.get(thread) ?? this.#weakPins.get(thread)?.deref() ?? { thread }
+    this.#weakPins.delete(thread)
+    this.pins.set(thread, pin)
+    this.#self?.places.use(thread - FIRST_REMOTE_THREAD)
+    return pin
+  }
+  /** Leaves the pins of these threads to the garbage collector. Returns true until it has taken them all. */
+  isPinned(threads: readonly number[]): boolean {
+    for (const thread of threads) {
+      const pin = this.pins.get(thread)
+      if (pin !== undefined) this.#weakPins.set(thread, new WeakRef(pin))
+      else if (this.#weakPins.get(thread)?.deref() === undefined) this.#weakPins.delete(thread)
+      this.pins.delete(thread)
+    }
+    return threads.some(thread => this.#weakPins.has(thread))
+  }
+  /** True, once, if many pins wait for a full garbage collection. A quiet thread may have none for months. */
+  takeCollectionDue(): boolean {
+    const { size } = this.#weakPins
+    const isDue = size - this.#survivingPins >= this.#self!.places.capacity * UNCOLLECTED_SHARE
+    if (isDue || size < this.#survivingPins) this.#survivingPins = size
+    return isDue
+  }
+  keep(threads: readonly number[]): void {
+    for (const thread of threads) this.#self!.places.use(thread - FIRST_REMOTE_THREAD)
+  }
+  haveExpired(threads: readonly number[]): boolean {
+    return threads.every(thread => this.#self!.places.isExpired(thread - FIRST_REMOTE_THREAD))
+  }
+  forgetThreads(threads: ReadonlySet<number>): void {
+    for (const thread of threads) {
+      this.#numbers.delete(this.#texts.get(thread) ?? '')
+      this.#texts.delete(thread)
+    }
   }
 }
 

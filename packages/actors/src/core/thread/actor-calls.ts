@@ -10,7 +10,16 @@ import { fenceTo } from '../actors/gate.ts'
 import { moveFailure } from '../moving/snapshot.ts'
 import { receiveNotice } from '../balance/eager.ts'
 import type { BalanceNotice } from '../balance/notices.ts'
-import { byAll, byNode, type CalledThread, endedSchema, endingCall, type CallSchema, list } from './call-schemas.ts'
+import {
+  byAll,
+  byHub,
+  byNode,
+  type CalledThread,
+  endedSchema,
+  endingCall,
+  type CallSchema,
+  list,
+} from './call-schemas.ts'
 import { Calls } from '../messaging/calls.ts'
 import type { Cell } from '../turns/cell.ts'
 import { link, unlink } from '../turns/extra.ts'
@@ -31,6 +40,7 @@ import { Moment, numbersOf, ThreadNumber } from '../values/local-numbers.ts'
 import type { Ended } from '../turns/self-calls.ts'
 import { ended, lostWith, watched } from '../supervision/death-watch.ts'
 import type { JobOutcome } from '../offload/job.ts'
+import { checkEndedNodes } from './forgetting.ts'
 
 /** Wraps an address in a ref, so that it can be sent as an argument of a call. */
 const ref = (address: Address): ActorRef => new ActorRef(address, undefined)
@@ -171,6 +181,10 @@ const calls = {
   runProgress: byNode((core, call: [number, number, JobOutcome]) => core.offloads.progress(...call)),
   /** To a node that has joined: how many ms ago its cluster has last lost a node or a thread. */
   lostBefore: byAll(['whole'], (core, [agoMs]: [number]) => core.nodes.lostBefore(agoMs)),
+  checkEndedNodes: byHub((core, [ids]: [string[]]) => checkEndedNodes(core, ids)),
+  /** The sender has forgotten these nodes, and needs another answer if it asks about their loss again. */
+  forgotNodes: byAll([list('text')], (core, [ids]: [string[]], from) => core.nodes.losses.forgottenBy(from, ids)),
+  serialsUsed: byNode((core, [share]: [number]) => core.reportSerials(share)),
 }
 export type CallName = keyof typeof calls
 export const callNames: readonly string[] = Object.keys(calls)

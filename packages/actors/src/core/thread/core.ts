@@ -3,7 +3,7 @@
 //
 // Invariants:
 // - Similar dead letters within one slice are counted, not listed.
-// - A thread that is marked as lost never comes back.
+// - A thread that is marked as lost never comes back, though its id may (forgetting.ts).
 import { NO_ORIGIN } from '../actors/revocable-turn.ts'
 import { Address } from '../actors/address.ts'
 import { type Asker, PendingAsks, type From } from '../actors/ask.ts'
@@ -114,7 +114,7 @@ export class Core extends Messaging implements BalanceThread {
   readonly lastHandoffs = new Map<string, LastHandoff>()
   readonly deadLetters: DeadLetters
   storeClient: CalledThread['storeClient'] = undefined
-  readonly #systems = new Map<number, Address>()
+  readonly systemAddresses = new Map<number, Address>()
   readonly #mailboxes: Mailbox[] = []
   readonly #large: Mailbox[] = []
   /** The reusable Turn object in which the next handler runs. */
@@ -182,11 +182,19 @@ export class Core extends Messaging implements BalanceThread {
     return new Address(protocol, home, birth, serial)
   }
 
+  reportSerials(share: number): void {
+    if (this.platform.thread === 0) this.directory.serialsUsed = Math.max(this.directory.serialsUsed, share)
+    else this.calls.send(0, 'serialsUsed', [share])
+  }
+  expectSpawnFrom(thread: number): void {
+    this.nodes.probe(thread)
+  }
+
   /** Returns the pseudo-address that stands for a thread itself, not an actor, as the target of internal RPCs. */
   systemOf(thread: number): Address {
-    let address = this.#systems.get(thread)
+    let address = this.systemAddresses.get(thread)
     if (address === undefined)
-      this.#systems.set(thread, (address = new Address(this.behaviors.none, thread, thread, 0)))
+      this.systemAddresses.set(thread, (address = new Address(this.behaviors.none, thread, thread, 0)))
     return address
   }
 

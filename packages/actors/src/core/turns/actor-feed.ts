@@ -5,8 +5,10 @@
 import type { Identity } from '../actors/caller.ts'
 import type { ActorRef } from '../actors/ref.ts'
 import type { Turn } from './turn.ts'
+import type { Address } from '../actors/address.ts'
 
 export interface ActorFeed {
+  dropFollowers(isLost: (address: Address) => boolean): void
   /** True if the actor's feed has a subscriber, such as a browser page or another program. */
   readonly hasListeners: boolean
   /** Buffers an emitted event until its turn ends. For a durable event, `to` is the actor that stores it. */

@@ -10,6 +10,12 @@ import type { Protocol } from '../behaviors/protocol.ts'
 import { Serials } from '../actors/serials.ts'
 import { FIRST_REMOTE_THREAD } from '../platform.ts'
 import type { TurnThread } from './thread.ts'
+import { InvalidCall } from '../errors.ts'
+
+/** A frame has 40 bits for a serial. It cannot wrap, as a stale ref would reach a new actor. */
+const SERIALS = 2 ** 40
+/** The used share of the serials is reported after each so many spawns. */
+const SERIALS_PER_REPORT = 2 ** 33
 
 /** Tracks the actors that this thread and one other thread have spawned on each other. */
 class SpawnRecord {
@@ -27,6 +33,8 @@ export class Directory {
   readonly #local: SpawnRecord[] = []
   readonly #remote = new Map<number, SpawnRecord>()
   size = 0
+  /** On the main thread: the greatest share of its serials that any thread has used. */
+  serialsUsed = 0
 
   constructor(core: TurnThread) {
     this.#core = core
@@ -52,7 +60,18 @@ export class Directory {
   /** Allocates the address of the next actor that this thread spawns on thread `home`. */
   next(protocol: Protocol, home: number): Address {
     const serial = ++this.#of(home).spawned
+    if (serial >= SERIALS_PER_REPORT && serial % SERIALS_PER_REPORT === 0) this.#checkSerial(home, serial)
     return new Address(protocol, home, this.#core.platform.thread, serial)
+  }
+  #checkSerial(home: number, serial: number): void {
+    this.#core.reportSerials(serial / SERIALS)
+    if (serial < SERIALS) return
+    this.#of(home).spawned--
+    throw new InvalidCall('spawn: this thread has used all its ids for actors; restart the process')
+  }
+  /** Leaves out serials for actors on `home`, so that a test can start near their end. */
+  skipSerials(home: number, count: number): void {
+    this.#of(home).spawned += count
   }
   /** Undoes `next` after a failed spawn, so that the target thread (`home`) never waits for that spawn number. */
   takeBack({ home }: Address): void {
@@ -105,6 +124,7 @@ export class Directory {
     if (found !== undefined || birth === this.#core.platform.thread || serial <= (this.#known(birth)?.highest ?? 0))
       return found
     if (this.#core.peers.hasLost(birth)) return undefined // The spawn was lost with its thread.
+    if (birth >= FIRST_REMOTE_THREAD) this.#core.expectSpawnFrom(birth)
     const address = new Address(protocol, this.#core.platform.thread, birth, serial)
     this.add(new Cell(this.#core, address, 'expected', undefined, undefined))
     return address
@@ -118,5 +138,10 @@ export class Directory {
       }
     }
     for (const address of this.#core.routes.residents()) yield this.at(address)!
+  }
+
+  forgetThreads(threads: ReadonlySet<number>): void {
+    for (const thread of threads) this.#remote.delete(thread)
+    for (const { extra } of this) extra?.owedReplies?.forgetThreads(threads)
   }
 }

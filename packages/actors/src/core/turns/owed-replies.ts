@@ -26,4 +26,8 @@ export class OwedReplies {
     const groups = Map.groupBy(this.#keys, key => Math.floor(key / ASK_NUMBERS))
     return new Map([...groups].map(([thread, keys]) => [thread, keys.map(key => key % ASK_NUMBERS)]))
   }
+
+  forgetThreads(threads: ReadonlySet<number>): void {
+    for (const key of this.#keys) if (threads.has(Math.floor(key / ASK_NUMBERS))) this.#keys.delete(key)
+  }
 }

@@ -19,6 +19,10 @@ import type { Turn, TurnContext } from './turn.ts'
 import type { Work } from './under-way.ts'
 
 export interface TurnThread extends ActorThread {
+  /** Makes sure that this thread learns if a remote thread, whose spawn it awaits, ended long ago. */
+  expectSpawnFrom(thread: number): void
+  /** Passes the used share of actor serials on to `health()`. */
+  reportSerials(share: number): void
   readonly core: TurnThread
   readonly scheduler: Scheduler
   readonly directory: Directory

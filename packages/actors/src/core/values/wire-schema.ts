@@ -74,7 +74,7 @@ export function fromWire(schema: WireSchema, wire: unknown, names: WireNames): u
 }
 
 function encodeField(field: WireField, item: unknown, names: WireNames): unknown {
-  if (typeof field === 'object') return item
+  if (typeof field === 'object' || typeof item === 'string') return item // a remote thread may have its name already
   const number = item as number
   switch (field) {
     case 'protocol':

@@ -3,7 +3,7 @@
 //
 // Invariant: all results reflect this thread's knowledge. Other threads may know newer facts, but an actor or node that
 // is reported as ended has ended.
-import type { AnyBehavior } from '../../api/behavior.ts'
+import type { AnyBehavior, Later } from '../../api/behavior.ts'
 import type { ActorRef } from '../../core/actors/ref.ts'
 import type { Handover } from '../../core/turns/handover.ts'
 import { receiver, type Sends } from '../host.ts'
@@ -15,6 +15,7 @@ import { nameOf } from '../../core/peers/thread-ids.ts'
 import type { Site } from '../../core/peers/sites.ts'
 import type { Keyed } from '../hosted.ts'
 import type { AnyRef } from '../../api/ref.ts'
+import { DeferredReply } from '../../core/actors/deferred-reply.ts'
 
 export type { Site }
 export { ONCE } from '../../core/behaviors/built-in.ts'
@@ -83,6 +84,16 @@ export function closing(ctx: Sends): () => boolean {
 export function isPlaceGone(ctx: Sends, ref: AnyRef): boolean {
   const { core } = receiver(ctx)
   return core.peers.hasLost(core.routes.threadIdOf((ref as unknown as ActorRef).address))
+}
+
+/**
+ * True if a deferred reply was asked for, or an actor was spawned, on a node that has left or is down. A host drops what it
+ * keeps for such callers, as the process cannot forget their nodes before.
+ */
+export function isFromGoneNode<T>(ctx: Sends, caller: Later<T> | AnyRef): boolean {
+  const thread =
+    caller instanceof DeferredReply ? DeferredReply.parts(caller)[0] : (caller as unknown as ActorRef).address.home
+  return receiver(ctx).core.nodes.isDown(thread)
 }
 
 /**

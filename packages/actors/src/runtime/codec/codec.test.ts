@@ -8,6 +8,7 @@ import { codec, serializerKey, type Serializer } from '../../core/values/copy.ts
 import { Codec } from './codec.ts'
 import { SharedTable } from './shared-table.ts'
 import { wireNames } from './wire-tables.ts'
+import { RemoteThreads } from '../../core/remote-threads.ts'
 
 const roomy = (): SharedTable => SharedTable.create({ entries: 1024, units: 1 << 16 })
 
@@ -246,7 +247,7 @@ describe('kinds', () => {
 
   test.each(['pack', 'packWire'] as const)("a user's codec may decode while a value of %s is made", way => {
     class Opening {}
-    const names = wireNames(new ThreadIds({ id: 'a~1', places: roomy() }), roomy(), () => 0)
+    const names = wireNames(new ThreadIds({ id: 'a~1', places: RemoteThreads.create(64) }), roomy(), () => 0)
     const one = new Codec(roomy(), [], undefined, names)
     const inner = Uint8Array.from(one.encode({ text: 'x'.repeat(100), list: [1] }))
     const unpack = (): Opening => Object.assign(new Opening(), one.decode(inner, 0, inner.length, undefined))

@@ -5,9 +5,10 @@ import { Copier } from '../../core/values/copy.ts'
 import { Codec } from './codec.ts'
 import { SharedTable } from './shared-table.ts'
 import { wireNames } from './wire-tables.ts'
+import { RemoteThreads } from '../../core/remote-threads.ts'
 
 const table = (): SharedTable => SharedTable.create({ entries: 1024, units: 1 << 16 })
-const names = wireNames(new ThreadIds({ id: 'a~1', places: table() }), table(), () => 0)
+const names = wireNames(new ThreadIds({ id: 'a~1', places: RemoteThreads.create(64) }), table(), () => 0)
 const codec = new Codec(table(), [], undefined, names)
 const frame = new Uint8Array(4096)
 

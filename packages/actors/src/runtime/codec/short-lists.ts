@@ -60,18 +60,21 @@ export class ShortLists {
 
   #writeKind(item: object, bytes: Uint8Array, at: number): number {
     let number: number
-    let plain: number | number[]
+    let plain: number | unknown[]
     try {
       const kind = (Object.getPrototypeOf(item) as { [serializerKey]?: Serializer<unknown> } | null)?.[serializerKey]
       if (kind === undefined || (number = this.#kinds.indexOf(kind)) < 0) return -1
-      plain = kind.pack(item, this.#from) as number | number[]
+      plain = kind.pack(item, this.#from) as number | unknown[]
     } catch {
       return -1 // the general encoder reports the error, with its path
     }
     at = writePrimitive(number, bytes, writeWord(KIND_MARK, bytes, at))
     if (typeof plain === 'number') return writePrimitive(plain, bytes, at)
     bytes[at++] = FIX_ARRAY | plain.length
-    for (let i = 0; i < plain.length; i++) at = writePrimitive(plain[i], bytes, at)
+    for (let i = 0; i < plain.length; i++) {
+      if (typeof plain[i] !== 'number') return -1 // the name of a remote thread
+      at = writePrimitive(plain[i], bytes, at)
+    }
     return at
   }
 

@@ -13,6 +13,7 @@ import { Codec } from './codec.ts'
 import { SharedTable } from './shared-table.ts'
 import { wireNames } from './wire-tables.ts'
 import { WireScan } from './wire-scan.ts'
+import { RemoteThreads } from '../../core/remote-threads.ts'
 
 /** What holds numbers of all sorts, as refs and ends of channels do. */
 class Mixed {
@@ -41,7 +42,7 @@ const kinds = [
 
 const table = (): SharedTable => SharedTable.create({ entries: 1024, units: 1 << 16 })
 function node(id: string, now: number) {
-  const [shapes, protocols, places] = [table(), table(), table()]
+  const [shapes, protocols, places] = [table(), table(), RemoteThreads.create(64)]
   const codec = new Codec(
     shapes,
     kinds,
@@ -70,7 +71,7 @@ function pair() {
 }
 function expectArrived(two: ReturnType<typeof node>, body: Uint8Array): void {
   const made = two.codec.decode(body, 0, body.length, undefined) as ReturnType<typeof pair>['value']
-  const place = (text: string): number => 4096 + two.places.idOf(text)
+  const place = (text: string): number => 4096 + two.places.intern(text)
   expect(made.list[0]!.items).toEqual([2, keyOf(place('c~1/7'), 5), 3, -1, 250, 3, 'b'])
   expect(two.protocols.text(2)).toBe('P')
   expect(made.threads.map(({ number }) => number)).toEqual([place('a~1/2'), place('c~1/7')])

@@ -12,11 +12,12 @@ import { BadFrame } from './wire-bytes.ts'
 import { SharedTable } from './shared-table.ts'
 import { FrameValidator, makeDeadlineRelative } from './wire-frame.ts'
 import { PeerTables } from './wire-tables.ts'
+import { RemoteThreads } from '../../core/remote-threads.ts'
 
 const { pack } = new Packr({ useRecords: false })
 const table = (): SharedTable => SharedTable.create({ entries: 1024, units: 1 << 16 })
 const record = (...data: unknown[]): Uint8Array => new TextEncoder().encode(JSON.stringify(data))
-const places = new ThreadIds({ id: 'b~1', places: table() })
+const places = new ThreadIds({ id: 'b~1', places: RemoteThreads.create(64) })
 const [protocols, methods] = [table(), table()]
 for (const name of ['x', 'y', 'add']) methods.intern(name)
 protocols.intern('"other"')

@@ -11,10 +11,11 @@ import { Codec } from './codec.ts'
 import { SharedTable } from './shared-table.ts'
 import { SchemaValidator } from './wire-schemas.ts'
 import { wireNames } from './wire-tables.ts'
+import { RemoteThreads } from '../../core/remote-threads.ts'
 
 const table = (): SharedTable => SharedTable.create({ entries: 64, units: 4096 })
 const protocols = table()
-const places = new ThreadIds({ id: 'a~1', places: table() })
+const places = new ThreadIds({ id: 'a~1', places: RemoteThreads.create(64) })
 const codec = new Codec(
   table(),
   systemSerializers,

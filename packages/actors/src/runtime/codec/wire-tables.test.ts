@@ -6,13 +6,18 @@ import { ThreadIds } from '../../core/peers/thread-ids.ts'
 import { BadFrame } from './wire-bytes.ts'
 import { SharedTable } from './shared-table.ts'
 import { MAX_NAMES, PeerTables, SentTables } from './wire-tables.ts'
+import { RemoteThreads } from '../../core/remote-threads.ts'
 
 const table = (entries = 65_536): SharedTable => SharedTable.create({ entries, units: 1 << 21 })
 const protocol = (name: string, ...methods: string[]): string => JSON.stringify({ name, version: 1, methods })
 const record = (...data: unknown[]): Uint8Array => new TextEncoder().encode(JSON.stringify(data))
 
-function receiver(entries?: number) {
-  const own = { places: new ThreadIds({ id: 'b~1', places: table(entries) }), protocols: table(), methods: table() }
+function receiver(entries = MAX_NAMES.places) {
+  const own = {
+    places: new ThreadIds({ id: 'b~1', places: RemoteThreads.create(entries) }),
+    protocols: table(),
+    methods: table(),
+  }
   own.methods.intern('mine')
   const peer = new PeerTables({ ...own, lives: () => 3 }, 'a~1')
   return { ...own, peer }
@@ -61,7 +66,14 @@ describe('tables of a peer', () => {
     for (const thread of [home, birth, sender])
       expect(own.places.text(peer.thread(thread))).toBe(places.text(thread - FIRST_REMOTE_THREAD))
     expect([peer.thread(FIRST_REMOTE_THREAD), told.recordsFor(words, 1)]).toEqual([-1, []])
-    expect(() => peer.take(record('places', 17, ['d~1/1']))).toThrow(BadFrame)
+  })
+
+  test('the id of a thread of a third node may get a new meaning, and that of a local thread may not', () => {
+    const { peer, places } = receiver()
+    peer.take(record('places', 0, ['c~1/1', 'b~1/1']))
+    peer.take(record('places', 0, ['d~1/1']))
+    expect(places.text(peer.thread(FIRST_REMOTE_THREAD))).toBe('d~1/1')
+    expect(() => peer.take(record('places', 1, ['d~1/1']))).toThrow(BadFrame)
   })
 
   test.each<[string, Uint8Array]>([
@@ -102,7 +114,7 @@ describe('tables of a peer', () => {
       false,
       false,
     ])
-    for (let i = 0; i < MAX_NAMES.places - 2; i++) expect(peer.place(`c~${i.toString(36)}/0`)).toBe(true)
+    for (let i = 0; i < MAX_NAMES.places - 1; i++) expect(peer.place(`c~${i.toString(36)}/0`)).toBe(true)
     expect(peer.place('d~1/0')).toBe(false)
     expect(peer.place('c~1/1')).toBe(true)
   })

@@ -2,7 +2,8 @@
 // records, which are JSON: ["places", first, [text, …]]. On the wire, "places" means remote threads.
 //
 // Invariants:
-// - The tables of both sides only grow, so an id always means the same string.
+// - The id of a method or protocol always means the same string. Both sides reuse their ids for threads of third nodes,
+//   so those are kept by name, and a peer may define them again.
 // - A peer is sent all methods and protocols, in order. After `sendUsedOnly`, it is sent a thread only when a frame
 //   mentions it. Otherwise each node would list all nodes, even long-dead ones, to every other.
 // - Each name from a peer, in a table or in arguments, is validated, counted against the peer's quota, and interned by
@@ -15,6 +16,7 @@ import { BadFrame } from './wire-bytes.ts'
 import type { WireAdmission } from './wire-scan.ts'
 import { eachThread } from '../../core/frames/threads-in.ts'
 import type { WireNames } from '../../core/values/wire-schema.ts'
+import { MAX_THREAD_NAME_LENGTH } from '../../core/remote-threads.ts'
 
 /** How many names of each kind a peer may register or be sent. For threads, that is a process's whole capacity. */
 export const MAX_NAMES = { places: MAX_REMOTE_THREADS, protocols: 16_384, methods: 16_384 } as const
@@ -22,7 +24,7 @@ export const MAX_NAMES = { places: MAX_REMOTE_THREADS, protocols: 16_384, method
 const MAX_RECORD_BYTES = 1024 * 1024
 /** A TABLE record, which sends a peer the names behind numeric ids, is split after this many UTF-16 units of names. */
 const RECORD_SPLIT_UNITS = 64 * 1024
-const MAX_NAME_LENGTH = { places: 128, protocols: 64 * 1024, methods: 4096 } as const
+const MAX_NAME_LENGTH = { places: MAX_THREAD_NAME_LENGTH, protocols: 64 * 1024, methods: 4096 } as const
 const THREAD_NAME = /^[^~/\s\p{C}]{1,64}~[0-9a-z]{1,16}\/(0|[1-9][0-9]{0,3})$/u
 const KINDS = ['places', 'protocols', 'methods'] as const
 type Kind = (typeof KINDS)[number]
@@ -49,8 +51,9 @@ export class PeerTables implements WireAdmission {
   /** The peer's node id, in the form `name~incarnation`. */
   readonly #peer: string
   readonly #peerThreads: number[] = []
-  /** Maps the peer's ids for other nodes' threads to local ids. The next two do so for protocols and methods. */
-  readonly #places: number[] = []
+  /** By the peer's id for a remote thread: the local id, or the name if it is of a third node. */
+  readonly #places: (number | string)[] = []
+  /** These two map the peer's ids to local ids. */
   readonly #protocols: number[] = []
   readonly #methods: number[] = []
   readonly #registered: RegisteredNames
@@ -64,8 +67,9 @@ export class PeerTables implements WireAdmission {
 
   /** Translates a peer's thread id to the local id. Returns -1 if the peer has no such id. */
   thread(number: number): number {
-    if (number >= FIRST_REMOTE_THREAD) return this.#places[number - FIRST_REMOTE_THREAD] ?? -1
-    return this.#peerThreads[number] ?? this.#registerPeerThread(number)
+    if (number < FIRST_REMOTE_THREAD) return this.#peerThreads[number] ?? this.#registerPeerThread(number)
+    const place = this.#places[number - FIRST_REMOTE_THREAD] ?? -1
+    return typeof place === 'number' ? place : (this.#intern('places', place) ?? -1)
   }
   #registerPeerThread(incarnation: number): number {
     const number = incarnation >= HUB ? undefined : this.#register('places', `${this.#peer}/${incarnation}`)
@@ -89,15 +93,17 @@ export class PeerTables implements WireAdmission {
   /** Learns the names behind the peer's numeric ids from its TABLE record. Throws BadFrame. */
   take(record: Uint8Array): void {
     const [kind, first, texts] = parseRecord(record)
-    const into = kind === 'places' ? this.#places : kind === 'protocols' ? this.#protocols : this.#methods
+    const into: (number | string)[] =
+      kind === 'places' ? this.#places : kind === 'protocols' ? this.#protocols : this.#methods
     const isNext = kind === 'places' ? first >= 0 : first === into.length
     if (!isNext) throw new BadFrame(`${kind} from number ${first} on, after ${into.length} of them`, 0)
     if (first + texts.length > MAX_NAMES[kind]) throw new BadFrame(`more than ${MAX_NAMES[kind]} ${kind}`, 0)
     for (const [at, text] of texts.entries()) {
       const number = this.#register(kind, text)
       if (number === undefined) throw new BadFrame(`${kind} with ${JSON.stringify(text.slice(0, 80))} among them`, 0)
-      if ((into[first + at] ?? number) !== number) throw new BadFrame(`two ${kind} of number ${first + at}`, 0)
-      into[first + at] = number
+      const before = into[first + at]
+      if (typeof before === 'number' && before !== number) throw new BadFrame(`two ${kind} of number ${first + at}`, 0)
+      into[first + at] = kind === 'places' && number >= FIRST_REMOTE_THREAD ? text : number
     }
   }
 
@@ -108,11 +114,16 @@ export class PeerTables implements WireAdmission {
     if (known !== undefined) return known
     if (registered.size >= MAX_NAMES[kind] || text.length > MAX_NAME_LENGTH[kind] || !this.#isValid(kind, text))
       return undefined
+    const number = this.#intern(kind, text)
+    if (number === undefined) return undefined
+    if (kind !== 'places' || number < FIRST_REMOTE_THREAD || text.startsWith(`${this.#peer}/`))
+      registered.set(text, number)
+    return number
+  }
+  #intern(kind: Kind, text: string): number | undefined {
     try {
       const { places, [kind]: table } = this.#local
-      const number = kind === 'places' ? places.number(text) : (table as Symbols).intern(text)
-      registered.set(text, number)
-      return number
+      return kind === 'places' ? places.number(text) : (table as Symbols).intern(text)
     } catch {
       return undefined // The local table is full.
     }
@@ -214,6 +225,11 @@ export class SentTables {
   #record(kind: Kind, first: number, count: number): Uint8Array {
     const texts = Array.from({ length: count }, (_, at) => this.#tables[kind].text(first + at))
     return new TextEncoder().encode(JSON.stringify([kind, first, texts]))
+  }
+
+  /** Sends the names of these threads again when a frame mentions them, as the ids may mean other threads by then. */
+  forgetThreads(threads: ReadonlySet<number>): void {
+    for (const thread of threads) this.#used?.delete(thread)
   }
 }
 const NONE: readonly Uint8Array[] = []

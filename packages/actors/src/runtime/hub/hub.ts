@@ -42,6 +42,9 @@ import type { Lanes } from '../lanes/lanes.ts'
 import type { Link } from '../net/link.ts'
 import { FrameValidator, makeDeadlineRelative } from '../codec/wire-frame.ts'
 import { PeerTables, SentTables } from '../codec/wire-tables.ts'
+import type { RemoteThreads } from '../../core/remote-threads.ts'
+import { supports } from '../../core/peers/release.ts'
+import { EndedNodes } from './ended-nodes.ts'
 
 /** When this many bytes are queued for a local thread, other nodes must pause sending to it until LOW_BYTES remain. */
 const HIGH_BYTES = 1024 * 1024
@@ -71,7 +74,7 @@ export interface HubLink extends Pick<Link, 'send' | 'join' | 'flush' | 'full' |
 export interface HubDeps {
   readonly lanes: HubLanes
   readonly places: ThreadIds
-  readonly tables: { readonly places: Symbols; readonly protocols: Symbols; readonly methods: Symbols }
+  readonly tables: { readonly places: RemoteThreads; readonly protocols: Symbols; readonly methods: Symbols }
   readonly codec: Codec
   readonly stops: SharedArrayBuffer
   readonly replaced: SharedArrayBuffer
@@ -90,6 +93,7 @@ export interface HubDeps {
 }
 
 export class Hub {
+  readonly endedNodes: EndedNodes
   readonly #deps: HubDeps
   readonly #lanes: HubLanes
   readonly #sender: HubSender
@@ -113,6 +117,8 @@ export class Hub {
    * Nodes that ended before this one joined, with the reason. A thread is notified when it first sends to one of them.
    */
   readonly #endedBeforeJoin = new Map<string, string>()
+  /** The nodes whose session has ended, with the reason. */
+  readonly #ended = new Map<string, string>()
   /** The local threads that are gone, with their replacements. */
   readonly #gone = new Map<number, GoneThread>()
   /**
@@ -154,11 +160,24 @@ export class Hub {
       claims: this.#claims,
       codec: deps.codec,
       isGone: id => this.#peers.get(id)?.link === undefined || this.peer(id).isEnded,
+      checked: thread => this.endedNodes.checked(thread),
       poke: () => this.#sender.tell(0, 'room', []),
       vouch: (asker, ticket) => {
         const threads = Array.from({ length: lanes.lives }, (_, thread) => thread).filter(thread => !lanes.gone(thread))
         this.#sender.tellAs(0, asker, 'vouched', [ticket, threadNumbers(threads)], this.receive)
       },
+    })
+    this.endedNodes = new EndedNodes({
+      table: deps.tables.places,
+      lanes,
+      isLive: id => this.#peers.get(id)?.isEnded === false,
+      hasOlderPeer: () =>
+        this.#peers.values().some(({ link }) => link !== undefined && !supports(link.peer.release, 'reusedThreadIds')),
+      check: ids => {
+        for (const id of ids) this.#peers.get(id)?.resetReminders()
+        this.tellAll('checkEndedNodes', [ids])
+      },
+      forget: (ids, threads) => this.#forget(ids, threads),
     })
     this.#stops = new Int32Array(deps.stops)
     deps.lanes.onGone = (thread, how) => this.#threadGone(thread, how === 'ended')
@@ -167,18 +186,20 @@ export class Hub {
 
   /** Returns the state for node `id`, and creates it if needed, with or without a link. */
   peer(id: string): HubPeer {
-    let peer = this.#peers.get(id)
-    if (peer === undefined) {
-      const { places, tables } = this.#deps
-      const localTables = { ...tables, places, lives: () => this.#lanes.lives }
-      const sentTables = new SentTables(tables.places, tables.protocols, tables.methods)
-      peer = new HubPeer(id, new PeerTables(localTables, id), sentTables, this.#stops)
-      this.#peers.set(id, peer)
-      const why = this.#endedBeforeJoin.get(id)
-      if (why !== undefined) this.end(id, why)
-      else if (this.#gone.size > 0) peer.tellGone(packRecord([...this.#gone.values()]))
-    }
+    const known = this.#peers.get(id)
+    if (known !== undefined) return known
+    const { places, tables } = this.#deps
+    const localTables = { ...tables, places, lives: () => this.#lanes.lives }
+    const sentTables = new SentTables(tables.places, tables.protocols, tables.methods)
+    const peer = new HubPeer(id, new PeerTables(localTables, id), sentTables, this.#stops)
+    this.#peers.set(id, peer)
+    if (this.#ended.has(id)) peer.end(this.#ended.get(id)!)
+    else if (this.#endedBeforeJoin.has(id)) this.#endSession(peer, this.#endedBeforeJoin.get(id)!, false)
+    else if (this.#gone.size > 0) peer.tellGone(packRecord([...this.#gone.values()]))
     return peer
+  }
+  hasEnded(id: string): boolean {
+    return this.#ended.has(id) || this.#endedBeforeJoin.has(id)
   }
   peers(): Iterable<HubPeer> {
     return this.#peers.values()
@@ -238,7 +259,7 @@ export class Hub {
 
   attached(link: HubLink): void {
     const peer = this.peer(link.id)
-    if (peer.link === link) return
+    if (peer.link === link || peer.isEnded) return
     for (const thread of this.#stopped) link.send(FLOW, packRecord([thread, true]))
     peer.linked(link)
     link.flush()
@@ -350,8 +371,19 @@ export class Hub {
    * gracefully.
    */
   end(id: string, why: string, hasLeft = false): void {
+    if (this.#ended.has(id)) return
     const peer = this.peer(id)
-    if (peer.isEnded) return
+    if (!peer.isEnded) this.#endSession(peer, why, hasLeft)
+    // This frees the link's buffers and tables. A later frame for the node gets a blank peer.
+    this.#dropPeer(id)
+  }
+  #dropPeer(id: string): void {
+    this.#peers.delete(id)
+    for (const thread of this.#deps.places.of(id)) this.#routes[thread - FIRST_REMOTE_THREAD] = undefined
+  }
+  #endSession(peer: HubPeer, why: string, hasLeft: boolean): void {
+    const { id } = peer
+    this.#ended.set(id, why)
     peer.end(why)
     const { marks, places } = this.#deps
     if (marks !== undefined) for (const thread of places.of(id)) marks.setDown(thread)
@@ -369,16 +401,30 @@ export class Hub {
         back(copy, at, words[at >> 2]!, written ? DOUBT_BIT : 0)
     })
     peer.takeWaiting((bytes, at, length) => back(bytes, at, length, 0))
+    this.endedNodes.add(id, peer.isCaller)
     this.tellAll('nodeDown', [id, why])
     this.#remoteLosses.forget(id)
     if (!hasLeft) this.#lossAcks.nodeDown(id)
   }
   /** Records a node that ended before this one joined, so that frames for it are returned instead of queued. */
   endedBefore(id: string, why: string, hasLeft = false): void {
-    if (this.#peers.has(id)) return this.end(id, why, hasLeft)
+    if (this.#peers.has(id) || this.#ended.has(id)) return this.end(id, why, hasLeft)
     this.#endedBeforeJoin.set(id, why)
+    this.endedNodes.add(id, false)
     // Other nodes may wait until every thread here has acknowledged that node's loss.
     if (!hasLeft) this.#lossAcks.nodeDown(id)
+  }
+  #forget(ids: readonly string[], threads: ReadonlySet<number>): void {
+    const { marks, places } = this.#deps
+    for (const id of ids) {
+      this.#dropPeer(id)
+      this.#ended.delete(id)
+      this.#endedBeforeJoin.delete(id)
+      this.#lossAcks.forget(id)
+    }
+    for (const thread of threads) this.#routes[thread - FIRST_REMOTE_THREAD] = undefined
+    const live = this.#peers.values().filter(({ isEnded }) => !isEnded)
+    for (const part of [...live, ...this.#taken.values(), marks, places]) part?.forgetThreads(threads)
   }
   /**
    * Handles this node's expulsion from the cluster: bars its threads from using their direct sockets to other nodes.
@@ -502,6 +548,8 @@ export class Hub {
   announceNode(node: NodeInfo): void {
     const { places } = this.#deps
     for (const thread of [0, ...node.threads.map(([number]) => number)]) places.number(`${node.id}/${thread}`)
+    const peer = this.#peers.get(node.id)
+    if (peer !== undefined) peer.isCaller = node.hosts === false
     if (node.state === 'leaving') this.#lossAcks.leaves(node.id)
     this.tellAll('node', [node])
   }

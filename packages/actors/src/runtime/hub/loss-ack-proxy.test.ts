@@ -1,11 +1,11 @@
 import { expect, test } from 'vitest'
-import { SharedTable } from '../codec/shared-table.ts'
 import { ThreadIds } from '../../core/peers/thread-ids.ts'
 import { LossAckProxy } from './loss-ack-proxy.ts'
+import { RemoteThreads } from '../../core/remote-threads.ts'
 
 /** Thread 1 computes, thread 0 takes all that comes. */
 function make(): { deputy: LossAckProxy; said: unknown[]; pass: (ms: number) => void; places: ThreadIds } {
-  const places = new ThreadIds({ id: 'a~1', places: SharedTable.create({ entries: 64, units: 1_024 }) })
+  const places = new ThreadIds({ id: 'a~1', places: RemoteThreads.create(64) })
   const said: unknown[] = []
   let time = 0
   const deputy = new LossAckProxy(

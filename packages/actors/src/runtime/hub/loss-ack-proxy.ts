@@ -83,4 +83,8 @@ export class LossAckProxy {
     const { lanes } = this.#deps
     return Array.from({ length: lanes.lives }, (_, thread) => thread).filter(thread => !lanes.gone(thread))
   }
+
+  forget(id: string): void {
+    this.#actorSources.delete(id)
+  }
 }

@@ -79,6 +79,8 @@ interface ReportedNode {
 }
 /** How long frames wait for a node that is not a member, before it is assumed to have ended before this one joined. */
 const UNKNOWN_NODE_TIMEOUT_MS = 5_000
+/** The same for a node that this process may have forgotten. An ask to an actor from there must not expire meanwhile. */
+const FORGOTTEN_NODE_TIMEOUT_MS = 1_000
 const MAX_REPORTED_THREADS = 1_024
 
 export class HubMembers {
@@ -151,9 +153,16 @@ export class HubMembers {
       if (peer.isEnded || !peer.waits) continue
       peer.since ??= now()
       if (this.#isEarlierIncarnation(peer.id)) hub.end(peer.id, 'it was an earlier life of this node')
-      else if (now() - peer.since >= UNKNOWN_NODE_TIMEOUT_MS && !this.#membership.knows(peer.id))
-        hub.end(peer.id, 'it is not a member of this cluster')
+      else if (this.#isNoMember(peer.id, now() - peer.since)) hub.end(peer.id, 'it is not a member of this cluster')
     }
+  }
+  /** True if a node for which frames have waited for so long must have ended. */
+  #isNoMember(id: string, waitedMs: number): boolean {
+    const { hub, now } = this.#deps
+    const membership = this.#membership
+    if (membership.knows(id)) return membership.members().some(one => one.id === id && hasEnded(one.state))
+    const isOld = hub.endedNodes.mayBeForgotten(id) && membership.quorumUntil(now()) > now()
+    return waitedMs >= (isOld ? FORGOTTEN_NODE_TIMEOUT_MS : UNKNOWN_NODE_TIMEOUT_MS)
   }
   /** Reports silent joiners as down. One that comes back is refused, and tries again as a new incarnation. */
   #endForgottenJoiners(): void {
@@ -333,7 +342,7 @@ export class HubMembers {
     const { peer, refusal, trusted } = failure
     const id = peer && nodeIdOf(peer.name, peer.incarnation)
     const isExpulsion = refusal?.reason === 'declared-down'
-    const isEnded = id !== undefined && this.#deps.hub.peer(id).isEnded
+    const isEnded = id !== undefined && this.#deps.hub.hasEnded(id)
     const isOwnRefusal = isEnded && !(isExpulsion && this.#membership.isDeclared(id))
     return isOwnRefusal || (isExpulsion && trusted !== true) ? { reason: 'error', message: failure.message } : failure
   }
@@ -360,6 +369,7 @@ export class HubMembers {
     if (!self && to === 'up') this.#deps.known?.isUp(member.name, member.addresses)
     if (!self && to === 'left') this.#deps.known?.hasLeft(member.name)
     if (!self && hasEnded(to)) {
+      this.#reported.delete(member.id)
       links.giveUp(expected(member.id))
       if (from === undefined) hub.endedBefore(member.id, why, to === 'left')
       else hub.end(member.id, why, to === 'left')

@@ -6,11 +6,17 @@ import { ThreadIds } from '../../core/peers/thread-ids.ts'
 import type { HubLink } from './hub.ts'
 import { HubPeer } from './peer.ts'
 import { FRAMES, THREADS } from './records.ts'
+import { RemoteThreads } from '../../core/remote-threads.ts'
 
 test('that a thread is gone is said behind what it had sent, and ahead of what others sent later', () => {
   const table = (): SharedTable => SharedTable.create({ entries: 16, units: 1024 })
   const [names, protocols, methods] = [table(), table(), table()]
-  const own = { places: new ThreadIds({ id: 'a~1', places: names }), protocols, methods, lives: () => 2 }
+  const own = {
+    places: new ThreadIds({ id: 'a~1', places: RemoteThreads.create(64) }),
+    protocols,
+    methods,
+    lives: () => 2,
+  }
   const told = new SentTables(names, protocols, methods)
   const peer = new HubPeer('b~1', new PeerTables(own, 'b~1'), told, new Int32Array(8))
   const send = (number: number): void => {

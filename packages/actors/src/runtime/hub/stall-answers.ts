@@ -21,7 +21,10 @@ type Question = [ticket: number, nodes: string[], areGone: boolean]
  * What a local thread reports so that the networking thread can answer for a blocked main thread. `guest`: an actor of
  * that node came here. `name`: the next frame registers that actor's name. `nameGone`: forget that frame.
  */
-type Notice = [kind: 'guest', node: string] | [kind: 'name' | 'nameGone', actor: string]
+type Notice =
+  | [kind: 'checked']
+  | [kind: 'guest' | 'guestGone', node: string]
+  | [kind: 'name' | 'nameGone', actor: string]
 
 export interface StallAnswersDeps {
   /** The stall detector of the main thread. */
@@ -34,6 +37,8 @@ export interface StallAnswersDeps {
   poke(): void
   /** Confirms to thread `asker`, in the main thread's name, that no actor came here from the nodes it asked about. */
   vouch(asker: number, ticket: number): void
+  /** Passes on that a thread has checked the nodes that may be forgotten (ended-nodes.ts). */
+  checked(thread: number): void
 }
 
 export class StallAnswers {
@@ -58,6 +63,8 @@ export class StallAnswers {
     } else if (operation === HUB_NOTICE) {
       const [kind, id] = this.#args(bytes, words, start, length - 4) as Notice
       if (kind === 'guest') this.#guestNodes.add(id)
+      else if (kind === 'guestGone') this.#guestNodes.delete(id)
+      else if (kind === 'checked') this.#deps.checked(from)
       else if (kind === 'name') this.#claimants.set(from, id)
       else claims.forget(id)
     } else claims.keep(this.#claimants.get(from)!, bytes.slice(start, start + length))

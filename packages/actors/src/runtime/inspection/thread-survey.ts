@@ -14,6 +14,7 @@ import { SharedMemory } from '../lanes/shared-memory.ts'
 import type { ThreadTable } from '../lanes/thread-table.ts'
 import type { SharedSystem } from '../threads/shared-system.ts'
 import { QueueTime } from '../watchdog/queue-time.ts'
+import { RemoteThreads } from '../../core/remote-threads.ts'
 
 export const BLOCKED_AFTER_MS = 500
 /** How long a survey waits for heartbeats. A thread that has had no processor in that time counts as healthy. */
@@ -100,7 +101,7 @@ export class ThreadSurvey {
     const turn = readPublishedTurn(heartbeat.turnWords, 0)
     if (turn === undefined) return { actor: null, handler: null }
     const { node, protocols, methods } = this.#shared
-    const threadIds = new ThreadIds(node && { ...node, places: new SharedTable(node.places) })
+    const threadIds = new ThreadIds(node && { ...node, places: new RemoteThreads(node.places) })
     const { name } = JSON.parse(new SharedTable(protocols).text(turn.protocol)) as ProtocolData
     return {
       actor: `${name}#${threadIds.text(turn.home)}.${threadIds.text(turn.birth)}.${turn.serial}`,

@@ -223,6 +223,10 @@ export class RemoteLanes {
     this.#words = new Int32Array(this.#bytes.buffer)
     this.#bytes.set(old.subarray(0, Math.min(old.length, size)))
   }
+
+  forgetThreads(threads: ReadonlySet<number>): void {
+    for (const thread of threads) if (this.sentTo(thread) > 0) this.#sent[thread - FIRST_REMOTE_THREAD] = 0
+  }
 }
 
 /** Filters out frames that come through the networking thread but have already arrived over a direct connection. */

@@ -20,6 +20,11 @@ import type { WakePorts } from './wake-ports.ts'
 export const MAX_INCARNATIONS = HUB
 export const MAX_SLOTS = 2048
 
+/** The number of threads that a process may start. It differs a little between the nodes of a cluster. */
+export function incarnationLimit(node: { readonly idShare?: number } | undefined): number {
+  return Math.ceil(MAX_INCARNATIONS * (node?.idShare ?? 1))
+}
+
 const STATES = ['empty', 'starting', 'running', 'spinning', 'asleep', 'ended', 'lost'] as const
 /** `empty`: no such thread yet. `ended`: it stopped by itself. `lost`: a supervising thread declared it lost. */
 export type ThreadState = (typeof STATES)[number]

@@ -50,6 +50,8 @@ const LISTEN_LIMITS: ListenLimits = { connections: 1024, unknown: 64, handshake:
  * How many past incarnations of each node name are remembered, to refuse their reconnects. Membership remembers more.
  */
 const MAX_REMEMBERED_INCARNATIONS = 16
+/** Each script may have a name of its own. Membership recognizes an older node by its outdated view. */
+const MAX_REMEMBERED_NAMES = 1_024
 /** The interval in ms at which idle links release their buffers. */
 const SHRINK_INTERVAL_MS = 5000
 
@@ -128,7 +130,9 @@ export class Links {
   /** Ends a peer's link, if any, and returns it. This incarnation of the peer is refused from now on. */
   giveUp(peer: { readonly name: string; readonly incarnation: number }): Link | undefined {
     const incarnations = this.#givenUp.get(peer.name) ?? new Set()
+    this.#givenUp.delete(peer.name)
     this.#givenUp.set(peer.name, incarnations.add(peer.incarnation))
+    if (this.#givenUp.size > MAX_REMEMBERED_NAMES) this.#givenUp.delete(this.#givenUp.keys().next().value!)
     if (incarnations.size > MAX_REMEMBERED_INCARNATIONS) incarnations.delete(incarnations.keys().next().value!)
     const link = this.#links.get(nodeId(peer))
     this.#links.delete(nodeId(peer))

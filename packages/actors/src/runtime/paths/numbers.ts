@@ -67,4 +67,8 @@ export class LastSequenceNumbers {
     const last = this.#taken.get(from)?.[system ? 1 : 0]
     return last !== undefined && ((number - last) | 0) <= 0
   }
+
+  forgetThreads(threads: ReadonlySet<number>): void {
+    for (const thread of this.#taken.keys()) if (threads.has(thread)) this.#taken.delete(thread)
+  }
 }

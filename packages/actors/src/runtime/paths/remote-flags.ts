@@ -1,7 +1,7 @@
 // One byte of flags for each remote thread, shared between the hub and the threads of a process.
 //
 // Invariants:
-// - A flag is never cleared, because a thread id is never reused.
+// - A flag is cleared only when the process has forgotten its thread.
 // - Each side sets its flag before it reads the other's, so at least one sees the other. An actor that arrives on a
 //   path while its node is declared down is therefore either known to the hub or refused.
 import { FIRST_REMOTE_THREAD } from '../../core/platform.ts'
@@ -37,5 +37,9 @@ export class RemoteFlags {
   }
   #has(thread: number, flag: number): boolean {
     return thread >= FIRST_REMOTE_THREAD && (Atomics.load(this.#bytes, thread - FIRST_REMOTE_THREAD) & flag) !== 0
+  }
+
+  forgetThreads(threads: ReadonlySet<number>): void {
+    for (const thread of threads) Atomics.store(this.#bytes, thread - FIRST_REMOTE_THREAD, 0)
   }
 }

@@ -310,6 +310,10 @@ export class PathWriter implements RemotePath {
     if (!this.touched) this.#deps.touched(this)
     return true
   }
+
+  forgetThreads(threads: ReadonlySet<number>): void {
+    this.#sentTables?.forgetThreads(threads)
+  }
 }
 
 function copyOf(bytes: Uint8Array, at: number, length: number): Uint8Array<ArrayBuffer> {

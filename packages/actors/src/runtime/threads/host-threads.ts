@@ -13,7 +13,7 @@ import type { WatchLimits } from '../watchdog/watch.ts'
 import { SystemClosed, UpgradeFailed } from '../../core/errors.ts'
 import type { LogicalThreads } from '../../core/upgrade/rollout.ts'
 import type { Upgrade } from '../../core/behaviors/registry.ts'
-import { MAX_INCARNATIONS, NO_REPLACEMENT } from '../lanes/thread-table.ts'
+import { incarnationLimit, NO_REPLACEMENT } from '../lanes/thread-table.ts'
 import { BlockedReports } from './reports.ts'
 import { emptyVault, isVaultOf } from '../lanes/vault.ts'
 import { Watchdog } from '../watchdog/watchdog.ts'
@@ -65,11 +65,13 @@ export class HostThreads implements LogicalThreads {
   /** The cause of each lost thread, kept until `reasonOf` takes it. */
   readonly #reasons = new Map<number, unknown>()
   readonly #reports: BlockedReports
+  readonly #maxIncarnations: number
   #closing = false
 
   constructor(deps: HostThreadsDeps) {
     const { memory, rules, events } = deps
     this.#deps = deps
+    this.#maxIncarnations = incarnationLimit(deps.task.parts.node)
     this.#pool = new ThreadPool(deps.pool)
     this.#reports = new BlockedReports(memory.threadTable, events)
     for (let thread = 1; thread <= deps.pool.count; thread++) {
@@ -237,10 +239,10 @@ export class HostThreads implements LogicalThreads {
 
   #startReplacement(logicalThread: LogicalThread): void {
     const { threadTable } = this.#deps.memory
-    if (threadTable.incarnations >= MAX_INCARNATIONS) {
+    if (threadTable.incarnations >= this.#maxIncarnations) {
       return this.#giveUpReplacing(
         logicalThread,
-        `a system can start ${MAX_INCARNATIONS} threads in its life, and this one has; create a new system`,
+        `a system can start ${this.#maxIncarnations} threads in its life, and this one has; create a new system`,
       )
     }
     const slot = this.#findSlot()
@@ -281,12 +283,13 @@ export class HostThreads implements LogicalThreads {
     const { threadTable } = this.#deps.memory
     await this.#waitUntilEntered(logicalThread)
     const slot = this.#findSlot()
-    const thread = slot === undefined ? undefined : threadTable.assignSlot(slot)
+    const thread =
+      slot === undefined || threadTable.incarnations >= this.#maxIncarnations ? undefined : threadTable.assignSlot(slot)
     if (thread === undefined) {
       const why =
         slot === undefined
           ? 'threads of earlier upgrades have not ended yet'
-          : `a system can start ${MAX_INCARNATIONS} in its life, and this one has`
+          : `a system can start ${this.#maxIncarnations} in its life, and this one has`
       throw new UpgradeFailed(`there is no room for another thread: ${why}`)
     }
     this.#reports.reset(slot!)

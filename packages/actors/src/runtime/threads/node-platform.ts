@@ -47,6 +47,7 @@ import { wireNames } from '../codec/wire-tables.ts'
 import { emptyVault, recordsIn, VaultWriter } from '../lanes/vault.ts'
 import { TransitLimit } from '../../core/transit.ts'
 import { isBareArray } from '../codec/bare-arrays.ts'
+import { RemoteThreads } from '../../core/remote-threads.ts'
 
 /** After a `threadFull` event, heap use must fall below this fraction before the event can fire again. */
 const RECOVERED_HEAP_RATIO = 0.75
@@ -135,7 +136,7 @@ export class NodePlatform implements ThreadPlatform {
     }
     this.past = new Set(this.lanes?.memory.threadTable.allGone())
     this.turnWords = this.#heartbeat?.turnWords
-    this.node = shared.node && { ...shared.node, places: new SharedTable(shared.node.places) }
+    this.node = shared.node && { ...shared.node, places: new RemoteThreads(shared.node.places) }
     this.#sharedNode = shared.node
     this.leased = shared.node && leaseOf(shared.node.lease, () => this.awake())
     this.quorumOverrides = shared.node && overridesOf(shared.node.lease)
@@ -401,6 +402,10 @@ export class NodePlatform implements ThreadPlatform {
     this.#remoteLanes?.reclaim(thread, (bytes, words) =>
       this.#core.takeover.returned(bytes, words, 0, thread, 'unsent'),
     )
+  }
+  forgetThreads(threads: ReadonlySet<number>): void {
+    this.#paths?.forgetThreads(threads)
+    this.#remoteLanes?.forgetThreads(threads)
   }
   bounce(thread: number, ticket: number): void {
     this.#remoteLanes?.bounce(thread, ticket)

@@ -15,6 +15,10 @@ import { PathMemory, pathSize } from '../paths/memory.ts'
 import { LEASE_BYTES } from '../lanes/lease.ts'
 import { reserveVault } from '../lanes/vault.ts'
 import { TransitLimit } from '../../core/transit.ts'
+import { RemoteThreads } from '../../core/remote-threads.ts'
+
+/** Nodes use up thread ids at the same pace. Their limits differ by up to this share, so that they do not fail together. */
+const ID_LIMIT_SPREAD = 0.1
 
 /** The shared state of a system, as plain data for workerData or a task. */
 export interface SharedSystem {
@@ -49,7 +53,9 @@ export interface SharedNode {
   readonly cluster?: string
   /** The transport between the cluster's nodes. Undefined means sockets. */
   readonly over?: NodeTransport | undefined
-  /** The interned names of remote threads (core/peers/thread-ids.ts). */
+  /** The share of the local and of the remote thread ids that this node may use. */
+  readonly idShare: number
+  /** The names of remote threads (core/remote-threads.ts). */
   readonly places: SharedArrayBuffer
   /** One word for each remote thread: 1 while backpressure forbids sending it user frames. */
   readonly stops: SharedArrayBuffer
@@ -99,12 +105,14 @@ export function createSharedSystem(
 function createNode(node: NodeDescription, slots: number): SharedNode {
   const { reach } = node
   const size = pathSize(slots)
+  const idShare = 1 - Math.random() * ID_LIMIT_SPREAD
   return {
     ...node,
     reach,
+    idShare,
     paths: reach === undefined ? [] : Array.from({ length: slots }, () => PathMemory.create(size)),
     remoteFlags: new SharedArrayBuffer(MAX_REMOTE_THREADS),
-    places: SharedTable.create({ entries: MAX_REMOTE_THREADS, units: 2 ** 22 }).memory,
+    places: RemoteThreads.create(Math.ceil(MAX_REMOTE_THREADS * idShare)).memory,
     stops: new SharedArrayBuffer(4 * MAX_REMOTE_THREADS),
     lease: new SharedArrayBuffer(LEASE_BYTES),
     replaced: new SharedArrayBuffer(4),

@@ -64,10 +64,15 @@ export class SimCluster {
     for (const count of options.counts) this.#add(count)
   }
   /** Adds a node, by default named a, b, …, z, a1, b1, …. A name that returns gets a new incarnation. */
-  #add(count: number, name = nameOf(this.nodes.length)): SimNode {
+  #add(count: number, name = nameOf(this.nodes.length), hosts?: false): SimNode {
     const incarnation = 1 + this.nodes.filter(node => node.name === name).length
-    const node = new SimNode(this.scheduler, `${name}~${incarnation}`, this.nodes.length, count, this.#options, made =>
-      this.#memberOf(made),
+    const node = new SimNode(
+      this.scheduler,
+      `${name}~${incarnation}`,
+      this.nodes.length,
+      count,
+      { ...this.#options, hosts },
+      made => this.#memberOf(made),
     )
     for (const other of this.members) this.#link(node, other)
     node.world.store.halt = () => this.kill(node)
@@ -161,7 +166,8 @@ export class SimCluster {
    * delays.
    */
   #assignRegistry(): void {
-    const senior = this.members.find(({ hub }) => !hub.hub.isMainBlocked) ?? this.members[0]
+    const senior =
+      this.members.find(({ hub, world }) => !hub.hub.isMainBlocked && world.node!.hosts !== false) ?? this.members[0]
     if (senior === undefined || senior.id === this.#registryNode) return
     // The previous holder learns before all others that it has lost the registry.
     const before = this.members.find(({ id }) => id === this.#registryNode)
@@ -288,8 +294,8 @@ export class SimCluster {
       void this.#afterDelay(MAX_GOSSIP_DELAY_MS, () => this.#markDown(other, node, 'it has left', true))
   }
   /** Adds a node with `count` threads, and resolves when it knows all other members. */
-  async join(count: number, name?: string): Promise<SimNode> {
-    const node = this.#add(count, name)
+  async join(count: number, name?: string, hosts?: false): Promise<SimNode> {
+    const node = this.#add(count, name, hosts)
     node.status = 'joining'
     const others = this.#others(node)
     const ended = this.nodes.filter(({ status }) => status === 'over' || status === 'expelled')
@@ -303,19 +309,19 @@ export class SimCluster {
     }
     if (first === undefined) this.#registryNode = node.id
     node.hub.hub.announceRegistry(this.#registryNode)
-    void this.#giveUpUnknown(node)
+    void this.giveUpUnknown(node)
     while (node.world.threads.some(({ core }) => core.nodes.all.length < others.length))
       await this.scheduler.after(1, undefined)
     if (node.status === 'joining') node.status = 'runs'
     return node
   }
   /** Periodically abandons frames for nodes that ended before `node` joined, so that they do not wait forever. */
-  async #giveUpUnknown(node: SimNode): Promise<void> {
+  async giveUpUnknown(node: SimNode): Promise<void> {
     const { hub, links } = node
     while (node.status !== 'over') {
       await this.scheduler.after(UNKNOWN_NODE_TIMEOUT_MS, undefined)
       for (const peer of hub.hub.peers()) {
-        if (!peer.isEnded && peer.waits && !links.has(peer.id))
+        if (!peer.isEnded && peer.waits && (!links.has(peer.id) || node.view.get(peer.id) === 'down'))
           hub.end(peer.id, 'it is not a member of this cluster', false)
       }
     }

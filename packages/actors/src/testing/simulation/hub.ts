@@ -22,8 +22,6 @@ import type { World } from './world.ts'
 
 /** The most frames (encoded messages) that the simulated hub (a node's networking thread) reads in one step. */
 const MAX_FRAMES_PER_STEP = 8
-/** The maximum number of remote thread ids that a node can distinguish. */
-const MAX_THREAD_IDS = 8_192
 const BACKLOG_FACTOR = 1_024
 const MIN_STEP_MS = 0.001
 /**
@@ -48,17 +46,19 @@ export class SimHub implements HubLanes, Stepper {
   /** Called when the node's main thread becomes blocked or unblocked. */
   onChange: () => void = () => {}
   killed = false
-  readonly marks = new RemoteFlags(new SharedArrayBuffer(MAX_THREAD_IDS))
+  readonly marks: RemoteFlags
   /** The lanes (one-way message queues) from this node's threads to its networking thread, by thread number. */
   readonly #lanes: SimLane[] = []
   readonly #notices = new SimNotices(thread => this.#lanes[thread]!.size === 0)
-  readonly #stops = new SharedArrayBuffer(MAX_THREAD_IDS * 4)
+  readonly #stops: SharedArrayBuffer
   readonly #replaced = new SharedArrayBuffer(4)
   #busyUntil = 0
   #nextPollAt = Infinity
 
   constructor(world: World) {
     this.world = world
+    this.marks = new RemoteFlags(new SharedArrayBuffer(world.places.capacity))
+    this.#stops = new SharedArrayBuffer(world.places.capacity * 4)
     const { places: texts, protocols, methods, node, shapes } = world
     const places = new ThreadIds({ id: node!.id, places: texts })
     const now = (): number => world.threads[0]!.now()

@@ -50,7 +50,7 @@ export abstract class SimPlatform {
 
   get node(): LocalNode | undefined {
     const { node, places } = this.world
-    return node && { id: node.id, places }
+    return node && { id: node.id, hosts: node.hosts, places }
   }
   /** The offset of this node's clock from the scheduler's time, in ms. */
   protected get ahead(): number {

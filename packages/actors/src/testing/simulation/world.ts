@@ -26,6 +26,9 @@ import { SimSymbols } from './symbols.ts'
 import { SimThread } from './thread.ts'
 import type { Trace } from './trace.ts'
 import { TransitLimit } from '../../core/transit.ts'
+import { RemoteThreads } from '../../core/remote-threads.ts'
+
+const DEFAULT_REMOTE_THREADS = 8_192
 
 export interface WorldOptions {
   /** The number of threads, including thread 0. */
@@ -48,6 +51,8 @@ export interface WorldOptions {
   readonly database?: SimDatabase | undefined
   /** How often `sim.restart` has started this process before. */
   readonly restarts?: number
+  /** How many threads of other nodes a node can tell apart at a time. */
+  readonly remoteThreads?: number | undefined
   emit(event: string, data: unknown): void
 }
 
@@ -57,6 +62,8 @@ export interface SimNodeSettings {
   readonly id: string
   /** The offset of the node's clock from the scheduler's time, in ms. */
   readonly ahead: number
+  /** Set if the node only calls actors. */
+  readonly hosts?: false | undefined
   /**
    * The initial entries of the node's tables of interned strings, so that a string's number differs from that on other
    * nodes.
@@ -81,7 +88,7 @@ export class World {
   readonly transit = new TransitLimit()
   readonly methods: SimSymbols
   readonly protocols: SimSymbols
-  readonly places: SimSymbols
+  readonly places: RemoteThreads
   readonly shapes = SharedTable.create({ entries: 1_024, units: 2 ** 14 })
   /** All threads by number, including those that are gone. */
   readonly threads: SimThread[] = []
@@ -115,7 +122,8 @@ export class World {
     this.restartLabel = options.restarts ? String(options.restarts) : ''
     this.methods = new SimSymbols(node?.first.methods)
     this.protocols = new SimSymbols(node?.first.protocols)
-    this.places = new SimSymbols(node?.first.places)
+    this.places = RemoteThreads.create(node === undefined ? 0 : (options.remoteThreads ?? DEFAULT_REMOTE_THREADS))
+    for (const name of node?.first.places ?? []) this.places.intern(name)
     this.claims = new Int32Array(CLAIMS_PER_THREAD * 2 * count)
     this.logicalThreads = new SimLogicalThreads(this, options.rules ?? NO_RULES)
     for (let number = 0; number < count; number++) this.addThread(number, 'running')

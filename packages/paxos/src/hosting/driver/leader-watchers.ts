@@ -35,6 +35,10 @@ export class LeaderWatchers {
     this.#newWatchers.push(client)
     if (this.#watchers.size > MAX_LEADER_WATCHERS) this.#watchers.delete(this.#watchers.keys().next().value!)
   }
+  /** Drops the clients of ended nodes, whose refs would keep this process from forgetting those. */
+  dropGone(): void {
+    for (const [id, client] of this.#watchers) if (this.#deps.port.isGone?.(client) === true) this.#watchers.delete(id)
+  }
   /** Announces the leader to new watchers, or to all watchers if the leader has changed. */
   announce(self: AnyRef): void {
     const { leader } = this.#deps.replica

@@ -1,5 +1,5 @@
 // The boundary between a replica's driver and its actor, which tests replace with a network and a disk of their own.
-import type { Ref } from '@troupe/actors'
+import type { AnyRef, Ref } from '@troupe/actors'
 import type { Sealed } from '@troupe/actors/hosting'
 import type { StoreEffect } from '../../log/storage.ts'
 import type { ReplicaPeer } from '../replica-messages.ts'
@@ -13,6 +13,8 @@ export interface ReplicaPort {
   now(): number
   readonly wall: WallClock
   peer(member: string): Ref<ReplicaPeer> | undefined
+  /** True if a client's node has ended. */
+  isGone?(client: AnyRef): boolean
   /** Writes records, and calls the driver's `written` when they are on disk. */
   write(effects: readonly StoreEffect<Sealed>[]): void
   /** Calls the driver's `flush` after the messages that are in the mailbox now. */
