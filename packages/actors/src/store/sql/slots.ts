@@ -5,12 +5,18 @@
 // - Calls start in order. Their queue needs no bound: each writer and each actor's turn makes one call at a time.
 import { OVERTAKE_AFTER_MS } from '../contract.ts'
 
+interface Slot {
+  readonly slowAt: number
+}
+
 export class Slots {
   readonly #size: number
   readonly #spare: number
-  #running = 0
-  #slow = 0
-  readonly #waiting: PromiseWithResolvers<void>[] = []
+  /** The running calls, the oldest first. */
+  readonly #running: Slot[] = []
+  readonly #waiting: PromiseWithResolvers<Slot>[] = []
+  /** Is set only while calls wait, so that the others cost no timer. */
+  #timer: NodeJS.Timeout | undefined
 
   constructor(size: number, spare: number) {
     this.#size = size
@@ -18,39 +24,39 @@ export class Slots {
   }
 
   async run<T>(call: () => Promise<T>): Promise<T> {
-    if (this.#hasRoom) this.#running++
-    else {
-      const turn = Promise.withResolvers<void>()
-      this.#waiting.push(turn)
-      await turn.promise
-    }
-    let isSlow = false
-    const timer = setTimeout(() => {
-      isSlow = true
-      this.#slow++
-      this.#startNext()
-    }, OVERTAKE_AFTER_MS)
+    const slot = this.#waiting.length === 0 && this.#running.length < this.#size ? this.#take() : await this.#wait()
     try {
       return await call()
     } finally {
-      clearTimeout(timer)
-      this.#running--
-      if (isSlow) this.#slow--
-      this.#startNext()
+      this.#running.splice(this.#running.indexOf(slot), 1)
+      if (this.#waiting.length > 0) this.#startWaiting()
     }
   }
 
   failWaiting(error: unknown): void {
+    clearTimeout(this.#timer)
     for (const { reject } of this.#waiting.splice(0)) reject(error)
   }
 
-  get #hasRoom(): boolean {
-    return this.#running < this.#size + Math.min(this.#slow, this.#spare)
+  #take(): Slot {
+    const slot = { slowAt: performance.now() + OVERTAKE_AFTER_MS }
+    this.#running.push(slot)
+    return slot
   }
 
-  #startNext(): void {
-    if (this.#waiting.length === 0 || !this.#hasRoom) return
-    this.#running++
-    this.#waiting.shift()!.resolve()
+  #wait(): Promise<Slot> {
+    const turn = Promise.withResolvers<Slot>()
+    if (this.#waiting.push(turn) === 1) this.#startWaiting()
+    return turn.promise
+  }
+
+  #startWaiting(): void {
+    clearTimeout(this.#timer)
+    while (this.#waiting.length > 0 && this.#running.length < this.#size + this.#spare) {
+      // there is room once fewer than `size` calls are not slow
+      const ms = (this.#running.at(-this.#size)?.slowAt ?? 0) - performance.now()
+      if (ms > 0) return void (this.#timer = setTimeout(() => this.#startWaiting(), ms))
+      this.#waiting.shift()!.resolve(this.#take())
+    }
   }
 }
