@@ -35,9 +35,13 @@ const IS_EXPULSION = `(new.id like 'expelled %')`
 const REMOVALS: Record<Protection, readonly (readonly [routine: string, text: string, replacement: string])[]> = {
   fence: [
     ['apply_commit', ' and epoch = verdict', ''],
+    ['apply_batch_3', ' and epoch = verdict', ''],
     ['apply_states_2', ' and epoch = (op->2)::bigint', ''],
   ],
-  repeats: [['apply_batch_2', 'coalesce(last.batch = batch_number, false)', 'false']],
+  repeats: [
+    ['apply_batch_3', 'coalesce(last.batch = batch_number, false)', 'false'],
+    ['apply_batch_2', 'coalesce(last.batch = batch_number, false)', 'false'],
+  ],
   atomicity: [],
 }
 

@@ -34,6 +34,7 @@ import {
   proxyTo,
   withSetting,
 } from './postgres-lab.ts'
+import { runRandomBatches } from './random-batches.ts'
 import { expectSample, useAsActors, useAsOperator } from './sample.ts'
 
 const a = { group: 'g', key: 'a' }
@@ -146,6 +147,16 @@ describe.skipIf(!hasPostgres)('the store in PostgreSQL', () => {
       const sent = query.mock.calls.map(call => JSON.stringify(call)).filter(text => /lone~1|commit\\"/.test(text))
       expect(sent).toEqual([expect.stringContaining(migrate ? 'exchange_3' : 'apply_batch_2')])
     })
+  })
+
+  test('random batches have the same effects in formats 2 and 3, also when the other format repeats them', async () => {
+    const [older, newer] = [newSchema(), newSchema()]
+    for (const schema of [older, newer]) await sql(server.url, migrationSql(schema, POSTGRES_MIGRATIONS.slice(0, 2)))
+    const withGrants = postgresSchema({ schema: newer, role: 'app' })
+    await sql(server.url, `${withGrants} revoke execute on procedure ${newer}.exchange_3 from public, app`)
+    const [current, previous] = [await open(server.url, { schema: newer }), await open(asApp(), { schema: newer })]
+    const expected = await runRandomBatches([await open(server.url, { schema: older, migrate: false })])
+    expect(await runRandomBatches([current, current, previous])).toEqual(expected)
   })
 
   test('a batch is refused if its node loses its row while the batch runs', async () => {
@@ -270,7 +281,7 @@ describe.skipIf(!hasPostgres)('the store in PostgreSQL', () => {
       const { step, expectEachStepOnce } = await counter(store)
       await openTransaction(url, 'select from troupe.store, troupe.actor, troupe.message, troupe.writer')
       await sql(url, upgrade)
-      const newCalls = `select from pg_stat_activity where usename = 'app' and query like 'call%exchange_2%'`
+      const newCalls = `select from pg_stat_activity where usename = 'app' and query like 'call%exchange_3%'`
       await expect.poll(() => step().then(() => sql(url, newCalls)), { ...PATIENTLY, interval: 500 }).not.toEqual([])
       await expectEachStepOnce()
     })

@@ -8,6 +8,7 @@ import { commitAnswer } from '../../batches.ts'
 import { rejectionOf } from '../../checks.ts'
 import {
   type BatchResult,
+  type Claimed,
   type Commit,
   type Inbox,
   type ReadInbox,
@@ -20,15 +21,16 @@ import {
 import { StoreUnavailable } from '../../errors.ts'
 import { refusalFor, type Standing } from '../../fencing.ts'
 import { storedError } from '../../names.ts'
+import { splitBulkWrites } from './bulk-writes.ts'
 import { REWOUND_CODE, STILL_RUNNING } from './format-1.ts'
 import { BLOCKED, writerRow } from './format-2.ts'
-import { standingSql } from './format-3.ts'
+import { standingSql, writerRowId } from './format-3.ts'
 import type { InboxCursors } from './inbox-cursors.ts'
 import { MAX_TIMER_MS, type Pool, PostgresFailure } from './pool.ts'
 import type { Session } from './session.ts'
 import { ADMINISTRATOR } from './setup.ts'
 import { confirmed } from './standby.ts'
-import type { SqlValue } from '../queries.ts'
+import type { SqlValue, Statement } from '../queries.ts'
 
 /** A batch gets the timeout once more for each so many characters, which buffers take in and the server stores silently. */
 const CHARS_PER_TIMEOUT = 2 ** 18
@@ -43,8 +45,6 @@ const CANCEL_TIMEOUT_SHARE = 1 / 3
 const MAX_ABANDONED_BATCHES = 8
 /** A writer that has not tried again for this long, beyond the timeout, may have ended with its thread. */
 const WRITER_ENDED_AFTER_MS = 2_000
-/** From so many rows on, one statement for all costs less than one for each. */
-const MIN_BULK_ROWS = 8
 
 export interface BatchesDeps {
   /** The schema's name, quoted for use in SQL. */
@@ -171,7 +171,7 @@ export class PostgresBatches {
    */
   async #commitStates(batch: StoreBatch): Promise<BatchResult | undefined> {
     const { schema, session } = this.#deps
-    const { writer, number, after, now, operations, sender } = batch
+    const { writer, number, after, now, operations } = batch
     if (after === 0 || operations.length === 0 || !operations.every(replacesStateOnly)) return undefined
     const states = operations.map(({ group, key, epoch, version = 0, status = null, state, index }) => [
       group,
@@ -183,18 +183,20 @@ export class PostgresBatches {
       ...(index ? [index] : []),
     ])
     const sent = JSON.stringify(states)
-    const values = [writer, number, after, now, sent, ...(sender ? [sender.node] : [])]
-    const text = sender
-      ? `call ${schema}.commit_states_3($1, $2, $3, $4, $5, $6, ${sender.isListed})`
-      : `call ${schema}.commit_states${session.isFormat1 ? '' : '_2'}($1, $2, $3, $4, $5)`
+    const { text, values } = batch.sender
+      ? fencedCall(`${schema}.commit_states_3`, batch, [sent])
+      : {
+          text: `call ${schema}.commit_states${session.isFormat1 ? '' : '_2'}($1, $2, $3, $4, $5)`,
+          values: [writer, number, after, now, sent],
+        }
     const verdicts = await this.#query<number[] | null | Refused>(batch, text, values, sent.length)
     if (typeof verdicts === 'string') return this.#refused(verdicts)
     return verdicts === null ? undefined : { kind: 'applied', answers: verdicts.map(commitAnswer), recorded: true }
   }
 
-  async #exchangeAny(batch: StoreBatch, { skipsBlocked, isPlain }: Attempt): Promise<BatchResult> {
-    const { schema: s, session, cursors } = this.#deps
-    const { writer, number, after, now, operations, sender } = batch
+  async #exchangeAny(batch: StoreBatch, attempt: Attempt): Promise<BatchResult> {
+    const { session, cursors } = this.#deps
+    const { now, operations } = batch
     const { isFormat1 } = session
     // the procedure of format 1 would store only the first part of a joint commit
     if (isFormat1 && operations.some(operation => 'others' in operation))
@@ -202,23 +204,39 @@ export class PostgresBatches {
     const prepared = operations.map(operation =>
       cursors.prepare(operation.kind === 'commit' ? withStorableErrors(operation) : operation, now),
     )
-    // a lock on one row would fail the statement that writes them all
-    const sent = JSON.stringify(isFormat1 || skipsBlocked ? prepared : withBulkRows(prepared))
     const { settledName } = cursors
-    const suffix = isFormat1 ? '($1, $2, $3, $4, $5)' : `_2($1, $2, $3, $4, $5, ${skipsBlocked})`
-    const call = sender
-      ? `exchange_3($1, $2, $3, $4, $5, ${skipsBlocked}, $6, ${sender.isListed})`
-      : `exchange${suffix}`
-    const text = isPlain ? confirmed(s, ifMember(s, sender, `${s}.apply_batch${suffix}`)) : `call ${s}.${call}`
-    const values = [writer, number, after, now, sent, ...(sender ? [sender.node] : [])]
+    const { text, values, chars } = this.#statementFor(batch, prepared, attempt)
     type Result = [verdicts: number[], answers: (StoreAnswer | null)[]]
-    const result = await this.#query<Result | Refused>(batch, text, values, sent.length)
+    const result = await this.#query<Result | Refused>(batch, text, values, chars)
     if (typeof result === 'string') return this.#refused(result)
     const [verdicts, reads] = result
-    const answers = verdicts.map((verdict, at) => reads[at] ?? answerOf(verdict))
+    const answers = verdicts.map((verdict, at) => answerOf(operations[at]!, verdict, reads[at]))
     if (isFormat1) await this.#readNamedMessages(batch, answers)
     else cursors.advance(batch, answers, settledName)
     return { kind: 'applied', answers, recorded: verdicts.some(verdict => verdict !== 0) }
+  }
+
+  #statementFor(
+    batch: StoreBatch,
+    operations: readonly StoreOperation[],
+    { skipsBlocked, isPlain }: Attempt,
+  ): Statement & { chars: number } {
+    const { schema: s, session } = this.#deps
+    const { writer, number, after, now, sender } = batch
+    const usesFormat3 = session.hasFormat3 && !isPlain
+    // a lock on one row would fail the statement that writes them all
+    if (usesFormat3 && !skipsBlocked) {
+      const [rest, writes] = splitBulkWrites(operations)
+      const [sent, bulk] = [JSON.stringify(rest), JSON.stringify(writes)]
+      const args = [sent, writerRowId(writer, number), groupsOf(batch), bulk]
+      return { ...fencedCall(`${s}.exchange_3`, batch, args), chars: sent.length + bulk.length }
+    }
+    const sent = JSON.stringify(operations)
+    if (usesFormat3) return { ...fencedCall(`${s}.exchange_unblocked_3`, batch, [sent]), chars: sent.length }
+    const suffix = session.isFormat1 ? '($1, $2, $3, $4, $5)' : `_2($1, $2, $3, $4, $5, ${skipsBlocked})`
+    const text =
+      isPlain || sender ? confirmed(s, ifMember(s, sender, `${s}.apply_batch${suffix}`)) : `call ${s}.exchange${suffix}`
+    return { text, values: [writer, number, after, now, sent, ...(sender ? [sender.node] : [])], chars: sent.length }
   }
 
   /** Replaces the answers to reads of messages by name, which format 1 takes for reads of the inbox. */
@@ -261,7 +279,44 @@ function ifMember(s: string, sender: Sender | undefined, apply: string): string 
     from (select ${standingSql(s, '$6', sender.isListed)} as standing) sender`
 }
 
-const answerOf = (verdict: number): StoreAnswer => (verdict === BLOCKED ? { kind: 'blocked' } : commitAnswer(verdict))
+/** Calls a procedure of format 3. `args` are its arguments from `ops` on, without the sender. */
+function fencedCall(
+  procedure: string,
+  { writer, number, after, now, sender }: StoreBatch,
+  args: readonly SqlValue[],
+): Statement {
+  const values = [writer, number, after, now, ...args, sender?.node ?? null]
+  let text = `call ${procedure}(`
+  for (let at = 1; at <= values.length; at++) text += `$${at}, `
+  return { text: `${text}${sender?.isListed === true}, null)`, values }
+}
+
+/** Returns the groups that a batch names, as the text of an SQL array. */
+function groupsOf({ operations }: StoreBatch): string {
+  const groups = new Set<string>()
+  for (const operation of operations) {
+    groups.add(operation.group)
+    if (operation.kind === 'commit') for (const { group } of operation.others ?? []) groups.add(group)
+  }
+  return `{${Array.from(groups, group => `"${group.replaceAll(/["\\]/g, '\\$&')}"`).join()}}`
+}
+
+function answerOf({ kind }: StoreOperation, verdict: number, read: StoreAnswer | null | undefined): StoreAnswer {
+  if (verdict === BLOCKED) return { kind: 'blocked' }
+  if (kind !== 'claim' || verdict < 0) return read ?? commitAnswer(verdict)
+  // format 3 leaves out what the key does not have
+  return {
+    kind: 'claimed',
+    epoch: verdict,
+    state: null,
+    version: 0,
+    status: null,
+    inbox: { kind: 'inbox', messages: [], more: false },
+    receipts: [],
+    moreReceipts: false,
+    ...(read as Partial<Claimed>),
+  }
+}
 
 /** A batch of void commits withdraws another one, and must be stored whole. */
 function canSplit({ operations }: StoreBatch): boolean {
@@ -273,16 +328,6 @@ function replacesStateOnly(operation: StoreOperation): operation is Commit {
   const { epoch, state, forget, rows, receipts, messages, tells, events } = operation
   const hasMore = forget || rows?.length || receipts?.length || messages?.length || tells?.length || events?.length
   return epoch > 0 && state !== undefined && !hasMore
-}
-
-/** Renames the `rows` of commits that delete none to `bulkRows`, which the procedure writes in one statement. */
-function withBulkRows(operations: readonly StoreOperation[]): readonly object[] {
-  const setsRows = (operation: StoreOperation): operation is Commit =>
-    operation.kind === 'commit' && !operation.others && operation.rows?.every(([, value]) => value !== null) === true
-  if (operations.filter(setsRows).reduce((sum, { rows }) => sum + rows!.length, 0) < MIN_BULK_ROWS) return operations
-  return operations.map(operation =>
-    setsRows(operation) ? { ...operation, rows: undefined, bulkRows: [...new Map(operation.rows)] } : operation,
-  )
 }
 
 function withStorableErrors(commit: Commit): Commit {

@@ -12,7 +12,7 @@ export const BLOCKED = -2
 
 export const PINNED_PLANS = `set enable_seqscan = off set enable_bitmapscan = off set enable_sort = off set jit = off
 set plan_cache_mode = force_generic_plan`
-const BY_INDEX = `${PINNED_PLANS} set lock_timeout = '100ms'`
+export const BY_INDEX: string = `${PINNED_PLANS} set lock_timeout = '100ms'`
 
 /** The groups that `ops` name, as a JSON array: in a general batch, and in one of states only. */
 const GROUPS_OF = {
@@ -135,23 +135,40 @@ const applyOperations = (s: string): string => `if skips_blocked then
       if not found then insert into ${s}.writer values (${rowId('batch_number')}, batch_number, now_ms, results); end if;
     end if;`
 
+/** The SQL that adds the `answer` of operation `i` to `bytes`. */
+export const checkAnswerSize = `bytes := bytes + octet_length(answer::text);
+      -- This gets the batch halved. One that is stored must never be rejected, as its halves would be stored again.
+      if bytes > 134217728 and i > 0 and not is_repeat then
+        raise 'the answer to this batch is too large' using errcode = 'program_limit_exceeded';
+      end if;`
+
+/** The SQL that locks the batch's writer, checks its record, and sets `last` and `is_repeat`. */
+export const findWriter = (s: string): string => `${lockWriter(s)}
+  select * into last ${writerRow(s, 'writer_id')};
+  if coalesce(last.batch, 0) < after_number then
+    if pg_is_in_recovery() then
+      raise 'this server is a standby that lags behind' using errcode = 'read_only_sql_transaction';
+    end if;
+    raise 'the database has lost commits that it had confirmed' using errcode = '${REWOUND_CODE}';
+  elsif last.batch > batch_number then
+    raise 'this is a late copy of an old batch' using errcode = 'object_not_in_prerequisite_state';
+  end if;
+
+  is_repeat := coalesce(last.batch = batch_number, false);`
+
 /** The part of `apply_batch_2` that answers the claims and reads, after all writes. */
 const collectAnswers = (s: string): string => `for i in 0 .. jsonb_array_length(ops) - 1 loop
     answer := null;
     if ops->i->>'kind' <> 'commit' and results[i + 1] >= 0 then
       answer := case when ops->i ?| '{from,names}' then ${s}.read_inbox_2(ops->i, now_ms)
         else ${s}.read_answer(ops->i, results[i + 1], now_ms) end;
-      bytes := bytes + octet_length(answer::text);
-      -- This gets the batch halved. One that is stored must never be rejected, as its halves would be stored again.
-      if bytes > 134217728 and i > 0 and not is_repeat then
-        raise 'the answer to this batch is too large' using errcode = 'program_limit_exceeded';
-      end if;
+      ${checkAnswerSize}
     end if;
     answers := array_append(answers, answer);
   end loop;`
 
 /** The part of `apply_batch_2` that makes a batch which has only read wait for the standbys. A row lock is logged. */
-const awaitStandbys = (
+export const awaitStandbys = (
   s: string,
 ): string => `if current_setting('synchronous_standby_names') <> '' and (is_repeat or 0 = all (results)) then
     if is_repeat or exists (select from unnest(answers) a
@@ -179,18 +196,7 @@ declare
   bytes bigint := 0;
   op jsonb;
 begin
-  ${lockWriter(s)}
-  select * into last ${writerRow(s, 'writer_id')};
-  if coalesce(last.batch, 0) < after_number then
-    if pg_is_in_recovery() then
-      raise 'this server is a standby that lags behind' using errcode = 'read_only_sql_transaction';
-    end if;
-    raise 'the database has lost commits that it had confirmed' using errcode = '${REWOUND_CODE}';
-  elsif last.batch > batch_number then
-    raise 'this is a late copy of an old batch' using errcode = 'object_not_in_prerequisite_state';
-  end if;
-
-  is_repeat := coalesce(last.batch = batch_number, false);
+  ${findWriter(s)}
   if is_repeat then
     results := last.verdicts;
   else
