@@ -62,10 +62,7 @@ type ClusterNotice =
   | 'sendBarrier'
   | 'downHeard'
   | 'goneBefore'
-<<<<<<< HEAD
   | 'lostBefore'
-=======
   | 'forgotNodes'
->>>>>>> 54ed4604 (Forget ended nodes, and let counters wrap)
   | 'present'
   | 'allPresent'
