@@ -17,6 +17,8 @@ export interface Stage {
   below(end: number): number
   /** Resolves when the node's present process has ended. */
   ended(node: string): Promise<void>
+  /** Resolves when all nodes take calls. If they do not, the run has a violation that says `when`. */
+  allReady(when: string): Promise<void>
   /** Resolves when the calls that are open at this moment have been answered, or after `ms`. */
   answered(ms: number): Promise<void>
 }
@@ -103,7 +105,11 @@ export const FAULTS: Readonly<Record<string, Fault>> = {
   },
   blackout: {
     does: 'all nodes get SIGKILL at once',
-    run: stage => Promise.all(stage.nodes.map(node => end(stage, node, 'kill'))),
+    async run(stage) {
+      // A node that has learned late of its expulsion may still be restarting, and would be spared.
+      await stage.allReady('before a blackout')
+      await Promise.all(stage.nodes.map(node => end(stage, node, 'kill')))
+    },
   },
   answers: {
     does: 'connections break after the commit, and before its answer (not on SQLite)',

@@ -71,6 +71,9 @@ class Run implements Stage {
   async ended(node: string): Promise<void> {
     await once(this.#ends, node)
   }
+  async allReady(when: string): Promise<void> {
+    await this.#until(`${when}, a node is not back`, () => this.#ready.size === NODES.length)
+  }
   async answered(ms: number): Promise<void> {
     await within(ms, this.clients.answered())
   }
@@ -95,7 +98,7 @@ class Run implements Stage {
       await sleep(CALM_MS)
       await FAULTS[name]!.run(this, NODES[this.below(NODES.length)]!)
       add(this.#faults, name)
-      await this.#until(`after '${name}', a node is not back`, () => this.#ready.size === NODES.length)
+      await this.allReady(`after '${name}'`)
       if (!(await within(RECOVERY_TIMEOUT_MS, this.clients.answered())))
         this.#violations.push(`stuck: after '${name}', a call is not answered`)
     }
