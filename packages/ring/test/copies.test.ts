@@ -74,7 +74,8 @@ class Owners {
   reach(...nodes: string[]): void {
     const owners = this.#owners.filter(owner => nodes.includes(owner))
     const all = [...owners, ...nodes.filter(node => !owners.includes(node))]
-    const reach = { nodes: all, owners: owners.length, isWhole: nodes.length === this.#names.length }
+    const absent = this.#names.filter(node => !nodes.includes(node))
+    const reach = { nodes: all, owners: owners.length, absent, isWhole: nodes.length === this.#names.length }
     for (const node of nodes) this.at(node).reaches(this.#owners, reach)
   }
   /** All that is on its way arrives, and what is said to that; or what is not for one of these is lost. */
@@ -273,7 +274,7 @@ test('a node that was given up, and has not seen a deletion, does not say that i
   for (const node of ['a', 'c']) expect(owners.shown(node)).toEqual({ likes: 1, likedBy: ['bob'], title: '' })
 })
 
-test('an older disk that comes back in a partition loses no addition that only a stand-in has', () => {
+test.each(['absent', 'removed'])('an older disk loses no addition that only a stand-in has, which is %s', how => {
   const owners = new Owners(['a', 'b', 'c'])
   owners.own('a', 'b')
   owners.reach('a', 'b', 'c')
@@ -285,6 +286,7 @@ test('an older disk that comes back in a partition loses no addition that only a
   owners.deliver(['a', 'c'])
   owners.start('a', backup)
   owners.reach('a', 'b')
+  if (how === 'removed') owners.at('a').reaches(['a', 'b'], { nodes: ['a', 'b'], owners: 2, isWhole: true })
   owners.beats(3, ['a', 'b'])
   owners.turn('a', like('cy'))
   owners.beats(3, ['a', 'b'])

@@ -479,7 +479,8 @@ export class ReplicaGroup implements ReplicaActorHost {
     const nodes = members.filter(isReachable)
     const owners = this.#members.ownersOf(shard).filter(isReachable).length
     const resigning = [...this.#peers.keys()].filter(name => !members.includes(name) && isReachable(name))
-    return { nodes, owners, resigning, isWhole: nodes.length === members.length }
+    const absent = members.filter(name => !isReachable(name))
+    return { nodes, owners, resigning, absent, isWhole: absent.length === 0 }
   }
   /** Updates replicas and routes after nodes have joined, left or become unreachable. */
   changed(): void {

@@ -425,10 +425,13 @@ export class Replica<S extends object> {
   /** Updates the shard's owners and the set of reachable nodes. */
   reaches(owners: readonly string[], reach: Reach): void {
     this.#states.commitAll()
-    // a removed owner that never reported may return with later changes under our former writer ids, so never reuse
-    // them
-    if (this.#otherOwners.some(owner => !owners.includes(owner) && !this.#peers.has(owner)))
-      this.#writer.retireSpareNames()
+    const members = [...reach.nodes, ...(reach.absent ?? [])]
+    const removed = [
+      ...this.#otherOwners.filter(owner => !owners.includes(owner)),
+      ...(this.#reportedReach.absent ?? []).filter(node => !members.includes(node)),
+    ]
+    // a removed node that never reported may return with later changes under our former writer ids
+    if (removed.some(node => !this.#peers.has(node))) this.#writer.retireSpareNames()
     this.#owners = owners
     const before = this.#reach
     this.#reach = new Set([...reach.nodes, ...(reach.resigning ?? [])])

@@ -22,6 +22,8 @@ export interface Reach {
   readonly resigning?: readonly string[]
   /** True if every node that may have a replica is reachable. */
   readonly isWhole: boolean
+  /** The members that are not reachable. */
+  readonly absent?: readonly string[]
 }
 export interface Change {
   readonly part: DeltaWire
