@@ -101,7 +101,7 @@ describe('a thread', () => {
     const store = { lock, presence: () => (next = Promise.withResolvers()).promise }
     const sharing = new Sharing(key.core as never, store as never)
     const show = (mode: PresenceView['mode'], leaseMs = 60_000): Promise<unknown> => {
-      next.resolve({ mode, term: 1, beat: 1, leaseMs })
+      next.resolve({ mode, term: 1, beat: 1, departedAt: 0, leaseMs })
       return elapse(0)
     }
     return { sharing, lock, show, permits: () => sharing.permits(key as never, false) }

@@ -30,6 +30,7 @@ const TAKEN_FOR_DEAD =
 export class Sharing {
   mode: PresenceView['mode']
   term = 0
+  departedAt: PresenceView['departedAt'] = 0
   /** Resolves when keys can be used. A spawn waits for that, so that the wait counts against no ask's deadline. */
   readonly admitted: Promise<void> | undefined
   readonly #admission = Promise.withResolvers<void>()
@@ -119,7 +120,7 @@ export class Sharing {
     return this.#core.sleep(RETRY_DELAY_MS)
   }
 
-  async #adopt({ mode, term, firstBeat, leaseMs }: PresenceView, askedAt: number): Promise<void> {
+  async #adopt({ mode, term, firstBeat, departedAt, leaseMs }: PresenceView, askedAt: number): Promise<void> {
     if (this.#hasOutrunView && firstBeat !== this.#firstBeat) {
       const line = { actor: 'store', level: 'warn', text: TAKEN_FOR_DEAD, data: undefined }
       this.#core.stateChecks.logOnce(line)
@@ -127,6 +128,7 @@ export class Sharing {
     this.#hasOutrunView = false
     this.#firstBeat = firstBeat
     this.mode = mode
+    this.departedAt = departedAt
     if (mode !== 'waiting') this.#admission.resolve()
     this.#silentTicks = 0
     if (!this.#hasView) this.#spareOthers()

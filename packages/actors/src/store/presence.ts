@@ -36,6 +36,8 @@ export interface PresenceView {
   readonly beat: number
   /** Changes when this process's row has been deleted, as another process has taken it for dead. */
   readonly firstBeat?: number | undefined
+  /** The beat at which this process has last noticed the end of another, or 0. */
+  readonly departedAt: number
   /** How long the view holds, from the time at which the thread has asked for it. */
   readonly leaseMs: number
 }
@@ -56,13 +58,14 @@ export interface PresenceDeps {
 
 export class Presence {
   readonly #deps: PresenceDeps
-  #view: Omit<PresenceView, 'leaseMs'> = { mode: 'waiting', term: 0, beat: 0 }
+  #view: Omit<PresenceView, 'leaseMs'> = { mode: 'waiting', term: 0, beat: 0, departedAt: 0 }
   #leaseEnd = 0
   #nextView = Promise.withResolvers<void>()
   #beat: number
   /** The other rows by id, whose ages are as this process has measured them. Undefined before the first answer. */
   #others: Map<string, OtherProcess> | undefined = undefined
   #answeredAt = 0
+  #departedAt = 0
   /** The threads that may use keys without locks, each with the time of its last view. */
   readonly #loneThreads = new Map<number, number>()
   #endPause: (() => void) | undefined = undefined
@@ -127,7 +130,7 @@ export class Presence {
     const mustWait = (hasNewRow || this.#view.mode === 'waiting') && others.some(other => other.isAlone)
     const mode = others.length === 0 ? 'alone' : mustWait ? 'waiting' : 'shared'
     const term = hasNewRow || mode !== this.#view.mode ? this.#beat : this.#view.term
-    this.#view = { mode, term, beat: this.#beat, firstBeat }
+    this.#view = { mode, term, beat: this.#beat, firstBeat, departedAt: this.#departedAt }
     this.#leaseEnd = sentAt + LEASE_SHARE * lapseMs(isAlone)
     this.#nextView.resolve()
     this.#nextView = Promise.withResolvers()
@@ -152,6 +155,7 @@ export class Presence {
       return known?.beat === beat ? known.ageMs + pauseMs : 0
     }
     this.#others = new Map(others.map(other => [other.id, { ...other, ageMs: ageOf(other) }]))
+    if (earlier?.keys().some(id => !this.#others!.has(id))) this.#departedAt = this.#beat
     this.#answeredAt = this.#deps.clock.now()
   }
 
