@@ -60,7 +60,7 @@ export class LateChanges {
   /** Stores and reports a change that has bypassed `ctx.state`. */
   check(): void {
     const { core, cell, group } = this.#activation
-    if (!this.#store() || this.#isInUse) return
+    if (!this.#store(this.#isInUse) || this.#isInUse) return
     const problem = `the state of '${group}' was changed outside a turn or by a readonly one, where a crash or a rollback can lose the change`
     const advice =
       'Await all work inside the handler, as with Promise.all instead of forEach(async …), or let it call ctx.self.tell'
@@ -68,11 +68,11 @@ export class LateChanges {
     core.stateChecks.warnOnce(cell, `${problem}. ${advice}`)
   }
 
-  /** Returns true if there was a change. */
-  #store(): boolean {
+  /** Returns true if there was a change. `isLikely` decides where a comparison cannot. */
+  #store(isLikely = true): boolean {
     const { transactions, storedState, ownership } = this.#activation
     if (!ownership.hasStarted || ownership.phase === 'loading' || ownership.phase === 'ended') return false
-    if (transactions.open !== undefined || !storedState.hasUnsavedChange()) return false
+    if (transactions.open !== undefined || !(storedState.hasUnsavedChange() ?? isLikely)) return false
     transactions.current()
     transactions.endImplicit()
     return true

@@ -50,6 +50,8 @@ export class StoredState {
   /** Set while objects that occur twice in the state are watched for a change. */
   #watchRepeats: (() => boolean) | undefined = undefined
   #text: JsonText = ''
+  /** What `restore` has made of a text, if that differs from it. Another call may not repeat it, as with a time. */
+  #asRestored: { readonly from: JsonText; readonly text: JsonText | undefined } | undefined = undefined
   /** The version under which the state is stored; undefined if the key has no state in the store. */
   #version: number | undefined = undefined
   /** Undefined for a workflow's run, whose state is not the user's. */
@@ -92,7 +94,7 @@ export class StoredState {
     // What `upgrade` has removed counts as deleted.
     if (version < own) missing = missing.filter(path => valueAt(decode(stored, this.#refs), path) === undefined)
     if (missing.length > 0 || this.#schema !== undefined) return this.#migrate(missing, state.endsWith(TRACKED_SUFFIX))
-    if (version >= own) this.#owner.state = this.#restored(plain)
+    if (version >= own) this.#adopt(plain)
     if (version < own || this.#behavior.restore !== undefined) this.#unshare()
   }
   /** Loads a workflow's state, which needs no migration, so that a turn that leaves it unchanged stores nothing. */
@@ -252,11 +254,16 @@ export class StoredState {
   currentText(): JsonText | undefined {
     return this.#textOf(() => this.#owner.state)
   }
-  /** True if the state in memory is not that of the last ended transaction. */
-  hasUnsavedChange(): boolean {
+  /**
+   * True if the state in memory is not that of the last ended transaction. Undefined if its text changes by itself, as
+   * when `snapshot` reads the clock.
+   */
+  hasUnsavedChange(): boolean | undefined {
     const text = this.currentText()
+    if (text === this.#text || (this.#asRestored?.from === this.#text && this.#asRestored.text === text)) return false
     // Another writer's text, or one that passes `restore` and `snapshot`, may differ for the same state.
-    return text !== this.#text && text !== this.#textOf(() => this.#restored(decode(this.#text, this.#refs)))
+    if (text === this.#textOf(() => this.#restored(decode(this.#text, this.#refs)))) return false
+    return text === this.currentText() ? true : undefined
   }
   #textOf(state: () => unknown): JsonText | undefined {
     try {
@@ -337,7 +344,14 @@ export class StoredState {
   }
   /** Replaces the actor's state by that of the last ended transaction. */
   rollBack(): void {
-    this.#owner.state = this.#restored(decode(this.#text, this.#refs))
+    this.#adopt(decode(this.#text, this.#refs))
+  }
+  #adopt(plain: unknown): void {
+    const { restore } = this.#behavior
+    this.#owner.state = restore === undefined ? plain : restore(plain)
+    if (restore === undefined) return
+    const text = this.currentText()
+    this.#asRestored = text === this.#text ? undefined : { from: this.#text, text }
   }
   #restored(plain: unknown): unknown {
     const { restore } = this.#behavior
