@@ -141,3 +141,13 @@ test.each(['blocked', 'lost'])('a node leaves though one of its threads is %s', 
     expect(await (await cluster.system('b').lookup(counter, 'one'))!.ask.add()).toBe(2)
   }),
 )
+
+test.each(['drain', 'leave'] as const)('a %s does not take a blocked thread for an empty one', call =>
+  simulateNodes(1, async cluster => {
+    sim = cluster.system('a')
+    await sim.spawn(counter, undefined, { on: thread(1) })
+    cluster.block('a', 1)
+    const { left } = await sim[call]({ deadline: 2_000 })
+    expect(left).toEqual([{ actor: 'thread 1', why: expect.stringContaining('blocked') }])
+  }),
+)

@@ -8,7 +8,7 @@
 // - A thread that is unreachable until the deadline learns the replacement from other threads (node-down.ts).
 // - A thread of this node that is blocked or lost neither fails the leave, nor holds it up long past the deadline.
 import { Drain, type ThreadDrainResult, type Left } from './drain.ts'
-import { isLoss, NodeRefused } from '../errors.ts'
+import { type ActorId, isLoss, NodeRefused } from '../errors.ts'
 import { withTimeout } from '../timeout.ts'
 import type { NodeInfo } from '../peers/node-settings.ts'
 import { NOBODY } from '../peers/thread-ids.ts'
@@ -37,7 +37,7 @@ const RESULT_MARGIN_MS = 1_500
 export interface Drained {
   /** How many actors have moved. */
   readonly moved: number
-  /** The actors that could not move, each as `{ actor, why }`. */
+  /** The actors that could not move, each as `{ actor, why }`. A blocked thread is listed in place of its actors. */
   readonly left: readonly Left[]
   /** The work that did not end in time, each as `{ actor, work }`. Absent if there is none. */
   readonly cut?: readonly Cut[]
@@ -73,7 +73,8 @@ async function drainThread(core: ClusterThread, thread: number, order: DrainOrde
   if (drained !== undefined) return drained
   // A lost thread's actors come back on its replacement, where the next round finds them.
   await core.sleep(Math.min(MIN_STEP_MS, order.until - core.platform.now()))
-  return [0, [], true]
+  const why = `it ${core.peers.hasLost(thread) ? 'was lost' : 'is blocked'}, and may not have moved its actors`
+  return [0, [{ actor: core.threadIds.describe(thread) as ActorId, why }], true]
 }
 
 function cutTimeOf({ platform }: ClusterThread, until: number): number {
