@@ -13,7 +13,7 @@ import { lock } from './lock.ts'
 import { type HostingName, hostings } from './lock-hosting.ts'
 import { moving } from './moving.ts'
 import { leaving, nodes } from './nodes.ts'
-import { overload } from './overload.ts'
+import { overload, OVERLOAD_PARTS } from './overload/run.ts'
 import { paxos, volatile } from './paxos.ts'
 import { faultsOn, FAULTS } from './persistent/faults.ts'
 import { persistent } from './persistent/run.ts'
@@ -27,7 +27,7 @@ export interface Options {
   readonly seconds: number
   readonly seed: number
   readonly signal: AbortSignal
-  /** Of `all`, `persistent` and `cluster`: which faults. */
+  /** Of `all`, `persistent` and `cluster`: which faults. Of `overload`: which cells. */
   readonly only: readonly string[]
   /**
    * Of `all`, `lock`, `paxos` and `available`: how many, and where to write what they have seen. Of `rolling`: how many
@@ -76,7 +76,8 @@ subjects: ${Object.keys(subjects).join(', ')}
 
   --seconds N    how long it runs (60)
   --seed S       decides what happens when (a random one, which is printed)
-  --only FAULTS  for all, persistent and cluster: only these faults, separated by commas
+  --only FAULTS  for all, persistent and cluster: only these faults, separated by commas;
+                 for overload: only these parts
   --clients N    for lock, paxos, leaders, all and persistent: how many clients at a time (100, 10, 4, 12, 12);
                  for rolling: how many nodes (8 a core, at most 30); each restarts once, however long that takes
   --history FILE for lock, paxos, all and available: write all operations to this file, one a line, for other checkers
@@ -93,6 +94,9 @@ ${listed(FAULTS)}
 
 faults of cluster, likewise; it needs Linux, as each node has a network namespace:
 ${listed(CLUSTER_FAULTS)}
+
+parts of overload; each but replicas takes 45 s by ref and by door, or is narrowed as in lock/door:
+  ${OVERLOAD_PARTS.filter(part => !part.includes('/')).join(', ')}
 
 Ctrl-C ends the run early, and prints what was found. A second Ctrl-C ends it at once.`
 
@@ -134,8 +138,8 @@ function readCommand(): Command | string {
   if (without !== undefined && !PROTECTIONS.includes(without))
     throw new Error(`--without ${without}: one of ${PROTECTIONS.join(', ')}`)
   if (without === 'repeats' && store === 'sqlite') throw new Error('--without repeats: SQLite loses no answers')
-  const faults =
-    subject === 'persistent' ? faultsOn(store) : Object.keys(subject === 'cluster' ? CLUSTER_FAULTS : KINDS)
+  const choices = { persistent: faultsOn(store), cluster: Object.keys(CLUSTER_FAULTS), overload: OVERLOAD_PARTS }
+  const faults: readonly string[] = choices[subject as keyof typeof choices] ?? Object.keys(KINDS)
   const only = values.only?.split(',') ?? faults
   for (const fault of only) if (!faults.includes(fault)) throw new Error(`--only ${values.only}: there is no fault '${fault}'`) // prettier-ignore
   const { history, json = false } = values

@@ -8,7 +8,7 @@
 //   So the waiting requests of a dead process are gone before its lease ends, and do not take the lock in turn.
 // - Only the server's own answer becomes Busy or WaitTimeout.
 import { Expired, MailboxFull, MoveInDoubt, NodeLost, type Ref, ThreadLost } from '@troupe/actors'
-import { allSupport, detached, holderOf, lifeOf, localNodeOf } from '@troupe/actors/hosting'
+import { allSupport, detached, holderOf, joinLine, lifeOf, localNodeOf } from '@troupe/actors/hosting'
 import { Backlog } from './backlog.ts'
 import type { LockOptions, LockServer } from './client.ts'
 import { type LockPlatform, platformOf } from './client-platform.ts'
@@ -58,6 +58,9 @@ export class Acquisition {
   readonly #startedAt: number
   /** True if a duplicate of the request may be in flight. */
   #isRepeated = false
+  /** Set when the request must give up, as too many handlers wait for the lock. */
+  #refusal: Error | undefined = undefined
+  #failWait: ((error: Error) => void) | undefined = undefined
 
   constructor(target: Target, wants: number, wait: number, lease: number, signal: AbortSignal | undefined) {
     const { locks, name, permits, delay } = target
@@ -84,19 +87,26 @@ export class Acquisition {
 
   async run(): Promise<HeldLock> {
     const { locks, name, owner } = this.#target
+    const place = joinLine(locks, name, error => {
+      this.#refusal = error
+      this.#failWait?.(error)
+    })
     // The search for deadlocks must see the request of a named owner.
-    const backlog = owner === undefined ? Backlog.of(locks, name) : undefined
+    const backlog = owner === undefined && !place?.isRefused ? Backlog.of(locks, name) : undefined
     // The end of an actor or goroutine fails the requests ahead, so the backlog needs only the caller's signal.
     const admitted = backlog?.enter(this.#wait, this.#callerSignal, this.#platform)
+    let answer: Answer | undefined
     try {
+      if (place?.isRefused) while (this.#refusal === undefined) await this.#pause()
       if (admitted !== undefined) await admitted
-      const answer = await this.#awaitGrant()
+      answer = await this.#awaitGrant()
       this.#goroutineSignal?.throwIfAborted()
       return this.#toHeldLock(answer)
     } catch (error) {
       this.#owner?.ended()
-      throw this.#withdraw(error)
+      throw place?.isRefused ? error : this.#withdraw(error)
     } finally {
+      place?.leave(answer !== undefined)
       backlog?.leave()
       this.#owner?.answered()
     }
@@ -128,7 +138,9 @@ export class Acquisition {
    * because the server may only be slow.
    */
   async #round(deadline: number): Promise<Grant> {
+    if (this.#refusal !== undefined) throw this.#refusal
     const { promise, resolve, reject } = Promise.withResolvers<Grant>()
+    this.#failWait = reject
     const asks = new AbortController()
     const abort = (): void => asks.abort(this.#signals.find(({ aborted }) => aborted)?.reason)
     let count = 0
@@ -179,7 +191,7 @@ export class Acquisition {
   #mayRetry(error: unknown, began: number, left: number): boolean {
     // An ask that expired early was cut short by the caller's own deadline.
     if (error instanceof Expired) return left + REPLY_MARGIN_MS > ROUND_MS && this.#platform.now() >= began + ROUND_MS
-    if (this.#remainingMs === 0) return false
+    if (this.#remainingMs === 0 || error === this.#refusal) return false
     // A thread or node that was lost before the ask was sent will not come back.
     if (error instanceof NodeLost || error instanceof ThreadLost) return error.ran !== 'no'
     // With time left, WaitTimeout means that a repeat has come too late.

@@ -223,7 +223,7 @@ export const lockServer = behavior(import.meta, {
   // a fault must not discard the table; arguments are checked before anything is changed
   supervision: { onFault: 'resume' },
 })
-declareTraits(lockServer, { grantsLeases: true, inspection: lockInspection })
+declareTraits(lockServer, { grantsLeases: true, essential: ['renew', 'release', 'giveUp'], inspection: lockInspection })
 
 /** With one permit, only the ids of its requests tell a semaphore from a mutex. */
 function isSemaphore(lock: Lock | undefined): boolean {

@@ -17,6 +17,7 @@ const TRAITS = [
   'internal',
   'router',
   'expendable',
+  'essential',
   'resumesWork',
   'grantsLeases',
   'idempotencyKeys',

@@ -48,6 +48,8 @@ export {
 } from './lifetime.ts'
 export { keyGate } from './overload/key-gate.ts'
 export { shedIfOverloaded } from './overload/key-load.ts'
+export { countRefusal, isEssentialHandler } from './overload/proxy-refusals.ts'
+export { joinLine, type PlaceInLine } from './overload/waiting-line.ts'
 export type { SimulatedTime } from '../core/platform.ts'
 export {
   announce,

@@ -35,6 +35,17 @@ const FULL_MAILBOX = { share: 0.8, minMessages: 100, backlogSeconds: 10 }
 const LONG_TURN_MS = 5_000
 const FULL_HEAP = 0.85
 const SHORTAGES = {
+  actor: {
+    cause: 'an actor cannot keep up',
+    advice: 'Find the longest mailbox, and spread its work over keys or a pool.',
+  },
+  thread: { cause: 'it cannot keep up', advice: 'Add threads or nodes, or let handlers compute less.' },
+  lock: { cause: 'too many handlers wait for a lock', advice: 'Hold the lock for less time, or split it.' },
+  replicas: { cause: 'a replicated actor cannot keep up', advice: 'Shard the actor, or send fewer calls.' },
+  door: {
+    cause: 'a caller hangs up before its replies',
+    advice: 'Add capacity, or give that caller a longer timeout.',
+  },
   store: { cause: 'the store cannot keep up', advice: 'Give the database more capacity, or send fewer calls.' },
   memory: { cause: 'it has no memory for more keys', advice: 'Add memory or nodes, or keep fewer keys awake.' },
 }

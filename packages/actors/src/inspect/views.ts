@@ -163,8 +163,8 @@ export interface ThreadRow {
   readonly heap: number
   readonly actors: number
   readonly turnsPerSecond: number
-  /** What was short, if the thread has refused asks to persistent keys in the last ten seconds. */
-  readonly shortage?: 'store' | 'memory'
+  /** What was short, if the thread has refused calls in the last ten seconds. */
+  readonly shortage?: 'actor' | 'thread' | 'lock' | 'replicas' | 'store' | 'door' | 'memory'
   /** Set while the thread is blocked: for how long, and in which handler if that is known. */
   readonly blocked: { readonly ms: number; readonly actor: string | null; readonly handler: string | null } | null
 }

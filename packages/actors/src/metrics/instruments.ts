@@ -60,7 +60,7 @@ export const instruments = {
     'total',
     '{call}',
     'thread.id, troupe.reason',
-    'Asks to persistent keys that were refused, by what was short: `store` or `memory`',
+    'Calls that were refused under overload, by what was short: `actor`, `thread`, `lock`, `replicas`, `store`, `door` or `memory`',
   ],
   offloadsRunning: ['troupe.offload.running', 'count', '{call}', '', 'Calls of offloaded functions that have a thread'],
   offloadsWaiting: [

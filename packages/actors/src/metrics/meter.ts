@@ -9,7 +9,7 @@ import { behavior } from '../api/behavior.ts'
 import { sample, type Sampler } from '../core/balance/sampling.ts'
 import { declareTraits } from '../hosting/declare-traits.ts'
 import { receiver } from '../hosting/host.ts'
-import { overloadFigures, type OverloadFigures } from '../hosting/overload/key-load.ts'
+import { keyMemories } from '../hosting/overload/key-memory.ts'
 import { pinToNode } from '../hosting/routing/routing.ts'
 import { scanActors, USERS_ACTORS } from '../inspect/probe/scan.ts'
 import type { ProbedThread } from '../inspect/probe/thread.ts'
@@ -39,7 +39,9 @@ export interface ThreadFigures {
   /** The thread's direct connections to threads of other nodes: the node's id, and the transport. */
   readonly paths: readonly (readonly [node: string, scheme: string])[]
   /** Absent on a thread without keys. */
-  readonly overload?: OverloadFigures | undefined
+  readonly evictions?: number | undefined
+  /** The numbers of refused calls, by what was short. */
+  readonly refusals?: Readonly<Record<string, number>>
   readonly behaviors: ReadonlyMap<string, BehaviorFigures>
 }
 
@@ -68,8 +70,8 @@ async function figuresOf(core: ProbedThread, sent: number): Promise<ThreadFigure
   behaviors.delete(meter.name)
   const paths = Array.from(platform.paths?.() ?? [], ([to, scheme]) => [core.threadIds.node(to), scheme] as const)
   const stalled = platform.stalled?.() === true
-  const overload = overloadFigures(core)
-  return { thread: platform.thread, waited, busy, heap, stalled, turns, paths, overload, behaviors }
+  const overload = { evictions: keyMemories.get(core)?.awake.evictions, refusals: core.shedder.refusals }
+  return { thread: platform.thread, waited, busy, heap, stalled, turns, paths, ...overload, behaviors }
 }
 
 export function addFigures(a: BehaviorFigures | undefined, b: BehaviorFigures): BehaviorFigures {

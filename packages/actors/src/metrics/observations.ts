@@ -70,11 +70,9 @@ export function observeThreads({ now, known }: AllReadings): Observation[] {
       ['stalled', figures.stalled ? 1 : 0, attributes],
       ['turns', figures.turns, attributes],
     )
-    if (figures.overload !== undefined) {
-      all.push(['evictions', figures.overload.evictions, attributes])
-      for (const [reason, count] of Object.entries(figures.overload.refusals))
-        all.push(['shed', count, { ...attributes, 'troupe.reason': reason }])
-    }
+    if (figures.evictions !== undefined) all.push(['evictions', figures.evictions, attributes])
+    for (const [reason, count] of Object.entries(figures.refusals ?? {}))
+      all.push(['shed', count, { ...attributes, 'troupe.reason': reason }])
     for (const [id, scheme] of figures.paths) {
       const pathKey = `${nameOf(id)} ${scheme}`
       paths.set(pathKey, (paths.get(pathKey) ?? 0) + 1)

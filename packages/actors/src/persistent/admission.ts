@@ -6,13 +6,13 @@
 // - A handler that may await starts only when all earlier turns are stored, as it may tell the world about them.
 // - A key that is not stored has no owner, so each message needs a claim that was sent after it had arrived.
 import type { Asker } from '../core/actors/ask.ts'
-import { ONCE, WAKE } from '../core/behaviors/built-in.ts'
+import { JOIN, ONCE, WAKE } from '../core/behaviors/built-in.ts'
 import type { Handler } from '../core/behaviors/definition.ts'
 import { METHOD_SHIFT, TIMED } from '../core/frames/message.ts'
 import type { Mailbox } from '../core/turns/mailbox.ts'
 import type { Activation } from './activation.ts'
-import { JOIN } from './transactions/dialogue.ts'
 import type { Delivery } from './messages/inbox.ts'
+import { GatedKey } from './overload/gated-key.ts'
 import { keyedCallAt } from './idempotency/waiting-calls.ts'
 
 /** Stands in for the turn of a transaction's participant, which is admitted like a handler that awaits. */
@@ -33,9 +33,14 @@ export class Admission {
   readonly #activation: Activation
   /** True while a handler waits for all turns to be stored. No other turn starts meanwhile, or it would starve. */
   #isDraining = false
+  #gated: GatedKey | undefined = undefined
 
   constructor(activation: Activation) {
     this.#activation = activation
+  }
+
+  get gated(): GatedKey {
+    return (this.#gated ??= new GatedKey(this.#activation))
   }
 
   admits(queue: Mailbox): boolean {
@@ -64,6 +69,7 @@ export class Admission {
       this.#isDraining = false
       if (isMail && activation.ownership.epoch === 0 && this.covered <= 0) return activation.lifecycle.recheck()
     } else if (commits.isFull || (this.#isDraining ||= this.#waitsForStore(handler, isMail))) return false
+    if (isMail && activation.thread.gate.isActive && !this.gated.mayGoOn()) return false
     return call?.receipt === undefined || activation.receipts.lookUp(call.receipt) !== undefined
   }
 
@@ -72,6 +78,7 @@ export class Admission {
     const { cell, inbox } = this.#activation
     this.covered = Math.min(this.covered - 1, cell.mailbox?.count ?? 0)
     this.yielding = Math.min(this.yielding - 1, cell.mailbox?.count ?? 0)
+    if (this.#gated !== undefined) this.#gated.passes = Math.min(this.#gated.passes - 1, cell.mailbox?.count ?? 0)
     inbox.overtakes--
   }
 

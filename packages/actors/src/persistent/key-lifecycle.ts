@@ -29,7 +29,7 @@ const LEASE_POLL_MS = 50
 const ENDED = 'the activation has ended'
 
 export class KeyLifecycle {
-  /** True if the first claim was not sent, as all callers had left. The next message submits it again. */
+  /** True if the first claim was not sent, as the store is behind. Its gate, or the next message, submits it. */
   isClaimPutOff = false
   readonly #activation: Activation
   readonly #ownership: Ownership
@@ -90,14 +90,11 @@ export class KeyLifecycle {
   #submitClaim(): void {
     const activation = this.#activation
     const { thread, group, key, inbox, admission, cell } = activation
-    thread.overload.claims++
+    if (thread.gate.isActive && this.#putsOffClaim()) return
     thread.store.submit(
       activation,
       () => {
-        if (this.#ownership.phase !== 'claiming' || this.#putsOffClaim() || !inbox.sending()) {
-          thread.overload.claims--
-          return undefined
-        }
+        if (this.#ownership.phase !== 'claiming' || this.#putsOffClaim() || !inbox.sending()) return undefined
         this.#answer = Promise.withResolvers()
         admission.covered = cell.mailbox?.count ?? 0
         return { kind: 'claim', group, key } as const
@@ -106,16 +103,20 @@ export class KeyLifecycle {
     )
   }
   #putsOffClaim(): boolean {
-    const activation = this.#activation
-    if (this.#why !== 'spawned' || this.#ownership.hasStarted || !activation.thread.overload.dropsExpired(activation))
-      return false
+    if (!this.#activation.thread.gate.isActive || !this.#waitsAtGate()) return false
     this.#ownership.putOff()
-    this.isClaimPutOff = true
     this.#wakes.onLoaded(this)
-    activation.evict()
-    return true
+    return (this.isClaimPutOff = true)
+  }
+  /** Only a key that an ask has woken waits. Any other may have stored messages, or work to resume. */
+  #waitsAtGate(): boolean {
+    const { cell, inbox, thread } = this.#activation
+    const isWoken = inbox.overtakes < Infinity || !cell.extra!.empty
+    if (this.#why !== 'spawned' || this.#ownership.hasStarted || isWoken) return false
+    return thread.gate.isActive && !this.#activation.admission.gated.mayGoOn()
   }
   resumeClaim(): void {
+    if (this.#waitsAtGate()) return
     this.isClaimPutOff = false
     this.#claim()
   }
@@ -124,8 +125,7 @@ export class KeyLifecycle {
     this.#claim()
   }
   #claimed(answer: Claimed | Failed): void {
-    const { cell, inbox, thread } = this.#activation
-    thread.overload.claims--
+    const { cell, inbox } = this.#activation
     this.#wakes.onLoaded(this)
     this.#answer!.resolve()
     this.#answer = undefined

@@ -108,7 +108,7 @@ export class Ownership {
     this.epoch = VOID_EPOCH
     return this.#enterStarting()
   }
-  /** The claim was not sent, as nobody waits for it any more. */
+  /** The claim was not sent, as the store is behind. */
   putOff(): void {
     if (this.#accepts('putOff')) this.#retry(this.#purpose)
   }

@@ -20,6 +20,7 @@ import { NotStored } from './errors.ts'
 import type { GroupIndex } from './indexes/group-index.ts'
 import type { Indexer } from './indexes/indexer.ts'
 import { OverloadGuard } from './overload.ts'
+import { StoreGate } from './overload/store-gate.ts'
 import { Sharing } from './sharing.ts'
 import { storeOf } from './store-of.ts'
 import type { ComputedNames } from './state/computed-names.ts'
@@ -39,6 +40,7 @@ export class PersistentThread {
   readonly memory: KeyMemory
   readonly store: StoreClient
   readonly sharing: Sharing
+  readonly gate: StoreGate
   readonly overload: OverloadGuard
   readonly refs: StoredRefs
   /** The hooks for values whose refs belong to no actor. */
@@ -61,7 +63,8 @@ export class PersistentThread {
     this.scope = { [scopeOwner]: () => core } as unknown as Sends
     this.store = storeOf(this.scope)
     this.sharing = new Sharing(core, this.store)
-    this.overload = new OverloadGuard(core, this.store)
+    this.gate = new StoreGate(core, this.store)
+    this.overload = new OverloadGuard(core, this.gate)
     this.refs = new StoredRefs(core)
     this.detachedRefs = this.refs.hooks(undefined)
     this.#sweeper = new Sweeper(core, this.store, this.refs.groups)

@@ -32,6 +32,7 @@ const MAX_RETRY_DELAY_MS = 500
 const SLOW_BATCH_PARTS = 8
 /** An operation fails when it has been too slow this often by itself, while the store has worked in between. */
 const MAX_SLOW_ATTEMPTS = 3
+const GROWTH_STEP = 16
 
 /** The clock, randomness and scheduling that `GroupCommit` needs. The simulation supplies deterministic ones. */
 export interface CommitPlatform {
@@ -74,13 +75,21 @@ const EXPELLED: Failed = {
   reason: 'the store refuses this node, as the cluster has gone on without it',
 }
 
+/** What an observer notes of a batch: when it left, its size, and the operations in flight and delivered by then. */
+export interface SentBatch {
+  readonly at: number
+  readonly count: number
+  readonly load: number
+  readonly delivered: number
+}
+/** It is not told of the batches on a side track, which hold up no other. */
 export interface QueueObserver {
-  /** While false, it is not told of a batch that leaves its lane empty. */
-  readonly isMeasuring: boolean
-  /** The store has answered a batch after `ms`. Its `count` operations are still part of `size`. */
-  onAnswered(count: number, ms: number, isFull: boolean): void
-  /** A call to the store has failed. */
-  reset(): void
+  onSent(count: number): SentBatch
+  onEnded(batch: SentBatch, isApplied: boolean): void
+  /** Another GROWTH_STEP operations have been queued. */
+  onGrowth(): void
+  /** An attempt to send a batch has failed. */
+  onFailed(): void
 }
 
 export class GroupCommit {
@@ -95,6 +104,7 @@ export class GroupCommit {
   readonly #pauses = new Set<() => void>()
   readonly #drainWaiters: (() => void)[] = []
   #jointCommits = 0
+  #submitted = 0
   #isClosed = false
 
   /** `store` may be a proxy for a store on another thread. */
@@ -132,6 +142,7 @@ export class GroupCommit {
 
   #enqueue(submitted: Submitted): void {
     this.#lanes[hash(submitted.id) % this.#lanes.length]!.submit(submitted)
+    if (++this.#submitted % GROWTH_STEP === 0) this.observer?.onGrowth()
   }
 
   /** Submits an operation that is already built, and resolves with its outcome. */
@@ -161,7 +172,6 @@ export class GroupCommit {
       } catch (error) {
         if (this.#isClosed) break
         if ((error as { code?: unknown } | null)?.code === 'invalid-call') throw error
-        this.observer?.reset()
         await this.#pause(++failures)
         if (!isWanted()) throw error
       }
@@ -202,8 +212,14 @@ export class GroupCommit {
   async #sendBatch(lane: Lane, writers: Writers, entries: readonly Entry[], isAside: boolean): Promise<void> {
     const operations = entries.map(entry => entry.operation)
     const batch = writers.nextBatch(operations, Math.floor(this.#platform.wall()), isAside, this.#options.sender?.())
-    const isWanted = (): boolean => this.#platform.wall() - batch.now < MAX_WRITER_IDLE_MS
-    let outcome: Outcome
+    const observer = isAside ? undefined : this.observer
+    const sent = observer?.onSent(entries.length)
+    // It is asked after each failure.
+    const isWanted = (): boolean => {
+      observer?.onFailed()
+      return this.#platform.wall() - batch.now < MAX_WRITER_IDLE_MS
+    }
+    let outcome: Outcome | undefined
     try {
       const result = await this.retrying(() => this.#store.exchange(batch), isWanted)
       const isInDoubt = result.kind === 'slow' || result.kind === 'expelled'
@@ -212,13 +228,13 @@ export class GroupCommit {
       writers.reset()
       for (const entry of entries) lane.settle(entry, this.#isClosed ? CLOSED : GIVEN_UP)
       return
+    } finally {
+      observer?.onEnded(sent!, outcome?.kind === 'applied')
     }
     if (this.#isClosed) return
     writers.answered(batch, outcome.kind === 'applied' ? outcome.recorded : outcome.kind === 'withdrawn')
     switch (outcome.kind) {
       case 'applied':
-        if (!isAside && (this.observer?.isMeasuring === true || lane.backlog > entries.length))
-          this.observer?.onAnswered(entries.length, this.#platform.wall() - batch.now, lane.isFull(entries))
         return this.#applied(lane, entries, outcome.answers)
       case 'withdrawn':
         return this.#withdrawn(lane, entries, outcome, isAside)

@@ -100,12 +100,6 @@ export class Lane {
     for (const batch of this.#main.waiting) count += batch.length
     return count
   }
-  /** True if the batch could not have been larger: it is at its limit, or a larger one has had to be split. */
-  isFull(batch: readonly Entry[]): boolean {
-    let chars = 0
-    for (const entry of batch) chars += entry.chars
-    return this.#main.waiting.length > 0 || !hasRoom(batch, chars)
-  }
 
   submit(submitted: Submitted): void {
     this.#queue.push(submitted)

@@ -107,8 +107,8 @@ export const groupProxy = behavior(import.meta, {
       const ms = remainingTime(ctx)
       const asked = ms < Infinity
       const isRead = asked && (key === STALE || (key === CALL && state.readonly.has(handler)))
-      if (isRead) admit(state, key === STALE ? 'stale' : 'read', ms)
-      else admit(state, 'write', asked ? Math.min(ms, TELL_TIMEOUT_MS) : Infinity)
+      if (isRead) admit(ctx, state, key === STALE ? 'stale' : 'read', handler, ms)
+      else admit(ctx, state, 'write', handler, asked ? Math.min(ms, TELL_TIMEOUT_MS) : Infinity)
       if (isIdle(state)) state.lastContactAt = clock(ctx)
       // log the entity key before the command that creates the state, as the initial state may depend on it
       if (key === BEGIN && args[1] !== undefined) enqueueOwn(ctx, ['key', args[1] as string])
@@ -134,7 +134,7 @@ export const groupProxy = behavior(import.meta, {
           tries: 0,
         }
         state.reading.set(++state.reads, reading)
-      } else enqueue(ctx, sealed, asked ? reply : undefined, Math.min(ms, TELL_TIMEOUT_MS), once)
+      } else enqueue(ctx, sealed, asked ? reply : undefined, Math.min(ms, TELL_TIMEOUT_MS), once, handler)
       state.hasTells ||= !asked
       paceTells(ctx)
       scheduleFlush(ctx)
@@ -312,10 +312,11 @@ function enqueue(
   reply: Later<unknown> | undefined,
   ms: number,
   key?: CallKey,
+  handler?: string,
 ): void {
   const { state } = ctx
   const since = clock(ctx)
-  state.pending.set(state.next++, { reply, since, until: since + ms, command, isSent: false, key })
+  state.pending.set(state.next++, { reply, since, until: since + ms, command, isSent: false, key, handler })
 }
 /** Queues a command of the proxy itself, for which no caller waits. */
 function enqueueOwn(ctx: ProxyContext, command: Command): void {

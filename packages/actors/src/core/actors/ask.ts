@@ -34,6 +34,8 @@ export type From = Asker | Address | undefined
 export interface Asker {
   readonly sender: Address | undefined
   readonly chain: Chain | undefined
+  /** When the ask was made, or has reached this thread. */
+  readonly startedAt: number
   /** The ask's deadline, in ms of the platform's clock. */
   readonly until: number
   readonly settled: boolean

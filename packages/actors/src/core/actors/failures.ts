@@ -101,7 +101,7 @@ export class Failures {
     }
     try {
       const data = this.#core.copyFor(error.data, this.#core)
-      return ran === 'no' ? this.#makeThrottled(() => new Refusal(code, data, about)) : new Refusal(code, data, about)
+      return ran === 'no' ? this.makeThrottled(() => new Refusal(code, data, about)) : new Refusal(code, data, about)
     } catch (failure) {
       return this.unsendable(failure, `the data of Refusal('${code}')`, id, method, ran)
     }
@@ -131,7 +131,7 @@ export class Failures {
     return this.#traced++ < MAX_TRACED_ERRORS
   }
   /** Builds the error of a rejected call, without a stack trace if there is a flood of such errors. */
-  #makeThrottled(make: () => TroupeError): TroupeError {
+  makeThrottled(make: () => TroupeError): TroupeError {
     if (this.#mayTrace()) return make()
     const frames: unknown = Reflect.get(Error, 'stackTraceLimit')
     Reflect.set(Error, 'stackTraceLimit', 0) // Unlike an assignment, this does not throw if intrinsics are frozen.
@@ -174,7 +174,7 @@ export class Failures {
         )
       case 'full': {
         const text = `${inMessage(id, method)}: ${MAILBOX_FULL}`
-        return this.#makeThrottled(() => new MailboxFull(text, about))
+        return this.makeThrottled(() => new MailboxFull(text, about))
       }
       case 'unknown':
         return this.unknownMethod(to, method)

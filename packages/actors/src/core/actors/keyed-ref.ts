@@ -45,6 +45,8 @@ export interface KeyedGroup {
    * table).
    */
   hasRefsOf(protocol: Protocol): void
+  /** The protocol of the latest such ref. */
+  readonly refsProtocol: Protocol | undefined
   /**
    * For nested groups, as when each key of a sharded group is itself replicated: returns the outer group, through which
    * messages must go. Otherwise returns undefined.

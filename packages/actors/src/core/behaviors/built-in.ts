@@ -18,6 +18,8 @@ export const STORE = '~store'
  * key) and the target handler's name. Only actor groups that deduplicate calls accept it (core/actors/call.ts).
  */
 export const ONCE = '~once'
+/** The name under which `~once` asks an actor to join a transaction. A handler would change the protocols. */
+export const JOIN = '~join'
 
 /** The method that makes a persistent actor read its stored messages. Only persistent behaviors have it. */
 export const WAKE = '~wake'

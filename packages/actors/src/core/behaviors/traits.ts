@@ -17,6 +17,8 @@ export interface Traits {
   readonly resumesWork?: boolean
   /** The handlers whose messages the host repeats, so that an ended actor causes no dead letter. @default none */
   readonly expendable?: readonly string[]
+  /** The handlers whose asks are never refused under overload, as they keep or end a lease. @default none */
+  readonly essential?: readonly string[]
   /**
    * Whether it grants leases by `ctx.elapsed()`, and has a timer while one lasts. That timer keeps its key awake. If it
    * is replicated, downtime of unknown length does not count against its leases. @default false
@@ -75,6 +77,8 @@ export const isInternalAt = (url: string, name: string): boolean =>
   declarations.some(({ traits, ...one }) => one.url === url && one.name === name && !!traits.internal && !!traits.label)
 export const grantsLeases = (behavior: Named): boolean =>
   layersIn(behavior).some(({ traits }) => traits?.grantsLeases === true)
+export const isEssential = (behavior: Named, handler: string): boolean =>
+  layersIn(behavior).some(({ traits }) => traits?.essential?.includes(handler))
 export const joinLayers = (layers: readonly NamedLayer[]): string =>
   layers.map(({ name }) => name).reduceRight((inner, name) => `${name}(${inner})`)
 

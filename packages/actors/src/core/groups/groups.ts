@@ -49,7 +49,7 @@ export class Group implements KeyedGroup {
    * The protocol (behavior name and handlers) last seen on a ref of this group, as a cache key; and the name of the
    * behavior inside its outermost wrapper.
    */
-  #refs: Protocol | undefined = undefined
+  refsProtocol: Protocol | undefined = undefined
   #innerName: string | undefined = undefined
 
   constructor(core: GroupThread, name: string, protocol: Protocol) {
@@ -95,8 +95,8 @@ export class Group implements KeyedGroup {
     return keyOfGroup?.(this.name) ?? this.core.groups.keyIn(this.name)
   }
   hasRefsOf(protocol: Protocol): void {
-    if (protocol === this.#refs) return
-    this.#refs = protocol
+    if (protocol === this.refsProtocol) return
+    this.refsProtocol = protocol
     const layers = layersIn(protocol)
     if (layers.length === 1) return
     this.#innerName = joinLayers(layers.slice(1))

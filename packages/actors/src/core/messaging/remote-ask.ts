@@ -20,6 +20,7 @@ export class RemoteAsk implements Asker {
   readonly pin: ThreadPin | undefined
   readonly sender: Address | undefined
   readonly chain: Chain | undefined
+  readonly startedAt: number
   readonly until: number
   settled = false
 
@@ -38,6 +39,7 @@ export class RemoteAsk implements Asker {
     this.#number = number
     this.sender = sender
     this.chain = chain
+    this.startedAt = core.scheduler.now
     this.until = until
   }
   begin(): void {}

@@ -19,6 +19,7 @@ import { Checkpoints } from '../failover/checkpoints.ts'
 import { Claims } from '../channels/claims.ts'
 import type { Cell } from '../turns/cell.ts'
 import { unlink } from '../turns/extra.ts'
+import { Shedder } from '../turns/overload/shedder.ts'
 import { DeadLetters, type DeadReason, type Undelivered } from '../actors/dead-letters.ts'
 import { Directory } from '../turns/directory.ts'
 import { lifecycle } from '../supervision/lifecycle.ts'
@@ -113,6 +114,7 @@ export class Core extends Messaging implements BalanceThread {
   readonly upgrades = new Upgrades(this)
   readonly lastHandoffs = new Map<string, LastHandoff>()
   readonly deadLetters: DeadLetters
+  readonly shedder: Shedder = new Shedder(this)
   storeClient: CalledThread['storeClient'] = undefined
   readonly systemAddresses = new Map<number, Address>()
   readonly #mailboxes: Mailbox[] = []

@@ -142,7 +142,10 @@ export class Cell implements LiveActor {
       return this.acceptInterleaved(head, from, argument, bytes)
     }
     const mailbox = (this.mailbox ??= this.core.takeMailbox())
-    if (extra?.intake?.admits(head, mailbox.count) === false) return this.refuse(head, from, argument)
+    if (extra !== undefined) {
+      if (extra.intake?.admits(head, mailbox.count) === false) return this.refuse(head, from, argument)
+      if (extra.congestion !== undefined && this.core.shedder.shedsArriving(this, head, from as Asker, argument)) return
+    }
     // The paced capacity is the lower one. Testing it first keeps the usual path small enough for V8 to inline.
     if (loaded === undefined || mailbox.count >= loaded.paced.capacity || mailbox.bytes + bytes > loaded.bytes) {
       if (!this.#makeRoom(mailbox, head, from, argument, bytes)) return
@@ -220,6 +223,7 @@ export class Cell implements LiveActor {
   /** Rejects a message because the mailbox is full. */
   refuse(head: number, from: From, argument?: unknown): void {
     if (this.extra?.intake !== undefined) this.extra.intake.refused++
+    if (this.extra?.intake !== undefined && this.extra.group !== undefined) this.core.shedder.count('replicas')
     this.core.undeliverable(this.address, head, from, 'full', argument)
   }
 

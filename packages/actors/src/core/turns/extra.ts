@@ -18,6 +18,7 @@ import type { ActorId, TroupeError } from '../errors.ts'
 import type { Intake } from './intake.ts'
 import type { Mailbox, ParkedMessages } from './mailbox.ts'
 import type { UserTimer, Watch } from './self-calls.ts'
+import type { Congestion } from './overload/congestion.ts'
 import type { Pipe } from './pipes.ts'
 import type { KeyedGroup, RoutedRef } from '../actors/keyed-ref.ts'
 import type { Turn } from './turn.ts'
@@ -181,6 +182,8 @@ export class Extra extends (WithRareFields as unknown as new () => RareFields & 
   /** Set if the actor adjusts at run time how many asks may wait in its mailbox. */
   intake: Intake | undefined = undefined
   parked: ParkedMessages | undefined = undefined
+  /** Set while asks wait long in the mailbox. */
+  congestion: Congestion | undefined = undefined
   /** True if nothing waits outside the mailbox: no reentrant message, and no call from a timer, watch or pipe. */
   get empty(): boolean {
     return !this.interleavedQueue?.count && !this.systemQueue?.count && !this.interleavedSystemQueue?.count

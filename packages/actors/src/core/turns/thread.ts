@@ -14,6 +14,7 @@ import type { Directory } from './directory.ts'
 import type { TroupeError } from '../errors.ts'
 import type { HeldFrame } from '../frames/frame.ts'
 import type { Mailbox } from './mailbox.ts'
+import type { Shedder } from './overload/shedder.ts'
 import type { Scheduler } from './scheduler.ts'
 import type { Turn, TurnContext } from './turn.ts'
 import type { Work } from './under-way.ts'
@@ -25,6 +26,7 @@ export interface TurnThread extends ActorThread {
   reportSerials(share: number): void
   readonly core: TurnThread
   readonly scheduler: Scheduler
+  readonly shedder: Shedder
   readonly directory: Directory
   readonly lifecycle: Lifecycle
   readonly deadLetters: DeadLetters
@@ -55,6 +57,8 @@ export interface TurnThread extends ActorThread {
   takeMailbox(): Mailbox
   giveMailbox(mailbox: Mailbox): void
 
+  /** Calls `run` after `ms`. Returns a function that cancels it. */
+  later(ms: number, run: () => void): () => void
   /** Wraps `send` so that a later call of it still belongs to the trace that is current now. */
   deferred(send: () => void): () => void
 

@@ -11,11 +11,13 @@ import { routedCall } from '../actors/call.ts'
 import { toRefusal } from '../values/declared-refusals.ts'
 import type { Cell } from './cell.ts'
 import { ROUTE } from '../actors/keyed-ref.ts'
-import { type ActorId, Expired, describeValue, Refusal, type TroupeError, TurnEnded } from '../errors.ts'
+import { type ActorId, Expired, describeValue, Refusal, type TroupeError, TurnEnded, withRan } from '../errors.ts'
 import { type Extra, KINDS, MESSAGES, INTERLEAVED_SYSTEM_CALLS } from './extra.ts'
 import { DeferredReply } from '../actors/deferred-reply.ts'
 import type { LiveActor } from '../actors/live-actor.ts'
 import type { Mailbox } from './mailbox.ts'
+import { LONG_WAIT_SHARE } from './overload/congestion.ts'
+import { isOverload } from './overload/shedder.ts'
 import type { SelfCall } from './self-calls.ts'
 import type { Method } from '../behaviors/protocol.ts'
 import { MAX_BATCH_TURNS, type Hook } from './scheduler.ts'
@@ -123,7 +125,10 @@ function begin(cell: Cell, turn: Turn): void {
   if (method === undefined) return core.undeliverable(cell.address, head, turn.from, 'unknown')
   if ((head & ASKED) !== 0) {
     const asker = turn.from as Asker
-    if (asker.settled || asker.until <= core.scheduler.now) {
+    const { now } = core.scheduler
+    const hasWaitedLong = now - asker.startedAt > LONG_WAIT_SHARE * (asker.until - asker.startedAt)
+    if (hasWaitedLong && core.shedder.shedsQueued(cell, turn)) return
+    if (asker.settled || asker.until <= now) {
       return core.undeliverable(cell.address, head, asker, 'expired', turn.argument)
     }
     asker.begin()
@@ -299,7 +304,9 @@ function handleThrow(cell: Cell, turn: Turn, thrown: unknown): void {
   const { core, address, extra } = cell
   // A nested ask expires with the outer one. That is not a fault: an impatient asker must not restart this actor.
   const timedOut = error instanceof Expired && asker !== undefined && asker.until <= core.platform.now()
-  const failed = after !== undefined || (!timedOut && !(error instanceof Refusal))
+  // Nor must overload further down, which the asker is told of.
+  const isShed = asker !== undefined && isOverload(error)
+  const failed = after !== undefined || (!timedOut && !isShed && !(error instanceof Refusal))
   const storing = failed ? undefined : extra?.feed?.store(turn)
   if (storing !== undefined) {
     return holdFor(cell, turn, storing, () => {
@@ -315,6 +322,7 @@ function handleThrow(cell: Cell, turn: Turn, thrown: unknown): void {
   const checkpointError = extra && commitTurn(cell, extra, turn)
   if (checkpointError !== undefined) return cell.fault(checkpointError, method.name, asker)
   if (error instanceof Refusal) asker?.fail(core.failures.tracedRefusal(error, address, method.name))
+  else if (isShed) asker.fail(core.failures.toTroupeError(withRan(error, 'unknown')))
   else {
     const expired = core.failures.toTroupeError(error)
     core.emit('fault', { ...identify(address), method: method.name, error: expired, decision: 'resume' })

@@ -13,6 +13,7 @@ import { userTargetOf } from '../../core/groups/routed-message.ts'
 import type { Cell } from '../../core/turns/cell.ts'
 import { KINDS } from '../../core/turns/extra.ts'
 import type { Mailbox, ParkedMessages } from '../../core/turns/mailbox.ts'
+import { OVERLOAD } from '../../core/turns/overload/shedder.ts'
 import { receiver, type Sends } from '../host.ts'
 import { KeyMemory } from './key-memory.ts'
 import type { WakeQueue } from './wake-queue.ts'
@@ -186,12 +187,11 @@ export class KeyGate implements RouterGate, ParkedMessages {
     const { core } = memory
     const { address } = this.#cell
     const { method } = userTargetOf(core, address, core.platform.methods.text(head >> METHOD_SHIFT), argument)
-    if (method !== WAKE) memory.refusals[shortage]++
-    if (shortage === 'memory') memory.shortAt = core.platform.now()
+    core.shedder.count(shortage, method === WAKE ? 0 : 1)
     const actor = `${group}/${key}` as ActorId
     const detail = REASONS[shortage]
     if ((head & ASKED) === 0) return core.deadLetters.add(actor, method, 'full', { detail, ran: 'no' }, key)
-    const [text, about] = [`${actor}: ${detail}`, { actor, ran: 'no' as const }]
+    const [text, about] = [`${actor}: ${detail}`, { actor, ran: 'no' as const, cause: OVERLOAD }]
     ;(from as Asker).fail(this.#isStored ? new TroupeError('not-stored', text, about) : new MailboxFull(text, about))
   }
 }

@@ -40,10 +40,6 @@ export class KeyMemory {
   readonly core: GroupThread
   readonly awake: AwakeKeys = new AwakeKeys()
   readonly writes: WriteBudget = new WriteBudget(this)
-  /** The numbers of refused messages, by what was short. */
-  readonly refusals = { store: 0, memory: 0 }
-  /** When a message last met a full heap. */
-  shortAt = -Infinity
   parkedBytes = 0
   readonly #queues = new Map<string, WakeQueue>()
   #pressure: Pressure = 'none'

@@ -92,7 +92,7 @@ export class WakeQueue {
     const room = pressure === 'none' ? this.#room(window) : this.#spareRoom()
     const released = this.#release(room)
     if (this.#hasParked) {
-      if (pressure === 'full') memory.shortAt = memory.core.platform.now()
+      if (pressure === 'full') memory.core.shedder.count('memory', 0)
       return this.#retry(released > 0)
     }
     if (released > 0) this.#lines = emptyLines() // frees the buffers of a flood

@@ -44,6 +44,7 @@ export function interceptReply(ctx: Sends, interceptor: ReplyInterceptor): void 
 class Intercepted implements Asker, Reply {
   readonly sender: Address | undefined
   readonly chain: Chain | undefined
+  readonly startedAt: number
   readonly until: number
   readonly #core: HostingThread
   readonly #caller: Asker
@@ -56,6 +57,7 @@ class Intercepted implements Asker, Reply {
   constructor(core: HostingThread, caller: Asker, actor: Address, method: string, interceptor: ReplyInterceptor) {
     this.sender = caller.sender
     this.chain = caller.chain
+    this.startedAt = caller.startedAt
     this.until = caller.until
     this.#core = core
     this.#caller = caller

@@ -17,6 +17,7 @@ import { protocolOf } from '../door.ts'
 import { asDenied, type CallOutcome, Idempotency, isRandomKey } from './idempotency.ts'
 import type { Incoming } from '../incoming.ts'
 import { CallKeys } from './keys.ts'
+import { HangUps, MIN_WAITING_CALLS } from '../access/hang-ups.ts'
 import type { Limiter } from '../access/limits.ts'
 import { problemAnswer, SESSION_HEADER } from '../problem.ts'
 import { deliver } from './tell.ts'
@@ -40,6 +41,7 @@ export class Calls {
   readonly #problem: (error: unknown) => Problem
   readonly #idempotency: Idempotency
   readonly #keys: CallKeys
+  readonly #hangUps: HangUps
 
   /** `problem` converts an error into the document that a caller may see. */
   constructor(system: System, limiter: Limiter, problem: (error: unknown) => Problem) {
@@ -49,6 +51,7 @@ export class Calls {
     this.#limiter = limiter
     this.#problem = problem
     this.#idempotency = new Idempotency(limiter.limits.idempotencyKeys, () => core.platform.now())
+    this.#hangUps = new HangUps(core)
     this.#keys = new CallKeys(system)
   }
 
@@ -98,7 +101,11 @@ export class Calls {
     const maxWait = Math.max(handler!.deadlineMs ?? 0, upload === undefined ? MAX_WAIT_MS : UPLOAD_WAIT_MS)
     const deadline = requestedTimeoutOf(incoming, upload === undefined ? DEFAULT_WAIT_MS : maxWait, maxWait)
     const done = this.#limiter.countWaiting()
+    let answered: (() => void) | undefined
     try {
+      // a caller that states its timeout is served within it
+      if (this.#limiter.waiting > MIN_WAITING_CALLS && incoming.header('prefer') === undefined)
+        answered = this.#hangUps.admit(`${request.name} ${handler!.name} ${request.limitKey}`, incoming)
       if (query?.has('tell') === true) {
         await inTrace(this.#system, trace, () =>
           deliver(this.#core, request, { args, key, upload: upload?.done, timeoutMs: deadline }),
@@ -123,6 +130,7 @@ export class Calls {
       throw error
     } finally {
       done()
+      answered?.()
     }
   }
 }

@@ -13,7 +13,6 @@ import { scopeOwner, SystemScope } from '../../core/context/scope.ts'
 import type { Cell } from '../../core/turns/cell.ts'
 import type { Backup } from '../../hosting/backup.ts'
 import type { Sends } from '../../hosting/host.ts'
-import { overloadFigures } from '../../hosting/overload/key-load.ts'
 import type { InspectedReader, InspectedReplica } from '../../hosting/inspectable.ts'
 import { Endpoint, failure, LOG_ENDPOINT, type Question } from '../../runtime/inspection/endpoint.ts'
 import type { Discarded } from '../../persistent/messages/discard.ts'
@@ -144,7 +143,7 @@ export class ProbeQuestions {
   async load(): Promise<LoadWire> {
     const [{ busy, turnsPerSecond }, status] = await Promise.all([this.#watch(), this.#storeLink.check()])
     const store = status?.link ?? null
-    const shortage = overloadFigures(this.#core)?.shortage
+    const { shortage } = this.#core.shedder
     return {
       store,
       busy,

@@ -4,6 +4,7 @@
 // - Values and refusals have receipts. A fault has none, as its turn is taken back, so a repeat runs again.
 // - If the reply is deferred, the turn stores a receipt without it, and a later commit adds the reply.
 import { type CallKey, readCall } from '../../core/actors/call.ts'
+import { JOIN } from '../../core/behaviors/built-in.ts'
 import type { Handler } from '../../core/behaviors/definition.ts'
 import type { Context } from '../../core/context/context.ts'
 import type { TroupeError } from '../../core/errors.ts'
@@ -14,7 +15,6 @@ import type { JsonText, Receipt } from '../../store/contract.ts'
 import { checkName } from '../../store/names.ts'
 import type { Activation } from '../activation.ts'
 import { Changes } from '../changes.ts'
-import { JOIN } from '../transactions/dialogue.ts'
 import { takePart } from '../transactions/participant.ts'
 import { asUnchanged, decodeReceipt, newReceipt, receiptBody, receiptName, type Replay, replayOf } from './receipts.ts'
 import { type Outcome, runTurn } from '../turn.ts'

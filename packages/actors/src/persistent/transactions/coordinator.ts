@@ -14,6 +14,8 @@ import type { StoreClient } from '../../store/client.ts'
 import type { Commit } from '../../store/contract.ts'
 import type { Order, Report } from './dialogue.ts'
 import { isAnswer, NotStored, ranOf } from '../errors.ts'
+import { passGate } from '../overload/gated-transaction.ts'
+import type { StoreGate } from '../overload/store-gate.ts'
 import { HeldActor, type JoinTerms, NO_KEY } from './held-actor.ts'
 import type { JointReceipt } from './joint-receipt.ts'
 import { PersistentThread } from '../thread.ts'
@@ -35,19 +37,22 @@ export interface TransactionPlan extends JoinTerms {
 export class Coordinator {
   readonly #plan: TransactionPlan
   readonly #store: StoreClient
+  readonly #gate: StoreGate
   /** The caller's wait. As an ask of this thread, it ends at the deadline, and when the system closes. */
   readonly #outcome: Ask
   readonly #origin: { held?: HeldActors | undefined } = {}
   readonly #held: HeldActor[] = []
   #phase: Phase = 'joining'
   /** The id of the actor that was last asked to join. */
-  #awaited = ''
+  #awaited = 'the store'
   #openCalls = 0
 
   constructor(plan: TransactionPlan) {
     const { core, cell } = plan
     this.#plan = plan
-    this.#store = PersistentThread.of(core).store
+    const { store, gate } = PersistentThread.of(core)
+    this.#store = store
+    this.#gate = gate
     this.#outcome = new Ask(core, core.systemOf(core.platform.thread), 'transaction', cell?.address, undefined)
   }
 
@@ -64,7 +69,7 @@ export class Coordinator {
     signal?.addEventListener('abort', abort)
     if (signal?.aborted) abort()
     const performed = this.#perform(work).then(
-      result => outcome.settle(result),
+      result => result && outcome.settle(result),
       (error: TroupeError) => outcome.fail(error),
     )
     try {
@@ -111,9 +116,10 @@ export class Coordinator {
     return report.value
   }
 
-  /** Resolves with a function that returns or throws what the user's has. Rejects for any other failure. */
-  async #perform(work: () => unknown): Promise<() => unknown> {
+  /** Resolves with a function that returns or throws what the user's has, unless the gate has refused. Else rejects. */
+  async #perform(work: () => unknown): Promise<(() => unknown) | undefined> {
     const { core, ids, receipt } = this.#plan
+    if (this.#gate.isActive && !(await passGate(this.#gate, this.#plan, this.#outcome))) return undefined
     const earlier = await this.#holdAll()
     if (earlier !== undefined) return earlier
     this.#enter('running')

@@ -7,12 +7,11 @@
 import { Ask } from '../../core/actors/ask.ts'
 import { DeferredReply } from '../../core/actors/deferred-reply.ts'
 import type { LiveActor } from '../../core/actors/live-actor.ts'
+import { JOIN } from '../../core/behaviors/built-in.ts'
 import type { TroupeError } from '../../core/errors.ts'
 import type { JsonText, Receipt } from '../../store/contract.ts'
 import type { StoringThread } from '../thread.ts'
 
-/** The name under which `~once` asks an actor to take part. A handler would change the protocols that nodes compare. */
-export const JOIN = '~join'
 /** Stands for the handler in the name of a receipt which only says that a step's transaction has called it. */
 export const inTransaction = (handler: string): string => `${JOIN} ${handler}`
 

@@ -6,8 +6,9 @@
 import type { CallKey } from '../../core/actors/call.ts'
 import type { RoutedRef } from '../../core/actors/keyed-ref.ts'
 import type { LiveActor } from '../../core/actors/live-actor.ts'
+import { JOIN } from '../../core/behaviors/built-in.ts'
 import { Expired, isLoss, UnknownMethod } from '../../core/errors.ts'
-import { Dialogue, JOIN, type Message, type Order, type Report } from './dialogue.ts'
+import { Dialogue, type Message, type Order, type Report } from './dialogue.ts'
 import type { StoringThread } from '../thread.ts'
 
 /** The pause before a key whose thread or node was lost is asked again, once, as for an idempotent ask. */

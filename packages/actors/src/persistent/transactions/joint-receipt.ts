@@ -4,11 +4,11 @@
 import type { CallKey } from '../../core/actors/call.ts'
 import type { AskLimits, KeyedCall } from '../../core/actors/ref.ts'
 import { ValueHasher } from '../../core/actors/value-hash.ts'
-import { handlerIn } from '../../core/behaviors/built-in.ts'
+import { JOIN, handlerIn } from '../../core/behaviors/built-in.ts'
 import type { Commit, JsonText, Receipt } from '../../store/contract.ts'
 import { checkName } from '../../store/names.ts'
 import { encode, type RefHooks } from '../../store/values.ts'
-import { inTransaction, JOIN } from './dialogue.ts'
+import { inTransaction } from './dialogue.ts'
 import type { JoinTerms } from './held-actor.ts'
 import {
   asUnchanged,

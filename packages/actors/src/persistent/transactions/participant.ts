@@ -8,13 +8,14 @@
 import type { Address } from '../../core/actors/address.ts'
 import type { Asker, Chain } from '../../core/actors/ask.ts'
 import { type CallKey, readCall } from '../../core/actors/call.ts'
+import { JOIN } from '../../core/behaviors/built-in.ts'
 import { persistence } from '../../core/behaviors/definition.ts'
 import type { Context } from '../../core/context/context.ts'
 import { toRefusal } from '../../core/values/declared-refusals.ts'
 import { Expired, InvalidCall, NotSendable, type TroupeError } from '../../core/errors.ts'
 import type { Turn } from '../../core/turns/turn.ts'
 import type { Activation } from '../activation.ts'
-import { Dialogue, JOIN, type Order, type Report } from './dialogue.ts'
+import { Dialogue, type Order, type Report } from './dialogue.ts'
 import { isAnswer } from '../errors.ts'
 import { Origin } from '../origin.ts'
 import { receiptName } from '../idempotency/receipts.ts'
@@ -56,6 +57,7 @@ function isWanted(activation: Activation): boolean {
 class Participant implements Asker {
   readonly sender: Address | undefined
   readonly chain: Chain | undefined
+  readonly startedAt: number
   readonly until: number
   readonly settled = false
   readonly #activation: Activation
@@ -72,6 +74,7 @@ class Participant implements Asker {
     const asker = turn.asker!
     this.sender = asker.sender
     this.chain = asker.chain
+    this.startedAt = asker.startedAt
     this.until = asker.until
     this.#activation = activation
     this.#ctx = ctx

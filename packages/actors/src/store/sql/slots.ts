@@ -2,7 +2,8 @@
 //
 // Invariants:
 // - A call that has run for OVERTAKE_AFTER_MS moves to a spare slot, and so frees its own.
-// - Calls start in order. Their queue needs no bound: each writer and each actor's turn makes one call at a time.
+// - Calls start in order, urgent ones first.
+// - Their queue needs no bound: each writer and each actor's turn makes one call at a time.
 import { OVERTAKE_AFTER_MS } from '../contract.ts'
 
 interface Slot {
@@ -23,8 +24,9 @@ export class Slots {
     this.#spare = spare
   }
 
-  async run<T>(call: () => Promise<T>): Promise<T> {
-    const slot = this.#waiting.length === 0 && this.#running.length < this.#size ? this.#take() : await this.#wait()
+  async run<T>(call: () => Promise<T>, isUrgent = false): Promise<T> {
+    const slot =
+      this.#waiting.length === 0 && this.#running.length < this.#size ? this.#take() : await this.#wait(isUrgent)
     try {
       return await call()
     } finally {
@@ -44,9 +46,9 @@ export class Slots {
     return slot
   }
 
-  #wait(): Promise<Slot> {
+  #wait(isUrgent: boolean): Promise<Slot> {
     const turn = Promise.withResolvers<Slot>()
-    if (this.#waiting.push(turn) === 1) this.#startWaiting()
+    if ((isUrgent ? this.#waiting.unshift(turn) : this.#waiting.push(turn)) === 1) this.#startWaiting()
     return turn.promise
   }
 

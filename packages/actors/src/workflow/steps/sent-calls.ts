@@ -5,10 +5,11 @@
 // - The entry also lists the calls that are known to have run, because an undo may come after their receipts have expired.
 import { KeyedRefs, RoutedRef } from '../../core/actors/keyed-ref.ts'
 import type { KeyedCall } from '../../core/actors/ref.ts'
+import { JOIN } from '../../core/behaviors/built-in.ts'
 import { describeValue, InvalidCall } from '../../core/errors.ts'
 import { decodeReceipt, hadEffect, type ReceiptBody, receiptName } from '../../persistent/idempotency/receipts.ts'
 import type { KeyData } from '../../persistent/key-data.ts'
-import { inTransaction, JOIN } from '../../persistent/transactions/dialogue.ts'
+import { inTransaction } from '../../persistent/transactions/dialogue.ts'
 import { awaitEarlierTurns } from '../../persistent/transactions/held-actor.ts'
 import type { UndoStep } from '../context.ts'
 import type { JournalEntry, SentCall } from '../journal/journal.ts'

@@ -8,12 +8,12 @@
 //   That question follows the call on its route, and a new owner of the key fences the old one, so its answer is final.
 // - An attempt that has ended changes its entry no more.
 import type { KeyedAsk, KeyedCall } from '../../core/actors/ref.ts'
+import { JOIN } from '../../core/behaviors/built-in.ts'
 import { toRefusal } from '../../core/values/declared-refusals.ts'
 import { Aborted, Refusal, type TroupeError } from '../../core/errors.ts'
 import { isAnswer } from '../../persistent/errors.ts'
 import { hadEffect, type ReceiptBody } from '../../persistent/idempotency/receipts.ts'
 import type { KeyData } from '../../persistent/key-data.ts'
-import { JOIN } from '../../persistent/transactions/dialogue.ts'
 import type { StepTransaction, TransactionFollower } from '../../persistent/transactions/joint-transaction.ts'
 import { entryRow, type JournalEntry, type SentCall } from '../journal/journal.ts'
 import type { AttemptEnd } from './attempt.ts'

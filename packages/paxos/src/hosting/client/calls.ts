@@ -21,6 +21,8 @@ export interface WaitingCall {
 export interface PendingWrite extends WaitingCall {
   /** The serialized command. Undefined once the call is abandoned; only its number is still sent. */
   command: Sealed | undefined
+  /** The handler that a user has called. */
+  readonly handler?: string | undefined
   /** True if the call has been sent to the current leader. */
   isSent: boolean
   /**

@@ -8,7 +8,7 @@
 // - Only asks that were never sent are refused, so `ran` is 'no'.
 // - Tells wait. Beyond a fixed limit they stay in the mailbox, as long as the group answers.
 // - The remaining calls keep their order, and their numbers have no gaps.
-import { clock, intake } from '@troupe/actors/hosting'
+import { clock, countRefusal, intake, isEssentialHandler } from '@troupe/actors/hosting'
 import type { ProxyState, ProxyContext, WaitingCall } from './calls.ts'
 import { GroupRefused } from '../group-errors.ts'
 import { MAX_WINDOW_CALLS } from './window.ts'
@@ -25,14 +25,14 @@ const FLOOD_WAIT_SHARE = 0.05
 
 /**
  * Admission control: throws GroupRefused if the queue is full, or too long for a call with `ms` until its deadline.
- * Stale reads skip the latter check, as any replica answers them.
+ * Stale reads skip the latter check, as any replica answers them. So do calls that keep a lease.
  */
-export function admit(state: ProxyState, kind: Kind | 'stale', ms: number): void {
+export function admit(ctx: ProxyContext, state: ProxyState, kind: Kind | 'stale', handler: string, ms: number): void {
   const { pending, reading } = state
   const isInTime = kind === 'stale' || fits(state, kind, kind === 'write' ? pending.size : reading.size, ms)
-  if (isInTime && pending.size + reading.size < MAX_WAITING_CALLS) return
+  if ((isInTime || isEssentialHandler(ctx, handler)) && pending.size + reading.size < MAX_WAITING_CALLS) return
   state.refused++
-  throw refusal(state)
+  throw refusal(ctx)
 }
 function fits({ flood, window, writeSpeed, readSpeed }: ProxyState, kind: Kind, ahead: number, ms: number): boolean {
   if (ahead < 2 * (kind === 'write' ? window.writes : window.reads)) return true
@@ -67,10 +67,11 @@ export function reviewLoad(ctx: ProxyContext, now: number): void {
   if (answered === undefined) return
   mailbox.limit(flood.isOn ? 2 * Math.max(MAX_WINDOW_CALLS, answered) : Infinity)
   if (!flood.isOn) return
-  shedWrites(state)
-  shedReads(state)
+  shedWrites(ctx)
+  shedReads(ctx)
 }
-function shedWrites(state: ProxyState): void {
+function shedWrites(ctx: ProxyContext): void {
+  const { state } = ctx
   const { pending, reading } = state
   const all = [...pending]
   // shed only calls after the last one ever sent, as calls that a replica may have seen must keep their sequence
@@ -80,19 +81,21 @@ function shedWrites(state: ProxyState): void {
   for (const [number] of unsent) pending.delete(number)
   state.next = unsent[0]![0]
   for (const [, call] of unsent) {
-    if (mayStay(state, call, 'write', pending.size)) pending.set(state.next++, call)
-    else call.reply?.reject(refusal(state))
+    if (mayStay(state, call, 'write', pending.size) || isEssentialHandler(ctx, call.handler ?? ''))
+      pending.set(state.next++, call)
+    else call.reply?.reject(refusal(ctx))
   }
   for (const read of reading.values()) read.next = Math.min(read.next, state.next)
 }
-function shedReads(state: ProxyState): void {
+function shedReads(ctx: ProxyContext): void {
+  const { state } = ctx
   const { reading } = state
   let ahead = 0
   for (const [number, read] of reading) {
     if (read.isStale || read.isSent || mayStay(state, read, 'read', ahead)) ahead++
     else {
       reading.delete(number)
-      read.reply?.reject(refusal(state))
+      read.reply?.reject(refusal(ctx))
     }
   }
 }
@@ -101,10 +104,12 @@ function mayStay(state: ProxyState, { reply, since, until }: WaitingCall, kind: 
 }
 
 /**
- * Returns the overload error, cached until the next tick: creating an error costs more than answering a call. Each
+ * Counts a refusal. Returns its error, cached until the next tick: creating an error costs more than answering a call. Each
  * caller gets a copy.
  */
-function refusal(state: ProxyState): GroupRefused {
+function refusal(ctx: ProxyContext): GroupRefused {
+  const { state } = ctx
+  countRefusal(ctx)
   if (state.refusal !== undefined) return state.refusal
   const why =
     state.pending.size + state.reading.size >= MAX_WAITING_CALLS

@@ -29,7 +29,7 @@ export function withShedding<Ctx extends ShardContext>(
 ): Route<Ctx> {
   if (persistentName(inner) === undefined) return route
   return (ctx, key, method, ...args) =>
-    method !== FLUSH && shedIfOverloaded(ctx, group, key, method, ctx.state.live.get(key)?.child)
+    method !== FLUSH && shedIfOverloaded(ctx, group, key, ctx.state.live.get(key)?.child)
       ? undefined
       : route(ctx, key, method, ...args)
 }

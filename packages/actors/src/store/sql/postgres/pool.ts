@@ -160,6 +160,8 @@ export class PostgresConnection {
 export interface QueryOptions {
   /** True for a statement that is expected to be slow. It takes none of the ordinary statements' slots. */
   readonly isAside?: boolean | undefined
+  /** True for a statement that keeps a lease. It takes the next free slot. */
+  readonly isUrgent?: boolean
   /** Replaces the pool's timeout. */
   readonly timeoutMs?: number
 }
@@ -185,7 +187,7 @@ export class Pool {
     this.#baseTimeoutMs = this.#timeoutMs = timeoutMs
   }
 
-  query<T>(statement: Statement, { isAside, timeoutMs }: QueryOptions = {}): Promise<T[]> {
+  query<T>(statement: Statement, { isAside, isUrgent, timeoutMs }: QueryOptions = {}): Promise<T[]> {
     return (isAside ? this.#asideSlots : this.#slots).run(async () => {
       for (let attempt = 1; ; attempt++) {
         try {
@@ -194,7 +196,7 @@ export class Pool {
           if ((error as PostgresFailure).kind !== 'conflict' || attempt === MAX_CONFLICT_ATTEMPTS) throw error
         }
       }
-    })
+    }, isUrgent)
   }
 
   /** Runs a statement that returns one row, as the call of a procedure does, and returns its column `result`. */

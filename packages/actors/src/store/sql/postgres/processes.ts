@@ -21,7 +21,11 @@ export function postgresProcesses(schema: string, pool: Pool, session: Session):
   return {
     async renew(renewal: Renewal): Promise<Renewed | undefined> {
       if (session.isFormat1) return undefined
-      return await pool.result(`call ${schema}.renew_process($1, $2)`, [JSON.stringify(renewal), PROCESS_RETENTION_MS])
+      return await pool.result(
+        `call ${schema}.renew_process($1, $2)`,
+        [JSON.stringify(renewal), PROCESS_RETENTION_MS],
+        { isUrgent: true },
+      )
     },
     async beats(cluster: string): Promise<Beat[] | undefined> {
       if (session.isFormat1) return undefined

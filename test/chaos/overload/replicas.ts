@@ -8,8 +8,8 @@
 import { setTimeout as sleep } from 'node:timers/promises'
 import { createSystem, type Ref, type TroupeError } from '@troupe/actors'
 import { replicated } from '@troupe/paxos'
-import type { Options, Outcome } from './main.ts'
-import { mill } from './overload-actors.ts'
+import type { Options, Outcome } from '../main.ts'
+import { mill } from '../overload-actors.ts'
 
 /** Steps of a call, and how many clients keep the group busy with such. */
 const HANDLERS = [
@@ -26,7 +26,7 @@ const [MODERATE, REST] = [2_000, 1_000]
 
 const now = (): number => performance.now()
 
-export async function overload({ seconds, signal }: Options): Promise<Outcome> {
+export async function floodReplicas({ seconds, signal }: Options): Promise<Outcome> {
   await using system = await createSystem({ threads: 3 })
   system.on('deadLetter', () => {}) // their askers are told
   const ref = await system.spawn(replicated(mill, { durable: false }))

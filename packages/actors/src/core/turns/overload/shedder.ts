@@ -1,0 +1,130 @@
+// Refuses the asks that are too many for an actor or for its whole thread, and counts all refusals of that thread.
+//
+// Invariants:
+// - Only users' asks are refused, and before their turn. The sender of a tell could not try again.
+// - Nothing here runs until an ask has waited for LONG_WAIT_SHARE of its time.
+import type { Asker } from '../../actors/ask.ts'
+import { readCall, type RoutedCall } from '../../actors/call.ts'
+import { inMessage } from '../../actors/display-names.ts'
+import { JOIN } from '../../behaviors/built-in.ts'
+import type { Protocol } from '../../behaviors/protocol.ts'
+import { isEssential, traitsOf } from '../../behaviors/traits.ts'
+import { MailboxFull, TroupeError } from '../../errors.ts'
+import { ASKED, METHOD_SHIFT } from '../../frames/message.ts'
+import type { Cell } from '../cell.ts'
+import type { TurnThread } from '../thread.ts'
+import type { Turn } from '../turn.ts'
+import { CALM_MS, Congestion, ROUND_MS } from './congestion.ts'
+
+/** What there was too little of: the time of an actor, a thread, a lock, replicas or the store; a door's; or memory. */
+export type Shortage = 'actor' | 'thread' | 'lock' | 'replicas' | 'store' | 'door' | 'memory'
+
+/** The `cause` of a refusal. Unlike a new error code, nodes of all releases pass it on, and answer with 503. */
+export const OVERLOAD = 'overload'
+export const isOverload = (error: unknown): error is TroupeError =>
+  error instanceof TroupeError && error.cause === OVERLOAD
+
+const DANGER_SHARE = 0.75
+/** A caller that retries without a pause would otherwise never leave its thread to the actor. */
+const REFUSAL_DELAY_MS = 5
+/** How long a shortage is reported after the last refusal. */
+const REPORTED_MS = 10_000
+
+export class Shedder {
+  readonly refusals: Partial<Record<Shortage, number>> = {}
+  readonly #core: TurnThread
+  readonly #threadCongestion = new Congestion(DANGER_SHARE)
+  readonly #refused: [Pick<Asker, 'fail'>, TroupeError][] = []
+  /** The asks to actors that wait for the thread, as last counted, less those taken since. */
+  #readyAsks = 0
+  #countedAt = -Infinity
+  #served = 0
+  #latest: Shortage | undefined = undefined
+  #latestAt = -Infinity
+
+  constructor(core: TurnThread) {
+    this.#core = core
+  }
+
+  /** What was short, if a call has been refused in the last few seconds. */
+  get shortage(): Shortage | undefined {
+    return this.#core.platform.now() - this.#latestAt < REPORTED_MS ? this.#latest : undefined
+  }
+  count(shortage: Shortage, refusals = 1): void {
+    this.refusals[shortage] = (this.refusals[shortage] ?? 0) + refusals
+    this.#latest = shortage
+    this.#latestAt = this.#core.platform.now()
+  }
+  /** Fails an ask that is in no queue any more. */
+  refuse(asker: Pick<Asker, 'fail'>, shortage: Shortage, makeError: () => TroupeError): void {
+    this.count(shortage)
+    if (this.#refused.push([asker, this.#core.failures.makeThrottled(makeError)]) > 1) return
+    this.#core.later(REFUSAL_DELAY_MS, () => {
+      for (const [refused, error] of this.#refused.splice(0)) refused.fail(error)
+    })
+  }
+
+  /** Judges an ask that has waited long, just before its turn. Returns true if it is refused. */
+  shedsQueued(cell: Cell, { head, from, argument }: Turn): boolean {
+    const asker = from as Asker
+    const { platform, scheduler } = this.#core
+    if (traitsOf(cell.loaded!.protocol)?.internal === true) return false
+    const now = platform.now()
+    const size = cell.mailbox?.count ?? 0
+    const congestion = size === 0 ? undefined : (cell.ensureExtra().congestion ??= new Congestion(DANGER_SHARE))
+    const isActorBehind = congestion?.refusesQueued(asker, now, size, cell.turns) === true
+    const isThreadBehind = this.#threadCongestion.refusesQueued(asker, now, this.#takeReadyAsk(now), this.#served)
+    if (isActorBehind || isThreadBehind) scheduler.exactUntil = now + CALM_MS
+    if (asker.until <= now || asker.settled) return false
+    const shortage = isActorBehind ? 'actor' : 'thread'
+    if ((isActorBehind || isThreadBehind) && this.#sheds(cell, head, asker, argument, shortage)) return true
+    this.#served = (this.#served + 1) | 0
+    return false
+  }
+  /** Judges a message for a mailbox in which asks have waited long. Returns true if it is refused. */
+  shedsArriving(cell: Cell, head: number, asker: Asker, argument: unknown): boolean {
+    const [extra, size] = [cell.extra!, cell.mailbox!.count]
+    const congestion = extra.congestion!
+    const now = this.#core.platform.now()
+    if (size === 0 && !congestion.shedding.isOn(now)) extra.congestion = undefined
+    if ((head & ASKED) === 0 || !congestion.refusesArriving(asker, now, size, cell.turns)) return false
+    return this.#sheds(cell, head, asker, argument, 'actor')
+  }
+
+  /** Returns how many other asks wait for the thread. They are spread over many mailboxes, so this counts seldom. */
+  #takeReadyAsk(now: number): number {
+    const { scheduler } = this.#core
+    if (scheduler.ready === 0) return (this.#readyAsks = 0)
+    if (now - this.#countedAt < ROUND_MS) return (this.#readyAsks = Math.max(1, this.#readyAsks - 1))
+    this.#countedAt = now
+    this.#readyAsks = 0
+    for (const { mailbox } of scheduler.waiting()) this.#readyAsks += mailbox?.asks ?? 0
+    return this.#readyAsks
+  }
+
+  #sheds(cell: Cell, head: number, asker: Asker, argument: unknown, shortage: 'actor' | 'thread'): boolean {
+    const call = refusableCall(cell, head, asker, argument)
+    if (call === undefined) return false
+    const { id } = cell.address
+    const text = `${inMessage(id, call.handler)}: the ${shortage} is overloaded; try again later`
+    this.refuse(asker, shortage, () => new MailboxFull(text, { actor: id, method: call.handler, cause: OVERLOAD }))
+    return true
+  }
+}
+
+/** Returns the call in an actor's message, if it may be refused. */
+export function refusableCall(cell: Cell, head: number, asker: Asker, argument: unknown): RoutedCall | undefined {
+  const { loaded, extra, address } = cell
+  const method = loaded?.methods[head >> METHOD_SHIFT]
+  if (method === undefined || traitsOf(loaded!.protocol)?.internal === true) return undefined
+  const call = readCall(method.name, Array.isArray(argument) ? argument : [])
+  return isRefusable(loaded!.protocol, extra?.as?.id ?? address.id, call, asker) ? call : undefined
+}
+
+/** False for a call to the actor `id` that continues work of Troupe's, or keeps a lease. */
+export function isRefusable(protocol: Protocol, id: string, { handler, args, key }: RoutedCall, asker: Asker): boolean {
+  // A transaction has begun once it holds its first actor.
+  if (handler === JOIN) return (args[0] as readonly string[] | undefined)?.[0] === id
+  if (handler === '' || handler.startsWith('~') || (key?.isTell === true && asker.sender !== undefined)) return false
+  return !isEssential(protocol, handler)
+}

@@ -1,0 +1,14 @@
+// Lets the proxy of a replicated group, which sheds load by itself, spare leases and show its refusals to operators.
+import { isEssential } from '../../core/behaviors/traits.ts'
+import { receiver, type Sends } from '../host.ts'
+
+/** In a group's proxy: true if its actor has declared the handler `essential`, so that overload must not refuse it. */
+export function isEssentialHandler(ctx: Sends, handler: string): boolean {
+  const protocol = receiver(ctx).cell?.extra?.group?.refsProtocol
+  return protocol !== undefined && isEssential(protocol, handler)
+}
+
+/** In a group's proxy: adds a call that was too many for its replicas to the metrics and the dashboard. */
+export function countRefusal(ctx: Sends): void {
+  receiver(ctx).core.shedder.count('replicas')
+}

@@ -1,0 +1,91 @@
+// Sheds the handlers that wait too long for something which a package hands out in order, such as a lock. Otherwise
+// each would get it just as its own caller leaves.
+//
+// Invariant: a line has the waiters of one thread, and exists only while it has some or sheds.
+import type { AnyRef } from '../../api/ref.ts'
+import type { ActorRef } from '../../core/actors/ref.ts'
+import { MailboxFull } from '../../core/errors.ts'
+import type { Cell } from '../../core/turns/cell.ts'
+import { CALM_MS, Congestion, type Waiter } from '../../core/turns/overload/congestion.ts'
+import { OVERLOAD } from '../../core/turns/overload/shedder.ts'
+import type { TurnThread } from '../../core/turns/thread.ts'
+
+const DANGER_SHARE = 0.6
+
+/** A handler's place in a line: the result of `joinLine`. */
+export interface PlaceInLine {
+  /** True if the line is too long to join. `onRefused` is called soon. */
+  readonly isRefused: boolean
+  /** Call it once, when the wait has ended in any way. */
+  leave(isServed: boolean): void
+}
+interface LineWaiter extends Waiter {
+  fail(error: Error): void
+}
+
+/** By thread, then by server and name. */
+const lines = new WeakMap<TurnThread, Map<string, Line>>()
+
+/**
+ * Notes that the running handler waits for the lock `name` at `server`, a ref of its actor. Under overload, `onRefused`
+ * gets the error with which it must give up. Returns undefined if no caller with a deadline waits for the handler.
+ */
+export function joinLine(server: AnyRef, name: string, onRefused: (error: Error) => void): PlaceInLine | undefined {
+  const { owner, limits } = server as unknown as Partial<ActorRef>
+  const asker = limits?.lasting === true ? undefined : owner?.current?.asker
+  if (asker === undefined || asker.until === Infinity) return undefined
+  const { core } = owner as Cell
+  const ofThread = lines.get(core) ?? new Map<string, Line>()
+  const id = `${server.id} ${name}`
+  const line = ofThread.get(id) ?? new Line(core, name, () => ofThread.delete(id))
+  lines.set(core, ofThread.set(id, line))
+  return line.join({ startedAt: core.platform.now(), until: asker.until, sender: asker.sender, fail: onRefused })
+}
+
+class Line {
+  readonly #core: TurnThread
+  readonly #name: string
+  readonly #onEmpty: () => void
+  readonly #waiters = new Set<LineWaiter>()
+  #congestion: Congestion | undefined = undefined
+  #served = 0
+  #cancelEnd: (() => void) | undefined = undefined
+
+  constructor(core: TurnThread, name: string, onEmpty: () => void) {
+    this.#core = core
+    this.#name = name
+    this.#onEmpty = onEmpty
+  }
+
+  join(waiter: LineWaiter): PlaceInLine {
+    const waiters = this.#waiters
+    const isRefused = this.#congestion?.refusesArriving(waiter, waiter.startedAt, waiters.size, this.#served) === true
+    if (isRefused) this.#refuse(waiter)
+    else waiters.add(waiter)
+    return { isRefused, leave: isServed => this.#leave(waiter, isServed) }
+  }
+
+  #leave(waiter: LineWaiter, isServed: boolean): void {
+    const waiters = this.#waiters
+    if (!waiters.delete(waiter)) return
+    if (waiters.size === 0) return this.#endWhenCalm()
+    if (isServed) this.#served = (this.#served + 1) | 0
+    const congestion = (this.#congestion ??= new Congestion(DANGER_SHARE))
+    const now = this.#core.platform.now()
+    for (const oldest of waiters) {
+      if (!congestion.refusesQueued(oldest, now, waiters.size - 1, this.#served)) return
+      waiters.delete(oldest)
+      this.#refuse(oldest)
+    }
+  }
+  #endWhenCalm(): void {
+    this.#cancelEnd?.()
+    if (this.#waiters.size > 0) return
+    if (this.#congestion?.shedding.isOn(this.#core.platform.now()) !== true) return this.#onEmpty()
+    this.#cancelEnd = this.#core.later(CALM_MS, () => this.#endWhenCalm())
+  }
+  #refuse(waiter: LineWaiter): void {
+    const text = `lock '${this.#name}' is overloaded: more handlers wait than can get it in time; try again later`
+    this.#core.shedder.refuse(waiter, 'lock', () => new MailboxFull(text, { cause: OVERLOAD }))
+  }
+}

@@ -1,0 +1,136 @@
+// Holds new work back while the store is behind, and lets it go on at the store's pace. An ask can expire or be refused
+// here at no cost, whereas the commit of a turn that has run must be stored.
+//
+//   router ─▶ mailbox ─▶ gate ─▶ claim ─▶ turn ─▶ commit
+//
+// Invariants:
+// - Entrants pass in order.
+// - While the store is silent, they wait for it, and none is refused.
+import type { Asker } from '../../core/actors/ask.ts'
+import { type ActorId, TroupeError } from '../../core/errors.ts'
+import { CALM_MS, Congestion, ROUND_MS, type Waiter } from '../../core/turns/overload/congestion.ts'
+import { OVERLOAD } from '../../core/turns/overload/shedder.ts'
+import type { StoreClient } from '../../store/client.ts'
+import type { StoringThread } from '../thread.ts'
+import { StoreWindow } from './store-window.ts'
+
+const TICK_MS = 10
+/** An ask needs the rest of its time for several trips to the store. */
+const DANGER_SHARE = 0.5
+/**
+ * How fast entrants pass, as a multiple of the store's rate. A handler may await before its commit, so room in the window
+ * is no sufficient limit. A few pass without room, or background work would keep all asks out.
+ */
+const PACE = { withRoom: 2, withoutRoom: 0.1 }
+/** How much the window grows in a tick if the entrants that have passed leave the store idle. */
+const IDLE_GROWTH = 1.05
+
+/** What waits at the gate: a key with its mailbox, or a transaction. */
+export interface Entrant {
+  /** How many passes it needs after the next one. */
+  readonly furtherPasses: number
+  /** Drops its oldest asks while they have ended or are too many. Returns the next one that needs a pass. */
+  oldest(isTooMany: (waiter: Waiter) => boolean): Waiter | undefined
+  /** Its wait is over. It has no pass if no ask is left that needs one. */
+  leave(hasPass: boolean): void
+}
+
+export class StoreGate {
+  /** While false, nothing waits. It is no getter, as each turn reads it. */
+  isActive = false
+  readonly #core: StoringThread
+  readonly #queue: StoreClient['queue']
+  readonly #window: StoreWindow
+  readonly #congestion = new Congestion(DANGER_SHARE)
+  readonly #waiting = new Set<Entrant>()
+  /** How many more entrants may pass before the next tick. */
+  #credit = 0
+  #passed = 0
+  #furtherPasses = 0
+  #countedAt = 0
+  #tickedAt = 0
+  #neededAt = 0
+
+  constructor(core: StoringThread, { queue }: StoreClient) {
+    this.#core = core
+    this.#queue = queue
+    this.#window = queue.observer = new StoreWindow(core.platform, queue, () => this.#activate())
+  }
+
+  get isShedding(): boolean {
+    return this.#window.isContended && !this.#window.isSilent
+  }
+  has(entrant: Entrant): boolean {
+    return this.#waiting.has(entrant)
+  }
+  /** True if an ask that arrives now would wait too long. */
+  isFullFor(waiter: Waiter): boolean {
+    return (
+      this.isShedding && this.#congestion.refusesArriving(waiter, this.#core.platform.now(), this.#size, this.#passed)
+    )
+  }
+  /** Returns true if the entrant gets a pass at once. Otherwise it waits for its `leave`. */
+  enter(entrant: Entrant): boolean {
+    const isFree = this.#waiting.size === 0 && this.#credit >= 1
+    if (isFree) this.#pass()
+    else this.#waiting.add(entrant)
+    return isFree
+  }
+  refuse(asker: Asker, actor: ActorId): void {
+    const text = `${actor}: the call is not stored: the store is overloaded; try again later`
+    this.#core.shedder.refuse(asker, 'store', () => new TroupeError('not-stored', text, { actor, cause: OVERLOAD }))
+  }
+
+  get #size(): number {
+    return this.#waiting.size === 0 ? 0 : this.#waiting.size + this.#furtherPasses
+  }
+  #countPasses(now: number): void {
+    this.#countedAt = now
+    this.#furtherPasses = this.#waiting.values().reduce((sum, entrant) => sum + entrant.furtherPasses, 0)
+  }
+
+  #activate(): void {
+    this.#neededAt = this.#core.platform.now()
+    if (this.isActive) return
+    this.isActive = true
+    this.#credit = 0
+    this.#tickedAt = this.#neededAt
+    this.#core.later(TICK_MS, this.#tick)
+  }
+
+  readonly #tick = (): void => {
+    const now = this.#core.platform.now()
+    const window = this.#window
+    const { size } = this.#queue
+    if (this.#waiting.size > 0) this.#neededAt = now
+    if (this.#waiting.size > 0 && size === 0) window.limit *= IDLE_GROWTH
+    window.isContended = this.#congestion.shedding.isOn(now)
+    const [rate, room] = [window.limit / window.targetMs, window.limit - size]
+    const earned = rate * (now - this.#tickedAt) * PACE[room > 0 ? 'withRoom' : 'withoutRoom']
+    this.#credit = window.isSilent ? 0 : Math.min(this.#credit + earned, Math.max(room, 1 + earned))
+    this.#tickedAt = now
+    if (now - this.#countedAt >= ROUND_MS) this.#countPasses(now)
+    this.#release(now, room > 0 ? 0 : size / rate)
+    this.isActive = window.isContended || now - this.#neededAt < CALM_MS
+    if (this.isActive) this.#core.later(TICK_MS, this.#tick)
+  }
+
+  /** `backlogMs` is how long the store needs for what it has. */
+  #release(now: number, backlogMs: number): void {
+    const isTooMany = (waiter: Waiter): boolean =>
+      !this.#window.isSilent && this.#congestion.refusesQueued(waiter, now, this.#size - 1, this.#passed)
+    for (const entrant of this.#waiting) {
+      const waiter = entrant.oldest(isTooMany)
+      const needsPass = waiter !== undefined
+      const mustWait = needsPass && (this.#credit < 1 || waiter.until - now < backlogMs)
+      if (mustWait && !this.#core.phase.isStopping) return
+      this.#waiting.delete(entrant)
+      if (needsPass) this.#pass()
+      entrant.leave(needsPass)
+    }
+  }
+  #pass(): void {
+    this.#credit--
+    this.#passed = (this.#passed + 1) | 0
+  }
+}

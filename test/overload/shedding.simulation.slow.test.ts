@@ -1,0 +1,178 @@
+// What is refused under overload, and what never is. table.simulation.long.test.ts has all hosts.
+import { behavior, type TroupeError } from '@troupe/actors'
+import { declareTraits } from '@troupe/actors/hosting'
+import { anyone, door, gateway } from '@troupe/actors/http'
+import { persistent } from '@troupe/actors/persistent'
+import { simulate, type Simulation } from '@troupe/actors/testing'
+import { replicated } from '@troupe/paxos'
+import { sharded } from '@troupe/ring'
+import { describe, expect, test } from 'vitest'
+import { receiver } from '../../packages/actors/src/hosting/host.ts'
+import { block, computer, errand, relay, tally, waiter, WORK_MS } from './actors.ts'
+import { offer } from './load.ts'
+import { OPTIONS, runCell, throttleStore } from './simulated.ts'
+
+/** Calls per ms. */
+const CAPACITY = 1 / WORK_MS
+const REFUSED = 'mailbox-full, ran: no'
+
+export const lessor = behavior(import.meta, {
+  name: 'lessor',
+  state: () => ({}),
+  handlers: { work: ctx => block(ctx.self, WORK_MS), renew: () => {}, stall: (ctx, ms: number) => block(ctx.self, ms) },
+})
+declareTraits(lessor, { essential: ['renew'] })
+
+function run(body: (sim: Simulation) => Promise<void>, threads = 1): Promise<void> {
+  return simulate(1, sim => body(sim.on('storeChanged', () => {})), { ...OPTIONS, threads })
+}
+const outcome = (call: Promise<unknown>): Promise<string> =>
+  call.then(
+    () => 'ok',
+    ({ code, ran }: TroupeError) => `${code}, ran: ${ran}`,
+  )
+async function outcomes(sim: Simulation, rate: number, ms: number, call: (key: string) => Promise<unknown>) {
+  let next = 0
+  return await Promise.all(await offer(sim, rate, ms, () => outcome(call(`${next++}`))))
+}
+const kinds = (all: readonly string[]): string[] => [...new Set(all)].sort()
+
+test.each([
+  ['stored-hot', 'door'],
+  ['sharded-cold', 'ref'],
+  ['lock', 'door'],
+  ['transaction-cold', 'ref'],
+])('%s by %s keeps answering at three times its capacity', async (name, way) => {
+  expect(await runCell(name, way, 3)).toEqual([])
+})
+
+describe('nothing is refused', () => {
+  test.each([
+    [48, 100],
+    [3, 2_300],
+    [1.2, 22_000],
+  ])('if %d times the capacity for %d ms just fit their deadlines', (times, ms) =>
+    run(async sim => {
+      const [one, many] = [await sim.spawn(waiter), await sim.spawn(sharded(computer))]
+      const stored = await sim.spawn(sharded(persistent(tally)))
+      await stored.at('first').ask.work()
+      throttleStore(sim)
+      expect(kinds(await outcomes(sim, times * CAPACITY, ms, () => one.ask.work()))).toEqual(['ok'])
+      expect(kinds(await outcomes(sim, times * CAPACITY, ms, key => many.at(key).ask.work()))).toEqual(['ok'])
+      expect(kinds(await outcomes(sim, times * 0.05, ms, key => stored.at(key).ask.work()))).toEqual(['ok'])
+    }),
+  )
+
+  test.each([1_500, 4_000, 7_000])('after a stall of %d ms', ms =>
+    run(async sim => {
+      const [one, many] = [await sim.spawn(waiter), await sim.spawn(sharded(persistent(tally)))]
+      const staller = await sim.spawn(lessor)
+      const calls = [
+        outcomes(sim, 0.8 * CAPACITY, 12_000, () => one.ask.work()),
+        outcomes(sim, 0.05, 12_000, key => many.at(key).ask.work()),
+      ]
+      await sim.sleep(1_000)
+      staller.tell.stall(ms)
+      expect(kinds((await Promise.all(calls)).flat())).toEqual(ms < 5_000 ? ['ok'] : ['expired, ran: unknown', 'ok'])
+    }),
+  )
+
+  test('if quick calls wait behind slow ones', () =>
+    run(async sim => {
+      const one = await sim.spawn(waiter)
+      const slow = Array.from({ length: 90 }, () => outcome(one.ask.work()))
+      const quick = await outcomes(sim, 0.2, 6_000, () => one.ask.calls())
+      expect(kinds([...quick, ...(await Promise.all(slow))])).toEqual(['ok'])
+    }))
+
+  test.each([150, 400, 1_000])('if the store suddenly takes %d ms for any batch', ms =>
+    run(async sim => {
+      const many = await sim.spawn(sharded(persistent(tally)))
+      const calls = outcomes(sim, 0.1, 12_000, key => many.at(key).ask.work())
+      await sim.sleep(1_000)
+      sim.store.delay = ms
+      expect(kinds(await calls)).toEqual(['ok'])
+    }),
+  )
+})
+
+describe('in a flood', () => {
+  test('tells, patient asks and the asks of actors are served, no refused call runs, and each is counted', () =>
+    run(async sim => {
+      const one = await sim.spawn(waiter)
+      const relays = await sim.spawn(sharded(relay, { init: one }))
+      const [flooding, ...spared] = await Promise.all([
+        outcomes(sim, 10 * CAPACITY, 9_000, () => one.ask.work()),
+        outcomes(sim, CAPACITY / 5, 9_000, key => relays.at(key).ask.work()),
+        outcomes(sim, CAPACITY / 10, 9_000, () => one.with({ deadline: 30_000 }).ask.work()),
+        outcomes(sim, CAPACITY / 10, 9_000, async () => one.tell.work()),
+      ])
+      const refused = flooding.filter(kind => kind === REFUSED).length
+      expect([kinds(flooding), kinds(spared.flat())]).toEqual([[REFUSED, 'ok'], ['ok']])
+      expect(await one.ask.calls()).toBe(flooding.length - refused + spared.flat().length)
+      expect(receiver(sim).core.shedder).toMatchObject({ refusals: { actor: refused }, shortage: 'actor' })
+    }, 0))
+
+  test('a handler that passes a refusal on keeps its state', () =>
+    run(async sim => {
+      const relays = await sim.spawn(sharded(relay, { init: await sim.spawn(waiter) }))
+      const all = await outcomes(
+        sim.on('fault', () => {}),
+        3 * CAPACITY,
+        10_000,
+        key => relays.at(key).ask.work(),
+      )
+      expect(await relays.at(`${all.lastIndexOf('mailbox-full, ran: unknown')}`).ask.calls()).toBe(1)
+    }))
+
+  test('callers that retry without a pause leave the actor its thread', () =>
+    run(async sim => {
+      const one = await sim.spawn(waiter)
+      const flooding = outcomes(sim, 10 * CAPACITY, 6_000, () => one.ask.work())
+      await sim.sleep(4_500)
+      let attempts = 1
+      while ((await outcome(one.ask.work())) !== 'ok' && attempts < 1_000) attempts++
+      expect(attempts).toSatisfy((count: number) => count > 1 && count < 1_000)
+      await flooding
+    }, 0))
+
+  test.each([
+    ['plain', lessor, 0],
+    ['replicated', replicated(lessor, { durable: false }), 3],
+  ])('a %s actor renews its leases', (_, hosted, threads) =>
+    run(async sim => {
+      const one = await sim.spawn(hosted)
+      const [flooding, renewals] = await Promise.all([
+        outcomes(sim, 3 * CAPACITY, 10_000, () => one.ask.work()),
+        outcomes(sim, 0.002, 10_000, () => one.ask.renew()),
+      ])
+      expect(kinds(flooding).join()).toMatch(/(mailbox-full|group-refused), ran: no/)
+      expect(kinds(renewals)).toEqual(['ok'])
+    }, threads),
+  )
+
+  test('each workflow that has started comes to its end', () =>
+    run(async sim => {
+      const errands = await sim.spawn(sharded(errand))
+      throttleStore(sim)
+      const starts = await outcomes(sim, 0.2, 5_000, key => errands.at(key).ask.start())
+      expect(starts).toContain('not-stored, ran: no')
+      for (const [key, kind] of starts.entries())
+        if (kind === 'ok') expect(await errands.at(`${key}`).ask.result()).toBe('done')
+    }))
+
+  test.each([3, 10])('of %d times the capacity, a caller that hangs up after a second still gets answers', times =>
+    run(async sim => {
+      const api = gateway(sim, { one: door(await sim.spawn(waiter), { calls: ['work'], allow: anyone }) })
+      const call = async (): Promise<boolean> => {
+        const patience = new AbortController()
+        const init = { method: 'POST', headers: { 'content-type': 'application/json' }, signal: patience.signal }
+        void sim.sleep(1_000).then(() => patience.abort())
+        return (await api.fetch(new Request('http://localhost/one/work', init))).ok && !patience.signal.aborted
+      }
+      void (await offer(sim, times * CAPACITY, 7_000, call))
+      const answers = await Promise.all(await offer(sim, times * CAPACITY, 4_000, call))
+      expect(answers.filter(Boolean).length).toBeGreaterThan(0.9 * CAPACITY * 4_000)
+    }),
+  )
+})

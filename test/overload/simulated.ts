@@ -1,0 +1,48 @@
+// Runs one cell of the overload table in virtual time.
+import { simulate, simulateNodes, type Simulation } from '@troupe/actors/testing'
+import { onTestFinished } from 'vitest'
+import { MemoryStore, SimDatabase } from '../../packages/actors/test/fixtures/store-access.ts'
+import { type Caller, capacityOf, checkResponse, flood, missedGoals, requestWithin } from './load.ts'
+import { ROW_MS, serve, SUBJECTS } from './subjects.ts'
+
+export const OPTIONS = { threads: 1, latency: 1, steps: Infinity } as const
+
+/** Makes the database work on one key after another. */
+export function throttleStore(sim: Simulation): void {
+  const original = Object.getOwnPropertyDescriptor(SimDatabase.prototype, 'exchange')!
+  onTestFinished(() => void Object.defineProperty(SimDatabase.prototype, 'exchange', original))
+  let queue = Promise.resolve()
+  SimDatabase.prototype.exchange = async function (batch) {
+    const rows = batch.operations.flatMap(one => [one, ...(('others' in one && one.others) || [])])
+    await (queue = queue.then(() => sim.sleep(rows.length * ROW_MS)))
+    return await MemoryStore.prototype.exchange.call(this, batch)
+  }
+}
+
+/** Resolves with the goals that the cell has missed. */
+export function runCell(name: string, way: string, times: number): Promise<string[]> {
+  const subject = SUBJECTS[name]!
+  const run = async (sim: Simulation, ...others: Simulation[]): Promise<string[]> => {
+    for (const system of [sim, ...others]) system.on('storeChanged', () => {}).on('fault', () => {})
+    const service = await serve(sim, subject)
+    for (const other of others) await subject.open(other)
+    await sim.sleep(5_000)
+    throttleStore(sim)
+    const caller: Caller = () => {
+      const key = service.nextKey()
+      const url = `http://localhost${service.pathOf(key)}`
+      if (way === 'ref') return deadline => service.byRef(key, deadline)
+      return async deadline => {
+        const response = await service.api.fetch(new Request(url, requestWithin(deadline)))
+        checkResponse(response.status, response.headers.has('retry-after'), await response.text())
+      }
+    }
+    const capacity = await capacityOf(sim, caller)
+    await sim.sleep(5_000)
+    const result = await flood(sim, caller, capacity, times)
+    return missedGoals(times, result)
+  }
+  const options = { ...OPTIONS, threads: subject.threads ?? 1 }
+  if (subject.nodes === undefined) return simulate(1, run, options)
+  return simulateNodes(1, cluster => run(cluster.system('a'), cluster.system('b'), cluster.system('c')), options)
+}

@@ -1,0 +1,13 @@
+// Each host keeps answering under a sudden flood, and is back to normal soon. `pnpm chaos overload` runs the same table
+// on real processes.
+import { expect, test } from 'vitest'
+import { GOALS } from './load.ts'
+import { runCell } from './simulated.ts'
+import { SUBJECTS } from './subjects.ts'
+
+for (const name of Object.keys(SUBJECTS))
+  for (const way of ['ref', 'door'])
+    for (const times of GOALS.keys())
+      test(`${name} by ${way} at ${times} times its capacity`, async () => {
+        expect(await runCell(name, way, times)).toEqual([])
+      })
