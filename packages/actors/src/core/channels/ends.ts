@@ -9,7 +9,7 @@ import type { Cell } from '../turns/cell.ts'
 import { type Chan, OVERFLOWS, type Received } from './channel.ts'
 import type { ChannelDescriptor } from './entries.ts'
 import { performWithin } from './limited-wait.ts'
-import type { WaitOptions } from './wait-options.ts'
+import { limitsWait, type WaitOptions } from './wait-options.ts'
 import { NotSendable } from '../errors.ts'
 import type { ChannelReceiver } from './thread.ts'
 import { serializerKey, type Serializer } from '../values/sendable.ts'
@@ -52,8 +52,7 @@ export class Sender extends End {
     if (owner !== undefined) senderOwners.add(owner)
   }
   send(value: unknown, options?: WaitOptions): Promise<unknown> {
-    // A bound `send` may be the callback of `map`, which passes an index.
-    if (typeof options === 'object') return performWithin(this.sending(value), options)
+    if (options !== undefined && limitsWait('send', options)) return performWithin(this.sending(value), options)
     const { chan, owner } = this
     if (chan.core.turnTracker !== undefined) noteSend(chan, owner, value)
     return chan.send(value, owner)
@@ -92,7 +91,8 @@ function noteSend({ core }: Chan, owner: Cell | undefined, value: unknown): void
 
 export class Receiver extends End {
   receive(options?: WaitOptions): Promise<Received> {
-    if (options !== undefined) return performWithin(this.receiving(), options) as Promise<Received>
+    if (options !== undefined && limitsWait('receive', options))
+      return performWithin(this.receiving(), options) as Promise<Received>
     return this.chan.receive(this.owner)
   }
   tryReceive(): Received | undefined {
@@ -138,7 +138,8 @@ export class Channel extends Sender {
     return (this.#receiver ??= new Receiver(this.chan, this.owner))
   }
   receive(options?: WaitOptions): Promise<Received> {
-    if (options !== undefined) return performWithin(this.receiving(), options) as Promise<Received>
+    if (options !== undefined && limitsWait('receive', options))
+      return performWithin(this.receiving(), options) as Promise<Received>
     return this.chan.receive(this.owner)
   }
   tryReceive(): Received | undefined {
