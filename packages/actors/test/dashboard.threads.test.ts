@@ -8,7 +8,7 @@ import { join } from 'node:path'
 import { createSystem, type Events, InvalidCall, type System, SystemClosed } from '@troupe/actors'
 import { connect, type Dashboard, dashboard, inspect, runningDashboards } from '@troupe/actors/dashboard'
 import { anyone, door, gateway } from '@troupe/actors/http'
-import { afterAll, beforeAll, describe, expect, test } from 'vitest'
+import { afterAll, beforeAll, describe, expect, test, vi } from 'vitest'
 import { account } from './fixtures/inspected.ts'
 
 let system: System
@@ -241,8 +241,10 @@ describe('the command line', () => {
     const other = await createSystem({ threads: 0 })
     const { token } = await dashboard(other)
     const found = runningDashboards().find(one => one.token === token)!
+    using warn = vi.spyOn(console, 'warn')
     const following = Array.fromAsync(connect(found).logs()).catch((error: unknown) => error)
     expect(await connect(found).view('about')).toMatchObject({ pid: process.pid })
+    expect(warn).not.toHaveBeenCalled()
     await other.close()
     expect(runningDashboards()).not.toContainEqual(found)
     expect(await following).toMatchObject({ code: 'unreachable' })

@@ -29,9 +29,9 @@ const VIEW_TIMEOUT_MS = 15_000
 
 /** Returns the inspector of the dashboard at a URL. It sends nothing until it is used. */
 export function connect(options: ConnectOptions): Inspector {
-  // A whole dashboard is a valid argument, and has more fields.
-  if (!('close' in Object(options))) warnOfOptions('connect', options, { url: 'string or object', token: 'string' })
   const { url, token } = options
+  // With a token, no option can be misspelt. The argument may then be a whole dashboard, which has more fields.
+  if (typeof token !== 'string') warnOfOptions('connect', options, { url: 'string or object', token: 'string' })
   const base = new URL(url)
   const secret = token ?? new URLSearchParams(base.hash.slice(1)).get('token') ?? ''
   if (!/^[\x21-\x7e]*$/.test(secret))
