@@ -3,7 +3,7 @@
 //   clients that wait for their answers ─▶ a sudden flood ─▶ half of the capacity
 //
 // Invariant: an answer counts only if it comes within the deadline of the first attempt, and during the flood.
-export const DEADLINE_MS = 5_000
+const DEADLINE_MS = 5_000
 /** By the multiple of the capacity that is offered: the share of it that must be answered. */
 export const GOALS: ReadonlyMap<number, number> = new Map([
   [3, 0.8],

@@ -17,6 +17,8 @@ const SPARE_OPERATIONS = 2
 const COMPARED_BATCHES = 4
 const LIGHT_LOAD = 4
 const SAME_LATENCY = 1.15
+/** Behind the queue of other threads, latency is also flat while a thread's own load varies a little. */
+const DIFFERENT_LOAD = 4
 /** The weight that earlier batches keep at each answer. */
 const DECAY = 0.7
 /** A shorter queue is never behind. A longer one is if an answer takes two round trips and LATE_MS. */
@@ -92,7 +94,8 @@ export class StoreWindow implements QueueObserver {
     if (batches.length < COMPARED_BATCHES) return
     const [times, loads] = [batches.map(batch => batch.ms), batches.map(batch => batch.load)]
     const isFlat =
-      Math.max(...times) <= SAME_LATENCY * Math.min(...times) && Math.max(...loads) >= 2 * Math.min(...loads)
+      Math.max(...times) <= SAME_LATENCY * Math.min(...times) &&
+      Math.max(...loads) >= DIFFERENT_LOAD * Math.min(...loads)
     if (isFlat || Math.max(...loads) <= LIGHT_LOAD) this.#roundTripMs = Math.min(...times)
   }
   onFailed(): void {
