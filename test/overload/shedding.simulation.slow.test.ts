@@ -1,8 +1,8 @@
 // What is refused under overload, and what never is. table.simulation.long.test.ts has all hosts.
-import { behavior, type TroupeError } from '@troupe/actors'
+import { behavior, type Ref, type TroupeError } from '@troupe/actors'
 import { declareTraits } from '@troupe/actors/hosting'
 import { anyone, door, gateway } from '@troupe/actors/http'
-import { persistent } from '@troupe/actors/persistent'
+import { persistent, transaction } from '@troupe/actors/persistent'
 import { simulate, type Simulation } from '@troupe/actors/testing'
 import { replicated } from '@troupe/paxos'
 import { sharded } from '@troupe/ring'
@@ -22,6 +22,18 @@ export const lessor = behavior(import.meta, {
   handlers: { work: ctx => block(ctx.self, WORK_MS), renew: () => {}, stall: (ctx, ms: number) => block(ctx.self, ms) },
 })
 declareTraits(lessor, { essential: ['renew'] })
+
+export const till = behavior(import.meta, {
+  name: 'till',
+  state: () => ({ calls: 0 }),
+  handlers: {
+    sell(ctx, order: Ref<typeof tally>, stock: Ref<typeof waiter>) {
+      ctx.state.calls++
+      return transaction(ctx, [order, stock], (_, held) => held.ask.work())
+    },
+    calls: ctx => ctx.state.calls,
+  },
+})
 
 function run(body: (sim: Simulation) => Promise<void>, threads = 1): Promise<void> {
   return simulate(1, sim => body(sim.on('storeChanged', () => {})), { ...OPTIONS, threads })
@@ -124,6 +136,18 @@ describe('in a flood', () => {
       )
       expect(await relays.at(`${all.lastIndexOf('mailbox-full, ran: unknown')}`).ask.calls()).toBe(1)
     }))
+
+  test.each([0, 2])('a handler keeps its state if a hot key turns its transaction away, on %d threads', threads =>
+    run(async sim => {
+      sim.on('fault', () => {})
+      const [tills, orders] = [await sim.spawn(sharded(till)), await sim.spawn(sharded(persistent(tally)))]
+      const stock = (await sim.spawn(sharded(persistent(waiter)))).at('hot')
+      const all = await outcomes(sim, 3 * CAPACITY, 5_000, key => tills.at(key).ask.sell(orders.at(key), stock))
+      expect(kinds(all)).toEqual(['expired, ran: unknown', 'ok'])
+      expect(await Promise.all(all.map((_, key) => tills.at(`${key}`).ask.calls()))).not.toContain(0)
+      expect(receiver(sim).core.shedder.shortage).toBe(threads === 0 ? 'actor' : undefined)
+    }, threads),
+  )
 
   test('callers that retry without a pause leave the actor its thread', () =>
     run(async sim => {

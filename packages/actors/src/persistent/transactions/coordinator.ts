@@ -221,7 +221,8 @@ export class Coordinator {
     if (!(error instanceof Expired)) return Object.assign(error, { ran, message: `${subject}: ${error.message}` })
     const awaited = { joining: this.#awaited, running: 'its function', preparing: 'the store', storing: 'the store' }
     const fate = mayBeStored ? 'it may still be stored' : 'nothing is stored'
-    return new Expired(`${subject}: its time ran out while it waited for ${awaited[this.#phase]}; ${fate}`, { ran })
+    const text = `${subject}: its time ran out while it waited for ${awaited[this.#phase]}; ${fate}`
+    return new Expired(text, { ran, cause: error.cause })
   }
 }
 

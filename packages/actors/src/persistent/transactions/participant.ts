@@ -13,6 +13,7 @@ import { persistence } from '../../core/behaviors/definition.ts'
 import type { Context } from '../../core/context/context.ts'
 import { toRefusal } from '../../core/values/declared-refusals.ts'
 import { Expired, InvalidCall, NotSendable, type TroupeError } from '../../core/errors.ts'
+import { OVERLOAD } from '../../core/turns/overload/shedder.ts'
 import type { Turn } from '../../core/turns/turn.ts'
 import type { Activation } from '../activation.ts'
 import { Dialogue, type Order, type Report } from './dialogue.ts'
@@ -34,8 +35,10 @@ export function takePart(activation: Activation, ctx: Context, key: CallKey, ids
     return ctx.turn!.asker!.fail(new InvalidCall(text, { actor: id }))
   }
   const receipt = key.keepMs === 0 ? null : receipts.take(receiptName(key, JOIN))
-  if (isTooLate(activation, ctx.turn!.asker!))
-    return ctx.turn!.asker!.fail(new Expired(`${id} is too busy to end the transaction in time`))
+  if (isTooLate(activation, ctx.turn!.asker!)) {
+    activation.core.shedder.count('actor')
+    return ctx.turn!.asker!.fail(new Expired(`${id} is too busy to end the transaction in time`, { cause: OVERLOAD }))
+  }
   return mustYield ? undefined : new Participant(activation, ctx, ids).run({ receipt })
 }
 
