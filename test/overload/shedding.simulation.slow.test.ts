@@ -149,6 +149,18 @@ describe('in a flood', () => {
     }, threads),
   )
 
+  test('a handler that passes on the refusal of a replicated actor does not claim that it has not run', () =>
+    run(async sim => {
+      sim.on('fault', () => {})
+      const group = await sim.spawn(replicated(computer, { durable: false }))
+      const relays = await sim.spawn(sharded(relay, { init: group as unknown as Ref<typeof waiter> }))
+      const all = await outcomes(sim, 5 * CAPACITY, 10_000, key => relays.at(key).ask.work())
+      expect(kinds(all).filter(kind => /^(group-refused|no-quorum)/.test(kind))).toEqual([
+        'group-refused, ran: unknown',
+        'no-quorum, ran: unknown',
+      ])
+    }, 4))
+
   test('callers that retry without a pause leave the actor its thread', () =>
     run(async sim => {
       const one = await sim.spawn(waiter)

@@ -4,6 +4,7 @@
 // Invariants:
 // - Only the first resolve or reject counts. A reply to an ask that has already ended is dropped.
 // - If no asker waits for the turn, the thread is -1 and the reply is dropped.
+import { traitsOf } from '../behaviors/traits.ts'
 import { toRefusal } from '../values/declared-refusals.ts'
 import type { RefReceiver } from './ref.ts'
 import type { LiveActor } from './live-actor.ts'
@@ -49,8 +50,21 @@ export class DeferredReply {
       error instanceof TroupeError
         ? error
         : new Refusal('rejected', undefined, { message: error.message, cause: error })
-    reply(this.#owner, this.#core, DeferredReply.parts(this), { error: this.#core.failures.toTroupeError(known) })
+    reply(this.#owner, this.#core, DeferredReply.parts(this), { error: this.#copyForAsker(known) })
     this.#owner?.gaveReply(this.#thread, this.#number)
+  }
+
+  /**
+   * A router's refusal names the router, as if thrown. Otherwise a handler that lets it escape would count as its source,
+   * and report `ran: 'no'` though it has run.
+   */
+  #copyForAsker(error: TroupeError): TroupeError {
+    const { failures } = this.#core
+    const address = this.#owner?.address
+    const isFromRouter = address !== undefined && traitsOf(address.protocol)?.router === true
+    return isFromRouter && error instanceof Refusal && error.ran === 'no'
+      ? failures.refusal(error, address, error.method)
+      : failures.toTroupeError(error)
   }
 
   /**
