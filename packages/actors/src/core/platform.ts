@@ -135,7 +135,7 @@ export interface Platform {
   /** Returns the used fraction of this thread's heap, from 0 to 1. */
   heap(): number
   /** Undefined where memory is unlimited, as in a simulation. */
-  readonly heapGauge?: HeapGauge
+  readonly heapGauge?: HeapGauge | undefined
   /** The overhead of a turn in ms, added to its measured time; 0.0002 by default. */
   readonly turnTime?: number
   emit(event: string, data: unknown): void

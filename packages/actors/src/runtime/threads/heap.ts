@@ -33,7 +33,7 @@ const collections = new FinalizationRegistry<WeakRef<HeapWatcher>>(held => {
   const watcher = held.deref()
   if (watcher === undefined) return
   collections.register({}, held)
-  watcher.onCollected(heapUse().used / heapGauge.bytes)
+  watcher.onCollected(heapUse().used / gauge.bytes)
 })
 
 /**
@@ -43,13 +43,16 @@ const collections = new FinalizationRegistry<WeakRef<HeapWatcher>>(held => {
 function usableBytes(): number {
   const flagged = Number(nodeFlag('max-old-space-size') ?? 0) * 2 ** 20
   const limit = flagged || heapUse().limit
-  if (isMainThread && flagged === 0)
-    return Math.min(MAIN_OLD_SHARE * limit, MAIN_CONTAINER_SHARE * (process.constrainedMemory() || Infinity))
+  if (isMainThread && flagged === 0) {
+    const isChosen = (nodeFlag('max-old-space-size-percentage') ?? nodeFlag('max-heap-size')) !== undefined
+    const container = isChosen ? Infinity : process.constrainedMemory() || Infinity
+    return Math.min(MAIN_OLD_SHARE * limit, MAIN_CONTAINER_SHARE * container)
+  }
   const semiSpace = (getHeapStatistics().heap_size_limit - limit) / 3
   return Math.max(limit / 2, limit - RESERVED_SEMI_SPACES * semiSpace)
 }
 
-export const heapGauge: HeapGauge = {
+const gauge: HeapGauge = {
   bytes: usableBytes(),
   use() {
     const shares = { old: 0, young: 0 }
@@ -60,6 +63,9 @@ export const heapGauge: HeapGauge = {
   collect: () => (collectGarbage ??= exposeGc())?.(),
   watch: watcher => collections.register({}, new WeakRef(watcher)),
 }
+
+/** Bun's heap has no limit. The one that it reports follows its use so far, so a roomy heap would count as full. */
+export const heapGauge: HeapGauge | undefined = 'bun' in process.versions ? undefined : gauge
 
 let collectGarbage: (() => void) | undefined
 /** V8 gives `gc` only to a context that is made while its flag is set. Another thread may clear the flag meanwhile. */
