@@ -56,3 +56,18 @@ test('builds that stay side by side are reported once, with the constant', () =>
     }
     expect(processes.problems).toEqual([expect.stringContaining('the same values of large')])
   }))
+
+test('an answer that is incomplete as other values keep writing names their variables', () =>
+  withProcesses(async processes => {
+    const [writer, reader] = [await start(processes, 7), await start(processes, 3)]
+    const reasons: (string | undefined)[] = []
+    const write = async (): Promise<void> => {
+      for (let total = 1; total <= 50; total++) await writer.orders.at('a').ask.set(total)
+    }
+    const query = async (): Promise<void> => {
+      while (reasons.length < 50) reasons.push((await countKeys(reader.orders)).incomplete?.why)
+    }
+    await writer.orders.at('a').ask.set(100)
+    await Promise.all([write(), query()])
+    expect(reasons).toContainEqual(expect.stringContaining('the same values of large'))
+  }))

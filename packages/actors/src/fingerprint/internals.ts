@@ -13,7 +13,7 @@ export class Internals {
   readonly #boxId: string | undefined
   readonly #cache = new Map<object, ReadonlyMap<string, unknown>>()
 
-  /** Throws if Node.js was built without the inspector, or its permissions forbid it. */
+  /** Throws on Bun and Deno, if Node.js was built without the inspector, or its permissions forbid it. */
   constructor() {
     this.#session = new (process.getBuiltinModule('node:inspector').Session)()
     this.#session.connect()
@@ -22,6 +22,9 @@ export class Internals {
     Reflect.set(global, GLOBAL_NAME, this.#box)
     try {
       this.#boxId = this.#post('evaluate', { expression: `globalThis['${GLOBAL_NAME}']` }).result.objectId
+    } catch (error) {
+      this.close()
+      throw error
     } finally {
       Reflect.deleteProperty(global, GLOBAL_NAME)
     }
@@ -71,6 +74,7 @@ export class Internals {
     let outcome: unknown
     this.#session.post(`Runtime.${method}`, parameters, (error, answer) => (outcome = error ?? answer))
     if (outcome instanceof Error) throw outcome
+    if (outcome === undefined) throw new Error('this runtime lacks the inspector of Node.js')
     return outcome as T
   }
 }

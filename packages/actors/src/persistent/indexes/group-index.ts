@@ -145,6 +145,13 @@ export class GroupIndex {
     )
   }
 
+  /** A thread with other values, such as the time at which it loaded a module, leaves each key that it writes stale. */
+  #staleKeysAdvice(): string {
+    const variables = this.#indexer?.variables ?? []
+    if (variables.length === 0) return ''
+    return `. If this recurs, give all threads and processes the same values of ${variables.join(', ')}`
+  }
+
   async #answer<T>(
     ifComplete: (definition: string) => Promise<T | null>,
     query: () => Promise<T>,
@@ -153,7 +160,7 @@ export class GroupIndex {
     const incomplete = this.#incompleteOf(status)
     const answer = incomplete ? null : await ifComplete(status!.definition)
     if (answer !== null) return [answer, undefined]
-    const why = `the index of '${this.#group}' has just been written by other code, or by an import`
+    const why = `the index of '${this.#group}' has just been written by other code, or by an import${this.#staleKeysAdvice()}`
     return [await query(), incomplete ?? { remaining: 1, failed: 0, why }]
   }
 
@@ -180,7 +187,8 @@ export class GroupIndex {
     const expected = this.#indexer?.definition ?? definition
     if (this.#spawned ? definition !== expected : !definition.startsWith(expected))
       return because('follows the code of another node, as during a deployment')
-    if (remaining > 0) return because(`is being filled in; keys to go: about ${remaining}`)
+    const advice = status.unscanned === 0 && remaining > 0 ? this.#staleKeysAdvice() : ''
+    if (remaining > 0) return because(`is being filled in; keys to go: about ${remaining}${advice}`)
     return failed > 0 ? because(`fails for ${failed === 1 ? '' : `${failed} keys, such as `}${error}`) : undefined
   }
 
