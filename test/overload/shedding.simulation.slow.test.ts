@@ -161,6 +161,17 @@ describe('in a flood', () => {
       ])
     }, 4))
 
+  test('a hot key answers transactions, though its first ones reach it just before their deadline', () =>
+    run(async sim => {
+      const orders = await sim.spawn(sharded(persistent(tally)))
+      const stock = (await sim.spawn(sharded(persistent(waiter)))).at('hot')
+      stock.tell.pause(6_000) // as in a move to another node
+      const all = await outcomes(sim, 2 * CAPACITY, 8_000, key =>
+        transaction(sim, [orders.at(key), stock], (_, held) => held.ask.work()),
+      )
+      expect(all.filter(kind => kind === 'ok').length).toBeGreaterThan(0.8 * CAPACITY * 7_000)
+    }, 0))
+
   test('callers that retry without a pause leave the actor its thread', () =>
     run(async sim => {
       const one = await sim.spawn(waiter)

@@ -24,6 +24,7 @@ import type { Transaction } from '../transaction.ts'
 
 const ABORT: Order = { kind: 'abort' }
 const TIME_MARGIN = 1.25
+const FIRST_ESTIMATE_MS = 50
 
 /** Handles `~join`. `ids` are those of all the transaction's actors. A reply of undefined tells it to queue again. */
 export function takePart(activation: Activation, ctx: Context, key: CallKey, ids: readonly string[]): unknown {
@@ -49,6 +50,16 @@ export function takePart(activation: Activation, ctx: Context, key: CallKey, ids
 function isTooLate({ admission, cell, core }: Activation, { until }: Asker): boolean {
   const neededMs = TIME_MARGIN * Math.min(...(admission.transactionMs ?? [0]))
   return (cell.mailbox?.count ?? 0) > 0 && until - core.platform.now() < neededMs
+}
+
+/**
+ * A transaction that was cut off after `ms` needed at least that long. Otherwise a key that wakes behind a full queue
+ * would never finish one, and never learn which are too late. The estimate at most doubles, as a function may hang.
+ */
+function noteUnfinished({ admission }: Activation, ms: number): void {
+  const latestMs = admission.transactionMs?.[0] ?? 0
+  const limitMs = Math.max(2 * latestMs, FIRST_ESTIMATE_MS)
+  if (TIME_MARGIN * ms > latestMs) admission.transactionMs = [Math.min(ms, limitMs), latestMs]
 }
 
 /** True if a message waits for the actor, in this process or in another one. */
@@ -99,7 +110,7 @@ class Participant implements Asker {
       const startedAt = core.platform.now()
       while (order.kind === 'call') order = await this.#nextOrder(await this.#call(order))
       if (order.kind === 'yield') admission.yielding = cell.mailbox?.count ?? 0
-      if (order.kind !== 'prepare') return
+      if (order.kind !== 'prepare') return noteUnfinished(this.#activation, core.platform.now() - startedAt)
       await this.#commit(order)
       admission.transactionMs = [core.platform.now() - startedAt, admission.transactionMs?.[0] ?? 0]
     } finally {
