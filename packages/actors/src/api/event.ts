@@ -17,6 +17,7 @@ import type { Stop } from '../client/door-types.ts'
 import type { Turn } from './identity.ts'
 import type { AnyRef } from './ref.ts'
 import type { Scope } from './scope.ts'
+import { retryLogOf } from '../core/turns/overload/retry-log.ts'
 
 export type { Stop }
 
@@ -93,10 +94,13 @@ export function event<Data = void>(name: string, options: EventOptions = {}): Ev
     on(system, of, listener) {
       const core = threadOf((system as unknown as { [scopeOwner](): RefReceiver })[scopeOwner]())
       const { feeds } = core
+      const [retries, task, { id }] = [retryLogOf(core), `follow the event '${name}'`, checkRef(of)]
+      let cancelRetry: (() => void) | undefined
       const following = feeds.follow(
         checkRef(of),
         0,
         ({ events }) => {
+          retries.succeeded(task, id)
           const errors: unknown[] = []
           for (const [eventName, data] of events) {
             if (eventName !== name) continue
@@ -111,8 +115,11 @@ export function event<Data = void>(name: string, options: EventOptions = {}): Ev
         },
         error => {
           // A stopped actor emits no more events. Other errors are retried, which also restarts the actor of a key.
-          if (error instanceof ActorStopped) feeds.end(following)
-          else core.later(RETRY_DELAY_MS, () => void following.begin())
+          if (error instanceof ActorStopped) return feeds.end(following)
+          retries.failed(task, error, id)
+          // Renewals fail too, and each would start retries of its own.
+          cancelRetry?.()
+          cancelRetry = core.later(RETRY_DELAY_MS, () => void following.begin())
         },
       )
       void following.begin()

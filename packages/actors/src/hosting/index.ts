@@ -155,7 +155,8 @@ export type {
   InspectedShardTable,
 } from './inspectable.ts'
 export { findOrSpawn } from './nodes/find-or-spawn.ts'
-export { retry, type RetryOptions } from './retry.ts'
+export type { RetryLog } from '../core/turns/overload/retry-log.ts'
+export { retry, retryLog, type RetryOptions } from './retry.ts'
 export { describeUnknownOption } from './unknown-option.ts'
 export { type OuterGroup, ownGroup } from './keys/own-group.ts'
 export type { StoredActor, StoredTimer } from './keys/stored-actor.ts'

@@ -3,6 +3,8 @@
 // Invariant: the pauses are those of `select`, so they run in simulated time, too.
 import { after, select } from '../api/select.ts'
 import { warnOfOptions } from '../client/option-warnings.ts'
+import { type RetryLog, retryLogOf } from '../core/turns/overload/retry-log.ts'
+import { receiver, type Sends } from './host.ts'
 
 /** How often `retry` repeats an attempt, and for how long. */
 export interface RetryOptions {
@@ -33,4 +35,9 @@ export async function retry<T>(
     if (paused >= within) return undefined
     await select({ paused: after(every) }, signal && { signal })
   }
+}
+
+/** Returns the thread's log for work that is retried without a limit. It warns once if a task fails for a minute. */
+export function retryLog(by: Sends): RetryLog {
+  return retryLogOf(receiver(by).core)
 }

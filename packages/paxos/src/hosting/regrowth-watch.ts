@@ -6,7 +6,7 @@
 // - Each node stores the notice, which holds until the next recovery.
 // - A node that comes up later is notified, too.
 import { behavior, type Context, type Timer, TroupeError } from '@troupe/actors'
-import { declareTraits, environmentOf, pinToNode, sites } from '@troupe/actors/hosting'
+import { declareTraits, environmentOf, pinToNode, sites, retryLog } from '@troupe/actors/hosting'
 import { REGROWN } from './storage/data-nodes.ts'
 import { syncDataNodes } from './placement/founding.ts'
 import { statusOf } from './group-status.ts'
@@ -23,6 +23,7 @@ interface State {
 type WatchContext = Context<State, 'check'>
 
 const CHECK_INTERVAL_MS = 250
+const TASK = 'check the replicas of recovered groups'
 
 export const regrowthWatch = behavior(import.meta, {
   name: 'regrowth watch',
@@ -37,8 +38,10 @@ export const regrowthWatch = behavior(import.meta, {
       ctx.cancel(ctx.state.retry)
       try {
         if (await haveAllRegrown(ctx)) return await notifyNodes(ctx)
+        retryLog(ctx).succeeded(TASK)
       } catch (error) {
         if (!(error instanceof TroupeError)) throw error // a node is lost or busy
+        retryLog(ctx).failed(TASK, error)
       }
       ctx.state.retry = ctx.after(CHECK_INTERVAL_MS, 'check')
     },

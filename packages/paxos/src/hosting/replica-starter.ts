@@ -14,6 +14,7 @@ import {
   recoveryRole,
   spawnRoot,
   startsWithNode,
+  retryLog,
 } from '@troupe/actors/hosting'
 import { hasStore } from '../disk/open-store.ts'
 import { startStored } from './group-status.ts'
@@ -66,6 +67,7 @@ const replicaStarter = behavior(import.meta, {
         state.schedule ??= await loadSchedule(ctx)
       } catch (error) {
         if (!(error instanceof TroupeError)) throw error
+        retryLog(ctx).failed('open the stored replicas', error)
         return void ctx.after(nextRetryDelay(state), 'look') // the store cannot be opened yet
       }
       await startDue(ctx, state.schedule)
@@ -102,7 +104,7 @@ async function startDue(ctx: StarterContext, schedule: ScheduledStart[]): Promis
   state.failed.push(...due.filter((_, at) => !started[at]))
 }
 /**
- * Starts a stored replica, and returns false if that should be retried. The registry or the replica logs the reason.
+ * Starts a stored replica, and returns false if that should be retried.
  */
 async function tryStart(ctx: StarterContext, spec: ReplicaSpec): Promise<boolean> {
   try {
@@ -113,8 +115,9 @@ async function tryStart(ctx: StarterContext, spec: ReplicaSpec): Promise<boolean
   } catch (error) {
     // if the behavior is not loaded, retry only for a keyed actor: any other group is started by the program that opens
     // it
-    if (error instanceof BehaviorUnavailable) return spec.options.isKeyed !== true
-    if (error instanceof TroupeError) return false
-    throw error
+    if (error instanceof BehaviorUnavailable && spec.options.isKeyed !== true) return true
+    if (!(error instanceof TroupeError)) throw error
+    retryLog(ctx).failed('start a stored replica', error, spec.group)
+    return false
   }
 }

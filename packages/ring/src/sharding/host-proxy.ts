@@ -31,6 +31,7 @@ import {
   tellOnce,
   withKey,
   writeCall,
+  retryLog,
 } from '@troupe/actors/hosting'
 import { closingError } from './closed.ts'
 import { deferReply } from './deferred-reply.ts'
@@ -128,6 +129,7 @@ async function findHost(ctx: Ctx): Promise<UntypedRef> {
   const isClosing = closing(ctx)
   const proxy = await behaviorNamed(ctx, 'shard gateway')
   const shard = keyed(ctx, proxy, proxy as never, group).at(key) as unknown as UntypedRef
+  const [retries, task] = [retryLog(ctx), `find a key of '${group}'`]
   const host = await retry({ every: RETRY_DELAY_MS, signal: ctx.signal }, async () => {
     try {
       // No deadline: later messages wait for this lookup too, so it must outlive the first ask. Starting the key's
@@ -139,8 +141,10 @@ async function findHost(ctx: Ctx): Promise<UntypedRef> {
       // finds it
       if (!(error instanceof NodeLost || error instanceof ThreadLost || error instanceof Expired || NoShard.is(error)))
         throw error
+      retries.failed(task, error, key)
       return undefined
     }
   })
+  retries.succeeded(task, key)
   return host!
 }

@@ -13,6 +13,7 @@ import {
   type Site,
   sites,
   stopOrphans,
+  retryLog,
 } from '@troupe/actors/hosting'
 import { describeDifference, type GroupWire, nameOnNode } from './group.ts'
 import type { ShardReport } from './shard.ts'
@@ -176,15 +177,18 @@ export const shardCoordinator = behavior(import.meta, {
       state.again = true
       if (state.busy) return
       state.busy = true
+      const [retries, task] = [retryLog(ctx), `place the shards of '${state.group.name}'`]
       try {
         while (state.again) {
           state.again = false
           await reconcile(ctx)
+          retries.succeeded(task)
         }
       } catch (error) {
         // other errors mean that a node is unreachable or down: a membership change follows, or the retry succeeds
-        if (error instanceof Superseded) ctx.stop()
-        else ctx.after(RETRY_DELAY_MS, 'tend')
+        if (error instanceof Superseded) return ctx.stop()
+        retries.failed(task, error)
+        ctx.after(RETRY_DELAY_MS, 'tend')
       } finally {
         state.busy = false
       }

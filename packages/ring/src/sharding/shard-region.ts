@@ -32,6 +32,7 @@ import {
   sites,
   spawnOnWorker,
   spawnRoot,
+  retryLog,
 } from '@troupe/actors/hosting'
 import { deferReply } from './deferred-reply.ts'
 import {
@@ -104,6 +105,7 @@ export const shardRegion = composed<GroupSettings, Behavior<[], State, Handlers>
       /** Joins the group's coordinator, and spawns it first if there is none. */
       async seek(ctx) {
         const group = groupOf(inner, settings)
+        const [retries, task] = [retryLog(ctx), `reach the shard coordinator of '${group.name}'`]
         try {
           const coordinator = await findOrSpawn(
             () => ctx.lookup(shardCoordinator, group.name),
@@ -122,9 +124,12 @@ export const shardRegion = composed<GroupSettings, Behavior<[], State, Handlers>
               state.table,
             )
           if (state.other !== undefined) replyToOpeners(ctx, state.other)
+          retries.succeeded(task)
         } catch (error) {
           // retry: the coordinator or the name registry may just have been lost
-          if (!(error instanceof SystemClosed)) ctx.after(RETRY_DELAY_MS, 'seek')
+          if (error instanceof SystemClosed) return
+          retries.failed(task, error)
+          ctx.after(RETRY_DELAY_MS, 'seek')
         }
       },
       opened: (ctx, wanted, by) => opened(ctx, groupOf(inner, localSettings(ctx, settings)), wanted, by),

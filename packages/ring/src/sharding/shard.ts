@@ -41,6 +41,7 @@ import {
   tellOnce,
   turnAway,
   unpipe,
+  retryLog,
 } from '@troupe/actors/hosting'
 import { hasCheckpoint, passivatable, PASSIVATE, upgradeSavedState } from './passivation.ts'
 import { type KeyedActor, resume, type UntypedRef, whenResumed } from './keys/keyed-actor.ts'
@@ -318,7 +319,12 @@ function pauseSweeps(ctx: Ctx): void {
 }
 async function followLocalIdle(ctx: Ctx, inner: AnyBehavior, settings: GroupSettings): Promise<void> {
   const { state } = ctx
-  const idle = await localIdle(ctx, inner, settings).catch(() => void ctx.after(IDLE_RETRY_MS, 'sweep', ASK_FOR_IDLE))
+  const [retries, task] = [retryLog(ctx), `read this node's idle time for '${settings.group}'`]
+  const idle = await localIdle(ctx, inner, settings).catch((error: unknown) => {
+    retries.failed(task, error)
+    return void ctx.after(IDLE_RETRY_MS, 'sweep', ASK_FOR_IDLE)
+  })
+  if (idle !== undefined) retries.succeeded(task)
   if (idle === undefined || idle === (state.idle ?? settings.idle)) return
   state.idle = idle
   for (const actor of state.live.values()) actor.used = Math.min(actor.used, ctx.now())

@@ -12,6 +12,7 @@ import { WAKE } from '../../core/behaviors/built-in.ts'
 import type { StoreClient } from '../../store/client.ts'
 import type { ActorKey, Page } from '../../store/contract.ts'
 import type { StoringThread } from '../thread.ts'
+import { retryLogOf } from '../../core/turns/overload/retry-log.ts'
 
 /** The pause between two sweeps, on a thread that has spawned a persistent group. */
 const SWEEP_INTERVAL_MS = 250
@@ -91,11 +92,14 @@ export class Sweeper {
 
   async #wake({ group, key }: ActorKey, now: number): Promise<void> {
     const open = this.#openWakes
+    const [retries, task] = [retryLogOf(this.#core), `wake a key of '${group}' for its stored messages`]
     open.set(group, (open.get(group) ?? 0) + 1)
     try {
       await this.#groups.get(group)!.at(key).with({ deadline: WAKE_DEADLINE_MS }).askUnknown(WAKE, [now])
-    } catch {
+      retries.succeeded(task, key)
+    } catch (error) {
       // A later sweep returns the key again.
+      retries.failed(task, error, key)
     }
     open.set(group, open.get(group)! - 1)
   }

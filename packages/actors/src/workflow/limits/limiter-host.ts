@@ -28,6 +28,7 @@ import type { QueueStatus } from './queue.ts'
 import { PAGE_ROWS, type ReadRows } from './row-window.ts'
 import { ALARM, CHECK_PERMIT, GRANTED, LIMIT, LIMIT_DUE, type RunStore } from '../run-store.ts'
 import type { RunKey } from '../status.ts'
+import { retryLogOf } from '../../core/turns/overload/retry-log.ts'
 
 /** The runs whose turn comes within about this time are loaded ahead. It is well below the time that they stay. */
 const PRELOAD_MS = 200
@@ -201,12 +202,19 @@ export class LimiterHost implements LimiterDeps {
       return this.#transact(() => this.handle(request))
     }
     if (keyData.isEnded || keyData.core.phase.isStopping) return
+    const [retries, task] = [retryLogOf(keyData.core), `update a limit of '${keyData.group}'`]
     keyData
       .refTo(keyData.group, keyData.key)
       .askUnknown(LIMIT, [request])
       .then(
-        () => this.#openOffers--,
-        () => keyData.core.later(RETRY_DELAY_MS, () => this.#endOffer(request)),
+        () => {
+          this.#openOffers--
+          retries.succeeded(task, keyData.key)
+        },
+        (error: unknown) => {
+          retries.failed(task, error, keyData.key)
+          keyData.core.later(RETRY_DELAY_MS, () => this.#endOffer(request))
+        },
       )
   }
 
