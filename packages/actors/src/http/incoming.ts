@@ -29,6 +29,8 @@ export interface Incoming {
   header(name: string): string | undefined
   /** Returns a signal that is aborted when the caller disconnects. */
   signal(): AbortSignal
+  /** The same as `signal().aborted`, without the cost of a signal. */
+  readonly hasHungUp: boolean
   /** Builds a Request without a body, for `identify`. Throws Denied if the host, the method or a header is invalid. */
   request(): Request
 }
@@ -82,6 +84,9 @@ export class NodeIncoming implements Incoming {
     if (name === 'host')
       return (value as string | undefined) ?? (this.#request as unknown as Http2ServerRequest).authority
     return Array.isArray(value) ? value.join(', ') : value
+  }
+  get hasHungUp(): boolean {
+    return this.#response?.destroyed === true
   }
   signal(): AbortSignal {
     const disconnected = new AbortController()
@@ -154,6 +159,9 @@ export class WebIncoming implements Incoming {
     if (name === 'host') return this.#request.headers.get('host') ?? new URL(this.#request.url).host
     return this.#request.headers.get(name) ?? undefined
   }
+  get hasHungUp(): boolean {
+    return this.#request.signal.aborted
+  }
   signal(): AbortSignal {
     return this.#request.signal
   }
@@ -221,6 +229,9 @@ export class InnerIncoming implements Incoming {
   }
   header(name: string): string | undefined {
     return this.#headers[name] ?? this.#outer.header(name)
+  }
+  get hasHungUp(): boolean {
+    return this.#signal.aborted
   }
   signal(): AbortSignal {
     return this.#signal

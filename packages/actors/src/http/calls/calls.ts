@@ -19,7 +19,7 @@ import type { Incoming } from '../incoming.ts'
 import { CallKeys } from './keys.ts'
 import { HangUps, MIN_WAITING_CALLS } from '../access/hang-ups.ts'
 import type { Limiter } from '../access/limits.ts'
-import { problemAnswer, SESSION_HEADER } from '../problem.ts'
+import { Denied, problemAnswer, SESSION_HEADER } from '../problem.ts'
 import { deliver } from './tell.ts'
 import type { GatewayThread } from '../thread.ts'
 import { jsonOf, keyOf } from '../values.ts'
@@ -100,6 +100,11 @@ export class Calls {
     const trace = (name: string): string | undefined => incoming.header(name)
     const maxWait = Math.max(handler!.deadlineMs ?? 0, upload === undefined ? MAX_WAIT_MS : UPLOAD_WAIT_MS)
     const deadline = requestedTimeoutOf(incoming, upload === undefined ? DEFAULT_WAIT_MS : maxWait, maxWait)
+    // Only a read is useless without its reply. A write may come from a page that closes, or be repeated with its key.
+    if (handler!.isRead && this.#limiter.waiting >= MIN_WAITING_CALLS && incoming.hasHungUp) {
+      upload?.abandon()
+      throw new Denied(503, 'too-many-calls', 'the caller has hung up while other calls wait', { retryAfter: 1 })
+    }
     const done = this.#limiter.countWaiting()
     let answered: (() => void) | undefined
     try {

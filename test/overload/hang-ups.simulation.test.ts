@@ -1,0 +1,44 @@
+import { behavior } from '@troupe/actors'
+import { anyone, door, gateway } from '@troupe/actors/http'
+import { simulate } from '@troupe/actors/testing'
+import { expect, test } from 'vitest'
+
+let world: { sleep(ms: number): Promise<void> }
+const handled: string[] = []
+export const desk = behavior(import.meta, {
+  name: 'desk',
+  state: () => ({}),
+  handlers: {
+    work: () => world.sleep(500),
+    read: () => handled.push('read'),
+    write: () => handled.push('write'),
+  },
+  options: { read: { readonly: true } },
+})
+
+test('a busy door drops the read of a caller that has hung up, and passes its write on', () =>
+  simulate(
+    1,
+    async sim => {
+      world = sim
+      const doors = { desk: door(await sim.spawn(desk), { reads: ['read'], calls: ['work', 'write'], allow: anyone }) }
+      const api = gateway(sim, doors, { identify: () => sim.sleep(100).then(() => undefined) })
+      const call = (method: string, handler: string, signal: AbortSignal | null = null): Promise<Response> =>
+        api.fetch(
+          new Request(`http://localhost/desk/${handler}`, {
+            method,
+            signal,
+            headers: { 'content-type': 'application/json' },
+          }),
+        )
+      const calls = Array.from({ length: 6 }, () => call('POST', 'work'))
+      await sim.sleep(200)
+      const patience = new AbortController()
+      calls.push(call('GET', 'read'), call('GET', 'read', patience.signal), call('POST', 'write', patience.signal))
+      await sim.sleep(50)
+      patience.abort()
+      await Promise.all(calls)
+      expect(handled.toSorted()).toEqual(['read', 'write'])
+    },
+    { latency: 1 },
+  ))
