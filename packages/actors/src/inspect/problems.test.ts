@@ -119,3 +119,18 @@ test('a node that is down stops being a problem', () => {
   expect(found({ nodes: withLoss })).toEqual(['warning silent-node'])
   expect(found({ nodes: withLoss, longDown: new Set(['b~1']) })).toEqual([])
 })
+
+test.each([
+  ['actor', 'an actor'],
+  ['thread', 'it cannot keep up'],
+  ['offload', 'offloaded'],
+  ['lock', 'a lock'],
+  ['replicas', 'replicated'],
+  ['store', 'the store'],
+  ['door', 'hangs up'],
+  ['memory', 'memory'],
+] as const)('refusals for the reason %s are a problem that names it', (shortage, cause) => {
+  const symptoms = { nodes: { ...nodes, nodes: [{ ...node, threads: [{ ...node.threads[0]!, shortage }] }] } }
+  expect(found(symptoms)).toEqual(['error overload'])
+  expect(JSON.stringify(problems(symptoms))).toMatch(new RegExp(`refuses calls, as [^"]*${cause}`))
+})

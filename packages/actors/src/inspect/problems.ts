@@ -40,6 +40,7 @@ const SHORTAGES = {
     advice: 'Find the longest mailbox, and spread its work over keys or a pool.',
   },
   thread: { cause: 'it cannot keep up', advice: 'Add threads or nodes, or let handlers compute less.' },
+  offload: { cause: 'offloaded functions cannot keep up', advice: 'Add processors or nodes, or run fewer of them.' },
   lock: { cause: 'too many handlers wait for a lock', advice: 'Hold the lock for less time, or split it.' },
   replicas: { cause: 'a replicated actor cannot keep up', advice: 'Shard the actor, or send fewer calls.' },
   door: {

@@ -164,7 +164,7 @@ export interface ThreadRow {
   readonly actors: number
   readonly turnsPerSecond: number
   /** What was short, if the thread has refused calls in the last ten seconds. */
-  readonly shortage?: 'actor' | 'thread' | 'lock' | 'replicas' | 'store' | 'door' | 'memory'
+  readonly shortage?: 'actor' | 'thread' | 'offload' | 'lock' | 'replicas' | 'store' | 'door' | 'memory'
   /** Set while the thread is blocked: for how long, and in which handler if that is known. */
   readonly blocked: { readonly ms: number; readonly actor: string | null; readonly handler: string | null } | null
 }

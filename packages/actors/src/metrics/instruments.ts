@@ -60,7 +60,7 @@ export const instruments = {
     'total',
     '{call}',
     'thread.id, troupe.reason',
-    'Calls that were refused under overload, by what was short: `actor`, `thread`, `lock`, `replicas`, `store`, `door` or `memory`',
+    'Calls that were refused under overload, by what was short: `actor`, `thread`, `offload`, `lock`, `replicas`, `store`, `door` or `memory`',
   ],
   offloadsRunning: ['troupe.offload.running', 'count', '{call}', '', 'Calls of offloaded functions that have a thread'],
   offloadsWaiting: [

@@ -15,7 +15,7 @@ import type { Cell } from '../turns/cell.ts'
 import { InvalidCall, describeValue, TurnEnded } from '../errors.ts'
 import { UserTimer } from '../turns/self-calls.ts'
 import { alreadyForwarded, forward } from '../messaging/forward.ts'
-import { ActorScope, scopeOwner } from './scope.ts'
+import { ActorScope, scopeOwner, scopeTurn } from './scope.ts'
 import { DeferredReply } from '../actors/deferred-reply.ts'
 import { pipe } from './pipe.ts'
 import type { ThreadLocation } from '../peers/thread-ids.ts'
@@ -65,6 +65,9 @@ export class Context extends ActorScope {
   }
   [scopeOwner](): Cell {
     return this.#cell ?? this.#guardedOwner()
+  }
+  override [scopeTurn](): Turn | undefined {
+    return this.#turn ?? this[scopeOwner]().turn
   }
   #guardedOwner(): Cell {
     if (this.#lazy?.move !== undefined) {

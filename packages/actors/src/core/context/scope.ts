@@ -19,6 +19,7 @@ import { go, type Task } from './task.ts'
 import { type ScopeOwner, threadOf } from './thread.ts'
 import type { ThreadLocation } from '../peers/thread-ids.ts'
 import { childLabel, noteOrigin } from '../supervision/standing-work.ts'
+import type { Turn } from '../turns/turn.ts'
 
 type LogLevel = 'info' | 'warn' | 'error'
 
@@ -27,11 +28,14 @@ type LogLevel = 'info' | 'warn' | 'error'
  * throws once that `ctx` is no longer valid.
  */
 export const scopeOwner: unique symbol = Symbol('host')
+/** The key of the method that returns the turn which uses a `ctx`, if any. */
+export const scopeTurn: unique symbol = Symbol('turn')
 
 const NO_OPTIONS: SpawnOptions = {}
 
 abstract class Scope {
   abstract [scopeOwner](): ScopeOwner
+  [scopeTurn]?(): Turn | undefined
 
   channel(options?: { capacity?: number; overflow?: ChannelOverflow }): Channel {
     const by = this[scopeOwner]()
@@ -43,7 +47,13 @@ abstract class Scope {
   run(work: unknown, ...args: unknown[]): Promise<unknown> {
     const by = this[scopeOwner]()
     // Return this exact promise. It is marked as handled, so its actor's end causes no unhandled rejection.
-    return threadOf(by).offloads.run(work, args, by.cell, by.cell?.extra?.transactions?.ownTurn()?.signal)
+    return threadOf(by).offloads.run(
+      work,
+      args,
+      by.cell,
+      by.cell?.extra?.transactions?.ownTurn()?.signal,
+      this[scopeTurn]?.(),
+    )
   }
   async lookup(behavior: BehaviorValue, name: string): Promise<ActorRef | undefined> {
     const by = this[scopeOwner]()

@@ -8,6 +8,7 @@ import type { Cell } from '../turns/cell.ts'
 import type { FailoverThread } from '../failover/thread.ts'
 import type { SpawnCall, Spawning } from './spawn.ts'
 import type { TurnThread } from '../turns/thread.ts'
+import type { Turn } from '../turns/turn.ts'
 
 /**
  * A thread's status as a target for moves and goroutines. `unavailable`: it is the main thread, is starting or retiring,
@@ -25,7 +26,13 @@ export interface ContextThread extends FailoverThread {
   /** Runs functions outside of the actors' threads, for `run` (core/offload/runs.ts). */
   readonly offloads: FailoverThread['offloads'] & {
     /** Starts an offloaded function call. It is cancelled when the incarnation of `owner` ends, or by `signal`. */
-    run(work: unknown, args: readonly unknown[], owner: Cell | undefined, signal?: AbortSignal): Promise<unknown>
+    run(
+      work: unknown,
+      args: readonly unknown[],
+      owner: Cell | undefined,
+      signal?: AbortSignal,
+      turn?: Turn,
+    ): Promise<unknown>
     settled(signal: AbortSignal): Promise<unknown>
   }
   log(cell: Cell, level: string, text: string, data: unknown): void

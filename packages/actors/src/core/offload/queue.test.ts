@@ -19,7 +19,7 @@ function pool(width: number, limits = defaultLimits) {
       return run.promise.finally(() => running.delete(name))
     },
   }
-  const queue = new RunQueue(offloading, limits, undefined as never)
+  const queue = new RunQueue(offloading, limits, undefined as never, undefined as never)
   const add = (name: string, bytes = 0) => queue.add(job(name, bytes))
   const run = (name: string, bytes = 0) => add(name, bytes).outcome
   /** All that can go on has gone on. */

@@ -5,12 +5,20 @@
 // - A run that is cancelled while it waits never starts, and retains nothing.
 // - The queue is limited by count and by copied bytes, but always accepts one run. Transferred bytes do not count,
 //   because they take no additional memory.
+// - Under overload, a run is refused instead of started, and only if somebody waits for it with a deadline.
 import { MailboxFull } from '../errors.ts'
 import type { SharedBytesPost } from './attachments.ts'
 import type { Job, JobOutcome, OnProgress } from './job.ts'
 import type { FrameCodec } from '../platform.ts'
 import type { MailboxSize } from '../transit.ts'
 import type { Resources } from '../resources.ts'
+import { Congestion, type Waiter } from '../turns/overload/congestion.ts'
+import { OVERLOAD } from '../turns/overload/shedder.ts'
+import type { TurnThread } from '../turns/thread.ts'
+import type { Patience } from './patience.ts'
+
+/** The rest of a caller's time is for the function itself. */
+const DANGER_SHARE = 0.5
 
 /** The thread pool that runs blocking or CPU-heavy functions away from the actors' threads. */
 export interface Offloading {
@@ -37,6 +45,8 @@ export class QueuedRun {
   readonly outcome: Promise<JobOutcome>
   /** Aborts the function call while a pool thread executes it; undefined while the call still waits in the queue. */
   abort: AbortController | undefined = undefined
+  /** Set once somebody with a deadline has waited long for the run. */
+  waiter: Waiter | undefined = undefined
   before: QueuedRun | undefined = undefined
   behind: QueuedRun | undefined = undefined
   readonly #queue: RunQueue
@@ -72,13 +82,22 @@ export class RunQueue {
   readonly #resources: Resources
   /** The controllers of finished runs. Making one costs more than the rest of a small run's bookkeeping. */
   readonly #spareControllers: AbortController[] = []
+  readonly #core: TurnThread
+  readonly #congestion = new Congestion(DANGER_SHARE)
+  #completed = 0
   #active = 0
   #count = 0
   #bytes = 0
   #first: QueuedRun | undefined = undefined
   #last: QueuedRun | undefined = undefined
 
-  constructor(offloading: Pick<Offloading, 'width' | 'run'>, limits: MailboxSize, resources: Resources) {
+  constructor(
+    offloading: Pick<Offloading, 'width' | 'run'>,
+    limits: MailboxSize,
+    resources: Resources,
+    core: TurnThread,
+  ) {
+    this.#core = core
     this.#offloading = offloading
     this.#limits = limits
     this.#resources = resources
@@ -105,6 +124,7 @@ export class RunQueue {
     const release = (): void => {
       if (run.isEnded) return
       run.isEnded = true
+      this.#completed = (this.#completed + 1) | 0
       this.#spareControllers.push(abort)
       this.#ended()
     }
@@ -128,10 +148,24 @@ export class RunQueue {
   }
   #ended(): void {
     this.#active--
-    const next = this.#first
-    if (next === undefined) return
-    this.remove(next)
-    this.#start(next)
+    for (let next = this.#first; next !== undefined; next = this.#first) {
+      this.remove(next)
+      if (next.waiter === undefined || !this.#sheds(next, next.waiter)) return this.#start(next)
+    }
+  }
+
+  setPatience(run: QueuedRun, { waitedMs, timeoutMs, hasBegun }: Patience): void {
+    const startedAt = this.#core.platform.now() - waitedMs
+    run.waiter = { startedAt, until: startedAt + timeoutMs, sender: hasBegun || undefined }
+  }
+  #sheds(run: QueuedRun, waiter: Waiter): boolean {
+    const { platform, shedder } = this.#core
+    if (!this.#congestion.refusesQueued(waiter, platform.now(), this.#count, this.#completed)) return false
+    const { name } = run.job
+    const text = `run '${name}': more runs wait for a thread than can end in time; try again later`
+    run.isEnded = true
+    shedder.refuse({ fail: run.reject }, 'offload', () => new MailboxFull(text, { method: name, cause: OVERLOAD }))
+    return true
   }
 
   #enqueue(run: QueuedRun): void {

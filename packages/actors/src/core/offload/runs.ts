@@ -21,6 +21,8 @@ import { checkedOffload } from './offload.ts'
 import { type QueuedRun, RunQueue } from './queue.ts'
 import { resourcesOf } from '../resources.ts'
 import type { OffloadThread } from './thread.ts'
+import type { Turn } from '../turns/turn.ts'
+import { type Patience, watchPatience } from './patience.ts'
 
 /** On thread 0, which owns the pool: the offloaded calls that one other thread has requested. */
 class RemoteCaller {
@@ -53,18 +55,30 @@ export class Offloads {
    * Runs a blocking function on a pool thread. The call is cancelled when the actor `owner` stops or restarts.
    * Arguments marked with `moved()` are transferred at once, whatever the outcome. Rejects with the function's error,
    * NotSendable, MailboxFull, ThreadLost, BehaviorUnavailable, ActorStopped, SystemClosed or InvalidCall.
-   * `signal` cancels the call, too, which then rejects with the signal's reason.
+   * `signal` cancels the call, too, which then rejects with the signal's reason. `turn` has made the call.
    */
-  run(work: unknown, args: readonly unknown[], owner: Cell | undefined, signal?: AbortSignal): Promise<unknown> {
+  run(
+    work: unknown,
+    args: readonly unknown[],
+    owner: Cell | undefined,
+    signal?: AbortSignal,
+    turn?: Turn,
+  ): Promise<unknown> {
     try {
-      const run = this.#begin(work, args, owner, signal)
+      const run = this.#begin(work, args, owner, signal, turn)
       return (run.userPromise = this.#core.noted(run.promise, `run '${run.name}'`))
     } catch (error) {
       return Promise.reject(error)
     }
   }
 
-  #begin(work: unknown, args: readonly unknown[], owner: Cell | undefined, signal: AbortSignal | undefined): Run {
+  #begin(
+    work: unknown,
+    args: readonly unknown[],
+    owner: Cell | undefined,
+    signal: AbortSignal | undefined,
+    turn: Turn | undefined,
+  ): Run {
     const offload = checkedOffload(work)
     const core = this.#core
     if (this.#closed || (core.phase.isStoppingAll && owner === undefined)) throw closedError(offload.name, 'no')
@@ -76,6 +90,14 @@ export class Offloads {
     const job = jobOf(offload, args, core.platform.offloading.codec, listeners)
     const run = new Run(job.name, ++this.#lastNumber, lists, core.failures)
     if (options !== undefined) this.#limit(run, options)
+    if (turn !== undefined || options !== undefined) {
+      const caller = {
+        deadlineMs: options?.deadline ?? Infinity,
+        turn,
+        isProgram: owner === undefined && signal === undefined,
+      }
+      watchPatience(core, run, caller, patience => this.#sendPatience(run, patience))
+    }
     if (listeners.length > 0) this.#listen(run, listeners)
     this.#outcomeOf(run, job).then(
       outcome => {
@@ -134,6 +156,12 @@ export class Offloads {
   progress(number: number, listener: number, value: JobOutcome): Promise<void> | undefined {
     const received = this.#fromFrame(0, value)
     return this.#listening.get(number)?.addProgress(listener, received)
+  }
+
+  #sendPatience({ queued, number }: Run, patience: Patience): void {
+    const core = this.#core
+    if (queued !== undefined) this.#pool.setPatience(queued, patience)
+    else if (!core.peers.hasLost(0)) core.calls.send(0, 'runPatience', [number, patience])
   }
 
   /** Ends the run at its deadline, or when its signal is aborted. */
@@ -217,7 +245,12 @@ export class Offloads {
 
   get #pool(): RunQueue {
     const { platform, limits } = this.#core
-    return (this.#queue ??= new RunQueue(platform.offloading, limits.paced ?? limits, resourcesOf(this.#core)))
+    return (this.#queue ??= new RunQueue(
+      platform.offloading,
+      limits.paced ?? limits,
+      resourcesOf(this.#core),
+      this.#core,
+    ))
   }
 
   /** The numbers of this process's runs that are on a pool thread, and that wait for one. */
@@ -253,6 +286,10 @@ export class Offloads {
       caller.open.delete(number)
       if (delivered !== undefined) await delivered
     }
+  }
+  setPatience(number: number, patience: Patience, from: number): void {
+    const run = this.#remoteCallers.get(from)?.open.get(number)
+    if (run !== undefined) this.#pool.setPatience(run, patience)
   }
   cancel(number: number, from: number): void {
     const caller = this.#remoteCaller(from)

@@ -3,6 +3,7 @@ import type { ContextThread } from '../context/thread.ts'
 import type { Job, JobOutcome } from './job.ts'
 import type { Offloading } from './queue.ts'
 import type { Offloads } from './runs.ts'
+import type { Patience } from './patience.ts'
 
 export interface OffloadThread extends ContextThread {
   readonly core: OffloadThread
@@ -18,5 +19,6 @@ export interface OffloadThread extends ContextThread {
       args: [number: number, listener: number, value: JobOutcome],
     ): Promise<unknown>
     send(thread: 0, operation: 'cancelRun', args: [number: number]): void
+    send(thread: 0, operation: 'runPatience', args: [number: number, patience: Patience]): void
   }
 }

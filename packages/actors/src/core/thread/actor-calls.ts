@@ -41,6 +41,7 @@ import type { Ended } from '../turns/self-calls.ts'
 import { ended, lostWith, watched } from '../supervision/death-watch.ts'
 import type { JobOutcome } from '../offload/job.ts'
 import { checkEndedNodes } from './forgetting.ts'
+import type { Patience } from '../offload/patience.ts'
 
 /** Wraps an address in a ref, so that it can be sent as an argument of a call. */
 const ref = (address: Address): ActorRef => new ActorRef(address, undefined)
@@ -185,6 +186,7 @@ const calls = {
   /** The sender has forgotten these nodes, and needs another answer if it asks about their loss again. */
   forgotNodes: byAll([list('text')], (core, [ids]: [string[]], from) => core.nodes.losses.forgottenBy(from, ids)),
   serialsUsed: byNode((core, [share]: [number]) => core.reportSerials(share)),
+  runPatience: byNode((core, call: [number, Patience], from) => core.offloads.setPatience(...call, from)),
 }
 export type CallName = keyof typeof calls
 export const callNames: readonly string[] = Object.keys(calls)

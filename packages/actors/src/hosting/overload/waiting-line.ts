@@ -25,6 +25,8 @@ interface LineWaiter extends Waiter {
 
 /** By thread, then by server and name. */
 const lines = new WeakMap<TurnThread, Map<string, Line>>()
+/** The result of `askerOf` until the actor's next turn starts, so that a burst of handlers is searched once. */
+const patientAskers = new WeakMap<Cell, { readonly turns: number; readonly asker: Waiter | undefined }>()
 
 /**
  * Notes that the running handler waits for the lock `name` at `server`, a ref of its actor. Under overload, `onRefused`
@@ -32,7 +34,7 @@ const lines = new WeakMap<TurnThread, Map<string, Line>>()
  */
 export function joinLine(server: AnyRef, name: string, onRefused: (error: Error) => void): PlaceInLine | undefined {
   const { owner, limits } = server as unknown as Partial<ActorRef>
-  const asker = limits?.lasting === true ? undefined : owner?.current?.asker
+  const asker = limits?.lasting === true || owner === undefined ? undefined : askerOf(owner as Cell)
   if (asker === undefined || asker.until === Infinity) return undefined
   const { core } = owner as Cell
   const ofThread = lines.get(core) ?? new Map<string, Line>()
@@ -40,6 +42,23 @@ export function joinLine(server: AnyRef, name: string, onRefused: (error: Error)
   const line = ofThread.get(id) ?? new Line(core, name, () => ofThread.delete(id))
   lines.set(core, ofThread.set(id, line))
   return line.join({ startedAt: core.platform.now(), until: asker.until, sender: asker.sender, fail: onRefused })
+}
+
+/**
+ * Returns who waits for the running handler. Among several open turns that is unknown, so it is the most patient of their
+ * askers, and nobody if one of them has none.
+ */
+function askerOf(cell: Cell): Waiter | undefined {
+  const { current, turn, turns } = cell
+  const concurrent = cell.extra?.concurrentTurns
+  if (current !== undefined || !concurrent?.size) return current?.asker
+  const known = patientAskers.get(cell)
+  if (known?.turns === turns) return known.asker
+  const askers = [...concurrent, ...(turn === undefined ? [] : [turn])].map(({ asker }) => asker)
+  const latest = askers.reduce((a, b) => a && b && (a.until > b.until ? a : b))
+  const asker = latest && { startedAt: latest.startedAt, until: latest.until, sender: latest.sender }
+  patientAskers.set(cell, { turns, asker })
+  return asker
 }
 
 class Line {

@@ -16,8 +16,8 @@ import type { TurnThread } from '../thread.ts'
 import type { Turn } from '../turn.ts'
 import { CALM_MS, Congestion, ROUND_MS } from './congestion.ts'
 
-/** What there was too little of: the time of an actor, a thread, a lock, replicas or the store; a door's; or memory. */
-export type Shortage = 'actor' | 'thread' | 'lock' | 'replicas' | 'store' | 'door' | 'memory'
+/** What there was too little of: memory, or the time of one of the others. */
+export type Shortage = 'actor' | 'thread' | 'offload' | 'lock' | 'replicas' | 'store' | 'door' | 'memory'
 
 /** The `cause` of a refusal. Unlike a new error code, nodes of all releases pass it on, and answer with 503. */
 export const OVERLOAD = 'overload'
