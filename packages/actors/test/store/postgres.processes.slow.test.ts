@@ -70,6 +70,25 @@ describe.skipIf(!hasPostgres)('the store in PostgreSQL', () => {
   const asApp = (password = 'secret%2Fword'): string => server.url.replace('postgres@', `app:${password}@`)
   const startProxy = (): Promise<TcpProxy> => proxyTo(server.port)
 
+  test('the renewal of a lease goes before a backlog of statements', async () => {
+    const store = await open(server.url)
+    let answered = 0
+    const backlog = Array.from({ length: 200 }, () => store.processes.beats('c').then(() => answered++))
+    await backlog[0]
+    await store.processes.renew({
+      id: 'p',
+      cluster: 'c',
+      pid: '1',
+      beat: 1,
+      isAlone: true,
+      now: Date.now(),
+      remove: [],
+    })
+    const answeredBefore = answered
+    await Promise.all(backlog)
+    expect(answeredBefore).toBeLessThan(100)
+  })
+
   describe('directly, in a database that sorts by language', () => {
     let store: StateStore
     beforeAll(async () => {
