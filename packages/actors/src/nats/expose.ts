@@ -233,6 +233,9 @@ class NatsIncoming implements Incoming {
     return this.#headers[name]
   }
   /** Returns a signal that never aborts, because NATS does not report that a caller has left. */
+  get hasHungUp(): boolean {
+    return false
+  }
   signal(): AbortSignal {
     return new AbortController().signal
   }

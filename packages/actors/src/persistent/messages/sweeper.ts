@@ -13,6 +13,7 @@ import type { StoreClient } from '../../store/client.ts'
 import type { ActorKey, Page } from '../../store/contract.ts'
 import type { StoringThread } from '../thread.ts'
 import { retryLogOf } from '../../core/turns/overload/retry-log.ts'
+import { ActorStopped } from '../../core/errors.ts'
 
 /** The pause between two sweeps, on a thread that has spawned a persistent group. */
 const SWEEP_INTERVAL_MS = 250
@@ -98,8 +99,8 @@ export class Sweeper {
       await this.#groups.get(group)!.at(key).with({ deadline: WAKE_DEADLINE_MS }).askUnknown(WAKE, [now])
       retries.succeeded(task, key)
     } catch (error) {
-      // A later sweep returns the key again.
-      retries.failed(task, error, key)
+      // A later sweep returns the key again. One that fails to start reports its fault itself.
+      if (!(error instanceof ActorStopped)) retries.failed(task, error, key)
     }
     open.set(group, open.get(group)! - 1)
   }
