@@ -4,7 +4,7 @@
 //
 // Invariants:
 // - A burst may fill both queues; in a flood both are kept short.
-// - Two windows of calls may always wait, so the group never runs out of work.
+// - One window of calls may always wait, and a second one if it has the time, so the group never runs out of work.
 // - Only asks that were never sent are refused, so `ran` is 'no'.
 // - Tells wait. Beyond a fixed limit they stay in the mailbox, as long as the group answers.
 // - The remaining calls keep their order, and their numbers have no gaps.
@@ -35,8 +35,11 @@ export function admit(ctx: ProxyContext, state: ProxyState, kind: Kind | 'stale'
   throw refusal(ctx)
 }
 function fits({ flood, window, writeSpeed, readSpeed }: ProxyState, kind: Kind, ahead: number, ms: number): boolean {
-  if (ahead < 2 * (kind === 'write' ? window.writes : window.reads)) return true
+  const batch = kind === 'write' ? window.writes : window.reads
+  if (ahead < batch) return true
   const speed = kind === 'write' ? writeSpeed : readSpeed
+  // A call is answered with its whole batch. In a flood, one that would expire by then takes the place of another.
+  if (ahead < 2 * batch) return !flood.isOn || speed.msFor(2 * batch) <= BURST_WAIT_SHARE * ms
   return speed.msFor(ahead) <= (flood.isOn ? FLOOD_WAIT_SHARE : BURST_WAIT_SHARE) * ms
 }
 
