@@ -8,26 +8,26 @@ import { ROW_MS, serve, SUBJECTS } from './subjects.ts'
 export const OPTIONS = { threads: 1, latency: 1, steps: Infinity } as const
 
 /** Makes the database work on one key after another. */
-export function throttleStore(sim: Simulation): void {
+export function throttleStore(sim: Simulation, rowMs: number = ROW_MS): void {
   const original = Object.getOwnPropertyDescriptor(SimDatabase.prototype, 'exchange')!
   onTestFinished(() => void Object.defineProperty(SimDatabase.prototype, 'exchange', original))
   let queue = Promise.resolve()
   SimDatabase.prototype.exchange = async function (batch) {
     const rows = batch.operations.flatMap(one => [one, ...(('others' in one && one.others) || [])])
-    await (queue = queue.then(() => sim.sleep(rows.length * ROW_MS)))
+    await (queue = queue.then(() => sim.sleep(rows.length * rowMs)))
     return await MemoryStore.prototype.exchange.call(this, batch)
   }
 }
 
 /** Resolves with the goals that the cell has missed. */
-export function runCell(name: string, way: string, times: number): Promise<string[]> {
+export function runCell(name: string, way: string, times: number, rowMs: number = ROW_MS): Promise<string[]> {
   const subject = SUBJECTS[name]!
   const run = async (sim: Simulation, ...others: Simulation[]): Promise<string[]> => {
     for (const system of [sim, ...others]) system.on('storeChanged', () => {}).on('fault', () => {})
     const service = await serve(sim, subject)
     for (const other of others) await subject.open(other)
     await sim.sleep(5_000)
-    throttleStore(sim)
+    throttleStore(sim, rowMs)
     const caller: Caller = () => {
       const key = service.nextKey()
       const url = `http://localhost${service.pathOf(key)}`

@@ -21,6 +21,8 @@ import {
 
 /** How long the store takes for one key. */
 export const ROW_MS = 10
+/** At this pace, twenty transactions on cold keys fill a whole deadline. */
+export const SLOW_ROW_MS = 40
 const WARM_KEYS = 600
 
 type Call = (key: string, deadline: number) => Promise<unknown>

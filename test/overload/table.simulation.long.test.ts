@@ -3,11 +3,18 @@
 import { expect, test } from 'vitest'
 import { GOALS } from './load.ts'
 import { runCell } from './simulated.ts'
-import { SUBJECTS } from './subjects.ts'
+import { SLOW_ROW_MS, SUBJECTS } from './subjects.ts'
 
 for (const name of Object.keys(SUBJECTS))
   for (const way of ['ref', 'door'])
     for (const times of GOALS.keys())
       test(`${name} by ${way} at ${times} times its capacity`, async () => {
         expect(await runCell(name, way, times)).toEqual([])
+      })
+
+for (const name of ['transaction-few', 'transaction-warm', 'transaction-cold'])
+  for (const way of ['ref', 'door'])
+    for (const times of GOALS.keys())
+      test(`${name} by ${way} at ${times} times the capacity of a slow store`, async () => {
+        expect(await runCell(name, way, times, SLOW_ROW_MS)).toEqual([])
       })

@@ -7,15 +7,13 @@ import { join } from 'node:path'
 import { PostgresServer } from '../../../packages/actors/test/fixtures/postgres-server.ts'
 import { ProcessCluster, TestProcess } from '../../harness/processes.ts'
 import { type FloodResult, GOALS, missedGoals } from '../../overload/load.ts'
-import { SUBJECTS } from '../../overload/subjects.ts'
+import { SLOW_ROW_MS, SUBJECTS } from '../../overload/subjects.ts'
 import { PostgresDatabase } from '../../persistent/databases.ts'
 import type { Options, Outcome } from '../main.ts'
 import type { NodePlan, Order } from './process.ts'
 import { floodReplicas } from './replicas.ts'
 
 const CELLS_AT_ONCE = 3
-/** Each cell gets some 25 to 50 calls a second, and a transaction writes up to four rows. */
-const ROW_SECONDS = { call: 0.04, transaction: 0.01 }
 const CELLS = Object.keys(SUBJECTS).flatMap(name => [`${name}/ref`, `${name}/door`])
 /** What `--only` takes: a subject, one of its cells, or the floods of computing replicas. */
 export const OVERLOAD_PARTS: readonly string[] = [...Object.keys(SUBJECTS), ...CELLS, 'replicas']
@@ -57,7 +55,7 @@ async function runCell(cell: string, database: PostgresDatabase): Promise<Outcom
   const cluster = new ProcessCluster()
   try {
     await startNodes(cell, cluster, database)
-    await throttle(database, ROW_SECONDS[cell.startsWith('transaction') ? 'transaction' : 'call'])
+    await throttle(database, SLOW_ROW_MS / 1_000)
     const ask = <T>(order: Order): Promise<T> => cluster.processes[0]!.ask<T>(order)
     const row: Record<string, number> = { 'can do /s': Math.round(1_000 * (await ask<number>('capacity'))) }
     const [violations, results]: [string[], FloodResult[]] = [[], []]

@@ -16,8 +16,8 @@ import type { Turn } from '../../core/turns/turn.ts'
 import type { Activation } from '../activation.ts'
 import type { Entrant, StoreGate } from './store-gate.ts'
 
-/** One busy key counts as so many at most, or it would have the asks to all others refused. */
-const MAX_COUNTED_PASSES = 8
+/** The claim, and the commit of the first state. */
+const TRIPS_TO_WAKE = 2
 
 export class GatedKey implements Entrant {
   /** How many messages of the mailbox have passed. */
@@ -35,8 +35,17 @@ export class GatedKey implements Entrant {
     return this.passes > 0
   }
 
-  get furtherPasses(): number {
-    const asks = Math.min(this.#activation.cell.mailbox?.asks ?? 0, MAX_COUNTED_PASSES)
+  get kind(): Entrant['kind'] {
+    return this.#gatedCall?.handler === JOIN ? 'join' : 'ask'
+  }
+  /** A transaction wakes its actors one after another. If the first one sleeps, the others probably do. */
+  get trips(): number {
+    const call = this.#gatedCall
+    if (call?.handler !== JOIN || this.#activation.ownership.epoch !== 0) return 1
+    return TRIPS_TO_WAKE * (call.args[0] as readonly string[]).length + 1
+  }
+  furtherPasses(): number {
+    const asks = this.#activation.cell.mailbox?.asks ?? 0
     return asks <= 1 || this.sharesCommit ? 0 : asks - 1
   }
   /** True if the next turn does not await, so that those behind it need no commit of their own. */
@@ -47,10 +56,10 @@ export class GatedKey implements Entrant {
 
   oldest(isTooMany: (waiter: Waiter) => boolean): Waiter | undefined {
     const { cell, core, thread, id } = this.#activation
-    for (let call = this.#gatedCall; call !== undefined; call = this.#gatedCall) {
+    while (this.#gatedCall !== undefined) {
       const asker = cell.mailbox!.peekFrom() as Asker
       const hasLeft = asker.settled || asker.until <= core.platform.now()
-      if (!isTooMany(waiterOf(asker, call)) && !hasLeft) return asker
+      if (!isTooMany(asker) && !hasLeft) return asker
       const { head, argument } = this.#takeMessage()
       if (hasLeft) core.undeliverable(cell.address, head, asker, 'expired', argument)
       else thread.gate.refuse(asker, id)
@@ -101,7 +110,7 @@ export function shedsAtRouter(gate: StoreGate, turn: Turn, group: string, key: s
     const { gated } = activation.admission
     if (!needsStore(activation, call) || (gate.has(gated) && gated.sharesCommit)) return false
   }
-  if (!isRefusable(cell.loaded!.protocol, id, call, asker) || !gate.isFullFor(waiterOf(asker, call))) return false
+  if (!isRefusable(cell.loaded!.protocol, id, call, asker) || !gate.isFullFor(asker)) return false
   turn.forwarded()
   gate.refuse(asker, id)
   return true
@@ -111,6 +120,3 @@ export function shedsAtRouter(gate: StoreGate, turn: Turn, group: string, key: s
 function needsStore({ behavior, ownership, commits }: Activation, { handler }: RoutedCall): boolean {
   return commits.pending === undefined && (ownership.epoch === 0 || behavior.options?.[handler]?.readonly !== true)
 }
-/** A transaction counts as begun, as it has passed the gate of its own thread. */
-const waiterOf = (asker: Asker, { handler }: RoutedCall): Waiter =>
-  handler === JOIN ? { startedAt: asker.startedAt, until: asker.until, sender: JOIN } : asker

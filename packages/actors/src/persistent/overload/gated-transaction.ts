@@ -4,14 +4,19 @@
 // Invariant: a transaction waits before it holds any actor.
 import type { Asker } from '../../core/actors/ask.ts'
 import type { ActorId } from '../../core/errors.ts'
+import type { Cell } from '../../core/turns/cell.ts'
 import type { Waiter } from '../../core/turns/overload/congestion.ts'
 import type { JoinTerms } from '../transactions/held-actor.ts'
 import type { StoreGate } from './store-gate.ts'
 
 /** Resolves with true when the transaction may begin. Otherwise `outcome`, its caller's wait, fails or has ended. */
 export function passGate(gate: StoreGate, { core, cell, until, ids }: JoinTerms, outcome: Asker): Promise<boolean> {
-  const { sender } = cell?.current?.asker ?? outcome
-  const waiter: Waiter = { startedAt: core.platform.now(), until, sender }
+  const asker = cell?.current?.asker
+  const asksBehind = (): number => (cell as Cell | undefined)?.mailbox?.asks ?? 0
+  // The line at the gate goes on in the mailbox of an actor that waits there, so the time in that mailbox counts.
+  const startedAt = asker?.until === until && asksBehind() > 0 ? asker.startedAt : core.platform.now()
+  const waiter: Waiter = { startedAt, until, sender: (asker ?? outcome).sender }
+  const furtherPasses = (): number => 1 + 2 * asksBehind() // Each takes one pass here, and one to join.
   const refuse = (): void => gate.refuse(outcome, ids[0] as ActorId)
   const oldest = (isTooMany: (waiter: Waiter) => boolean): Waiter | undefined => {
     const isRefused = isTooMany(waiter)
@@ -23,6 +28,6 @@ export function passGate(gate: StoreGate, { core, cell, until, ids }: JoinTerms,
     if (gate.isFullFor(waiter)) {
       refuse()
       leave(false)
-    } else if (gate.enter({ furtherPasses: 0, oldest, leave })) leave(true)
+    } else if (gate.enter({ kind: 'transaction', trips: 1, furtherPasses, oldest, leave })) leave(true)
   })
 }

@@ -4,7 +4,7 @@
 //   router ─▶ mailbox ─▶ gate ─▶ claim ─▶ turn ─▶ commit
 //
 // Invariants:
-// - Entrants pass in order.
+// - Entrants pass in order, except that joins go before a new transaction. So no transaction waits in one line twice.
 // - While the store is silent, they wait for it, and none is refused.
 import type { Asker } from '../../core/actors/ask.ts'
 import { type ActorId, TroupeError } from '../../core/errors.ts'
@@ -24,11 +24,17 @@ const DANGER_SHARE = 0.5
 const PACE = { withRoom: 2, withoutRoom: 0.1 }
 /** How much the window grows in a tick if the entrants that have passed leave the store idle. */
 const IDLE_GROWTH = 1.05
+/** One busy actor counts as so many at most, or it would have the asks to all others refused. */
+const MAX_COUNTED_PASSES = 8
 
 /** What waits at the gate: a key with its mailbox, or a transaction. */
 export interface Entrant {
+  /** A `join` is the first actor of a transaction that has passed the gate of its caller's thread. */
+  readonly kind: 'ask' | 'transaction' | 'join'
+  /** How many operations its pass leads to, one after another. */
+  readonly trips: number
   /** How many passes it needs after the next one. */
-  readonly furtherPasses: number
+  furtherPasses(): number
   /** Drops its oldest asks while they have ended or are too many. Returns the next one that needs a pass. */
   oldest(isTooMany: (waiter: Waiter) => boolean): Waiter | undefined
   /** Its wait is over. It has no pass if no ask is left that needs one. */
@@ -43,6 +49,8 @@ export class StoreGate {
   readonly #window: StoreWindow
   readonly #congestion = new Congestion(DANGER_SHARE)
   readonly #waiting = new Set<Entrant>()
+  /** The joins among `#waiting`. */
+  readonly #joins = new Set<Entrant>()
   /** How many more entrants may pass before the next tick. */
   #credit = 0
   #passed = 0
@@ -72,8 +80,9 @@ export class StoreGate {
   /** Returns true if the entrant gets a pass at once. Otherwise it waits for its `leave`. */
   enter(entrant: Entrant): boolean {
     const isFree = this.#waiting.size === 0 && this.#credit >= 1
-    if (isFree) this.#pass()
+    if (isFree) this.#pass(entrant)
     else this.#waiting.add(entrant)
+    if (!isFree && entrant.kind === 'join') this.#joins.add(entrant)
     return isFree
   }
   refuse(asker: Asker, actor: ActorId): void {
@@ -86,7 +95,8 @@ export class StoreGate {
   }
   #countPasses(now: number): void {
     this.#countedAt = now
-    this.#furtherPasses = this.#waiting.values().reduce((sum, entrant) => sum + entrant.furtherPasses, 0)
+    this.#furtherPasses = 0
+    for (const entrant of this.#waiting) this.#furtherPasses += Math.min(entrant.furtherPasses(), MAX_COUNTED_PASSES - 1)
   }
 
   #activate(): void {
@@ -119,18 +129,28 @@ export class StoreGate {
   #release(now: number, backlogMs: number): void {
     const isTooMany = (waiter: Waiter): boolean =>
       !this.#window.isSilent && this.#congestion.refusesQueued(waiter, now, this.#size - 1, this.#passed)
-    for (const entrant of this.#waiting) {
-      const waiter = entrant.oldest(isTooMany)
+    const leaves = (entrant: Entrant): boolean => {
+      const waiter = entrant.oldest(one => isTooMany(one) || this.#isTooLate(entrant, one.until - now))
       const needsPass = waiter !== undefined
       const mustWait = needsPass && (this.#credit < 1 || waiter.until - now < backlogMs)
-      if (mustWait && !this.#core.phase.isStopping) return
+      if (mustWait && !this.#core.phase.isStopping) return false
       this.#waiting.delete(entrant)
-      if (needsPass) this.#pass()
+      this.#joins.delete(entrant)
+      if (needsPass) this.#pass(entrant)
       entrant.leave(needsPass)
+      return true
+    }
+    for (const entrant of this.#waiting) {
+      if (entrant.kind === 'transaction') this.#joins.values().every(leaves)
+      if (!leaves(entrant)) return
     }
   }
-  #pass(): void {
-    this.#credit--
+  /** True if the entrant would expire halfway, at the cost of others. */
+  #isTooLate({ trips }: Entrant, remainingMs: number): boolean {
+    return this.isShedding && this.#queue.size > 0 && remainingMs < trips * this.#window.latestMs
+  }
+  #pass({ trips }: Entrant): void {
+    this.#credit -= trips
     this.#passed = (this.#passed + 1) | 0
   }
 }

@@ -17,13 +17,16 @@ const SPARE_OPERATIONS = 2
 const COMPARED_BATCHES = 4
 const LIGHT_LOAD = 4
 const SAME_LATENCY = 1.15
+const LONGER_LATENCY = SAME_LATENCY ** 2
 /** Behind the queue of other threads, latency is also flat while a thread's own load varies a little. */
 const DIFFERENT_LOAD = 4
 /** The weight that earlier batches keep at each answer. */
 const DECAY = 0.7
-/** A shorter queue is never behind. A longer one is if an answer takes two round trips and LATE_MS. */
+/** Between two answers, a queue of this length is behind if an answer takes two round trips and LATE_MS. */
 const MIN_BEHIND = 32
 const LATE_MS = 200
+/** A full window of any size is behind once a batch has waited so long. On a slow store, a few calls are seconds of work. */
+const QUEUEING_MS = 100
 /** A burst beyond the window passes up to this size. For a far store, growing the window would take too long. */
 const BURST = { near: 256, far: 4_096 }
 const NEAR_MS = 100
@@ -35,16 +38,18 @@ export class StoreWindow implements QueueObserver {
   /** How many operations the store should have at most. */
   limit: number = BURST.far
   targetMs: number = QUEUE_MS
+  /** How long the latest batch has taken. */
+  latestMs = 0
   /** While true, asks are being refused, and a short delay counts more than full batches. */
   isContended = false
   readonly #clock: { now(): number }
   readonly #queue: { readonly size: number }
   readonly #onBehind: () => void
   #roundTripMs = Infinity
+  #shortestMs = Infinity
   #delivered = 0
   #recentOperations = 0
   #recentMs = 0
-  #latestMs = 0
   #slowBatches: { readonly ms: number; readonly load: number }[] = []
   #inFlight = 0
   #waitingSince = 0
@@ -76,27 +81,30 @@ export class StoreWindow implements QueueObserver {
     if (isApplied) this.#delivered += count
     if (at <= this.#failedAt) return
     if (isApplied && ms < this.#roundTripMs) this.#roundTripMs = ms
-    if (isApplied && ms > this.targetMs / 2 && ms < SILENT_MS) this.#reviewRoundTrip(ms, load)
+    if (isApplied && ms < this.#shortestMs) this.#shortestMs = ms
+    if (isApplied && ms > QUEUE_MS / 2 && ms < SILENT_MS) this.#reviewRoundTrip(ms, load)
     else this.#slowBatches.length = 0
     const roundTripMs = Math.min(this.#roundTripMs, ms)
     const earlierMs = this.isContended ? 0 : Math.min(EARLIER_BATCHES * roundTripMs, MAX_EARLIER_BATCHES_MS)
     this.targetMs = QUEUE_MS + roundTripMs + earlierMs
-    this.#latestMs = ms
+    this.latestMs = ms
     this.#recentOperations = DECAY * this.#recentOperations + this.#delivered - delivered
     this.#recentMs = DECAY * this.#recentMs + Math.max(ms, 0.01)
     this.limit = (this.#recentOperations / this.#recentMs) * this.targetMs + SPARE_OPERATIONS
     const isOnlyFar = load > 2 * LIGHT_LOAD && roundTripMs >= NEAR_MS && ms <= SAME_LATENCY * roundTripMs
     if (isOnlyFar) this.limit = Math.max(this.limit, FAR_GROWTH * load)
-    if (ms > LATE_MS) this.onGrowth()
+    const isQueueing = ms > QUEUEING_MS + roundTripMs && this.#queue.size >= this.limit
+    if (isQueueing) this.#onBehind()
   }
   #reviewRoundTrip(ms: number, load: number): void {
     const batches = (this.#slowBatches = [...this.#slowBatches.slice(1 - COMPARED_BATCHES), { ms, load }])
     if (batches.length < COMPARED_BATCHES) return
     const [times, loads] = [batches.map(batch => batch.ms), batches.map(batch => batch.load)]
-    const isFlat =
-      Math.max(...times) <= SAME_LATENCY * Math.min(...times) &&
-      Math.max(...loads) >= DIFFERENT_LOAD * Math.min(...loads)
-    if (isFlat || Math.max(...loads) <= LIGHT_LOAD) this.#roundTripMs = Math.min(...times)
+    const [quickestMs, heaviest] = [Math.min(...times), Math.max(...loads)]
+    const isFlat = Math.max(...times) <= SAME_LATENCY * quickestMs && heaviest >= DIFFERENT_LOAD * Math.min(...loads)
+    if (isFlat || heaviest <= LIGHT_LOAD) this.#roundTripMs = quickestMs
+    // The larger window has made the store slower, so the delay was the queue of other threads.
+    else if (quickestMs > LONGER_LATENCY * this.#roundTripMs) this.#roundTripMs = this.#shortestMs
   }
   onFailed(): void {
     this.#failedAt = this.#clock.now()
@@ -106,7 +114,7 @@ export class StoreWindow implements QueueObserver {
     if (size < MIN_BEHIND) return
     const lateMs = LATE_MS + 2 * this.#roundTripMs
     if (this.#silenceMs > lateMs) this.limit = Math.min(this.limit, size)
-    else if (this.#latestMs <= lateMs && size < BURST[this.#roundTripMs < NEAR_MS ? 'near' : 'far']) return
+    else if (this.latestMs <= lateMs && size < BURST[this.#roundTripMs < NEAR_MS ? 'near' : 'far']) return
     if (size >= this.limit) this.#onBehind()
   }
 }
