@@ -96,7 +96,8 @@ export class StoreGate {
   #countPasses(now: number): void {
     this.#countedAt = now
     this.#furtherPasses = 0
-    for (const entrant of this.#waiting) this.#furtherPasses += Math.min(entrant.furtherPasses(), MAX_COUNTED_PASSES - 1)
+    for (const entrant of this.#waiting)
+      this.#furtherPasses += Math.min(entrant.furtherPasses(), MAX_COUNTED_PASSES - 1)
   }
 
   #activate(): void {
