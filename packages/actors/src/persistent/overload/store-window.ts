@@ -25,7 +25,7 @@ const DECAY = 0.7
 /** Between two answers, a queue of this length is behind if an answer takes two round trips and LATE_MS. */
 const MIN_BEHIND = 32
 const LATE_MS = 200
-/** A full window of any size is behind once a batch has waited so long. On a slow store, a few calls are seconds of work. */
+/** A full window of any size is behind if the wait grows beyond this: a few calls can be seconds of work. */
 const QUEUEING_MS = 100
 /** A burst beyond the window passes up to this size. For a far store, growing the window would take too long. */
 const BURST = { near: 256, far: 4_096 }
@@ -87,14 +87,15 @@ export class StoreWindow implements QueueObserver {
     const roundTripMs = Math.min(this.#roundTripMs, ms)
     const earlierMs = this.isContended ? 0 : Math.min(EARLIER_BATCHES * roundTripMs, MAX_EARLIER_BATCHES_MS)
     this.targetMs = QUEUE_MS + roundTripMs + earlierMs
+    const isSlowingDown = ms > QUEUEING_MS + roundTripMs && ms > SAME_LATENCY * this.latestMs
     this.latestMs = ms
     this.#recentOperations = DECAY * this.#recentOperations + this.#delivered - delivered
     this.#recentMs = DECAY * this.#recentMs + Math.max(ms, 0.01)
     this.limit = (this.#recentOperations / this.#recentMs) * this.targetMs + SPARE_OPERATIONS
     const isOnlyFar = load > 2 * LIGHT_LOAD && roundTripMs >= NEAR_MS && ms <= SAME_LATENCY * roundTripMs
     if (isOnlyFar) this.limit = Math.max(this.limit, FAR_GROWTH * load)
-    const isQueueing = ms > QUEUEING_MS + roundTripMs && this.#queue.size >= this.limit
-    if (isQueueing) this.#onBehind()
+    if (isSlowingDown && this.#queue.size >= this.limit) this.#onBehind()
+    else if (ms > LATE_MS) this.onGrowth()
   }
   #reviewRoundTrip(ms: number, load: number): void {
     const batches = (this.#slowBatches = [...this.#slowBatches.slice(1 - COMPARED_BATCHES), { ms, load }])
