@@ -87,7 +87,7 @@ export class StoreWindow implements QueueObserver {
     const roundTripMs = Math.min(this.#roundTripMs, ms)
     const earlierMs = this.isContended ? 0 : Math.min(EARLIER_BATCHES * roundTripMs, MAX_EARLIER_BATCHES_MS)
     this.targetMs = QUEUE_MS + roundTripMs + earlierMs
-    const isSlowingDown = ms > QUEUEING_MS + roundTripMs && ms > SAME_LATENCY * this.latestMs
+    const isSlowingDown = this.#isSlowdown(ms)
     this.latestMs = ms
     this.#recentOperations = DECAY * this.#recentOperations + this.#delivered - delivered
     this.#recentMs = DECAY * this.#recentMs + Math.max(ms, 0.01)
@@ -96,6 +96,10 @@ export class StoreWindow implements QueueObserver {
     if (isOnlyFar) this.limit = Math.max(this.limit, FAR_GROWTH * load)
     if (isSlowingDown && this.#queue.size >= this.limit) this.#onBehind()
     else if (ms > LATE_MS) this.onGrowth()
+  }
+  /** True if a wait for an answer shows a growing queue. A store that is only far away keeps its latency. */
+  #isSlowdown(ms: number): boolean {
+    return ms > QUEUEING_MS + this.#roundTripMs && ms > SAME_LATENCY * this.latestMs
   }
   #reviewRoundTrip(ms: number, load: number): void {
     const batches = (this.#slowBatches = [...this.#slowBatches.slice(1 - COMPARED_BATCHES), { ms, load }])
@@ -112,6 +116,7 @@ export class StoreWindow implements QueueObserver {
   }
   onGrowth(): void {
     const { size } = this.#queue
+    if (size >= this.limit && this.#isSlowdown(this.#silenceMs)) return this.#onBehind()
     if (size < MIN_BEHIND) return
     const lateMs = LATE_MS + 2 * this.#roundTripMs
     if (this.#silenceMs > lateMs) this.limit = Math.min(this.limit, size)
