@@ -46,7 +46,7 @@ export {
   stopsLast,
   watchAs,
 } from './lifetime.ts'
-export { keyGate } from './overload/key-gate.ts'
+export { keyGate, type RouterGate } from './overload/key-gate.ts'
 export { shedIfOverloaded } from './overload/key-load.ts'
 export { countRefusal, isEssentialHandler } from './overload/proxy-refusals.ts'
 export { joinLine, type PlaceInLine } from './overload/waiting-line.ts'

@@ -47,7 +47,8 @@ export interface ParkedMessage {
 
 /** Where the state of a group's keys is. `evictable` keys are stored, and get `PASSIVATE_IF_IDLE` when memory is short. */
 type KeyStorage = 'memory' | 'stored' | 'evictable'
-interface RouterGate {
+/** What `keyGate` gives the router of a group. */
+export interface RouterGate {
   /** Call this before waking a key. If it returns true, the turn's message is parked or refused, and the turn must end. */
   parks(ctx: Sends, key: string): boolean
   /** True if messages for the key are parked. */
