@@ -174,10 +174,11 @@ export abstract class Messaging implements RefReceiver {
     refuseToWait(owner, 'ask')
     this.sentMessages = (this.sentMessages + 2) | 0
     const transactions = owner?.extra?.transactions
-    this.core.checkEarlyReply?.(owner, 'ask', argument)
+    const { core } = this
+    core.checkEarlyReply?.(owner, 'ask', argument)
     const to = ref.address.cell === undefined ? this.routes.of(ref.address) : ref.address
     const turn = owner?.current
-    const ask = new Ask(this.core, to, name, owner?.address, turn?.chain)
+    const ask = new Ask(core, to, name, owner?.address, turn?.chain)
     const promise = ask.promise()
     const now = this.platform.now()
     ask.startedAt = now

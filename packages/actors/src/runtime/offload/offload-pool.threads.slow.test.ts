@@ -49,6 +49,7 @@ function opened(threads: number, idle?: number, { memory } = shapes, minThreads 
     { width: threads, run: job => pool.run(job, never) },
     defaultLimits,
     undefined as never, // this pool's threads have their own resources
+    undefined as never, // no run has a caller with a deadline
   )
   const run = async (work: object, ...args: unknown[]): Promise<any> =>
     resultOf(await queue.add(job(work, ...args)).outcome, (work as OffloadValue).name, codec)
