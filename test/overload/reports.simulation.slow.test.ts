@@ -7,9 +7,7 @@ import { persistent } from '@troupe/actors/persistent'
 import { simulate, type Simulation } from '@troupe/actors/testing'
 import { sharded } from '@troupe/ring'
 import { expect, test } from 'vitest'
-import { receiver } from '../../packages/actors/src/hosting/host.ts'
-import { observeThreads } from '../../packages/actors/src/metrics/observations.ts'
-import { Readings } from '../../packages/actors/src/metrics/readings.ts'
+import { refusalReasons } from '../../packages/actors/test/fixtures/refusal-reasons.ts'
 import { waiter } from './actors.ts'
 import { offer } from './load.ts'
 import { OPTIONS, throttleStore } from './simulated.ts'
@@ -52,10 +50,7 @@ test.each<[reason: string, rate: number, Load]>([
       world = sim.on('storeChanged', () => {}).on('fault', () => {})
       const call = await load(sim)
       await Promise.all(await offer(sim, rate, 7_000, () => call().catch(() => {})))
-      const readings = new Readings(sim, receiver(sim).core)
-      const counted = observeThreads(await readings.latest()).filter(([name, count]) => name === 'shed' && count > 0)
-      readings.close()
-      expect(new Set(counted.map(([, , attributes]) => attributes?.['troupe.reason']))).toEqual(new Set([reason]))
+      expect(await refusalReasons(sim)).toEqual(new Set([reason]))
     },
     { ...OPTIONS, threads: reason === 'replicas' ? 3 : 1 },
   ),
