@@ -119,7 +119,10 @@ const jobContenders: typeof contenders = {
 }
 
 const scaleContenders: typeof contenders = {
-  troupe: async () => (await import('../peers/troupe-scale.ts')).trialsOf('full'),
+  troupe: async work =>
+    work === 'scale-year'
+      ? (await import('../peers/troupe-year.ts')).trials
+      : (await import('../peers/troupe-scale.ts')).trialsOf('full'),
   'troupe, a tenth': async () => (await import('../peers/troupe-scale.ts')).trialsOf('tenth'),
 }
 

@@ -1,7 +1,7 @@
 // Subject "scale": what a node costs on a large store, beside the same node on a store with a tenth of the content.
 //
 // A ratio near 1 says that keys, reminders and runs at rest cost the node nothing. The memory of PostgreSQL's own
-// processes is not counted. One more work wakes far more keys than its heap holds.
+// processes is not counted. One more work wakes far more keys than its heap holds, and one simulates a year.
 
 import { join } from 'node:path'
 import { type Plan, scaled } from '../harness/measure.ts'
@@ -52,6 +52,20 @@ const touchOnce: Work = {
   ],
 }
 
+const YEAR = 'a simulated year of one script a minute'
+const atMost = (value: number): Goal[] => [{ kind: 'atMost', value }]
+const year: Work = {
+  id: 'scale-year',
+  rounds: 1,
+  limit: 1_800_000,
+  contenders: [OURS],
+  figures: [
+    { key: 'outages', work: `${YEAR}: outages`, unit: '', better: 'less', goals: atMost(0) },
+    { key: 'growth', work: `${YEAR}: heap growth after the first week`, unit: 'MB', better: 'less', goals: atMost(2) },
+    { key: 'threadIds', work: `${YEAR}: thread ids needed`, unit: '', better: 'less', goals: atMost(512) },
+  ],
+}
+
 async function prepare(chosen: readonly Work[], plan: Plan): Promise<Prepared> {
   // imported here, as no other subject needs Troupe in the process that starts the trials
   const { postgres, sqlite } = await import('@troupe/actors/persistent')
@@ -61,7 +75,7 @@ async function prepare(chosen: readonly Work[], plan: Plan): Promise<Prepared> {
   const server = programs === undefined ? undefined : await startPostgres(programs)
   const works = chosen.filter(work => server !== undefined || !needsServer(work))
   const stores: FilledStore[] = []
-  for (const work of works) {
+  for (const work of works.filter(({ id }) => id !== year.id)) {
     const content = work.id.split('-')[1] as Content
     for (const size of work.contenders.map(name => (name === OURS ? 'full' : 'tenth'))) {
       const name = work.id === TOUCH_ONCE ? 'touched' : `${content}_${size}`
@@ -90,5 +104,6 @@ export const scale: Subject = {
   works: [
     ...(['keys', 'runs'] as const).flatMap(content => [workOf(content, 'PostgreSQL'), workOf(content, 'SQLite')]),
     touchOnce,
+    year,
   ],
 }
