@@ -1,5 +1,5 @@
 // One deadline for every way to end a system, whatever is slow, alone and in a cluster.
-import { behavior, CloseIncomplete, SystemClosed, thread } from '@troupe/actors'
+import { behavior, CloseIncomplete, type SignalOptions, SystemClosed, thread } from '@troupe/actors'
 import { pinToNode } from '@troupe/actors/hosting'
 import { persistent, workflow } from '@troupe/actors/persistent'
 import { simulate, type SimulatedNodes, simulateNodes, type Simulation } from '@troupe/actors/testing'
@@ -81,6 +81,16 @@ async function timed(end: Promise<unknown>): Promise<{ ms: number; error: unknow
   return { ms: sim.now() - startedAt, error }
 }
 
+/** Sends SIGTERM. `lines` has what the shutdown has logged, and whether its `after` has ended. */
+async function signal(options: SignalOptions): Promise<{ ms: number; code: number; lines: string[] }> {
+  const lines: string[] = []
+  sim.on('log', ({ actor, text }) => void (actor === 'shutdown' && lines.push(text)))
+  await sim.leaveOnSignal({ after: () => sim.sleep(5).then(() => lines.push('after')), ...options })
+  const startedAt = sim.now()
+  const code = await sim.sigterm()
+  return { ms: sim.now() - startedAt, code, lines }
+}
+
 describe.each(SLOWS)('a slow %s', slow => {
   describe.each(Object.entries(PLACES))('%s', (_, place) => {
     test.each([
@@ -104,7 +114,36 @@ describe.each(SLOWS)('a slow %s', slow => {
         expect(sim.health().member).toBe(false)
       }),
     )
+    test.each(['alone', 'twice', 'during close', 'during leave'])('ends before the exit on a signal %s', when =>
+      place(slow, async () => {
+        if (when === 'during close') void sim.close({ deadline: 60_000 })
+        if (when === 'during leave') void sim.leave()
+        if (when === 'twice') void sim.sleep(1_000).then(() => sim.sigterm())
+        const { ms, code, lines } = await signal({})
+        expect([code, hasEnded, lines.filter(line => !line.includes('could not move'))]).toEqual([0, true, ['after']])
+        expect(ms).toBeLessThan(SLOW_MS + OVERTIME_MS)
+      }),
+    )
+    test.each([2_000, 8_000])('is cut off by a signal with a deadline of %i, which has no overtime', deadline =>
+      place(slow, async () => {
+        const { ms, code, lines } = await signal({ deadline })
+        expect([code, lines.at(-1)], lines.join('\n')).toEqual([slow === 'step' ? 0 : 1, 'after'])
+        expect(ms).toBeLessThan(deadline)
+        expect(sim.health().member).toBe(false)
+      }),
+    )
   })
+
+  test.each([0, 20_000])('does not hold up the expulsion that overtakes a signal with a delay of %i', delay =>
+    inCluster(slow, ['b'], async cluster => {
+      const exited = signal({ deadline: 60_000, delay })
+      await sim.sleep(1_000)
+      await cluster.expel('a')
+      const { ms, code, lines } = await exited
+      expect([code, lines.filter(line => !line.includes('cut off'))]).toEqual([1, ['after']])
+      expect(ms).toBeLessThan(1_000 + 4_000)
+    }),
+  )
 
   test.each(['expulsion', 'close'])('does not hold up the %s that overtakes a leave', way =>
     inCluster(slow, ['b'], async cluster => {
@@ -116,6 +155,32 @@ describe.each(SLOWS)('a slow %s', slow => {
     }),
   )
 })
+
+test.each([
+  ['close', [expect.stringContaining('close() was called')], undefined],
+  ['leave', [], 2],
+  ['drain', [], 2],
+] as const)('a %s after the signal is reported only if it ends actors that could move', (call, warnings, count) =>
+  simulateNodes(1, async cluster => {
+    sim = cluster.system('a')
+    await (await sim.spawn(counter, undefined, { name: 'one' })).ask.add()
+    void sim.sleep(1).then(async () => await sim[call]())
+    expect(await signal({ delay: 5_000 })).toMatchObject({ code: 0, lines: [...warnings, 'after'] })
+    expect(await (await cluster.system('b').lookup(counter, 'one'))?.ask.add()).toBe(count)
+  }),
+)
+
+test('a close that outlasts the deadline of a signal leaves time for `after`', () =>
+  PLACES['outside a cluster']!('hook', async () => {
+    sim.hangThread(1)
+    const lines = [expect.stringContaining('closing has failed: it took over'), 'after']
+    expect(await signal({ deadline: 4_000 })).toMatchObject({ code: 1, lines })
+  }))
+
+test('without leaveOnSignal, a signal is a crash', () =>
+  PLACES['outside a cluster']!('hook', async () => {
+    expect([await sim.sigterm(), hasEnded, sim.health().member]).toEqual([143, false, false])
+  }))
 
 test('a simulated node drains, stays open, and is gone for the others once it has closed', () =>
   simulateNodes(1, async cluster => {

@@ -49,6 +49,17 @@ test('a request and a hook that hang are cut off and reported', async () => {
   expect(child.stderr).toMatch(/ending the requests has failed[^]*closing has failed/)
 })
 
+test.each([
+  ['ask', 0, /^$/],
+  ['spawn', 0, /^$/],
+  ['throw', 1, /uncaught error: Error: a bug/],
+] as const)('a late %s in the main module does not cut the shutdown short', async (meanwhile, code, logged) => {
+  const { child } = await start({ meanwhile })
+  await terminate(child)
+  expect([await child.ended, child.stdout]).toEqual([code, 'stopped\nafter\n'])
+  expect(child.stderr).toMatch(logged)
+})
+
 test('a node hands its actors over, and one that is expelled exits though its hook hangs', async () => {
   const cluster = new ProcessCluster()
   onTestFinished(() => cluster.end())

@@ -13,7 +13,6 @@ import type { Core } from '../core/thread/core.ts'
 import { type RejoinedNode, runLastHandoffs } from '../core/cluster/last-handoff.ts'
 import type { Drained } from '../core/cluster/leave.ts'
 import type { CloseOptions } from '../core/supervision/close.ts'
-import { NO_OTHER_NODE } from '../core/cluster/drain.ts'
 import { ActorStopped, InvalidCall, isCut, NodeRefused, SystemClosed } from '../core/errors.ts'
 import { scopeOwner, SystemScope } from '../core/context/scope.ts'
 import type { UnresolvedNodeSettings } from './node-options.ts'
@@ -48,7 +47,8 @@ import { Gateways, gateways } from './gateways.ts'
 import { GroupHealth } from './group-health.ts'
 import { idHealth } from './id-health.ts'
 import type { NodeStore } from './node-store.ts'
-import { type SignalOptions, SignalShutdown, type SignalTarget } from './signals.ts'
+import type { ExitingSystem, SignalOptions } from './signals/exit-sequence.ts'
+import { SignalShutdown } from './signals/signals.ts'
 import { type ClosingProcess, Shutdown } from './shutdown.ts'
 import { ProbePort, probePort, RECORDED_EVENT } from './probe-port.ts'
 import { type RemoteCluster, remoteCluster } from './remote.ts'
@@ -363,20 +363,13 @@ class LocalSystem extends SystemScope implements Methods<System> {
   async leaveOnSignal(options: SignalOptions = {}): Promise<void> {
     if (this.isClosing) throw new SystemClosed('leaveOnSignal: the system is closed')
     if (this.#signals !== undefined) throw new InvalidCall('leaveOnSignal: it has been called before')
-    const target: SignalTarget = {
-      health: () => this.health(),
-      endRequests: () => this[gateways].endRequests(),
-      handOver: async (deadline, moveMs) => {
-        if (this.#cluster === undefined || this.isClosing) return []
-        const isLast = this.nodes().length === 1
-        const { left } = await this.#shutdown.handOver(deadline, moveMs)
-        // Nodes that stop together are all the last one: their actors are meant to end.
-        return isLast ? [] : left.filter(({ why }) => why !== NO_OTHER_NODE)
-      },
-      close: deadline => this.close(this.#cluster?.isExpelled ? {} : { deadline }),
-      log: (level, text) => this.#emit('log', { actor: 'shutdown', level, text, data: undefined }),
+    const system: ExitingSystem = {
+      shutdown: this.#shutdown,
+      gateways: this[gateways],
+      hasOtherNodes: () => this.nodes().some(({ self }) => !self),
+      emit: (event, data) => this.#emit(event, data),
     }
-    await (this.#signals = new SignalShutdown(target, options)).listen()
+    await (this.#signals = new SignalShutdown(system, options)).listen(() => this.health())
   }
   remote(cluster: string): RemoteCluster {
     const { node } = this.#settings

@@ -111,7 +111,7 @@ export class SimScheduler {
    * Calls `run` in the caller's scope after `ms` of virtual time, unless the thread is lost. Returns a function to
    * cancel it.
    */
-  timer(ms: number, thread: SimThread, run: () => void): () => void {
+  timer(ms: number, thread: SimThread | undefined, run: () => void): () => void {
     const scope = currentScope()
     const sleep = { at: this.now + ms, thread, done: scope === undefined ? run : () => within(scope, run) }
     this.#sleeps.push(sleep)

@@ -28,6 +28,12 @@ import { SimScheduler, type SimSchedulerOptions } from './scheduler.ts'
 import { Gateways, gateways } from '../../system/gateways.ts'
 import { type Health, standaloneHealth } from '../../system/cluster.ts'
 import { Shutdown } from '../../system/shutdown.ts'
+import {
+  type ExitingProcess,
+  type ExitingSystem,
+  ExitSequence,
+  type SignalOptions,
+} from '../../system/signals/exit-sequence.ts'
 import { closingProcess, type SimMember } from './closing-process.ts'
 import type { Drained } from '../../core/cluster/leave.ts'
 import { SimDatabase, type SimulatedStore } from './store.ts'
@@ -81,6 +87,11 @@ export interface Simulation extends System {
   jumpClock(ms: number): void
   /** The store of the persistent actors, which is in memory, and fails on request. */
   readonly store: SimulatedStore
+  /**
+   * Sends SIGTERM, and resolves with the exit code. The process shuts down as `leaveOnSignal` has set up. Without that
+   * call it crashes, with the code 143.
+   */
+  sigterm(): Promise<number>
   /** Ends the whole process at once, as `kill -9` does. Open asks of the test reject with SystemClosed. */
   crash(): void
   /**
@@ -175,6 +186,9 @@ export async function runWorld<T>(
   }
 }
 
+/** What a shell reports for a process that has no listener for SIGTERM. */
+const TERMINATED_EXIT_CODE = 143
+
 function refuseRestart(): Simulation {
   throw new InvalidCall('restart: a node starts again by cluster.join(name), and all nodes by cluster.restart()')
 }
@@ -190,6 +204,9 @@ export class SimulatedSystem extends SystemScope implements Methods<Simulation> 
   readonly #events: EventEmitter
   readonly #rollout: Rollout
   readonly #shutdown: Shutdown
+  #signalOptions: SignalOptions | undefined
+  #exitSequence: ExitSequence | undefined
+  #exitCode: Promise<number> | undefined
 
   constructor(
     world: World,
@@ -210,8 +227,10 @@ export class SimulatedSystem extends SystemScope implements Methods<Simulation> 
     this.#shutdown.cluster = member
   }
 
-  static closeExpelled(system: Simulation): Promise<void> {
-    return (system as unknown as SimulatedSystem).#shutdown.closeExpelled()
+  static async closeExpelled(system: Simulation): Promise<void> {
+    const self = system as unknown as SimulatedSystem
+    self.#exitSequence?.onExpelled()
+    await (self.#exitCode ?? self.#shutdown.closeExpelled())
   }
 
   nodes(): [] {
@@ -219,7 +238,8 @@ export class SimulatedSystem extends SystemScope implements Methods<Simulation> 
   }
   health(): Health {
     const store = this.#world.store.health
-    return { ...standaloneHealth(this.#core, this.#shutdown.isClosing), ...(store && { store }) }
+    const isClosing = this.#shutdown.isClosing || this.#exitSequence !== undefined
+    return { ...standaloneHealth(this.#core, isClosing), ...(store && { store }) }
   }
   async drain(options?: CloseOptions): Promise<Drained> {
     if (this.#world.node === undefined)
@@ -230,8 +250,31 @@ export class SimulatedSystem extends SystemScope implements Methods<Simulation> 
     if (this.#hasCrashedOpen) return { moved: 0, left: [] }
     return await trackWait('the leave of the system', this.#shutdown.leave(options))
   }
-  /** A simulated process gets no signals, so a program's setup can run unchanged. */
-  async leaveOnSignal(): Promise<void> {}
+  /** It serves no probes, and listens for no real signal, so a program's setup can run unchanged. */
+  async leaveOnSignal(options: SignalOptions = {}): Promise<void> {
+    this.#signalOptions = options
+  }
+  sigterm(): Promise<number> {
+    return trackWait('the exit of the process', (this.#exitCode ??= this.#exit()))
+  }
+  async #exit(): Promise<number> {
+    const options = this.#signalOptions
+    let code = options ? 0 : TERMINATED_EXIT_CODE
+    const system: ExitingSystem = {
+      shutdown: this.#shutdown,
+      gateways: this[gateways],
+      hasOtherNodes: () => this.#core.nodes.others.length > 0,
+      emit: (event, data) => this.#events.emit(event, data),
+    }
+    const process: ExitingProcess = {
+      fail: () => void (code = 1),
+      now: () => this.now(),
+      later: (ms, run) => this.#world.scheduler.timer(ms, undefined, run),
+    }
+    if (options) await (this.#exitSequence = new ExitSequence(system, process, options)).run()
+    if (!this.#core.phase.isClosed) this.crash()
+    return code
+  }
   backup(): Promise<never> {
     return Promise.reject(new InvalidCall('backup: a simulated system has no files; use its store.backup()'))
   }

@@ -1,0 +1,191 @@
+// The stages between a signal and the exit of a process, real or simulated.
+//
+//   not ready ─▶ delay ─▶ requests end ─▶ steps end, actors move ─▶ close ─▶ `after`
+//
+// Invariants:
+// - The sequence ends by the deadline. A stage that hangs or fails leaves time for the later ones.
+// - The exit code is 0 only if no stage has failed or was cut off.
+// - An expulsion skips to the close, because no other node answers any more.
+import { once } from 'node:events'
+import { setTimeout as sleep } from 'node:timers/promises'
+import { checkOptionKeys } from '../../core/behaviors/definition.ts'
+import { NO_OTHER_NODE } from '../../core/cluster/drain.ts'
+import { messageOf, SystemClosed } from '../../core/errors.ts'
+import { checkOption } from '../../core/option-checks.ts'
+import type { Gateways } from '../gateways.ts'
+import type { Shutdown } from '../shutdown.ts'
+
+/** The options of `system.leaveOnSignal`. */
+export interface SignalOptions {
+  /** The time from the signal to the exit, in ms. Keep it below what your platform allows. @default 25,000 */
+  readonly deadline?: number | undefined
+  /** How long it goes on serving while it is not ready, so that a load balancer notices, in ms. @default 0 */
+  readonly delay?: number | undefined
+  /** Where to answer `GET /ready` and `GET /alive`: a port of all interfaces, or of one. @default nowhere */
+  readonly probes?: number | { readonly port: number; readonly host: string } | undefined
+  /**
+   * Your own servers, which close while the actors still answer: those of node:http, or anything whose `close` returns
+   * a promise. Gateways, and the servers that `serve` has started for them, need no mention.
+   * @default none
+   */
+  readonly servers?: readonly { close(): unknown }[] | undefined
+  /** Runs between the close of the system and the exit, as to flush logs. @default nothing */
+  readonly after?: (() => unknown) | undefined
+}
+
+/** What the sequence needs of its system. */
+export interface ExitingSystem {
+  readonly shutdown: Shutdown
+  readonly gateways: Gateways
+  hasOtherNodes(): boolean
+  emit(event: string, data: unknown): void
+}
+
+/** What it needs of the process, which outlives the system. */
+export interface ExitingProcess {
+  /** Sets the exit code to 1. */
+  fail(): void
+  now(): number
+  /** Returns a function that cancels the timer. */
+  later(ms: number, run: () => void): () => void
+}
+
+/** Below the 30 s that Kubernetes, ECS and Heroku allow. */
+const DEFAULT_DEADLINE_MS = 25_000
+const MAX_DEADLINE_MS = 2 ** 31 - 1
+/** A stage leaves the next ones a quarter of the remaining time, but no more than this. */
+const MAX_RESERVE_MS = 3_000
+/** A close that overruns leaves `after` this share of the remaining time, to flush the logs that say why. */
+const AFTER_SHARE = 1 / 16
+const CLOSED_EARLY =
+  'close() was called during the shutdown, so actors that had not moved have ended. leaveOnSignal closes the system itself: remove that call'
+
+export class ExitSequence {
+  readonly #system: ExitingSystem
+  readonly #process: ExitingProcess
+  readonly #options: SignalOptions
+  readonly #expelled = Promise.withResolvers<void>()
+  #isExpelled = false
+  #hasLeft = false
+  #endsAt = Infinity
+
+  /** Throws InvalidCall. */
+  constructor(system: ExitingSystem, process: ExitingProcess, options: SignalOptions) {
+    checkSignalOptions(options)
+    this.#system = system
+    this.#process = process
+    this.#options = options
+  }
+
+  get remainingMs(): number {
+    return Math.max(0, this.#endsAt - this.#process.now())
+  }
+
+  async run(): Promise<void> {
+    const { deadline = DEFAULT_DEADLINE_MS, after } = this.#options
+    const { shutdown } = this.#system
+    this.#endsAt = this.#process.now() + deadline
+    await this.#leave()
+    this.#hasLeft = true
+    await this.#stage('closing', this.remainingMs * (after ? 1 - AFTER_SHARE : 1), () =>
+      shutdown.close(shutdown.cluster?.isExpelled ? {} : { deadline: lessReserve(this.remainingMs) }),
+    )
+    if (after) await this.#stage("the function 'after'", this.remainingMs, () => this.#options.after?.())
+  }
+
+  onExpelled(): void {
+    this.#isExpelled = true
+    this.#process.fail()
+    this.#expelled.resolve()
+  }
+
+  log(level: 'warn' | 'error', text: string): void {
+    this.#system.emit('log', { actor: 'shutdown', level, text, data: undefined })
+  }
+
+  async #leave(): Promise<void> {
+    const { delay = 0 } = this.#options
+    const { shutdown } = this.#system
+    const wasClosing = shutdown.isClosing
+    await this.#whileMember(() => new Promise(done => this.#process.later(delay, done)))
+    await this.#stage(
+      'ending the requests',
+      this.remainingMs / 2,
+      () => this.#whileMember(() => this.#endRequests()),
+      "raise the deadline, or end your own streams and WebSockets in a close() that you list in 'servers'",
+    )
+    if (shutdown.cluster === undefined || wasClosing) return
+    // Hooks get as long as outside a cluster. Half of the reserve is for reporting those that are cut off.
+    const ms = lessReserve(this.remainingMs)
+    await this.#stage('leaving the cluster', (ms + this.remainingMs) / 2, () =>
+      this.#whileMember(() => this.#handOver(ms)),
+    )
+  }
+
+  async #endRequests(): Promise<void> {
+    const { servers = [] } = this.#options
+    const ending = [this.#system.gateways.endRequests(), ...servers.map(closeServer)]
+    await Promise.allSettled(ending)
+    await Promise.all(ending)
+  }
+
+  async #handOver(ms: number): Promise<void> {
+    const { shutdown } = this.#system
+    const isLast = !this.#system.hasOtherNodes()
+    try {
+      const { left } = await shutdown.handOver(ms, lessReserve(ms))
+      // Nodes that stop together are all the last one: their actors are meant to end.
+      const [first, ...others] = isLast ? [] : left.filter(({ why }) => why !== NO_OTHER_NODE)
+      const more = others.length > 0 ? `, nor could ${others.length} more` : ''
+      if (first !== undefined) this.log('warn', `${first.actor} could not move (${first.why})${more}`)
+    } catch (error) {
+      if (!(error instanceof SystemClosed)) throw error
+      // After a timeout or an expulsion, the close is this sequence's own.
+      if (!isLast && !this.#hasLeft && !this.#isExpelled) this.log('warn', CLOSED_EARLY)
+    }
+  }
+
+  async #whileMember(work: () => Promise<void>): Promise<void> {
+    if (!this.#isExpelled) await Promise.race([work(), this.#expelled.promise])
+  }
+
+  /** Waits for the work for at most `ms`, and logs a failure. */
+  async #stage(what: string, ms: number, work: () => unknown, advice = 'raise the deadline'): Promise<void> {
+    const { promise: timedOut, reject } = Promise.withResolvers<never>()
+    const cancel = this.#process.later(ms, () => reject(new Error(`it took over ${Math.round(ms)} ms; ${advice}`)))
+    try {
+      await Promise.race([work(), timedOut])
+    } catch (error) {
+      this.#process.fail()
+      this.log('error', `${what} has failed: ${messageOf(error)}`)
+    }
+    cancel()
+  }
+}
+
+const lessReserve = (ms: number): number => ms - Math.min(ms / 4, MAX_RESERVE_MS)
+
+/** How often a closing server of node:http drops the connections whose last request has been answered. */
+const IDLE_POLL_MS = 50
+
+async function closeServer(server: { close(): unknown; closeIdleConnections?(): void }): Promise<void> {
+  const closeIdle = (): void => server.closeIdleConnections?.()
+  if (!(server instanceof process.getBuiltinModule('node:net').Server)) return void (await server.close())
+  const closed = once(server, 'close')
+  server.close()
+  while ((await Promise.race([closed, sleep(IDLE_POLL_MS)])) === undefined) closeIdle()
+}
+
+function checkSignalOptions(options: SignalOptions): void {
+  checkOptionKeys('leaveOnSignal', options, ['deadline', 'delay', 'probes', 'servers', 'after'])
+  const { deadline = DEFAULT_DEADLINE_MS, delay = 0, probes = 0, servers = [], after = () => {} } = options
+  const check = (name: keyof SignalOptions, isValid: boolean, wanted: string): void =>
+    checkOption('leaveOnSignal', name, options[name], isValid, wanted)
+  const isDeadline = typeof deadline === 'number' && deadline > 0 && deadline <= MAX_DEADLINE_MS
+  check('deadline', isDeadline, 'a number of ms, above 0 and below 2³¹')
+  check('delay', typeof delay === 'number' && delay >= 0 && delay < deadline, 'a number of ms below the deadline')
+  check('probes', Number.isInteger(typeof probes === 'object' ? probes?.port : probes), 'a port, or { port, host }')
+  const areServers = Array.isArray(servers) && servers.every(server => typeof server?.close === 'function')
+  check('servers', areServers, 'a list of objects that have close()')
+  check('after', typeof after === 'function', 'a function')
+}
