@@ -1,4 +1,4 @@
-// The last release, which knows no index, writes to an indexed store. Then the store is copied.
+// Earlier releases write to an indexed store: one that knows no index, and one that defines it differently.
 import { mkdtempSync, rmSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
@@ -8,7 +8,7 @@ import { sharded } from '@troupe/ring'
 import { afterAll, expect, onTestFinished, test } from 'vitest'
 import { hasPostgres, PostgresServer } from '../../packages/actors/test/fixtures/postgres-server.ts'
 import { node } from '../harness/run.ts'
-import { checkOut, missing, V0_2_0 } from './releases.ts'
+import { checkOut, missing, PREVIOUS, V0_2_0 } from './releases.ts'
 
 const root = mkdtempSync(join(tmpdir(), 'troupe-index-'))
 afterAll(() => rmSync(root, { recursive: true, force: true }))
@@ -51,4 +51,19 @@ test.for(['PostgreSQL', 'SQLite'])('a rollback and a copy keep the index right o
   const copy = sqlite(join(root, `copy-of-${kind}.sqlite`))
   await copyStore(store, copy)
   expect(await ordersIn(copy)).toEqual(expected)
+})
+
+test('answers stay complete after the previous release has taken the index over', async ({ skip }) => {
+  const why = hasPostgres ? await missing() : 'PostgreSQL is not installed'
+  if (why !== undefined) skip(why)
+  const server = await PostgresServer.start()
+  onTestFinished(() => server.close())
+  const cwd = await checkOut(join(root, 'previous'), PREVIOUS)
+  await ordersIn(postgres(server.url), ['changed', 'forgotten', 'kept'])
+  await using system = await createSystem({ threads: 0, store: postgres(server.url) })
+  system.on('log', () => {})
+  const orders = await system.spawn(sharded(persistent(order), { shards: 1 }))
+  await node(['write-orders.ts', server.url, 'indexed'], { cwd, timeout: 120_000 })
+  const { items, incomplete } = await findKeys(orders, { orderBy: 'customer' })
+  expect([items.map(({ key }) => key), incomplete]).toEqual([['kept', 'changed', 'created'], undefined])
 })

@@ -1,4 +1,4 @@
-// Changes, creates and forgets orders without knowing of an index: node write-orders.ts FILE|URL
+// Changes, creates and forgets orders: node write-orders.ts FILE|URL [indexed]
 //
 // Invariant: it uses only what the last release has.
 import { behavior, createSystem } from '@troupe/actors'
@@ -8,6 +8,7 @@ import { sharded } from '@troupe/ring'
 const order = behavior(import.meta, {
   name: 'order',
   state: () => ({ customer: '' }),
+  ...(process.argv[3] === 'indexed' && { index: ({ customer }: { customer: string }) => ({ customer }) }),
   handlers: { give: (ctx, customer: string) => void (ctx.state.customer = customer), forget: ctx => forget(ctx) },
 })
 

@@ -5,6 +5,8 @@ import { countKeys } from '@troupe/actors/persistent'
 import { z } from 'zod'
 import { generator } from '../chaos/chance.ts'
 
+const INSTANCE = { id: randomUUID(), loadedAt: Date.now() }
+
 class Limits {
   readonly large: number = 50
   static tierOf(total: number): string | undefined {
@@ -14,7 +16,7 @@ class Limits {
 
 export const order = behavior(import.meta, {
   name: 'indexed order',
-  state: () => ({ id: randomUUID() as string, total: 0 }),
+  state: () => ({ id: randomUUID() as string, total: 0, createdBy: INSTANCE }),
   schema: z.object({ id: z.uuid(), total: z.number().default(0).transform(Math.round) }),
   index: ({ total }) => ({ tier: Limits.tierOf(total), lot: generator(total)() }),
   handlers: {

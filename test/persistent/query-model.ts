@@ -38,11 +38,14 @@ export interface Site {
 interface Order {
   total: number
   tier?: number
+  port?: number
 }
 type Fields = Record<string, number | null | undefined>
 type Index = (order: Order) => Fields | undefined
 
-const INDEXES: readonly ((large: number) => Index | undefined)[] = [
+const capped = ({ total }: Order, config: { large: number }): number => Math.min(total, config.large)
+
+const INDEXES: readonly ((large: number, port: number) => Index | undefined)[] = [
   () =>
     ({ total, tier }) => ({ total, tier }),
   () =>
@@ -57,10 +60,18 @@ const INDEXES: readonly ((large: number) => Index | undefined)[] = [
     const rules = { large, cap: (total: number): number => Math.min(total, rules.large) }
     return ({ total, tier }) => ({ total: rules.cap(total), tier })
   },
+  (large, port) => {
+    const config = { large, port }
+    return order => ({ total: capped(order, config), tier: order.tier })
+  },
+  (large, port) =>
+    ({ total, tier }) => ({ total: Math.min(total, large, port), tier }),
 ]
 
 const CHOICES = {
-  index: [0, 1, 2, 3, 4, 5],
+  index: [0, 1, 2, 3, 4, 5, 6, 7],
+  /** A value of the process, which changes no field. */
+  port: [8001, 8002, 8003],
   /** A constant that some indexes read. */
   large: [3, 5, 8],
   /** The default of a new field, and where it comes from. */
@@ -69,12 +80,12 @@ const CHOICES = {
 } as const
 type Release = { readonly [Name in keyof typeof CHOICES]: (typeof CHOICES)[Name][number] }
 
-function codeOf({ index, large, tier, tierFrom }: Release): AnyBehavior {
-  const indexOf = INDEXES[index]!(large)
-  const withTier = (order: { total: number }): Order => ({ tier: tier!, ...order })
+function codeOf({ index, large, port, tier, tierFrom }: Release): AnyBehavior {
+  const indexOf = INDEXES[index]!(large, port)
+  const withTier = (order: { total: number; port?: number }): Order => ({ tier: tier!, ...order })
   const defaults = {
-    state: { state: () => withTier({ total: 0 }) },
-    init: { state: (init: number) => ({ total: 0, tier: init }) },
+    state: { state: () => withTier({ total: 0, port }) },
+    init: { state: (init: number) => ({ total: 0, tier: init, port }) },
     schema: { schema: z.object({ total: z.number(), tier: z.number().default(tier!) }) },
     'helper of a schema': { schema: z.looseObject({ total: z.number() }).transform(order => withTier(order)) },
     restore: { snapshot: (order: Order) => order, restore: (order: Order) => withTier(order) },
@@ -82,7 +93,7 @@ function codeOf({ index, large, tier, tierFrom }: Release): AnyBehavior {
   return persistent(
     behavior(import.meta, {
       name: 'order',
-      state: (): Order => ({ total: 0 }),
+      state: (): Order => ({ total: 0, port }),
       ...(tier && (defaults[tierFrom] as object)),
       ...(indexOf && { index: indexOf }),
       handlers: {
@@ -103,11 +114,11 @@ interface Process {
 }
 
 async function runRelease(system: System, release: Release): Promise<Process> {
-  const { large, tier } = release
+  const { large, port, tier } = release
   const job = workflow(import.meta, {
     name: 'job',
     run: async (_ctx, total: number) => total,
-    index: total => ({ isLarge: total >= large }),
+    index: total => ({ isLarge: total >= Math.min(large, port) }),
   })
   system.on('log', () => {})
   const orders = await system.spawn(sharded(codeOf(release), { shards: 1, init: tier }))
@@ -120,7 +131,7 @@ export class QueryCheck {
   readonly #site: Site
   readonly #random: () => number
   readonly #story: string[] = []
-  readonly #releases: Release[] = [{ index: 0, large: 5, tier: undefined, tierFrom: 'state' }]
+  readonly #releases: Release[] = [{ index: 0, large: 5, port: 8001, tier: undefined, tierFrom: 'state' }]
   #stored = new Map<string, Order>()
   #restore: (() => Promise<void>) | undefined
   /** The input of each run. */
@@ -151,6 +162,7 @@ export class QueryCheck {
       'move a default': () => this.#deploy('tierFrom'),
       'overlap with another constant': () => this.#overlap('large'),
       'overlap with another default': () => this.#overlap('tier'),
+      'overlap with another port': () => this.#overlap('port'),
       'roll back': () => this.#start(this.#releases.at(-2)),
       'back up or restore': () => this.#restore?.() ?? this.#backUp(),
       copy: () => this.#site.copy?.(() => this.#start()).then(() => this.#start()),
@@ -189,13 +201,13 @@ export class QueryCheck {
   #deploy(changed: keyof Release): Promise<void> {
     return this.#start(this.#changed(changed))
   }
-  /** Both builds write and query. Only the later one must get complete answers. Then either of them stays. */
+  /** Both builds write and query. If their fields differ, only the later one must get complete answers. Either stays. */
   async #overlap(changed: keyof Release): Promise<void> {
     const [older, newer] = [this.#process, await runRelease(await this.#site.startAnother(), this.#changed(changed))]
     for (const writer of [older, newer, older]) {
       await this.#write(this.#anyKey(), writer)
       await this.#compare({}, newer)
-      await this.#compare({}, older, true)
+      await this.#compare({}, older, changed !== 'port')
     }
     await this.#write(this.#anyKey(), this.#pick([older, newer]))
     await newer.system.close()
@@ -245,7 +257,7 @@ export class QueryCheck {
       const { count } = await whenComplete(() => countKeys(jobs, { where: { isLarge: true } }))
       assert.equal(count, this.#runs.filter(total => total >= release.large).length, this.#story.join('\n'))
     }
-    const index = INDEXES[release.index]!(release.large)
+    const index = INDEXES[release.index]!(release.large, release.port)
     if (index === undefined || (await isExcused(orders))) return
     const [orderBy, reverse] = [this.#pick(['total', 'tier']), this.#pick([false, true])]
     const rows = [...this.#stored]

@@ -50,6 +50,7 @@ test.each([1, 2, 3].flatMap(seed => [3, 7].map(next => [next, seed] as const)))(
 test('builds that stay side by side are reported once, with the constant', () =>
   withProcesses(async processes => {
     const running = [await start(processes, 7), await start(processes, 3)]
+    await running[1]!.orders.at('a').ask.set(5)
     for (let seconds = 0; seconds < 660; seconds += 20) {
       for (const { orders } of running) await countKeys(orders)
       await processes.sleep(20_000)
@@ -62,7 +63,7 @@ test('an answer that is incomplete as other values keep writing names their vari
     const [writer, reader] = [await start(processes, 7), await start(processes, 3)]
     const reasons: (string | undefined)[] = []
     const write = async (): Promise<void> => {
-      for (let total = 1; total <= 50; total++) await writer.orders.at('a').ask.set(total)
+      for (let total = 1; total <= 50; total++) await writer.orders.at('a').ask.set(4 + (total % 2))
     }
     const query = async (): Promise<void> => {
       while (reasons.length < 50) reasons.push((await countKeys(reader.orders)).incomplete?.why)

@@ -5,6 +5,7 @@ import * as v from 'valibot'
 import { afterEach, expect, test, vi } from 'vitest'
 import { z } from 'zod'
 import { codec } from '../core/values/sendable.ts'
+import { ALL, type Demand } from './data-flow.ts'
 import { fingerprintOf } from './fingerprint.ts'
 
 afterEach(() => void vi.unstubAllEnvs().unstubAllGlobals())
@@ -15,8 +16,8 @@ function build(body: string, N: number): unknown {
   // oxlint-disable-next-line no-implied-eval
   return new Function(...Object.keys(imports), 'N', body)(...Object.values(imports), N)
 }
-function hashOf(body: string, N: number): string {
-  const { hash, gap } = fingerprintOf(build(body, N), { skipsRandom: true })
+function hashOf(body: string, N: number, demand: Demand = ALL): string {
+  const { hash, gap } = fingerprintOf(build(body, N), { skipsRandom: true, demand })
   expect(gap).toBeUndefined()
   return hash
 }
@@ -84,3 +85,51 @@ test.each([
   ['const all = new Array(1_000_001); return s => all[s]', 'more than'],
   ['const { proxy, revoke } = Proxy.revocable({}, {}); revoke(); return () => proxy', 'has failed'],
 ])('a gap is named in: %s', (body, gap) => expect(fingerprintOf(build(body, 0)).gap).toContain(gap))
+
+// Each function runs too, which shows whether `N` changes the needed field.
+test.each([
+  'return s => ({ a: 1, b: N })',
+  'return s => ({ a: N, b: 1 })',
+  'return s => ({ ...s, b: [`${N}`, N.toFixed(1), Date.now() - N, N > 1 ? 1 : 2, N ?? 0, { a: N }] })',
+  'return s => ({ ...s, ...(N > 1 && { a: 5 }) })',
+  'return s => ({ [N > 1 ? "a" : "b"]: 1 })',
+  'return s => ({ b: N, get a() { return this.b } })',
+  'const p = { get a() { return this.b } }; return s => ({ __proto__: p, b: N })',
+  'const D = { a: 1, b: N }; return s => structuredClone(D)',
+  'const D = N > 1 ? { a: undefined } : {}; return s => ({ ...s, ...D })',
+  'const D = { b: N, get a() { return this.b } }; return s => D',
+  'const f = () => ({ a: 1, b: N }); return s => f()',
+  'const f = () => ({ a: 1, b: N }); return s => ({ a: f().a + f().b })',
+  'const f = () => N; return s => ({ a: 1, b: f() })',
+  'const c = { port: N, n: 1 }, g = ({ n }) => n, f = (s, c) => g(c); return s => ({ a: f(s, c), b: c })',
+  'const c = { port: N, n: 1 }, f = ({ n, ...rest }) => rest.port; return s => ({ a: f(c) })',
+  'const c = { port: N }, f = c => Object.values(c)[0]; return s => ({ a: f(c) })',
+  'const c = { port: N, m() { return this.port } }, f = c => c.m(); return s => ({ a: f(c) })',
+  'const c = new (class { port = N; n = 1 })(), f = c => c.n; return s => ({ a: f(c) })',
+  'function f() { return arguments[0] } return s => ({ a: f(N) })',
+  'const f = (x, y, z) => z; return s => ({ a: f(...[0, 0], N) })',
+  'return function f(s) { return s ? { a: f().b } : { b: N } }',
+  'const f = (c, n) => n ? f(c.next, n - 1) : c.v, c = { next: { v: N } }; return s => ({ a: f(c, 1) })',
+  'return s => { s.a = s.a * 2; s.b ??= N; return s }',
+  'return s => { s.b = N; s.a = s.b; return s }',
+  'return s => { s.a += N; return s }',
+  'return s => { const t = s; t.a = N; return s }',
+  'return s => { const t = {}, u = { t }; t.b = N; return { a: u.t.b } }',
+  'return s => { let t = {}; t = s; t.a = N; return s }',
+  'return s => { const t = {}; [s].forEach(t => { t.a = N }); return s }',
+  'return s => { const t = N > 1 ? s : {}; t.a = 5; return s }',
+  'return s => { const t = N > 1 ? s : {}; delete t.a; return s }',
+  'return s => { N > 1 && s.a++; return s }',
+  'return s => { const { b = (s.a = 5) } = { b: N > 1 ? 1 : undefined }; return s }',
+  'const f = (s, n) => { s.a = n }; return s => { f(s, N); return s }',
+  'const f = s => { s.a = N }; return s => ({ b: f(s), ...s })',
+  'return s => { try { BigInt(N / 2) } catch { return {} } return s }',
+  'return s => { const f = () => ({ b: N }); return { a: f().b } }',
+  'const log = { info: () => N }; return s => { if (N) log.info(N, s); return s }',
+  'const log = { info: () => N }; return s => ({ a: log.info() })',
+  'const log = { info() {} }; return s => { if (N > 1) log.info(s.a++); return s }',
+  'const logger = { warn() {} }, say = t => logger.warn(N, t); return s => { say(N); return s }',
+])('N counts exactly if it changes the field `a` in: %s', body => {
+  const [one, two] = [1, 2].map(N => (build(body, N) as (state: object) => { a: unknown })({ a: 1 }).a)
+  expect(hashOf(body, 1, [['a']]) === hashOf(body, 2, [['a']])).toBe(one === two)
+})

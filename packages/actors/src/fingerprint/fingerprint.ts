@@ -4,20 +4,25 @@
 // Invariants:
 // - It calls no function of the program, apart from getters and the traps of proxies.
 // - It never throws. What it cannot read is named in `gap`.
+import { types } from 'node:util'
 import { isCodec, serializerOf } from '../core/values/sendable.ts'
 import { messageOf } from '../core/errors.ts'
 import { isRecord } from '../core/values/fields.ts'
 import { contentOf, isBuiltIn, isObject, isService } from './built-ins.ts'
+import { ALL, DataFlow, type Demand, demandAt, needsAll } from './data-flow.ts'
 import { type FunctionSource, parseFunction, type Path } from './function-source.ts'
 import { Internals } from './internals.ts'
 
 /** Bound the time for which a thread is blocked. */
 const [MAX_FUNCTIONS, MAX_VALUES] = [2_000, 1_000_000]
+const [MAX_FOLLOWED_CALLS, MAX_CALL_DEPTH, MAX_VISITS] = [1_000, 8, 16]
 const LOCAL_TIME = /^([gs]et(FullYear|Month|Date|Day|Hours|Minutes)|to(Locale)?(Date|Time)String|DateTimeFormat)$/
 const HIDDEN_PARTS = /^(#|\[\[(TargetFunction|BoundThis|BoundArgs|PrimitiveValue)\]\])/
 
 export interface Fingerprint {
   readonly hash: string
+  /** What a function needs of its first argument. */
+  readonly argument: Demand
   /** The names and strings in all the code. */
   readonly words: ReadonlySet<string>
   /** The outside variables that hold data, as the code names them. */
@@ -32,10 +37,17 @@ export interface FingerprintOptions {
   /** Leaves out what a generator of random values uses, such as a seed of its process. */
   readonly skipsRandom?: boolean
   readonly sortsKeys?: boolean
+  /** The parts that count of a function's result, or of any other value. By default, all. */
+  readonly demand?: Demand
 }
 
 const sources = new WeakMap<object, FunctionSource | undefined>()
 const textOf = (code: object): string => Function.prototype.toString.call(code)
+
+function sourceOf(code: object): FunctionSource | undefined {
+  if (!sources.has(code)) sources.set(code, parseFunction(textOf(code)))
+  return sources.get(code)
+}
 
 export function fingerprintOf(root: unknown, options: FingerprintOptions = {}): Fingerprint {
   let internals: Internals | undefined
@@ -54,8 +66,10 @@ export function fingerprintOf(root: unknown, options: FingerprintOptions = {}): 
 
 /** The names that the code itself writes to: variables by the id of their script, and properties by their object. */
 type Written = Map<unknown, Set<PropertyKey>>
-/** A value, and the object from which it was read, which is the `this` of a method. */
-type Found = readonly [value: unknown, holder?: unknown]
+/** A value, and the object from which it was read, which is the `this` of a method. A path may end before its last step. */
+type Found = readonly [value: unknown, holder?: unknown, isEndOfPath?: boolean]
+/** The demand on a function is that on its result. */
+type Visit = readonly [value: unknown, holder?: unknown, demand?: Demand]
 
 class Walk {
   hasFoundWrite = false
@@ -63,30 +77,33 @@ class Walk {
   readonly #options: FingerprintOptions
   readonly #written: Written
   readonly #internals: () => Internals
-  readonly #queue: Found[]
+  readonly #queue: Visit[]
   readonly #texts: string[] = []
   /** Numbers the objects in the order of their first visit. */
   readonly #numbers = new Map<unknown, number>()
-  readonly #receivers = new Map<object, Set<unknown>>()
+  /** For each function and each demand on its result: the receivers with which it was visited. */
+  readonly #visits = new Map<object, Map<string, Set<unknown>>>()
   readonly #found = { words: new Set<string>(), variables: new Set<string>(), codecs: new Set<string>() }
   #gap: string | undefined = undefined
+  #argument = ALL
+  #followedCalls = 0
 
   constructor(root: unknown, options: FingerprintOptions, written: Written, internals: () => Internals) {
     this.#root = root
     this.#options = options
     this.#written = written
     this.#internals = internals
-    this.#queue = [[root]]
+    this.#queue = [[root, undefined, options.demand ?? ALL]]
   }
 
   run(): Fingerprint {
-    for (const [value, holder] of this.#queue) {
-      if (this.#queue.length > MAX_VALUES || this.#receivers.size > MAX_FUNCTIONS) {
+    for (const [value, holder, demand = ALL] of this.#queue) {
+      if (this.#queue.length > MAX_VALUES || this.#visits.size > MAX_FUNCTIONS) {
         this.#gap = `it reaches more than ${MAX_FUNCTIONS} functions or ${MAX_VALUES} values`
         break
       }
       try {
-        this.#visit(value, holder)
+        this.#visit(value, holder, demand)
       } catch (error) {
         this.#gap ??= `reading what it uses has failed (${messageOf(error)})`
       }
@@ -99,37 +116,76 @@ class Walk {
     const zone = words.some(word => LOCAL_TIME.test(word)) && new Intl.DateTimeFormat().resolvedOptions().timeZone
     if (words.includes('readFileSync')) this.#gap ??= 'it reads a file'
     const hash = process.getBuiltinModule('node:crypto').hash('sha256', JSON.stringify([this.#texts, settings, zone]))
-    return { hash, ...this.#found, gap: this.#gap }
+    return { hash, argument: this.#argument, ...this.#found, gap: this.#gap }
   }
 
-  #visit(value: unknown, holder: unknown): void {
+  #visit(value: unknown, holder: unknown, demand: Demand): void {
     if (!isObject(value)) return void this.#texts.push(`${typeof value} ${String(value)}`)
+    if (canSelect(value, demand)) return this.#visitSelected(value, demand)
     const isNew = !this.#numbers.has(value)
     if (isNew) this.#numbers.set(value, this.#numbers.size)
     this.#texts.push(`${Array.isArray(value) ? 'array' : 'object'} ${this.#numbers.get(value)}`)
     if (value === process.env || isService(value)) return
     if (value !== this.#root && isBuiltIn(value)) return void this.#texts.push(String(Reflect.get(value, 'name')))
-    if (typeof value === 'function' && rulesOf(value) === undefined) this.#visitCode(value, holder, isNew)
+    if (typeof value === 'function' && rulesOf(value) === undefined) this.#visitCode(value, holder, demand, isNew)
     if (isNew) for (const part of this.#partsOf(value)) this.#queue.push([part])
   }
 
-  #visitCode(code: object, receiver: unknown, isNew: boolean): void {
-    if (!sources.has(code)) sources.set(code, parseFunction(textOf(code)))
-    const source = sources.get(code)
-    const receivers = this.#receivers.get(code) ?? new Set()
+  #visitSelected(value: object, demand: Demand): void {
+    for (const name of new Set(demand.map(([first]) => first!))) {
+      if (this.#written.get(value)?.has(name)) continue
+      this.#texts.push(`${name} ${Object.hasOwn(value, name)}`)
+      const part = propertyOf(value, name)
+      this.#queue.push([part, undefined, typeof part === 'function' ? ALL : demandAt(demand, name)])
+    }
+  }
+
+  #visitCode(code: object, receiver: unknown, demand: Demand, isNew: boolean): void {
+    const source = sourceOf(code)
     if (isNew) this.#texts.push(source?.syntax ?? textOf(code))
     if (source === undefined) return
     for (const word of source.words) this.#found.words.add(word)
-    const isDue = ([root]: Path): boolean => (root === 'this' ? !receivers.has(receiver) : isNew)
-    const [writes, reads] = [source.writes.filter(isDue), source.reads.filter(isDue)]
-    this.#receivers.set(code, receivers.add(receiver))
+    const visits = this.#visits.get(code) ?? new Map<string, Set<unknown>>()
+    const result = visits.size < MAX_VISITS ? demand : ALL
+    const receivers = visits.get(JSON.stringify(result)) ?? new Set()
+    if (receivers.has(receiver)) return
+    const isDue = ([root]: Path): boolean => root === 'this' || receivers.size === 0
+    const [writes, reads] = [source.writes.filter(isDue), [...source.reads].filter(([, path]) => isDue(path))]
+    this.#visits.set(code, visits.set(JSON.stringify(result), receivers.add(receiver)))
     for (const path of writes) this.#noteWrite(code, receiver, path)
     if (this.#options.skipsRandom && code !== this.#root && isRandom(source)) return
-    for (const path of reads) {
-      const found = this.#resolve(code, receiver, path)
-      if (found[0] !== undefined && typeof found[0] !== 'function') this.#found.variables.add(path.join('.'))
-      this.#queue.push(found)
+    const isRoot = isNew && code === this.#root
+    const flow = this.#flowOf(code, receiver, result, isRoot ? 0 : 1)
+    if (isRoot) this.#argument = flow.ofParameter(0)
+    for (const [node, path] of reads) {
+      if (flow.of(node).length === 0) continue
+      const [value, holder, isEndOfPath] = this.#resolve(code, receiver, path)
+      const call = flow.callOf(node)
+      const needed = flow.of(call ?? node)
+      // The methods of a string, a number or a date only return a result.
+      if (
+        needed.length === 0 &&
+        (!isObject(value) || types.isDate(value)) &&
+        call?.arguments.every(({ type }) => type === 'Literal')
+      )
+        continue
+      const isFunction = typeof value === 'function'
+      if (value !== undefined && !isFunction) this.#found.variables.add(path.join('.'))
+      this.#queue.push([value, holder, isEndOfPath && isFunction === (call !== undefined) ? needed : ALL])
     }
+  }
+
+  #flowOf(code: object, receiver: unknown, result: Demand, depth: number): DataFlow {
+    return new DataFlow(sourceOf(code)!, {
+      result,
+      ownsArguments: depth === 0,
+      argumentOf: (path, position, needed) => {
+        if (depth >= MAX_CALL_DEPTH || path[0] === 'this' || ++this.#followedCalls > MAX_FOLLOWED_CALLS) return ALL
+        const [callee, holder, isEndOfPath] = this.#resolve(code, receiver, path)
+        if (!isEndOfPath || typeof callee !== 'function' || isBuiltIn(callee) || !sourceOf(callee)) return ALL
+        return this.#flowOf(callee, holder, needed, depth + 1).ofParameter(position)
+      },
+    })
   }
 
   #noteWrite(code: object, receiver: unknown, [root, ...properties]: Path): void {
@@ -147,19 +203,19 @@ class Walk {
     let found: Found = [root === 'this' ? receiver : this.#variable(code, root)]
     for (const name of properties) {
       const [holder] = found
-      if (!isObject(holder) || rulesOf(holder) !== undefined) break
+      if (!isObject(holder) || rulesOf(holder) !== undefined) return found
       if (this.#written.get(holder)?.has(name)) return [undefined]
-      if (holder === process && name !== 'env' && name !== 'argv') break
+      if (holder === process && name !== 'env' && name !== 'argv') return found
       const owner = ownerOf(holder, name)
-      if (owner !== holder && isBuiltIn(owner)) break
+      if (owner !== holder && isBuiltIn(owner)) return found
       const { get } = Reflect.getOwnPropertyDescriptor(owner, name) ?? {}
       if (get !== undefined && owner !== holder) return [get, holder]
       const value = name.startsWith('#') ? this.#internals().of(holder).get(name) : propertyOf(holder, name)
-      if (name.startsWith('#') && value === undefined) break
-      if (typeof value === 'function' && (isService(holder) || isBuiltIn(holder))) break
+      if (name.startsWith('#') && value === undefined) return found
+      if (typeof value === 'function' && (isService(holder) || isBuiltIn(holder))) return found
       found = [value, holder]
     }
-    return found
+    return [found[0], found[1], true]
   }
 
   #variable(code: object, name: string): unknown {
@@ -201,6 +257,17 @@ class Walk {
       return [name, descriptor?.get ?? descriptor?.value]
     })
   }
+}
+
+/** True if the needed properties are data, and so do not depend on the others. */
+function canSelect(value: object, demand: Demand): boolean {
+  if (needsAll(demand) || typeof value === 'function' || types.isProxy(value)) return false
+  if (value === process.env || value === globalThis || isService(value) || serializerOf(value) !== undefined)
+    return false
+  return demand.every(([name]) => {
+    const descriptor = Reflect.getOwnPropertyDescriptor(value, name!)
+    return descriptor === undefined ? isRecord(value) : 'value' in descriptor
+  })
 }
 
 /** A shell sets `_` to the command. */

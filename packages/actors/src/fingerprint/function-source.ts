@@ -9,7 +9,12 @@ export type Path = readonly [root: string, ...properties: string[]]
 export interface FunctionSource {
   /** The same for texts that differ only in layout, comments, or the way in which a module runner writes imports. */
   readonly syntax: string
-  readonly reads: Path[]
+  readonly root: AnyNode
+  readonly parents: Map<AnyNode, AnyNode>
+  /** The identifiers that declare or use a variable, by its name. */
+  readonly variables: Map<string, AnyNode[]>
+  /** By the expression, or the property of a pattern, that reads. */
+  readonly reads: Map<AnyNode, Path>
   /** What the function assigns or adds to. */
   readonly writes: Path[]
   /** All its names and strings. */
@@ -32,8 +37,23 @@ export function parseFunction(text: string): FunctionSource | undefined {
   const root = parse(`(${text})`) ?? methodIn(parse(`(class { ${text} })`) ?? parse(`({ ${text} })`))
   if (root === undefined) return undefined
   const syntax = JSON.stringify(root, normalized)
-  const source: FunctionSource = { syntax, reads: [], writes: [], words: new Set(), buildsRecord: false }
-  for (const node of descendantsOf(root)) {
+  const nodes = descendantsOf(root)
+  const parents = new Map(nodes.flatMap(node => childrenOf(node).map(child => [child, node] as const)))
+  const identifiers = nodes
+    .filter(node => node.type === 'Identifier')
+    .filter(node => node !== keyOf(parents.get(node)!))
+  const variables = Map.groupBy(identifiers, ({ name }) => name)
+  const source: FunctionSource = {
+    syntax,
+    root,
+    parents,
+    variables,
+    reads: new Map(),
+    writes: [],
+    words: new Set(),
+    buildsRecord: false,
+  }
+  for (const node of nodes) {
     if (node.type === 'Identifier') source.words.add(node.name)
     else if (node.type === 'Literal') source.words.add(String(node.value))
     else source.buildsRecord ||= setsProperty(node)
@@ -79,17 +99,21 @@ function collect(node: AnyNode, outer: ReadonlySet<string>, source: FunctionSour
     path !== undefined && path[0] !== 'undefined' && !bound.has(path[0])
   const [read, written] = [pathOf(node), targetOf(node)]
   if (isFree(written)) source.writes.push(written)
-  if (read !== undefined) return void (isFree(read) && source.reads.push(read))
+  if (read !== undefined) return void (isFree(read) && source.reads.set(node, read))
   if (node.type === 'VariableDeclarator' && node.id.type === 'ObjectPattern' && node.init) {
     const from = pathOf(node.init)
     const names = node.id.properties.map(property => (property.type === 'Property' ? nameOf(property) : undefined))
     if (isFree(from) && names.every(name => name !== undefined)) {
-      source.reads.push(...names.map((name): Path => [...from, name]))
+      for (const [at, property] of node.id.properties.entries()) source.reads.set(property, [...from, names[at]!])
       return collect(node.id, bound, source)
     }
   }
-  const name = 'computed' in node && !node.computed ? ('key' in node ? node.key : node.property) : undefined
-  for (const child of childrenOf(node)) if (child !== name) collect(child, bound, source)
+  for (const child of childrenOf(node)) if (child !== keyOf(node)) collect(child, bound, source)
+}
+
+/** Returns the child that names a property, and so is no variable. */
+function keyOf(node: AnyNode): AnyNode | undefined {
+  return 'computed' in node && !node.computed ? ('key' in node ? node.key : node.property) : undefined
 }
 
 function pathOf(node: AnyNode): Path | undefined {
@@ -100,7 +124,7 @@ function pathOf(node: AnyNode): Path | undefined {
   return holder === undefined || name === undefined ? undefined : [...holder, name]
 }
 
-function nameOf(node: MemberExpression | Pick<Property, 'key' | 'computed'>): string | undefined {
+export function nameOf(node: MemberExpression | Pick<Property, 'key' | 'computed'>): string | undefined {
   const key = 'key' in node ? node.key : node.property
   if (key.type === 'Literal') return String(key.value)
   if (key.type === 'PrivateIdentifier') return `#${key.name}`
@@ -147,4 +171,4 @@ function namesIn(node: AnyNode): string[] {
 
 const isNode = (value: unknown): value is AnyNode => typeof (value as Partial<AnyNode> | null)?.type === 'string'
 const childrenOf = (node: AnyNode): AnyNode[] => Object.values(node).flat().filter(isNode)
-const descendantsOf = (node: AnyNode): AnyNode[] => [node, ...childrenOf(node).flatMap(descendantsOf)]
+export const descendantsOf = (node: AnyNode): AnyNode[] => [node, ...childrenOf(node).flatMap(descendantsOf)]

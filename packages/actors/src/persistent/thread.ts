@@ -18,6 +18,7 @@ import { idOf } from '../store/names.ts'
 import type { RefHooks } from '../store/values.ts'
 import { NotStored } from './errors.ts'
 import type { GroupIndex } from './indexes/group-index.ts'
+import type { IndexCheck } from './indexes/index-check.ts'
 import type { Indexer } from './indexes/indexer.ts'
 import { OverloadGuard } from './overload.ts'
 import { StoreGate } from './overload/store-gate.ts'
@@ -55,6 +56,9 @@ export class PersistentThread {
   readonly indexes = new Map<string, GroupIndex>()
   /** For each group: the indexer of each version of its behavior. */
   readonly indexers = new Map<string, WeakMap<BehaviorValue, Indexer | undefined>>()
+  /** The init of each group that this thread has spawned or hosted. */
+  readonly inits = new Map<string, unknown>()
+  readonly indexChecks = new Map<string, IndexCheck>()
   readonly #sweeper: Sweeper
 
   private constructor(core: StoringThread) {

@@ -10,6 +10,7 @@ import type { JsonText, Page } from './contract.ts'
 export const INDEX_RETENTION_MS: number = 7 * 86_400_000
 /** Each query reads the status, so it counts no more stale keys than this, and as many failed ones. */
 export const MAX_COUNTED_KEYS = 100_000
+export const MAX_CHECKED_BYTES = 8_000_000
 
 /** The encoded values (index-values.ts) of one key, by the field's name. Null leaves the key out of the index. */
 export type StoredFields = Readonly<Record<string, string>> | null
@@ -85,6 +86,19 @@ export interface IndexMatch {
   readonly fields: NonNullable<StoredFields>
 }
 
+export interface QueryCheck {
+  /** The index must have this definition, and have ended its scan. That confirms its current keys. Null confirms none. */
+  readonly definition: string | null
+  /** So many keys may be unconfirmed, with states of up to MAX_CHECKED_BYTES together. */
+  readonly maxKeys: number
+}
+
+/** An answer is complete if its unconfirmed keys have the right fields. Both show the same moment. */
+export interface CheckedAnswer<T> {
+  readonly answer: T
+  readonly unconfirmed: readonly IndexedKey[]
+}
+
 /** In a PostgreSQL store of format 1, `status` throws InvalidCall. So call it first. */
 export interface IndexStore {
   /** Null if the group has no index. Its commits then store no fields. */
@@ -92,9 +106,9 @@ export interface IndexStore {
   /** Returns the matching keys, as they were at one moment. */
   find(query: IndexQuery): Promise<IndexMatch[]>
   count(group: string, ranges: readonly FieldRange[]): Promise<number>
-  /** Like `find` and `count`, but null unless at that moment the index has the definition, and all keys are current. */
-  findIfComplete(query: IndexQuery, definition: string): Promise<IndexMatch[] | null>
-  countIfComplete(group: string, ranges: readonly FieldRange[], definition: string): Promise<number | null>
+  /** Like `find` and `count`. Null if the index does not meet the check at that moment. */
+  findChecked(query: IndexQuery, check: QueryCheck): Promise<CheckedAnswer<IndexMatch[]> | null>
+  countChecked(group: string, ranges: readonly FieldRange[], check: QueryCheck): Promise<CheckedAnswer<number> | null>
   /** Returns each field that some key has, ordered by name, with its greatest value. */
   fields(group: string): Promise<{ field: string; value: string }[]>
 

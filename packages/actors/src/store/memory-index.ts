@@ -3,6 +3,7 @@
 // Invariant: a current key without fields has no record.
 import type { Commit, Page } from './contract.ts'
 import {
+  type CheckedAnswer,
   type FieldRange,
   INDEX_RETENTION_MS,
   type IndexedKey,
@@ -13,6 +14,8 @@ import {
   type IndexStatus,
   type IndexStore,
   type KeyStatus,
+  MAX_CHECKED_BYTES,
+  type QueryCheck,
   type Repair,
   type StoredFields,
 } from './index-contract.ts'
@@ -100,12 +103,18 @@ export class MemoryIndex implements IndexStore {
     return this.#matching(group, ranges).length
   }
 
-  async findIfComplete(query: IndexQuery, definition: string): Promise<IndexMatch[] | null> {
-    return this.#isComplete({ group: query.group, definition }) ? await this.find(query) : null
+  async findChecked(query: IndexQuery, check: QueryCheck): Promise<CheckedAnswer<IndexMatch[]> | null> {
+    const unconfirmed = this.#unconfirmed(query.group, check)
+    return unconfirmed && { answer: await this.find(query), unconfirmed }
   }
 
-  async countIfComplete(group: string, ranges: readonly FieldRange[], definition: string): Promise<number | null> {
-    return this.#isComplete({ group, definition }) ? await this.count(group, ranges) : null
+  async countChecked(
+    group: string,
+    ranges: readonly FieldRange[],
+    check: QueryCheck,
+  ): Promise<CheckedAnswer<number> | null> {
+    const unconfirmed = this.#unconfirmed(group, check)
+    return unconfirmed && { answer: await this.count(group, ranges), unconfirmed }
   }
 
   async fields(group: string): Promise<{ field: string; value: string }[]> {
@@ -115,9 +124,8 @@ export class MemoryIndex implements IndexStore {
   }
 
   async reset({ group, definition }: IndexId, now: number): Promise<void> {
-    const { indexes, keys: all } = this.#tables()
-    const stored = [...all.values()].filter(records => records.group === group && records.actor?.state)
-    const unscanned = stored.map(({ key }) => key).toSorted(compareNames)
+    const { indexes } = this.#tables()
+    const unscanned = this.#storedKeys(group).toSorted(compareNames)
     indexes.set(group, { definition, usedAt: now, unscanned, keys: indexes.get(group)?.keys ?? new Map() })
   }
 
@@ -169,9 +177,23 @@ export class MemoryIndex implements IndexStore {
     return records?.definition === definition ? records : undefined
   }
 
-  #isComplete(index: IndexId): boolean {
-    const records = this.#defined(index)
-    return records?.unscanned === null && records.keys.values().every(({ status }) => status === 'current')
+  #unconfirmed(group: string, { definition, maxKeys }: QueryCheck): IndexedKey[] | null {
+    if (definition !== null && this.#defined({ group, definition })?.unscanned !== null) return null
+    const listed = this.#keysOf(group).filter(({ status }) => definition === null || status !== 'current')
+    const keys = new Set([...listed.map(({ key }) => key), ...(definition === null ? this.#storedKeys(group) : [])])
+    if (keys.size > maxKeys) return null
+    const records = this.#tables().indexes.get(group)?.keys
+    const items = Array.from(keys, key => ({
+      key,
+      fields: records?.get(key)?.fields ?? null,
+      ...this.#stateOf(group, key),
+    }))
+    return items.reduce((bytes, { state }) => bytes + (state?.length ?? 0), 0) > MAX_CHECKED_BYTES ? null : items
+  }
+
+  #storedKeys(group: string): string[] {
+    const stored = [...this.#tables().keys.values()].filter(records => records.group === group && records.actor?.state)
+    return stored.map(({ key }) => key)
   }
 
   #stateOf(group: string, key: string): Pick<IndexedKey, 'state' | 'version'> {

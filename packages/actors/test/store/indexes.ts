@@ -3,7 +3,13 @@ import { assert, beforeEach, describe, expect, test } from 'vitest'
 import type { FindOptions } from '../../src/persistent/indexes/find-keys.ts'
 import { cursorOf, indexQueryOf } from '../../src/persistent/indexes/index-query.ts'
 import type { StateStore } from '../../src/store/contract.ts'
-import { INDEX_RETENTION_MS, type IndexId, type KeyStatus, type Repair } from '../../src/store/index-contract.ts'
+import {
+  INDEX_RETENTION_MS,
+  type IndexId,
+  type KeyStatus,
+  MAX_CHECKED_BYTES,
+  type Repair,
+} from '../../src/store/index-contract.ts'
 import { encodeFields } from '../../src/store/index-values.ts'
 import { type Changes, commitOf, T0, Writer } from './client.ts'
 
@@ -106,8 +112,8 @@ export function indexContract(storeOf: () => StateStore): void {
       const answers = async (definition: string): Promise<unknown[]> => {
         const queries = [{}, { a: 1 }, { a: 1, b: 2 }].map(where => indexQueryOf(g.group, { where }))
         const counts = queries.flatMap(query => [
-          index.findIfComplete(query, definition).then(found => found && found.length),
-          index.countIfComplete(g.group, query.ranges, definition),
+          index.findChecked(query, { definition, maxKeys: 0 }).then(found => found && found.answer.length),
+          index.countChecked(g.group, query.ranges, { definition, maxKeys: 0 }).then(found => found && found.answer),
         ])
         return [...new Set(await Promise.all(counts))]
       }
@@ -119,6 +125,27 @@ export function indexContract(storeOf: () => StateStore): void {
       expect([await answers('one'), await answers('two')]).toEqual([[1], [null]])
       await g.write('b', indexed(undefined, 'two'))
       expect(await answers('one')).toEqual([null])
+    })
+
+    test('returns the keys that a definition does not confirm with the answer, up to its limits', async () => {
+      const unconfirmed = async (definition: string | null, maxKeys: number): Promise<unknown> => {
+        const query = indexQueryOf(g.group, { where: { a: { gt: 0 } }, reverse: true })
+        const found = await index.findChecked(query, { definition, maxKeys })
+        const counted = await index.countChecked(g.group, query.ranges, { definition, maxKeys })
+        expect(counted && [counted.answer, counted.unconfirmed.length]).toEqual(found && [2, found.unconfirmed.length])
+        expect(found?.answer.map(({ key }) => key).join('') ?? 'ba').toBe('ba')
+        return found && found.unconfirmed.toSorted((a, b) => a.key.localeCompare(b.key))
+      }
+      await g.create()
+      await g.write('a', indexed({ a: 1 }))
+      await g.write('b', { ...indexed({ a: 2 }, 'two'), version: 3 })
+      await g.write('c', indexed(undefined))
+      const b = { key: 'b', state: '{"a":2}', version: 3, fields: encodeFields({ a: 2 }) }
+      expect(await unconfirmed('one', 1)).toEqual([b])
+      expect(await unconfirmed(null, 3)).toMatchObject([{ key: 'a' }, b, { key: 'c', state: 'null', fields: null }])
+      expect([await unconfirmed('two', 9), await unconfirmed(null, 2)]).toEqual([null, null])
+      await g.write('c', { state: JSON.stringify('x'.repeat(MAX_CHECKED_BYTES)) })
+      expect(await unconfirmed('one', 9)).toBeNull()
     })
 
     test('keeps text as it is, in the order of its bytes, and apart from other types', async () => {

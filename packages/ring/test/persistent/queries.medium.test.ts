@@ -430,11 +430,11 @@ test('in a rolling deployment the index follows the code that came last, until t
     await maintainIndex(cluster.system('d'), newer!, 'old', undefined)
     for (let total = 1; total <= 8; total++) {
       await Promise.all(Array.from('abcdefgh', key => old.at(key).ask.set({ customer: 'ann', total })))
+      expect(await countKeys(canary, { where: { total } })).toEqual({ count: 8 })
       expect(await countKeys(old)).toMatchObject({
         count: 8,
         incomplete: { why: expect.stringContaining('another node') },
       })
-      expect(await countKeys(canary, { where: { total } })).toEqual({ count: 8 })
       await cluster.system('a').sleep(6_000)
     }
     await cluster.leave('d')
@@ -454,8 +454,9 @@ test('what another node indexes with another constant is repaired while it runs'
     const canary: Keyed<unknown> = keyed(cluster.system('d'), newer!, newer!, 'from 100')
     await maintainIndex(cluster.system('d'), newer!, 'from 100', undefined)
     await old.at('a').ask.set({ total: 70 })
-    expect((await countKeys(old)).incomplete?.why).toContain('another node')
+    expect(await countKeys(old, { where: { isLarge: false } })).toEqual({ count: 1 })
     expect(await countKeys(canary, { where: { isLarge: true } })).toEqual({ count: 1 })
+    expect((await countKeys(old)).incomplete?.why).toContain('another node')
   }))
 
 test('a run does not bring back the fields that another build has computed', () =>

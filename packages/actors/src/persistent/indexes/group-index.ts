@@ -1,7 +1,7 @@
 // One thread's access to the index of a group: queries, and whether their answers are complete.
 //
 // Invariants:
-// - An answer is complete only if the index was so at the moment of the query, by the definition of this thread's code.
+// - An answer is complete only if the index was so at the moment of the query, by this thread's code.
 // - Each call tries once, and rejects while the store is down.
 import { checkOptionKeys, persistence } from '../../core/behaviors/definition.ts'
 import { InvalidCall } from '../../core/errors.ts'
@@ -10,6 +10,7 @@ import type { FieldRange, IndexStatus } from '../../store/index-contract.ts'
 import { decodeFields, typeOf, type ValueType } from '../../store/index-values.ts'
 import { checkName, MAX_GROUP_BYTES } from '../../store/names.ts'
 import type { FindOptions, FoundKeys, Incomplete } from './find-keys.ts'
+import { type CheckedQuery, IndexCheck, MAX_CHECKED_KEYS, type Reader } from './index-check.ts'
 import { IndexFiller, remainingOf } from './index-filler.ts'
 import { cursorOf, indexQueryOf, rangesOf } from './index-query.ts'
 import type { Indexer } from './indexer.ts'
@@ -72,7 +73,7 @@ export class GroupIndex {
     const { index } = this.#thread.store
     const page = { ...query, limit: limit + 1 }
     const [matches, incomplete] = await this.#answer(
-      definition => index.findIfComplete(page, definition),
+      check => index.findChecked(page, check),
       () => index.find(page),
     )
     const unseen = ranges.filter(({ field }) => !matches.some(({ fields }) => Object.hasOwn(fields, field)))
@@ -90,7 +91,7 @@ export class GroupIndex {
     this.#indexer?.checkWhere?.(options.where ?? {})
     const { index } = this.#thread.store
     const [count, incomplete] = await this.#answer(
-      definition => index.countIfComplete(this.#group, ranges, definition),
+      check => index.countChecked(this.#group, ranges, check),
       () => index.count(this.#group, ranges),
     )
     await this.#checkFields(count === 0 ? ranges : ranges.filter(({ orAbsent }) => orAbsent), incomplete)
@@ -145,7 +146,7 @@ export class GroupIndex {
     )
   }
 
-  /** A thread with other values, such as the time at which it loaded a module, leaves each key that it writes stale. */
+  /** A thread with other values may give each key that it writes other fields. */
   #staleKeysAdvice(): string {
     const variables = this.#indexer?.variables ?? []
     if (variables.length === 0) return ''
@@ -153,15 +154,50 @@ export class GroupIndex {
   }
 
   async #answer<T>(
-    ifComplete: (definition: string) => Promise<T | null>,
+    checked: CheckedQuery<T>,
     query: () => Promise<T>,
   ): Promise<[answer: T, incomplete: Incomplete | undefined]> {
     const status = await this.#update()
     const incomplete = this.#incompleteOf(status)
-    const answer = incomplete ? null : await ifComplete(status!.definition)
+    const answer = status && (await this.#completeAnswer(checked, status))
     if (answer !== null) return [answer, undefined]
     const why = `the index of '${this.#group}' has just been written by other code, or by an import${this.#staleKeysAdvice()}`
     return [await query(), incomplete ?? { remaining: 1, failed: 0, why }]
+  }
+
+  /** Returns null unless this thread's code agrees with all stored fields. */
+  async #completeAnswer<T>(query: CheckedQuery<T>, status: IndexStatus): Promise<T | null> {
+    const { definition, unscanned, stale, failed } = status
+    const indexer = this.#indexer
+    if (!this.#incompleteOf(status)) {
+      const checked = await query({ definition, maxKeys: 0 })
+      if (checked !== null) return checked.answer
+    }
+    if (!indexer) return null
+    const { indexChecks } = this.#thread
+    const check = indexChecks.get(this.#group) ?? new IndexCheck(this.#thread, this.#group)
+    indexChecks.set(this.#group, check)
+    const reader = this.#reader(indexer)
+    if (reader === undefined) return null
+    if (this.#isOwn(definition))
+      return unscanned + failed > 0 || stale > MAX_CHECKED_KEYS
+        ? null
+        : await check.staleKeys(query, definition, reader)
+    const answer = await check.allKeys(query, reader)
+    this.#filler?.noteOtherCode(answer !== null)
+    return answer
+  }
+
+  /** Undefined if `state` takes an init, which this thread does not know. */
+  #reader(indexer: Indexer): Reader | undefined {
+    const { inits } = this.#thread
+    if (this.#spawned) return { indexer, init: this.#spawned.init }
+    return indexer.takesInit && !inits.has(this.#group) ? undefined : { indexer, init: inits.get(this.#group) }
+  }
+
+  #isOwn(definition: string): boolean {
+    const expected = this.#indexer?.definition ?? definition
+    return this.#spawned ? definition === expected : definition.startsWith(expected)
   }
 
   /** Reports a number that is compared with bigints, or the reverse: JavaScript's `<` allows that, and an index does not. */
@@ -184,9 +220,7 @@ export class GroupIndex {
     const { failed, definition, error } = status
     const remaining = remainingOf(status)
     const because = (why: string): Incomplete => ({ remaining, failed, why: `${subject} ${why}` })
-    const expected = this.#indexer?.definition ?? definition
-    if (this.#spawned ? definition !== expected : !definition.startsWith(expected))
-      return because('follows the code of another node, as during a deployment')
+    if (!this.#isOwn(definition)) return because('follows the code of another node, as during a deployment')
     const advice = status.unscanned === 0 && remaining > 0 ? this.#staleKeysAdvice() : ''
     if (remaining > 0) return because(`is being filled in; keys to go: about ${remaining}${advice}`)
     return failed > 0 ? because(`fails for ${failed === 1 ? '' : `${failed} keys, such as `}${error}`) : undefined

@@ -1,7 +1,9 @@
 // Names the code that computes a group's fields, with all that it uses. store/README.md, "Indexes", has the reasons.
 //
 // Invariant: equal definitions give equal fields for each stored state, within the limits of fingerprint/README.md.
-import { fingerprintOf } from '../../fingerprint/fingerprint.ts'
+import type { Schema } from '../../api/takes.ts'
+import { ALL, type Demand } from '../../fingerprint/data-flow.ts'
+import { type Fingerprint, fingerprintOf } from '../../fingerprint/fingerprint.ts'
 import type { JsonText } from '../../store/contract.ts'
 
 /** The codec of a stored instance, and the property that holds it, or a list of them. */
@@ -14,7 +16,7 @@ export interface IndexCode {
   readonly label: string
   readonly index?: unknown
   /** What a stored state passes before `index` gets it, by the names of the options. */
-  readonly migration?: Readonly<Record<string, unknown>>
+  readonly migration?: Readonly<Partial<Record<'state' | 'upgrade' | 'snapshot' | 'restore' | 'schema', unknown>>>
 }
 
 export interface IndexDefinition {
@@ -29,14 +31,28 @@ export interface IndexDefinition {
 }
 
 export function defineIndex({ label, index, migration = {} }: IndexCode, init?: unknown): IndexDefinition {
-  const parts = Object.entries({ index, ...migration })
-    .filter(([, code]) => code !== undefined)
-    .map(([name, code]) => ({ name, ...fingerprintOf(code, { skipsRandom: name !== 'index' }) }))
+  const parts: (Fingerprint & { readonly name: string })[] = []
+  /** Returns what the code needs of its argument. */
+  const add = (name: string, code: unknown, demand: Demand): Demand => {
+    if (code === undefined) return demand
+    parts.push({ name, ...fingerprintOf(code, { skipsRandom: name !== 'index', demand }) })
+    return parts.at(-1)!.argument
+  }
+  // A stored state passes these in the opposite order.
+  const ofIndex = add('index', index, ALL)
+  const ofRestore = add('restore', migration.restore, ofIndex)
+  add('schema', migration.schema, ALL)
+  const ofState = [...ofIndex, ...add('snapshot', migration.snapshot, demandOfSchema(migration.schema, ofRestore))]
+  add('upgrade', migration.upgrade, ofState)
+  const ofInit = add('state', migration.state, ofState)
+  const countsInit = init !== undefined && ofInit.length > 0
   const ofCode = shortHash([label, ...parts.map(({ name, hash }) => `${name} ${hash}`)].join())
   const mayRead = (property: string | undefined): boolean =>
     index !== undefined && (property === undefined || parts[0]!.words.has(property))
   return {
-    definition: init === undefined ? ofCode : `${ofCode}.${shortHash(fingerprintOf(init, { sortsKeys: true }).hash)}`,
+    definition: countsInit
+      ? `${ofCode}.${shortHash(fingerprintOf(init, { sortsKeys: true, demand: ofInit }).hash)}`
+      : ofCode,
     variables: [...new Set(parts.flatMap(({ variables }) => [...variables]))].slice(0, MAX_NAMED_VARIABLES),
     gaps: parts
       .filter(({ gap }) => gap !== undefined)
@@ -51,6 +67,18 @@ export function defineIndex({ label, index, migration = {} }: IndexCode, init?: 
             `its index cannot follow changes in the class of the codec '${codec}'. Name that class in \`index\`, as with instanceof`,
         ),
   }
+}
+
+/** A plain object of Zod or Valibot treats each field by itself. Any other schema may derive one from the others. */
+function demandOfSchema(schema: unknown, result: Demand): Demand {
+  if (schema === undefined) return result
+  const rules: { type?: unknown; checks?: unknown[]; pipe?: unknown; fallback?: unknown } =
+    (schema as { _zod?: { def: object } })._zod?.def ?? (schema as object)
+  const isPlain =
+    /^(loose_|strict_)?object$/.test(String(rules.type)) && !rules.checks?.length && !rules.pipe && !rules.fallback
+  return isPlain && /^(zod|valibot)$/.test((schema as Schema)['~standard'].vendor)
+    ? result.map(path => path.slice(0, 1))
+    : ALL
 }
 
 /** FNV-1a of 64 bits. Each commit carries the definition, and all releases share that of a workflow without `index`. */

@@ -6,12 +6,10 @@
 //   sides of a rolling deployment do not undo each other's work.
 // - All progress is in the store. Nodes share the pages of a scan, and any of them may end at any time.
 // - It pauses after each page for as long as the page took, which leaves room for turns.
-import { type ActorId, messageOf } from '../../core/errors.ts'
 import { withTimeout } from '../../core/timeout.ts'
-import type { JsonText } from '../../store/contract.ts'
-import type { IndexedKey, IndexId, IndexStatus, KeyStatus, Repair, StoredFields } from '../../store/index-contract.ts'
-import { nextName, storedError } from '../../store/names.ts'
-import type { Indexer } from './indexer.ts'
+import type { IndexedKey, IndexId, IndexStatus, KeyStatus, Repair } from '../../store/index-contract.ts'
+import { nextName } from '../../store/names.ts'
+import { areEqual, type Indexer, repairOf } from './indexer.ts'
 import type { PersistentThread } from '../thread.ts'
 
 const RENEW_AFTER_MS = 10_000
@@ -106,16 +104,19 @@ export class IndexFiller {
     // A time in the future comes from a wrong clock, and must not hold the index until then.
     const unusedMs = Math.abs(this.#now() - (status?.usedAt ?? Infinity))
     if (status?.definition === this.#id.definition) {
+      this.#displacedAt = undefined
       // A store that can only be read still answers queries.
       if (unusedMs >= RENEW_AFTER_MS) index.renew(this.#id, this.#now()).catch(() => {})
     } else if (unusedMs >= TAKE_OVER_AFTER_MS) {
       await this.#reset()
       return await this.#status()
-    } else this.#noteOtherCode()
+    }
     return status
   }
 
-  #noteOtherCode(): void {
+  /** Notes the outcome of a query of an index that other code holds, and warns if they stay incomplete. */
+  noteOtherCode(isComplete: boolean): void {
+    if (isComplete) return void (this.#displacedAt = undefined)
     const now = this.#thread.core.platform.now()
     if (now < (this.#displacedAt ??= now) + WARN_OF_OTHER_CODE_MS) return
     const { variables } = this.indexer
@@ -156,25 +157,9 @@ export class IndexFiller {
     return nextName(items.at(-1)!.key)
   }
 
-  async #repairOf(item: IndexedKey): Promise<Repair> {
-    const { key, state, version } = item
-    if (state === null) return { ...item, fields: null, error: null }
-    const thread = this.#thread
-    const { group } = this.#id
-    const id = `${group}/${key}` as ActorId
-    this.#warnOnce(this.indexer.gapsIn(state))
-    const readRow = async (name: string): Promise<JsonText | null> => {
-      const row = await thread.read({ kind: 'row', group, key, name }, id)
-      this.#warnOnce(this.indexer.gapsIn(row ?? ''))
-      return row
-    }
-    const owner = { id, group, thread, refs: thread.detachedRefs, readRow }
-    try {
-      const fields = await this.indexer.fieldsAtRest({ ...owner, init: this.#init, stored: { state, version } })
-      return { ...item, fields, error: null }
-    } catch (error) {
-      return { ...item, fields: null, error: storedError(`key ${JSON.stringify(key)}: ${messageOf(error)}`) }
-    }
+  #repairOf(item: IndexedKey): Promise<Repair> {
+    const code = { thread: this.#thread, group: this.#id.group, indexer: this.indexer, init: this.#init }
+    return repairOf(item, code, stored => this.#warnOnce(this.indexer.gapsIn(stored)))
   }
 
   #status(): Promise<IndexStatus | null> {
@@ -192,8 +177,4 @@ export class IndexFiller {
   #log(level: 'info' | 'warn' | 'error', text: string): void {
     this.#thread.core.platform.emit('log', { actor: this.#id.group, level, text, data: undefined })
   }
-}
-
-function areEqual(a: StoredFields, b: StoredFields): boolean {
-  return Object.keys({ ...a, ...b }).every(name => a?.[name] === b?.[name])
 }

@@ -3,10 +3,12 @@
 // Invariant: each thread defines an index by its own modules, so a commit never claims the definition of other code.
 import type { IndexFields } from '../../api/behavior.ts'
 import type { BehaviorValue } from '../../core/behaviors/definition.ts'
+import { type ActorId, messageOf } from '../../core/errors.ts'
 import { valueAt } from '../../core/values/fields.ts'
 import type { JsonText } from '../../store/contract.ts'
-import type { StoredFields } from '../../store/index-contract.ts'
+import type { IndexedKey, Repair, StoredFields } from '../../store/index-contract.ts'
 import { encodeFields } from '../../store/index-values.ts'
+import { storedError } from '../../store/names.ts'
 import { decode } from '../../store/values.ts'
 import { defineIndex, type IndexCode, type IndexDefinition } from './index-definition.ts'
 import { mentions, readsClock, shapeOf } from './index-source.ts'
@@ -45,6 +47,8 @@ export interface KeyAtRest extends Pick<StateOwner, 'id' | 'group' | 'thread' | 
 export interface Indexer extends IndexDefinition, Pick<IndexHook, 'checkWhere' | 'readsClock' | 'mayLack' | 'mayGive'> {
   /** The fields that are known without a stored key. There may be more. */
   readonly names: readonly string[]
+  /** True if `fieldsAtRest` needs the group's init. */
+  readonly takesInit?: boolean
   fieldsOf(state: unknown): StoredFields
   fieldsAtRest(key: KeyAtRest): Promise<StoredFields>
 }
@@ -60,9 +64,38 @@ export function indexerOf(
 ): Indexer | undefined {
   let indexers = thread.indexers.get(group)
   if (indexers === undefined) thread.indexers.set(group, (indexers = new WeakMap()))
-  if (!indexers.has(behavior))
+  if (!indexers.has(behavior)) {
     indexers.set(behavior, hook === undefined ? usersIndexer(behavior, init) : hookIndexer(hook))
+    thread.inits.set(group, init)
+  }
   return indexers.get(behavior)
+}
+
+/** Computes the fields of a stored key. `onRead` sees its state, and each row that is read. */
+export async function repairOf(
+  item: IndexedKey,
+  { thread, group, indexer, init }: Pick<KeyAtRest, 'thread' | 'group' | 'init'> & { readonly indexer: Indexer },
+  onRead?: (stored: JsonText) => void,
+): Promise<Repair> {
+  const { key, state, version } = item
+  if (state === null) return { ...item, fields: null, error: null }
+  const id = `${group}/${key}` as ActorId
+  onRead?.(state)
+  const readRow = async (name: string): Promise<JsonText | null> => {
+    const row = await thread.read({ kind: 'row', group, key, name }, id)
+    if (row !== null) onRead?.(row)
+    return row
+  }
+  const owner = { id, group, thread, refs: thread.detachedRefs, readRow }
+  try {
+    return { ...item, fields: await indexer.fieldsAtRest({ ...owner, init, stored: { state, version } }), error: null }
+  } catch (error) {
+    return { ...item, fields: null, error: storedError(`key ${JSON.stringify(key)}: ${messageOf(error)}`) }
+  }
+}
+
+export function areEqual(a: StoredFields, b: StoredFields): boolean {
+  return a === null || b === null ? a === b : Object.keys({ ...a, ...b }).every(name => a[name] === b[name])
 }
 
 function usersIndexer(outer: BehaviorValue, init: unknown): Indexer | undefined {
@@ -75,8 +108,9 @@ function usersIndexer(outer: BehaviorValue, init: unknown): Indexer | undefined 
   const code = { label: String(version), index, migration: { state, upgrade, snapshot, restore, schema } }
   const fieldsOf = (whole: unknown): StoredFields => encodeFields(index(valueAt(whole, path)))
   return {
-    ...defineIndex(code, WITHOUT_PARAMETERS.test(String(state)) ? undefined : init),
+    ...defineIndex(code, init),
     names,
+    takesInit: path.length > 0 || !WITHOUT_PARAMETERS.test(String(state)),
     readsClock: readsClock(source),
     mayLack: () => varies,
     mayGive: field => varies && mentions(source, field),

@@ -9,13 +9,16 @@
 // - A query reads a bounded multiple of the entries that the best choice of a field would read.
 import type { Page } from '../contract.ts'
 import {
+  type CheckedAnswer,
   type FieldRange,
   type IndexedKey,
   type IndexedKeyQuery,
   type IndexMatch,
   type IndexQuery,
   type IndexStatus,
+  MAX_CHECKED_BYTES,
   MAX_COUNTED_KEYS,
+  type QueryCheck,
   type StoredFields,
 } from '../index-contract.ts'
 import { NULL_VALUE } from '../index-values.ts'
@@ -48,10 +51,16 @@ export interface IndexDialect {
 
 /** The entries of a range in one direction, behind a position. */
 type Walk = FieldRange & Partial<Pick<IndexQuery, 'reverse' | 'after'>>
-/** With a definition, the answer is null unless the index is complete by it. */
-type Search = IndexQuery & { readonly definition: string | undefined }
+type Search = IndexQuery & { readonly check: QueryCheck | undefined }
 /** Adds a parameter to a statement, and returns its placeholder. */
 type Bind = (value: SqlValue) => string
+type Found = CheckedAnswer<IndexMatch[]> | null
+
+/** A row of a checked query: a part of its answer, an unconfirmed key, or the sign that the check has failed. */
+interface CheckedRow extends Omit<IndexedKey, 'fields'> {
+  readonly kind: 'answer' | 'unconfirmed' | 'refused'
+  readonly encoded: string | null
+}
 
 export const parseFields = (text: string | null): StoredFields => JSON.parse(text ?? 'null') as StoredFields
 
@@ -77,11 +86,11 @@ export abstract class IndexQueries {
   }
 
   async find(query: IndexQuery): Promise<IndexMatch[]> {
-    return (await this.findIfComplete(query, undefined))!
+    return (await this.findChecked(query, undefined))!.answer
   }
 
-  async findIfComplete(page: IndexQuery, definition: string | undefined): Promise<IndexMatch[] | null> {
-    const query = { ...page, definition }
+  async findChecked(page: IndexQuery, check: QueryCheck | undefined): Promise<Found> {
+    const query = { ...page, check }
     const { group, ranges, reverse, after, limit } = query
     const [order, ...others] = ranges
     if (order === undefined) return await this.#findAll(query)
@@ -91,26 +100,27 @@ export abstract class IndexQueries {
       const shortest = await this.#shortest(group, [inOrder, ...others], budget)
       if (shortest !== undefined) return await this.#findAlong(shortest, NO_LIMIT, query)
       const matches = await this.#findAlong(inOrder, budget, query)
-      if (matches === null || matches.length === limit) return matches
+      if (matches === null || matches.answer.length === limit) return matches
     }
   }
 
   async count(group: string, ranges: readonly FieldRange[]): Promise<number> {
-    return (await this.countIfComplete(group, ranges, undefined))!
+    return (await this.countChecked(group, ranges, undefined))!.answer
   }
 
-  async countIfComplete(
+  async countChecked(
     group: string,
     ranges: readonly FieldRange[],
-    definition: string | undefined,
-  ): Promise<number | null> {
+    check: QueryCheck | undefined,
+  ): Promise<CheckedAnswer<number> | null> {
     const { prefix } = this.#database
-    const counted = async (rows: (bind: Bind) => string): Promise<number | null> => {
-      const [row] = await this.#select<{ count: number | null }>(
-        bind =>
-          `select case when ${this.#isComplete(bind, group, definition)} then count(*) end as count from ${rows(bind)}`,
+    const counted = async (rows: (bind: Bind) => string): Promise<CheckedAnswer<number> | null> => {
+      const found = await this.#checked(
+        group,
+        check,
+        bind => `select '' as sorted, '' as key, cast(count(*) as text) as encoded from ${rows(bind)}`,
       )
-      return row!.count
+      return found && { ...found, answer: Number(found.answer[0]!.encoded) }
     }
     if (ranges.length === 0)
       return await counted(bind => `${prefix}index_key where grp = ${bind(group)} and fields is not null`)
@@ -148,13 +158,13 @@ export abstract class IndexQueries {
     return { items: items.map(item => ({ ...item, fields: parseFields(item.fields) })), more }
   }
 
-  #findAll(query: Search): Promise<IndexMatch[] | null> {
+  #findAll(query: Search): Promise<Found> {
     const keys = `${this.#database.prefix}index_key where fields is not null`
     return this.#page(query, bind => ({ rows: `${keys} and grp = ${bind(query.group)}`, order: ['key'] }))
   }
 
   /** Returns the page of a query among the first `length` entries of a walk. */
-  #findAlong(walk: Walk, length: number, query: Search): Promise<IndexMatch[] | null> {
+  #findAlong(walk: Walk, length: number, query: Search): Promise<Found> {
     return this.#page(query, bind => ({
       rows: this.#matches(bind, walk, length, query),
       order: [this.#valueOf(bind, query.ranges[0]!), 'key'],
@@ -162,29 +172,72 @@ export abstract class IndexQueries {
   }
 
   async #page(
-    { group, definition, reverse, after, limit }: Search,
+    { group, check, reverse, after, limit }: Search,
     source: (bind: Bind) => { rows: string; order: string[] },
-  ): Promise<IndexMatch[] | null> {
+  ): Promise<Found> {
     const [behind, direction] = reverse ? ['<', 'desc'] : ['>', 'asc']
-    const found = await this.#select<{ key: string; encoded: string | null }>(bind => {
+    const page = (bind: Bind): string => {
       const { rows, order } = source(bind)
       const start = after ? `and (${order.join()}) ${behind} (${after.slice(-order.length).map(bind).join()})` : ''
-      const page = `select ${order[0]} as sorted, key, cast(fields as text) as encoded from ${rows} ${start}
+      return `select ${order[0]} as sorted, key, cast(fields as text) as encoded from ${rows} ${start}
         order by ${order.map(column => `${column} ${direction}`).join()} limit ${bind(limit)}`
-      return `select * from (${page}) page
-        union all select null, null, null where not (${this.#isComplete(bind, group, definition)})
-        order by sorted ${direction}, key ${direction}`
-    })
-    if (found.some(({ encoded }) => encoded === null)) return null
-    return found.map(({ key, encoded }) => ({ key, fields: parseFields(encoded)! }))
+    }
+    const found = await this.#checked(group, check, page, direction)
+    return (
+      found && { ...found, answer: found.answer.map(({ key, encoded }) => ({ key, fields: parseFields(encoded)! })) }
+    )
   }
 
-  #isComplete(bind: Bind, group: string, definition: string | undefined): string {
-    if (definition === undefined) return 'true'
+  /** Runs a query and its check as one statement. The query selects `sorted`, `key` and `encoded`. */
+  async #checked(
+    group: string,
+    check: QueryCheck | undefined,
+    query: (bind: Bind) => string,
+    direction = 'asc',
+  ): Promise<CheckedAnswer<CheckedRow[]> | null> {
+    const rows = await this.#select<CheckedRow>(
+      bind => `select 'answer' as kind, sorted, key, encoded, '' as state, 0 as version from (${query(bind)}) answer
+        ${check ? `union all ${this.#checkRows(bind, group, check)}` : ''} order by sorted ${direction}, key ${direction}`,
+    )
+    const { answer = [], unconfirmed = [], refused } = Object.groupBy(rows, ({ kind }) => kind)
+    if (refused) return null
+    return {
+      answer,
+      unconfirmed: unconfirmed.map(({ key, encoded, state, version }) => ({
+        key,
+        fields: parseFields(encoded),
+        state,
+        version,
+      })),
+    }
+  }
+
+  #checkRows(bind: Bind, group: string, { definition, maxKeys }: QueryCheck): string {
     const { prefix } = this.#database
-    // The order makes the planner take the partial index, whatever its statistics say.
-    return `exists (select 1 from ${prefix}index_group where grp = ${bind(group)} and definition = ${bind(definition)} and unscanned = 0)
-      and (select key from ${prefix}index_key where grp = ${bind(group)} and status <> 'current' order by status, key limit 1) is null`
+    const ofGroup = `grp = ${bind(group)}`
+    // The order makes the planner take the right index, whatever its statistics say.
+    const first = (rows: string, order: string): string =>
+      `select key from (select key from ${prefix}${rows} order by ${order} limit ${maxKeys + 1}) first_keys`
+    const keys =
+      definition === null
+        ? `${first(`index_key where ${ofGroup}`, 'key')} union ${first(`actor where ${ofGroup} and state is not null`, 'key')}`
+        : first(`index_key where ${ofGroup} and status <> 'current'`, 'status, key')
+    const isDefined =
+      definition === null
+        ? 'true'
+        : `exists (select 1 from ${prefix}index_group where ${ofGroup} and definition = ${bind(definition)} and unscanned = 0)`
+    const refusal = `select 'refused', '', '', '', '', 0`
+    if (maxKeys === 0) return `${refusal} where not ${isDefined} or (select count(*) from (${keys}) listed) > 0`
+    const lookUp = (column: string, table: string): string =>
+      `(select ${column} from ${prefix}${table} t where ${ofGroup} and t.key = listed.key)`
+    const bytes = `select coalesce(sum(${lookUp('octet_length(cast(state as text))', 'actor')}), 0) from listed`
+    return `select * from (
+      with listed as materialized (${keys}), verdict as materialized (
+        select case when ${isDefined} and (select count(*) from listed) <= ${maxKeys}
+          then (${bytes}) <= ${MAX_CHECKED_BYTES} else false end as passes)
+      select 'unconfirmed', '', key, ${lookUp('cast(fields as text)', 'index_key')}, ${lookUp('cast(state as text)', 'actor')},
+        coalesce(${lookUp('version', 'actor')}, 0) from listed where (select passes from verdict)
+      union all ${refusal} from verdict where not passes) checked`
   }
 
   /** Returns the walk with the fewest entries, if it has fewer than `budget`. */
