@@ -26,6 +26,7 @@ import { scale } from './subjects/scale.ts'
 import { spawn } from './subjects/spawn.ts'
 import { start } from './subjects/start.ts'
 import { median, quantile, ratio, spread } from './harness/statistics.ts'
+import { coldKey } from './harness/steady.ts'
 import { amount, table } from './harness/table.ts'
 import { threads } from './subjects/threads.ts'
 import { workflows } from './subjects/workflows.ts'
@@ -60,7 +61,7 @@ describe.concurrent('each subject, with tiny counts', () => {
     expect(Object.keys(report)).toEqual(['subject', 'rows'])
     expect(report.subject).toBe(subject.name)
     for (const row of report.rows) {
-      expect(Object.keys(row)).toEqual(['work', 'name', 'unit', 'median', 'spread', 'ratio'])
+      expect(Object.keys(row)).toEqual(['work', 'name', 'unit', 'median', 'spread', 'ratio', 'unsteady'])
       expect(row.median).toSatisfy(Number.isFinite)
       expect(row.spread).toSatisfy(Number.isFinite)
     }
@@ -69,7 +70,9 @@ describe.concurrent('each subject, with tiny counts', () => {
     for (const work of kindsOf(subject).works) {
       const names = namesFor(report.rows, work.figures[0]!.work)
       expect(names, work.id).toEqual(work.contenders.filter(name => !isLargePeer(name) || isInstalled(name)))
-      for (const figure of work.figures) expect(namesFor(report.rows, figure.work), figure.work).toContain(OURS)
+      // `--quick` has no windows, and so no first one
+      const warm = work.figures.filter(({ key }) => !key.endsWith(coldKey('')))
+      for (const figure of warm) expect(namesFor(report.rows, figure.work), figure.work).toContain(OURS)
     }
   })
 })
@@ -196,7 +199,7 @@ describe('statistics', () => {
 
 describe('the table', () => {
   const row = (name: string, value: number, against: number): Row => {
-    return { work: 'tell, a number', name, unit: '/s', median: value, spread: 0.0444, ratio: against }
+    return { work: 'tell, a number', name, unit: '/s', median: value, spread: 0.0444, ratio: against, unsteady: 0 }
   }
   const report: Report = {
     subject: 'local',
@@ -226,6 +229,10 @@ describe('the table', () => {
 
       1 of 2 goals reached in this run"
     `)
+  })
+  test('marks a figure that did not become steady', () => {
+    const rows = [{ ...row('nact', 1, 27), unsteady: 2 }]
+    expect(table({ ...report, rows })).toMatch(/27× {2}†2[^]*did not become steady/)
   })
   test('fits a hundred columns', () => {
     for (const line of table(report).split('\n')) expect(line.length).toBeLessThanOrEqual(100)

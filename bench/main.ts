@@ -5,13 +5,11 @@
 // to a terminal. Exit code 1: a trial failed. 2: the command line makes no sense. A missed goal is a result, not a
 // failure.
 
-import { execFileSync } from 'node:child_process'
 import { availableParallelism, loadavg } from 'node:os'
-import { fileURLToPath } from 'node:url'
 import { parseArgs } from 'node:util'
 import { balance } from './subjects/balance.ts'
 import { channels } from './subjects/channels.ts'
-import { kindsOf, runSubject, type Report, type Subject } from './harness/runner.ts'
+import { kindsOf, ROUNDS, runSubject, type Report, type Subject } from './harness/runner.ts'
 import { events } from './subjects/events.ts'
 import { http } from './subjects/http.ts'
 import { jobs } from './subjects/jobs.ts'
@@ -56,9 +54,10 @@ const USAGE = `pnpm bench [subject …] [options]
 
 subjects: ${Object.keys(subjects).join(', ')}; without a name, all of them run
 
-  --json         print one object for one subject: { subject, rows: [{ work, name, unit, median, spread, ratio }] };
+  --json         print one object for one subject:
+                 { subject, rows: [{ work, name, unit, median, spread, ratio, unsteady }] };
                  an array of them for several
-  --rounds N     run each work of each contender N times (7)
+  --rounds N     run each work of each contender N times (${ROUNDS})
   --only TEXT    run only works whose id contains TEXT, as in --only thread-ask;
                  commas separate several, as in --only fib,skynet
   --quick        run a few tiny works once, to see that everything runs. This
@@ -76,7 +75,6 @@ async function main(): Promise<void> {
   const options = readOptions(process.argv.slice(2))
   if (!options) return
   const reports: Report[] = []
-  if (options.subjects.some(({ works }) => works.some(({ isBuilt }) => isBuilt))) build()
   for (const subject of options.subjects) {
     const plan = options.quick ? QUICK : FULL
     const report = await runSubject(options.quick ? kindsOf(subject) : subject, {
@@ -99,14 +97,6 @@ async function main(): Promise<void> {
   }
 }
 
-/** Makes the packages as they are published. Where tests run, they have done so. */
-function build(): void {
-  if (process.env['TROUPE_BUILT'] !== undefined) return
-  progress('building the packages')
-  const script = fileURLToPath(new URL('../build.ts', import.meta.url))
-  execFileSync(process.execPath, [script, '--no-declarations'], { stdio: ['ignore', 'ignore', 'inherit'] })
-}
-
 /** Undefined when there is nothing to run: help was asked for, or the command line makes no sense. */
 function readOptions(args: string[]): Options | undefined {
   try {
@@ -125,7 +115,7 @@ function readOptions(args: string[]): Options | undefined {
       process.stdout.write(`${USAGE}\n`)
       return undefined
     }
-    const rounds = Number(values.rounds ?? (values.quick ? 1 : 7))
+    const rounds = Number(values.rounds ?? (values.quick ? 1 : ROUNDS))
     if (!Number.isInteger(rounds) || rounds < 1) throw new Error(`--rounds must be a whole number, 1 or more`)
     return {
       subjects: chosen(positionals, values.only),

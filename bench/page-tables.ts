@@ -1,5 +1,7 @@
-// Which works of `pnpm bench` each table of docs/reference/benchmarks.md shows.
-import type { Subject } from './harness/runner.ts'
+// Which works of `pnpm bench` each table of docs/reference/benchmarks.md shows, and the ratios at its top.
+//
+// A contender takes some three seconds for a work in each round. Keep the whole page within 35 minutes.
+import type { Subject, Work } from './harness/runner.ts'
 import { balance } from './subjects/balance.ts'
 import { channels } from './subjects/channels.ts'
 import { http } from './subjects/http.ts'
@@ -24,22 +26,24 @@ export interface Table {
   readonly columns: Readonly<Record<string, string>>
   /** Rows to leave out. */
   readonly omit?: RegExp
-  /** Fewer rounds than usual, for works that take long. */
-  readonly rounds?: number
 }
 
 const troupe = 'Troupe'
 const postMessage = '`postMessage`'
-const STORES = { troupe: 'Troupe, PostgreSQL', 'troupe, SQLite': 'Troupe, SQLite' }
 
 export const TABLES: Readonly<Record<string, Table>> = {
-  local: { subject: local, works: ['tell-object', 'ask', 'asks'], columns: { troupe, nact: 'nact' }, omit: /p99/ },
+  local: { subject: local, works: ['tell-object', 'ask'], columns: { troupe, nact: 'nact' }, omit: /p99/ },
   threads: {
     subject: threads,
-    works: ['thread-tell-object', 'thread-ask', 'thread-asks'],
-    columns: { troupe, postMessage, comlink: 'Comlink', piscina: 'Piscina' },
+    works: ['thread-tell-object', 'thread-ask', 'thread-busy-machine', 'thread-asks'],
+    columns: { troupe, postMessage },
   },
-  start: { subject: start, works: ['start'], columns: { troupe, postMessage, piscina: 'Piscina' } },
+  start: {
+    subject: start,
+    works: ['start', 'cold-tell', 'cold-ask'],
+    columns: { troupe, postMessage, piscina: 'Piscina' },
+  },
+  pools: { subject: channels, works: ['offload', 'offload-busy'], columns: { troupe, piscina: 'Piscina' } },
   channels: {
     subject: channels,
     works: ['channel', 'thread-channel'],
@@ -47,9 +51,8 @@ export const TABLES: Readonly<Record<string, Table>> = {
   },
   savina: {
     subject: savina,
-    works: savina.mean!.of,
+    works: savina.means![0]!.of,
     columns: { troupe, 'troupe, balance': "`balance: 'on'`", erlang: 'Erlang', go: 'Go' },
-    rounds: 1,
   },
   moving: {
     subject: moving,
@@ -60,53 +63,111 @@ export const TABLES: Readonly<Record<string, Table>> = {
   balance: {
     subject: balance,
     works: ['balance-pairs', 'balance-skew'],
-    columns: { troupe: 'with balance', 'troupe, balance off': 'without' },
-    omit: /before/,
-    rounds: 1,
+    columns: { troupe },
   },
   processes: {
     subject: processes,
     works: ['process-tell-object', 'process-ask', 'process-asks'],
-    columns: { troupe, 'process.send': '`process.send`', 'JSON lines': 'JSON lines' },
+    columns: { troupe, 'JSON lines': 'JSON lines' },
   },
   http: { subject: http, works: ['http', 'http-computing'], columns: { troupe, hono: 'Hono' }, omit: /p99/ },
-  keys: { subject: ring, works: ['ring-join'], columns: { troupe }, rounds: 1 },
+  keys: { subject: ring, works: ['ring-join'], columns: { troupe } },
   hosts: {
     subject: ring,
     works: ['ring-available'],
-    columns: { troupe: '`available`', 'troupe, replicated keys': '`replicated`', 'troupe, sharded keys': '`sharded`' },
-    rounds: 1,
+    columns: { troupe: '`available`', 'troupe, replicated keys': '`replicated`' },
   },
   paxos: {
     subject: paxos,
     works: ['paxos-1', 'paxos-256', 'paxos-recovery'],
     columns: { troupe, etcd3: 'etcd' },
     omit: /p99|a sync/,
-    rounds: 2,
   },
   lock: {
     subject: lock,
     works: ['lock-alone', 'lock-names'],
-    columns: {
-      troupe: 'Troupe, one actor',
-      'troupe, replicated': 'Troupe, replicated',
-      redlock: 'Redlock',
-      etcd3: 'etcd',
-    },
+    columns: { 'troupe, replicated': 'Troupe, replicated', redlock: 'Redlock' },
     omit: /p\d\d/,
-    rounds: 2,
   },
   persistent: {
     subject: persistent,
     works: ['persistent-refs', 'persistent-transfers'],
-    columns: { ...STORES, 'plain SQL': 'plain SQL' },
-    rounds: 2,
+    columns: { troupe, 'plain SQL': 'plain SQL' },
   },
   workflows: {
     subject: workflows,
     works: ['workflows-refs', 'workflows-http'],
-    columns: { ...STORES, DBOS: 'DBOS', Restate: 'Restate' },
-    rounds: 1,
+    columns: { troupe, DBOS: 'DBOS', Restate: 'Restate' },
   },
-  jobs: { subject: jobs, works: ['jobs-10', 'jobs-100'], columns: { troupe, 'pg-boss': 'pg-boss' }, rounds: 1 },
+  jobs: { subject: jobs, works: ['jobs-10', 'jobs-100'], columns: { troupe, 'pg-boss': 'pg-boss' } },
 }
+
+/** The works of a table, each with only the contenders that have a column. */
+export function worksOf({ subject, works, columns }: Table): Work[] {
+  return works.map(id => {
+    const work = subject.works.find(one => one.id === id)
+    if (work === undefined) throw new Error(`${subject.name} has no work ${id}`)
+    return { ...work, contenders: work.contenders.filter(name => name in columns) }
+  })
+}
+
+/** A ratio at the top of the page: Troupe beside the contender `peer`, in one row of a table. */
+export interface Headline {
+  readonly label: string
+  readonly table: string
+  readonly row: string
+  readonly peer: string
+  readonly isInReadme?: boolean
+}
+
+export const HEADLINES: readonly Headline[] = [
+  {
+    label: 'tells across threads',
+    table: 'threads',
+    row: 'tell across threads, a small object',
+    peer: 'postMessage',
+    isInReadme: true,
+  },
+  {
+    label: 'an ask across threads, p99',
+    table: 'threads',
+    row: 'ask across threads, one at a time, p99',
+    peer: 'postMessage',
+  },
+  {
+    label: 'an ask across threads on a busy machine, p50',
+    table: 'threads',
+    row: 'ask across threads, busy machine, p50',
+    peer: 'postMessage',
+  },
+  { label: 'a small call on a worker pool', table: 'pools', row: 'run, a small call, p50', peer: 'piscina' },
+  {
+    label: 'eleven classic actor programs',
+    table: 'savina',
+    row: 'the eleven programs, geometric mean',
+    peer: 'erlang',
+    isInReadme: true,
+  },
+  { label: 'fork-join of 40,000 actors', table: 'savina', row: 'fork-join', peer: 'erlang' },
+  {
+    label: 'writes to PostgreSQL, 64 callers',
+    table: 'persistent',
+    row: 'writes, 64 callers, 64 keys',
+    peer: 'plain SQL',
+    isInReadme: true,
+  },
+  {
+    label: 'writes to PostgreSQL, one caller',
+    table: 'persistent',
+    row: 'writes, one caller',
+    peer: 'plain SQL',
+    isInReadme: true,
+  },
+  {
+    label: 'workflows of five steps, 64 at a time',
+    table: 'workflows',
+    row: 'runs of five steps, 64 under way',
+    peer: 'DBOS',
+  },
+  { label: 'empty jobs, ten at a time', table: 'jobs', row: 'empty jobs, concurrency 10', peer: 'pg-boss' },
+]

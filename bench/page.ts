@@ -1,57 +1,59 @@
 // `node bench/page.ts [TABLE…]` measures the tables of docs/reference/benchmarks.md, and writes them into the page.
-// Build the packages first, and leave the machine alone meanwhile.
+// Leave the machine alone meanwhile. With `--rounds N` or `--quick` it only prints them.
 //
-// Invariant: a table is written only if each of its contenders has run. Otherwise the exit code is 1.
+// Invariants:
+// - Each table is written as soon as it is measured, together with its ratios on the page and in README.md.
+// - A contender that fails or is not installed costs only its own cells. They say so, and the exit code is 1.
 import { readFileSync, writeFileSync } from 'node:fs'
-import { FULL } from './harness/measure.ts'
-import { type Report, type Row, runSubject, type Work } from './harness/runner.ts'
-import { amount } from './harness/table.ts'
-import { type Table, TABLES } from './page-tables.ts'
+import { parseArgs } from 'node:util'
+import { FULL, QUICK } from './harness/measure.ts'
+import { ROUNDS, runSubject } from './harness/runner.ts'
+import { table as reportText } from './harness/table.ts'
+import { TABLES, worksOf } from './page-tables.ts'
+import { markdown, NOT_MEASURED, readmeWithRatios, withBlock, withRatios } from './page-text.ts'
 
 const PAGE = new URL('../docs/reference/benchmarks.md', import.meta.url)
-const ROUNDS = 3
+const README = new URL('../README.md', import.meta.url)
 
-function measure({ subject, works, columns, rounds = ROUNDS }: Table): Promise<Report> {
-  const chosen = works.map((id): Work => {
-    const work = subject.works.find(one => one.id === id)
-    if (work === undefined) throw new Error(`${subject.name} has no work ${id}`)
-    return { ...work, contenders: work.contenders.filter(name => name in columns) }
-  })
-  return runSubject({ ...subject, works: chosen }, { rounds, plan: FULL })
-}
+const { values: options, positionals } = parseArgs({
+  allowPositionals: true,
+  options: { rounds: { type: 'string' }, quick: { type: 'boolean', default: false } },
+})
+const rounds = Number(options.rounds ?? (options.quick ? 1 : ROUNDS))
+const minutesSince = (startedAt: number): string => `${((performance.now() - startedAt) / 60_000).toFixed(2)} min`
 
-function markdown({ columns, omit }: Table, { subject, rounds, rows }: Report): string {
-  const names = Object.keys(columns)
-  const cell = (row: Row | undefined): string => (row === undefined ? '' : amount(row.median, row.unit))
-  const shown = rows.filter(({ work }) => omit?.test(work) !== true)
-  return [
-    [`\`${subject}\`, ${rounds === 1 ? 'one round' : `${rounds} rounds`}`, ...Object.values(columns)],
-    ['---', ...names.map(() => '--:')],
-    ...Map.groupBy(shown, ({ work }) => work)
-      .entries()
-      .map(([work, found]) => [work, ...names.map(name => cell(found.find(row => row.name === name)))]),
-  ]
-    .map(cells => `| ${cells.join(' | ')} |\n`)
-    .join('')
-}
-
-const wanted = process.argv.slice(2)
-for (const name of wanted.length > 0 ? wanted : Object.keys(TABLES)) {
-  const table = TABLES[name]
-  const place = new RegExp(`(?<=<!-- bench/page.ts ${RegExp.escape(name)} -->\n)[^]*?(?=<!-- end -->)`)
-  if (table === undefined || !place.test(readFileSync(PAGE, 'utf8'))) throw new Error(`the page has no table ${name}`)
-  const report = await measure(table)
-  const missing = Object.keys(table.columns).filter(column => !report.rows.some(row => row.name === column))
-  const problems = [...report.failures, ...missing.map(column => `${column} has not run`)]
-  if (problems.length > 0) {
-    console.error([`${name} is not written:`, ...problems, ...report.notes].join('\n  '))
-    process.exitCode = 1
-    continue
-  }
+/** Returns whether the table is complete. */
+async function update(name: string): Promise<boolean> {
+  const table = TABLES[name]!
+  const plan = options.quick ? QUICK : FULL
+  const report = await runSubject({ ...table.subject, works: worksOf(table) }, { rounds, plan })
   const text = markdown(table, report)
-  console.log(text)
-  writeFileSync(
-    PAGE,
-    readFileSync(PAGE, 'utf8').replace(place, () => `\n${text}\n`),
-  )
+  console.log(`${reportText(report)}\n\n${text}`)
+  if (report.rows.length === 0) return false
+  if (!options.quick && options.rounds === undefined) {
+    const page = withRatios(withBlock(readFileSync(PAGE, 'utf8'), name, text), name, report.rows)
+    writeFileSync(PAGE, page)
+    writeFileSync(README, readmeWithRatios(readFileSync(README, 'utf8'), page))
+  }
+  return report.failures.length === 0 && !text.includes(NOT_MEASURED)
+}
+
+const unknown = positionals.find(name => !Object.hasOwn(TABLES, name))
+if (unknown !== undefined) throw new Error(`the page has no table ${unknown}, only ${Object.keys(TABLES).join(', ')}`)
+
+const incomplete: string[] = []
+for (const name of positionals.length > 0 ? positionals : Object.keys(TABLES)) {
+  const startedAt = performance.now()
+  try {
+    if (!(await update(name))) incomplete.push(name)
+  } catch (error) {
+    console.error(error)
+    incomplete.push(name)
+  }
+  console.log(`${name} took ${minutesSince(startedAt)}\n`)
+}
+console.log(`all took ${minutesSince(0)}`)
+if (incomplete.length > 0) {
+  console.error(`Some tables are incomplete. Measure them again: node bench/page.ts ${incomplete.join(' ')}`)
+  process.exitCode = 1
 }

@@ -6,8 +6,9 @@
 
 import { readFileSync, writeFileSync } from 'node:fs'
 import type { Strategy } from '@troupe/ring'
-import { runSubject, type Report } from './harness/runner.ts'
+import { ROUNDS, runSubject, type Report } from './harness/runner.ts'
 import { FULL } from './harness/measure.ts'
+import { table } from './harness/table.ts'
 import { evenness } from './ring-evenness.ts'
 import { drawn, pictures, tableOf, type Figures } from './ring-pictures.ts'
 import { ring } from './subjects/ring.ts'
@@ -24,8 +25,9 @@ async function measured(): Promise<Figures[]> {
     .filter(({ id }) => /lookup|build|memory/.test(id))
     .map(work => ({ ...work, contenders: work.contenders.filter(name => name !== 'hashring') }))
   const progress = (text: string) => process.stderr.write(`${text}\n`)
-  const report = await runSubject({ ...ring, works: ours }, { rounds: 3, plan: FULL, progress })
+  const report = await runSubject({ ...ring, works: ours }, { rounds: ROUNDS, plan: FULL, progress })
   if (report.failures.length > 0) throw new Error(report.failures.join('\n'))
+  progress(table(report)) // with the spread, and what did not become steady
   return STRATEGIES.map(strategy => {
     progress(`counting keys, ${strategy}`)
     const of = (work: string, nodes: number) => medianOf(report, strategy, `${work} ${nodes} nodes`)

@@ -3,26 +3,29 @@
 // Invariants:
 // - what counts is what was observed: the receiver's own count, a checked reply, never the number of calls made. A
 //   difference fails the trial, it does not shade the figure;
-// - warm-up runs the same code as the measurement and is thrown away;
+// - warm-up runs the same code as the measurement (steady.ts);
 // - a sender is never further ahead of its receiver than two bursts, so no contender is paid for filling a queue.
 
 import { setTimeout as sleep } from 'node:timers/promises'
 import { median, quantile } from './statistics.ts'
+import { measure, repeated, type SteadyLimits } from './steady.ts'
 
 /** How long and how much: milliseconds of warm-up and of measuring, and the share of the full counts (1, or tiny). */
 export interface Plan {
   readonly warmup: number
   readonly budget: number
   readonly scale: number
+  /** Warms up until the figures are steady, in place of the two fixed times. */
+  readonly steady?: SteadyLimits
 }
 
-export const FULL: Plan = { warmup: 100, budget: 200, scale: 1 }
+export const FULL: Plan = { warmup: 100, budget: 200, scale: 1, steady: { windowMs: 200, minMs: 2_000, maxMs: 8_000 } }
 /** Shows that everything runs; measures nothing. */
 export const QUICK: Plan = { warmup: 2, budget: 10, scale: 0.001 }
 
 /** The first milliseconds of a process, in which a warm-up would be what is measured. */
-export function cold(plan: Plan): Plan {
-  return { ...plan, warmup: 0 }
+export function cold({ budget, scale }: Plan): Plan {
+  return { warmup: 0, budget, scale }
 }
 
 /** What one trial found, by the figure's key: `{ rate: 6.9e6 }`, `{ p50: 0.6, p99: 2.1 }`. */
@@ -42,11 +45,36 @@ export function scaled(plan: Plan, count: number, least = 1): number {
   return Math.max(least, Math.round(count * plan.scale))
 }
 
+/** What was done in one window. */
+export interface Span {
+  readonly count: number
+  readonly ms: number
+  /** The time of each call, where it is taken. */
+  readonly samples?: ArrayLike<number>
+}
+
+/** `rate`, and with samples `p50` and `p99`, of these spans as if they were one. */
+export function summarize(spans: readonly Span[]): Figures {
+  const total = (of: (span: Span) => number): number => spans.reduce((sum, span) => sum + of(span), 0)
+  const pooled = new Float64Array(total(({ samples }) => samples?.length ?? 0))
+  let offset = 0
+  for (const { samples = [] } of spans) {
+    pooled.set(samples, offset)
+    offset += samples.length
+  }
+  return { rate: total(({ count }) => count) / (total(({ ms }) => ms) / 1000), ...(offset > 0 && percentiles(pooled)) }
+}
+
+/** Warms up until the rate is steady. `run` works for so many ms. */
+export function measureRate(plan: Plan, run: (ms: number) => Span | Promise<Span>): Promise<Figures> {
+  return measure(plan, { run, summarize, waitFor: ['rate'] })
+}
+
 /** Messages a second, one way, told in bursts, each followed by a question for the receiver's count. */
 export async function oneWay(plan: Plan, burst: number, target: Target): Promise<Figures> {
   let sent = 0
   let behind = target.counted()
-  const tellFor = async (ms: number): Promise<number> => {
+  const tellFor = async (ms: number): Promise<Span> => {
     const before = sent
     const start = performance.now()
     while (performance.now() - start < ms) {
@@ -58,10 +86,9 @@ export async function oneWay(plan: Plan, burst: number, target: Target): Promise
     }
     const counted = await behind
     if (counted !== sent) throw new Error(`told ${sent} messages, but the receiver counted ${counted}`)
-    return (counted - before) / ((performance.now() - start) / 1000)
+    return { count: counted - before, ms: performance.now() - start }
   }
-  await tellFor(plan.warmup)
-  return { rate: await tellFor(plan.budget) }
+  return await measureRate(plan, tellFor)
 }
 
 /** A call that returns its argument plus one, which is checked. */
@@ -73,7 +100,7 @@ const MOST_SAMPLES = 1 << 20
 export async function oneAtATime(plan: Plan, call: Call): Promise<Figures> {
   const samples = new Float64Array(MOST_SAMPLES)
   await call(0) // whatever is still starting has started then
-  const callFor = async (ms: number): Promise<number> => {
+  const callFor = async (ms: number): Promise<Span> => {
     let taken = 0
     const start = performance.now()
     let before = start
@@ -84,10 +111,9 @@ export async function oneAtATime(plan: Plan, call: Call): Promise<Figures> {
       samples[taken++] = (after - before) * 1000
       before = after
     }
-    return taken
+    return { count: taken, ms: before - start, samples: samples.slice(0, taken) }
   }
-  await callFor(plan.warmup)
-  return percentiles(samples.subarray(0, await callFor(plan.budget)))
+  return await measure(plan, { run: callFor, summarize, waitFor: ['p50', 'p99'] })
 }
 
 /** Calls of one line between two looks at the clock, which would be a good part of a fast call. */
@@ -95,6 +121,12 @@ const LOOK = 16
 
 /** Replies a second while `width` calls are always under way. */
 export async function inFlight(plan: Plan, width: number, call: Call): Promise<Figures> {
+  await call(0)
+  return await measureRate(plan, keepInFlight(width, call))
+}
+
+/** Returns a function that keeps `width` calls under way for so many ms. */
+export function keepInFlight(width: number, call: Call): (ms: number) => Promise<Span> {
   let replies = 0
   let until = 0
   const line = async (): Promise<void> => {
@@ -104,16 +136,13 @@ export async function inFlight(plan: Plan, width: number, call: Call): Promise<F
       replies++
     }
   }
-  await call(0)
-  const callFor = async (ms: number): Promise<number> => {
+  return async ms => {
     replies = 0
     const start = performance.now()
     until = start + ms
     await Promise.all(Array.from({ length: width }, line))
-    return replies / ((performance.now() - start) / 1000)
+    return { count: replies, ms: performance.now() - start }
   }
-  await callFor(plan.warmup)
-  return { rate: await callFor(plan.budget) }
 }
 
 /** The clock of all threads of a process, in microseconds (`performance.now` starts anew in each). */
@@ -125,9 +154,13 @@ export function sharedClock(): number {
 export async function wake(plan: Plan, call: () => PromiseLike<number>): Promise<Figures> {
   // Warm with calls back to back: the few with pauses between them would be compiled only when it is over.
   for (const start = performance.now(); performance.now() - start < plan.warmup;) await call()
+  return await repeated(plan, 'p50', () => wakeFor(plan.budget * 1.5, call))
+}
+
+async function wakeFor(ms: number, call: () => PromiseLike<number>): Promise<Figures> {
   const samples: number[] = []
   const start = performance.now()
-  while (performance.now() - start < plan.budget * 1.5 || samples.length < 2) {
+  while (performance.now() - start < ms || samples.length < 2) {
     await sleep(3 + (samples.length % 5))
     const sent = sharedClock()
     const arrived = await call()
@@ -158,9 +191,11 @@ export async function fanOut(plan: Plan, one: Call[], two: Call[]): Promise<Figu
   }
   await finish(one, 4)
   await finish(two, 8)
-  const tries: number[] = []
-  for (let i = 0; i < 3; i++) tries.push((await finish(one, 16)) / (await finish(two, 16)))
-  return { speedup: median(tries) }
+  return await repeated(plan, 'speedup', async () => {
+    const tries: number[] = []
+    for (let i = 0; i < 3; i++) tries.push((await finish(one, 16)) / (await finish(two, 16)))
+    return { speedup: median(tries) }
+  })
 }
 
 /** Some CPU work that no compiler can leave out: a chain of multiplications, about a nanosecond each. */
@@ -170,19 +205,26 @@ export function crunch(turns: number): number {
   return x
 }
 
-/** Things made a second. `make` makes that many more, keeps them alive, and resolves when they are there. */
-export async function making(plan: Plan, make: (count: number) => PromiseLike<void> | void): Promise<Figures> {
-  const makeFor = async (ms: number): Promise<number> => {
+export interface Population {
+  /** Makes that many more, keeps them alive, and resolves when they are there. */
+  make(count: number): PromiseLike<void> | void
+  /** Lets go of them all. */
+  clear(): PromiseLike<void> | void
+}
+
+/** Things made a second. A warm-up of seconds would fill the heap, so each of its windows starts with none. */
+export async function making(plan: Plan, population: Population): Promise<Figures> {
+  const makeFor = async (ms: number): Promise<Span> => {
+    if (plan.steady !== undefined) await population.clear()
     const start = performance.now()
     let made = 0
     while (performance.now() - start < ms) {
-      await make(1000)
+      await population.make(1000)
       made += 1000
     }
-    return made / ((performance.now() - start) / 1000)
+    return { count: made, ms: performance.now() - start }
   }
-  await makeFor(plan.warmup)
-  return { rate: await makeFor(plan.budget) }
+  return await measureRate(plan, makeFor)
 }
 
 /** Bytes each of `count` things holds, beside the state that `stateOf` makes for one. Needs `--expose-gc`. */
@@ -217,7 +259,7 @@ async function heap(): Promise<number> {
   return heapUsed + external
 }
 
-export function percentiles(samples: Float64Array): Figures {
+function percentiles(samples: Float64Array): Figures {
   const sorted = samples.sort()
   return { p50: quantile(sorted, 0.5), p99: quantile(sorted, 0.99) }
 }

@@ -8,8 +8,10 @@
 // - a trial that fails leaves no row, is told in `failures`, and never looks like a slow result.
 
 import { fork } from 'node:child_process'
+import { ensureBuilt } from './built.ts'
 import type { Figures, Plan } from './measure.ts'
 import { geometricMean, median, ratio, spread, type Better } from './statistics.ts'
+import { unsteadyKey } from './steady.ts'
 
 /** What a figure should reach: of itself, or as a ratio to a peer's in the same run. */
 export type Goal =
@@ -32,26 +34,24 @@ export interface Work {
   readonly id: string
   readonly figures: readonly Figure[]
   readonly contenders: readonly string[]
-  /** At most so many rounds, for works that take long or hardly vary. */
+  /** At most so many rounds, for works that take very long. */
   readonly rounds?: number
   /** ms that a trial may take, for works that take long. */
   readonly limit?: number
   readonly nodeFlags?: readonly string[]
-  /** Runs on the packages as they are published, and not on their sources. They must have been built. */
-  readonly isBuilt?: boolean
 }
 
 /** A row for each contender with the geometric mean of its figures in several works. It needs all of them. */
 export interface Mean {
   readonly figure: Figure
-  /** The ids of the works. Each has a figure with the same key. */
+  /** The ids of the works. Each trial of them has a figure with that key. */
   readonly of: readonly string[]
 }
 
 export interface Subject {
   readonly name: string
   readonly works: readonly Work[]
-  readonly mean?: Mean
+  readonly means?: readonly Mean[]
   /** What a reader of the table should know about this run, such as a contender that this machine cannot run. */
   readonly notes?: readonly string[]
   /** By contender: what its rows give and do not, in a few words. */
@@ -79,6 +79,8 @@ export interface Row {
   readonly spread: number
   /** Ours over this one, above 1 is better; 1 for ours itself; null when there is none of ours to compare. */
   readonly ratio: number | null
+  /** In how many rounds the figure did not become steady. */
+  readonly unsteady: number
 }
 
 export interface Verdict {
@@ -109,8 +111,7 @@ export interface RunOptions {
 }
 
 export const OURS = 'troupe'
-/** Lead to what is built, as `exports` in each package.json has it. */
-const BUILT = ['--conditions=troupe-built-actors', '--conditions=troupe-built']
+export const ROUNDS = 5
 const TRIAL = new URL('./trial.ts', import.meta.url)
 const TRIAL_LIMIT = 90_000
 
@@ -131,12 +132,13 @@ export function kindsOf(subject: Subject): Subject {
 }
 
 export async function runSubject(subject: Subject, options: RunOptions): Promise<Report> {
-  if (subject.prepare === undefined || subject.works.length === 0) return await runRounds(subject, options, {})
+  const built = ensureBuilt()
+  if (subject.prepare === undefined || subject.works.length === 0) return await runRounds(subject, options, built)
   options.progress?.(`${subject.name}: preparing`)
   const prepared = await subject.prepare(subject.works, options.plan)
   try {
     const notes = [...(subject.notes ?? []), ...prepared.notes]
-    return await runRounds({ ...subject, works: prepared.works, notes }, options, prepared.env)
+    return await runRounds({ ...subject, works: prepared.works, notes }, options, { ...built, ...prepared.env })
   } finally {
     prepared.close()
   }
@@ -159,10 +161,10 @@ async function runRounds(subject: Subject, options: RunOptions, env: Prepared['e
   }
   const rows = subject.works.flatMap(work => rowsOf(work, results))
   const verdicts = subject.works.flatMap(work => verdictsOf(work.figures, rows))
-  if (subject.mean !== undefined) {
-    const means = meanRows(subject.mean, subject.works, results)
+  for (const mean of subject.means ?? []) {
+    const means = meanRows(mean, subject.works, results)
     rows.push(...means)
-    if (means.length > 0) verdicts.push(...verdictsOf([subject.mean.figure], means))
+    if (means.length > 0) verdicts.push(...verdictsOf([mean.figure], means))
   }
   const told = [...failures].map(([why, works]) => `${works.join(', ')}, ${why}`)
   const { notes = [], gives = {} } = subject
@@ -192,6 +194,9 @@ class Results {
     const found = (this.#found.get(`${work}\n${name}`) ?? []) as Figures[]
     return found.map(figures => figures[key]).filter(value => value !== undefined)
   }
+  unsteadyRounds(work: string, name: string, key: string): number {
+    return this.sample(work, name, unsteadyKey(key)).length
+  }
 }
 
 function rowsOf(work: Work, results: Results): Row[] {
@@ -210,6 +215,7 @@ function rowsOf(work: Work, results: Results): Row[] {
           spread: spread(sample),
           // Nothing of ours, or nothing measurable on one side: no ratio. JSON has neither NaN nor Infinity.
           ratio: Number.isFinite(against) ? against : null,
+          unsteady: results.unsteadyRounds(work.id, name, figure.key),
         },
       ]
     })
@@ -223,7 +229,18 @@ function meanRows({ figure, of }: Mean, works: readonly Work[], results: Results
     const sample = meansByRound(of.map(id => results.sample(id, name, figure.key)))
     if (sample.length === 0 || ours.length === 0) return []
     const { work, unit, better } = figure
-    return [{ work, name, unit, median: median(sample), spread: spread(sample), ratio: ratio(ours, sample, better) }]
+    const unsteady = Math.max(...of.map(id => results.unsteadyRounds(id, name, figure.key)))
+    return [
+      {
+        work,
+        name,
+        unit,
+        median: median(sample),
+        spread: spread(sample),
+        ratio: ratio(ours, sample, better),
+        unsteady,
+      },
+    ]
   })
 }
 /** Of each round that all samples have. */
@@ -267,7 +284,7 @@ function turned<T>(list: readonly T[], by: number): T[] {
 function runTrial(work: Work, name: string, plan: Plan, env: Prepared['env']): Promise<Figures | Error> {
   return new Promise(resolve => {
     const child = fork(TRIAL, [work.id, name, JSON.stringify(plan)], {
-      execArgv: [...(work.isBuilt ? BUILT : []), ...(work.nodeFlags ?? [])],
+      execArgv: [...(work.nodeFlags ?? [])],
       stdio: ['ignore', 'ignore', 'pipe', 'ipc'],
       env: { ...process.env, ...env },
     })
@@ -277,6 +294,7 @@ function runTrial(work: Work, name: string, plan: Plan, env: Prepared['env']): P
     const limit = setTimeout(() => {
       said.push(`no result within ${most / 1000} s`)
       child.kill('SIGKILL')
+      child.stderr?.destroy() // a process that the trial has started may hold it open
     }, most)
     child.stderr?.setEncoding('utf8').on('data', (text: string) => said.push(text))
     child.on('message', message => {

@@ -27,6 +27,7 @@ export function table(report: Report): string {
       if (verdict.reached === null) lines.push(`  goal ${goalText(verdict)}: not judged, a figure is missing`)
     }
   }
+  if (report.rows.some(row => row.unsteady > 0)) lines.push('', '†N: did not become steady in N rounds')
   if (report.notes.length > 0) lines.push('', ...report.notes)
   if (report.failures.length > 0) lines.push('', 'failed:', ...report.failures.map(failure => `  ${failure}`))
   lines.push('', summary(report))
@@ -43,6 +44,7 @@ function line(row: Row, width: number, verdicts: readonly Verdict[], gives: stri
     amount(row.median, row.unit).padStart(NUMBER),
     `±${(row.spread * 50).toFixed(0)} %`.padStart(SPREAD),
     ratio.padStart(RATIO),
+    row.unsteady === 0 ? '' : `  †${row.unsteady}`,
     goals.length === 0 ? '' : `    ${goals.join('; ')}`,
     gives === undefined ? '' : `    ${gives}`,
   ]

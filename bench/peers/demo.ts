@@ -14,8 +14,9 @@ function trial(checkout: string, options: readonly string[]): Trial {
   return async plan => {
     const command = ['--disable-warning=ExperimentalWarning', join(checkout, 'apps/demo/src/main.ts'), '--json']
     const input = plan.scale < 1 ? ['--input', FEW_FLIGHTS] : []
+    const env = { ...process.env, NODE_OPTIONS: '' } // without the conditions that lead to the built packages
     const startedAt = performance.now()
-    const { stdout } = await promisify(execFile)(process.execPath, [...command, ...input, ...options])
+    const { stdout } = await promisify(execFile)(process.execPath, [...command, ...input, ...options], { env })
     const { seconds, verified } = JSON.parse(stdout) as { seconds: number; verified: boolean }
     if (!verified) throw new Error('the demo has not verified its figures')
     return { command: (performance.now() - startedAt) / 1_000, replay: seconds }

@@ -11,6 +11,7 @@ import { createInterface } from 'node:readline'
 import { fileURLToPath } from 'node:url'
 import { valuesPerSecond } from '../workloads/channels.ts'
 import type { Plan, Trial, Trials } from '../harness/measure.ts'
+import { compiled, repeated } from '../harness/steady.ts'
 import { findProgram } from './servers.ts'
 
 const SOURCE = fileURLToPath(new URL('./channels.go', import.meta.url))
@@ -38,7 +39,7 @@ function start(threads: number): Order {
 function values(work: string, threads: number, capacity: number, producers = 1, consumers = 1): Trial {
   return plan => {
     const order = start(threads)
-    return valuesPerSecond(plan, async count => {
+    return valuesPerSecond(compiled(plan), async count => {
       const [received = NaN, sum = NaN] = await order(work, capacity, producers, consumers, count)
       return { count: received, sum }
     })
@@ -56,8 +57,7 @@ function roundTrips(work: string): Trial {
     }
     let count = 16
     while ((await trips(count)).ms < Math.max(plan.warmup, plan.budget)) count *= 2
-    const { p50, p99 } = await trips(count)
-    return { p50, p99 }
+    return await repeated(compiled(plan), 'p50', () => trips(count))
   }
 }
 

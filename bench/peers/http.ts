@@ -3,8 +3,7 @@
 // The server is a process of its own.
 import { fork } from 'node:child_process'
 import { once } from 'node:events'
-import { type Figures, inFlight, type Plan, type Trials } from '../harness/measure.ts'
-import { quantile } from '../harness/statistics.ts'
+import { type Figures, keepInFlight, measureRate, type Plan, type Trials } from '../harness/measure.ts'
 import { HttpConnection } from '../workloads/http-connection.ts'
 
 /** `width`: requests that are always under way; `threads`: that have actors, beside the server's own. */
@@ -30,12 +29,14 @@ async function trial(
     free.push(line)
     return reply
   }
-  await inFlight({ ...plan, budget: 1 }, width, call) // warm, with the plan's own time for that
-  samples = []
-  const { rate } = await inFlight({ ...plan, warmup: 1, budget: plan.budget * 5 }, width, call)
+  const callFor = keepInFlight(width, call)
+  await call(0)
+  const figures = await measureRate({ ...plan, budget: plan.budget * 5 }, async ms => {
+    samples = []
+    return { ...(await callFor(ms)), samples }
+  })
   server.kill()
-  const sorted = Float64Array.from(samples).sort()
-  return { rate: rate!, p99: quantile(sorted, 0.99) }
+  return figures
 }
 
 const of = (kind: 'troupe' | 'hono'): Trials => ({

@@ -3,7 +3,8 @@
 // Invariant: a message counts once the server has confirmed it, or once it has come as the next one.
 import { jetstream, type JetStreamClient, jetstreamManager } from '@nats-io/jetstream'
 import { connect } from '@nats-io/transport-node'
-import { inFlight, type Trial, type Trials, scaled } from '../harness/measure.ts'
+import { inFlight, scaled, type Trial, type Trials } from '../harness/measure.ts'
+import { repeated } from '../harness/steady.ts'
 import { natsServer } from './servers.ts'
 
 const SUBJECT = 'ordered'
@@ -40,4 +41,8 @@ const reading: Trial = async plan => {
   return { rate: count / ((performance.now() - begun) / 1_000) }
 }
 
-export const trials: Trials = { 'event-alone': storing(1), 'event-many': storing(256), 'event-read': reading }
+export const trials: Trials = {
+  'event-alone': storing(1),
+  'event-many': storing(256),
+  'event-read': plan => repeated(plan, 'rate', () => reading(plan)),
+}

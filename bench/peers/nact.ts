@@ -3,7 +3,7 @@
 // Settings: its defaults; names are given, because the ones it makes up collide beyond some ten thousand actors.
 // Ordered; not isolated: a message is passed by reference. Mailboxes are unbounded.
 
-import { dispatch, query, spawn, start, type Ref } from 'nact'
+import { dispatch, query, spawn, start, stop, type Ref } from 'nact'
 import { bytesEach, inFlight, making, oneAtATime, oneWay, type Plan, type Trials } from '../harness/measure.ts'
 
 type Message = number | { kind: string; n: number } | { count: true }
@@ -47,8 +47,7 @@ function tellAll(plan: Plan, message: (n: number) => Message): ReturnType<Trials
 }
 
 /** Spawns actors that stay alive; the answer of the last shows that they run. */
-function spawner(): (count: number) => Promise<Ref<number>[]> {
-  const system = start()
+function spawner(system = start()): (count: number) => Promise<Ref<number>[]> {
   const answer = (state: State, n: number, ctx: unknown): State => {
     dispatch((ctx as WithSender).sender, n)
     return state
@@ -70,9 +69,18 @@ export const trials: Trials = {
   ask: plan => oneAtATime(plan, answering()),
   asks: plan => inFlight(plan, 512, answering()),
   spawn: plan => {
-    const more = spawner()
+    let system = start()
+    let more = spawner(system)
     const kept: unknown[] = []
-    return making(plan, async count => void kept.push(await more(count)))
+    return making(plan, {
+      make: async count => void kept.push(await more(count)),
+      clear() {
+        kept.length = 0
+        stop(system)
+        system = start()
+        more = spawner(system)
+      },
+    })
   },
   bytes: plan => bytesEach(plan, n => ({ count: 0, sum: n }), spawner()),
   'bytes-used': plan => {

@@ -3,8 +3,8 @@
 // Its workers poll twice a second. So this takes its quick way: fetch as many jobs as may run, and complete them together.
 
 import { setTimeout as sleep } from 'node:timers/promises'
-import { scaled, type Trial, type Trials } from '../harness/measure.ts'
-import { JOBS, workOff } from '../workloads/jobs.ts'
+import type { Trial, Trials } from '../harness/measure.ts'
+import { jobsPerSecond } from '../workloads/jobs.ts'
 import { requireOf } from './on-demand.ts'
 import { postgresUrl, query } from './postgres.ts'
 
@@ -22,25 +22,28 @@ interface Boss {
 }
 const { PgBoss } = requireOf('pg-boss')('pg-boss') as { PgBoss: new (options: object) => Boss }
 
-async function work(boss: Boss, batchSize: number, jobs: number): Promise<void> {
-  for (let left = jobs; left > 0;) {
+async function work(boss: Boss, batchSize: number, onCompleted: (count: number) => void): Promise<never> {
+  for (;;) {
     const ids = (await boss.fetch('jobs', { batchSize })).map(({ id }) => id)
     await (ids.length > 0 ? boss.complete('jobs', ids) : sleep(IDLE_MS))
-    left -= ids.length
+    onCompleted(ids.length)
   }
 }
 
 const under =
   (concurrency: number): Trial =>
   async plan => {
-    const [url, schema, jobs] = [await postgresUrl(), `boss_${process.pid}`, scaled(plan, JOBS)]
+    const [url, schema] = [await postgresUrl(), `boss_${process.pid}`]
     const boss = await new PgBoss({ connectionString: url, schema }).start()
     await boss.createQueue('jobs')
-    const working = work(boss, concurrency, jobs)
+    let completed = 0
+    void work(boss, concurrency, count => (completed += count))
     setTimeout(() => void query(url, `analyze ${schema}.job`), ANALYZE_AFTER_MS)
-    return await workOff(url, jobs, {
+    return await jobsPerSecond(plan, url, {
       add: n => boss.send('jobs', { n }),
-      drain: () => working,
+      async drain(end) {
+        while (completed < end) await sleep(IDLE_MS)
+      },
       countEnded: `select count(*) from ${schema}.job where state = 'completed'`,
     })
   }

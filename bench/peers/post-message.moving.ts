@@ -8,7 +8,7 @@
 import { once } from 'node:events'
 import { MessageChannel, Worker } from 'node:worker_threads'
 import type { Plan, Trial, Trials } from '../harness/measure.ts'
-import { pauses, movesPerSecond, type Shuttle } from '../workloads/moves.ts'
+import { pauses, movesPerSecond, type Shuttle, timeByByte } from '../workloads/moves.ts'
 import { rowsIn } from '../workloads/rows.ts'
 import type { FromMover, ToMover } from './post-message.moving.worker.ts'
 
@@ -106,7 +106,7 @@ async function shuttle(workers: Workers, count: number, rows: number): Promise<S
 }
 
 async function moves(plan: Plan, count: number): ReturnType<Trial> {
-  return { rate: await movesPerSecond(plan, await shuttle(await Workers.start(), count, 1)) }
+  return await movesPerSecond(plan, await shuttle(await Workers.start(), count, 1))
 }
 
 export const trials: Trials = {
@@ -114,17 +114,13 @@ export const trials: Trials = {
   'move-1kB': pausing(1_000, 200),
   'move-100kB': pausing(100_000, 100),
   'move-10MB': pausing(10_000_000, 10),
-  'move-linear': async plan => {
-    const each = async (bytes: number): Promise<number> => {
+  'move-linear': plan =>
+    timeByByte(async bytes => {
       const workers = await Workers.start()
-      const rate = await movesPerSecond(plan, await shuttle(workers, 1, rowsIn(bytes)))
+      const figures = await movesPerSecond(plan, await shuttle(workers, 1, rowsIn(bytes)))
       await workers.end()
-      return 1e9 / rate / bytes
-    }
-    const each100kB = await each(100_000)
-    const each10MB = await each(10_000_000)
-    return { each100kB, each10MB, linear: each100kB / each10MB }
-  },
+      return figures
+    }),
   'moves-one': plan => moves(plan, 1),
   'moves-1k': plan => moves(plan, 1_000),
 }

@@ -9,15 +9,18 @@ import { Worker } from 'node:worker_threads'
 import {
   cold,
   fanOut,
+  type Figures,
   idleCpu,
   inFlight,
   oneAtATime,
   oneWay,
-  scaled,
-  wake,
   type Plan,
+  scaled,
   type Trials,
+  wake,
 } from '../harness/measure.ts'
+import { repeated } from '../harness/steady.ts'
+import { occupyAllCores } from '../workloads/busy-machine.ts'
 import type { FromWorker, ToWorker } from './post-message.worker.ts'
 
 const BURST = 4096
@@ -57,13 +60,12 @@ class Peer {
   }
 }
 
-async function tellAll(plan: Plan, message: (n: number) => ToWorker): Promise<{ rate: number }> {
+async function tellAll(plan: Plan, message: (n: number) => ToWorker): Promise<Figures> {
   const peer = await Peer.start()
-  const { rate = NaN } = await oneWay(plan, BURST, {
+  return await oneWay(plan, BURST, {
     send: n => peer.tell(message(n)),
     counted: () => peer.call('count', 0),
   })
-  return { rate }
 }
 
 export const trials: Trials = {
@@ -73,18 +75,26 @@ export const trials: Trials = {
   'thread-sustained': async plan => {
     const peer = await Peer.start()
     const total = scaled(plan, 250_000, BURST)
-    const start = performance.now()
-    let behind = peer.call('count', 0)
-    for (let sent = 0; sent < total;) {
-      for (let i = 0; i < BURST; i++) peer.tell({ type: 'number', id: 0, n: sent++ })
-      const asked = peer.call('count', 0)
-      await behind
-      behind = asked
-    }
-    return { rate: (await behind) / ((performance.now() - start) / 1000) }
+    return await repeated(plan, 'rate', async () => {
+      const before = await peer.call('count', 0)
+      const start = performance.now()
+      let behind = peer.call('count', 0)
+      for (let sent = 0; sent < total;) {
+        for (let i = 0; i < BURST; i++) peer.tell({ type: 'number', id: 0, n: sent++ })
+        const asked = peer.call('count', 0)
+        await behind
+        behind = asked
+      }
+      return { rate: ((await behind) - before) / ((performance.now() - start) / 1000) }
+    })
   },
   'thread-ask': async plan => {
     const peer = await Peer.start()
+    return oneAtATime(plan, n => peer.call('add', n))
+  },
+  'thread-busy-machine': async plan => {
+    const peer = await Peer.start()
+    await occupyAllCores()
     return oneAtATime(plan, n => peer.call('add', n))
   },
   'cold-tell': plan => tellAll(cold(plan), n => ({ type: 'number', id: 0, n })),

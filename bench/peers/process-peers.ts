@@ -9,8 +9,8 @@ import type { ChildProcess } from 'node:child_process'
 import { once } from 'node:events'
 import { connect, type Socket } from 'node:net'
 import { Worker } from 'node:worker_threads'
-import { inFlight, oneAtATime, oneWay, type Figures, type Plan, type Trials } from '../harness/measure.ts'
-import { certificates, cold, folder, freePort, longer, ONE_AT_A_TIME, start } from './processes.ts'
+import { cold, inFlight, oneAtATime, oneWay, type Figures, type Plan, type Trials } from '../harness/measure.ts'
+import { certificates, folder, freePort, longer, ONE_AT_A_TIME, start } from './processes.ts'
 import { lines, type Reply, type Told } from './process-peers.child.ts'
 
 const BURST = 4096

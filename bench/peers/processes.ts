@@ -11,14 +11,10 @@ import { join } from 'node:path'
 import type { Plan } from '../harness/measure.ts'
 
 /** Four threads of two processes take longer to warm up than one, and much longer by one call after the other. */
-export function longer({ warmup, budget, scale }: Plan, warmer = 10): Plan {
-  return { warmup: warmup * warmer, budget: budget * 5, scale }
+export function longer(plan: Plan, warmer = 10): Plan {
+  return { ...plan, warmup: plan.warmup * warmer, budget: plan.budget * 5 }
 }
 export const ONE_AT_A_TIME = 30
-/** What comes first, when neither side has run any of it yet. */
-export function cold({ budget, scale }: Plan): Plan {
-  return { warmup: 0, budget, scale }
-}
 
 /** A folder that is deleted when this process ends. */
 export function folder(): string {

@@ -2,19 +2,21 @@
 //
 // Settings: their defaults, so both use all cores. Erlang's limit of processes is raised for Skynet. They take their
 // own times, so their start is not counted. Each is measured where it is on the PATH, and left out otherwise.
-import { execFileSync } from 'node:child_process'
+import { execFileSync, spawn } from 'node:child_process'
 import { mkdirSync, statSync } from 'node:fs'
 import { join } from 'node:path'
+import { createInterface } from 'node:readline'
 import type { Trial, Trials } from '../harness/measure.ts'
-import { budgetMs, figuresOf, LONG_RUN_MS, PROGRAMS, type Runs } from '../workloads/savina-runs.ts'
+import { compiled } from '../harness/steady.ts'
+import { PROGRAMS, type Runs, timeProgram } from '../workloads/savina-runs.ts'
 
 /** Kept between trials. */
 const BUILT = join(import.meta.dirname, '../../node_modules/.cache/troupe-bench')
 
 type Command = readonly [program: string, ...args: string[]]
 
-function execute([program, ...args]: Command): string {
-  return execFileSync(program, args, { cwd: BUILT, encoding: 'utf8', stdio: ['ignore', 'pipe', 'inherit'] })
+function execute([program, ...args]: Command): void {
+  execFileSync(program, args, { cwd: BUILT, stdio: ['ignore', 'pipe', 'inherit'] })
 }
 
 function trialsOf(source: string, output: string, build: Command, start: Command): Trials {
@@ -25,7 +27,15 @@ function trialsOf(source: string, output: string, build: Command, start: Command
       const builtAt = statSync(join(BUILT, output), { throwIfNoEntry: false })?.mtimeMs ?? 0
       const path = join(import.meta.dirname, source)
       if (builtAt < statSync(path).mtimeMs) execute([...build, path])
-      return figuresOf(JSON.parse(execute([...start, name, String(budgetMs(plan)), String(LONG_RUN_MS)])) as Runs)
+      const [program, ...args] = start
+      const child = spawn(program, [...args, name], { cwd: BUILT, stdio: ['pipe', 'pipe', 'inherit'] })
+      const answers = createInterface(child.stdout)[Symbol.asyncIterator]()
+      return await timeProgram(compiled(plan), async (budgetMs, longRunMs) => {
+        child.stdin.write(`${budgetMs} ${longRunMs}\n`)
+        const { value, done } = await answers.next()
+        if (done) throw new Error(`${source} has ended in ${name}`)
+        return JSON.parse(value) as Runs
+      })
     }
   return Object.fromEntries(PROGRAMS.map(name => [`savina-${name}`, trial(name)]))
 }

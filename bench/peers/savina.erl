@@ -1,13 +1,18 @@
 %% The programs of bench/workloads/savina with plain Erlang processes. savina-native.ts builds and starts it:
-%% erl -noshell +P 4000000 -run savina main NAME BUDGET_MS LONG_RUN_MS
-%% It repeats the program as savina-runs.ts says, and prints the times of the runs and its peak memory as JSON.
+%% erl -noshell +P 4000000 -run savina main NAME
+%% For each line of input, BUDGET_MS LONG_RUN_MS, it repeats the program as savina-runs.ts says.
+%% It then prints the times of the runs and its peak memory as JSON.
 -module(savina).
 -export([main/1]).
 
-main([Name, Budget, LongRun]) ->
-    Times = runs(Name, now_ms() + list_to_integer(Budget), list_to_integer(LongRun), []),
-    io:format("{\"times\":~w,\"megabytes\":~w}~n", [Times, peak()]),
-    halt().
+main([Name]) ->
+    case io:fread("", "~d ~d") of
+        {ok, [Budget, LongRun]} ->
+            Times = runs(Name, now_ms() + Budget, LongRun, []),
+            io:format("{\"times\":~w,\"megabytes\":~w}~n", [Times, peak()]),
+            main([Name]);
+        _ -> halt()
+    end.
 
 runs(Name, Until, LongRun, Earlier) ->
     {Pid, Ref} = spawn_monitor(fun() -> restart_clock(), run(Name), exit({ok, now_ms() - get(started_at)}) end),

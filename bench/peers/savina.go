@@ -1,6 +1,7 @@
 // The programs of bench/workloads/savina with a goroutine and a channel for each actor. A channel has the room that its
-// program needs. savina-native.ts builds and starts it: savina NAME BUDGET_MS LONG_RUN_MS
-// It repeats the program as savina-runs.ts says, and prints the times of the runs and its peak memory as JSON.
+// program needs. savina-native.ts builds and starts it: savina NAME
+// For each line of input, BUDGET_MS LONG_RUN_MS, it repeats the program as savina-runs.ts says.
+// It then prints the times of the runs and its peak memory as JSON.
 package main
 
 import (
@@ -8,7 +9,6 @@ import (
 	"fmt"
 	"math"
 	"os"
-	"strconv"
 	"syscall"
 	"time"
 )
@@ -31,8 +31,17 @@ func sum(parts chan int, n int) (all int) {
 }
 
 func main() {
-	budget, _ := strconv.ParseInt(os.Args[2], 10, 64)
-	longRun, _ := strconv.ParseFloat(os.Args[3], 64)
+	for {
+		var budget int64
+		var longRun float64
+		if _, err := fmt.Scanln(&budget, &longRun); err != nil {
+			return
+		}
+		repeat(budget, longRun)
+	}
+}
+
+func repeat(budget int64, longRun float64) {
 	var times []float64
 	for start := time.Now(); ; {
 		restartClock()

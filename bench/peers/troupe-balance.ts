@@ -1,13 +1,23 @@
 // Ours, in the subject "balance": what actors on two host threads get done before and after the system has balanced
 // itself (`trials`), and the same where it does not (`unbalanced`).
 //
-// Invariants: both place their actors alike, and are measured at the same times; nothing moves before the first figure
+// Invariants: both place their actors alike, and are measured by the same rule; nothing moves before the first figure
 // has been taken. Rounds come four times as often as by default, so that a trial is short; where actors end does not
 // depend on it.
 
 import { type BalancePolicy, balancePolicy, createSystem, thread, type Ref, type System } from '@troupe/actors'
 import { setTimeout as sleep } from 'node:timers/promises'
-import { scaled, type Plan, type Trial, type Trials } from '../harness/measure.ts'
+import {
+  type Figures,
+  measureRate,
+  type Plan,
+  scaled,
+  type Span,
+  summarize,
+  type Trial,
+  type Trials,
+} from '../harness/measure.ts'
+import { compiled, renamed, repeated } from '../harness/steady.ts'
 import { grinder, player } from './troupe-balance.actors.ts'
 
 const EVERY = 250
@@ -36,17 +46,14 @@ async function open(
   return { system, begin: () => void (begun = true), moves: () => moves }
 }
 
-/** `rateFor` lets the actors work for so many ms, and says how much they got done in a second. */
-async function beforeAndAfter(
-  plan: Plan,
-  rateFor: (ms: number) => Promise<number>,
-  begin: () => void,
-): Promise<{ before: number; after: number }> {
-  await rateFor(plan.warmup * 10) // until threads have compiled what they run
-  const before = await rateFor(plan.budget * 2)
+/** `workFor` lets the actors work for so many ms. */
+async function beforeAndAfter(plan: Plan, workFor: (ms: number) => Promise<Span>, begin: () => void): Promise<Figures> {
+  const budget = plan.budget * 2
+  const before = await measureRate({ ...plan, warmup: plan.warmup * 10, budget }, workFor)
   begin()
-  await rateFor(everyOf(plan) * ROUNDS)
-  return { before, after: await rateFor(plan.budget * 2) }
+  await workFor(everyOf(plan) * ROUNDS)
+  const after = await repeated(compiled(plan), 'rate', async () => summarize([await workFor(budget)]))
+  return { ...renamed(before, 'rate', 'before'), ...renamed(after, 'rate', 'after') }
 }
 
 type Player = Ref<typeof player>
@@ -57,8 +64,8 @@ async function playersOf(system: System, count: number, place: (n: number) => ob
   return players
 }
 
-/** Messages a second, in rallies of all pairs at once: the next begins when the last pair has finished. */
-function rallies(plan: Plan, players: readonly Player[], most = HITS): (ms: number) => Promise<number> {
+/** Messages in rallies of all pairs at once: the next begins when the last pair has finished. */
+function rallies(plan: Plan, players: readonly Player[], most = HITS): (ms: number) => Promise<Span> {
   const hits = scaled(plan, most, 5)
   const servers = players.filter((_, n) => n % 2 === 0)
   let expected = 0
@@ -72,7 +79,7 @@ function rallies(plan: Plan, players: readonly Player[], most = HITS): (ms: numb
       }
       messages += servers.length * hits * 2
     } while (performance.now() - start < ms)
-    return messages / ((performance.now() - start) / 1000)
+    return { count: messages, ms: performance.now() - start }
   }
 }
 
@@ -96,14 +103,14 @@ const skewed =
     for (const one of grinders) one.tell.grind()
     const counted = async (): Promise<number> =>
       (await Promise.all(grinders.map(one => one.with(PATIENT).ask.count()))).reduce((sum, count) => sum + count, 0)
-    const rateFor = async (ms: number): Promise<number> => {
+    const workFor = async (ms: number): Promise<Span> => {
       const before = await counted()
       const start = performance.now()
       await sleep(ms)
       const done = (await counted()) - before
-      return done / ((performance.now() - start) / 1000)
+      return { count: done, ms: performance.now() - start }
     }
-    return { ...(await beforeAndAfter(plan, rateFor, begin)), moves: moves() }
+    return { ...(await beforeAndAfter(plan, workFor, begin)), moves: moves() }
   }
 
 /**
@@ -114,11 +121,13 @@ const sampled =
   (balanced: boolean): Trial =>
   async plan => {
     const { system } = await open(plan, balanced)
-    const rateFor = rallies(plan, await playersOf(system, 2, () => ({ on: thread(1) })), LONG_RALLY)
-    await rateFor(everyOf(plan) * 4)
-    let rate = 0
-    for (let span = 0; span < SPANS; span++) rate = Math.max(rate, await rateFor(plan.budget))
-    return { rate }
+    const workFor = rallies(plan, await playersOf(system, 2, () => ({ on: thread(1) })), LONG_RALLY)
+    await workFor(everyOf(plan) * 4)
+    return await repeated(plan, 'rate', async () => {
+      let rate = 0
+      for (let span = 0; span < SPANS; span++) rate = Math.max(rate, summarize([await workFor(plan.budget)])['rate']!)
+      return { rate }
+    })
   }
 
 const all = (balanced: boolean): Trials => ({

@@ -3,7 +3,8 @@
 // Its turns may run beside each other, as those of several actors would.
 import { behavior, createSystem, event, type System } from '@troupe/actors'
 import { jetstream, nats, reader } from '@troupe/actors/nats'
-import { inFlight, type Trial, type Trials, scaled } from '../harness/measure.ts'
+import { inFlight, scaled, type Trial, type Trials } from '../harness/measure.ts'
+import { repeated } from '../harness/steady.ts'
 import { natsServer } from './servers.ts'
 
 const ordered = event<{ id: number; item: string; price: number }>('ordered', { durable: jetstream })
@@ -41,7 +42,7 @@ const storing =
     return await inFlight(plan, width, id => one.ask.order(id))
   }
 const reading: Trial = async plan => {
-  const system = await open()
+  await using system = await open()
   const one = await system.spawn(desk)
   const count = scaled(plan, 50_000, 10)
   for (let id = 0; id < count; id += 1_000) {
@@ -54,4 +55,8 @@ const reading: Trial = async plan => {
   return { rate: count / ((performance.now() - begun) / 1_000) }
 }
 
-export const trials: Trials = { 'event-alone': storing(1), 'event-many': storing(256), 'event-read': reading }
+export const trials: Trials = {
+  'event-alone': storing(1),
+  'event-many': storing(256),
+  'event-read': plan => repeated(plan, 'rate', () => reading(plan)),
+}

@@ -4,7 +4,7 @@ import { createSystem } from '@troupe/actors'
 import { postgres, queueOf } from '@troupe/actors/persistent'
 import { sharded } from '@troupe/ring'
 import { scaled, type Trial, type Trials } from '../harness/measure.ts'
-import { JOBS, workOff } from '../workloads/jobs.ts'
+import { type JobQueue, JOBS, jobsPerSecond, workOff } from '../workloads/jobs.ts'
 import { postgresUrl } from './postgres.ts'
 import { fillingRun, limitedRun, limitedStep } from './troupe-jobs.actors.ts'
 
@@ -17,14 +17,15 @@ function trial(flow: typeof limitedRun | typeof fillingRun, concurrency: number,
     const job = (n: number) => runs.at(`job ${n}`).with({ deadline: Infinity })
     system.on('log', () => {}) // pausing a queue before its first job logs a warning
     if (backlog !== undefined) await queueOf(runs).pause()
-    return await workOff(url, jobs, {
+    const queue: JobQueue = {
       add: n => job(n).ask.start({ concurrency, jobs }),
-      async drain() {
+      async drain(end) {
         if (backlog !== undefined) await queueOf(runs).resume()
-        await job(jobs - 1).ask.result()
+        await job(end - 1).ask.result()
       },
       countEnded: `select count(*) from ${schema}.actor where status = 'done'`,
-    })
+    }
+    return await (backlog === undefined ? jobsPerSecond(plan, url, queue) : workOff(url, jobs, queue))
   }
 }
 

@@ -6,8 +6,9 @@
 
 import { setTimeout as sleep } from 'node:timers/promises'
 import { createSystem, thread, type Ref, type System } from '@troupe/actors'
-import { oneWay, scaled, type Figures, type Plan, type Trial, type Trials } from '../harness/measure.ts'
-import { halfAndMost, pauses, movesPerSecond, type Movable, type Shuttle } from '../workloads/moves.ts'
+import { type Figures, oneWay, type Plan, scaled, type Trial, type Trials } from '../harness/measure.ts'
+import { compiled, renamed } from '../harness/steady.ts'
+import { halfAndMost, pauses, movesPerSecond, timeByByte, type Movable, type Shuttle } from '../workloads/moves.ts'
 import { rowsIn } from '../workloads/rows.ts'
 import { crowd, mover } from './troupe.movers.ts'
 
@@ -64,15 +65,11 @@ function pausing(bytes: number, moves: number): Trial {
   }
 }
 
-async function linear(plan: Plan): Promise<Figures> {
-  const each = async (bytes: number): Promise<number> => {
+function linear(plan: Plan): Promise<Figures> {
+  return timeByByte(async bytes => {
     await using system = await open()
-    const rate = await movesPerSecond(plan, await Group.spawn(system, 1, rowsIn(bytes)))
-    return 1e9 / rate / bytes
-  }
-  const each100kB = await each(100_000)
-  const each10MB = await each(10_000_000)
-  return { each100kB, each10MB, linear: each100kB / each10MB }
+    return await movesPerSecond(plan, await Group.spawn(system, 1, rowsIn(bytes)))
+  })
 }
 
 async function flat(plan: Plan): Promise<Figures> {
@@ -89,13 +86,15 @@ async function flat(plan: Plan): Promise<Figures> {
     }
   }
   await movesPerSecond(plan, many) // until it is compiled
-  const rates = new Map<string, number>()
+  const rates: Record<string, number> = {}
   for (const [key, count] of CROWDS) {
     await growTo(scaled(plan, count, 100 + idle))
-    rates.set(`one${key}`, await movesPerSecond(plan, one)).set(`many${key}`, await movesPerSecond(plan, many))
+    for (const [who, group] of Object.entries({ one, many })) {
+      Object.assign(rates, renamed(await movesPerSecond(compiled(plan), group), 'rate', who + key))
+    }
   }
-  const flat = (who: string): number => rates.get(`${who}1M`)! / rates.get(`${who}100`)!
-  return { ...Object.fromEntries(rates), oneFlat: flat('one'), manyFlat: flat('many') }
+  const flat = (who: string): number => rates[`${who}1M`]! / rates[`${who}100`]!
+  return { ...rates, oneFlat: flat('one'), manyFlat: flat('many') }
 }
 
 /** Tells a second from the calling thread to one actor: while it stays, while it moves, while others do. */
@@ -104,16 +103,16 @@ async function tells(plan: Plan): Promise<Figures> {
   const one = await Group.spawn(system, 1, 10)
   const others = await Group.spawn(system, 1_000, 10)
   const [ref] = one.refs as [Mover]
-  const told = async (): Promise<number> => {
+  const told = async (): Promise<Figures> => {
     const before = await ref.ask.count()
     const target = {
       send: (n: number) => ref.tell.number(n),
       counted: async () => (await ref.ask.count()) - before,
     }
-    return (await oneWay(plan, BURST, target))['rate']!
+    return await oneWay(plan, BURST, target)
   }
   /** The same, while moves are made one after the other; and how many there were a second. */
-  const during = async (group: Group, pause: number): Promise<[rate: number, moves: number]> => {
+  const during = async (group: Group, pause: number): Promise<[tells: Figures, moves: number]> => {
     let over = false
     let moves = 0
     const start = performance.now()
@@ -123,17 +122,24 @@ async function tells(plan: Plan): Promise<Figures> {
         if (pause > 0) await sleep(pause)
       }
     })()
-    const rate = await told().finally(() => (over = true))
+    const figures = await told().finally(() => (over = true))
     const seconds = (performance.now() - start) / 1000
     await moving
-    return [rate, moves / seconds]
+    return [figures, moves / seconds]
   }
   await told()
   const still = await told()
   const [now] = await during(one, 10)
   const [always, moves] = await during(one, 0)
   const [beside] = await during(others, 0)
-  return { still, moved: now / still, always: always / still, moves, beside: beside / still }
+  const share = (key: string, of: Figures): Figures => renamed(of, 'rate', key, of['rate']! / still['rate']!)
+  return {
+    ...renamed(still, 'rate', 'still'),
+    ...share('moved', now),
+    ...share('always', always),
+    ...share('beside', beside),
+    moves,
+  }
 }
 
 export const trials: Trials = {
@@ -142,8 +148,8 @@ export const trials: Trials = {
   'move-100kB': pausing(100_000, 100),
   'move-10MB': pausing(10_000_000, 10),
   'move-linear': linear,
-  'moves-one': async plan => ({ rate: await movesPerSecond(plan, await Group.spawn(await open(), 1, 1)) }),
-  'moves-1k': async plan => ({ rate: await movesPerSecond(plan, await Group.spawn(await open(), 1_000, 1)) }),
+  'moves-one': async plan => await movesPerSecond(plan, await Group.spawn(await open(), 1, 1)),
+  'moves-1k': async plan => await movesPerSecond(plan, await Group.spawn(await open(), 1_000, 1)),
   'moves-flat': flat,
   'tells-moved': tells,
 }

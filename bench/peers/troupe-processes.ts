@@ -6,6 +6,7 @@ import { setTimeout as sleep } from 'node:timers/promises'
 import { createSystem, node, type NodeOptions, type Ref, type System } from '@troupe/actors'
 import {
   collect,
+  cold,
   inFlight,
   oneAtATime,
   oneWay,
@@ -16,7 +17,7 @@ import {
 } from '../harness/measure.ts'
 import { halfAndMost, pauses } from '../workloads/moves.ts'
 import { rowsIn } from '../workloads/rows.ts'
-import { certificates, cold, folder, freePort, longer, ONE_AT_A_TIME, start } from './processes.ts'
+import { certificates, folder, freePort, longer, ONE_AT_A_TIME, start } from './processes.ts'
 import { natsServer } from './servers.ts'
 import { counting } from './troupe.actors.ts'
 import { mover } from './troupe.movers.ts'

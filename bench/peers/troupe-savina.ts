@@ -4,7 +4,7 @@
 // `askDeadline`, as its top asks last as long as the whole run. All runs of a trial share one system.
 import { createSystem, type SystemOptions } from '@troupe/actors'
 import type { Trial, Trials } from '../harness/measure.ts'
-import { budgetMs, figuresOf, LONG_RUN_MS } from '../workloads/savina-runs.ts'
+import { timeProgram } from '../workloads/savina-runs.ts'
 import { PATIENT, type Program } from '../workloads/savina/program.ts'
 
 function trial(load: () => Promise<Program>, options: SystemOptions): Trial {
@@ -12,14 +12,16 @@ function trial(load: () => Promise<Program>, options: SystemOptions): Trial {
     if (plan.scale < 1) process.env['SAVINA_QUICK'] = '1'
     const program = await load()
     const system = await createSystem(options)
-    const times: number[] = []
-    const until = performance.now() + budgetMs(plan)
-    do {
-      let startedAt = performance.now()
-      await program.run(system, () => void (startedAt = performance.now()))
-      times.push(performance.now() - startedAt)
-    } while (times.at(-1)! < LONG_RUN_MS && (times.length < 2 || performance.now() < until))
-    return figuresOf({ times, megabytes: process.resourceUsage().maxRSS / 1_024 })
+    return await timeProgram(plan, async (budgetMs, longRunMs) => {
+      const times: number[] = []
+      const until = performance.now() + budgetMs
+      do {
+        let startedAt = performance.now()
+        await program.run(system, () => void (startedAt = performance.now()))
+        times.push(performance.now() - startedAt)
+      } while (times.at(-1)! < longRunMs && (times.length < 2 || performance.now() < until))
+      return { times, megabytes: process.resourceUsage().maxRSS / 1_024 }
+    })
   }
 }
 

@@ -6,8 +6,9 @@
 import { setTimeout as sleep } from 'node:timers/promises'
 import { createSystem, type NodeOptions } from '@troupe/actors'
 import { sharded, shardTable } from '@troupe/ring'
-import { type Figures, type Plan, scaled, type Trials } from '../harness/measure.ts'
-import { folder, start } from './processes.ts'
+import { type Figures, measureRate, type Plan, scaled, type Span, type Trials } from '../harness/measure.ts'
+import { renamed } from '../harness/steady.ts'
+import { folder, longer, start } from './processes.ts'
 import { keyedCounter } from './troupe-shards.actors.ts'
 
 const SHARDS = 64
@@ -53,27 +54,26 @@ async function joining(plan: Plan): Promise<Figures> {
       replies++
     }
   }
-  const rateWhile = async <T>(work: Promise<T>): Promise<{ rate: number; ms: number; done: T }> => {
+  const repliesWhile = async <T>(work: Promise<T>): Promise<Span & { done: T }> => {
     const [begun, before] = [performance.now(), replies]
     const done = await work
     const ms = performance.now() - begun
-    return { rate: (replies - before) / (ms / 1_000), ms, done }
+    return { count: replies - before, ms, done }
   }
 
   const before = await spread(3)
   const lines = Array.from({ length: Math.min(WIDTH, keys.length) }, (_, n) => line(n))
-  await sleep(plan.warmup * 10)
-  const still = await rateWhile(sleep(plan.budget * 5))
+  const still = await measureRate(longer(plan), ms => repliesWhile(sleep(ms)))
   await other('d')
-  const moving = await rateWhile(spread(4))
+  const moving = await repliesWhile(spread(4))
   over = true
   await Promise.all(lines)
   const moved = moving.done.filter((place, n) => place !== before[n]).length
   return {
     moved: moved / (keys.length / 4),
     settled: moving.ms,
-    still: still.rate,
-    during: moving.rate,
+    ...renamed(still, 'rate', 'still'),
+    during: moving.count / (moving.ms / 1_000),
   }
 }
 const stable = (one: readonly string[], two: readonly string[]): boolean => one.every((place, n) => place === two[n])

@@ -20,6 +20,7 @@ import {
   type Trials,
 } from '../harness/measure.ts'
 import { median } from '../harness/statistics.ts'
+import { occupyAllCores } from '../workloads/busy-machine.ts'
 import { counting, parent } from './troupe.actors.ts'
 
 type Counting = Ref<typeof counting>
@@ -143,6 +144,11 @@ export const trials: Trials = {
     const ref = await onThread()
     return oneAtATime(plan, n => ref.ask.add(n))
   },
+  'thread-busy-machine': async plan => {
+    const ref = await onThread()
+    await occupyAllCores()
+    return oneAtATime(plan, n => ref.ask.add(n))
+  },
   'cold-tell': async plan => tellNumbers(cold(plan), THREAD_BURST, await onThread()),
   'cold-ask': async plan => {
     const ref = await onThread()
@@ -170,12 +176,23 @@ export const trials: Trials = {
   spawn: async plan => {
     const system = await createSystem({ threads: 0 })
     const kept: Counting[][] = []
-    return making(plan, async count => void kept.push(await spawnMany(system, count)))
+    return making(plan, {
+      make: async count => void kept.push(await spawnMany(system, count)),
+      async clear() {
+        for (const refs of kept.splice(0)) await Promise.all(refs.map(ref => ref.stop()))
+      },
+    })
   },
   'spawn-children': async plan => {
     const system = await createSystem({ threads: 0 })
-    const ref = await system.spawn(parent)
-    return making(plan, async count => void (await ref.ask.spawn(count)))
+    let ref = await system.spawn(parent)
+    return making(plan, {
+      make: async count => void (await ref.ask.spawn(count)),
+      async clear() {
+        await ref.stop()
+        ref = await system.spawn(parent)
+      },
+    })
   },
   bytes: async plan => {
     const system = await createSystem({ threads: 0 })

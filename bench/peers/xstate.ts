@@ -47,7 +47,7 @@ export const trials: Trials = {
   'tell-object': plan => tellAll(plan, n => ({ type: 'object', message: { kind: 'add', n } })),
   spawn: plan => {
     const kept: unknown[] = []
-    return making(plan, count => void kept.push(spawnMany(count)))
+    return making(plan, { make: count => void kept.push(spawnMany(count)), clear: () => void (kept.length = 0) })
   },
   bytes: plan =>
     bytesEach(

@@ -9,7 +9,7 @@ import type { Figure, Subject, Work } from '../harness/runner.ts'
 const OFF = 'troupe, balance off'
 
 function work(id: string, ...figures: Figure[]): Work {
-  return { id, contenders: ['troupe', OFF], rounds: 5, figures }
+  return { id, contenders: ['troupe', OFF], figures }
 }
 function rate(key: string, text: string, atLeast?: number): Figure {
   const goals = atLeast === undefined ? [] : [{ kind: 'ratio' as const, against: OFF, atLeast }]

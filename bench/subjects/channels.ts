@@ -60,13 +60,11 @@ const oneThread: Work[] = [
   {
     id: 'channel-fan-out',
     contenders: contenders('troupe', 'effect', 'go'),
-    rounds: 3,
     figures: rate('channel of 64, to two consumers', overEffect),
   },
   {
     id: 'channel-fan-in',
     contenders: contenders('troupe', 'effect', 'go'),
-    rounds: 3,
     figures: rate('channel of 64, from two producers', overEffect),
   },
 ]
@@ -94,25 +92,21 @@ const acrossThreads: Work[] = [
   {
     id: 'thread-select',
     contenders: contenders('troupe', 'port, windowed', 'go'),
-    rounds: 3,
     figures: rate('select across threads, from two others'),
   },
   {
     id: 'thread-select-send',
     contenders: contenders('troupe', 'port, windowed', 'go'),
-    rounds: 3,
     figures: rate('select across threads, to two others'),
   },
   {
     id: 'thread-channel-fan-out',
     contenders: contenders('troupe', 'port, windowed', 'go'),
-    rounds: 3,
     figures: rate('channel of 1,024 across threads, to consumers on two others'),
   },
   {
     id: 'thread-channel-fan-in',
     contenders: contenders('troupe', 'port, windowed', 'go'),
-    rounds: 3,
     figures: rate('channel of 1,024 across threads, from producers on two others'),
   },
 ]

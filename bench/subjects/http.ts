@@ -3,6 +3,7 @@
 // Invariants: both check their argument with the same schema, and are asked by the same client, which keeps 64 requests
 // under way, and 8 that compute.
 import type { Subject } from '../harness/runner.ts'
+import { coldKey } from '../harness/steady.ts'
 
 const contenders = ['troupe', 'hono']
 
@@ -20,6 +21,7 @@ export const http: Subject = {
           better: 'more',
           goals: [{ kind: 'ratio', against: 'hono', atLeast: 0.8 }],
         },
+        { key: coldKey('rate'), work: 'POST, the handler adds one, cold', unit: '/s', better: 'more' },
         { key: 'p99', work: 'POST, the handler adds one, p99', unit: 'µs', better: 'less' },
       ],
     },

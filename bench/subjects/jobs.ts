@@ -13,8 +13,6 @@ function throughput(concurrency: number, times: number): Work {
   const goals = [{ kind: 'ratio', against: 'pg-boss', atLeast: times }] as const
   return {
     id: `jobs-${concurrency}`,
-    isBuilt: true,
-    rounds: 3,
     contenders: [OURS, 'pg-boss', 'troupe, step limit'],
     figures: [{ key: 'rate', work: `empty jobs, concurrency ${concurrency}`, unit: '/s', better: 'more', goals }],
   }
@@ -25,7 +23,6 @@ function cost(id: string, where: string, times: number): Work {
   const goals = [{ kind: 'ratio', against: SMALL, atLeast: 1 / times }] as const
   return {
     id,
-    isBuilt: true,
     rounds: 1,
     limit: 600_000,
     contenders: [OURS, SMALL],

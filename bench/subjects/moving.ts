@@ -5,6 +5,7 @@
 // objects in two workers, the state posted from one to the other, and calls kept back until it is there.
 
 import type { Figure, Goal, Subject, Work } from '../harness/runner.ts'
+import { coldKey } from '../harness/steady.ts'
 
 const both = ['troupe', 'postMessage']
 const FLAT = 0.75
@@ -16,14 +17,13 @@ const CROWDS = [
   ['1M', '1M'],
 ] as const
 
-function pause(id: string, size: string, rounds: number, goals: { p50?: Goal; p99?: Goal } = {}): Work {
+function pause(id: string, size: string, goals: { p50?: Goal; p99?: Goal } = {}): Work {
   const figure = (key: string, work: string, goal?: Goal): Figure => {
     return { key, work, unit: 'µs', better: 'less', goals: goal === undefined ? [] : [goal] }
   }
   return {
     id,
     contenders: both,
-    rounds,
     figures: [
       figure('pause50', `a move of ${size}, pause seen by a caller, p50`, goals.p50),
       figure('pause99', `a move of ${size}, pause seen by a caller, p99`, goals.p99),
@@ -45,14 +45,13 @@ function share(key: string, work: string): Figure {
 export const moving: Subject = {
   name: 'moving',
   works: [
-    pause('move-100B', '100 B', 7),
-    pause('move-1kB', '1 kB', 7, { p50: { kind: 'atMost', value: 150 }, p99: { kind: 'atMost', value: 1_000 } }),
-    pause('move-100kB', '100 kB', 7),
-    pause('move-10MB', '10 MB', 3),
+    pause('move-100B', '100 B'),
+    pause('move-1kB', '1 kB', { p50: { kind: 'atMost', value: 150 }, p99: { kind: 'atMost', value: 1_000 } }),
+    pause('move-100kB', '100 kB'),
+    pause('move-10MB', '10 MB'),
     {
       id: 'move-linear',
       contenders: both,
-      rounds: 3,
       figures: [
         { key: 'each100kB', work: 'time of a move for each byte, 100 kB', unit: 'ns', better: 'less' },
         { key: 'each10MB', work: 'time of a move for each byte, 10 MB', unit: 'ns', better: 'less' },
@@ -66,12 +65,14 @@ export const moving: Subject = {
     {
       id: 'moves-1k',
       contenders: both,
-      figures: [rate('rate', 'moves of 1,000 objects at once', { kind: 'atLeast', value: 20_000 })],
+      figures: [
+        rate('rate', 'moves of 1,000 objects at once', { kind: 'atLeast', value: 20_000 }),
+        rate(coldKey('rate'), 'moves of 1,000 objects at once, cold'),
+      ],
     },
     {
       id: 'moves-flat',
       contenders: ['troupe'],
-      rounds: 3,
       figures: [
         ...CROWDS.map(([key, idle]) => rate(`one${key}`, `moves of one, beside ${idle} idle actors`)),
         { ...share('oneFlat', 'moves of one, beside 1M over beside 100'), goals: [{ kind: 'atLeast', value: FLAT }] },

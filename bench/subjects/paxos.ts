@@ -21,7 +21,7 @@ function work(clients: number): Work {
     { key: 'p99', work: `a put, ${who}, p99`, unit: 'µs', better: 'less' },
   ]
   if (clients > 1) figures.push({ key: 'share', work: `puts a sync, ${who}`, unit: '', better: 'more' })
-  return { id: `paxos-${clients}`, contenders: ['troupe', 'troupe, not durable', ...peers], rounds: 3, figures }
+  return { id: `paxos-${clients}`, contenders: ['troupe', 'troupe, not durable', ...peers], figures }
 }
 
 export const paxos: Subject = {
@@ -31,7 +31,6 @@ export const paxos: Subject = {
     {
       id: 'paxos-recovery',
       contenders: ['troupe'],
-      rounds: 3,
       figures: [
         {
           key: 'failover',

@@ -17,8 +17,6 @@ export const persistent: Subject = {
   works: [
     {
       id: 'persistent-refs',
-      isBuilt: true,
-      rounds: 3,
       contenders: ['troupe', 'plain SQL', 'troupe, SQLite'],
       figures: [
         writes('alone', 'writes, one caller', times(0.5, 'plain SQL')),
@@ -28,8 +26,6 @@ export const persistent: Subject = {
     },
     {
       id: 'persistent-transfers',
-      isBuilt: true,
-      rounds: 3,
       contenders: ['troupe', 'plain SQL', 'troupe, threads: 0', 'troupe, SQLite'],
       figures: [
         writes('alone', 'transfers, one caller', times(0.7, 'plain SQL')),
@@ -39,8 +35,6 @@ export const persistent: Subject = {
     },
     {
       id: 'persistent-http',
-      isBuilt: true,
-      rounds: 3,
       contenders: ['troupe', 'Restate'],
       figures: [
         writes('alone', 'writes over HTTP, one caller'),

@@ -7,6 +7,7 @@
 // number; `echo` is the bare socket, eight bytes there and back.
 
 import type { Figure, Goal, Subject, Work } from '../harness/runner.ts'
+import { coldKey } from '../harness/steady.ts'
 import { findProgram } from '../peers/servers.ts'
 
 const beside = ['troupe, by the hubs', 'process.send', 'JSON lines']
@@ -25,7 +26,6 @@ function move(size: string): Work {
   return {
     id: `process-move-${size.replace(' ', '')}`,
     contenders: ['troupe'],
-    rounds: 5,
     figures: [
       less('pause50', `a move of ${size} to another process, pause seen by a caller, p50`, 'µs'),
       less('pause99', `a move of ${size} to another process, pause seen by a caller, p99`, 'µs'),
@@ -38,7 +38,6 @@ function link(id: string, work: string): Work {
   return {
     id,
     contenders: ['troupe'],
-    rounds: 3,
     // each collection is a whole one, so that little is left that nobody holds, on the thread of links too
     nodeFlags: ['--expose-gc', '--max-semi-space-size=1', '--gc-global'],
     figures: [less('link', work, 'kB', { kind: 'atMost', value: 256 })],
@@ -74,7 +73,10 @@ export const processes: Subject = {
     {
       id: 'process-tell-object',
       contenders: ['troupe', ...beside],
-      figures: [rate('tell to another process, a small object', ofLines(1))],
+      figures: [
+        rate('tell to another process, a small object', ofLines(1)),
+        { ...rate('tell to another process, a small object, cold'), key: coldKey('rate') },
+      ],
     },
     {
       id: 'process-ask',
@@ -107,7 +109,6 @@ export const processes: Subject = {
     {
       id: 'process-join',
       contenders: ['troupe', 'bare TLS'],
-      rounds: 3,
       figures: [
         less('tls', 'start of a node, with its link over mutual TLS', 'ms'),
         less('unix', 'start of a node, with its link over a Unix socket', 'ms'),

@@ -25,19 +25,18 @@ function lookup(nodes: number): Work {
 function build(nodes: number): Work {
   const figure: Figure = { key: 'ms', work: `building a ring of ${nodes} nodes`, unit: 'ms', better: 'less' }
   const goals = nodes === 1000 ? { goals: [{ kind: 'atMost', value: 50 } as const] } : {}
-  return work(`ring-build-${nodes}`, { ...figure, ...goals }, { rounds: 5 })
+  return work(`ring-build-${nodes}`, { ...figure, ...goals })
 }
 
 function memory(nodes: number): Work {
   const figure: Figure = { key: 'kb', work: `memory of a ring of ${nodes} nodes`, unit: 'kB', better: 'less' }
-  return work(`ring-memory-${nodes}`, figure, { rounds: 3, nodeFlags: ['--expose-gc'] })
+  return work(`ring-memory-${nodes}`, figure, { nodeFlags: ['--expose-gc'] })
 }
 
 /** A fourth process joins three that have the keys of a sharded group, while these are asked. */
 const join: Work = {
   id: 'ring-join',
   contenders: ['troupe'],
-  rounds: 3,
   figures: [
     { key: 'moved', work: '3 processes become 4: keys moved, against the fewest possible', unit: '×', better: 'less' },
     {
@@ -55,7 +54,6 @@ const join: Work = {
 const changes: Work = {
   id: 'ring-available',
   contenders: ['troupe', 'troupe, replicated keys', 'troupe, sharded keys'],
-  rounds: 3,
   figures: [
     { key: 'rate', work: 'changes of 16 keys on 3 processes, 64 clients', unit: '/s', better: 'more' },
     { key: 'p99', work: 'such a change, p99', unit: 'µs', better: 'less' },

@@ -1,13 +1,11 @@
 // Subject "savina": work that others have chosen. Programs of the Savina suite (Imam and Sarkar, 2014) and Skynet, beside
 // Erlang and Go; orders of 500 bytes, beside the same by hand; and the demo.
 //
-// Each trial takes a second or more, so there are at most two rounds. With TROUPE_BASELINE set to the folder of another
-// checkout, the demo of that one runs beside ours.
+// With TROUPE_BASELINE set to the folder of another checkout, the demo of that one runs beside ours.
 import { type Figure, type Goal, OURS, type Subject, type Work } from '../harness/runner.ts'
 import { findProgram } from '../peers/servers.ts'
 import { PROGRAMS } from '../workloads/savina-runs.ts'
 
-const ROUNDS = 2
 const TWO_THREADS = 'troupe, 2 threads'
 const BALANCED = 'troupe, balance'
 const erlang = findProgram('erlc') === undefined ? [] : ['erlang']
@@ -27,7 +25,7 @@ function figure(key: string, work: string, unit: string, goals: readonly Goal[] 
   return { key, work, unit, better: 'less', goals }
 }
 function work(id: string, others: readonly string[], ...figures: Figure[]): Work {
-  return { id: `savina-${id}`, contenders: [OURS, ...others], figures, rounds: ROUNDS, isBuilt: true }
+  return { id: `savina-${id}`, contenders: [OURS, ...others], figures }
 }
 const once = (long: Work): Work => ({ ...long, rounds: 1 })
 function program(name: string, ours: readonly string[], goals: readonly Goal[] = [], ...more: Figure[]): Work {
@@ -99,10 +97,10 @@ const demo: readonly Work[] = [
 export const savina: Subject = {
   name: 'savina',
   works: [...programs, ...orders, ...demo],
-  mean: {
-    figure: figure('ms', 'the eleven programs, geometric mean', 'ms', within(0.8, erlang)),
-    of: PROGRAMS.map(name => `savina-${name}`),
-  },
+  means: [
+    figure('ms', 'the eleven programs, geometric mean', 'ms', within(0.8, erlang)),
+    figure('first', 'their first runs, cold, geometric mean', 'ms'),
+  ].map(mean => ({ figure: mean, of: PROGRAMS.map(name => `savina-${name}`) })),
   notes: [
     ...(erlang.length === 0 ? ['Erlang is left out: erlc is not on the PATH'] : []),
     ...(go.length === 0 ? ['Go is left out: go is not on the PATH'] : []),

@@ -20,8 +20,6 @@ function workOf(content: Content, store: 'PostgreSQL' | 'SQLite'): Work {
   const flat = (atLeast: number): Goal[] => [{ kind: 'ratio', against: TENTH, atLeast }]
   return {
     id: `scale-${content}-${store.toLowerCase()}`,
-    isBuilt: true,
-    rounds: 3,
     contenders: [OURS, TENTH],
     figures: [
       { key: 'ms', work: `${what}: to the first reply`, unit: 'ms', better: 'less', goals: flat(0.8) },
@@ -34,7 +32,6 @@ function workOf(content: Content, store: 'PostgreSQL' | 'SQLite'): Work {
 const TOUCHED = 'a million keys touched once in a heap of 256 MB'
 const touchOnce: Work = {
   id: TOUCH_ONCE,
-  isBuilt: true,
   rounds: 1,
   limit: 3_600_000,
   nodeFlags: ['--max-old-space-size=256'],

@@ -30,21 +30,18 @@ export const spawn: Subject = {
     {
       id: 'bytes',
       contenders: actors,
-      rounds: 3,
       nodeFlags: ['--expose-gc'],
       figures: [bytes('memory of an idle actor, never used')],
     },
     {
       id: 'bytes-used',
       contenders: actors,
-      rounds: 3,
       nodeFlags: ['--expose-gc'],
       figures: [bytes('memory of an idle actor, once used')],
     },
     {
       id: 'million',
       contenders: ['troupe'],
-      rounds: 3,
       nodeFlags: ['--max-old-space-size=4096'],
       figures: [
         ...sizes.slice(1).map((size, n): Figure => {

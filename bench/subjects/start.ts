@@ -10,7 +10,6 @@ export const start: Subject = {
   works: [
     {
       id: 'start',
-      isBuilt: true,
       contenders: ['troupe', 'postMessage', 'piscina'],
       figures: [
         {
@@ -27,7 +26,6 @@ export const start: Subject = {
     },
     {
       id: 'cold-ask',
-      isBuilt: true,
       contenders: ['troupe', 'postMessage'],
       figures: [
         {
@@ -42,7 +40,6 @@ export const start: Subject = {
     },
     {
       id: 'cold-tell',
-      isBuilt: true,
       contenders: ['troupe', 'postMessage'],
       figures: [
         {

@@ -1,6 +1,6 @@
 // Subject "threads": messages from the calling thread to actors on other threads.
 //
-// "Threads busy" is one ask after another, so neither end has the time to fall asleep; what a sleeping thread adds is
+// With one ask after another, neither end has the time to fall asleep; what a sleeping thread adds is
 // the row "wake". Two workers are used where the row says two, one otherwise.
 
 import type { Figure, Goal, Subject } from '../harness/runner.ts'
@@ -30,7 +30,7 @@ export const threads: Subject = {
       figures: [
         {
           key: 'p50',
-          work: 'ask across threads, busy, p50',
+          work: 'ask across threads, one at a time, p50',
           unit: 'µs',
           better: 'less',
           goals: [
@@ -40,12 +40,22 @@ export const threads: Subject = {
         },
         {
           key: 'p99',
-          work: 'ask across threads, busy, p99',
+          work: 'ask across threads, one at a time, p99',
           unit: 'µs',
           better: 'less',
           goals: [{ kind: 'ratio', against: 'postMessage', atLeast: 1 }],
         },
       ],
+    },
+    {
+      id: 'thread-busy-machine',
+      contenders: ['troupe', 'postMessage'],
+      figures: ['p50', 'p99'].map(key => ({
+        key,
+        work: `ask across threads, busy machine, ${key}`,
+        unit: 'µs',
+        better: 'less',
+      })),
     },
     {
       id: 'thread-asks',
@@ -61,7 +71,6 @@ export const threads: Subject = {
     {
       id: 'thread-sustained',
       contenders: ['troupe', 'postMessage'],
-      rounds: 2,
       figures: [
         rate('tell across threads, 10 M numbers', { kind: 'ratio', against: 'postMessage', atLeast: 15 }),
         { key: 'before', work: '… resident memory after the first million', unit: 'MB', better: 'less' },
@@ -77,7 +86,6 @@ export const threads: Subject = {
     {
       id: 'thread-wake',
       contenders: ['troupe', 'postMessage'],
-      rounds: 3,
       figures: [
         {
           key: 'p50',
@@ -91,7 +99,6 @@ export const threads: Subject = {
     {
       id: 'thread-idle',
       contenders: ['troupe', 'postMessage', 'piscina'],
-      rounds: 2,
       figures: [
         {
           key: 'cpu',
@@ -105,7 +112,6 @@ export const threads: Subject = {
     {
       id: 'thread-fan-out',
       contenders: ['troupe', 'postMessage', 'piscina', 'workerpool'],
-      rounds: 3,
       figures: [
         {
           key: 'speedup',

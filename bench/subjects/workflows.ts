@@ -32,15 +32,11 @@ export const workflows: Subject = {
   works: [
     {
       id: 'workflows-refs',
-      isBuilt: true,
-      rounds: 3,
       contenders: ['troupe', 'DBOS', 'troupe, SQLite'],
       figures: figures('', 'DBOS', 8),
     },
     {
       id: 'workflows-http',
-      isBuilt: true,
-      rounds: 3,
       contenders: ['troupe', 'Restate'],
       figures: figures(' over HTTP', 'Restate', 2),
     },

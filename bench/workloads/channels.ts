@@ -8,8 +8,8 @@
 // - producers send the whole numbers from 0 on, each once, whatever the number of producers, and consumers add them up
 //   with `| 0`, so that a sum is a small integer for every contender.
 
-import { quantile } from '../harness/statistics.ts'
-import type { Figures, Plan } from '../harness/measure.ts'
+import { type Figures, measureRate, type Plan, type Span, summarize } from '../harness/measure.ts'
+import { measure } from '../harness/steady.ts'
 
 /** What consumers have received: how many values, and their sum in 32 bits. */
 export interface Tally {
@@ -42,13 +42,12 @@ export async function valuesPerSecond(plan: Plan, pass: Pass): Promise<Figures> 
     if ((await checked(size)) >= plan.budget / 2) long++
     else size *= 2
   }
-  let passed = 0
-  let ms = 0
-  while (ms < plan.budget) {
-    ms += await checked(size)
-    passed += size
-  }
-  return { rate: passed / (ms / 1000) }
+  // The passes above were all the warm-up of a plan with fixed times.
+  return await measureRate({ ...plan, warmup: 0 }, async windowMs => {
+    let [count, ms] = [0, 0]
+    for (; ms < windowMs; count += size) ms += await checked(size)
+    return { count, ms }
+  })
 }
 
 /** 0 + 1 + … + (count − 1), in 32 bits with a sign. */
@@ -82,7 +81,7 @@ export async function transferTime(
   plan: Plan,
   call: (bytes: Uint8Array<ArrayBuffer>) => PromiseLike<number>,
 ): Promise<Figures> {
-  const callFor = async (ms: number): Promise<number[]> => {
+  const callFor = async (ms: number): Promise<Span> => {
     const samples: number[] = []
     for (const start = performance.now(); performance.now() - start < ms || samples.length < FEWEST;) {
       // made beforehand: memory costs the same whoever carries it
@@ -97,9 +96,7 @@ export async function transferTime(
         throw new Error(`bytes with the ends ${first} and ${last} were answered with ${reply}`)
       if (bytes.byteLength !== 0) throw new Error('the bytes were copied: the sender still has them')
     }
-    return samples
+    return { count: samples.length, ms, samples }
   }
-  await callFor(plan.warmup)
-  const sorted = (await callFor(plan.budget)).sort((a, b) => a - b)
-  return { p50: quantile(sorted, 0.5), p99: quantile(sorted, 0.99) }
+  return await measure(plan, { run: callFor, summarize, waitFor: ['p50'] })
 }

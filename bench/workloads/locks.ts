@@ -3,7 +3,8 @@
 // What counts is a release that has been confirmed. More than one holder of a name fails the trial; so does a token
 // that is not greater than the one before, where there are tokens.
 
-import { type Figures, percentiles, type Plan } from '../harness/measure.ts'
+import { type Figures, type Plan, type Span, summarize } from '../harness/measure.ts'
+import { measure, slowCalls } from '../harness/steady.ts'
 
 /** A lock that was got; `release` resolves to whether it was held until then. */
 export interface Got {
@@ -23,7 +24,7 @@ interface Name {
  * Clients that acquire and release, one after the other, until the time is over: how often, and how long each waited or
  * took, in µs.
  */
-async function acquireAndRelease(acquire: Acquire, clients: number, names: number, ms: number) {
+async function acquireAndRelease(acquire: Acquire, clients: number, names: number, ms: number): Promise<Span> {
   const times: number[] = []
   const begun = performance.now()
   const all = Array.from({ length: names }, (): Name => ({ inside: 0, newest: 0n }))
@@ -41,7 +42,7 @@ async function acquireAndRelease(acquire: Acquire, clients: number, names: numbe
     }
   }
   await Promise.all(Array.from({ length: clients }, (_, n) => client(n)))
-  return { times, rate: times.length / ((performance.now() - begun) / 1000) }
+  return { count: times.length, ms: performance.now() - begun, samples: times }
 }
 
 /**
@@ -49,15 +50,23 @@ async function acquireAndRelease(acquire: Acquire, clients: number, names: numbe
  * evenly.
  */
 export async function locksPerSecond(plan: Plan, clients: number, names: number, acquire: Acquire): Promise<Figures> {
-  await acquireAndRelease(acquire, clients, names, plan.warmup)
-  const { times, rate } = await acquireAndRelease(acquire, clients, names, plan.budget)
+  // Peers try a contended lock again only after 200 ms, so a short window would cut their waits off.
+  const minMs = plan.steady !== undefined && clients > names ? plan.budget : 0
+  return await measure(plan, {
+    run: ms => acquireAndRelease(acquire, clients, names, Math.max(ms, minMs)),
+    summarize: spans => ({ ...summarize(spans), fairness: fairnessOf(spans) }),
+    waitFor: ['rate'],
+  })
+}
+
+function fairnessOf(spans: readonly Span[]): number {
+  const times = spans.flatMap(({ samples = [] }) => Array.from(samples))
   const mean = times.reduce((sum, time) => sum + time, 0) / times.length
-  const fairness = times.reduce((most, time) => Math.max(most, time), 0) / mean
-  return { ...percentiles(Float64Array.from(times)), rate, fairness }
+  return times.reduce((max, time) => Math.max(max, time), 0) / mean
 }
 
 /**
  * Servers that write to disk take some ms each time: so much longer they are measured, and warmed up until their code
  * is compiled.
  */
-export const slow = ({ warmup, budget, scale }: Plan): Plan => ({ warmup: warmup * 30, budget: budget * 10, scale })
+export const slow = (plan: Plan): Plan => ({ ...slowCalls(plan), warmup: plan.warmup * 30, budget: plan.budget * 10 })

@@ -9,7 +9,8 @@
 // - a move counts when whoever was to move has said itself that it is on the other thread.
 
 import { setTimeout as sleep } from 'node:timers/promises'
-import { scaled, type Call, type Figures, type Plan } from '../harness/measure.ts'
+import { type Call, type Figures, measureRate, type Plan, scaled, type Span } from '../harness/measure.ts'
+import { measure, slowCalls, renamed } from '../harness/steady.ts'
 import { quantile } from '../harness/statistics.ts'
 
 /** What is asked all the while, and moves. */
@@ -24,7 +25,18 @@ export interface Movable {
 /** Milliseconds that are looked at after a move, and between two of them. */
 const REST = 2
 
-/** Microseconds of the longest pause around each of so many moves. */
+/** Microseconds of the longest pause without a move, and around the move that follows. */
+interface Pauses {
+  readonly still: number
+  readonly pause: number
+}
+
+function summarizePauses(windows: readonly Pauses[][]): Figures {
+  const of = (key: keyof Pauses): number[] => windows.flat().map(sample => sample[key])
+  return { ...halfAndMost('pause', of('pause')), ...halfAndMost('still', of('still')) }
+}
+
+/** Microseconds of the longest pause around a move. `moves`: how many a plan without `steady` measures. */
 export async function pauses(plan: Plan, moves: number, movable: Movable): Promise<Figures> {
   const caller = new Caller(movable.call)
   const rest = async (): Promise<number> => {
@@ -41,15 +53,26 @@ export async function pauses(plan: Plan, moves: number, movable: Movable): Promi
     if ((await movable.where()) === before) throw new Error(`a move was done, but it is on thread ${before} still`)
     return longest
   }
-  for (let left = scaled(plan, moves / 2); left > 0; left--) await moveOnce()
-  const still: number[] = []
-  const pause: number[] = []
-  for (let left = scaled(plan, moves, 2); left > 0; left--) {
-    still.push(await rest())
-    pause.push(await moveOnce())
+  const sample = async (count: number, ms: number): Promise<Pauses[]> => {
+    const samples: Pauses[] = []
+    for (const until = performance.now() + ms; samples.length < count || performance.now() < until;) {
+      samples.push({ still: await rest(), pause: await moveOnce() })
+    }
+    return samples
   }
-  await caller.end()
-  return { ...halfAndMost('pause', pause), ...halfAndMost('still', still) }
+  try {
+    if (plan.steady !== undefined) {
+      return await measure(slowCalls(plan, 1), {
+        run: ms => sample(1, ms),
+        summarize: summarizePauses,
+        waitFor: ['pause50'],
+      })
+    }
+    for (let left = scaled(plan, moves / 2); left > 0; left--) await moveOnce()
+    return summarizePauses([await sample(scaled(plan, moves, 2), 0)])
+  } finally {
+    await caller.end()
+  }
 }
 
 /** Asks one thing after the other until it is told to end. */
@@ -100,8 +123,8 @@ export interface Shuttle {
 }
 
 /** Moves a second; a span ends when all are there. */
-export async function movesPerSecond(plan: Plan, shuttle: Shuttle): Promise<number> {
-  const moveFor = async (ms: number): Promise<number> => {
+export async function movesPerSecond(plan: Plan, shuttle: Shuttle): Promise<Figures> {
+  const moveFor = async (ms: number): Promise<Span> => {
     let moves = 0
     let spent = 0
     while (spent < ms) {
@@ -114,8 +137,17 @@ export async function movesPerSecond(plan: Plan, shuttle: Shuttle): Promise<numb
       if (stayed > 0 || after.length !== before.length) throw new Error(`${stayed} of ${before.length} have not moved`)
       moves += before.length
     }
-    return moves / (spent / 1000)
+    return { count: moves, ms: spent }
   }
-  await moveFor(plan.warmup * 2)
-  return moveFor(plan.budget)
+  return await measureRate({ ...plan, warmup: plan.warmup * 2 }, moveFor)
+}
+
+/** Nanoseconds of a move for each byte, with a small state and a large one. `ratesAt` measures the moves of one size. */
+export async function timeByByte(ratesAt: (bytes: number) => Promise<Figures>): Promise<Figures> {
+  const each = async (key: string, bytes: number): Promise<Figures> => {
+    const figures = await ratesAt(bytes)
+    return renamed(figures, 'rate', key, 1e9 / figures['rate']! / bytes)
+  }
+  const both = { ...(await each('each100kB', 100_000)), ...(await each('each10MB', 10_000_000)) }
+  return { ...both, linear: both['each100kB']! / both['each10MB']! }
 }

@@ -3,6 +3,7 @@
 //
 // Invariant: each reply is checked, down to its deepest part.
 import { type Figures, inFlight, type Plan } from '../harness/measure.ts'
+import { renamed } from '../harness/steady.ts'
 
 export interface Order {
   readonly id: string
@@ -59,12 +60,12 @@ export function accept(order: Order): Order {
 export async function timeOrders(plan: Plan, place: (order: Order, call: number) => Promise<Order>): Promise<Figures> {
   let calls = 0
   const longer = { ...plan, warmup: plan.warmup * WARMUP_FACTOR, budget: plan.budget * BUDGET_FACTOR }
-  const { rate } = await inFlight(longer, CALLS_IN_FLIGHT, async n => {
+  const figures = await inFlight(longer, CALLS_IN_FLIGHT, async n => {
     const order = orders[calls % orders.length]!
     const reply = await place(order, calls++)
     const isRight = reply.id === order.id && reply.status === 'accepted' && reply.lines[2]!.tags[1] === 'shelf-3'
     if (!isRight) throw new Error(`order ${order.id} got a wrong reply`)
     return n + 1
   })
-  return { call: 1e6 / rate! }
+  return renamed(figures, 'rate', 'call', 1e6 / figures['rate']!)
 }

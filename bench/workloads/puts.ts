@@ -3,7 +3,8 @@
 //
 // What counts is an answered put. Each client has a key of its own, so that nobody waits for another one's.
 
-import { type Figures, percentiles, type Plan } from '../harness/measure.ts'
+import { type Figures, type Plan, type Span, summarize } from '../harness/measure.ts'
+import { measure } from '../harness/steady.ts'
 import { slow } from './locks.ts'
 
 export const VALUE = 'x'.repeat(256)
@@ -15,7 +16,7 @@ export async function putsPerSecond(
   put: (key: string) => PromiseLike<unknown>,
   counted: () => Promise<number> = async () => 0,
 ): Promise<Figures> {
-  const puts = async (ms: number): Promise<Figures> => {
+  const puts = async (ms: number): Promise<Span & { syncs: number }> => {
     const times: number[] = []
     const before = await counted()
     const begun = performance.now()
@@ -26,11 +27,14 @@ export async function putsPerSecond(
       }
     }
     await Promise.all(Array.from({ length: clients }, (_, n) => client(n)))
-    const rate = times.length / ((performance.now() - begun) / 1000)
-    const syncs = (await counted()) - before
-    return { rate, ...percentiles(Float64Array.from(times)), ...(syncs > 0 && { share: times.length / syncs }) }
+    return { count: times.length, ms: performance.now() - begun, samples: times, syncs: (await counted()) - before }
   }
-  const { warmup, budget } = slow(plan)
-  await puts(warmup)
-  return await puts(budget)
+  return await measure(slow(plan), {
+    run: puts,
+    summarize(spans) {
+      const total = (key: 'count' | 'syncs'): number => spans.reduce((sum, span) => sum + span[key], 0)
+      return { ...summarize(spans), ...(total('syncs') > 0 && { share: total('count') / total('syncs') }) }
+    },
+    waitFor: ['rate'],
+  })
 }

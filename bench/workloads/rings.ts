@@ -4,7 +4,8 @@
 // ring counts when it is there and has an owner for a key. What is made stays alive until the memory has been read.
 
 import { median } from '../harness/statistics.ts'
-import { collect, scaled, type Figures, type Plan, type Trials } from '../harness/measure.ts'
+import { collect, type Figures, measureRate, type Plan, scaled, type Span, type Trials } from '../harness/measure.ts'
+import { measure } from '../harness/steady.ts'
 
 /** As programs have them: a word and a number, 6 to 9 letters. */
 const KEYS: readonly string[] = Array.from({ length: 4096 }, (_, n) => `user-${n}`)
@@ -17,7 +18,7 @@ type Owner = (key: string) => unknown
 async function lookupsPerSecond(plan: Plan, owner: Owner): Promise<Figures> {
   const expected = KEYS.map(owner)
   if (new Set(expected).size < 2) throw new Error(`all keys belong to ${String(expected[0])}`)
-  const lookFor = (ms: number): number => {
+  const lookFor = (ms: number): Span => {
     let count = 0
     const start = performance.now()
     do {
@@ -26,10 +27,9 @@ async function lookupsPerSecond(plan: Plan, owner: Owner): Promise<Figures> {
       }
       count += KEYS.length
     } while (performance.now() - start < ms)
-    return count / ((performance.now() - start) / 1000)
+    return { count, ms: performance.now() - start }
   }
-  lookFor(plan.warmup)
-  return { rate: lookFor(plan.budget) }
+  return await measureRate(plan, lookFor)
 }
 
 /** Milliseconds for one ring: the middle one of as many as fit. */
@@ -45,8 +45,7 @@ async function buildTime(plan: Plan, build: () => Owner): Promise<Figures> {
     }
     return times
   }
-  buildFor(plan.warmup)
-  return { ms: median(buildFor(plan.budget)) }
+  return await measure(plan, { run: buildFor, summarize: times => ({ ms: median(times.flat()) }), waitFor: ['ms'] })
 }
 
 /** Kilobytes that a ring holds, beside the ids of its nodes. Needs `--expose-gc`. */

@@ -6,8 +6,8 @@
 // - Each run of a workflow has a new id, and its result is checked.
 // - Every call that was started counts, with the time until the last one is answered.
 
-import type { Figures, Plan } from '../harness/measure.ts'
-import { median } from '../harness/statistics.ts'
+import { type Figures, measureRate, type Plan, type Span, summarize } from '../harness/measure.ts'
+import { compiled, slowCalls, renamed, repeated } from '../harness/steady.ts'
 import { HttpConnection } from './http-connection.ts'
 
 export const CALLERS = 64
@@ -24,8 +24,8 @@ export type Run = (id: string, caller: number) => PromiseLike<number>
 
 export const counterKey = (n: number): string => `key-${n}`
 
-/** Calls a second, and the median time of a call in ms. */
-async function load(callers: number, ms: number, call: (caller: number) => Promise<void>) {
+/** The samples are in ms. */
+async function load(callers: number, ms: number, call: (caller: number) => Promise<void>): Promise<Span> {
   const times: number[] = []
   const start = performance.now()
   const repeat = async (caller: number): Promise<void> => {
@@ -37,11 +37,27 @@ async function load(callers: number, ms: number, call: (caller: number) => Promi
     }
   }
   await Promise.all(Array.from({ length: callers }, (_, caller) => repeat(caller)))
-  return { rate: times.length / ((performance.now() - start) / 1000), p50: median(times) }
+  return { count: times.length, ms: performance.now() - start, samples: times }
+}
+
+type Loads = Readonly<Record<'keys' | 'hot' | 'alone', (caller: number) => Promise<void>>>
+
+/** The rates of three loads. The first one compiles the code of all, so its fixed warm-up is `warmer` times as long. */
+async function ratesOf(plan: Plan, warmer: number, loads: Loads): Promise<Figures> {
+  const rate = async (key: keyof Loads, callers: number, phase: Plan): Promise<Figures> => {
+    const figures = await measureRate({ ...phase, budget: plan.budget * 3 }, ms => load(callers, ms, loads[key]))
+    return renamed(figures, 'rate', key)
+  }
+  return {
+    ...(await rate('keys', CALLERS, { ...slowCalls(plan), warmup: plan.warmup * warmer })),
+    ...(await rate('hot', CALLERS, compiled(plan))),
+    // Code that runs once for each commit gets hot only now.
+    ...(await rate('alone', 1, plan)),
+  }
 }
 
 /** Writes a second: `keys` with a key for each caller, `hot` with one key for all, and `alone` with one caller. */
-export async function writesPerSecond({ warmup, budget }: Plan, add: Add): Promise<Figures> {
+export async function writesPerSecond(plan: Plan, add: Add): Promise<Figures> {
   const counters = Array.from({ length: CALLERS }, (_, n) => ({ key: counterKey(n), calls: 0, sum: 0 }))
   const addTo = async (n: number, caller: number): Promise<void> => {
     const counter = counters[n]!
@@ -49,18 +65,15 @@ export async function writesPerSecond({ warmup, budget }: Plan, add: Add): Promi
     counter.calls++
     counter.sum += count
   }
-  const rate = async (callers: number, warmupMs: number, keyOf: (caller: number) => number): Promise<number> => {
-    await load(callers, warmupMs, caller => addTo(keyOf(caller), caller))
-    return (await load(callers, budget * 3, caller => addTo(keyOf(caller), caller))).rate
-  }
-  // the first load is the one that compiles the code of all three
-  const keys = await rate(CALLERS, warmup * 15, caller => caller)
-  const hot = await rate(CALLERS, warmup, () => 0)
-  const alone = await rate(1, warmup, () => 1)
+  const rates = await ratesOf(plan, 15, {
+    keys: caller => addTo(caller, caller),
+    hot: caller => addTo(0, caller),
+    alone: caller => addTo(1, caller),
+  })
   for (const { key, calls, sum } of counters) {
     if (sum !== (calls * (calls + 1)) / 2) throw new Error(`the replies of ${key} are not 1 to ${calls}`)
   }
-  return { keys, hot, alone }
+  return rates
 }
 
 export interface Bank {
@@ -70,40 +83,35 @@ export interface Bank {
 }
 
 /** Transfers a second between random accounts: `keys` with 64 callers, `hot` all from one account, and `alone`. */
-export async function transfersPerSecond({ warmup, budget }: Plan, bank: Bank): Promise<Figures> {
+export async function transfersPerSecond(plan: Plan, bank: Bank): Promise<Figures> {
   const balances = Array.from({ length: ACCOUNTS }, () => OPENING_BALANCE)
   const below = (end: number): number => Math.floor(Math.random() * end)
-  const rate = async (callers: number, warmupMs: number, payers: number): Promise<number> => {
-    const transfer = async (): Promise<void> => {
-      const from = below(payers)
-      const to = (from + 1 + below(ACCOUNTS - 1)) % ACCOUNTS
-      await bank.transfer(counterKey(from), counterKey(to))
-      balances[from]!--
-      balances[to]!++
-    }
-    await load(callers, warmupMs, transfer)
-    return (await load(callers, budget * 3, transfer)).rate
+  const paidBy = (payers: number) => async (): Promise<void> => {
+    const from = below(payers)
+    const to = (from + 1 + below(ACCOUNTS - 1)) % ACCOUNTS
+    await bank.transfer(counterKey(from), counterKey(to))
+    balances[from]!--
+    balances[to]!++
   }
-  const keys = await rate(CALLERS, warmup * 30, ACCOUNTS)
-  const hot = await rate(CALLERS, warmup, 1)
-  const alone = await rate(1, warmup, ACCOUNTS)
+  const rates = await ratesOf(plan, 30, { keys: paidBy(ACCOUNTS), hot: paidBy(1), alone: paidBy(ACCOUNTS) })
   const found = await Promise.all(balances.map((_, n) => bank.balance(counterKey(n))))
   if (found.join() !== balances.join()) throw new Error('the balances are not those of the transfers')
-  return { keys, hot, alone }
+  return rates
 }
 
 /** `rate`: runs a second with 64 under way. `alone`: the median time of a run in ms, with no other one under way. */
-export async function runsPerSecond({ warmup, budget }: Plan, run: Run): Promise<Figures> {
+export async function runsPerSecond(plan: Plan, run: Run): Promise<Figures> {
   let runs = 0
   const once = async (caller: number): Promise<void> => {
     const result = await run(`run-${process.pid}-${runs++}`, caller)
     if (result !== SUM_OF_STEPS) throw new Error(`a run has returned ${result}`)
   }
   // V8 needs some thousand runs to compile the code, and takes a core for that
-  await load(CALLERS, warmup * 30, once)
-  const { rate } = await load(CALLERS, budget * 5, once)
-  const { p50: alone } = await load(1, budget * 2, once)
-  return { rate, alone }
+  const longer = { ...slowCalls(plan, 5), warmup: plan.warmup * 30, budget: plan.budget * 5 }
+  const loaded = await measureRate(longer, ms => load(CALLERS, ms, once))
+  const aloneMs = plan.steady?.windowMs ?? plan.budget * 2
+  const alone = await repeated(compiled(plan), 'p50', async () => summarize([await load(1, aloneMs, once)]))
+  return { ...loaded, ...renamed(alone, 'p50', 'alone') }
 }
 
 /** The same two calls over HTTP, with a connection for each caller. Troupe's doors and Restate have the same paths. */

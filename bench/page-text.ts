@@ -1,0 +1,76 @@
+// The generated parts of docs/reference/benchmarks.md and README.md, as Markdown.
+//
+// Invariant: a ratio changes only together with its table, so both are always of the same run.
+import { OURS, type Report, ROUNDS, type Row } from './harness/runner.ts'
+import { amount } from './harness/table.ts'
+import { type Headline, HEADLINES, type Table, TABLES, worksOf } from './page-tables.ts'
+
+export const NOT_MEASURED = 'not measured'
+const RATIOS = 'ratios'
+const RATIOS_HEAD = '| work | beside | Troupe is |\n| --- | --- | --: |\n'
+
+const lineOf = (cells: readonly string[]): string => `| ${cells.join(' | ')} |\n`
+
+/** A median rests on steady rounds only if these are the majority. */
+function markOf(rounds: number, ...rows: Row[]): string {
+  return rows.some(({ unsteady }) => 2 * unsteady >= rounds) ? ' †' : ''
+}
+
+/** The text before a generated block, the block, and the text after it. */
+function splitAt(text: string, name: string): [before: string, block: string, after: string] {
+  const found = new RegExp(`^([^]*<!-- bench/page\\.ts ${name} -->\n)([^]*?)(<!-- end -->[^]*)$`).exec(text)
+  if (found === null) throw new Error(`the text has no place for the table ${name}`)
+  return [found[1]!, found[2]!, found[3]!]
+}
+
+export function withBlock(text: string, name: string, block: string): string {
+  const [before, , after] = splitAt(text, name)
+  return `${before}\n${block}\n${after}`
+}
+
+export function markdown(table: Table, { subject, rounds, rows }: Pick<Report, 'subject' | 'rounds' | 'rows'>): string {
+  const names = Object.keys(table.columns)
+  const cell = (label: string, name: string): string => {
+    const row = rows.find(one => one.work === label && one.name === name)
+    if (row !== undefined) return amount(row.median, row.unit) + markOf(rounds, row)
+    const work = worksOf(table).find(({ figures }) => figures.some(figure => figure.work === label))
+    const hasOtherWork = work?.contenders.includes(name) === false && rows.some(one => one.name === name)
+    return hasOtherWork ? '' : NOT_MEASURED
+  }
+  const labels = [...new Set(rows.map(({ work }) => work))].filter(label => table.omit?.test(label) !== true)
+  return [
+    [`\`${subject}\`, ${rounds === 1 ? 'one round' : `${rounds} rounds`}`, ...Object.values(table.columns)],
+    ['---', ...names.map(() => '--:')],
+    ...labels.map(label => [label, ...names.map(name => cell(label, name))]),
+  ]
+    .map(lineOf)
+    .join('')
+}
+
+function comparison(ratio: number): string {
+  const times = Number(Math.max(ratio, 1 / ratio).toPrecision(2))
+  return times === 1 ? 'as fast' : `${times} × ${ratio > 1 ? 'faster' : 'slower'}`
+}
+
+function ratioLine({ label, table, row, peer }: Headline, rows: readonly Row[]): string {
+  const [ours, theirs] = [OURS, peer].map(name => rows.find(one => one.work === row && one.name === name))
+  const result = ours && theirs?.ratio ? comparison(theirs.ratio) + markOf(ROUNDS, ours, theirs) : NOT_MEASURED
+  return lineOf([label, TABLES[table]!.columns[peer]!, result])
+}
+
+function presentLine(page: string, headline: Headline): string {
+  const lines = splitAt(page, RATIOS)[1].split(/^/m)
+  return lines.find(line => line.startsWith(`| ${headline.label} |`)) ?? ratioLine(headline, [])
+}
+
+/** The page with new ratios for the table `name`. Those of other tables stay. */
+export function withRatios(page: string, name: string, rows: readonly Row[]): string {
+  const lines = HEADLINES.map(one => (one.table === name ? ratioLine(one, rows) : presentLine(page, one)))
+  return withBlock(page, RATIOS, RATIOS_HEAD + lines.join(''))
+}
+
+export function readmeWithRatios(readme: string, page: string): string {
+  const lines = HEADLINES.filter(({ isInReadme }) => isInReadme).map(one => presentLine(page, one))
+  const note = lines.some(line => line.includes('†')) ? '\n† This figure did not become steady.\n' : ''
+  return withBlock(readme, RATIOS, RATIOS_HEAD + lines.join('') + note)
+}
