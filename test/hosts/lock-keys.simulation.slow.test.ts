@@ -1,4 +1,6 @@
 // The lock server of a key ends no lease early, and frees each in time, when its actor is idle, moves or is lost.
+import { behavior, type Ref } from '@troupe/actors'
+import { simulatedTime } from '@troupe/actors/hosting'
 import { persistent } from '@troupe/actors/persistent'
 import { type SimulatedNodes, simulateNodes } from '@troupe/actors/testing'
 import { lockServer, mutex } from '@troupe/lock'
@@ -19,6 +21,37 @@ const changes: Readonly<Record<string, (cluster: SimulatedNodes) => unknown>> = 
   'a node is killed': cluster => cluster.kill('c'),
   'a thread is lost': cluster => cluster.system('c').loseThread(1),
 }
+
+export const holder = behavior(import.meta, {
+  name: 'holder',
+  state: () => ({}),
+  handlers: {
+    hold: (ctx, server: Ref<typeof lockServer>, ms: number) =>
+      mutex(server, 'lock').using(async () => {
+        const since = ctx.now()
+        await simulatedTime(ctx.self)!.sleep(ms)
+        return since
+      }),
+  },
+})
+
+test.for(Object.entries(changes))('actors wait in turn at a persistent server while %s', async ([, change]) => {
+  const HOLD_MS = 2_000
+  const run = async (cluster: SimulatedNodes): Promise<void> => {
+    const system = cluster.system('a')
+    const servers = await system.spawn(sharded(persistent(lockServer), { shards: 4 }))
+    const hold = async (key: string): Promise<number> =>
+      await (await system.spawn(holder)).with({ deadline: 60_000 }).ask.hold(servers.at(key), HOLD_MS)
+    const holds = Promise.all(KEYS.map(key => Promise.all([hold(key), hold(key), hold(key)])))
+    await system.sleep(HOLD_MS / 4)
+    await change(cluster)
+    for (const times of await holds) {
+      const [first, second, third] = Float64Array.from(times).sort()
+      expect(Math.min(second! - first!, third! - second!)).toBeGreaterThanOrEqual(HOLD_MS)
+    }
+  }
+  for (let seed = 0; seed < SEEDS; seed++) await simulateNodes(seed, run)
+})
 
 describe.for([
   ['in memory', lockServer],

@@ -8,7 +8,7 @@
 //   So the waiting requests of a dead process are gone before its lease ends, and do not take the lock in turn.
 // - Only the server's own answer becomes Busy or WaitTimeout.
 import { Expired, MailboxFull, MoveInDoubt, NodeLost, type Ref, ThreadLost } from '@troupe/actors'
-import { allSupport, detached, holderOf, joinLine, lifeOf, localNodeOf } from '@troupe/actors/hosting'
+import { allSupport, detached, holderOf, isPersistent, joinLine, lifeOf, localNodeOf } from '@troupe/actors/hosting'
 import { Backlog } from './backlog.ts'
 import type { LockOptions, LockServer } from './client.ts'
 import { type LockPlatform, platformOf } from './client-platform.ts'
@@ -38,6 +38,8 @@ const ROUND_MS = 16_000
 const REPLY_MARGIN_MS = 5_000
 /** The shortest interval between the repeats of a waiting request, so that tiny leases do not flood the server. */
 const MIN_REPEAT_MS = 250
+/** The longest one for a persistent server, which loses its open replies when it moves or reads its state again. */
+const PERSISTENT_REPEAT_MS = 1_000
 /** The delay before a lost server is asked again. */
 const RETRY_DELAY_MS = 50
 
@@ -70,6 +72,7 @@ export class Acquisition {
     this.#wait = wait
     this.#lease = lease
     this.#repeatMs = Math.max(MIN_REPEAT_MS, lease * RENEWAL_SHARE || 0)
+    if (isPersistent(locks)) this.#repeatMs = Math.min(this.#repeatMs, PERSISTENT_REPEAT_MS)
     this.#callerSignal = signal
     this.#actorSignal = lifeOf(locks)
     // A goroutine that has been stopped already may need a lock to clean up.

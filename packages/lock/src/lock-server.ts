@@ -4,13 +4,14 @@
 //
 // Invariants:
 // - Each waiting request has one open reply, its latest. Each client with a request is watched.
+//   A persistent server stores neither replies nor watches. The repeats of waiting requests bring new replies.
 // - The timer is set for the earliest due time, or earlier.
 // - A restarted server has no requests. Its tokens start at the wall clock in ms × 65,536, above all earlier tokens,
 //   and it grants nothing until all earlier leases have ended.
 // - A server that was recovered from one disk behaves like a restarted one, as it may have lost grants.
 //   So does the server of a key that starts soon after the loss of a node or thread.
 import { type AnyRef, behavior, type Context, type Ended, type Later, Refusal, type Timer } from '@troupe/actors'
-import { declareTraits, recoveredAt, sinceStateLoss } from '@troupe/actors/hosting'
+import { declareTraits, isPersistent, recoveredAt, sinceStateLoss } from '@troupe/actors/hosting'
 import { lockInspection } from './inspection.ts'
 import {
   Busy,
@@ -100,6 +101,7 @@ export interface State {
    * recovery.
    */
   recoveredAt?: number
+  isPersistent?: true
 }
 type Server = Context<State, 'gone' | 'lapse'>
 type SnapshotWire = Omit<State, 'table' | 'clients'> & {
@@ -134,13 +136,18 @@ function stateOf(options: LockServerOptions): State {
 export const lockServer = behavior(import.meta, {
   name: 'lock server',
   state: (options: LockServerOptions = {}): State => stateOf(options),
-  snapshot: (state): SnapshotWire => ({ ...state, table: snapshotOf(state.table), clients: state.clients.snapshot() }),
+  snapshot: (state): SnapshotWire => ({
+    ...state,
+    table: snapshotOf(state.table),
+    ...(state.isPersistent ? { open: new Map(), clients: [] } : { clients: state.clients.snapshot() }),
+  }),
   restore: (plain: SnapshotWire): State => ({
     ...plain,
     table: tableOf(plain.table),
     clients: WatchedClients.restore(plain.clients),
   }),
   started(ctx, why) {
+    if (isPersistent(ctx.self)) ctx.state.isPersistent = true
     if (why === 'moved') return
     const { longest, quiet, table } = ctx.state
     if (why === 'spawned' && table.counter > 0n) return resumeStored(ctx)

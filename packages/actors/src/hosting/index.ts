@@ -35,7 +35,7 @@ export {
   simulatedTime,
   trackLock,
 } from './detached.ts'
-export { sinceStateLoss } from './keys/state-loss.ts'
+export { isPersistent, sinceStateLoss } from './keys/state-loss.ts'
 export {
   FLUSH,
   isWorking,
