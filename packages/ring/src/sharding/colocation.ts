@@ -6,7 +6,7 @@
 //   node.
 // - An actor that cannot move stays reachable where it is. A move that failed temporarily is retried.
 import { type Context, type Later, MoveFailed, thread } from '@troupe/actors'
-import { environmentOf } from '@troupe/actors/hosting'
+import { environmentOf, perThread } from '@troupe/actors/hosting'
 import type { KeyedActor } from './keys/keyed-actor.ts'
 
 /**
@@ -36,8 +36,15 @@ type Ctx = Context<State, 'came' | 'gather'>
 
 /** How many of a shard's actors may be moving at a time, when they follow the shard to its new thread. */
 const MAX_CONCURRENT_MOVES = 8
+/**
+ * Beyond so many such moves to one thread, each shard makes one at a time. In a leave hundreds of shards arrive at once,
+ * and calls would wait for seconds behind the frames of all their moves.
+ */
+const MAX_MOVES_TO_THREAD = 32
 /** The delay before a shard retries moving the actors that failed to follow it to its thread. */
 const RETRY_DELAY_MS = 500
+
+const movesToThread = perThread(() => ({ count: 0 }))
 
 export const initialColocation = (): Colocation => ({ astray: [], fetching: 0, round: 0, again: false, waiting: [] })
 
@@ -72,11 +79,14 @@ export const colocationHandlers = {
 function moveNextActors(ctx: Ctx): void {
   const { state } = ctx
   const here = thread(environmentOf(ctx).thread)
-  while (state.fetching < MAX_CONCURRENT_MOVES && state.astray.length > 0) {
+  const moves = movesToThread(ctx)
+  while (state.fetching < (moves.count < MAX_MOVES_TO_THREAD ? MAX_CONCURRENT_MOVES : 1) && state.astray.length > 0) {
     const actor = state.live.get(state.astray.pop()!)
     if (actor === undefined || actor.ending) continue
     state.fetching++
-    ctx.pipe(needsRetry(actor.child.move(here)), 'came', state.round)
+    const moved = actor.child.move(here).finally(() => moves.count--)
+    moves.count++
+    ctx.pipe(needsRetry(moved), 'came', state.round)
   }
   if (state.fetching > 0) return
   for (const reply of state.waiting.splice(0)) reply.resolve()
