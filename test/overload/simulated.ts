@@ -20,7 +20,13 @@ export function throttleStore(sim: Simulation, rowMs: number = ROW_MS): void {
 }
 
 /** Resolves with the goals that the cell has missed. */
-export function runCell(name: string, way: string, times: number, rowMs: number = ROW_MS): Promise<string[]> {
+export function runCell(
+  name: string,
+  way: string,
+  times: number,
+  rowMs: number = ROW_MS,
+  threads?: number,
+): Promise<string[]> {
   const subject = SUBJECTS[name]!
   const run = async (sim: Simulation, ...others: Simulation[]): Promise<string[]> => {
     for (const system of [sim, ...others]) system.on('storeChanged', () => {}).on('fault', () => {})
@@ -42,7 +48,7 @@ export function runCell(name: string, way: string, times: number, rowMs: number 
     const result = await flood(sim, caller, capacity, times)
     return missedGoals(times, result)
   }
-  const options = { ...OPTIONS, threads: subject.threads ?? 1 }
+  const options = { ...OPTIONS, threads: threads ?? subject.threads ?? 1 }
   if (subject.nodes === undefined) return simulate(1, run, options)
   return simulateNodes(1, cluster => run(cluster.system('a'), cluster.system('b'), cluster.system('c')), options)
 }

@@ -18,3 +18,10 @@ for (const name of ['transaction-few', 'transaction-warm', 'transaction-cold'])
       test(`${name} by ${way} at ${times} times the capacity of a slow store`, async () => {
         expect(await runCell(name, way, times, SLOW_ROW_MS)).toEqual([])
       })
+
+test.for(['ref', 'door'])(
+  'transaction-cold by %s on three threads, at 10 times the capacity of a slow store',
+  async way => {
+    expect(await runCell('transaction-cold', way, 10, SLOW_ROW_MS, 3)).toEqual([])
+  },
+)

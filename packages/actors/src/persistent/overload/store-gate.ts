@@ -5,6 +5,7 @@
 //
 // Invariants:
 // - Entrants pass in order, except that joins go before a new transaction. So no transaction waits in one line twice.
+// - One whose time is too short for the store's backlog keeps its place, and lets others by.
 // - While the store is silent, they wait for it, and none is refused.
 import type { Asker } from '../../core/actors/ask.ts'
 import { type ActorId, TroupeError } from '../../core/errors.ts'
@@ -26,6 +27,8 @@ const PACE = { withRoom: 2, withoutRoom: 0.1 }
 const IDLE_GROWTH = 1.05
 /** One busy actor counts as so many at most, or it would have the asks to all others refused. */
 const MAX_COUNTED_PASSES = 8
+/** In a flood, work of several trips should have time for so many more, as the store's delay varies. */
+const SPARE_TRIPS = 3
 
 /** What waits at the gate: a key with its mailbox, or a transaction. */
 export interface Entrant {
@@ -53,10 +56,13 @@ export class StoreGate {
   readonly #joins = new Set<Entrant>()
   /** How many more entrants may pass before the next tick. */
   #credit = 0
+  #latestTrips = 1
   #passed = 0
   #furtherPasses = 0
   #countedAt = 0
   #tickedAt = 0
+  /** When no entrant had time for the store's backlog. The search visits them all, so it pauses after that. */
+  #searchedAt = -Infinity
   #neededAt = 0
 
   constructor(core: StoringThread, { queue }: StoreClient) {
@@ -116,9 +122,13 @@ export class StoreGate {
     if (this.#waiting.size > 0) this.#neededAt = now
     if (this.#waiting.size > 0 && size === 0) window.limit *= IDLE_GROWTH
     window.isContended = this.#congestion.shedding.isOn(now)
-    const [rate, room] = [window.limit / window.targetMs, window.limit - size]
+    const rate = window.limit / window.targetMs
+    // Work of several trips needs room for all of them, as it suffers the store's delay at each.
+    const room = window.limit - (size === 0 ? 0 : size + this.#latestTrips - 1)
     const earned = rate * (now - this.#tickedAt) * PACE[room > 0 ? 'withRoom' : 'withoutRoom']
-    this.#credit = window.isSilent ? 0 : Math.min(this.#credit + earned, Math.max(room, 1 + earned))
+    // A tick may come late, but the store has not saved up the time that it was idle.
+    const maxCredit = Math.max(room, 1 + rate * TICK_MS * PACE.withoutRoom)
+    this.#credit = window.isSilent ? 0 : Math.min(this.#credit + earned, maxCredit)
     this.#tickedAt = now
     if (now - this.#countedAt >= ROUND_MS) this.#countPasses(now)
     this.#release(now, room > 0 ? 0 : size / rate)
@@ -133,25 +143,51 @@ export class StoreGate {
     const leaves = (entrant: Entrant): boolean => {
       const waiter = entrant.oldest(one => isTooMany(one) || this.#isTooLate(entrant, one.until - now))
       const needsPass = waiter !== undefined
-      const mustWait = needsPass && (this.#credit < 1 || waiter.until - now < backlogMs)
+      const mustWait =
+        needsPass && (this.#credit < 1 || waiter.until - now < this.#neededMs(entrant, waiter, backlogMs))
       if (mustWait && !this.#core.phase.isStopping) return false
-      this.#waiting.delete(entrant)
-      this.#joins.delete(entrant)
-      if (needsPass) this.#pass(entrant)
-      entrant.leave(needsPass)
+      this.#dismiss(entrant, needsPass)
       return true
     }
     for (const entrant of this.#waiting) {
       if (entrant.kind === 'transaction') this.#joins.values().every(leaves)
-      if (!leaves(entrant)) return
+      if (!leaves(entrant)) return this.#releasePatient(now, backlogMs)
     }
+  }
+  /** Gives the credit that the head of the line cannot use to those who have more time. */
+  #releasePatient(now: number, backlogMs: number): void {
+    if (this.#credit < 1 || now - this.#searchedAt < ROUND_MS) return
+    let mostPatient: { entrant: Entrant; until: number } | undefined
+    for (const entrant of this.#waiting) {
+      const waiter = entrant.oldest(() => false)
+      if (waiter === undefined) continue
+      if (waiter.until - now >= this.#neededMs(entrant, waiter, backlogMs)) this.#dismiss(entrant, true)
+      else if (waiter.until > (mostPatient?.until ?? now)) mostPatient = { entrant, until: waiter.until }
+      if (this.#credit < 1) return
+    }
+    // Room in the window must not go unused.
+    if (mostPatient !== undefined && backlogMs === 0) this.#dismiss(mostPatient.entrant, true)
+    else this.#searchedAt = now
+  }
+  /** The time that an entrant must have left to pass in its turn. A line that fits its deadlines needs no margin. */
+  #neededMs({ trips }: Entrant, { startedAt, until }: Waiter, backlogMs: number): number {
+    const { limit, targetMs, latestMs } = this.#window
+    const isFlood = this.isShedding || (this.#size * trips * targetMs) / limit > until - startedAt
+    return trips > 1 && isFlood ? Math.max(backlogMs, (trips + SPARE_TRIPS) * latestMs) : backlogMs
+  }
+  #dismiss(entrant: Entrant, hasPass: boolean): void {
+    this.#waiting.delete(entrant)
+    this.#joins.delete(entrant)
+    if (hasPass) this.#pass(entrant)
+    entrant.leave(hasPass)
   }
   /** True if the entrant would expire halfway, at the cost of others. */
   #isTooLate({ trips }: Entrant, remainingMs: number): boolean {
     return this.isShedding && this.#queue.size > 0 && remainingMs < trips * this.#window.latestMs
   }
-  #pass({ trips }: Entrant): void {
+  #pass({ trips, kind }: Entrant): void {
     this.#credit -= trips
+    if (kind !== 'transaction') this.#latestTrips = trips
     this.#passed = (this.#passed + 1) | 0
   }
 }

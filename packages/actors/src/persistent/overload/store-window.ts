@@ -89,8 +89,11 @@ export class StoreWindow implements QueueObserver {
     this.targetMs = QUEUE_MS + roundTripMs + earlierMs
     const isSlowingDown = this.#isSlowdown(ms)
     this.latestMs = ms
-    this.#recentOperations = DECAY * this.#recentOperations + this.#delivered - delivered
-    this.#recentMs = DECAY * this.#recentMs + Math.max(ms, 0.01)
+    // Quick reads may overtake slow writes. They prove no recovery, so they do not displace what is known.
+    const hasOvertaken = this.#inFlight > 0 && this.#delivered - delivered < load
+    const decay = hasOvertaken ? 1 : DECAY
+    this.#recentOperations = decay * this.#recentOperations + this.#delivered - delivered
+    this.#recentMs = decay * this.#recentMs + Math.max(ms, 0.01)
     this.limit = (this.#recentOperations / this.#recentMs) * this.targetMs + SPARE_OPERATIONS
     const isOnlyFar = load > 2 * LIGHT_LOAD && roundTripMs >= NEAR_MS && ms <= SAME_LATENCY * roundTripMs
     if (isOnlyFar) this.limit = Math.max(this.limit, FAR_GROWTH * load)
