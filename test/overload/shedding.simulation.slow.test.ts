@@ -7,9 +7,9 @@ import { simulate, type Simulation } from '@troupe/actors/testing'
 import { replicated } from '@troupe/paxos'
 import { sharded } from '@troupe/ring'
 import { describe, expect, test } from 'vitest'
-import { receiver } from '../../packages/actors/test/fixtures/store-access.ts'
-import { block, computer, errand, relay, tally, waiter, WORK_MS } from './actors.ts'
-import { offer } from './load.ts'
+import { awaitEarlierTurns, receiver } from '../../packages/actors/test/fixtures/store-access.ts'
+import { block, computer, errand, relay, sleep, tally, waiter, WORK_MS } from './actors.ts'
+import { capacityOf, flood, missedGoals, offer } from './load.ts'
 import { OPTIONS, runCell, throttleStore } from './simulated.ts'
 
 /** Calls per ms. */
@@ -31,12 +31,22 @@ export const till = behavior(import.meta, {
       ctx.state.calls++
       return transaction(ctx, [order, stock], (_, held) => held.ask.work())
     },
+    pass: (_, to: Ref<typeof waiter>, deadline?: number) => (deadline ? to.with({ deadline }) : to).ask.work(),
+    async passLate(ctx, to: Ref<typeof waiter>) {
+      await sleep(ctx.self, 6_000)
+      await to.ask.work()
+    },
     calls: ctx => ctx.state.calls,
   },
 })
 
 function run(body: (sim: Simulation) => Promise<void>, threads = 1): Promise<void> {
   return simulate(1, sim => body(sim.on('storeChanged', () => {})), { ...OPTIONS, threads })
+}
+/** Gives the calling thread a small heap, so that it wakes only a few keys at once. */
+function limitHeap(sim: Simulation): void {
+  const heapGauge = { bytes: 2 ** 25, use: () => ({ old: 0.3, young: 0 }), collect() {}, watch() {} }
+  Object.assign(receiver(sim).core.platform, { heapGauge })
 }
 const outcome = (call: Promise<unknown>): Promise<string> =>
   call.then(
@@ -89,6 +99,46 @@ describe('nothing is refused', () => {
     }),
   )
 
+  test.each([
+    ['fails', 2_000],
+    ['fails', 4_200],
+    ['hangs', 2_000],
+    ['hangs', 4_200],
+  ])('if the store %s for %d ms while keys wait for room to wake', (how, ms) =>
+    run(async sim => {
+      limitHeap(sim)
+      const many = await sim.spawn(sharded(persistent(tally)))
+      await many.at('first').ask.work()
+      const burst = (key: string) =>
+        Promise.all(Array.from({ length: 50 }, (_, n) => many.at(`${key} ${n}`).ask.work()))
+      Object.assign(sim.store, how === 'fails' ? { isDown: true } : { delay: ms })
+      const calls = outcomes(sim, 0.002, 6_000, burst)
+      await sim.sleep(how === 'fails' ? ms : 100)
+      Object.assign(sim.store, { isDown: false, delay: 0 })
+      expect(kinds(await calls)).toEqual(['ok'])
+    }, 0),
+  )
+
+  test('if a burst that waits for room to wake just fits its deadlines', () =>
+    run(async sim => {
+      limitHeap(sim)
+      const many = await sim.spawn(sharded(persistent(tally)))
+      await many.at('first').ask.work()
+      throttleStore(sim)
+      expect(kinds(await outcomes(sim, 2.8, 100, key => many.at(key).ask.work()))).toEqual(['ok'])
+    }, 0))
+
+  test.each([
+    [95, 'the default', undefined],
+    [400, "the batch's", Infinity],
+  ])('if the %d nested asks of a batch fit %s deadline', (length, _, deadline) =>
+    run(async sim => {
+      const [one, tills] = [await sim.spawn(waiter), await sim.spawn(sharded(till))]
+      const call = (key: string) => tills.at(key).with({ deadline: 21_000 }).ask.pass(one, deadline)
+      expect(kinds(await outcomes(sim, length / 200, 220, call))).toEqual(['ok'])
+    }),
+  )
+
   test('if quick calls wait behind slow ones', () =>
     run(async sim => {
       const one = await sim.spawn(waiter)
@@ -108,7 +158,52 @@ describe('nothing is refused', () => {
   )
 })
 
+test('a nested ask that begins after the outer deadline reports no negative time', () =>
+  run(async sim => {
+    const messages: string[] = []
+    sim.on('fault', ({ error }) => void messages.push((error as Error).message))
+    const busy = await sim.spawn(waiter)
+    busy.tell.pause(7_000)
+    await outcome((await sim.spawn(till)).ask.passLate(busy))
+    await sim.sleep(3_000)
+    expect(messages).toEqual([expect.stringContaining('within 0 ms')])
+  }))
+
 describe('in a flood', () => {
+  test('keys that wait for room to wake keep answering', () =>
+    run(async sim => {
+      limitHeap(sim)
+      const many = await sim.spawn(sharded(persistent(tally)))
+      throttleStore(sim)
+      let next = 0
+      const caller = () => {
+        const key = many.at(`${next++}`)
+        return (deadline: number) => key.with({ deadline }).ask.work()
+      }
+      expect(missedGoals(3, await flood(sim, caller, 0.05, 3))).toEqual([])
+    }, 0))
+
+  test('a refusal does not pass for the end of earlier turns', () =>
+    run(async sim => {
+      const stock = (await sim.spawn(sharded(persistent(waiter)))).at('hot')
+      const flooding = outcomes(sim, 10 * CAPACITY, 5_000, () => stock.ask.work())
+      await sim.sleep(4_500)
+      expect(await outcome(awaitEarlierTurns(receiver(sim).core, stock as never))).toBe(REFUSED)
+      await flooding
+    }))
+
+  test('a hot key refuses transactions early, though it is not their first', () =>
+    run(async sim => {
+      const orders = await sim.spawn(sharded(persistent(tally)))
+      const stock = (await sim.spawn(sharded(persistent(waiter)))).at('hot')
+      let next = 0
+      const caller = () => (deadline: number) =>
+        transaction(sim, [orders.at(`${next++}`), stock], (_, held) => held.ask.work(), { deadline })
+      const result = await flood(sim, caller, await capacityOf(sim, caller), 3)
+      expect(missedGoals(3, result)).toEqual([])
+      expect(result.refusalMs).toBeLessThan(100)
+    }))
+
   test('tells, patient asks and the asks of actors are served, no refused call runs, and each is counted', () =>
     run(async sim => {
       const one = await sim.spawn(waiter)
@@ -143,7 +238,7 @@ describe('in a flood', () => {
       const [tills, orders] = [await sim.spawn(sharded(till)), await sim.spawn(sharded(persistent(tally)))]
       const stock = (await sim.spawn(sharded(persistent(waiter)))).at('hot')
       const all = await outcomes(sim, 3 * CAPACITY, 5_000, key => tills.at(key).ask.sell(orders.at(key), stock))
-      expect(kinds(all)).toEqual(['expired, ran: unknown', 'ok'])
+      expect(kinds(all)).toEqual(['mailbox-full, ran: unknown', 'ok'])
       expect(await Promise.all(all.map((_, key) => tills.at(`${key}`).ask.calls()))).not.toContain(0)
       expect(receiver(sim).core.shedder.shortage).toBe(threads === 0 ? 'actor' : undefined)
     }, threads),
@@ -166,7 +261,7 @@ describe('in a flood', () => {
       const orders = await sim.spawn(sharded(persistent(tally)))
       const stock = (await sim.spawn(sharded(persistent(waiter)))).at('hot')
       stock.tell.pause(6_000) // as in a move to another node
-      const all = await outcomes(sim, 2 * CAPACITY, 8_000, key =>
+      const all = await outcomes(sim, 2 * CAPACITY, 12_000, key =>
         transaction(sim, [orders.at(key), stock], (_, held) => held.ask.work()),
       )
       expect(all.filter(kind => kind === 'ok').length).toBeGreaterThan(0.8 * CAPACITY * 7_000)

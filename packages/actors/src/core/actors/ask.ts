@@ -171,7 +171,8 @@ export class Ask extends TimerNode implements Asker {
   }
 
   fire(): void {
-    const waited = Math.round(this.until - this.startedAt)
+    // A nested ask has no time at all if the outer one has expired.
+    const waited = Math.max(0, Math.round(this.until - this.startedAt))
     const senderText = this.sender === undefined ? '' : ` to ${inMessage(this.sender.id)}`
     const hint = this.ran === 'no' ? 'its handler had not begun, and will not run' : 'the handler may still run'
     const text = `${inMessage(this.target.id, this.method)}: no reply${senderText} within ${waited} ms; ${hint}`

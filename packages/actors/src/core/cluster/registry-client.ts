@@ -100,7 +100,7 @@ export class RegistryClient {
     const cancel = this.#core.later(ms, () => {
       answer.then(() => call.undo?.()).catch(() => {})
       const keeper = `${this.#core.threadIds.describe(thread)} keeps the names of the cluster`
-      const why = `has not answered within ${Math.round(ms)} ms; a handler may be blocking that thread`
+      const why = `has not answered within ${Math.max(0, Math.round(ms))} ms; a handler may be blocking that thread`
       reject(new Expired(`${call.label}: ${keeper}, and ${why}`))
     })
     try {

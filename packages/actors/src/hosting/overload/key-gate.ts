@@ -21,12 +21,11 @@ import type { WakeQueue } from './wake-queue.ts'
 /** What parking takes beyond the bytes of a message. */
 const TELL_BYTES = 256
 const ASK_BYTES = 512
-/** An ask waits for this share of its time, so that no key wakes for a caller that is about to leave. */
-const WAITING_SHARE = 0.75
 /** `ready()` waits while parked messages take more than this share of their limit. */
 const CROWDED_SHARE = 1 / 16
 const REASONS = {
   store: 'too many keys are waiting for the store; try again later',
+  thread: 'its thread is overloaded; try again later',
   memory: 'its thread has no memory for another key; try again later',
 }
 
@@ -38,8 +37,6 @@ export interface ParkedMessage {
   argument: unknown
   readonly bytes: number
   readonly trace: unknown
-  /** When an ask is refused if it is still parked. */
-  readonly until: number
   /** The key's previous message. */
   readonly earlier: ParkedMessage | undefined
   isParked: boolean
@@ -120,11 +117,9 @@ export class KeyGate implements RouterGate, ParkedMessages {
     const turn = (ctx as unknown as Context).turn!
     const { asker, from, argument, bytes } = turn
     const head = turn.head & ~PARCEL
-    const now = memory.core.platform.now()
-    const until = asker === undefined ? Infinity : now + WAITING_SHARE * (asker.until - now)
     const trace = this.#queueFor(head).takenTrace
     const earlier = this.#latest.get(key)
-    const message = { gate: this, key, head, from, argument, bytes, trace, until, earlier, isParked: true }
+    const message = { gate: this, key, head, from, argument, bytes, trace, earlier, isParked: true }
     turn.forwarded()
     const isFull = memory.parkedBytes > memory.maxParkedBytes
     // Tells must not crowd out asks, least of all those of the handlers that they wait for.
@@ -159,7 +154,15 @@ export class KeyGate implements RouterGate, ParkedMessages {
     this.#latest.delete(key)
   }
   refuse(message: ParkedMessage): void {
-    this.#report(message, this.#isStored && this.#queue.pressure === 'none' ? 'store' : 'memory')
+    this.#report(message, this.#queue.pressure !== 'none' ? 'memory' : this.#isStored ? 'store' : 'thread')
+    this.#drop(message)
+  }
+  expire(message: ParkedMessage): void {
+    const { core, address } = this.#cell
+    core.undeliverable(address, message.head, message.from, 'expired', message.argument)
+    this.#drop(message)
+  }
+  #drop(message: ParkedMessage): void {
     this.#remove(message)
     const [latest] = newestFirst(this.#latest.get(message.key))
     if (latest === undefined) this.#latest.delete(message.key)

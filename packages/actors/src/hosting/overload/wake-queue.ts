@@ -4,13 +4,20 @@
 // Invariants:
 // - The asks of handlers go first, as their callers hold memory meanwhile. Other asks and tells take turns.
 // - In a full heap, keys that can leave again still wake a few at a time. All other new keys are refused.
+// - While the heap has room, asks are refused only by the rule of all queues. So they outwait a store that is down.
 // - Without a heap to measure, as in a simulation, nothing waits.
+import type { Asker } from '../../core/actors/ask.ts'
+import { Congestion } from '../../core/turns/overload/congestion.ts'
 import { RingQueue } from '../../core/turns/ring-queue.ts'
 import type { KeyGate, ParkedMessage } from './key-gate.ts'
 import type { KeyMemory, Pressure } from './key-memory.ts'
 
 /** How many keys may be awake beyond the fewest since memory became short. Half are reserved for the asks of handlers. */
 const SPARE_KEYS = 16
+/** While memory is short, an ask waits for this share of its time, so that no key wakes for a caller about to leave. */
+const WAITING_SHARE = 0.75
+/** An ask needs the rest of its time for the wake of its key, and for its turn. */
+const DANGER_SHARE = 0.6
 const POLL_MS = 20
 const INITIAL_CAPACITY = 16
 
@@ -32,6 +39,8 @@ export class WakeQueue {
   /** The keys that have been admitted, and whose state is yet to come. */
   readonly #loading = new Set<object>()
   #lines = emptyLines()
+  readonly #congestion = new Congestion(DANGER_SHARE)
+  #served = 0
   #credit = 0
   /** The credit at which it is renewed, so that steady traffic never uses it up. */
   #renewsAt = 0
@@ -83,12 +92,13 @@ export class WakeQueue {
     this.#isScheduled = false
     this.#cancelPoll?.()
     this.#cancelPoll = undefined
-    this.#refuseHopeless(false)
+    this.#shed('begun')
+    this.#shed('asks')
     for (const gate of this.#spawning) if (!gate.isSpawning) this.#spawning.delete(gate)
     if (this.#spawning.size > 0) return this.#retry(memory.core.scheduler.ready > 0)
     const { pressure, window } = memory.measure(this.awake - this.#loading.size)
     this.pressure = pressure
-    if (pressure === 'full' && (!this.isEvictable || memory.core.phase.isStopping)) this.#refuseHopeless(true)
+    if (pressure === 'full' && (!this.isEvictable || memory.core.phase.isStopping)) this.#refuseAll()
     const room = pressure === 'none' ? this.#room(window) : this.#spareRoom()
     const released = this.#release(room)
     if (this.#hasParked) {
@@ -135,6 +145,7 @@ export class WakeQueue {
       gate.release(key)
       this.#spawning.add(gate)
     }
+    this.#served = (this.#served + chosen.length) | 0
     return chosen.length
   }
   #takeNew(): ParkedMessage | undefined {
@@ -144,11 +155,23 @@ export class WakeQueue {
   #take(line: Line): ParkedMessage | undefined {
     return this.#first(line) && this.#lines[line].shift()
   }
-  #refuseHopeless(refusesAll: boolean): void {
-    const now = refusesAll ? Infinity : this.memory.core.platform.now()
+  #shed(line: 'begun' | 'asks'): void {
+    for (let first = this.#first(line); first !== undefined; first = this.#first(line)) {
+      const asker = first.from as Asker
+      const now = this.memory.core.platform.now()
+      if (this.#isTooMany(asker, now)) first.gate.refuse(first)
+      else if (asker.until <= now) first.gate.expire(first)
+      else return
+    }
+  }
+  #isTooMany(asker: Asker, now: number): boolean {
+    if (this.pressure !== 'none') return now - asker.startedAt >= WAITING_SHARE * (asker.until - asker.startedAt)
+    const { begun, asks } = this.#lines
+    return this.#congestion.refusesQueued(asker, now, begun.count + asks.count - 1, this.#served)
+  }
+  #refuseAll(): void {
     for (const line of ['begun', 'asks', 'tells'] as const)
-      for (let first = this.#first(line); first !== undefined && first.until <= now; first = this.#first(line))
-        first.gate.refuse(first)
+      for (let first = this.#first(line); first !== undefined; first = this.#first(line)) first.gate.refuse(first)
   }
   /** Returns the oldest message of a line that is still parked. */
   #first(line: Line): ParkedMessage | undefined {

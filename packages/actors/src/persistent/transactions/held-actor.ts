@@ -8,6 +8,7 @@ import type { RoutedRef } from '../../core/actors/keyed-ref.ts'
 import type { LiveActor } from '../../core/actors/live-actor.ts'
 import { JOIN } from '../../core/behaviors/built-in.ts'
 import { Expired, isLoss, UnknownMethod } from '../../core/errors.ts'
+import { isOverload } from '../../core/turns/overload/shedder.ts'
 import { Dialogue, type Message, type Order, type Report } from './dialogue.ts'
 import type { StoringThread } from '../thread.ts'
 
@@ -69,6 +70,6 @@ export async function awaitEarlierTurns(core: StoringThread, ref: RoutedRef): Pr
   actor.release({ kind: 'abort' })
   // Any other failure is the answer of an actor that cannot take part, or cannot run at all.
   await actor.joined.catch((error: unknown) => {
-    if (error instanceof Expired || isLoss(error)) throw error
+    if (error instanceof Expired || isLoss(error) || isOverload(error)) throw error
   })
 }

@@ -110,7 +110,7 @@ export class Congestion {
     this.#dangerShare = dangerShare
   }
 
-  /** Judges the ask at the head of the queue, which may have expired. The last one is served, as nobody else gains. */
+  /** Judges the ask at the head of the queue, which may have expired. */
   refusesQueued(waiter: Waiter, now: number, size: number, served: number): boolean {
     const [waitedMs, timeoutMs] = [now - waiter.startedAt, timeoutOf(waiter)]
     if (waitedMs < LONG_WAIT_SHARE * timeoutMs) return false
@@ -119,7 +119,10 @@ export class Congestion {
     this.#measure(now, size, served)
     this.#firstArrival = Math.min(this.#firstArrival, waiter.startedAt)
     if (this.#hasNewRound) this.#review(waiter, now, size)
-    const isRefused = size > 0 && this.shedding.refusesQueued(waiter, now)
+    // Nobody gains from a refusal if those behind it are a short queue, and need less time than it has left.
+    const isInTheWay =
+      size > 0 && size * this.#msPerEntry > Math.min(waiter.until - now, EXPECTED_WAIT_SHARE * timeoutMs)
+    const isRefused = isInTheWay && this.shedding.refusesQueued(waiter, now)
     if (isRefused || waitedMs >= timeoutMs) this.#dropped++
     return isRefused
   }

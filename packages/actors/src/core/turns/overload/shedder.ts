@@ -14,7 +14,7 @@ import { ASKED, METHOD_SHIFT } from '../../frames/message.ts'
 import type { Cell } from '../cell.ts'
 import type { TurnThread } from '../thread.ts'
 import type { Turn } from '../turn.ts'
-import { CALM_MS, Congestion, ROUND_MS } from './congestion.ts'
+import { CALM_MS, Congestion, ROUND_MS, type Waiter } from './congestion.ts'
 
 /** What there was too little of: memory, or the time of one of the others. */
 export type Shortage = 'actor' | 'thread' | 'offload' | 'lock' | 'replicas' | 'store' | 'door' | 'memory'
@@ -72,7 +72,8 @@ export class Shedder {
     const now = platform.now()
     const size = cell.mailbox?.count ?? 0
     const congestion = size === 0 ? undefined : (cell.ensureExtra().congestion ??= new Congestion(DANGER_SHARE))
-    const isActorBehind = congestion?.refusesQueued(asker, now, size, cell.turns) === true
+    const isActorBehind =
+      congestion?.refusesQueued(waiterOf(cell, head, asker, argument), now, size, cell.turns) === true
     const isThreadBehind = this.#threadCongestion.refusesQueued(asker, now, this.#takeReadyAsk(now), this.#served)
     if (isActorBehind || isThreadBehind) scheduler.exactUntil = now + CALM_MS
     if (asker.until <= now || asker.settled) return false
@@ -87,7 +88,8 @@ export class Shedder {
     const congestion = extra.congestion!
     const now = this.#core.platform.now()
     if (size === 0 && !congestion.shedding.isOn(now)) extra.congestion = undefined
-    if ((head & ASKED) === 0 || !congestion.refusesArriving(asker, now, size, cell.turns)) return false
+    if ((head & ASKED) === 0 || !congestion.shedding.isOn(now)) return false
+    if (!congestion.refusesArriving(waiterOf(cell, head, asker, argument), now, size, cell.turns)) return false
     return this.#sheds(cell, head, asker, argument, 'actor')
   }
 
@@ -103,7 +105,8 @@ export class Shedder {
   }
 
   #sheds(cell: Cell, head: number, asker: Asker, argument: unknown, shortage: 'actor' | 'thread'): boolean {
-    const call = refusableCall(cell, head, asker, argument)
+    const call =
+      refusableCall(cell, head, asker, argument) ?? (shortage === 'actor' ? laterJoin(cell, head, argument) : undefined)
     if (call === undefined) return false
     const { id } = cell.address
     const text = `${inMessage(id, call.handler)}: the ${shortage} is overloaded; try again later`
@@ -114,17 +117,35 @@ export class Shedder {
 
 /** Returns the call in an actor's message, if it may be refused. */
 export function refusableCall(cell: Cell, head: number, asker: Asker, argument: unknown): RoutedCall | undefined {
-  const { loaded, extra, address } = cell
+  const call = callIn(cell, head, argument)
+  return call !== undefined && isRefusable(cell.loaded!.protocol, idOf(cell), call, asker) ? call : undefined
+}
+
+/** Returns the call of a transaction that holds another actor already. Only an actor with too many of those refuses it. */
+function laterJoin(cell: Cell, head: number, argument: unknown): RoutedCall | undefined {
+  const call = callIn(cell, head, argument)
+  return call?.handler === JOIN && !isFirstJoin(idOf(cell), call.args) ? call : undefined
+}
+/** A later join is work that has begun, even if no actor has sent it. */
+function waiterOf(cell: Cell, head: number, asker: Asker, argument: unknown): Waiter {
+  if (laterJoin(cell, head, argument) === undefined) return asker
+  return { startedAt: asker.startedAt, until: asker.until, sender: JOIN }
+}
+
+const idOf = ({ extra, address }: Cell): string => extra?.as?.id ?? address.id
+const isFirstJoin = (id: string, [ids]: readonly unknown[]): boolean =>
+  (ids as readonly string[] | undefined)?.[0] === id
+
+function callIn({ loaded }: Cell, head: number, argument: unknown): RoutedCall | undefined {
   const method = loaded?.methods[head >> METHOD_SHIFT]
   if (method === undefined || traitsOf(loaded!.protocol)?.internal === true) return undefined
-  const call = readCall(method.name, Array.isArray(argument) ? argument : [])
-  return isRefusable(loaded!.protocol, extra?.as?.id ?? address.id, call, asker) ? call : undefined
+  return readCall(method.name, Array.isArray(argument) ? argument : [])
 }
 
 /** False for a call to the actor `id` that continues work of Troupe's, or keeps a lease. */
 export function isRefusable(protocol: Protocol, id: string, { handler, args, key }: RoutedCall, asker: Asker): boolean {
   // A transaction has begun once it holds its first actor.
-  if (handler === JOIN) return (args[0] as readonly string[] | undefined)?.[0] === id
+  if (handler === JOIN) return isFirstJoin(id, args)
   if (handler === '' || handler.startsWith('~') || (key?.isTell === true && asker.sender !== undefined)) return false
   return !isEssential(protocol, handler)
 }
