@@ -232,10 +232,10 @@ class NatsIncoming implements Incoming {
   header(name: string): string | undefined {
     return this.#headers[name]
   }
-  /** Returns a signal that never aborts, because NATS does not report that a caller has left. */
   get hasHungUp(): boolean {
     return false
   }
+  /** Returns a signal that never aborts, because NATS does not report that a caller has left. */
   signal(): AbortSignal {
     return new AbortController().signal
   }

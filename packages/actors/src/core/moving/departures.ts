@@ -29,11 +29,12 @@ import * as moveFrame from '../frames/move-frame.ts'
 import type { HeldFrame } from '../frames/frame.ts'
 import type { Mailbox, TakenMessage } from '../turns/mailbox.ts'
 import { type LiveRoute, routeOf } from './live-route.ts'
+import { LoadableBehaviors } from './loadable-behaviors.ts'
 import { type MovingThread, threadOf } from './thread.ts'
 import { threadNumbers } from '../values/local-numbers.ts'
 import type { Address } from '../actors/address.ts'
 import { pack, pauseTimers, moveFailure } from './snapshot.ts'
-import { body, source } from '../behaviors/definition.ts'
+import { body } from '../behaviors/definition.ts'
 import type { HandoffFrame } from './moves.ts'
 import * as lifecycle from '../supervision/lifecycle.ts'
 import { isAlive } from '../supervision/lifecycle.ts'
@@ -41,8 +42,6 @@ import * as turns from '../turns/turns.ts'
 import { upgradeInPlace } from './restore.ts'
 import { FIRST_REMOTE_THREAD } from '../platform.ts'
 import { withoutHandlers } from '../behaviors/succession.ts'
-import { toRemoteBehavior } from '../behaviors/by-name.ts'
-import type { LoadedBehavior } from '../behaviors/protocol.ts'
 import { cutContext } from '../supervision/cuts.ts'
 import {
   DEFAULT_WORK_LIMIT_MS,
@@ -581,54 +580,6 @@ export class Departures {
       else route.updateLocation(thread, route.epoch)
     }
     this.loadable.lost(thread)
-  }
-}
-
-// ── which behaviors can be loaded where ──────────────────────────────────────────────────────────────────────
-// Caches which behaviors other threads have loaded, so that no actor is suspended while a module loads.
-//
-// Invariant: a success is cached for the lifetime of the other thread. A failure is not cached.
-export class LoadableBehaviors {
-  readonly #core: MovingThread
-  /**
-   * By target thread and protocol number: true if that thread has loaded the behavior, or else the pending request to
-   * load it.
-   */
-  readonly #known = new Map<number, Map<number, Promise<unknown> | true>>()
-
-  constructor(core: MovingThread) {
-    this.#core = core
-  }
-
-  /**
-   * True if the thread is known to have loaded the behavior. Otherwise asks it, and calls `onResult` with any error.
-   */
-  has(
-    { protocol, behavior }: Pick<LoadedBehavior, 'protocol' | 'behavior'>,
-    thread: number,
-    onResult: (error: unknown) => void,
-  ): boolean {
-    let known = this.#known.get(thread)
-    if (known === undefined) this.#known.set(thread, (known = new Map()))
-    const found = known.get(protocol.number)
-    if (found === true) return true
-    const from = thread < FIRST_REMOTE_THREAD ? behavior[source] : toRemoteBehavior(behavior[source], protocol)
-    const asked = found ?? this.#core.calls.ask(thread, 'knows', [from, protocol.number])
-    known.set(protocol.number, asked)
-    asked.then(
-      () => {
-        known.set(protocol.number, true)
-        onResult(undefined)
-      },
-      (error: unknown) => {
-        known.delete(protocol.number)
-        onResult(error)
-      },
-    )
-    return false
-  }
-  lost(thread: number): void {
-    this.#known.delete(thread)
   }
 }
 
