@@ -1,5 +1,5 @@
 // Clients that fan out, disagree on permits, die or are stopped, and servers that are slow: plain and replicated.
-import { behavior, goroutine, node, type Ref } from '@troupe/actors'
+import { after, behavior, goroutine, node, type Ref, select } from '@troupe/actors'
 import { simulate, type SimulatedNodes, simulateNodes } from '@troupe/actors/testing'
 import { type LockServer, lockServer, mutex, readWrite, semaphore } from '@troupe/lock'
 import { replicated } from '@troupe/paxos'
@@ -53,6 +53,26 @@ const worker = behavior(import.meta, {
   },
 })
 
+/** A write may ask for its lock in the handler's first line, or after an await. */
+const writer = behavior(import.meta, {
+  name: 'lock writer',
+  state: (locks: Locks) => ({ locks, writes: 0 }),
+  handlers: {
+    async write(ctx, waitMs: number) {
+      if (waitMs > 0) await select({ elapsed: after(waitMs) })
+      return await mutex(ctx.state.locks, 'file').using(async () => {
+        const { writes } = ctx.state
+        await select({ elapsed: after(500) })
+        return (ctx.state.writes = writes + 1)
+      })
+    },
+    read: ctx =>
+      mutex(ctx.state.locks, 'file').using(() => select({ elapsed: after(500) }).then(() => ctx.state.writes)),
+    nested: ({ state }) => mutex(state.locks, 'file').using(() => mutex(state.locks, 'file').using(() => {})),
+  },
+  options: { write: { interleave: true }, nested: { interleave: true } },
+})
+
 describe.for(['plain', 'replicated'])('a %s server', hosting => {
   const open = async (cluster: SimulatedNodes, name: string): Promise<Locks> => {
     const system = cluster.system(name)
@@ -60,8 +80,9 @@ describe.for(['plain', 'replicated'])('a %s server', hosting => {
     return (await system.lookup(lockServer, 'locks')) ?? (await system.spawn(lockServer, undefined, { name: 'locks' }))
   }
   type Scenario = (locks: Locks, system: ReturnType<SimulatedNodes['system']>, cluster: SimulatedNodes) => Promise<void>
-  const simulated = (run: Scenario): Promise<unknown> =>
-    simulateNodes(1, async cluster => await run(await open(cluster, 'a'), cluster.system('a'), cluster))
+  const simulated = async (run: Scenario): Promise<void> => {
+    await simulateNodes(1, async cluster => await run(await open(cluster, 'a'), cluster.system('a'), cluster))
+  }
 
   test('a handler fans out, and its deadlocks are found afterwards', () =>
     simulated(async (locks, system) => {
@@ -77,6 +98,18 @@ describe.for(['plain', 'replicated'])('a %s server', hosting => {
       await two.stop()
       await waiting
     }))
+
+  test.each([0, 10])('interleaved handlers that ask after %i ms take turns at a mutex', waitMs =>
+    simulated(async (locks, system) => {
+      const ref = await system.spawn(writer, locks)
+      const later = <T>(call: () => Promise<T>): Promise<T> => system.sleep(300).then(call)
+      const write = (): Promise<number> => ref.ask.write(waitMs)
+      expect(await Promise.all([write(), later(write)])).toEqual([1, 2])
+      expect(await Promise.all([write(), later(() => ref.ask.read())])).toEqual([3, 3])
+      expect(await Promise.all([ref.ask.read(), later(write)])).toEqual([3, 4])
+      expect(await ref.ask.nested().catch(codeOf)).toBe('lock-reentered')
+    }),
+  )
 
   test('a semaphore limits tasks that start together or one by one', () =>
     simulated(async (locks, system) => {

@@ -39,12 +39,23 @@ export function allSupport(ref: AnyRef, feature: Parameters<typeof supports>[1])
   return core?.sites.all.every(({ release }) => supports(release, feature)) ?? true
 }
 
-/** Returns the id and `ctx.signal` of the actor or goroutine that holds the ref. Undefined for other code. */
-export function holderOf(ref: AnyRef): { readonly id: string; readonly signal: AbortSignal } | undefined {
+/**
+ * Returns the id and `ctx.signal` of the actor or goroutine that holds the ref. Undefined for other code.
+ * `isInterleaved` tells later code whether the handler that runs now is still open, and may be another than its own.
+ */
+export function holderOf(
+  ref: AnyRef,
+): { readonly id: string; readonly signal: AbortSignal; readonly isInterleaved: () => boolean } | undefined {
   const owner = (ref as unknown as ActorRef).owner as Cell | undefined
-  return (
-    owner && { id: owner.address.id, signal: (owner.context ??= owner.core.contextOf(owner, undefined)).lifeSignal }
-  )
+  if (owner === undefined) return undefined
+  const { current: turn, extra } = owner
+  const isAmbiguous = turn === undefined && Boolean(extra?.concurrentTurns?.size)
+  const serial = turn?.serial // Calls that end at once reuse one Turn.
+  return {
+    id: owner.address.id,
+    signal: (owner.context ??= owner.core.contextOf(owner, undefined)).lifeSignal,
+    isInterleaved: () => isAmbiguous || (turn?.ended === false && turn.serial === serial && turn !== owner.current),
+  }
 }
 
 /**
