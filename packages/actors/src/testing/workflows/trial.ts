@@ -165,7 +165,7 @@ export class Trial {
     const { promise, resolve } = Promise.withResolvers<boolean>()
     const { scheduler, threads } = this.#world
     // rounded up, or a rest too small for the clock would never pass
-    const cancel = scheduler.timer(Math.ceil(until - this.#elapsed), threads[0]!, () => resolve(false))
+    const cancel = scheduler.timer(Math.ceil(until - this.#elapsed), threads[0], () => resolve(false))
     this.#waiting = { since: scheduler.now, until: this.#origin!.time + until, wake: () => resolve(true) }
     try {
       return await trackWait('the end of the run', promise)
