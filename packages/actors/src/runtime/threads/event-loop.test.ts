@@ -255,6 +255,20 @@ describe('several threads', () => {
     }
   })
 
+  test.each(['a frame', 'a local wake'])('a spinning thread that gets work by %s shows as running', async source => {
+    const memory = SharedMemory.create(2, { cores: 2, total: 0 })
+    const sender = new Lanes(memory, 1)
+    let isBusy = false
+    const spinner = player(memory, 0, { expecting: () => true, run: () => isBusy })
+    await until(() => spinner.state() === 'spinning')
+    isBusy = true
+    if (source === 'a frame') sender.post(0, new NumberedFrames(64).write(0, 1, 32), 32, false)
+    else spinner.loop.wake()
+    sender.flush()
+    await macrotasks(3)
+    expect(spinner.state()).toBe('running')
+  })
+
   test('who is woken soon after it fell asleep spins longer, until that was in vain', async () => {
     const memory = SharedMemory.create(2, { cores: 2, total: 0 })
     let readings = 0

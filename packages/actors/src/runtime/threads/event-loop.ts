@@ -248,6 +248,7 @@ export class EventLoop {
 
   #slice(): void {
     const lanes = this.#lanes
+    if (this.#state === SPINNING) this.#setState(RUNNING)
     if (lanes?.fenced === true) return this.close()
     this.#slicing = true
     this.#deps.heartbeat?.beat()
@@ -326,10 +327,7 @@ export class EventLoop {
     const stop = Math.min(now + INNER_SPIN_MS, this.#spinUntil)
     do {
       for (let i = 0; i < POLLS_PER_CLOCK_READ; i++) {
-        if (lanes.hasWork()) {
-          this.#setState(RUNNING)
-          return this.#slice()
-        }
+        if (lanes.hasWork()) return this.#slice()
         pause()
       }
     } while (this.#deps.clock.now() < stop)
