@@ -11,7 +11,7 @@ test.for([
   ['source', 'SQLite', 5_100, 'main: 5100, worker: 5100'],
   ['bundle', 'SQLite', 300, 'main: 300, worker: 300'],
   ['bundle', 'PostgreSQL', 300, 'main: 300, worker: 300'],
-  ['bundle', 'PostgreSQL', 5_100, 'main: 5100, worker: incomplete'],
+  ['bundle', 'PostgreSQL', 5_100, 'main: 5100, worker: 5100'],
 ] as const)('the %s on %s with %i keys answers %s', async ([kind, store, keys, expected], { skip }) => {
   if (store === 'PostgreSQL' && !hasPostgres) skip('PostgreSQL is not installed')
   const server = store === 'PostgreSQL' ? await PostgresServer.start() : undefined

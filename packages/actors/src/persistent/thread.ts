@@ -30,7 +30,11 @@ import { StoredRefs } from './state/stored-refs.ts'
 import { Sweeper } from './messages/sweeper.ts'
 
 /** The services that persistent actors need from their thread. The store comes from `storeOf`. */
-export type StoringThread = GroupThread & { readonly nodes: Pick<Nodes, 'all' | 'hasDown'> }
+export type StoringThread = GroupThread & {
+  readonly nodes: Pick<Nodes, 'all' | 'hasDown'>
+  readonly calls: { ask(thread: 0, operation: 'queryIndex', args: unknown): Promise<unknown> }
+  indexes: ReadonlyMap<string, object> | undefined
+}
 
 const threads = new WeakMap<StoringThread, PersistentThread>()
 
@@ -63,6 +67,7 @@ export class PersistentThread {
 
   private constructor(core: StoringThread) {
     this.core = core
+    core.indexes = this.indexes
     this.memory = KeyMemory.of(core)
     this.scope = { [scopeOwner]: () => core } as unknown as Sends
     this.store = storeOf(this.scope)

@@ -187,6 +187,10 @@ const calls = {
   forgotNodes: byAll([list('text')], (core, [ids]: [string[]], from) => core.nodes.losses.forgottenBy(from, ids)),
   serialsUsed: byNode((core, [share]: [number]) => core.reportSerials(share)),
   runPatience: byNode((core, call: [number, Patience], from) => core.offloads.setPatience(...call, from)),
+  /** To a node's main thread, from a worker that has other code for a group's index. */
+  queryIndex: byNode((core, [group, question, version]: [string, never, number]) =>
+    core.indexes?.get(group)?.answerWorker(question, version),
+  ),
 }
 export type CallName = keyof typeof calls
 export const callNames: readonly string[] = Object.keys(calls)

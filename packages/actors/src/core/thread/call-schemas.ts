@@ -40,6 +40,8 @@ export type CallSchema =
 export interface CalledThread extends BalanceThread {
   /** This thread's client of the store of persistent actors (store/client.ts), once an actor has needed it. */
   readonly storeClient: { close(ms: number): Promise<number> } | undefined
+  /** The indexes of the persistent groups that were spawned on this thread (persistent/indexes/group-index.ts). */
+  readonly indexes: ReadonlyMap<string, { answerWorker(question: never, version: number): unknown }> | undefined
   readonly calls: BalanceThread['calls'] & {
     childLost(parent: Address, child: Address): void
     endedOn(thread: number, watcher: Cell, how: Ended): void

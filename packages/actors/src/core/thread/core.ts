@@ -116,6 +116,7 @@ export class Core extends Messaging implements BalanceThread {
   readonly deadLetters: DeadLetters
   readonly shedder: Shedder = new Shedder(this)
   storeClient: CalledThread['storeClient'] = undefined
+  indexes: CalledThread['indexes'] = undefined
   readonly systemAddresses = new Map<number, Address>()
   readonly #mailboxes: Mailbox[] = []
   readonly #large: Mailbox[] = []

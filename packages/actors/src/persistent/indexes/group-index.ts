@@ -1,12 +1,13 @@
 // One thread's access to the index of a group: queries, and whether their answers are complete.
 //
 // Invariants:
-// - An answer is complete only if the index was so at the moment of the query, by this thread's code.
+// - An answer is complete only if the index was so at the moment of the query, by this thread's code. A worker whose
+//   code differs, as beside a bundle, takes the answer of its main thread.
 // - Each call tries once, and rejects while the store is down.
-import { checkOptionKeys, persistence } from '../../core/behaviors/definition.ts'
+import { type BehaviorValue, checkOptionKeys, persistence } from '../../core/behaviors/definition.ts'
 import { InvalidCall } from '../../core/errors.ts'
 import { receiver, type Sends } from '../../hosting/host.ts'
-import type { FieldRange, IndexStatus } from '../../store/index-contract.ts'
+import type { FieldRange, IndexMatch, IndexQuery, IndexStatus } from '../../store/index-contract.ts'
 import { decodeFields, typeOf, type ValueType } from '../../store/index-values.ts'
 import { checkName, MAX_GROUP_BYTES } from '../../store/names.ts'
 import type { FindOptions, FoundKeys, Incomplete } from './find-keys.ts'
@@ -25,6 +26,10 @@ export interface IndexDescription {
   readonly fields: Readonly<Record<string, ValueType>>
   readonly incomplete: Incomplete | undefined
 }
+
+/** A query as plain data: for a page of keys, or for the number of keys in some ranges. */
+export type Question = { readonly page: IndexQuery } | { readonly ranges: readonly FieldRange[] }
+type Answer<T> = [answer: T, incomplete: Incomplete | undefined]
 
 export function groupIndex(by: Sends, group: string): GroupIndex {
   const thread = PersistentThread.of(receiver(by).core)
@@ -70,12 +75,7 @@ export class GroupIndex {
     const query = indexQueryOf(this.#group, options, this.#indexer?.mayLack)
     this.#indexer?.checkWhere?.(options.where ?? {})
     const { limit, ranges } = query
-    const { index } = this.#thread.store
-    const page = { ...query, limit: limit + 1 }
-    const [matches, incomplete] = await this.#answer(
-      check => index.findChecked(page, check),
-      () => index.find(page),
-    )
+    const [matches, incomplete] = await this.#answer<IndexMatch[]>({ page: { ...query, limit: limit + 1 } })
     const unseen = ranges.filter(({ field }) => !matches.some(({ fields }) => Object.hasOwn(fields, field)))
     await this.#checkFields(unseen, incomplete)
     if (matches.length === 0) await this.#warnOfNumberTypes(ranges)
@@ -89,14 +89,15 @@ export class GroupIndex {
     checkOptionKeys('countKeys', options, ['where'])
     const ranges = rangesOf(options.where, this.#indexer?.mayLack)
     this.#indexer?.checkWhere?.(options.where ?? {})
-    const { index } = this.#thread.store
-    const [count, incomplete] = await this.#answer(
-      check => index.countChecked(this.#group, ranges, check),
-      () => index.count(this.#group, ranges),
-    )
+    const [count, incomplete] = await this.#answer<number>({ ranges })
     await this.#checkFields(count === 0 ? ranges : ranges.filter(({ orAbsent }) => orAbsent), incomplete)
     if (count === 0) await this.#warnOfNumberTypes(ranges)
     return { count, incomplete }
+  }
+
+  /** Answers for a worker. Returns undefined if a hot upgrade has reached only one of the two threads. */
+  async answerWorker(question: Question, version: number): Promise<Answer<unknown> | undefined> {
+    return this.#behavior?.version === version ? await this.#answer(question) : undefined
   }
 
   /** Returns undefined if the group has no index, or the store cannot hold one. */
@@ -112,19 +113,19 @@ export class GroupIndex {
     }
   }
 
-  /** Null if the behavior has no index. Undefined if this thread does not have its code, and so trusts the store. */
-  get #indexer(): Indexer | null | undefined {
+  get #behavior(): BehaviorValue | undefined {
     const { core, refs } = this.#thread
     const protocol = refs.groups.get(this.#group)?.protocol
     const behavior = protocol && core.behaviors.valueOf(protocol)
+    return behavior && core.upgrades.newest(behavior)
+  }
+
+  /** Null if the behavior has no index. Undefined if this thread does not have its code, and so trusts the store. */
+  get #indexer(): Indexer | null | undefined {
+    const behavior = this.#behavior
+    if (behavior === undefined) return undefined
     const owner = { thread: this.#thread, group: this.#spawned ? this.#group : UNSPAWNED }
-    return (
-      behavior &&
-      ((core.upgrades.newest(behavior)[persistence]!.indexer(owner as never, this.#spawned?.init) as
-        | Indexer
-        | undefined) ??
-        null)
-    )
+    return (behavior[persistence]!.indexer(owner as never, this.#spawned?.init) as Indexer | undefined) ?? null
   }
 
   #currentFiller(): IndexFiller | undefined {
@@ -153,16 +154,29 @@ export class GroupIndex {
     return `. If this recurs, give all threads and processes the same values of ${variables.join(', ')}`
   }
 
-  async #answer<T>(
-    checked: CheckedQuery<T>,
-    query: () => Promise<T>,
-  ): Promise<[answer: T, incomplete: Incomplete | undefined]> {
+  async #answer<T>(question: Question): Promise<Answer<T>> {
     const status = await this.#update()
+    const ofMain = status && !this.#isOwn(status.definition) && (await this.#askMainThread<T>(question))
+    if (ofMain) return ofMain
+    const { index } = this.#thread.store
+    const checked: CheckedQuery<unknown> = check =>
+      'page' in question
+        ? index.findChecked(question.page, check)
+        : index.countChecked(this.#group, question.ranges, check)
     const incomplete = this.#incompleteOf(status)
     const answer = status && (await this.#completeAnswer(checked, status))
-    if (answer !== null) return [answer, undefined]
+    if (answer !== null) return [answer as T, undefined]
+    const partial = await ('page' in question ? index.find(question.page) : index.count(this.#group, question.ranges))
     const why = `the index of '${this.#group}' has just been written by other code, or by an import${this.#staleKeysAdvice()}`
-    return [await query(), incomplete ?? { remaining: 1, failed: 0, why }]
+    return [partial as T, incomplete ?? { remaining: 1, failed: 0, why }]
+  }
+
+  /** Returns undefined unless this is a worker, and its main thread has spawned the group. */
+  async #askMainThread<T>(question: Question): Promise<Answer<T> | undefined> {
+    const { core } = this.#thread
+    if (core.platform.thread === 0) return undefined
+    const answer = core.calls.ask(0, 'queryIndex', [this.#group, question, this.#behavior!.version])
+    return (await core.noted(answer, 'the store')) as Answer<T> | undefined
   }
 
   /** Returns null unless this thread's code agrees with all stored fields. */
