@@ -210,9 +210,12 @@ export class Cluster implements AsyncDisposable {
     await Promise.allSettled([this.#processes.stopAll('kill'), closed])
   }
 
-  /** Closes the cluster, without waiting long for the first node, and removes the folder. */
+  /** Closes the cluster, without waiting long for a first node that is still starting, and removes the folder. */
   async [Symbol.asyncDispose](): Promise<void> {
-    await Promise.race([this.close(), sleep(CLOSE_TIMEOUT_MS, undefined, { ref: false })])
+    const closed = this.close()
+    const started = Promise.allSettled([this.#system]).then(() => true)
+    // until its threads have ended, a replica that opens its files would create the folder again
+    if (await Promise.race([started, sleep(CLOSE_TIMEOUT_MS, false, { ref: false })])) await closed
     await this.#processes[Symbol.asyncDispose]()
   }
 }
