@@ -32,10 +32,10 @@ const troupe = 'Troupe'
 const postMessage = '`postMessage`'
 
 export const TABLES: Readonly<Record<string, Table>> = {
-  local: { subject: local, works: ['tell-object', 'ask'], columns: { troupe, nact: 'nact' }, omit: /p99/ },
+  local: { subject: local, works: ['tell-object'], columns: { troupe, nact: 'nact' } },
   threads: {
     subject: threads,
-    works: ['thread-tell-object', 'thread-ask', 'thread-busy-machine', 'thread-asks'],
+    works: ['thread-tell-object', 'thread-ask', 'thread-busy-machine'],
     columns: { troupe, postMessage },
   },
   start: {
@@ -47,7 +47,7 @@ export const TABLES: Readonly<Record<string, Table>> = {
   channels: {
     subject: channels,
     works: ['channel', 'thread-channel'],
-    columns: { troupe, effect: 'Effect', 'port, windowed': postMessage, go: 'Go' },
+    columns: { troupe, 'port, windowed': postMessage, go: 'Go' },
   },
   savina: {
     subject: savina,
@@ -62,16 +62,15 @@ export const TABLES: Readonly<Record<string, Table>> = {
   },
   balance: {
     subject: balance,
-    works: ['balance-pairs', 'balance-skew'],
+    works: ['balance-pairs'],
     columns: { troupe },
   },
   processes: {
     subject: processes,
-    works: ['process-tell-object', 'process-ask', 'process-asks'],
+    works: ['process-tell-object', 'process-ask'],
     columns: { troupe, 'JSON lines': 'JSON lines' },
   },
-  http: { subject: http, works: ['http', 'http-computing'], columns: { troupe, hono: 'Hono' }, omit: /p99/ },
-  keys: { subject: ring, works: ['ring-join'], columns: { troupe } },
+  http: { subject: http, works: ['http'], columns: { troupe, hono: 'Hono' }, omit: /p99/ },
   hosts: {
     subject: ring,
     works: ['ring-available'],
@@ -79,7 +78,7 @@ export const TABLES: Readonly<Record<string, Table>> = {
   },
   paxos: {
     subject: paxos,
-    works: ['paxos-1', 'paxos-256', 'paxos-recovery'],
+    works: ['paxos-1', 'paxos-256'],
     columns: { troupe, etcd3: 'etcd' },
     omit: /p99|a sync/,
   },

@@ -3,7 +3,7 @@ import { readFileSync } from 'node:fs'
 import { expect, test } from 'vitest'
 import type { Row } from './harness/runner.ts'
 import { HEADLINES, TABLES, worksOf } from './page-tables.ts'
-import { markdown, readmeWithRatios, withBlock, withRatios } from './page-text.ts'
+import { markdown, NOT_MEASURED, readmeWithRatios, withBlock, withRatios } from './page-text.ts'
 
 const page: string = readFileSync(new URL('../docs/reference/benchmarks.md', import.meta.url), 'utf8')
 const readme: string = readFileSync(new URL('../README.md', import.meta.url), 'utf8')
@@ -28,6 +28,12 @@ test.each(HEADLINES)('the ratio $label is of a row on the page', ({ table: name,
   expect([...worksOf(table).flatMap(({ figures }) => figures), ...means].map(({ work }) => work)).toContain(row)
   expect(table.omit?.test(row)).not.toBe(true)
   expect(Object.keys(table.columns)).toContain(peer)
+})
+
+test('the page is measured in full, and the README repeats its ratios', () => {
+  expect(page.match(/^\| `\w+`, 5 rounds /gm)).toHaveLength(Object.keys(TABLES).length)
+  expect(page).not.toContain(NOT_MEASURED)
+  expect(readme).toBe(readmeWithRatios(readme, page))
 })
 
 test('a table replaces its own ratios, and keeps the others', () => {
