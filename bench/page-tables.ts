@@ -134,9 +134,9 @@ export const HEADLINES: readonly Headline[] = [
     peer: 'postMessage',
   },
   {
-    label: 'an ask across threads on a busy machine, p50',
+    label: 'an ask across threads on a busy machine, p99',
     table: 'threads',
-    row: 'ask across threads, busy machine, p50',
+    row: 'ask across threads, busy machine, p99',
     peer: 'postMessage',
   },
   { label: 'a small call on a worker pool', table: 'pools', row: 'run, a small call, p50', peer: 'piscina' },
