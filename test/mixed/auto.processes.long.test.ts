@@ -14,7 +14,7 @@ import {
 import { Authority } from '../../packages/actors/test/fixtures/link-certificates.ts'
 import { proxyTo } from '../../packages/actors/test/fixtures/internals.ts'
 import { ON_SOURCES, ProcessCluster, TestProcess } from '../harness/processes.ts'
-import { checkOut, missing, PREVIOUS, V0_2_0, programs } from './releases.ts'
+import { checkOut, missing, V0_2_0, V0_3_0, programs } from './releases.ts'
 
 const PATIENTLY = { timeout: 60_000, interval: 200 }
 const EXPELLED = 3
@@ -141,12 +141,10 @@ describe.skipIf(!hasPgBouncer)('on PostgreSQL', () => {
     await expect.poll(() => a.node.ask(['views']), PATIENTLY).toBe(2)
   })
 
-  test('nodes of the previous release go on while a new one migrates the store, and restart on it', async ({
-    skip,
-  }) => {
+  test('nodes of 0.3.0 go on while a new one migrates the store, and restart on it', async ({ skip }) => {
     skip((await missing()) !== undefined)
     const cluster = new Counting((await startServer()).url)
-    const previous = await checkOut(join(cluster.folder, 'previous'), PREVIOUS)
+    const previous = await checkOut(join(cluster.folder, 'previous'), V0_3_0)
     let running = await cluster.start('auto', previous)
     await cluster.count(running)
     for (const release of [programs, previous]) {

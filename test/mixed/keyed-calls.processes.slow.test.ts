@@ -4,7 +4,7 @@ import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { expect, onTestFinished, test } from 'vitest'
 import { run } from '../harness/run.ts'
-import { checkOut, missing, PREVIOUS, programs } from './releases.ts'
+import { checkOut, missing, programs, V0_3_0 } from './releases.ts'
 
 test(
   'no call runs twice, and each release undoes the steps that the other would',
@@ -14,7 +14,7 @@ test(
     if (why !== undefined) skip(why)
     const folder = mkdtempSync(join(tmpdir(), 'troupe-keyed-'))
     onTestFinished(() => rmSync(folder, { recursive: true, force: true }))
-    const previous = await checkOut(join(folder, 'previous'), PREVIOUS)
+    const previous = await checkOut(join(folder, 'previous'), V0_3_0)
     async function sumsOn(cwd: string, ...actions: string[]): Promise<number[]> {
       const { stdout } = await run(process.execPath, ['keyed-calls.ts', join(folder, 'data'), ...actions], { cwd })
       return stdout.trim().split('\n').map(Number)
