@@ -7,7 +7,11 @@ import type { AnyBehavior } from '../api/behavior.ts'
 import { copySchemas } from '../api/takes.ts'
 import { ActorRef } from '../core/actors/ref.ts'
 import type { BehaviorValue, Handler } from '../core/behaviors/definition.ts'
+import { mayEnd } from '../core/behaviors/dispatcher.ts'
+import { METHOD_SHIFT, ONE_ARGUMENT } from '../core/frames/message.ts'
+import { FIRST_REMOTE_THREAD } from '../core/platform.ts'
 import { WORKER_SUPERVISION } from '../core/supervision/strategy.ts'
+import type { Core } from '../core/thread/core.ts'
 import type { Cell } from '../core/turns/cell.ts'
 import { isPromise } from '../core/turns/turns.ts'
 import { declareTraits } from './declare-traits.ts'
@@ -17,7 +21,8 @@ import { composed } from './hosted.ts'
 const MEMBER = 'pooled'
 /**
  * The name of the pool router's handler that receives a member's backlog. If the router requested the report
- * (`REPORT`), the second argument is its send count at that time.
+ * (`REPORT`), the second argument is its send count at that time. With a member's id instead of a backlog, it warns
+ * that the member may end.
  */
 export const BACKLOG = '~backlog'
 /**
@@ -45,6 +50,7 @@ export const poolMember = composed<{ reports: boolean }, AnyBehavior>(
     })
     return {
       ...parts,
+      [mayEnd]: warnRouter,
       supervision: parts.supervision ?? WORKER_SUPERVISION,
       handlers: { ...Object.fromEntries(handlers), [REPORT]: reports ? reportNow : () => {} },
       options: { ...parts.options, [REPORT]: { interleave: true } },
@@ -88,4 +94,24 @@ function report(cell: Cell, backlog: number, sentBefore?: number): void {
   if (cell.status !== 'running' || cell.parent === undefined) return
   const router = new ActorRef(cell.parent, cell).tell as Record<string, (...args: unknown[]) => void>
   router[BACKLOG]!(Math.max(0, backlog), sentBefore)
+}
+
+/** Makes the router check the member before it sends more, so that a caller's next call does not end with the member. */
+function warnRouter(cell: Cell, cause: 'fault' | 'stop'): void {
+  const { parent, address, loaded } = cell
+  const core = cell.core as Core
+  const goesOn = cause === 'fault' && loaded!.supervision === WORKER_SUPERVISION
+  if (goesOn || core.phase.isStopping || !isRouterInProcess(cell)) return
+  // A tell would be too late: the reply may overtake it, and a member with a checkpoint drops its tells at a fault.
+  const head = (core.platform.methods.intern(BACKLOG) << METHOD_SHIFT) | ONE_ARGUMENT
+  const warning = core.outbound.mail(parent!, head, undefined, address.id, true)
+  const thread = core.routes.threadIdOf(parent!)
+  if (thread === core.platform.thread || core.peers.hasLost(thread)) return void core.routes.dispatch(parent!, warning)
+  core.outbound.send(thread, warning, 0, true)
+  core.platform.flush?.()
+}
+
+/** A router that has moved to another node may be of an older release, which knows only the report of one turn. */
+function isRouterInProcess({ core, parent }: Cell): boolean {
+  return parent !== undefined && core.routes.threadIdOf(parent) < FIRST_REMOTE_THREAD
 }

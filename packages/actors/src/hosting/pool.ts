@@ -2,8 +2,11 @@
 // actor with the behavior's handler names. It forwards each message to one of its children, the members
 // (pool-member.ts), which answers the caller directly.
 //
-// Invariants: each slot has one member. A member that ends is replaced in its slot, so a key keeps its slot. The router
-// holds no message back, except while it waits for room in a member's mailbox.
+// Invariants:
+// - Each slot has one member. A member that ends is replaced in its slot, so a key keeps its slot.
+// - The router holds messages back only while it waits for room in a member's mailbox, or checks that a member is alive.
+// - The messages for one slot are forwarded in the order of their arrival.
+// - The state is plain data, and may come from a node of an older release, which lacks the optional fields.
 import type { AnyBehavior, Context, Ended } from '../api/behavior.ts'
 import { checkInner } from '../api/inner-behavior.ts'
 import type { Ref } from '../api/ref.ts'
@@ -12,11 +15,13 @@ import type { BalanceThread } from '../core/balance/thread.ts'
 import { type BehaviorValue, checkOptionKeys, type Handler, type HandlerRules } from '../core/behaviors/definition.ts'
 import { dispatcher } from '../core/behaviors/dispatcher.ts'
 import { grantsLeases } from '../core/behaviors/traits.ts'
-import { ActorStopped, InvalidCall, describeValue } from '../core/errors.ts'
+import { ActorStopped, InvalidCall, MailboxFull, describeValue } from '../core/errors.ts'
 import { withTimeout } from '../core/timeout.ts'
 import { checkChoice, checkOption } from '../core/option-checks.ts'
 import { slotOf } from '../core/groups/groups.ts'
+import type { Cell } from '../core/turns/cell.ts'
 import { declareTraits } from './declare-traits.ts'
+import { detached } from './detached.ts'
 import { receiver } from './host.ts'
 import { composed } from './hosted.ts'
 import { BACKLOG, moduleAt, poolMember, REPORT } from './pool-member.ts'
@@ -38,11 +43,15 @@ const MIN_FAILURES_TO_STOP = 5
  */
 const REFRESH_INTERVAL_MS = 1_000
 /**
- * Backpressure: after each run of this many messages to one member, the router waits for room in its mailbox, for at
- * most MAX_WAIT_MS.
+ * Backpressure: once this many messages may have gathered at one member, the router waits for room in its mailbox, for
+ * at most MAX_WAIT_MS.
  */
 const MESSAGES_PER_WAIT = 256
 const MAX_WAIT_MS = 1_000
+/** The pause between two checks of a member that has ended, and that the router has not replaced yet. */
+const RECHECK_DELAY_MS = 5
+/** The value of `Member.aliveAt` while a check is under way. */
+const CHECKING = -1
 
 /** The options of `pool`. */
 export interface PoolOptions {
@@ -67,6 +76,12 @@ interface Member {
   sent: number
   /** True once the member is known to have started. */
   hasStarted?: boolean
+  /** The value of `sent` when the router last waited for room. */
+  sentAtWait?: number
+  /** How many threads had been lost when the member was last known to be alive. Undefined if it may have ended since. */
+  aliveAt?: number | undefined
+  /** The number of messages that wait in the router for this slot. */
+  held?: number
 }
 interface RouterState {
   readonly init: unknown
@@ -171,17 +186,14 @@ async function startMembers(ctx: RouterContext, behavior: AnyBehavior, size: num
     threads.findIndex(thread => core.platform.current(thread) === emptiest),
   )
   for (let slot = 0; slot < (size ?? threads.length); slot++) spawnMember(ctx, behavior, slot)
-  await Promise.all(state.members.map(hasStarted))
-}
-async function hasStarted(member: Member): Promise<void> {
-  const { ref } = member
-  try {
-    await ref.with({ deadline: Infinity }).ask[REPORT]!(0)
-    member.hasStarted = true
-  } catch (error) {
-    // The message of ActorStopped would name an internal handler that the user does not know.
-    throw error instanceof ActorStopped ? new Error(`its member ${ref.id} has stopped while it started`) : error
-  }
+  const started = (member: Member): Promise<void> =>
+    checkMember(cell!, member).catch((error: unknown) => {
+      // The message of ActorStopped would name an internal handler that the user does not know.
+      throw error instanceof ActorStopped
+        ? new Error(`its member ${member.ref.id} has stopped while it started`)
+        : error
+    })
+  await Promise.all(state.members.map(started))
 }
 
 function spawnMember(ctx: RouterContext, behavior: AnyBehavior, slot: number): void {
@@ -189,7 +201,14 @@ function spawnMember(ctx: RouterContext, behavior: AnyBehavior, slot: number): v
   const threads = hostThreads(ctx)
   const on = { thread: threads[(state.firstThread + slot) % threads.length]! }
   const ref = ctx.spawn(behavior, state.init, { on, pinned: false }) as Member['ref']
-  state.members[slot] = { ref, backlog: 0, sent: 0 }
+  state.members[slot] = {
+    ref,
+    backlog: 0,
+    sent: 0,
+    sentAtWait: 0,
+    aliveAt: undefined,
+    held: state.members[slot]?.held ?? 0,
+  }
   state.slots.set(ref.id, slot)
   ctx.watch(ref, ENDED, slot)
 }
@@ -204,7 +223,7 @@ function hostThreads(ctx: RouterContext): number[] {
 
 function replaceMember(ctx: RouterContext, behavior: AnyBehavior, slot: number, ended: Ended): void {
   const { state } = ctx
-  const { core } = receiver(ctx)
+  const { core, cell } = receiver(ctx)
   if (core.phase.isStopping) return
   // An input can take a member's thread down. That is no reason to refuse all later inputs.
   const isLostAtWork = ended.why === 'lost' && state.members[slot]!.hasStarted === true
@@ -219,7 +238,48 @@ function replaceMember(ctx: RouterContext, behavior: AnyBehavior, slot: number, 
   }
   state.slots.delete(ended.actor)
   spawnMember(ctx, behavior, slot)
-  hasStarted(state.members[slot]!).catch(() => {}) // the watch reports a failed start
+  void untilAlive(cell!, slot)
+}
+
+// ── checks ───────────────────────────────────────────────────────────────────────────────────────────────────
+// The notice of a member's end comes long after its caller has seen the failure: a lost thread is replaced first, and a
+// stopping member runs its hook. So after each loss of a thread, and after a member's warning, the router forwards to a
+// member only once it has answered a check. A new member is checked too, so that a failed start costs no message.
+
+/** By router and slot: the checks that are under way. */
+const checks = new WeakMap<RouterState, Map<number, Promise<void>>>()
+
+/** True if a message can go to the member at once: it is known to be alive, and no earlier message waits for it. */
+function isOpen({ core }: Cell, { aliveAt, held }: Member): boolean {
+  return aliveAt === core.peers.losses && !held
+}
+
+/** Resolves when the member has answered, which it does once it has started. Rejects if it has ended. */
+async function checkMember({ core }: Cell, member: Member): Promise<void> {
+  const { losses } = core.peers
+  member.aliveAt = CHECKING
+  try {
+    await detached(member.ref).with({ deadline: Infinity }).ask[REPORT]!(member.sent)
+    member.hasStarted = true
+  } catch (error) {
+    if (!(error instanceof MailboxFull)) throw error
+  }
+  if (member.aliveAt === CHECKING) member.aliveAt = losses
+}
+
+/** Resolves when the slot's member is known to be alive, or when the router can no longer replace it. */
+function untilAlive(cell: Cell, slot: number): Promise<void> {
+  const { core } = cell
+  const state = cell.state as RouterState
+  const pending = checks.get(state) ?? checks.set(state, new Map()).get(state)!
+  const canReplace = (): boolean => cell.status === 'running' && !cell.extra!.stopping && !core.phase.isStopping
+  const repeat = async (): Promise<void> => {
+    do await checkMember(cell, state.members[slot]!).catch(() => core.sleep(RECHECK_DELAY_MS))
+    while (state.members[slot]!.aliveAt !== core.peers.losses && cell.state === state && canReplace())
+    pending.delete(slot)
+  }
+  if (pending.has(slot)) return pending.get(slot)!
+  return state.members[slot]!.aliveAt === core.peers.losses ? Promise.resolve() : pending.set(slot, repeat()).get(slot)!
 }
 
 // ── messages ─────────────────────────────────────────────────────────────────────────────────────────────────
@@ -232,8 +292,30 @@ function route(
   args: unknown[],
 ): Promise<void> | undefined {
   const { state } = ctx
-  state.lastSlot = strategy === 'byKey' ? slotOf(keyOf(method, args[0]), state.members.length) : nextSlot(state)
-  return forwardTo(ctx, state.members[state.lastSlot]!, strategy, waitsForRoom, method, args)
+  state.lastSlot =
+    strategy === 'byKey' ? slotOf(keyOf(method, args[0]), state.members.length) : nextSlot(state, strategy)
+  return forwardToSlot(ctx, state.lastSlot, strategy, waitsForRoom, method, args)
+}
+function forwardToSlot(
+  ctx: RouterContext,
+  slot: number,
+  strategy: Strategy,
+  waitsForRoom: boolean,
+  method: string,
+  args: unknown[],
+): Promise<void> | undefined {
+  const cell = receiver(ctx).cell!
+  const { members } = ctx.state
+  const member = members[slot]!
+  if (isOpen(cell, member)) return forwardTo(ctx, member, strategy, waitsForRoom, method, args)
+  member.held = (member.held ?? 0) + 1
+  // The other slots go on meanwhile, until so many messages wait that the member needs backpressure.
+  const holdsPool = member.held + gathered(member, strategy) >= MESSAGES_PER_WAIT
+  const waiting = cell.turn!.prolong(!holdsPool) as unknown as RouterContext
+  return untilAlive(cell, slot).then(() => {
+    members[slot]!.held!--
+    return forwardTo(waiting, members[slot]!, strategy, waitsForRoom && holdsPool, method, args)
+  })
 }
 function forwardTo(
   ctx: RouterContext,
@@ -251,17 +333,21 @@ function forwardTo(
   }
   // Flush messages to other threads now, as a member on this thread may begin a long turn next.
   if (core.scheduler.ready > 0) core.platform.flush?.()
-  return ++member.sent % MESSAGES_PER_WAIT === 0 && waitsForRoom ? waitForRoom(ctx, member) : undefined
+  member.sent++
+  return waitsForRoom && gathered(member, strategy) >= MESSAGES_PER_WAIT ? waitForRoom(ctx, member) : undefined
+}
+/** How many messages may have gathered at the member since it last had room. Those that it has finished do not count. */
+function gathered({ sent, sentAtWait = 0, backlog }: Member, strategy: Strategy): number {
+  return strategy === 'leastBusy' ? Math.min(backlog, sent - sentAtWait) : sent - sentAtWait
 }
 
 /** Asks for the number of members, or has a call forwarded to one of them. */
 export type BroadcastRequest = 'size' | [slot: number, method: string, args: unknown[]]
 
-function serveBroadcast(ctx: RouterContext, strategy: Strategy, request: BroadcastRequest): number | undefined {
+function serveBroadcast(ctx: RouterContext, strategy: Strategy, request: BroadcastRequest): unknown {
   if (request === 'size') return ctx.state.members.length
   const [slot, method, args] = request
-  void forwardTo(ctx, ctx.state.members[slot]!, strategy, false, method, args)
-  return undefined
+  return forwardToSlot(ctx, slot, strategy, false, method, args)
 }
 
 function keyOf(method: string, first: unknown): string {
@@ -271,22 +357,25 @@ function keyOf(method: string, first: unknown): string {
   )
 }
 
-/** Returns the slot with the smallest backlog. Ties rotate, so this is round robin when backlogs are not counted. */
-function nextSlot({ members, lastSlot }: RouterState): number {
+/** Returns the slot after the last one, or for `leastBusy` the one with the fewest unfinished messages. Ties rotate. */
+function nextSlot({ members, lastSlot }: RouterState, strategy: Strategy): number {
   let best = (lastSlot + 1) % members.length
-  for (let step = 2; step <= members.length && members[best]!.backlog > 0; step++) {
+  if (strategy !== 'leastBusy') return best
+  for (let step = 2; step <= members.length && unfinished(members[best]!) > 0; step++) {
     const slot = (lastSlot + step) % members.length
-    if (members[slot]!.backlog < members[best]!.backlog) best = slot
+    if (unfinished(members[slot]!) < unfinished(members[best]!)) best = slot
   }
   return best
 }
+const unfinished = ({ backlog, held = 0 }: Member): number => backlog + held
 
 /**
  * Waits for room in a member's mailbox. The router's mailbox fills meanwhile, so the pool's `ready()` slows senders
  * down.
  */
-async function waitForRoom(ctx: RouterContext, { ref }: Member): Promise<void> {
-  const room = ref.ready().catch(() => {}) // a member that has ended has no mailbox to wait for
+async function waitForRoom(ctx: RouterContext, member: Member): Promise<void> {
+  member.sentAtWait = member.sent
+  const room = member.ref.ready().catch(() => {}) // a member that has ended has no mailbox to wait for
   await withTimeout(receiver(ctx).core, MAX_WAIT_MS, room)
 }
 
@@ -295,10 +384,12 @@ async function waitForRoom(ctx: RouterContext, { ref }: Member): Promise<void> {
  * `sentBefore` is the router's send count when it requested the report, or undefined if the end of a turn caused the
  * report.
  */
-function noteBacklog({ state, sender }: RouterContext, backlog: number, sentBefore: number | undefined): void {
-  const member = sender && state.members[state.slots.get(sender.id) ?? -1]
+function noteBacklog({ state, sender }: RouterContext, backlog: number | string, sentBefore?: number): void {
+  const member = state.members[state.slots.get(typeof backlog === 'string' ? backlog : (sender?.id ?? '')) ?? -1]
   if (member === undefined) return
-  member.backlog = sentBefore === undefined ? Math.max(backlog, member.backlog - 1) : backlog + member.sent - sentBefore
+  if (typeof backlog === 'string') member.aliveAt = undefined
+  else if (sentBefore === undefined) member.backlog = Math.max(backlog, member.backlog - 1)
+  else member.backlog = backlog + member.sent - sentBefore
 }
 
 function scheduleRefresh(ctx: RouterContext): void {

@@ -13,3 +13,10 @@ export const dispatcher: unique symbol = Symbol('dispatcher')
 export function isDispatcher(behavior: BehaviorValue): boolean {
   return dispatcher in behavior
 }
+
+/**
+ * The property key of a function in the behavior of a dispatcher's child. It is called when the child has a fault or is
+ * asked to stop, before any caller hears of that.
+ */
+export const mayEnd: unique symbol = Symbol('mayEnd')
+export type MayEnd = (cell: unknown, cause: 'fault' | 'stop') => void

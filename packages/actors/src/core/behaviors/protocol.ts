@@ -8,6 +8,7 @@
 // So a call needs no closure and no Proxy. Only unknown names reach a Proxy, at the end of the prototype chain.
 import { calledAs, WAKE } from './built-in.ts'
 import type { BehaviorValue, Handler, MailboxRules, Supervision } from './definition.ts'
+import { type MayEnd, mayEnd } from './dispatcher.ts'
 import { InvalidCall } from '../errors.ts'
 import { MANY_ARGUMENTS } from '../frames/message.ts'
 import type { BehaviorThread } from './thread.ts'
@@ -136,6 +137,7 @@ export class LoadedBehavior {
   readonly interleaves: boolean
   /** True for a router or proxy of a pool or group, whose mailbox is only a stage on the way to other mailboxes. */
   readonly isRouter: boolean
+  readonly mayEnd: MayEnd | undefined
   /** How many first states may still pass unchecked (core/groups/first-states.ts). */
   statesUntilCheck = 0
   /** How many more states are moved or saved before one is checked (core/groups/state-copies.ts). */
@@ -154,6 +156,7 @@ export class LoadedBehavior {
     this.overflow = behavior.mailbox?.overflow ?? 'refuse'
     this.supervision = behavior.supervision ?? {}
     this.isRouter = traitsOf(protocol)?.router === true
+    this.mayEnd = (behavior as { [mayEnd]?: MayEnd })[mayEnd]
     let interleaves = false
     for (const [name, declared] of Object.entries(behavior.handlers)) {
       const id = core.platform.methods.intern(name)

@@ -30,6 +30,8 @@ export class Peers {
   someLost = false
   #someMine = false
   #awaitingCount = 0
+  /** The number of threads that have ended abruptly. While it stays the same, no actor has been lost. */
+  losses = 0
 
   constructor(self: number) {
     this.#self = self
@@ -51,6 +53,7 @@ export class Peers {
     if (peer.end !== undefined) return false
     peer.end = inOrder ? 'ended' : 'lost'
     this.someLost = true
+    if (!inOrder) this.losses++
     if (peer.replacement === undefined) this.#awaitingCount++
     return true
   }

@@ -186,6 +186,7 @@ function startFailed(cell: Cell, why: Started, error: unknown): void {
 
 /** Handles an error other than a Refusal from a handler: fails the ask, and applies the supervision strategy. */
 export function fault(cell: Cell, error: unknown, method: string, asker: Asker | undefined): void {
+  cell.loaded!.mayEnd?.(cell, 'fault')
   asker?.fail(cell.core.failures.fault(error, cell.address, method))
   decide(cell, error, method, false)
 }
@@ -193,6 +194,7 @@ export function fault(cell: Cell, error: unknown, method: string, asker: Asker |
 /** Handles a turn that exceeded its time limit. The turn's code may still be running, so the incarnation ends. */
 export function expire(cell: Cell, turn: Turn, error = turnExpiredError(cell, turn)): void {
   const { after, method } = turn
+  cell.loaded!.mayEnd?.(cell, 'fault')
   turns.revoke(cell, () => cell.core.failures.toTroupeError(error))
   if (after === undefined) decide(cell, error, method.name, true)
   else after(error, undefined)
@@ -312,6 +314,7 @@ export function requestStop(cell: Cell, drain: boolean, done?: () => void): void
   const more = cell.ensureExtra()
   if (done !== undefined) (more.onStop ??= []).push(done)
   if (cell.status === 'stopping') return
+  cell.loaded?.mayEnd?.(cell, 'stop')
   if (drain) more.draining = true
   else {
     more.stopping = true
@@ -360,7 +363,9 @@ function attend(cell: Cell): boolean {
     extra.leased ||
     settling !== undefined
   const inTurn = cell.turn !== undefined || (extra.concurrentTurns?.size ?? 0) > 0
-  if (!extra.stopping && !(extra.draining && extra.isDrained(mailbox))) {
+  // A dispatcher's open turn may wait for the notice of a child's end, so its drain goes on taking notices.
+  const isDrained = extra.draining && !(inTurn && isDispatcher(cell.loaded!.behavior)) && extra.isDrained(mailbox)
+  if (!extra.stopping && !isDrained) {
     if (extra.departing && !inTurn && threadOf(cell).handoffs.departures.depart(cell)) return true
     if (!inTurn && settling?.holdsTurns() === true) return true
     return extra.leased && !threadOf(cell).leaseGate.allows(cell)

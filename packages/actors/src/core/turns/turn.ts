@@ -82,6 +82,15 @@ export class Turn extends TimerNode implements TakenMessage {
     this.#chain = undefined
   }
 
+  /**
+   * Prepares a running turn for a long wait: lifts its time limit, and with `interleave` lets other turns run meanwhile.
+   * Returns the `ctx` for the rest of the turn.
+   */
+  prolong(interleave: boolean): TurnContext {
+    this.method = { ...this.method, limit: Infinity, ...(interleave && { interleave, readonly: false }) }
+    return (this.context ??= this.cell.core.contextOf(this.cell, this))
+  }
+
   /** Releases the message, and resets the turn for reuse. */
   clear(): void {
     this.fate = undefined
