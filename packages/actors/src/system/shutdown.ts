@@ -4,21 +4,16 @@
 //   close:  steps end ─▶ hooks ─▶ all others stop ─▶ resources ─▶ commits ─▶ threads ─▶ links, store
 //
 // Invariants:
-// - The deadline becomes a point in time once, and all stages share it.
+// - The deadline becomes a point in time once, and all stages share it (core/supervision/stage-times.ts).
 // - A leave ends in a close, even if it fails. A close overtakes a leave, which then starts no further stage.
 // - Whatever a stage has cut off is reported once, by the close.
 import { warnOfOptions } from '../client/option-warnings.ts'
-import { type Drained, drainNode, leaveNode } from '../core/cluster/leave.ts'
+import { type Drained, drainNode, drainOrder, leaveNode } from '../core/cluster/leave.ts'
 import { type CutOff, InvalidCall, SystemClosed } from '../core/errors.ts'
 import { checkTimeout } from '../core/option-checks.ts'
-import {
-  checkCloseOptions,
-  type CloseOptions,
-  type Deadline,
-  type Ending,
-  stopActors,
-} from '../core/supervision/close.ts'
+import { checkCloseOptions, type CloseOptions, type Ending, stopActors } from '../core/supervision/close.ts'
 import { rejectAsks } from '../core/supervision/shutdown.ts'
+import { type Deadline, stageTimes } from '../core/supervision/stage-times.ts'
 import type { Core } from '../core/thread/core.ts'
 import { withTimeout } from '../core/timeout.ts'
 import { drainStore } from './store-close.ts'
@@ -78,7 +73,9 @@ export class Shutdown {
     warnOfOptions('drain', options, { deadline: 'number' })
     const { deadline = LEAVE_TIMEOUT_MS } = options
     const { at } = this.#deadlineIn(timeToMove('drain', deadline))
-    return await this.#asLeavingNode('drain', () => drainNode(this.#core, this.#process.threads, at))
+    return await this.#asLeavingNode('drain', () =>
+      drainNode(this.#core, this.#process.threads, drainOrder(this.#core, at, 'drain')),
+    )
   }
 
   async leave(options: CloseOptions = {}): Promise<Drained> {
@@ -159,8 +156,7 @@ export class Shutdown {
     const process = this.#process
     for (const closed of this.#onClose) closed()
     const delivered = process.beginClose?.()
-    if (delivered !== undefined)
-      await withTimeout(core, deadline.isFirm ? deadline.at - core.platform.now() : Infinity, delivered)
+    if (delivered !== undefined) await withTimeout(core, stageTimes(deadline, core.platform.now()).totalMs, delivered)
     process.stopReplacingThreads()
     let incomplete = await stopActors(
       core,

@@ -4,14 +4,10 @@
 // - The close's deadline holds while the database is down, and while a thread is blocked.
 // - A commit that the store has not confirmed is reported.
 import { CloseIncomplete } from '../core/errors.ts'
-import type { Deadline } from '../core/supervision/close.ts'
+import { type Deadline, MIN_STORE_MS, stageTimes } from '../core/supervision/stage-times.ts'
 import { withTimeout } from '../core/timeout.ts'
 import type { Core } from '../core/thread/core.ts'
 
-/** How long a close without a deadline waits for the store. */
-const DRAIN_TIMEOUT_MS = 10_000
-/** How long it waits in any case, so that a batch in flight can end. A thread gets as long again for its answer. */
-const MIN_DRAIN_MS = 250
 /** A thread that does not answer within this time is blocked, and cannot drain. */
 const ANSWER_TIMEOUT_MS = 1_000
 
@@ -22,12 +18,11 @@ const ANSWER_TIMEOUT_MS = 1_000
 export async function drainStore(
   core: Core,
   others: readonly number[],
-  { at, isFirm }: Deadline,
+  deadline: Deadline,
   incomplete: CloseIncomplete | undefined,
 ): Promise<CloseIncomplete | undefined> {
-  const remainingMs = Math.max(at - core.platform.now(), isFirm ? 0 : DRAIN_TIMEOUT_MS)
   // A close that has cut hooks off has waited long enough.
-  const ms = Math.max(MIN_DRAIN_MS, incomplete === undefined ? remainingMs : 0)
+  const ms = incomplete === undefined ? stageTimes(deadline, core.platform.now()).storeMs : MIN_STORE_MS
   const counts = await Promise.all([core.storeClient?.close(ms), ...others.map(thread => closeOn(core, thread, ms))])
   const unconfirmed = counts.reduce((sum: number, count = 0) => sum + count, 0)
   if (unconfirmed === 0) return incomplete
@@ -47,5 +42,5 @@ async function closeOn(core: Core, thread: number, ms: number): Promise<number |
     () => false,
   )
   if ((await withTimeout(core, Math.min(ms, ANSWER_TIMEOUT_MS), answered)) !== true) return undefined
-  return await withTimeout(core, ms + MIN_DRAIN_MS, closed)
+  return await withTimeout(core, ms + MIN_STORE_MS, closed)
 }

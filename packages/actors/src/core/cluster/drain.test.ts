@@ -34,7 +34,7 @@ async function emptied(others: Record<string, string>, takes: string): Promise<u
     later: () => () => {},
     sleep: async () => {},
   } as unknown as ClusterThread
-  const [moved, left] = await new Drain(core, { until: 1_000, cutAt: 500, stage: 'drain' }).run()
+  const [moved, left] = await new Drain(core, { until: 1_000, cutAt: 500, lastCall: 900, stage: 'drain' }).run()
   return [asked, moved, left]
 }
 

@@ -12,13 +12,11 @@ import { type ActorId, isLoss, NodeRefused } from '../errors.ts'
 import { withTimeout } from '../timeout.ts'
 import type { NodeInfo } from '../peers/node-settings.ts'
 import { NOBODY } from '../peers/thread-ids.ts'
-import { MIN_STEP_MS } from './retire.ts'
 import { Close, type Ending } from '../supervision/close.ts'
-import { CLOSE_GRACE_MS } from '../supervision/shutdown.ts'
+import { MIN_STEP_MS, stageTimes } from '../supervision/stage-times.ts'
 import { threadNumbers } from '../values/local-numbers.ts'
 import type { ClusterThread } from './thread.ts'
 import { type Cut, listOf } from '../supervision/cuts.ts'
-import { workLimitOf } from '../supervision/settling.ts'
 import type { DrainOrder } from './remaining-work.ts'
 
 /** How long a leaving node waits for a remote thread to agree to replace it, before it also asks the next candidate. */
@@ -28,8 +26,6 @@ const REPLACEMENT_TIMEOUT_MS = 500
  * them.
  */
 const NOTICE_MS = 300
-/** How long actors get to stop if an earlier stage has used up the deadline. Their hooks may have data to save. */
-const OVERTIME_MS = 3_000
 /** How long past the deadline a drain waits for a thread's result. The thread itself may wait a second for a move. */
 const RESULT_MARGIN_MS = 1_500
 
@@ -43,17 +39,19 @@ export interface Drained {
   readonly cut?: readonly Cut[]
 }
 
-/**
- * Drains the current thread and `threads`, the other threads of this node. `until`: the deadline, by `platform.now()`.
- */
+/** Returns the order for a drain that begins now. `until`: the deadline, by `platform.now()`. */
+export function drainOrder({ platform }: ClusterThread, until: number, stage: DrainOrder['stage']): DrainOrder {
+  const now = platform.now()
+  const { workMs, promisesMs } = stageTimes({ at: until, isFirm: true }, now)
+  return { until, cutAt: now + workMs, lastCall: now + promisesMs, stage }
+}
+
+/** Drains the current thread and `threads`, the other threads of this node. */
 export async function drainNode(
   core: ClusterThread,
   threads: () => readonly number[],
-  until: number,
-  stage: DrainOrder['stage'] = 'drain',
-  cutAt = cutTimeOf(core, until),
+  order: DrainOrder,
 ): Promise<Drained> {
-  const order: DrainOrder = { until, cutAt, stage }
   const cut: Cut[] = []
   // An actor may move to, or spawn on, a thread that was already drained, so repeat until a round finds nothing.
   for (let moved = 0, round = 1; ; round++) {
@@ -61,7 +59,7 @@ export async function drainNode(
     const all = await Promise.all([new Drain(core, order).run(), ...others])
     for (const [count] of all) moved += count
     for (const [, , , cuts = []] of all) for (const one of cuts) cut.push(one)
-    const isDone = (round > 1 && !all.some(([, , busy]) => busy)) || core.platform.now() > until
+    const isDone = (round > 1 && !all.some(([, , busy]) => busy)) || core.platform.now() > order.until
     if (isDone) return { moved, left: all.flatMap(([, left]) => left), ...listOf(cut) }
   }
 }
@@ -77,10 +75,6 @@ async function drainThread(core: ClusterThread, thread: number, order: DrainOrde
   return [0, [{ actor: core.threadIds.describe(thread) as ActorId, why }], true]
 }
 
-function cutTimeOf({ platform }: ClusterThread, until: number): number {
-  return platform.now() + workLimitOf(until - platform.now())
-}
-
 function ignoreLoss(error: unknown): undefined {
   if (!isLoss(error)) throw error
 }
@@ -92,9 +86,9 @@ function ignoreLoss(error: unknown): undefined {
 export async function leaveNode(core: ClusterThread, ending: Ending, until: number): Promise<Drained> {
   const noticeEnd = core.platform.now() + NOTICE_MS
   const stepsEnded = new Close(core, { ...ending, deadline: { at: until, isFirm: true } }).finishSteps()
-  const cutAt = cutTimeOf(core, until)
-  const [first] = await Promise.all([drainNode(core, ending.threads, until, 'leave', cutAt), stepsEnded])
-  const { moved, left, cut = [] } = await drainNode(core, ending.threads, until, 'last', cutAt)
+  const order = drainOrder(core, until, 'leave')
+  const [first] = await Promise.all([drainNode(core, ending.threads, order), stepsEnded])
+  const { moved, left, cut = [] } = await drainNode(core, ending.threads, { ...order, stage: 'last' })
   grantOvertime(core, ending)
   const close = new Close(core, ending)
   if (left.length > 0) await close.stopHooked()
@@ -104,7 +98,8 @@ export async function leaveNode(core: ClusterThread, ending: Ending, until: numb
 }
 
 function grantOvertime({ platform }: ClusterThread, { deadline }: Ending): void {
-  if (platform.now() >= deadline.at) deadline.at = platform.now() + OVERTIME_MS
+  const { overtimeMs } = stageTimes(deadline, platform.now())
+  if (overtimeMs > 0) deadline.at = platform.now() + overtimeMs
 }
 
 /** Stops all actors of this node, and cuts off the hooks that outlast the deadline. Resolves with true if none is left. */
@@ -116,8 +111,7 @@ async function stopRemaining(
   noticeEnd: number,
 ): Promise<boolean> {
   const { calls, retirements, platform } = core
-  const remainingMs = ending.deadline.isFirm ? ending.deadline.at - platform.now() : Infinity
-  const times = [until, noticeEnd, Math.min(CLOSE_GRACE_MS, Math.max(MIN_STEP_MS, remainingMs))] as const
+  const times = [until, noticeEnd, stageTimes(ending.deadline, platform.now()).turnsMs.leave] as const
   const emptying: Promise<unknown>[] = []
   const empty = (thread: number): Promise<unknown> =>
     (emptying[thread] ??=
@@ -134,14 +128,10 @@ async function stopRemaining(
 
 async function retire(core: ClusterThread, threads: readonly number[], until: number): Promise<void> {
   const { calls, retirements, platform } = core
-  const stepEnd = (): number => Math.max(until, platform.now() + MIN_STEP_MS)
-  const replacement = await withTimeout(
-    core,
-    stepEnd() - platform.now(),
-    findReplacement(core, [platform.thread, ...threads]),
-  )
+  const stepMs = (): number => stageTimes({ at: until, isFirm: true }, platform.now()).retirementStepMs
+  const replacement = await withTimeout(core, stepMs(), findReplacement(core, [platform.thread, ...threads]))
   if (replacement === undefined || replacement === NOBODY) return
-  const partedBy = stepEnd()
+  const partedBy = platform.now() + stepMs()
   const others = threads.map(thread => calls.ask(thread, 'retire', [replacement, partedBy]).catch(ignoreLoss))
   // The replacement disconnects after all other threads, so it gets an extra `MIN_STEP_MS`.
   const parted = Promise.all([retirements.retire(replacement, partedBy), ...others])

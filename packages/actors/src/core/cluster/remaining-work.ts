@@ -13,15 +13,15 @@ import { openTurns } from '../turns/turns.ts'
 import { hasWorkUnderWay, managesOwnWork, type Work, workOf } from '../turns/under-way.ts'
 import type { ClusterThread } from './thread.ts'
 
-/** The share of a deadline's second half that no work gets, so that the node can still leave in time. */
-const RESERVED_SHARE = 0.2
 const NODE_LEAVES = 'its node leaves the cluster'
 
 /** The limits of a drain, by `platform.now()`. */
 export interface DrainOrder {
   readonly until: number
-  /** From then on, work does not keep an actor from moving. */
+  /** After this time, an actor moves even if it holds a lock or waits on a channel. That work is cut. */
   readonly cutAt: number
+  /** After this time, no work is awaited. */
+  readonly lastCall: number
   /** A leave drains twice. From the `last` drain on, no actor may start on the node. */
   readonly stage: 'drain' | 'leave' | 'last'
 }
@@ -42,24 +42,18 @@ export class RemainingWork {
     this.#handOver()
   }
 
-  /** The time from which no work is awaited. */
-  get #lastCall(): number {
-    const { until, cutAt } = this.#order
-    return until === Infinity ? cutAt : until - (until - cutAt) * RESERVED_SHARE
-  }
-
   /**
    * In a leave, cuts each turn of the `movable` actors that stays open from `cutAt` until the last call. Returns a
    * function that cancels this.
    */
   limitTurns(movable: () => Cell[]): () => void {
     const core = this.#core
-    const { until, cutAt, stage } = this.#order
+    const { until, cutAt, lastCall, stage } = this.#order
     if (stage !== 'leave' || until === Infinity) return () => {}
     let cancel = core.later(cutAt - core.platform.now(), () => {
       const earlier = new Map(movable().map(cell => [cell, new Set(openTurns(cell).map(({ serial }) => serial))]))
       const isStuck = (cell: Cell): boolean => openTurns(cell).some(({ serial }) => earlier.get(cell)?.has(serial))
-      cancel = core.later(this.#lastCall - core.platform.now(), () => {
+      cancel = core.later(lastCall - core.platform.now(), () => {
         if (this.#clusterGoesOn) for (const cell of movable().filter(isStuck)) cutTurns(cell, NODE_LEAVES)
       })
     })
@@ -69,9 +63,8 @@ export class RemainingWork {
   /** True if the drain should go on waiting, although no actor is left to move. */
   get isAwaited(): boolean {
     const { work, platform, directory, channels } = this.#core
-    const { until, cutAt, stage } = this.#order
+    const { until, cutAt, lastCall, stage } = this.#order
     const isEarly = platform.now() < cutAt
-    const lastCall = this.#lastCall
     if (!this.#handOver() && (until === Infinity || platform.now() < lastCall)) return true
     if (platform.now() >= lastCall) return false
     if (work.values().some(entry => this.#earlier.has(entry) || isOwedElsewhere(entry))) return true

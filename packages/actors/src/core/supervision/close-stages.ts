@@ -15,7 +15,7 @@ import { resourcesOf } from '../resources.ts'
 import { HookMessages } from './hook-messages.ts'
 import { revoke } from '../turns/turns.ts'
 import { beginStopping, requestStop, stopped } from './lifecycle.ts'
-import { CLOSE_GRACE_MS, stopAll } from './shutdown.ts'
+import { stopAll } from './shutdown.ts'
 import type { SupervisionThread } from './thread.ts'
 
 export type CloseRequest =
@@ -201,7 +201,7 @@ export class CloseStages {
 
   async #finish(graceMs: number): Promise<boolean> {
     this.beginLastStage()
-    await stopAll(this.#core, Math.min(CLOSE_GRACE_MS, graceMs))
+    await stopAll(this.#core, graceMs)
     return !resourcesOf(this.#core).isEmpty
   }
 

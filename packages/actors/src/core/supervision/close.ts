@@ -1,5 +1,5 @@
 // Stops all actors of a system, and then closes its resources. Runs on the main thread, starts each stage of
-// close-stages.ts on all threads, and times it.
+// close-stages.ts on all threads, and gives it the time that stage-times.ts says.
 //
 // Invariants:
 // - A stalled stage delays the next but never prevents it, because a hook may wait for an actor of a later stage to
@@ -10,9 +10,8 @@
 import { CloseIncomplete, type CutOff, SystemClosed } from '../errors.ts'
 import { checkTimeout } from '../option-checks.ts'
 import { checkOptionKeys } from '../behaviors/definition.ts'
-import { RESOURCE_CLOSE_TIMEOUT_MS } from '../resources.ts'
 import type { CloseRequest, Ranked } from './close-stages.ts'
-import { CLOSE_GRACE_MS } from './shutdown.ts'
+import { ANSWER_TIMEOUT_MS, type Deadline, MIN_LAST_STAGE_MS, type StageTimes, stageTimes } from './stage-times.ts'
 import type { SupervisionThread } from './thread.ts'
 
 /** The options of `system.close`. */
@@ -23,14 +22,6 @@ export interface CloseOptions {
    * Steps of workflows get the deadline less 2 s (less a fifth, if it is short), or 10 s by default.
    */
   readonly deadline?: number | undefined
-}
-
-/** When a shutdown must be over. */
-export interface Deadline {
-  /** By `platform.now()`. Only a leave that has run out of time moves it, by its overtime (core/cluster/leave.ts). */
-  at: number
-  /** False if the program has set no deadline. The shutdown then goes on past `at` while it makes progress. */
-  readonly isFirm: boolean
 }
 
 /** What the stages of one shutdown share. */
@@ -46,15 +37,6 @@ export interface Ending {
   readonly isOvertaken: () => boolean
 }
 
-/** Without a deadline, hooks are cut off when the close has made no progress for this long. */
-const STALL_TIMEOUT_MS = 10_000
-/**
- * During a close, a thread that has not answered for this long counts as blocked. The time exceeds the grace period, so
- * that open turns can end or be revoked first.
- */
-const ANSWER_TIMEOUT_MS = CLOSE_GRACE_MS + 1_000
-/** The close's last stage gets at least this long, even after the deadline, so that stores can flush. */
-const MIN_LAST_STAGE_MS = 500
 /** How long the close waits for a thread to report the `stopping` hooks that it has aborted. */
 const CUT_OFF_TIMEOUT_MS = 1_000
 /** How long after its time limit the close still waits for a thread to report the resources that are left open. */
@@ -62,9 +44,6 @@ const REPLY_MARGIN_MS = 200
 const PROGRESS_INTERVAL_MS = 100
 /** The close waits for a message from a `stopping` hook through at most this many forwarding hops. */
 const MAX_SETTLED_HOPS = 8
-/** Steps leave this share of a deadline, up to a limit, for storing their runs and stopping the actors. */
-const RESERVED_SHARE = 1 / 5
-const MAX_RESERVED_MS = 2_000
 
 /** Validates the options of `system.close`. Throws InvalidCall. */
 export function checkCloseOptions(options: CloseOptions): void {
@@ -138,18 +117,14 @@ export class Close {
 
   /** Lets the steps of workflows end while all actors that they may call still serve. */
   async finishSteps(): Promise<void> {
-    const remainingMs = Math.max(0, this.#remainingMs)
-    const reservedMs = Math.min(MAX_RESERVED_MS, remainingMs * RESERVED_SHARE)
-    const withinMs = this.#isFirm ? remainingMs - reservedMs : STALL_TIMEOUT_MS
-    // A blocked thread must not use up the time of the other threads' hooks. Its steps keep theirs.
-    const silenceMs = Math.min(ANSWER_TIMEOUT_MS / 2, remainingMs / 10) + PROGRESS_INTERVAL_MS
+    const { stepsMs, storingRunsMs, silenceMs } = this.#times
     await this.#ask(
       this.threads,
-      { stage: 'steps', withinMs },
+      { stage: 'steps', withinMs: stepsMs },
       (waitedMs, waiting) =>
-        waitedMs >= withinMs + reservedMs / 2 ||
-        this.#remainingMs <= reservedMs / 2 ||
-        waiting.every(thread => this.#silentMs.get(thread)! > silenceMs),
+        waitedMs >= stepsMs + storingRunsMs ||
+        this.#times.totalMs <= storingRunsMs ||
+        waiting.every(thread => this.#silentMs.get(thread)! > silenceMs + PROGRESS_INTERVAL_MS),
     )
     this.#stalledMs = Math.max(0, ...this.#silentMs.values())
   }
@@ -159,8 +134,8 @@ export class Close {
     const ranked = [...(await this.#stage<Ranked[]>({ stage: 'begin' })).values()].flat()
     const ranks = [...new Set(ranked.map(([rank]) => rank))].sort((a, b) => b - a)
     for (const rank of ranks) {
-      if (this.#remainingMs <= 0) return
-      await this.#stage({ stage: 'stop', rank, graceMs: Math.min(CLOSE_GRACE_MS, this.#remainingMs / 3) })
+      if (this.#times.totalMs === 0) return
+      await this.#stage({ stage: 'stop', rank, graceMs: this.#times.turnsMs.hooks })
       const senders = ranked.filter(([other]) => other >= rank).map(([, behavior]) => behavior)
       await this.#settle(senders)
     }
@@ -169,7 +144,7 @@ export class Close {
    * Waits until the hooks' messages are handled. Repeats until no thread has any, because messages may be forwarded.
    */
   async #settle(senders: readonly string[]): Promise<void> {
-    for (let hop = 0; hop < MAX_SETTLED_HOPS && this.#remainingMs > 0; hop++) {
+    for (let hop = 0; hop < MAX_SETTLED_HOPS && this.#times.totalMs > 0; hop++) {
       await this.#stage({ stage: 'flush', threads: this.#responsive })
       const answers = await this.#stage<boolean>({ stage: 'settle', senders })
       if (answers.size < this.#responsive.length || ![...answers.values()].includes(true)) break
@@ -180,22 +155,23 @@ export class Close {
   /** Waits for each thread's `work`, which stops actors, until the deadline. Resolves with true if all of it has ended. */
   async waitFor(work: (thread: number) => Promise<unknown>): Promise<boolean> {
     const ended = await this.#gather(this.threads, work, waitedMs => {
-      if (waitedMs < MIN_LAST_STAGE_MS || this.#grantedMs > 0) return false
-      return this.#isFirm || this.#stalled(waitedMs, STALL_TIMEOUT_MS)
+      const { lastStageMs, lastStallMs } = this.#times
+      if (waitedMs < MIN_LAST_STAGE_MS || lastStageMs > 0) return false
+      return lastStallMs === undefined || this.#stalled(waitedMs, lastStallMs)
     })
     return ended.size === this.threads.length
   }
 
   /** Runs the close's last stage: stops all remaining actors, and waits for the unfinished `stopping` hooks. */
   async finish(): Promise<void> {
-    const graceMs = Math.max(this.#remainingMs, MIN_LAST_STAGE_MS) / 3
+    const graceMs = this.#times.turnsMs.close
     this.#hasResources = await this.#ask(this.threads, { stage: 'finish', graceMs }, (waitedMs, waiting) => {
+      const { totalMs, lastStallMs } = this.#times
       if (waitedMs < MIN_LAST_STAGE_MS) return false
-      if (this.#remainingMs <= 0) return true
-      if (!this.hasHooks)
-        return waiting.every(thread => this.#isBlocked(thread)) || this.#stalled(waitedMs, ANSWER_TIMEOUT_MS)
-      if (!this.#isFirm) return this.#stalled(waitedMs, STALL_TIMEOUT_MS)
-      return waiting.every(thread => this.#isBlocked(thread) && this.#pendingOn(thread) === 0)
+      if (totalMs === 0) return true
+      const isBlocked = waiting.every(thread => this.#isBlocked(thread) && this.#pendingOn(thread) === 0)
+      if (!this.hasHooks) return isBlocked || this.#stalled(waitedMs, ANSWER_TIMEOUT_MS)
+      return lastStallMs === undefined ? isBlocked : this.#stalled(waitedMs, lastStallMs)
     })
   }
   /**
@@ -220,7 +196,7 @@ export class Close {
 
   /** Closes the resources of all threads, including those for offloaded functions. Each reports its own failures. */
   async closeResources(): Promise<void> {
-    const withinMs = Math.max(this.#grantedMs, this.#isFirm ? MIN_LAST_STAGE_MS : RESOURCE_CLOSE_TIMEOUT_MS)
+    const withinMs = this.#times.resourcesMs
     const threads = this.#responsive.filter(thread => this.#hasResources.get(thread) !== false)
     await Promise.all([
       this.#ask(threads, { stage: 'resources', withinMs }, waitedMs => waitedMs >= withinMs + REPLY_MARGIN_MS),
@@ -228,16 +204,8 @@ export class Close {
     ])
   }
 
-  get #isFirm(): boolean {
-    return this.#ending.deadline.isFirm
-  }
-  /** The time that the stages have even without progress. */
-  get #grantedMs(): number {
-    return this.#ending.deadline.at - this.#core.platform.now()
-  }
-  /** The time that the stages have at most. */
-  get #remainingMs(): number {
-    return this.#isFirm ? this.#grantedMs : Infinity
+  get #times(): StageTimes {
+    return stageTimes(this.#ending.deadline, this.#core.platform.now())
   }
   #pendingOn(thread: number): number {
     return thread === this.#core.platform.thread ? this.#core.closeStages.pendingHooks : this.#ending.hooksOn(thread)
@@ -249,16 +217,9 @@ export class Close {
     return this.threads.filter(thread => !this.#isBlocked(thread) && !this.#core.peers.hasLost(thread))
   }
 
-  /**
-   * Runs one stage on all responsive threads. A stalled stage may use half of the remaining time; later stages get the
-   * rest.
-   */
+  /** Runs one stage on all responsive threads. */
   #stage<Answer>(request: CloseRequest): Promise<Map<number, Answer>> {
-    return this.#ask(this.#responsive, request, waitedMs => {
-      const grantedMs = Number.isFinite(this.#grantedMs) ? this.#grantedMs : ANSWER_TIMEOUT_MS
-      const timeoutMs = this.#isFirm ? grantedMs : Math.max(grantedMs, ANSWER_TIMEOUT_MS)
-      return Math.min(waitedMs, this.#stalledMs) >= timeoutMs
-    })
+    return this.#ask(this.#responsive, request, waitedMs => Math.min(waitedMs, this.#stalledMs) >= this.#times.stallMs)
   }
 
   #ask<Answer>(threads: readonly number[], request: CloseRequest, givesUp: GivesUp): Promise<Map<number, Answer>> {

@@ -12,6 +12,7 @@ import { checkOptionKeys } from '../../core/behaviors/definition.ts'
 import { NO_OTHER_NODE } from '../../core/cluster/drain.ts'
 import { messageOf, SystemClosed } from '../../core/errors.ts'
 import { checkOption } from '../../core/option-checks.ts'
+import { type StageTimes, stageTimes } from '../../core/supervision/stage-times.ts'
 import type { Gateways } from '../gateways.ts'
 import type { Shutdown } from '../shutdown.ts'
 
@@ -53,10 +54,6 @@ export interface ExitingProcess {
 /** Below the 30 s that Kubernetes, ECS and Heroku allow. */
 const DEFAULT_DEADLINE_MS = 25_000
 const MAX_DEADLINE_MS = 2 ** 31 - 1
-/** A stage leaves the next ones a quarter of the remaining time, but no more than this. */
-const MAX_RESERVE_MS = 3_000
-/** A close that overruns leaves `after` this share of the remaining time, to flush the logs that say why. */
-const AFTER_SHARE = 1 / 16
 const CLOSED_EARLY =
   'close() was called during the shutdown, so actors that had not moved have ended. leaveOnSignal closes the system itself: remove that call'
 
@@ -80,6 +77,9 @@ export class ExitSequence {
   get remainingMs(): number {
     return Math.max(0, this.#endsAt - this.#process.now())
   }
+  get #times(): StageTimes['exit'] {
+    return stageTimes({ at: this.#endsAt, isFirm: true }, this.#process.now()).exit
+  }
 
   async run(): Promise<void> {
     const { deadline = DEFAULT_DEADLINE_MS, after } = this.#options
@@ -87,8 +87,8 @@ export class ExitSequence {
     this.#endsAt = this.#process.now() + deadline
     await this.#leave()
     this.#hasLeft = true
-    await this.#stage('closing', this.remainingMs * (after ? 1 - AFTER_SHARE : 1), () =>
-      shutdown.close(shutdown.cluster?.isExpelled ? {} : { deadline: lessReserve(this.remainingMs) }),
+    await this.#stage('closing', after ? this.#times.closeLimitMs : this.remainingMs, () =>
+      shutdown.close(shutdown.cluster?.isExpelled ? {} : { deadline: this.#times.shutdownMs }),
     )
     if (after) await this.#stage("the function 'after'", this.remainingMs, () => this.#options.after?.())
   }
@@ -110,16 +110,12 @@ export class ExitSequence {
     await this.#whileMember(() => new Promise(done => this.#process.later(delay, done)))
     await this.#stage(
       'ending the requests',
-      this.remainingMs / 2,
+      this.#times.requestsMs,
       () => this.#whileMember(() => this.#endRequests()),
       "raise the deadline, or end your own streams and WebSockets in a close() that you list in 'servers'",
     )
     if (shutdown.cluster === undefined || wasClosing) return
-    // Hooks get as long as outside a cluster. Half of the reserve is for reporting those that are cut off.
-    const ms = lessReserve(this.remainingMs)
-    await this.#stage('leaving the cluster', (ms + this.remainingMs) / 2, () =>
-      this.#whileMember(() => this.#handOver(ms)),
-    )
+    await this.#stage('leaving the cluster', this.#times.leaveLimitMs, () => this.#whileMember(() => this.#handOver()))
   }
 
   async #endRequests(): Promise<void> {
@@ -129,11 +125,12 @@ export class ExitSequence {
     await Promise.all(ending)
   }
 
-  async #handOver(ms: number): Promise<void> {
+  async #handOver(): Promise<void> {
+    const { shutdownMs, movesMs } = this.#times
     const { shutdown } = this.#system
     const isLast = !this.#system.hasOtherNodes()
     try {
-      const { left } = await shutdown.handOver(ms, lessReserve(ms))
+      const { left } = await shutdown.handOver(shutdownMs, movesMs)
       // Nodes that stop together are all the last one: their actors are meant to end.
       const [first, ...others] = isLast ? [] : left.filter(({ why }) => why !== NO_OTHER_NODE)
       const more = others.length > 0 ? `, nor could ${others.length} more` : ''
@@ -162,8 +159,6 @@ export class ExitSequence {
     cancel()
   }
 }
-
-const lessReserve = (ms: number): number => ms - Math.min(ms / 4, MAX_RESERVE_MS)
 
 /** How often a closing server of node:http drops the connections whose last request has been answered. */
 const IDLE_POLL_MS = 50
