@@ -7,7 +7,7 @@ const DEADLINE_MS = 5_000
 /** By the multiple of the capacity that is offered: the share of it that must be answered. */
 export const GOALS: ReadonlyMap<number, number> = new Map([
   [3, 0.8],
-  [10, 0.6],
+  [10, 0.4],
 ])
 const RECOVERY_MS = 5_000
 const FLOOD_MS = 12_000

@@ -95,19 +95,18 @@ export class Acquisition {
       this.#failWait?.(error)
     })
     // The search for deadlocks must see the request of a named owner.
-    const backlog = owner === undefined && !place?.isRefused ? Backlog.of(locks, name) : undefined
+    const backlog = owner === undefined ? Backlog.of(locks, name) : undefined
     // The end of an actor or goroutine fails the requests ahead, so the backlog needs only the caller's signal.
     const admitted = backlog?.enter(this.#wait, this.#callerSignal, this.#platform)
     let answer: Answer | undefined
     try {
-      if (place?.isRefused) while (this.#refusal === undefined) await this.#pause()
       if (admitted !== undefined) await admitted
       answer = await this.#awaitGrant()
       this.#goroutineSignal?.throwIfAborted()
       return this.#toHeldLock(answer)
     } catch (error) {
       this.#owner?.ended()
-      throw place?.isRefused ? error : this.#withdraw(error)
+      throw this.#withdraw(error)
     } finally {
       place?.leave(answer !== undefined)
       backlog?.leave()

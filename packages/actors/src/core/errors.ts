@@ -129,9 +129,13 @@ export function isCut(error: unknown): boolean {
   return isCausedBy(error, WorkCut)
 }
 export function isCausedBy(error: unknown, kind: new (message: string) => Error): boolean {
+  return hasCause(error, cause => cause instanceof kind)
+}
+/** True if the error, or one in the chain of its causes, passes the test. */
+export function hasCause(error: unknown, test: (cause: unknown) => boolean): boolean {
   try {
     for (let depth = 0; depth < MAX_CAUSES && error instanceof Error; depth++, error = error.cause)
-      if ((error as unknown) instanceof kind) return true
+      if (test(error)) return true
   } catch {
     // A user's getter threw.
   }

@@ -347,6 +347,8 @@ export interface SystemLimits {
   snapshot: number
   /** The bytes of shared memory in which each thread keeps its actors' spawn records and checkpoints for failover. */
   vault: number
+  /** False if no queue refuses asks that wait too long. */
+  shedding?: boolean
   /** The error classes that the main thread has declared as refusals. */
   refusals?: readonly DeclaredClass[]
   /** Which calls of readonly handlers are checked for changes of the state. None are in production. */

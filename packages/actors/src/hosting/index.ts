@@ -47,8 +47,9 @@ export {
   watchAs,
 } from './lifetime.ts'
 export { keyGate, type RouterGate } from './overload/key-gate.ts'
-export { shedIfOverloaded } from './overload/key-load.ts'
 export { countRefusal, isEssentialHandler } from './overload/proxy-refusals.ts'
+// oxlint-disable-next-line typescript/no-deprecated -- released programs import it
+export { shedIfOverloaded } from './overload/proxy-refusals.ts'
 export { joinLine, type PlaceInLine } from './overload/waiting-line.ts'
 export type { SimulatedTime } from '../core/platform.ts'
 export {

@@ -73,7 +73,7 @@ export class PersistentThread {
     this.store = storeOf(this.scope)
     this.sharing = new Sharing(core, this.store)
     this.gate = new StoreGate(core, this.store)
-    this.overload = new OverloadGuard(core, this.gate)
+    this.overload = new OverloadGuard(core)
     this.refs = new StoredRefs(core)
     this.detachedRefs = this.refs.hooks(undefined)
     this.#sweeper = new Sweeper(core, this.store, this.refs.groups)

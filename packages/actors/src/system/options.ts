@@ -26,7 +26,7 @@ import { checkedTracing, type Tracing } from './tracing.ts'
 // ── limits ───────────────────────────────────────────────────────────────────────────────────────────────────
 // The limits of a system's actors: the duration of turns and asks, and the size of mailboxes and states.
 //
-// Invariant: after validation every limit is set, and is a number above 0.
+// Invariant: after validation every limit is set, and each number is above 0.
 export interface LimitOptions {
   /** How long an ask waits for its reply, in ms. @default 5,000 */
   askDeadline?: number
@@ -47,6 +47,12 @@ export interface LimitOptions {
    * @default 1 GiB
    */
   vault?: number
+  /**
+   * Whether a queue in which asks have expired refuses those that are about to, so that the others are answered in time
+   * (docs/operate/overload.md). The limits of mailboxes and of memory apply either way.
+   * @default `true`
+   */
+  shedding?: boolean
 }
 
 export const limitOptions = [
@@ -55,6 +61,7 @@ export const limitOptions = [
   'mailbox',
   'snapshot',
   'vault',
+  'shedding',
 ] satisfies (keyof LimitOptions)[]
 
 /** Below this heap limit the default mailbox shrinks, so that one actor that is stuck cannot fill the heap. */
@@ -67,13 +74,14 @@ const DEFAULT_PACED = { capacity: 65_536, bytes: 16 * 2 ** 20 }
  */
 export function checkLimits(
   call: string,
-  { mailbox = {}, ...options }: LimitOptions,
+  { mailbox = {}, shedding = true, ...options }: LimitOptions,
   heapBytes = Infinity,
 ): SystemLimits {
   checkOptionKeys(`${call}: mailbox`, mailbox, ['capacity', 'bytes'])
+  checkFlag(call, 'shedding', shedding)
   const values = { ...options, ...mailbox }
   const limit = (
-    name: Exclude<keyof SystemLimits, 'readonlyChecks' | 'paced' | 'refusals'>,
+    name: Exclude<keyof SystemLimits, 'readonlyChecks' | 'paced' | 'refusals' | 'shedding'>,
     fallback = defaultLimits[name],
   ): number => aboveZero(call, name, values[name], fallback)
   const { capacity, bytes } = defaultLimits
@@ -86,6 +94,7 @@ export function checkLimits(
     paced: { capacity: limit('capacity', DEFAULT_PACED.capacity), bytes: limit('bytes', DEFAULT_PACED.bytes) },
     snapshot: limit('snapshot'),
     vault: limit('vault'),
+    shedding,
     refusals: declaredRefusals(),
     readonlyChecks: process.env['NODE_ENV'] === 'production' ? undefined : 'sampled',
   }

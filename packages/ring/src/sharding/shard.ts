@@ -52,7 +52,7 @@ import type { GroupSettings } from './group.ts'
 import { shardInspection } from './inspection.ts'
 import { ASK_FOR_IDLE, localIdle } from './keys/local-idle.ts'
 import { restoreKeys, savedKeys, type ShardKeys, startSaving } from './saved-keys.ts'
-import { lacksRoom, offerForEviction, withShedding } from './keys/overload.ts'
+import { lacksRoom, offerForEviction } from './keys/overload.ts'
 import { isRepeat, type SeenTells } from './keys/seen-tells.ts'
 import { isPublished, scheduleStarts, SINGLETON_KEY, type SingletonStart } from './singleton-start.ts'
 import type { ShardCoordinator } from './shard-coordinator.ts'
@@ -123,7 +123,7 @@ export const shard = composed<GroupSettings, ShardBehavior>(import.meta, 'shard'
   upgrade: (from, old: ShardStateWire) => upgradeShard(inner, from, old),
   started: (ctx, why) => start(ctx, inner, settings, why),
   handlers: {
-    route: withShedding(inner, settings, routeHandler(inner, settings)),
+    route: routeHandler(inner, settings),
     /**
      * Forwards a tell that is numbered for deduplication, and replies when the key's actor has it. That may take long
      * for a replicated actor, so the reply is deferred.

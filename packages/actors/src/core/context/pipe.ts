@@ -4,9 +4,10 @@
 // may have replaced the error that the cut gave it.
 import { DeferredReply } from '../actors/deferred-reply.ts'
 import { inMessage } from '../actors/display-names.ts'
-import { isCut, messageOf, WorkCut } from '../errors.ts'
+import { isCut, messageOf, withRan, WorkCut } from '../errors.ts'
 import type { Cell } from '../turns/cell.ts'
 import { queuePipedResult } from '../turns/end-notices.ts'
+import { isOverload } from '../turns/overload/shedder.ts'
 import * as pipes from '../turns/pipes.ts'
 import { beginWork, endWork } from '../turns/under-way.ts'
 import { threadOf } from './thread.ts'
@@ -39,6 +40,7 @@ export function pipe(cell: Cell, promise: Promise<unknown>, then: string, args: 
     const wasCut = endWork(work) && (context.hasInterrupted || isCut(reason))
     const error = wasCut ? asCut(cell, then, reason) : reason
     if (wasCut) rejectReplies(args, error as WorkCut)
+    else if (isOverload(error)) rejectReplies(args, withRan(error, 'unknown') as Error)
     if (isAway()) return core.calls.pipeFailed(address, incarnation, number, error)
     if (pipes.end(cell, number) !== undefined) cell.fault(error, then, undefined)
   }
@@ -54,7 +56,7 @@ function asCut({ address: { id }, core }: Cell, method: string, cause: unknown):
 }
 
 /** Fails the asks that the pipe's handler was to answer: those among its arguments, or among their fields. */
-function rejectReplies(args: readonly unknown[], error: WorkCut): void {
+function rejectReplies(args: readonly unknown[], error: Error): void {
   const fields = args.flatMap((arg): unknown[] => (arg?.constructor === Object ? Object.values(arg) : [arg]))
   for (const value of fields) if (value instanceof DeferredReply) value.reject(error)
 }

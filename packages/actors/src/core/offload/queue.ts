@@ -12,13 +12,10 @@ import type { Job, JobOutcome, OnProgress } from './job.ts'
 import type { FrameCodec } from '../platform.ts'
 import type { MailboxSize } from '../transit.ts'
 import type { Resources } from '../resources.ts'
-import { Congestion, type Waiter } from '../turns/overload/congestion.ts'
+import { Congestion, type Waiter, waiterFor } from '../turns/overload/congestion.ts'
 import { OVERLOAD } from '../turns/overload/shedder.ts'
 import type { TurnThread } from '../turns/thread.ts'
 import type { Patience } from './patience.ts'
-
-/** The rest of a caller's time is for the function itself. */
-const DANGER_SHARE = 0.5
 
 /** The thread pool that runs blocking or CPU-heavy functions away from the actors' threads. */
 export interface Offloading {
@@ -64,6 +61,9 @@ export class QueuedRun {
       this.reject = reject
     })
   }
+  get settled(): boolean {
+    return this.isEnded
+  }
   /**
    * Cancels the offloaded call: removes it from the queue, or terminates the pool thread that executes it. Idempotent.
    */
@@ -83,7 +83,7 @@ export class RunQueue {
   /** The controllers of finished runs. Making one costs more than the rest of a small run's bookkeeping. */
   readonly #spareControllers: AbortController[] = []
   readonly #core: TurnThread
-  readonly #congestion = new Congestion(DANGER_SHARE)
+  readonly #congestion: Congestion
   #completed = 0
   #active = 0
   #count = 0
@@ -98,6 +98,7 @@ export class RunQueue {
     core: TurnThread,
   ) {
     this.#core = core
+    this.#congestion = new Congestion(core)
     this.#offloading = offloading
     this.#limits = limits
     this.#resources = resources
@@ -156,7 +157,7 @@ export class RunQueue {
 
   setPatience(run: QueuedRun, { waitedMs, timeoutMs, hasBegun }: Patience): void {
     const startedAt = this.#core.platform.now() - waitedMs
-    run.waiter = { startedAt, until: startedAt + timeoutMs, sender: hasBegun || undefined }
+    run.waiter = waiterFor(run, startedAt, startedAt + timeoutMs, hasBegun || undefined)
   }
   #sheds(run: QueuedRun, waiter: Waiter): boolean {
     const { platform, shedder } = this.#core

@@ -5,8 +5,10 @@
 // - The delay doubles with each restart in that window, so a crash loop uses less and less time.
 // - If `onFault` throws or returns an invalid value, the fault escalates.
 // - Work that Troupe has cut is not the actor's fault. It resumes, unless an `onFault` function decides otherwise.
+// - An actor that has met a refusal for overload always resumes. A restart would cost its state, and add to the load.
 import { isCut } from '../errors.ts'
 import { assertNever } from '../platform.ts'
+import { isCausedByOverload } from '../turns/overload/shedder.ts'
 import type { OnFault, Supervision } from '../behaviors/definition.ts'
 
 export type SupervisionDecision =
@@ -39,7 +41,7 @@ export function supervise(
   now: number,
   resumable = true,
 ): { decision: SupervisionDecision; restarts: Restarts } {
-  const isExcused = resumable && typeof rules.onFault !== 'function' && isCut(error)
+  const isExcused = resumable && (isCausedByOverload(error) || (typeof rules.onFault !== 'function' && isCut(error)))
   const requested = isExcused ? 'resume' : requestedAction(rules, error)
   const action = requested === 'resume' && !resumable ? 'restart' : requested
   switch (action) {

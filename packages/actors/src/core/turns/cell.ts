@@ -142,10 +142,8 @@ export class Cell implements LiveActor {
       return this.acceptInterleaved(head, from, argument, bytes)
     }
     const mailbox = (this.mailbox ??= this.core.takeMailbox())
-    if (extra !== undefined) {
-      if (extra.intake?.admits(head, mailbox.count) === false) return this.refuse(head, from, argument)
-      if (extra.congestion !== undefined && this.core.shedder.shedsArriving(this, head, from as Asker, argument)) return
-    }
+    if (extra !== undefined && extra.intake?.admits(head, mailbox.count) === false)
+      return this.refuse(head, from, argument)
     // The paced capacity is the lower one. Testing it first keeps the usual path small enough for V8 to inline.
     if (loaded === undefined || mailbox.count >= loaded.paced.capacity || mailbox.bytes + bytes > loaded.bytes) {
       if (!this.#makeRoom(mailbox, head, from, argument, bytes)) return

@@ -70,8 +70,6 @@ export class Scheduler {
   #several = false
   /** The time of the last clock read. While turns run, it is at most TURNS_PER_CLOCK_READ turns old. */
   now = 0
-  /** Until then the clock is read after every turn. Under overload, long turns follow quick refusals. */
-  exactUntil = -Infinity
   /** Measures the cost of actors' turns, while sampling is enabled. */
   sampler: TurnSampler | undefined = undefined
   sampling = false
@@ -223,7 +221,7 @@ export class Scheduler {
   turn(): boolean {
     if (--this.#untilRead > 0) return false
     const now = this.#platform.now()
-    this.#turnsPerRead = now - this.now > LONG_INTERVAL_MS || now < this.exactUntil ? 1 : TURNS_PER_CLOCK_READ
+    this.#turnsPerRead = now - this.now > LONG_INTERVAL_MS ? 1 : TURNS_PER_CLOCK_READ
     this.now = now
     if (this.sampler === undefined) this.#untilRead = this.#turnsPerRead
     else this.#planClockRead(this.#span, this.sampler)

@@ -303,7 +303,8 @@ function handleThrow(cell: Cell, turn: Turn, thrown: unknown): void {
   const { asker, after, method } = turn
   const { core, address, extra } = cell
   // A nested ask expires with the outer one. That is not a fault: an impatient asker must not restart this actor.
-  const timedOut = error instanceof Expired && asker !== undefined && asker.until <= core.platform.now()
+  // A frame rounds the outer deadline up to a whole ms.
+  const timedOut = error instanceof Expired && asker !== undefined && asker.until - 1 < core.platform.now()
   // Nor must overload further down, which the asker is told of.
   const isShed = asker !== undefined && isOverload(error)
   const failed = after !== undefined || (!timedOut && !isShed && !(error instanceof Refusal))

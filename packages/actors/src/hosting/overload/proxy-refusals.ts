@@ -1,4 +1,5 @@
 // Lets the proxy of a replicated group, which sheds load by itself, spare leases and show its refusals to operators.
+import type { AnyRef } from '../../api/ref.ts'
 import { isEssential } from '../../core/behaviors/traits.ts'
 import { receiver, type Sends } from '../host.ts'
 
@@ -11,4 +12,9 @@ export function isEssentialHandler(ctx: Sends, handler: string): boolean {
 /** In a group's proxy: adds a call that was too many for its replicas to the metrics and the dashboard. */
 export function countRefusal(ctx: Sends): void {
   receiver(ctx).core.shedder.count('replicas')
+}
+
+/** @deprecated Always returns false: an ask to a persistent key is refused only after it has waited for the store. */
+export function shedIfOverloaded(_ctx: Sends, _group: string, _key: string, _actor?: AnyRef): boolean {
+  return false
 }

@@ -1,20 +1,18 @@
 // Sheds the handlers that wait too long for something which a package hands out in order, such as a lock. Otherwise
 // each would get it just as its own caller leaves.
 //
-// Invariant: a line has the waiters of one thread, and exists only while it has some or sheds.
+// Invariant: a line has the waiters of one thread, and exists only while it has some.
 import type { AnyRef } from '../../api/ref.ts'
 import type { ActorRef } from '../../core/actors/ref.ts'
 import { MailboxFull } from '../../core/errors.ts'
 import type { Cell } from '../../core/turns/cell.ts'
-import { CALM_MS, Congestion, type Waiter } from '../../core/turns/overload/congestion.ts'
+import { Congestion, type Waiter, waiterFor } from '../../core/turns/overload/congestion.ts'
 import { OVERLOAD } from '../../core/turns/overload/shedder.ts'
 import type { TurnThread } from '../../core/turns/thread.ts'
 
-const DANGER_SHARE = 0.6
-
 /** A handler's place in a line: the result of `joinLine`. */
 export interface PlaceInLine {
-  /** True if the line is too long to join. `onRefused` is called soon. */
+  /** @deprecated Always false: a handler is refused only after it has waited. */
   readonly isRefused: boolean
   /** Call it once, when the wait has ended in any way. */
   leave(isServed: boolean): void
@@ -41,7 +39,7 @@ export function joinLine(server: AnyRef, name: string, onRefused: (error: Error)
   const id = `${server.id} ${name}`
   const line = ofThread.get(id) ?? new Line(core, name, () => ofThread.delete(id))
   lines.set(core, ofThread.set(id, line))
-  return line.join({ startedAt: core.platform.now(), until: asker.until, sender: asker.sender, fail: onRefused })
+  return line.join(Object.assign(waiterFor(asker, core.platform.now(), asker.until, asker.sender), { fail: onRefused }))
 }
 
 /**
@@ -55,8 +53,7 @@ function askerOf(cell: Cell): Waiter | undefined {
   const known = patientAskers.get(cell)
   if (known?.turns === turns) return known.asker
   const askers = [...concurrent, ...(turn === undefined ? [] : [turn])].map(({ asker }) => asker)
-  const latest = askers.reduce((a, b) => a && b && (a.until > b.until ? a : b))
-  const asker = latest && { startedAt: latest.startedAt, until: latest.until, sender: latest.sender }
+  const asker = askers.reduce((a, b) => a && b && (a.until > b.until ? a : b))
   patientAskers.set(cell, { turns, asker })
   return asker
 }
@@ -66,45 +63,34 @@ class Line {
   readonly #name: string
   readonly #onEmpty: () => void
   readonly #waiters = new Set<LineWaiter>()
-  #congestion: Congestion | undefined = undefined
+  readonly #congestion: Congestion
   #served = 0
-  #cancelEnd: (() => void) | undefined = undefined
 
   constructor(core: TurnThread, name: string, onEmpty: () => void) {
     this.#core = core
     this.#name = name
     this.#onEmpty = onEmpty
+    this.#congestion = new Congestion(core)
   }
 
   join(waiter: LineWaiter): PlaceInLine {
-    const waiters = this.#waiters
-    const isRefused = this.#congestion?.refusesArriving(waiter, waiter.startedAt, waiters.size, this.#served) === true
-    if (isRefused) this.#refuse(waiter)
-    else waiters.add(waiter)
-    return { isRefused, leave: isServed => this.#leave(waiter, isServed) }
+    this.#waiters.add(waiter)
+    // oxlint-disable-next-line typescript/no-deprecated -- released programs read it
+    return { isRefused: false, leave: isServed => this.#leave(waiter, isServed) }
   }
 
   #leave(waiter: LineWaiter, isServed: boolean): void {
     const waiters = this.#waiters
     if (!waiters.delete(waiter)) return
-    if (waiters.size === 0) return this.#endWhenCalm()
-    if (isServed) this.#served = (this.#served + 1) | 0
-    const congestion = (this.#congestion ??= new Congestion(DANGER_SHARE))
+    if (waiters.size === 0) return this.#onEmpty()
     const now = this.#core.platform.now()
+    if (isServed) this.#served = (this.#served + 1) | 0
+    else if (waiter.until <= now) this.#congestion.noteExpiry(waiter, now)
     for (const oldest of waiters) {
-      if (!congestion.refusesQueued(oldest, now, waiters.size - 1, this.#served)) return
+      if (!this.#congestion.refusesQueued(oldest, now, waiters.size - 1, this.#served)) return
       waiters.delete(oldest)
-      this.#refuse(oldest)
+      const text = `lock '${this.#name}' is overloaded: more handlers wait than can get it in time; try again later`
+      this.#core.shedder.refuse(oldest, 'lock', () => new MailboxFull(text, { cause: OVERLOAD }))
     }
-  }
-  #endWhenCalm(): void {
-    this.#cancelEnd?.()
-    if (this.#waiters.size > 0) return
-    if (this.#congestion?.shedding.isOn(this.#core.platform.now()) !== true) return this.#onEmpty()
-    this.#cancelEnd = this.#core.later(CALM_MS, () => this.#endWhenCalm())
-  }
-  #refuse(waiter: LineWaiter): void {
-    const text = `lock '${this.#name}' is overloaded: more handlers wait than can get it in time; try again later`
-    this.#core.shedder.refuse(waiter, 'lock', () => new MailboxFull(text, { cause: OVERLOAD }))
   }
 }

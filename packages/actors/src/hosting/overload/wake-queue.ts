@@ -16,8 +16,6 @@ import type { KeyMemory, Pressure } from './key-memory.ts'
 const SPARE_KEYS = 16
 /** While memory is short, an ask waits for this share of its time, so that no key wakes for a caller about to leave. */
 const WAITING_SHARE = 0.75
-/** An ask needs the rest of its time for the wake of its key, and for its turn. */
-const DANGER_SHARE = 0.6
 const POLL_MS = 20
 const INITIAL_CAPACITY = 16
 
@@ -39,7 +37,7 @@ export class WakeQueue {
   /** The keys that have been admitted, and whose state is yet to come. */
   readonly #loading = new Set<object>()
   #lines = emptyLines()
-  readonly #congestion = new Congestion(DANGER_SHARE)
+  readonly #congestion: Congestion
   #served = 0
   #credit = 0
   /** The credit at which it is renewed, so that steady traffic never uses it up. */
@@ -55,6 +53,7 @@ export class WakeQueue {
   constructor(memory: KeyMemory, group: string) {
     this.memory = memory
     this.group = group
+    this.#congestion = new Congestion(memory.core)
     if (memory.core.platform.heapGauge !== undefined) this.#renew()
   }
 

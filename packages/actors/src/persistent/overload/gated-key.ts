@@ -4,17 +4,14 @@
 // - A pass covers the claim, and the waiting messages that can share one commit.
 // - Stored messages, timers and Troupe's own calls need no pass, and tells wait only behind an ask.
 import type { Asker } from '../../core/actors/ask.ts'
-import { routedCall, type RoutedCall } from '../../core/actors/call.ts'
-import type { ActorRef } from '../../core/actors/ref.ts'
+import type { RoutedCall } from '../../core/actors/call.ts'
 import { JOIN } from '../../core/behaviors/built-in.ts'
-import type { ActorId } from '../../core/errors.ts'
 import { ASKED } from '../../core/frames/message.ts'
 import type { TakenMessage } from '../../core/turns/mailbox.ts'
 import type { Waiter } from '../../core/turns/overload/congestion.ts'
-import { isRefusable, refusableCall } from '../../core/turns/overload/shedder.ts'
-import type { Turn } from '../../core/turns/turn.ts'
+import { refusableCall } from '../../core/turns/overload/shedder.ts'
 import type { Activation } from '../activation.ts'
-import type { Entrant, StoreGate } from './store-gate.ts'
+import type { Entrant } from './store-gate.ts'
 
 /** The claim, and the commit of the first state. */
 const TRIPS_TO_WAKE = 2
@@ -97,23 +94,6 @@ export class GatedKey implements Entrant {
     const call = refusableCall(cell, mailbox.peek(), mailbox.peekFrom() as Asker, mailbox.argumentAt(0))
     return call !== undefined && needsStore(this.#activation, call) ? call : undefined
   }
-}
-
-/** In a router's turn: refuses its ask if that would wait too long at the gate. `actor` is the key's, if it is awake. */
-export function shedsAtRouter(gate: StoreGate, turn: Turn, group: string, key: string, actor?: ActorRef): boolean {
-  const { asker, cell, argument } = turn
-  if (asker === undefined || !gate.isShedding) return false
-  const id = (key === '' ? group : `${group}/${key}`) as ActorId
-  const call = routedCall(argument as unknown[])
-  const activation = actor && (cell.core.directory.at(actor.address)?.extra?.transactions as Activation | undefined)
-  if (activation !== undefined) {
-    const { gated } = activation.admission
-    if (!needsStore(activation, call) || (gate.has(gated) && gated.sharesCommit)) return false
-  }
-  if (!isRefusable(cell.loaded!.protocol, id, call, asker) || !gate.isFullFor(asker)) return false
-  turn.forwarded()
-  gate.refuse(asker, id)
-  return true
 }
 
 /** False for a read of a stored key, and for a turn that joins a commit which is queued already. */

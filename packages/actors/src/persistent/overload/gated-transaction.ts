@@ -5,7 +5,7 @@
 import type { Asker } from '../../core/actors/ask.ts'
 import type { ActorId } from '../../core/errors.ts'
 import type { Cell } from '../../core/turns/cell.ts'
-import type { Waiter } from '../../core/turns/overload/congestion.ts'
+import { type Waiter, waiterFor } from '../../core/turns/overload/congestion.ts'
 import type { JoinTerms } from '../transactions/held-actor.ts'
 import type { StoreGate } from './store-gate.ts'
 
@@ -15,7 +15,7 @@ export function passGate(gate: StoreGate, { core, cell, until, ids }: JoinTerms,
   const asksBehind = (): number => (cell as Cell | undefined)?.mailbox?.asks ?? 0
   // The line at the gate goes on in the mailbox of an actor that waits there, so the time in that mailbox counts.
   const startedAt = asker?.until === until && asksBehind() > 0 ? asker.startedAt : core.platform.now()
-  const waiter: Waiter = { startedAt, until, sender: (asker ?? outcome).sender }
+  const waiter = waiterFor(outcome, startedAt, until, (asker ?? outcome).sender)
   const furtherPasses = (): number => 1 + 2 * asksBehind() // Each takes one pass here, and one to join.
   const refuse = (): void => gate.refuse(outcome, ids[0] as ActorId)
   const oldest = (isTooMany: (waiter: Waiter) => boolean): Waiter | undefined => {
@@ -25,9 +25,6 @@ export function passGate(gate: StoreGate, { core, cell, until, ids }: JoinTerms,
     return isRefused ? undefined : waiter
   }
   return new Promise(leave => {
-    if (gate.isFullFor(waiter)) {
-      refuse()
-      leave(false)
-    } else if (gate.enter({ kind: 'transaction', trips: 1, furtherPasses, oldest, leave })) leave(true)
+    if (gate.enter({ kind: 'transaction', trips: 1, furtherPasses, oldest, leave })) leave(true)
   })
 }

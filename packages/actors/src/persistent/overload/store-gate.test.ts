@@ -8,7 +8,10 @@ function closedGate() {
   const thread = { now: 0, tick: () => {} }
   const queue = { size: 0, observer: undefined as unknown as StoreWindow }
   const later = (_: number, tick: () => void) => (thread.tick = tick)
-  const gate = new StoreGate({ platform: { now: () => thread.now }, phase: {}, later } as never, { queue } as never)
+  const gate = new StoreGate(
+    { platform: { now: () => thread.now }, phase: {}, limits: {}, later } as never,
+    { queue } as never,
+  )
   const exchange = (count: number, ms: number): void => {
     const batch = queue.observer.onSent(count)
     thread.now += ms
@@ -22,7 +25,7 @@ function closedGate() {
 
 test('a stall of its thread lets no more than one window pass', () => {
   const { gate, window, thread, queue } = closedGate()
-  const waiter = { startedAt: 0, until: 60_000, sender: undefined }
+  const waiter = { startedAt: 0, until: 60_000, sender: undefined, settled: false }
   for (let n = 0; n < 200; n++)
     gate.enter({ kind: 'ask', trips: 1, furtherPasses: () => 0, oldest: () => waiter, leave: () => void queue.size++ })
   queue.size = 0
@@ -44,7 +47,7 @@ test('an ask that cannot outwait the backlog holds up no other', () => {
   const passed: number[] = []
   queue.size = 100
   for (const until of [2_000, 60_000]) {
-    const oldest = () => ({ startedAt: 0, until, sender: undefined })
+    const oldest = () => ({ startedAt: 0, until, sender: undefined, settled: false })
     gate.enter({ kind: 'ask', trips: 1, furtherPasses: () => 0, oldest, leave: () => void passed.push(until) })
   }
   for (; thread.now < 1_500; thread.now += 10) thread.tick()

@@ -9,15 +9,15 @@
 // - While the store is silent, they wait for it, and none is refused.
 import type { Asker } from '../../core/actors/ask.ts'
 import { type ActorId, TroupeError } from '../../core/errors.ts'
-import { CALM_MS, Congestion, ROUND_MS, type Waiter } from '../../core/turns/overload/congestion.ts'
+import { Congestion, type Waiter } from '../../core/turns/overload/congestion.ts'
 import { OVERLOAD } from '../../core/turns/overload/shedder.ts'
 import type { StoreClient } from '../../store/client.ts'
 import type { StoringThread } from '../thread.ts'
 import { StoreWindow } from './store-window.ts'
 
 const TICK_MS = 10
-/** An ask needs the rest of its time for several trips to the store. */
-const DANGER_SHARE = 0.5
+const ROUND_MS = 100
+const CALM_MS = 2_000
 /**
  * How fast entrants pass, as a multiple of the store's rate. A handler may await before its commit, so room in the window
  * is no sufficient limit. A few pass without room, or background work would keep all asks out.
@@ -50,7 +50,7 @@ export class StoreGate {
   readonly #core: StoringThread
   readonly #queue: StoreClient['queue']
   readonly #window: StoreWindow
-  readonly #congestion = new Congestion(DANGER_SHARE)
+  readonly #congestion: Congestion
   readonly #waiting = new Set<Entrant>()
   /** The joins among `#waiting`. */
   readonly #joins = new Set<Entrant>()
@@ -67,21 +67,13 @@ export class StoreGate {
 
   constructor(core: StoringThread, { queue }: StoreClient) {
     this.#core = core
+    this.#congestion = new Congestion(core)
     this.#queue = queue
     this.#window = queue.observer = new StoreWindow(core.platform, queue, () => this.#activate())
   }
 
   get isShedding(): boolean {
     return this.#window.isContended && !this.#window.isSilent
-  }
-  has(entrant: Entrant): boolean {
-    return this.#waiting.has(entrant)
-  }
-  /** True if an ask that arrives now would wait too long. */
-  isFullFor(waiter: Waiter): boolean {
-    return (
-      this.isShedding && this.#congestion.refusesArriving(waiter, this.#core.platform.now(), this.#size, this.#passed)
-    )
   }
   /** Returns true if the entrant gets a pass at once. Otherwise it waits for its `leave`. */
   enter(entrant: Entrant): boolean {
@@ -121,7 +113,7 @@ export class StoreGate {
     const { size } = this.#queue
     if (this.#waiting.size > 0) this.#neededAt = now
     if (this.#waiting.size > 0 && size === 0) window.limit *= IDLE_GROWTH
-    window.isContended = this.#congestion.shedding.isOn(now)
+    window.isContended = this.#congestion.isOn(now)
     const rate = window.limit / window.targetMs
     // Work of several trips needs room for all of them, as it suffers the store's delay at each.
     const room = window.limit - (size === 0 ? 0 : size + this.#latestTrips - 1)

@@ -1,11 +1,10 @@
 // Lets the shard of a persistent group shed load: it refuses asks before it spawns their actors, and gives up idle keys.
 import type { AnyBehavior, Context } from '@troupe/actors'
-import { FLUSH, keyGate, persistentName, shedIfOverloaded } from '@troupe/actors/hosting'
+import { keyGate, persistentName } from '@troupe/actors/hosting'
 import type { GroupSettings } from '../group.ts'
 import type { KeyedActor } from './keyed-actor.ts'
 
 type ShardContext = Context<{ readonly live: ReadonlyMap<string, KeyedActor> }, never>
-type Route<Ctx> = (ctx: Ctx, key: string, method: string, ...args: unknown[]) => unknown
 
 /** Keys leave early only if they would leave some time, and have their state in the store. */
 export function offerForEviction(
@@ -19,17 +18,4 @@ export function offerForEviction(
 /** For a key without an actor: returns true if the turn's message must wait for room, or is refused. */
 export function lacksRoom(ctx: ShardContext, { group, isSingleton }: GroupSettings, key: string): boolean {
   return !isSingleton && keyGate(ctx, group).parks(ctx, key)
-}
-
-/** Wraps a shard's `route` handler. Other groups get the handler itself, so that they pay nothing. */
-export function withShedding<Ctx extends ShardContext>(
-  inner: AnyBehavior,
-  { group }: GroupSettings,
-  route: Route<Ctx>,
-): Route<Ctx> {
-  if (persistentName(inner) === undefined) return route
-  return (ctx, key, method, ...args) =>
-    method !== FLUSH && shedIfOverloaded(ctx, group, key, ctx.state.live.get(key)?.child)
-      ? undefined
-      : route(ctx, key, method, ...args)
 }

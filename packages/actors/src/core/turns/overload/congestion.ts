@@ -1,181 +1,127 @@
-// Decides which asks are too many for one queue: a mailbox, a thread, the store's gate, or a lock. As in CoDel, the
-// time that an ask has waited counts, not the queue's length. Each limit is a share of the ask's own timeout.
+// The rule by which every queue refuses asks. docs/internals/overload.md has the reasons.
+//
+// In a queue that is too long, each ask gets its turn just before its deadline, so all replies come too late. To end
+// that, the queue refuses the asks at its head that have less than a margin of their time left. The ask behind them
+// then has enough.
 //
 // Invariants:
-// - Shedding starts only if an ask has waited for much of its time, the queue keeps growing, and it holds more than can
-//   be served in that time. So a burst that fits, or the backlog after a stall, is served whole.
-// - Shedding then keeps the wait far below the timeout. At the deadline's edge, all work would be for nobody.
-// - Asks with much more time than those that were in danger are spared.
-// - It sets no timer and draws no random number.
+// - Nothing is refused until an ask has expired in this queue. That starts an episode. It ends with the first ask that
+//   has arrived after the latest expiry or refusal.
+// - The margin covers less than a tenth of the asks that wait or were served, plus one ask for each wasted turn. So
+//   little is lost even if the queue could have served them all, as at the end of a slow spell.
+// - An ask with more time left than the expired ones ever had is not refused.
+// - It forecasts nothing, sets no timer and draws no random number.
 
 /** An ask in a queue. One with a `sender` comes from an actor, so it continues work that has begun. */
 export interface Waiter {
   readonly startedAt: number
   readonly until: number
   readonly sender: unknown
+  /** Becomes true when the ask has its reply or has failed. It is also read after the ask has left the queue. */
+  readonly settled: boolean
 }
 
-/** An ask that has waited for less than this share of its time is not looked at. */
+/** Returns a waiter with times of its own, which is settled when `outcome` is. */
+export function waiterFor(outcome: Pick<Waiter, 'settled'>, startedAt: number, until: number, sender: unknown): Waiter {
+  return {
+    startedAt,
+    until,
+    sender,
+    get settled() {
+      return outcome.settled
+    },
+  }
+}
+
+/** An ask that has waited for less than this share of its timeout is never refused, so a queue need not look at it. */
 export const LONG_WAIT_SHARE = 0.25
-/** While shedding: the expected wait beyond which an arriving ask is refused, and the actual one for a queued ask. */
-const EXPECTED_WAIT_SHARE = 0.2
-const ACTUAL_WAIT_SHARE = 0.3
-/** Work that has begun is shed only once it has waited for so much more of its time, despite the refusals of new work. */
-const BEGUN_MARGIN = 0.15
-/** It may then still wait so much longer, so it pushes new work out. */
-const BEGUN_FACTOR = 1.75
-/** Timeouts within this factor count as the same, as asks lose some of their time on the way. */
-const SIMILAR_TIMEOUT = 1.5
-/** Shedding ends this long after the last refusal. */
-export const CALM_MS = 2_000
-/** The limits double within this time after a refusal, so that chance and retries do not prolong the shedding. */
-const EASE_MS = 400
-export const ROUND_MS = 100
-const KEPT_ROUNDS = 32
-const MIN_GROWING_ROUNDS = 2
-/** After so many rounds, a wait of this share counts like growth. */
-const MIN_EDGE_ROUNDS = 8
-const EDGE_SHARE = 0.9
-/** Asks that have arrived within this time are one burst. Their pace says little about the asks behind them. */
-const BURST_MS = 20
+/** The share of the waiting and served asks that the margin may cover. */
+const MARGIN_SHARE = 1 / 12
+/** The margin of an ask from an actor, relative to that of other asks. So new work is refused first. */
+const BEGUN_MARGIN = 0.75
+/** Refusals may be this much faster than arrivals. A burst that is served quickly then loses few asks. */
+const REFUSAL_PACE = 2
 
-const timeoutOf = ({ startedAt, until }: Waiter): number => until - startedAt
+/** The time from the first expiry in a queue until it has caught up. */
+class Episode {
+  /** The time of the latest expiry or refusal. */
+  droppedAt = 0
+  /** The longest timeout that has expired. */
+  timeoutMs = 0
+  peakSize = 1
+  /** By how many asks the margin has grown, through served asks and wasted turns. */
+  growth = 0
+  /** How many asks may be refused now. `creditedAt` is when that was last raised. */
+  credit = 0
+  creditedAt: number
+  served: number | undefined = undefined
+  /** An ask that was let pass, and how many have been served since. If it expires, they all count as wasted. */
+  probe: Waiter | undefined = undefined
+  sinceProbe = 0
 
-/** One period of shedding. */
-class Shedding {
-  readonly #begunDangerShare: number
-  /** The longest timeout that the queue has endangered. */
-  #timeoutMs = 0
-  #endsAt = -Infinity
-  #begunEndsAt = -Infinity
-  /** Only arrivals set it. Refusals at the head come in waves, so a pause between them proves nothing. */
-  #ease = 1
+  constructor(now: number) {
+    this.creditedAt = now
+  }
+}
 
-  constructor(dangerShare: number) {
-    this.#begunDangerShare = dangerShare + BEGUN_MARGIN
+export class Congestion {
+  readonly #thread: { readonly limits: { readonly shedding?: boolean } }
+  #episode: Episode | undefined = undefined
+
+  constructor(thread: { readonly limits: { readonly shedding?: boolean } }) {
+    this.#thread = thread
   }
 
+  /** True if asks that have seen an expiry or a refusal in this queue may still be waiting in it. */
   isOn(now: number): boolean {
-    return now < this.#endsAt
+    return this.#episode !== undefined && now < this.#episode.droppedAt + this.#episode.timeoutMs
   }
-  start(endangered: Waiter, now: number): void {
-    this.#timeoutMs = Math.max(timeoutOf(endangered), this.isOn(now) ? this.#timeoutMs : 0)
-    this.#endsAt = now + CALM_MS
+
+  /** Records an ask that has expired while it waited. `refusesQueued` does that for the one at the head. */
+  noteExpiry({ startedAt, until }: Waiter, now: number): void {
+    if (this.#thread.limits.shedding === false) return
+    if (this.#episode === undefined || startedAt > this.#episode.droppedAt) this.#episode = new Episode(now)
+    this.#episode.droppedAt = now
+    this.#episode.timeoutMs = Math.max(this.#episode.timeoutMs, until - startedAt)
   }
-  refusesQueued(waiter: Waiter, now: number): boolean {
-    return this.#refuses(waiter, now, now - waiter.startedAt, ACTUAL_WAIT_SHARE)
-  }
-  refusesArriving(waiter: Waiter, now: number, expectedMs: number): boolean {
-    this.#ease = 1 + Math.min(1, (now - (this.#endsAt - CALM_MS)) / EASE_MS)
-    return this.#refuses(waiter, now, expectedMs, EXPECTED_WAIT_SHARE)
-  }
-  #refuses(waiter: Waiter, now: number, waitMs: number, share: number): boolean {
-    const timeoutMs = timeoutOf(waiter)
-    if (!this.isOn(now) || timeoutMs > this.#timeoutMs * SIMILAR_TIMEOUT) return false
-    const hasBegun = waiter.sender !== undefined
-    if (waitMs <= timeoutMs * share * Math.max(this.#ease, hasBegun ? BEGUN_FACTOR : 1)) return false
-    if (hasBegun && now >= this.#begunEndsAt && now - waiter.startedAt < this.#begunDangerShare * timeoutMs)
+
+  /**
+   * Decides on the ask at the head of the queue. The result is also true for one that has expired. `size` is the number
+   * of entries behind it, and `served` is a running total of 32 bits.
+   */
+  refusesQueued(waiter: Waiter, now: number, size: number, served: number): boolean {
+    const [leftMs, timeoutMs] = [waiter.until - now, waiter.until - waiter.startedAt]
+    if (leftMs <= 0) this.noteExpiry(waiter, now)
+    const episode = this.#episode
+    if (episode === undefined || leftMs > (1 - LONG_WAIT_SHARE) * timeoutMs) return false
+    if (waiter.startedAt > episode.droppedAt) {
+      this.#episode = undefined
       return false
-    if (hasBegun) this.#begunEndsAt = now + CALM_MS
-    // A trickle of impatient asks must not keep the limits on for all others.
-    if (timeoutMs * SIMILAR_TIMEOUT >= this.#timeoutMs) this.#endsAt = now + CALM_MS
+    }
+    update(episode, now, size, served)
+    if (leftMs <= 0) return size > 0
+    const share = (MARGIN_SHARE + episode.growth / episode.peakSize) * (waiter.sender === undefined ? 1 : BEGUN_MARGIN)
+    if (size === 0 || episode.credit < 1 || leftMs >= Math.min(1, share) * Math.min(timeoutMs, episode.timeoutMs)) {
+      if (waiter.until < (episode.probe?.until ?? Infinity)) [episode.probe, episode.sinceProbe] = [waiter, 0]
+      return false
+    }
+    episode.credit--
+    episode.droppedAt = now
     return true
   }
 }
 
-interface Round {
-  readonly ms: number
-  readonly served: number
-  /** How many more have arrived than were served. */
-  readonly growth: number
-}
-
-/** In all methods, `size` is the number of other entries in the queue, and `served` a running total of 32 bits. */
-export class Congestion {
-  readonly shedding: Shedding
-  readonly #dangerShare: number
-  #rounds: Round[] = []
-  #start: { readonly at: number; readonly size: number; readonly served: number } | undefined = undefined
-  /** When the first ask of these rounds has arrived. */
-  #firstArrival = Infinity
-  #reviewedArrival = 0
-  #hasNewRound = false
-  #dropped = 0
-  #msPerEntry = 0
-  #isGrowing = false
-
-  /** An ask is in danger when it has waited for `dangerShare` of its time. The rest is for what follows the queue. */
-  constructor(dangerShare: number) {
-    this.shedding = new Shedding(dangerShare)
-    this.#dangerShare = dangerShare
-  }
-
-  /** Judges the ask at the head of the queue, which may have expired. */
-  refusesQueued(waiter: Waiter, now: number, size: number, served: number): boolean {
-    const [waitedMs, timeoutMs] = [now - waiter.startedAt, timeoutOf(waiter)]
-    if (waitedMs < LONG_WAIT_SHARE * timeoutMs) return false
-    const hasBeenShort = this.#start !== undefined && waiter.startedAt > this.#start.at + ROUND_MS
-    if (hasBeenShort && !this.shedding.isOn(now)) this.#forget()
-    this.#measure(now, size, served)
-    this.#firstArrival = Math.min(this.#firstArrival, waiter.startedAt)
-    if (this.#hasNewRound) this.#review(waiter, now, size)
-    // Nobody gains from a refusal if those behind it are a short queue, and need less time than it has left.
-    const isInTheWay =
-      size > 0 && size * this.#msPerEntry > Math.min(waiter.until - now, EXPECTED_WAIT_SHARE * timeoutMs)
-    const isRefused = isInTheWay && this.shedding.refusesQueued(waiter, now)
-    if (isRefused || waitedMs >= timeoutMs) this.#dropped++
-    return isRefused
-  }
-
-  refusesArriving(waiter: Waiter, now: number, size: number, served: number): boolean {
-    if (!this.shedding.isOn(now)) return false
-    // Idle time says nothing about the pace.
-    if (size === 0) this.#startRound(now, size, served)
-    else this.#measure(now, size, served)
-    return this.shedding.refusesArriving(waiter, now, size * this.#msPerEntry)
-  }
-
-  /** Once a round, so that the pace is that of the asks which are at the head now. */
-  #review(waiter: Waiter, now: number, size: number): void {
-    const timeoutMs = timeoutOf(waiter)
-    const isOneBurst = this.#reviewedArrival - this.#firstArrival < BURST_MS
-    const dangerMs = Math.max(this.#dangerShare * timeoutMs, isOneBurst ? timeoutMs - ROUND_MS - this.#msPerEntry : 0)
-    const { ms, served } = this.#rounds.at(-1)!
-    const isTooLong = size * Math.min(this.#msPerEntry, ms / served) > timeoutMs
-    // A queue whose asks expire on their way to its head has stopped growing.
-    const isAtEdge =
-      !isOneBurst && this.#rounds.length > MIN_EDGE_ROUNDS && now - waiter.startedAt >= EDGE_SHARE * timeoutMs
-    if ((this.#isGrowing || isAtEdge) && isTooLong && now - waiter.startedAt >= dangerMs)
-      this.shedding.start(waiter, now)
-    this.#reviewedArrival = waiter.startedAt
-    this.#hasNewRound = false
-  }
-  #forget(): void {
-    this.#rounds = []
-    this.#firstArrival = Infinity
-    this.#start = undefined
-    this.#isGrowing = this.#hasNewRound = false
-  }
-  #startRound(at: number, size: number, served: number): void {
-    this.#start = { at, size, served }
-    this.#dropped = 0
-  }
-  #measure(now: number, size: number, served: number): void {
-    const start = this.#start
-    if (start === undefined) return this.#startRound(now, size, served)
-    if (now - start.at < ROUND_MS || served === start.served) return
-    const latest = {
-      ms: now - start.at,
-      served: (served - start.served) | 0,
-      growth: size + this.#dropped - start.size,
-    }
-    this.#rounds = [...this.#rounds.slice(1 - KEPT_ROUNDS), latest]
-    this.#startRound(now, size, served)
-    this.#hasNewRound = true
-    // The longest round may hold a stall.
-    const usual = this.#rounds.toSorted((a, b) => b.ms - a.ms).slice(1)
-    const total = (field: keyof Round): number => usual.reduce((sum, round) => sum + round[field], 0)
-    this.#msPerEntry = total('ms') / Math.max(1, total('served'))
-    this.#isGrowing = total('growth') > 0 && usual.filter(({ growth }) => growth > 0).length >= MIN_GROWING_ROUNDS
-  }
+function update(episode: Episode, now: number, size: number, served: number): void {
+  const passed = (served - (episode.served ?? served)) | 0
+  episode.served = served
+  episode.growth += MARGIN_SHARE * passed
+  episode.sinceProbe += passed
+  const isWasted = episode.probe !== undefined && episode.probe.until <= now
+  if (isWasted) episode.growth += episode.sinceProbe
+  if (isWasted || episode.probe?.settled === true) episode.probe = undefined
+  episode.peakSize = Math.max(episode.peakSize, size)
+  // The asks in a full queue have arrived within one timeout.
+  const arrivals = (size * (now - episode.creditedAt)) / episode.timeoutMs
+  episode.credit = Math.min(episode.credit + REFUSAL_PACE * arrivals, MARGIN_SHARE * size + episode.growth)
+  episode.creditedAt = now
 }

@@ -9,12 +9,12 @@ import { inMessage } from '../../actors/display-names.ts'
 import { JOIN } from '../../behaviors/built-in.ts'
 import type { Protocol } from '../../behaviors/protocol.ts'
 import { isEssential, traitsOf } from '../../behaviors/traits.ts'
-import { MailboxFull, TroupeError } from '../../errors.ts'
-import { ASKED, METHOD_SHIFT } from '../../frames/message.ts'
+import { hasCause, MailboxFull, TroupeError } from '../../errors.ts'
+import { METHOD_SHIFT } from '../../frames/message.ts'
 import type { Cell } from '../cell.ts'
 import type { TurnThread } from '../thread.ts'
 import type { Turn } from '../turn.ts'
-import { CALM_MS, Congestion, ROUND_MS, type Waiter } from './congestion.ts'
+import { Congestion, type Waiter, waiterFor } from './congestion.ts'
 
 /** What there was too little of: memory, or the time of one of the others. */
 export type Shortage = 'actor' | 'thread' | 'offload' | 'lock' | 'replicas' | 'store' | 'door' | 'memory'
@@ -23,8 +23,11 @@ export type Shortage = 'actor' | 'thread' | 'offload' | 'lock' | 'replicas' | 's
 export const OVERLOAD = 'overload'
 export const isOverload = (error: unknown): error is TroupeError =>
   error instanceof TroupeError && error.cause === OVERLOAD
+/** True for a refusal, and for an error in which code has wrapped one. */
+export const isCausedByOverload = (error: unknown): boolean => hasCause(error, isOverload)
 
-const DANGER_SHARE = 0.75
+/** How often the asks that wait for the thread are counted. That visits each actor that is ready. */
+const RECOUNT_MS = 100
 /** A caller that retries without a pause would otherwise never leave its thread to the actor. */
 const REFUSAL_DELAY_MS = 5
 /** How long a shortage is reported after the last refusal. */
@@ -33,7 +36,7 @@ const REPORTED_MS = 10_000
 export class Shedder {
   readonly refusals: Partial<Record<Shortage, number>> = {}
   readonly #core: TurnThread
-  readonly #threadCongestion = new Congestion(DANGER_SHARE)
+  readonly #threadCongestion: Congestion
   readonly #refused: [Pick<Asker, 'fail'>, TroupeError][] = []
   /** The asks to actors that wait for the thread, as last counted, less those taken since. */
   #readyAsks = 0
@@ -44,6 +47,7 @@ export class Shedder {
 
   constructor(core: TurnThread) {
     this.#core = core
+    this.#threadCongestion = new Congestion(core)
   }
 
   /** What was short, if a call has been refused in the last few seconds. */
@@ -70,34 +74,25 @@ export class Shedder {
     const { platform, scheduler } = this.#core
     if (traitsOf(cell.loaded!.protocol)?.internal === true) return false
     const now = platform.now()
+    // Quick refusals make the scheduler read the clock seldom, so it would not see that the next asks have waited long.
+    scheduler.expectLongTurn()
     const size = cell.mailbox?.count ?? 0
-    const congestion = size === 0 ? undefined : (cell.ensureExtra().congestion ??= new Congestion(DANGER_SHARE))
+    if (asker.until <= now && size > 0) cell.ensureExtra().congestion ??= new Congestion(this.#core)
     const isActorBehind =
-      congestion?.refusesQueued(waiterOf(cell, head, asker, argument), now, size, cell.turns) === true
+      cell.extra?.congestion?.refusesQueued(waiterOf(cell, head, asker, argument), now, size, cell.turns) === true
     const isThreadBehind = this.#threadCongestion.refusesQueued(asker, now, this.#takeReadyAsk(now), this.#served)
-    if (isActorBehind || isThreadBehind) scheduler.exactUntil = now + CALM_MS
     if (asker.until <= now || asker.settled) return false
     const shortage = isActorBehind ? 'actor' : 'thread'
     if ((isActorBehind || isThreadBehind) && this.#sheds(cell, head, asker, argument, shortage)) return true
     this.#served = (this.#served + 1) | 0
     return false
   }
-  /** Judges a message for a mailbox in which asks have waited long. Returns true if it is refused. */
-  shedsArriving(cell: Cell, head: number, asker: Asker, argument: unknown): boolean {
-    const [extra, size] = [cell.extra!, cell.mailbox!.count]
-    const congestion = extra.congestion!
-    const now = this.#core.platform.now()
-    if (size === 0 && !congestion.shedding.isOn(now)) extra.congestion = undefined
-    if ((head & ASKED) === 0 || !congestion.shedding.isOn(now)) return false
-    if (!congestion.refusesArriving(waiterOf(cell, head, asker, argument), now, size, cell.turns)) return false
-    return this.#sheds(cell, head, asker, argument, 'actor')
-  }
 
   /** Returns how many other asks wait for the thread. They are spread over many mailboxes, so this counts seldom. */
   #takeReadyAsk(now: number): number {
     const { scheduler } = this.#core
     if (scheduler.ready === 0) return (this.#readyAsks = 0)
-    if (now - this.#countedAt < ROUND_MS) return (this.#readyAsks = Math.max(1, this.#readyAsks - 1))
+    if (now - this.#countedAt < RECOUNT_MS) return (this.#readyAsks = Math.max(1, this.#readyAsks - 1))
     this.#countedAt = now
     this.#readyAsks = 0
     for (const { mailbox } of scheduler.waiting()) this.#readyAsks += mailbox?.asks ?? 0
@@ -129,7 +124,7 @@ function laterJoin(cell: Cell, head: number, argument: unknown): RoutedCall | un
 /** A later join is work that has begun, even if no actor has sent it. */
 function waiterOf(cell: Cell, head: number, asker: Asker, argument: unknown): Waiter {
   if (laterJoin(cell, head, argument) === undefined) return asker
-  return { startedAt: asker.startedAt, until: asker.until, sender: JOIN }
+  return waiterFor(asker, asker.startedAt, asker.until, JOIN)
 }
 
 const idOf = ({ extra, address }: Cell): string => extra?.as?.id ?? address.id
