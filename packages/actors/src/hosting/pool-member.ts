@@ -6,12 +6,12 @@
 import type { AnyBehavior } from '../api/behavior.ts'
 import { copySchemas } from '../api/takes.ts'
 import { ActorRef } from '../core/actors/ref.ts'
+import type { BalanceThread } from '../core/balance/thread.ts'
 import type { BehaviorValue, Handler } from '../core/behaviors/definition.ts'
 import { mayEnd } from '../core/behaviors/dispatcher.ts'
 import { METHOD_SHIFT, ONE_ARGUMENT } from '../core/frames/message.ts'
 import { FIRST_REMOTE_THREAD } from '../core/platform.ts'
 import { WORKER_SUPERVISION } from '../core/supervision/strategy.ts'
-import type { Core } from '../core/thread/core.ts'
 import type { Cell } from '../core/turns/cell.ts'
 import { isPromise } from '../core/turns/turns.ts'
 import { declareTraits } from './declare-traits.ts'
@@ -99,7 +99,7 @@ function report(cell: Cell, backlog: number, sentBefore?: number): void {
 /** Makes the router check the member before it sends more, so that a caller's next call does not end with the member. */
 function warnRouter(cell: Cell, cause: 'fault' | 'stop'): void {
   const { parent, address, loaded } = cell
-  const core = cell.core as Core
+  const core = cell.core as BalanceThread
   const goesOn = cause === 'fault' && loaded!.supervision === WORKER_SUPERVISION
   if (goesOn || core.phase.isStopping || !isRouterInProcess(cell)) return
   // A tell would be too late: the reply may overtake it, and a member with a checkpoint drops its tells at a fault.
