@@ -66,6 +66,16 @@ test.for([
   expect(visits).toBeGreaterThan(keys / 20)
 })
 
+test.for([90, 100])(
+  'keys of %d kB, which fill only a part of their pages, are refused in time',
+  { timeout: TIMEOUT_MS },
+  async kb => {
+    const command = [process.execPath, '--max-old-space-size=256']
+    const { failures } = await flood('tells in memory', { keys: 3_000, kb, threads: 1, command })
+    expect(Object.keys(failures)).toEqual(['full'])
+  },
+)
+
 /** Shows one process the files of a cgroup, in a mount namespace of its own. Node.js reads them; no kernel enforces them. */
 function inContainer(mb: number, cores: number): string[] {
   const script = `cd /sys/fs; mount -t tmpfs none cgroup; echo 0::/ > cgroup/self; mount --bind cgroup/self /proc/$$/cgroup

@@ -3,6 +3,7 @@
 // Invariants:
 // - A healthy system has no problems, also under even load.
 // - Each problem names a subject that a view shows and an action takes.
+import { HEAP_MARKS } from '../core/heap-marks.ts'
 import { withoutWrappers } from '../persistent/renamed-groups.ts'
 import type { UnlistedRuns } from '../workflow/reports.ts'
 import { duration, percent } from './format.ts'
@@ -33,7 +34,6 @@ const HOT_KEY = { callsPerSecond: 50, share: 0.5, actors: 5 }
 /** A mailbox is full from this share of its capacity on. It is also reported if it holds so many seconds of work. */
 const FULL_MAILBOX = { share: 0.8, minMessages: 100, backlogSeconds: 10 }
 const LONG_TURN_MS = 5_000
-const FULL_HEAP = 0.85
 const SHORTAGES = {
   actor: {
     cause: 'an actor cannot keep up',
@@ -148,7 +148,8 @@ function* ofNode({ node, self, state, why, threads, links }: NodeRow, view: Node
         `${name} has been blocked for ${duration(blocked.ms)}, ${describeBlock(blocked)}`,
         subject(thread),
       )
-    if (heap > FULL_HEAP) yield warning('full-heap', `${name} uses ${percent(heap)} of its heap`, subject(thread))
+    if (heap > HEAP_MARKS.warning)
+      yield warning('full-heap', `${name} uses ${percent(heap)} of its heap`, subject(thread))
     if (shortage !== undefined) {
       const { cause, advice } = SHORTAGES[shortage]
       yield error('overload', `${name} refuses calls, as ${cause}`, subject(thread), advice)

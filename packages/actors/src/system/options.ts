@@ -13,9 +13,9 @@ import { socketsOf } from '../runtime/net/socket-path.ts'
 import type { ResourceLimits } from '../runtime/threads/workers.ts'
 import type { OffloadSettings } from '../runtime/offload/offloading.ts'
 import { checkOffloadOptions, type OffloadOptions } from './offload-options.ts'
-import { nodeFlag } from '../runtime/modules/node-flags.ts'
-import { containerMemory, heapThatFits, threadsThatFit } from './container.ts'
-import { heapUse } from '../runtime/threads/heap.ts'
+import { heapLimit } from '../runtime/threads/heap.ts'
+import { memoryLimitMb, MIB } from '../runtime/threads/heap-limit.ts'
+import { limitsThatFit, threadsThatFit } from './thread-sizing.ts'
 import type { WatchLimits } from '../runtime/watchdog/watch.ts'
 import { postgres, sqlite, STORE_FILE, type StoreDescription } from '../store/description.ts'
 import { type AutoNodeOptions, autoNodeSettings } from './auto-options.ts'
@@ -158,7 +158,7 @@ export interface SystemOptions<Node extends 'auto' | AutoNodeOptions | NodeOptio
   /**
    * How many threads host actors, beside the calling thread; 0 to 1,023. With 0, all actors run on the calling thread.
    * @default one less than the machine has cores, but at least 1; with `balance: 'on'`, one for each core; with
-   * `hosts: false`, none; in a container, at most one for each 512 MiB
+   * `hosts: false`, none; at most one for each 512 MiB of memory
    */
   threads?: number
   /**
@@ -195,7 +195,7 @@ export interface SystemOptions<Node extends 'auto' | AutoNodeOptions | NodeOptio
   store?: StoreDescription | undefined
   /**
    * Memory limits for each host thread, as `new Worker` of Node.js takes them. Buffers do not count.
-   * @default those of Node.js; in a container, the heaps share 60 % of its memory
+   * @default the heaps share 60 % of the memory of the container or machine, and none is larger than Node.js makes it
    */
   resourceLimits?: ResourceLimits
   /** The pool of threads for `run`. @default up to one thread for each core, started on demand */
@@ -246,8 +246,8 @@ export function checkSystemOptions(options: SystemOptions): SystemSettings {
   checkOptionKeys('createSystem', options, OPTIONS)
   const balance = balanceSettings('createSystem', options.balance)
   const node = options.node && autoNodeSettings(options.node, options.store, Date.now(), socketsOf)
-  const memory = containerMemory()
-  const { threads = node?.hosts === false ? 0 : defaultThreads(balance?.eager === true, memory) } = options
+  const memoryMb = memoryLimitMb()
+  const { threads = node?.hosts === false ? 0 : defaultThreads(balance?.eager === true, memoryMb) } = options
   warnOfOptions('createSystem: resourceLimits', options.resourceLimits, {
     maxOldGenerationSizeMb: 'number',
     maxYoungGenerationSizeMb: 'number',
@@ -256,12 +256,9 @@ export function checkSystemOptions(options: SystemOptions): SystemSettings {
   })
   const isCount = Number.isInteger(threads) && threads >= 0 && threads <= 1_023
   checkOption('createSystem', 'threads', threads, isCount, 'a whole number from 0 to 1023')
-  const isHeapSet = (options.resourceLimits?.maxOldGenerationSizeMb ?? nodeFlag('max-old-space-size')) !== undefined
-  const heapMb = isHeapSet ? undefined : heapThatFits(memory, threads, heapUse().limit)
-  const resourceLimits =
-    heapMb === undefined ? options.resourceLimits : { ...options.resourceLimits, maxOldGenerationSizeMb: heapMb }
-  const workerHeapBytes = (resourceLimits?.maxOldGenerationSizeMb || Infinity) * 2 ** 20
-  const limits = checkLimits('createSystem', options, Math.min(heapUse().limit, workerHeapBytes))
+  const resourceLimits = limitsThatFit(options.resourceLimits, threads, memoryMb, heapLimit)
+  const workerHeapMb = (!heapLimit.isSetByFlag && resourceLimits.maxOldGenerationSizeMb) || Infinity
+  const limits = checkLimits('createSystem', options, MIB * Math.min(heapLimit.oldMb, workerHeapMb))
   const rules = checkThreadOptions('createSystem', options)
   const { endWhileInspected = false } = options
   checkFlag('createSystem', 'endWhileInspected', endWhileInspected)
@@ -285,8 +282,8 @@ export function checkSystemOptions(options: SystemOptions): SystemSettings {
  * down actors that exchange many messages. Eager balancing keeps such actors together, so with it each core gets a host
  * thread.
  */
-function defaultThreads(isEager: boolean, memory: number): number {
-  return Math.min(threadsThatFit(memory), Math.max(1, availableParallelism() - (isEager ? 0 : 1)))
+function defaultThreads(isEager: boolean, memoryMb: number): number {
+  return Math.min(threadsThatFit(memoryMb), Math.max(1, availableParallelism() - (isEager ? 0 : 1)))
 }
 
 function checkDataDir({ dataDir }: SystemOptions): string | undefined {

@@ -1,10 +1,10 @@
 // Under a full heap, keys come and go all the time, and lose no message or reminder.
-import { remind } from '@troupe/actors/persistent'
+import { remind, transaction } from '@troupe/actors/persistent'
 import { simulate } from '@troupe/actors/testing'
 import { sharded } from '@troupe/ring'
-import { expect, test } from 'vitest'
+import { describe, expect, test } from 'vitest'
 import { KeyMemory, receiver } from '../../../actors/test/fixtures/store-access.ts'
-import { type Ctx, type Group, open, outcome, run, script } from './script.ts'
+import { type Ctx, type Group, open, outcome, run, script, type World } from './script.ts'
 
 const KEYS = Array.from({ length: 60 }, (_, n) => `${n}`)
 /** Reports a collection, which a simulation does not have, and returns the number of evictions. */
@@ -77,6 +77,45 @@ test('in a full heap, a flood wakes a few keys at a time, and asks pass it', () 
       await sim.sleep(10_000)
       expect([done, faults]).toEqual([MANY.length, []])
       expect(peak).toBeLessThan(20)
+    },
+    {},
+    1,
+  )
+})
+
+describe.each([0.75, 0.82, 0.88])('in a heap that is %d full, work goes ahead that needs many keys at once', heap => {
+  const b = script({
+    collect,
+    descend: async (ctx, depth: number) =>
+      depth === 0 ? 0 : 1 + (await (ctx.group(b) as Group).at(`${depth}`).ask.descend(depth - 1)),
+  })
+  const inHeap = (body: (world: World) => Promise<unknown>): Promise<void> =>
+    run(b, world => world.a.ask.collect(heap).then(() => body(world)), {}, 1)
+
+  test('a transaction', () =>
+    inHeap(async ({ sim, group }) => {
+      const keys = KEYS.map(key => group.at(key))
+      const counts = await transaction(sim, keys, (...held) => Promise.all(held.map(one => one.ask.add!(1))))
+      expect(counts).toEqual(KEYS.map(() => 1))
+    }))
+  test('nested asks', () => inHeap(async ({ a }) => expect(await a.ask.descend(40)).toBe(40)))
+})
+
+test.each([
+  [0.82, MANY.length],
+  [0.88, 9], // half of the spare places, and that of the key which has left,
+])('in a heap that is %d full, %d keys can be at work at once', (heap, count) => {
+  let working = 0
+  let world: World
+  return run(
+    script({ collect, work: () => (working++, world.sim.sleep(4_000)) }),
+    async opened => {
+      const { sim, group, a } = (world = opened)
+      await a.ask.collect(heap)
+      for (const key of MANY) group.at(key).tell.work()
+      await sim.sleep(3_000)
+      expect(working).toBe(count)
+      await a.ask.collect(0.1).catch(() => {})
     },
     {},
     1,

@@ -18,6 +18,7 @@ import {
 } from './policy.ts'
 import { checkOptionKeys } from '../behaviors/definition.ts'
 import { type ActorId, ActorStopped, InvalidCall, describeValue, isLoss, MoveFailed, SystemClosed } from '../errors.ts'
+import { HEAP_MARKS } from '../heap-marks.ts'
 import { checkFlag, checkOption, checkPositive } from '../option-checks.ts'
 import { announce } from './eager.ts'
 import { sample, type Sample } from './sampling.ts'
@@ -57,8 +58,6 @@ const COOLDOWN_ROUNDS = 8
 
 /** The fraction of a balancing round for which the main thread waits for the threads' load samples. */
 const ANSWER_FRACTION = 0.25
-/** A thread whose heap is fuller than this fraction accepts no actors. */
-const MAX_HEAP_FRACTION = 0.85
 
 /** Validates the `balance` option of `createSystem`. Returns undefined if balancing is off. Throws InvalidCall. */
 export function balanceSettings(call: string, option: 'off' | 'on' | BalanceOptions = 'off'): Settings | undefined {
@@ -195,7 +194,7 @@ class Balancing {
     const { busy, turns, heap, actors } = sample
     const { platform } = this.#core
     // A thread that an upgrade has replaced is about to end.
-    const takes = thread !== platform.thread && platform.current(thread) === thread && heap <= MAX_HEAP_FRACTION
+    const takes = thread !== platform.thread && platform.current(thread) === thread && heap <= HEAP_MARKS.warning
     return { thread, busy, turns, heap, actors, takes }
   }
 

@@ -5,7 +5,8 @@
 // - The messages of one key keep their order: they return together, ahead of all that have come later.
 // - A refused ask has not run. A refused tell is a dead letter. A wake-up is dropped, as a later sweep repeats it.
 import type { Asker, From } from '../../core/actors/ask.ts'
-import { WAKE } from '../../core/behaviors/built-in.ts'
+import { routedCall } from '../../core/actors/call.ts'
+import { JOIN, WAKE } from '../../core/behaviors/built-in.ts'
 import type { Context } from '../../core/context/context.ts'
 import { type ActorId, MailboxFull, TroupeError } from '../../core/errors.ts'
 import { ASKED, METHOD_SHIFT, PARCEL } from '../../core/frames/message.ts'
@@ -19,8 +20,7 @@ import { KeyMemory } from './key-memory.ts'
 import type { WakeQueue } from './wake-queue.ts'
 
 /** What parking takes beyond the bytes of a message. */
-const TELL_BYTES = 256
-const ASK_BYTES = 512
+const MESSAGE_BYTES = 256
 /** `ready()` waits while parked messages take more than this share of their limit. */
 const CROWDED_SHARE = 1 / 16
 const REASONS = {
@@ -130,8 +130,14 @@ export class KeyGate implements RouterGate, ParkedMessages {
     this.#latest.set(key, message)
     this.count++
     memory.parkedBytes += sizeOf(message)
-    this.#queue.add(message, asker === undefined ? 'tells' : asker.chain === undefined ? 'asks' : 'begun')
+    this.#queue.add(message, asker === undefined ? 'tells' : this.#hasBegun(asker, message) ? 'begun' : 'asks')
     return true
+  }
+  /** True for the ask of a handler, and for a transaction that holds another actor already. */
+  #hasBegun({ chain }: Asker, { key, argument }: ParkedMessage): boolean {
+    if (chain !== undefined) return true
+    const { handler, args } = routedCall(Array.isArray(argument) ? argument : [])
+    return handler === JOIN && (args[0] as readonly string[])[0] !== `${this.#queue.group}/${key}`
   }
 
   release(key: string): void {
@@ -200,7 +206,7 @@ export class KeyGate implements RouterGate, ParkedMessages {
   }
 }
 
-const sizeOf = ({ head, bytes }: ParkedMessage): number => bytes + ((head & ASKED) === 0 ? TELL_BYTES : ASK_BYTES)
+const sizeOf = ({ bytes }: ParkedMessage): number => bytes + MESSAGE_BYTES
 
 function* newestFirst(latest: ParkedMessage | undefined): Generator<ParkedMessage> {
   for (let message = latest; message !== undefined; message = message.earlier) if (message.isParked) yield message

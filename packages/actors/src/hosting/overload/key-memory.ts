@@ -2,33 +2,23 @@
 //
 // Invariants:
 // - Garbage never makes a heap count as full: only a collection that has just been forced can.
-// - Forced collections take at most a fifth of the thread's time, and none happens in a heap that is evidently roomy.
+// - Forced collections take at most a tenth of the thread's time, and none happens in a heap that is evidently roomy.
 import type { HeapGauge } from '../../core/platform.ts'
 import type { GroupThread } from '../../core/groups/thread.ts'
-import { AwakeKeys } from './awake-keys.ts'
+import { HEAP_MARKS } from '../../core/heap-marks.ts'
+import { AwakeKeys, FEW_KEYS } from './awake-keys.ts'
 import { WakeQueue } from './wake-queue.ts'
 import { WriteBudget } from './write-budget.ts'
 
-/** Beyond this, V8 ends a thread whose collections free too little. */
-const FULL_HEAP = 0.8
-/** Up to this, what has been added since the latest collection is taken for garbage. */
-const UNCHECKED_HEAP = 0.9
-/** Parked messages get this share of the heap, unless they would fill it beyond MAX_HEAP. */
+/** Parked messages get this share of the heap, unless they would fill it beyond its ceiling. */
 const PARKED_SHARE = 0.3
-const MAX_HEAP = 0.95
-const MIN_PARKED_BYTES = 2 ** 20
 /** The keys of one group that wake at once may take this share of the heap. */
 const WAKING_SHARE = 0.1
 /** What a key is assumed to take if nothing is known of its group, and at least. */
 const UNKNOWN_KEY_BYTES = 4 * 2 ** 20
 const MIN_KEY_BYTES = 32 * 1_024
-const MIN_WAKING = 4
 /** The pause after a forced collection, as a multiple of its duration. */
-const PAUSE_FACTOR = 4
-const FULL_PAUSE_FACTOR = 20
-const MIN_FULL_PAUSE_MS = 1_000
-/** So few keys free too little to be worth waiting for. */
-const FEW_KEYS = 32
+const PAUSE_FACTOR = 9
 
 /** `tight`: there is no room now, but keys are leaving, or a collection may find some. */
 export type Pressure = 'none' | 'tight' | 'full'
@@ -64,30 +54,31 @@ export class KeyMemory {
   }
   get maxParkedBytes(): number {
     const { bytes } = this.core.platform.heapGauge!
-    return Math.max(MIN_PARKED_BYTES, Math.min(PARKED_SHARE * bytes, this.#parkingRoom))
+    return Math.max(FEW_KEYS * MIN_KEY_BYTES, Math.min(PARKED_SHARE * bytes, this.#parkingRoom))
   }
 
   onCollected(heap: number): void {
     this.awake.onCollected(heap)
-    if (heap <= FULL_HEAP) return
+    if (heap <= HEAP_MARKS.full) return
     if (this.#pressure === 'none') this.#pressure = 'tight'
     for (const queue of this.#queues.values()) queue.revokeCredit()
   }
 
   /**
-   * Returns the pressure, and how many keys of a group may wake at once if there is none. Each is assumed to be so large
-   * that the group's `awake` keys alone account for all that the heap holds.
+   * Returns the pressure, the share of the heap in use, and how many keys of a group may wake at once. Each is assumed to
+   * be so large that the group's `awake` keys alone account for all that the heap holds.
    */
-  measure(awake: number): { readonly pressure: Pressure; readonly window: number } {
+  measure(awake: number): { readonly pressure: Pressure; readonly heap: number; readonly window: number } {
     const gauge = this.core.platform.heapGauge!
     const { old, young } = gauge.use()
-    if (old <= FULL_HEAP) this.#pressure = 'none'
-    else if (old > UNCHECKED_HEAP && this.#pressure === 'none') this.#pressure = 'tight'
+    if (old <= HEAP_MARKS.full) this.#pressure = 'none'
+    // Below the ceiling, what has been added since the latest collection is taken for garbage.
+    else if (old > HEAP_MARKS.ceiling && this.#pressure === 'none') this.#pressure = 'tight'
     if (this.#pressure === 'none') this.#parkingRoom = Infinity
     else if (this.core.platform.now() >= this.#nextCollectionAt) this.#collect(gauge)
-    const blind = ((UNCHECKED_HEAP - old) * gauge.bytes) / UNKNOWN_KEY_BYTES
+    const blind = ((HEAP_MARKS.ceiling - old) * gauge.bytes) / UNKNOWN_KEY_BYTES
     const informed = WAKING_SHARE * Math.min(awake / (old + young), gauge.bytes / MIN_KEY_BYTES)
-    return { pressure: this.#pressure, window: Math.floor(Math.max(MIN_WAKING, blind, informed)) }
+    return { pressure: this.#pressure, heap: old, window: Math.floor(Math.max(FEW_KEYS / 2, blind, informed)) }
   }
 
   #collect(gauge: HeapGauge): void {
@@ -96,10 +87,9 @@ export class KeyMemory {
     gauge.collect()
     const ms = platform.now() - startedAt
     const { old, young } = gauge.use()
-    if (old + young <= FULL_HEAP) this.#pressure = 'none'
+    if (old + young <= HEAP_MARKS.full) this.#pressure = 'none'
     else this.#pressure = this.awake.size > FEW_KEYS && this.awake.evictIdle() ? 'tight' : 'full'
-    const pause = this.#pressure === 'full' ? Math.max(MIN_FULL_PAUSE_MS, FULL_PAUSE_FACTOR * ms) : PAUSE_FACTOR * ms
-    this.#nextCollectionAt = startedAt + ms + pause
-    this.#parkingRoom = this.parkedBytes + (MAX_HEAP - old - young) * gauge.bytes
+    this.#nextCollectionAt = startedAt + ms + PAUSE_FACTOR * ms
+    this.#parkingRoom = this.parkedBytes + (HEAP_MARKS.ceiling - old - young) * gauge.bytes
   }
 }

@@ -2,28 +2,31 @@
 // messages stay parked at their routers (key-gate.ts), which takes a fraction of the memory of an actor.
 //
 // Invariants:
-// - The asks of handlers go first, as their callers hold memory meanwhile. Other asks and tells take turns.
+// - Work that has begun goes first, as it holds memory meanwhile. Other asks and tells take turns.
 // - In a full heap, keys that can leave again still wake a few at a time. All other new keys are refused.
-// - While the heap has room, asks are refused only by the rule of all queues. So they outwait a store that is down.
+// - Keys that stay because they have work do not keep others out, as that work may be waiting for those.
+// - An ask that waits is refused only by the rule of all queues. So it outwaits a store that is down.
 // - Without a heap to measure, as in a simulation, nothing waits.
 import type { Asker } from '../../core/actors/ask.ts'
+import { HEAP_MARKS } from '../../core/heap-marks.ts'
 import { Congestion } from '../../core/turns/overload/congestion.ts'
 import { RingQueue } from '../../core/turns/ring-queue.ts'
+import { FEW_KEYS } from './awake-keys.ts'
 import type { KeyGate, ParkedMessage } from './key-gate.ts'
 import type { KeyMemory, Pressure } from './key-memory.ts'
 
-/** How many keys may be awake beyond the fewest since memory became short. Half are reserved for the asks of handlers. */
-const SPARE_KEYS = 16
-/** While memory is short, an ask waits for this share of its time, so that no key wakes for a caller about to leave. */
-const WAITING_SHARE = 0.75
 const POLL_MS = 20
-const INITIAL_CAPACITY = 16
 
+/** How many keys may wake: in all, and for work that has not begun. */
+interface Room {
+  readonly total: number
+  readonly forNew: number
+}
 type Line = 'begun' | 'asks' | 'tells'
 const emptyLines = (): Record<Line, RingQueue<ParkedMessage>> => ({
-  begun: new RingQueue(INITIAL_CAPACITY),
-  asks: new RingQueue(INITIAL_CAPACITY),
-  tells: new RingQueue(INITIAL_CAPACITY),
+  begun: new RingQueue(1),
+  asks: new RingQueue(1),
+  tells: new RingQueue(1),
 })
 
 export class WakeQueue {
@@ -46,7 +49,6 @@ export class WakeQueue {
   #prefersTells = false
   /** The routers that have been let wake a key. Until it has started, it takes no memory that could be measured. */
   readonly #spawning = new Set<KeyGate>()
-  #seenEvictions = 0
   #isScheduled = false
   #cancelPoll: (() => void) | undefined = undefined
 
@@ -95,17 +97,17 @@ export class WakeQueue {
     this.#shed('asks')
     for (const gate of this.#spawning) if (!gate.isSpawning) this.#spawning.delete(gate)
     if (this.#spawning.size > 0) return this.#retry(memory.core.scheduler.ready > 0)
-    const { pressure, window } = memory.measure(this.awake - this.#loading.size)
+    const { pressure, heap, window } = memory.measure(this.awake - this.#loading.size)
     this.pressure = pressure
     if (pressure === 'full' && (!this.isEvictable || memory.core.phase.isStopping)) this.#refuseAll()
-    const room = pressure === 'none' ? this.#room(window) : this.#spareRoom()
+    const room = pressure === 'none' ? this.#room(window) : this.#spareRoom(heap)
     const released = this.#release(room)
     if (this.#hasParked) {
       if (pressure === 'full') memory.core.shedder.count('memory', 0)
       return this.#retry(released > 0)
     }
     if (released > 0) this.#lines = emptyLines() // frees the buffers of a flood
-    this.#credit = pressure === 'none' ? Math.max(0, room - released) : 0
+    this.#credit = pressure === 'none' ? Math.max(0, room.forNew - released) : 0
     this.#renewsAt = this.#credit >> 1
   }
   get #hasParked(): boolean {
@@ -116,26 +118,31 @@ export class WakeQueue {
     if (isUrgent) this.#schedule()
     else this.#cancelPoll = this.memory.core.later(POLL_MS, () => this.#schedule())
   }
-  /** A key wakes faster than it leaves. So while too many are awake, one may wake for two that have left. */
-  #room(window: number): number {
-    const { evictions, vacancies } = this.memory.awake
-    const replacing = (evictions - this.#seenEvictions) >> 1
-    this.#seenEvictions = evictions
+  /** A key wakes faster than it leaves, so those that are leaving take up the window, too. */
+  #room(window: number): Room {
     this.#fewestAwake = Infinity
-    return Math.min(window - this.#loading.size, this.isEvictable ? Math.max(1, vacancies, replacing) : Infinity)
+    const total = Math.max(1, window - (this.isEvictable ? this.memory.awake.leaving : 0)) - this.#loading.size
+    return { total, forNew: total }
   }
-  #spareRoom(): number {
-    this.memory.awake.evictIdle()
+  /** While memory is short, a key wakes in place of one that has left. Half of the places are for work that has begun. */
+  #spareRoom(heap: number): Room {
+    const isStuck = !this.memory.awake.evictIdle() && this.#loading.size === 0
+    if (!this.isEvictable) return { total: 0, forNew: 0 }
     this.#fewestAwake = Math.min(this.#fewestAwake, this.awake)
-    return this.isEvictable ? this.#fewestAwake + SPARE_KEYS - this.awake : 0
+    const spare = this.#fewestAwake + FEW_KEYS - this.awake
+    // To wait would free nothing then, so only the heap itself is a limit.
+    const upTo = (mark: number): number => (isStuck && heap < mark ? FEW_KEYS / 2 : 0)
+    return {
+      total: Math.max(spare, upTo(HEAP_MARKS.ceiling)),
+      forNew: Math.max(spare - FEW_KEYS / 2, upTo(HEAP_MARKS.warning)),
+    }
   }
 
-  /** Lets up to `room` keys wake, and returns their number. */
-  #release(room: number): number {
-    const forNewWork = this.pressure === 'none' ? room : room - SPARE_KEYS / 2
+  /** Lets keys wake, and returns their number. */
+  #release({ total, forNew }: Room): number {
     const chosen: ParkedMessage[] = []
-    while (chosen.length < room) {
-      const message = this.#take('begun') ?? (chosen.length < forNewWork ? this.#takeNew() : undefined)
+    while (chosen.length < total) {
+      const message = this.#take('begun') ?? (chosen.length < forNew ? this.#takeNew() : undefined)
       if (message === undefined) break
       chosen.push(message)
     }
@@ -164,7 +171,6 @@ export class WakeQueue {
     }
   }
   #isTooMany(asker: Asker, now: number): boolean {
-    if (this.pressure !== 'none') return now - asker.startedAt >= WAITING_SHARE * (asker.until - asker.startedAt)
     const { begun, asks } = this.#lines
     return this.#congestion.refusesQueued(asker, now, begun.count + asks.count - 1, this.#served)
   }

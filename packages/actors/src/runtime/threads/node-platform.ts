@@ -35,7 +35,7 @@ import { isInspected, nativeId } from './native.ts'
 import type { Paths } from '../paths/paths.ts'
 import { PoolOffloading } from '../offload/offloading.ts'
 import type { OpenPaths } from './open-paths.ts'
-import { FULL_HEAP_RATIO, Placement } from './placement.ts'
+import { Placement } from './placement.ts'
 import { TimeSlice } from './time-slice.ts'
 import { ThreadHeartbeat } from '../lanes/heartbeat.ts'
 import { SharedMemory } from '../lanes/shared-memory.ts'
@@ -45,12 +45,11 @@ import { NO_REPLACEMENT } from '../lanes/thread-table.ts'
 import type { WakePorts } from '../lanes/wake-ports.ts'
 import { wireNames } from '../codec/wire-tables.ts'
 import { emptyVault, recordsIn, VaultWriter } from '../lanes/vault.ts'
+import { HEAP_MARKS } from '../../core/heap-marks.ts'
 import { TransitLimit } from '../../core/transit.ts'
 import { isBareArray } from '../codec/bare-arrays.ts'
 import { RemoteThreads } from '../../core/remote-threads.ts'
 
-/** After a `threadFull` event, heap use must fall below this fraction before the event can fire again. */
-const RECOVERED_HEAP_RATIO = 0.75
 /** A thread measures its heap again after this many changes in its actor count, so that placement sees it fill up. */
 const CHANGES_PER_HEAP_CHECK = 1024
 
@@ -343,9 +342,9 @@ export class NodePlatform implements ThreadPlatform {
     const { used, limit } = heapUse()
     this.#heartbeat!.setHeap(used, limit)
     const heap = used / limit
-    if (heap > FULL_HEAP_RATIO && !this.#full && this.thread !== 0)
+    if (heap > HEAP_MARKS.warning && !this.#full && this.thread !== 0)
       this.emit('threadFull', { thread: this.thread, heap })
-    this.#full = heap > (this.#full ? RECOVERED_HEAP_RATIO : FULL_HEAP_RATIO)
+    this.#full = heap > (this.#full ? HEAP_MARKS.critical : HEAP_MARKS.warning)
   }
 
   busy(): number {

@@ -8,12 +8,10 @@
 // - An actor placed in this turn of the event loop counts as load until its thread confirms it and counts it itself.
 import { setImmediate } from 'node:timers'
 import type { ThreadStatus } from '../../core/context/thread.ts'
+import { HEAP_MARKS } from '../../core/heap-marks.ts'
 import { PREFERENCE_IN_ACTORS } from '../../core/platform.ts'
 import { ThreadHeartbeat } from '../lanes/heartbeat.ts'
 import { NO_REPLACEMENT, type ThreadTable } from '../lanes/thread-table.ts'
-
-/** A thread whose heap use is above this fraction gets no new actors. */
-export const FULL_HEAP_RATIO = 0.85
 
 // Ranks of threads for placement. The lowest rank is preferred.
 const FREE = 0
@@ -86,7 +84,8 @@ export class Placement {
     if (incarnation === 0 || threadTable.current(incarnation) !== incarnation) return 'unavailable'
     const state = threadTable.state(incarnation)
     const isIdle = state === 'asleep' || state === 'spinning'
-    if ((!isIdle && state !== 'running') || this.#heartbeatOf(incarnation).heap > FULL_HEAP_RATIO) return 'unavailable'
+    if ((!isIdle && state !== 'running') || this.#heartbeatOf(incarnation).heap > HEAP_MARKS.warning)
+      return 'unavailable'
     return isIdle ? 'idle' : 'busy'
   }
   isEmpty(incarnation: number): boolean {
@@ -110,7 +109,7 @@ export class Placement {
       return threadTable.replacementOf(incarnation) === NO_REPLACEMENT ? NEVER : AWAITED
     // Only replacements are penalized while they start. The initial threads rank alike, running yet or not.
     if (incarnation !== logicalThread && !threadTable.entered(incarnation)) return STARTING
-    return this.#heartbeatOf(incarnation).heap > FULL_HEAP_RATIO ? FULL : FREE
+    return this.#heartbeatOf(incarnation).heap > HEAP_MARKS.warning ? FULL : FREE
   }
   #heartbeatOf(incarnation: number): ThreadHeartbeat {
     return this.#heartbeats[this.#threadTable.slotOf(incarnation)]!
