@@ -490,9 +490,11 @@ class LocalSystem extends SystemScope implements Methods<System> {
 }
 
 /** Makes the error for a thread that was terminated because it was blocked. */
-function blockedError(core: Core, { ms, turn }: BlockedReport): Error {
+function blockedError(core: Core, { ms, turn, isLoading }: BlockedReport): Error {
   const { actor, method } = describeTurn(core, turn)
   const where = actor === undefined ? '' : ` in ${inMessage(actor, method)}`
-  const hint = 'run long computations with run(), or raise endBlockedAfter'
+  const hint = isLoading
+    ? 'it was loading a module, so look for an endless loop at the top of one, or raise endBlockedAfter'
+    : 'run long computations with run(), or raise endBlockedAfter'
   return new Error(`it was blocked for ${ms} ms${where} and ended; ${hint}`)
 }

@@ -16,16 +16,22 @@ const HEAP_LIMIT = 2
 const HOOKS = 3
 const BEAT = 32
 const TURN = BEAT + 1
-const WORKER = TURN + TURN_WORDS
+const LOAD = TURN + TURN_WORDS
+const WORKER = LOAD + 1
 const NATIVE = WORKER + 1
 const REPORTS = 64
 const MS = REPORTS + 1
 const CULPRIT = MS + 1
 
+/** `loading`: a `require` or the like is on the call stack. `importing`: an `import()` has not settled yet. */
+export type LoadState = (typeof LOAD_STATES)[number]
+const LOAD_STATES = ['none', 'importing', 'loading'] as const
+
 /** The watchdog's report that a thread has been blocked for `ms`, with the turn that it was in, if known. */
 export interface BlockedReport {
   readonly ms: number
   readonly turn: PublishedTurn | undefined
+  readonly isLoading: boolean
 }
 
 export class ThreadHeartbeat {
@@ -50,6 +56,10 @@ export class ThreadHeartbeat {
   /** The shared words in which the thread records which actor's handler it is running, for the watchdog to read. */
   get turnWords(): Int32Array {
     return this.#words.subarray(this.#at + TURN, this.#at + TURN + TURN_WORDS)
+  }
+
+  setLoadState(state: LoadState): void {
+    Atomics.store(this.#words, this.#at + LOAD, LOAD_STATES.indexOf(state))
   }
 
   /** Publishes the thread's Node.js `threadId` and its operating system id. 0 means unknown. */
@@ -88,6 +98,13 @@ export class ThreadHeartbeat {
   get beats(): number {
     return Atomics.load(this.#words, this.#at + BEAT)
   }
+  /** True if a stalled thread is loading a module. Node.js evaluates an import between turns, and never within one. */
+  get isLoading(): boolean {
+    const state = LOAD_STATES[Atomics.load(this.#words, this.#at + LOAD)]
+    return (
+      state === 'loading' || (state === 'importing' && readPublishedTurn(this.#words, this.#at + TURN) === undefined)
+    )
+  }
   get worker(): number {
     return Atomics.load(this.#words, this.#at + WORKER)
   }
@@ -103,6 +120,7 @@ export class ThreadHeartbeat {
     return {
       ms: Atomics.load(this.#words, this.#at + MS),
       turn: readPublishedTurn(this.#words, this.#at + CULPRIT),
+      isLoading: this.isLoading,
     }
   }
 

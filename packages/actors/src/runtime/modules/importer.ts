@@ -10,6 +10,7 @@ import { type DefiningModule, evaluationHooks } from '../../core/behaviors/evalu
 import { applicationFile, NEEDS_COMPILER, pathOf } from './application-files.ts'
 import { loadCompiler } from './compiler.ts'
 import { isHostThread } from './host-mark.ts'
+import { trackImport } from './loads.ts'
 import { ModuleRunner } from './module-runner.ts'
 
 /** Who has loaded the application: Node.js, a tool, or a tool that compiles to CommonJS. */
@@ -51,7 +52,11 @@ let hasNodeFailed = false
 export const isLoadingPackage = (): boolean => runner?.isLoadingPackage === true
 
 /** Imports a module. After a failure, the next call evaluates again what has failed. */
-export async function importModule(url: string): Promise<unknown> {
+export function importModule(url: string): Promise<unknown> {
+  return trackImport(url, () => importByNodeOrRunner(url))
+}
+
+async function importByNodeOrRunner(url: string): Promise<unknown> {
   // Bun and Deno compile by themselves.
   if (applicationFile(url) === undefined || 'bun' in process.versions || 'deno' in process.versions) return import(url)
   const needsRunner = hasNodeFailed || (Atomics.load(loadingMode.loadedBy, 0) !== BY_NODE && !hasCompilerHook())

@@ -15,17 +15,14 @@ import { haltStacks, isHostThread, loadedCopies, onHalt } from './host-mark.ts'
 import { hasTopLevelAwait, importGraph } from './import-graph.ts'
 import { importModule, isLoadingPackage } from './importer.ts'
 import { adviceOn, adviceOnMissingFile } from './load-advice.ts'
+import { endImportsOf, MAX_LOAD_MS } from './loads.ts'
 
 /**
  * On a worker thread, a module hangs by design at its `await createSystem`, and so do modules that import it. Once one
- * has, any module that is still loading after this long counts as halted too.
+ * has, any module that is still loading after this many seconds counts as halted too.
  */
-const HALT_TIMEOUT_MS = 10_000
-/**
- * A module that takes more seconds than this to load is considered stuck. Only seconds in which the event loop turned
- * count, so neither a busy machine nor a long computation causes a timeout.
- */
-const MAX_LOAD_SECONDS = 60
+const HALT_TIMEOUT_SECONDS = 10
+const MAX_LOAD_SECONDS = MAX_LOAD_MS / 1_000
 /** The maximum size of the cache of composed behaviors, which is keyed by their encoded source. */
 const MAX_COMPOSED_BEHAVIORS = 1_000
 
@@ -120,8 +117,12 @@ export class ModuleLoader {
   async #evaluate(url: string, module: Loading): Promise<void> {
     const halted = Promise.withResolvers<void>()
     const timers: NodeJS.Timeout[] = []
+    // Only seconds in which the event loop has turned count, so neither a busy machine nor a large package times out.
+    let seconds = 0
+    let haltAt = Infinity
     const halt = (): void => {
       if (module.state === 'loading') module.state = 'halted'
+      endImportsOf(url)
       halted.resolve()
     }
     // The rest of the module's synchronous code has yet to run, and so do the imports that follow.
@@ -131,13 +132,13 @@ export class ModuleLoader {
     // A module that imports a halted module hangs too, without any signal.
     const suspectHalt = (): void => {
       timers.push(setTimeout(() => haltAmongImports(url) && halt(), HALT_SEARCH_AFTER_MS))
-      timers.push(setTimeout(halt, HALT_TIMEOUT_MS))
+      haltAt = Math.min(haltAt, seconds + HALT_TIMEOUT_SECONDS)
     }
     const forget = onHalt(stack => (this.#hasCalled(url, stack) ? haltWhenIdle() : suspectHalt()))
     if (this.#modules.values().some(({ state }) => state === 'halted')) suspectHalt()
-    let seconds = 0
     const limit = setInterval(() => {
-      if (++seconds >= MAX_LOAD_SECONDS) halted.reject(loadTimeoutError(url))
+      if (++seconds >= haltAt) halt()
+      else if (seconds >= MAX_LOAD_SECONDS) halted.reject(loadTimeoutError(url))
     }, 1_000)
     try {
       await Promise.race([importModule(url), halted.promise])

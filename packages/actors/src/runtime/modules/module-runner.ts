@@ -11,6 +11,7 @@ import { fileURLToPath } from 'node:url'
 import { runInThisContext } from 'node:vm'
 import { applicationFile } from './application-files.ts'
 import type { Compiler, ImportKind } from './compiler.ts'
+import { trackImport, trackRequire } from './loads.ts'
 import { importMetaEnv } from './tool-settings.ts'
 
 type Namespace = Record<string | symbol, unknown>
@@ -151,7 +152,7 @@ export class ModuleRunner {
     const load = async (specifier: string | URL): Promise<Namespace> =>
       specifier === SERVER_ONLY ? {} : await this.#import(resolve(String(specifier)), instance)
     const loadNow = (specifier: string): unknown =>
-      specifier === SERVER_ONLY ? {} : this.#require(resolve(specifier, 'require'))
+      specifier === SERVER_ONLY ? {} : trackRequire(() => this.#require(resolve(specifier, 'require')))
     const env = (this.#env ??= importMetaEnv())
     return {
       module,
@@ -162,7 +163,7 @@ export class ModuleRunner {
       __vite_ssr_exports__: module.exports,
       __vite_ssr_exportAll__: (from: Namespace): void => exportAll(from, module.exports as Namespace),
       __vite_ssr_import__: kind === 'import' ? load : (specifier: string) => namespaceOf(loadNow(specifier)),
-      __vite_ssr_dynamic_import__: load,
+      __vite_ssr_dynamic_import__: (specifier: string | URL) => trackImport(String(specifier), () => load(specifier)),
       __vite_ssr_import_meta__: { url, filename: path, dirname: dirname(path), main: false, env, resolve },
     }
   }

@@ -19,10 +19,8 @@ import {
   UNDELIVERED,
   WITHDRAWN,
 } from './offload-protocol.ts'
+import { MAX_LOAD_MS } from '../modules/loads.ts'
 import { TaskWorker, type TaskWorkerOptions } from './task-worker.ts'
-
-/** How long a thread may go on starting and loading for a withdrawn request. After that it counts as stuck. */
-const LOAD_TIMEOUT_MS = 30_000
 
 export interface PoolThreadEvents {
   stray(thread: PoolThread, kind: 'rejection' | 'exception', packed: PackedBytes): void
@@ -93,8 +91,8 @@ export class PoolThread {
     if (!this.isLoading) {
       const wasStarting = !this.hasServed && advance(this.#words, POSTED, WITHDRAWN)
       if (!wasStarting && !advance(this.#words, LOADING, WITHDRAWN)) return false
-      const giveUp = (): void => this.#ended(new Error(`it has not loaded a module within ${LOAD_TIMEOUT_MS} ms`))
-      this.#loadTimer = setTimeout(giveUp, LOAD_TIMEOUT_MS).unref()
+      const giveUp = (): void => this.#ended(new Error(`it has not loaded a module within ${MAX_LOAD_MS} ms`))
+      this.#loadTimer = setTimeout(giveUp, MAX_LOAD_MS).unref()
     }
     this.#pending.reject(reason)
     this.#pending = this.#onProgress = this.#next = undefined

@@ -30,6 +30,7 @@ import { heapGauge, heapUse } from './heap.ts'
 import type { Receive } from '../lanes/lane.ts'
 import { Lanes } from '../lanes/lanes.ts'
 import { leaseOf, overridesOf } from '../lanes/lease.ts'
+import { watchLoads } from '../modules/loads.ts'
 import { ModuleLoader } from '../modules/module-loader.ts'
 import { isInspected, nativeId } from './native.ts'
 import type { Paths } from '../paths/paths.ts'
@@ -85,6 +86,7 @@ export class NodePlatform implements ThreadPlatform {
   readonly past: ReadonlySet<number>
   readonly #clock: Clock
   #loader!: ModuleLoader
+  #unwatchLoads: (() => void) | undefined
   readonly #shapes: SharedTable
   readonly #heartbeat: ThreadHeartbeat | undefined
   readonly #placement: Placement | undefined
@@ -173,6 +175,7 @@ export class NodePlatform implements ThreadPlatform {
       this.#remoteLanes.paths = this.#paths
     }
     this.#loader = new ModuleLoader(this.codec)
+    this.#unwatchLoads = this.#heartbeat && watchLoads(state => this.#heartbeat!.setLoadState(state))
     const { lanes } = this
     const receive: Receive = (bytes, words, start, length, from) => {
       if (from !== HUB) core.inbound.receive(bytes, words, start, length, from)
@@ -232,6 +235,7 @@ export class NodePlatform implements ThreadPlatform {
     this.#isClosed = true
     clearTimeout(this.#timeout)
     this.#loop?.close()
+    this.#unwatchLoads?.()
   }
   now(): number {
     return this.#clock.now()

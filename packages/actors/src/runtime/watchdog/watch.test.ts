@@ -57,6 +57,17 @@ test('a thread that does not go on is reported, and later lost; those that do ar
   expect([on.reports, on.board.state(0), on.board.state(1)]).toEqual([[0, 0, 2], 'running', 'running'])
 })
 
+test.each(['importing', 'loading'] as const)('a thread that is %s has a minute more, after each beat', state => {
+  const on = new Stage()
+  on.pulses[2]!.setLoadState(state)
+  on.pass(61_000, [0, 1])
+  on.pass(500, [0, 1, 2])
+  on.pass(61_000, [0, 1])
+  expect(on.reports).toEqual([0, 0, 0])
+  on.pass(10_000, [0, 1])
+  expect([on.board.state(2), on.pulses[2]!.report.isLoading]).toEqual(['lost', true])
+})
+
 test('one that goes on again is reported anew when it stops again', () => {
   const on = new Stage()
   for (let i = 1; i <= 3; i++) {

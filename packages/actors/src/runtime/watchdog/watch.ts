@@ -6,11 +6,13 @@
 // - A sleeping thread need not beat, but is probed periodically. This also finds a loop that no message started.
 // - Stall time counts only while the watchdog runs on schedule and the thread could run. Time spent waiting for a
 //   processor is subtracted, and no time counts while a debugger may pause the thread.
+// - Loading a module is no stall, up to MAX_LOAD_MS between two heartbeats.
 // - The first thread is reported only when it resumes, because it emits the reports. It is never declared lost.
 
 import { HUB } from '../../core/peers/thread-ids.ts'
 import { ThreadHeartbeat } from '../lanes/heartbeat.ts'
 import type { ThreadTable } from '../lanes/thread-table.ts'
+import { MAX_LOAD_MS } from '../modules/loads.ts'
 
 export interface WatchLimits {
   /**
@@ -49,6 +51,8 @@ class WatchedThread {
   stalledMs = 0
   totalMs = 0
   asleepMs = 0
+  /** The ms since the last heartbeat in which the thread was loading modules. */
+  loadingMs = 0
   probed = false
   reported = false
   /** The thread's total wait for a processor at the last check, in ms, to discount from a stall. NaN while it beats. */
@@ -106,7 +110,9 @@ export class HeartbeatWatch {
     const runQueueMs = this.#runQueueMs(watched.heartbeat.native)
     const delay = Number.isNaN(watched.runQueueMs) ? 0 : runQueueMs - watched.runQueueMs
     watched.runQueueMs = runQueueMs
-    watched.stalledMs += Math.max(0, counted - delay)
+    const ranMs = Math.max(0, counted - delay)
+    if (watched.heartbeat.isLoading && watched.loadingMs < MAX_LOAD_MS) watched.loadingMs += ranMs
+    else watched.stalledMs += ranMs
     watched.totalMs += elapsed
     this.#applyLimits(watched, slot)
   }
@@ -118,7 +124,7 @@ export class HeartbeatWatch {
     }
     watched.incarnation = incarnation
     watched.beats = beats
-    watched.stalledMs = watched.totalMs = watched.asleepMs = 0
+    watched.stalledMs = watched.totalMs = watched.asleepMs = watched.loadingMs = 0
     watched.runQueueMs = Number.NaN
     watched.probed = watched.reported = false
   }
