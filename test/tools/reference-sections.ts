@@ -513,6 +513,7 @@ const testing: Entry = {
         'assertDeterministic',
         'CallOf',
         'NotAlike',
+        'Disturbances',
         'SimulationFailed',
         'NotSimulated',
         'judge',

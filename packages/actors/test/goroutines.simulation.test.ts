@@ -99,8 +99,8 @@ describe('a goroutine in a simulation', () => {
     const failed = await simulate(1, sim => sim.go(stuck()).done).catch((error: unknown) => error)
     const { message } = failed as SimulationFailed
     expect(message).toContain('nothing is left to happen')
-    expect(message).toMatch(/the callback for the end of stuck#\d.0.1/)
-    expect(message).toMatch(/stuck#\d.0.1.body for a value from a channel/)
+    expect(message).toMatch(/the callback still waits for the end of stuck#\d.0.1/)
+    expect(message).toContain('goroutine stuck #1 for a value from a channel')
   })
 })
 

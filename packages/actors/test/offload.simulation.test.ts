@@ -173,7 +173,7 @@ describe('in a simulation', () => {
   test('a function that waits for the real world is found, by its name', async () => {
     const failed = await simulate(1, sim => sim.run(never)).catch((error: unknown) => error)
     expect(failed).toBeInstanceOf(SimulationFailed)
-    expect((failed as Error).message).toMatch(/nothing is left to happen.*the callback for run 'never'/)
+    expect((failed as Error).message).toMatch(/nothing is left to happen.*the callback still waits for run 'never'/)
   })
 
   test('the end of the system is that of its runs', async () => {

@@ -420,7 +420,7 @@ describe('what goes wrong', () => {
         { turnLimit: Number.POSITIVE_INFINITY },
       ),
     )
-    expect(error.message).toMatch(/the callback for the end of parent#\S+; child#\S+\.stop for the end of parent#/)
+    expect(error.message).toMatch(/still waits for the end of parent#[^]*child #1, in stop, for the end of parent#/)
   })
 
   test('a simulation that goes round in circles ends', async () => {
@@ -435,7 +435,7 @@ describe('what goes wrong', () => {
       await sim.sleep(1e9)
     }
     const error = await failureOf(simulate(1, run, { steps: 5_000 }))
-    expect(error.message).toContain('no end after 5000 steps: the callback for 1000000000 ms')
+    expect(error.message).toContain('no end after 5000 steps: the callback waits for 1000000000 ms')
   })
 
   test('faults and events reach listeners as in a system', async () => {

@@ -1,6 +1,7 @@
 // The public names of @troupe/actors/testing. No file inside imports this one.
 export { simulate, SimulationFailed } from './simulation/simulation.ts'
 export type { Simulation, SimulationOptions } from './simulation/simulation.ts'
+export type { Disturbances } from './simulation/disturber.ts'
 export { simulateNodes } from './simulation/nodes.ts'
 export type { NodesOptions, SimulatedNodes } from './simulation/nodes.ts'
 export type { SimulatedStore } from './simulation/store.ts'

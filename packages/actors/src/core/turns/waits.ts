@@ -43,6 +43,10 @@ export class Waits {
     return this.#first !== undefined
   }
 
+  *[Symbol.iterator](): Iterator<WaitNode> {
+    for (let wait = this.#first; wait !== undefined; wait = wait.later) yield wait
+  }
+
   add(wait: WaitNode): void {
     const first = this.#first
     wait.listed = this

@@ -11,6 +11,7 @@ import { MIN_REMEMBERED_MEMBERS } from '../../core/membership/members.ts'
 import type { Drained } from '../../core/cluster/leave.ts'
 import type { SystemScope } from '../../core/context/scope.ts'
 import { SimScheduler, type SimSchedulerOptions } from './scheduler.ts'
+import { Disturber } from './disturber.ts'
 import { type LinkLimits, SimLink } from './link.ts'
 import { SimPipes } from './pipe.ts'
 import { SimNode } from './node.ts'
@@ -182,11 +183,15 @@ export class SimCluster {
 
   // ── faults ────────────────────────────────────────────────────────────────────────────────────────────────────
 
+  #tell({ name }: SimNode, text: string): void {
+    this.scheduler.story.add('»', `node ${name}`, text)
+  }
   /** Stops delivery from `from` to `to` until `mend` is called. */
   cut(from: SimNode, to: SimNode): void {
     const link = from.links.get(to.id)
     if (link === undefined) return // One of the nodes ended before the other joined.
     link.isCut = true
+    this.#tell(from, `is cut off from node ${to.name}`)
     for (const [node, other] of [
       [from, to],
       [to, from],
@@ -201,6 +206,7 @@ export class SimCluster {
   }
   /** Restores delivery between two nodes, in both directions. */
   mend(one: SimNode, two: SimNode): void {
+    if (this.isCut(one, two)) this.#tell(one, `reaches node ${two.name} again`)
     for (const [node, other] of [
       [one, two],
       [two, one],
@@ -215,6 +221,7 @@ export class SimCluster {
   /** Ends a node's process at once, like `kill -9`. */
   kill(node: SimNode): void {
     if (node.status === 'over') return
+    this.#tell(node, 'is killed')
     const known = node.status === 'expelled'
     node.stop()
     this.#assignRegistry()
@@ -227,6 +234,7 @@ export class SimCluster {
    */
   async expel(node: SimNode): Promise<void> {
     if (node.status !== 'runs' && node.status !== 'leaving') return
+    this.#tell(node, 'is expelled')
     node.status = 'expelled'
     node.world.leased = false // A node always loses its lease before it is declared down.
     this.database.expel(node.id, node.world.threads[0]!.wall())
@@ -265,6 +273,7 @@ export class SimCluster {
       },
       announceLeaving: () => {
         if (!this.members.includes(node)) return
+        if (!this.#isEnding && node.status !== 'leaving') this.#tell(node, 'begins to leave')
         node.status = 'leaving'
         for (const other of this.#others(node))
           void this.#afterDelay(MAX_GOSSIP_DELAY_MS, () => this.#updateView(other, node, 'up'))
@@ -288,6 +297,7 @@ export class SimCluster {
     while (isMember() && node.hub.hub.pending && this.scheduler.now < lingerEnd)
       await this.scheduler.after(1, undefined)
     if (!isMember()) return
+    this.#tell(node, 'has left')
     node.status = 'expelled'
     this.#assignRegistry()
     for (const other of this.#others(node))
@@ -297,6 +307,7 @@ export class SimCluster {
   async join(count: number, name?: string, hosts?: false): Promise<SimNode> {
     const node = this.#add(count, name, hosts)
     node.status = 'joining'
+    this.#tell(node, 'joins')
     const others = this.#others(node)
     const ended = this.nodes.filter(({ status }) => status === 'over' || status === 'expelled')
     for (const { id } of ended.slice(-MIN_REMEMBERED_MEMBERS)) node.hub.hub.endedBefore(id, 'it had ended before')
@@ -318,12 +329,13 @@ export class SimCluster {
   /** Periodically abandons frames for nodes that ended before `node` joined, so that they do not wait forever. */
   async giveUpUnknown(node: SimNode): Promise<void> {
     const { hub, links } = node
+    const unknown = (): string[] =>
+      [...hub.hub.peers()]
+        .filter(({ id, isEnded, waits }) => !isEnded && waits && (!links.has(id) || node.view.get(id) === 'down'))
+        .map(({ id }) => id)
     while (node.status !== 'over') {
-      await this.scheduler.after(UNKNOWN_NODE_TIMEOUT_MS, undefined)
-      for (const peer of hub.hub.peers()) {
-        if (!peer.isEnded && peer.waits && (!links.has(peer.id) || node.view.get(peer.id) === 'down'))
-          hub.end(peer.id, 'it is not a member of this cluster', false)
-      }
+      await this.scheduler.after(UNKNOWN_NODE_TIMEOUT_MS, undefined, () => unknown().length === 0)
+      for (const id of unknown()) hub.end(id, 'it is not a member of this cluster', false)
     }
   }
 
@@ -347,14 +359,16 @@ export async function runCluster<T>(options: SimClusterOptions, run: (cluster: S
     const cluster = new SimCluster(scheduler, options)
     const value = await scheduler.go(async () => {
       await cluster.begin()
+      if (options.disturb) await (scheduler.disturber = new Disturber(scheduler, options.disturb)).begin(cluster)
       return await run(cluster)
     })
+    scheduler.disturber = undefined
     await scheduler.go(() => cluster.close())
     if (scheduler.unsimulatedWait !== undefined) throw scheduler.unsimulatedWait
     return value
   } catch (error) {
     scheduler.unseenFaults.see(error)
-    throw new SimulationFailed(options.seed, scheduler.now, error)
+    throw new SimulationFailed(options.seed, scheduler.now, error, scheduler.story.tell(scheduler.waiting()))
   } finally {
     scheduler.unseenFaults.print(options.seed)
   }

@@ -1,5 +1,5 @@
 // The core of a simulated thread. It is the real core, except that it tracks the promises that it returns to users
-// (waiting.ts), and runs each actor's handlers in their own scope.
+// (waiting.ts), runs each actor's handlers in their own scope, and reports what the user's actors do (story.ts).
 //
 // A behavior's source also carries a number, so that other simulated threads find even a behavior that was defined
 // inside a test, or twice under one name.
@@ -9,7 +9,18 @@ import { copySchemas } from '../../api/takes.ts'
 import type { ActorRef } from '../../core/actors/ref.ts'
 import type { Address } from '../../core/actors/address.ts'
 import type { LiveActor } from '../../core/actors/live-actor.ts'
-import { type BehaviorValue, body, defined, remake, type Source, source } from '../../core/behaviors/definition.ts'
+import {
+  type BehaviorValue,
+  body,
+  defined,
+  remake,
+  type Source,
+  source,
+  wraps,
+} from '../../core/behaviors/definition.ts'
+import { handlerIn, hasCaller, ONCE } from '../../core/behaviors/built-in.ts'
+import { Channels } from '../../core/channels/channels.ts'
+import type { HeldValue } from '../../core/channels/value.ts'
 import type { Cell } from '../../core/turns/cell.ts'
 import type { Context } from '../../core/context/context.ts'
 import { Core } from '../../core/thread/core.ts'
@@ -18,19 +29,41 @@ import type { GoroutineValue } from '../../core/context/goroutine.ts'
 import { Names } from '../../core/cluster/names.ts'
 import { SystemClosed } from '../../core/errors.ts'
 import type { SystemLimits } from '../../core/platform.ts'
-import { Spawning, type SpawnOptions } from '../../core/context/spawn.ts'
+import { type RootSpawnOptions, Spawning, type SpawnOptions } from '../../core/context/spawn.ts'
 import type { Turn } from '../../core/turns/turn.ts'
+import { brief, isUsersActor, placeOf } from './story.ts'
 import type { SimThread } from './thread.ts'
 import { currentScope, WaitScope, trackWait, within } from './waiting.ts'
 
 export class SimCore extends Core {
   override readonly names: Names
   override readonly spawning: Spawning
+  override readonly channels: Channels
+  readonly #thread: SimThread
 
   constructor(thread: SimThread, limits: SystemLimits) {
     super(thread, { ...limits, readonlyChecks: 'all' })
+    this.#thread = thread
     this.names = new SimNames(this)
-    this.spawning = new SimSpawning(this, thread.world.behaviors)
+    this.spawning = new SimSpawning(this, thread)
+    this.channels = new SimChannels(this)
+  }
+  override emit(event: string, data: unknown): void {
+    this.#thread.world.scheduler.story.event(this.#thread, event, data)
+    super.emit(event, data)
+  }
+  override left(cell: Cell): void {
+    const { story } = this.#thread.world.scheduler
+    if (isUsersActor(cell.address))
+      story.about(cell, '»', `moves to thread ${placeOf(this, cell.extra!.moves![0]!.to)}`)
+    super.left(cell)
+  }
+  override removed(cell: Cell): void {
+    const { story, disturber } = this.#thread.world.scheduler
+    if (disturber?.evicting.has(cell) === true) story.about(cell, '»', 'is evicted')
+    else if (isUsersActor(cell.address) && cell.loaded !== undefined && !this.phase.isStoppingAll)
+      story.about(cell, ' ', 'ends')
+    super.removed(cell)
   }
   override ask(ref: ActorRef, method: number, name: string, shape: number, argument: unknown): Promise<unknown> {
     // The test stands outside a process that has crashed, and must not wait for it.
@@ -58,21 +91,40 @@ class SimNames extends Names {
   }
 }
 
+class SimChannels extends Channels {
+  override take(value: HeldValue, owner: Cell | undefined): unknown {
+    const received = super.take(value, owner)
+    const thread = this.core.platform as SimThread
+    if (owner !== undefined && !isUsersActor(owner.address)) return received
+    const { story, disturber } = thread.world.scheduler
+    if (owner !== undefined) story.about(owner, ' ', `receives ${brief(received)}`)
+    disturber?.noteActivity(thread)
+    return received
+  }
+}
+
 class SimSpawning extends Spawning {
   readonly #core: Core
+  readonly #thread: SimThread
   readonly #behaviors: SimBehaviors
-  constructor(core: Core, behaviors: SimBehaviors) {
+  constructor(core: Core, thread: SimThread) {
     super(core)
     this.#core = core
-    this.#behaviors = behaviors
+    this.#thread = thread
+    this.#behaviors = thread.world.behaviors
   }
   override child(parent: Cell, behavior: BehaviorValue, init: unknown, options: SpawnOptions): Address {
     const keepsVersion = parent.extra?.handover !== undefined
     const simulated = keepsVersion ? this.#behaviors.simulated(behavior) : this.#simulated(behavior)
-    return super.child(parent, simulated, init, options)
+    const address = super.child(parent, simulated, init, options)
+    if (isUsersActor(parent.address)) this.#thread.world.scheduler.disturber?.noteSpawn(this.#thread, address, options)
+    return address
   }
-  override root(behavior: BehaviorValue, init: unknown, options: SpawnOptions, isHost?: boolean): Promise<Address> {
-    const started = super.root(this.#simulated(behavior), init, options, isHost)
+  override root(behavior: BehaviorValue, init: unknown, options: RootSpawnOptions, isHost?: boolean): Promise<Address> {
+    const { disturber } = this.#thread.world.scheduler
+    const start = (how: RootSpawnOptions): Promise<Address> => super.root(this.#simulated(behavior), init, how, isHost)
+    const isUsers = disturber !== undefined && isHost !== true && isUsersActor({ protocol: String(behavior?.name) })
+    const started = isUsers ? disturber.spawn(this.#thread, options, start) : start(options)
     return trackWait(`the start of '${String(behavior?.name)}'`, started)
   }
   override goroutine(
@@ -151,20 +203,41 @@ export class SimBehaviors {
     const from: NumberedSource = { ...behavior[source], number }
     const handlers = Object.entries(behavior.handlers).map(([name, handler]) => [
       name,
-      copySchemas(handler, (ctx: unknown, ...args: unknown[]) => this.#turn(cellOf(ctx), () => handler(ctx, ...args))),
+      copySchemas(handler, (ctx: unknown, ...args: unknown[]) =>
+        this.#call(cellOf(ctx), name, args, () => handler(ctx, ...args)),
+      ),
     ])
     return {
       ...behavior,
       handlers: Object.fromEntries(handlers) as BehaviorValue['handlers'],
-      ...(started && { started: (ctx, why) => this.#turn(cellOf(ctx), () => started(ctx, why)) }),
+      ...(started && { started: (ctx, why) => this.#started(behavior, cellOf(ctx), why, () => started(ctx, why)) }),
       ...(stopping && { stopping: (ctx, why) => this.#turn(cellOf(ctx), () => stopping(ctx, why)) }),
       ...(run && {
-        [body]: (ctx, ...args) => this.#turn(GoContext.cellOf(ctx as GoContext), () => run(ctx, ...args)),
+        [body]: (ctx, ...args) => this.#call(GoContext.cellOf(ctx as GoContext), 'go', args, () => run(ctx, ...args)),
       }),
       [source]: from,
     }
   }
 
+  /** Runs a handler or a goroutine. If it is the user's, the story and the disturber hear of it. */
+  #call(cell: Cell, name: string, args: readonly unknown[], run: () => unknown): unknown {
+    const thread = cell.core.platform as SimThread
+    const [method, rest] = name === ONCE ? [String(args[1]), args.slice(2)] : [name, args]
+    const handler = handlerIn(method)
+    if (handler.startsWith('~') || !isUsersActor(cell.address)) return this.#turn(cell, run)
+    const { story, disturber } = thread.world.scheduler
+    disturber?.evicting.delete(cell)
+    disturber?.noteActivity(thread)
+    return this.#turn(cell, () => story.call(cell, handler, hasCaller(method) ? rest.slice(1) : rest, run))
+  }
+  /** Runs a `started` hook. The story shows it if it is the user's own, and not only a wrapper's. */
+  #started(behavior: BehaviorValue, cell: Cell, why: string, run: () => unknown): unknown {
+    const inner = behavior[wraps]?.inner
+    if (inner !== undefined) return this.#started(inner, cell, why, run)
+    const { story } = (cell.core.platform as SimThread).world.scheduler
+    const isShown = behavior.started !== undefined && isUsersActor(cell.address)
+    return this.#turn(cell, isShown ? () => story.call(cell, 'started', [why], run) : run)
+  }
   #turn(cell: Cell, run: () => unknown): unknown {
     const scope = this.scopeOf(cell)
     // A lost thread runs no more handlers, not even in the step in which it was lost.

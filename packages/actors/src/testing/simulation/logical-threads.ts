@@ -62,6 +62,7 @@ export class SimLogicalThreads implements LogicalThreads {
 
   lose(lost: SimThread, error: Error): void {
     if (lost.state !== 'running') return
+    this.#world.scheduler.story.add('»', '', `the thread is lost: ${error.message}`, lost)
     lost.end('lost')
     this.#world.emit('threadLost', { thread: lost.thread, error })
     if (this.#successors.has(lost.thread)) return this.#handOver(lost)

@@ -3,7 +3,7 @@
 // Invariants:
 // - Each node has its own system, its own threads, and its own clock offset.
 // - An unreachable node becomes suspect after a delay, and up again once it is reachable.
-// - A node is down only when the test kills, expels or closes it, or lets it leave.
+// - A node is down only when the test kills, expels or closes it, or lets it leave. `disturb` adds nodes of its own.
 import { InvalidCall, describeValue } from '../../core/errors.ts'
 import type { Drained } from '../../core/cluster/leave.ts'
 import { isNodeName } from '../../core/peers/node-settings.ts'
@@ -89,7 +89,7 @@ function toPublicApi(cluster: SimCluster, count: number): SimulatedNodes {
     if (found !== undefined) return found
     throw new InvalidCall(`there is no simulated node '${name}', but ${names().join(', ')}`)
   }
-  const names = (): string[] => [...new Set(cluster.nodes.map(({ name }) => name))]
+  const names = (): string[] => [...new Set(cluster.nodes.flatMap(({ name, isGuest }) => (isGuest ? [] : [name])))]
   return {
     get names() {
       return names()

@@ -151,6 +151,8 @@ export abstract class SimPlatform {
     this.world.threads[thread]?.vault?.empty()
   }
   emit(event: string, data: unknown): void {
+    // Dead letters are the only events that do not pass through `SimCore.emit`.
+    if (this.thread === 0 && event === 'deadLetter') this.world.scheduler.story.event(undefined, event, data)
     if (this.thread === 0) this.world.emit(event, data)
     else this.core.calls.send(0, 'emit', [event, data])
   }

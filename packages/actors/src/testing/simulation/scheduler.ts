@@ -15,7 +15,10 @@ import { bareClock } from '../../core/channels/select.ts'
 // Imported first: this module installs the real clock for `select` timeouts, and a later import would replace the
 // virtual one.
 import '../../runtime/threads/bare-clock.ts'
+import { describeWaiting, describeWaits, listWaiting } from '../../core/thread/waiting.ts'
+import type { Disturbances, Disturber } from './disturber.ts'
 import { Random } from './random.ts'
+import { isUsersActor, Story } from './story.ts'
 import { SimThread } from './thread.ts'
 import { Trace } from './trace.ts'
 import { UnseenFaults } from './unseen-faults.ts'
@@ -35,6 +38,7 @@ export interface SimSchedulerOptions {
   readonly seed: number
   /** The number of steps after which the simulation fails as endless. */
   readonly steps: number
+  readonly disturb?: Required<Disturbances> | undefined
   /** Called after each step, so that a test can check invariants across all threads. */
   readonly onStep?: () => void
   /**
@@ -60,6 +64,8 @@ interface Sleep {
   /** The sleeping thread, or undefined for the simulation's callback. */
   readonly thread: SimThread | undefined
   readonly done: () => void
+  /** For the pause of an endless poll: true while the next round would do nothing. */
+  readonly isIdle?: (() => boolean) | undefined
 }
 
 const STEP_SLEEP = 5
@@ -71,6 +77,9 @@ export class SimScheduler {
   readonly random: Random
   readonly unseenFaults = new UnseenFaults()
   readonly trace = new Trace()
+  readonly story = new Story(this)
+  /** Set with the option `disturb`, while the test's callback runs. */
+  disturber: Disturber | undefined
   /** The error of the first turn that waited for something that is not simulated. */
   unsimulatedWait: NotSimulated | undefined
   readonly #options: SimSchedulerOptions
@@ -99,13 +108,17 @@ export class SimScheduler {
     this.#last = world.threads[0]!
     this.#main = new WaitScope(this.#last)
   }
+  /** The running threads of all processes. */
+  get threads(): SimThread[] {
+    return this.#worlds.flatMap(({ threads }) => threads.filter(({ state }) => state === 'running'))
+  }
   addStepper(stepper: Stepper): void {
     this.#others.push(stepper)
   }
 
   /** Resolves after `ms` of virtual time, or never if the thread is lost before. */
-  after(ms: number, thread: SimThread | undefined): Promise<void> {
-    return new Promise(done => this.#sleeps.push({ at: this.now + ms, thread, done }))
+  after(ms: number, thread: SimThread | undefined, isIdle?: () => boolean): Promise<void> {
+    return new Promise(done => this.#sleeps.push({ at: this.now + ms, thread, done, isIdle }))
   }
   /**
    * Calls `run` in the caller's scope after `ms` of virtual time, unless the thread is lost. Returns a function to
@@ -183,9 +196,10 @@ export class SimScheduler {
   #step(): void {
     const next = this.#next()
     if (next > this.now && this.#failUnsimulatedWaits()) return
-    if (next === Infinity) throw this.#deadlock()
+    if (next === Infinity)
+      throw new NotSimulated(`nothing is left to happen, and the callback still waits for ${this.#callbackWaits}`)
     if (this.trace.steps >= this.#options.steps) {
-      throw new NotSimulated(`no end after ${this.trace.steps} steps: ${this.#describeWaits()}`)
+      throw new NotSimulated(`no end after ${this.trace.steps} steps: the callback waits for ${this.#callbackWaits}`)
     }
     const leap = next - this.now > MIN_GAP_FOR_LEAP_MS ? this.#options.leapTo?.() : undefined
     this.now = Math.max(this.now, next, leap ?? 0)
@@ -213,6 +227,7 @@ export class SimScheduler {
     let next = Infinity
     for (const { threads } of this.#worlds) for (const thread of threads) next = Math.min(next, thread.next)
     for (const other of this.#others) next = Math.min(next, other.next)
+    if (next === Infinity && this.#sleeps.every(({ isIdle }) => isIdle?.())) return Infinity
     for (const { at } of this.#sleeps) next = Math.min(next, at)
     return next
   }
@@ -250,18 +265,18 @@ export class SimScheduler {
     return found
   }
 
-  #deadlock(): NotSimulated {
-    return new NotSimulated(`nothing is left to happen, and the callback still waits: ${this.#describeWaits()}`)
+  get #callbackWaits(): string {
+    return describeWaits(this.#main.waitsFor)
   }
 
-  #describeWaits(): string {
-    const lines = [`the callback for ${listWaits(this.#main)}`]
-    for (const { behaviors } of this.#worlds) {
-      for (const { cell, method, ended } of behaviors.open) {
-        if (!ended) lines.push(`${cell.address.id}.${method.name} for ${listWaits(behaviors.scopeOf(cell))}`)
-      }
-    }
-    return lines.join('; ')
+  /** Lists the user's goroutines and open turns. Scopes know the waits that the core keeps no record of. */
+  waiting(): string[] {
+    const all = this.threads.flatMap(({ core, world }) =>
+      listWaiting(core)
+        .filter(({ cell }) => isUsersActor(cell.address))
+        .map(one => (one.waitsFor.length > 0 ? one : { ...one, waitsFor: world.behaviors.scopeOf(one.cell).waitsFor })),
+    )
+    return describeWaiting(all, this.story.nameOf)
   }
 
   /**
@@ -297,9 +312,4 @@ function unsimulatedWaitError(cell: Cell, method: string): NotSimulated {
   const { id } = cell.address
   const text = `${id}.${method} waits for something that is not simulated: a real timer, I/O, or a promise that nothing in its actor resolves; put that behind an actor or a stub, or use sim.sleep()`
   return new NotSimulated(text, { actor: id, method, ran: 'unknown' })
-}
-
-function listWaits({ waits }: WaitScope): string {
-  const names = [...waits].map(({ what }) => what)
-  return names.length === 0 ? 'nothing simulated' : names.slice(0, 8).join(', ') + (names.length > 8 ? ', …' : '')
 }

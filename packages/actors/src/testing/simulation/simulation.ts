@@ -36,6 +36,7 @@ import {
 } from '../../system/signals/exit-sequence.ts'
 import { closingProcess, type SimMember } from './closing-process.ts'
 import type { Drained } from '../../core/cluster/leave.ts'
+import { checkDisturb, type Disturbances, Disturber } from './disturber.ts'
 import { SimDatabase, type SimulatedStore } from './store.ts'
 import type { SimThread } from './thread.ts'
 import { trackWait } from './waiting.ts'
@@ -57,6 +58,12 @@ export interface SimulationOptions extends Omit<
   latency?: number
   /** The simulation fails after this many steps, so that an endless one ends. @default 1,000,000 */
   steps?: number
+  /**
+   * Moves your actors, evicts their keys and lets nodes leave, at moments that the seed chooses. Code that is ready for
+   * production gives the same results. The simulation fails if an actor's state cannot move.
+   * @default false
+   */
+  disturb?: boolean | Disturbances
 }
 
 /**
@@ -73,6 +80,8 @@ export interface Simulation extends System {
   random(): number
   /** Resolves after `ms` milliseconds of virtual time. In a handler it stands in for slow I/O. */
   sleep(ms: number): Promise<void>
+  /** Lists the goroutines and handlers that wait now, on all nodes, and what for. Equal ones share a line. */
+  waiting(): string[]
   /**
    * Ends thread `n` at once, as if it had run out of memory. Its actors' states and some of its last messages are lost.
    * Another thread replaces it later, unless `replaceThreads` is false.
@@ -101,12 +110,17 @@ export interface Simulation extends System {
   restart(): Simulation
 }
 
-/** The error of a failed simulation. `cause` is the original error, and `seed` the seed that replays the run. */
+/**
+ * The error of a failed simulation. `cause` is the original error, and `seed` the seed that replays the run. The message
+ * ends with the last messages, moves and faults, and with who still waits.
+ */
 export class SimulationFailed extends Error {
   readonly seed: number
-  constructor(seed: number, at: number, cause: unknown) {
+  constructor(seed: number, at: number, cause: unknown, story = '') {
     const what = messageOf(cause)
-    super(`simulate(seed ${seed}), at ${at.toFixed(3)} ms: ${what}; replay with simulate(${seed}, …)`, { cause })
+    super(`simulate(seed ${seed}), at ${at.toFixed(3)} ms: ${what}; replay with simulate(${seed}, …)${story}`, {
+      cause,
+    })
     this.seed = seed
   }
   override get name(): string {
@@ -147,6 +161,7 @@ export async function runWorld<T>(
   let restarts = 0
   const scheduler = new SimScheduler({ ...parts, hasListeners: () => latest.events.eventNames().length > 0 })
   const database = new SimDatabase(scheduler)
+  if (parts.disturb) scheduler.disturber = new Disturber(scheduler, parts.disturb)
   const start = (): typeof latest => {
     const events = new EventEmitter()
     const emit = (event: string, data: unknown): void => {
@@ -164,6 +179,7 @@ export async function runWorld<T>(
     const { sim, world } = latest
     sim.crash()
     restarts++
+    scheduler.story.add('»', 'the process', 'starts again')
     latest = start()
     latest.world.jumped = world.jumped
     onStart(latest.world)
@@ -175,12 +191,13 @@ export async function runWorld<T>(
       onStart(latest.world)
       return await run(latest.sim, latest.world)
     })
+    scheduler.disturber = undefined
     await scheduler.go(async () => await latest.sim[Symbol.asyncDispose]())
     if (scheduler.unsimulatedWait !== undefined) throw scheduler.unsimulatedWait
     return value
   } catch (error) {
     scheduler.unseenFaults.see(error)
-    throw new SimulationFailed(parts.seed, scheduler.now, error)
+    throw new SimulationFailed(parts.seed, scheduler.now, error, scheduler.story.tell(scheduler.waiting()))
   } finally {
     scheduler.unseenFaults.print(parts.seed)
   }
@@ -324,6 +341,9 @@ export class SimulatedSystem extends SystemScope implements Methods<Simulation> 
     if (!(ms >= 0 && ms < Infinity)) throw new InvalidCall(`sim.sleep(${ms}): pass a number of ms, 0 or more`)
     return this.#world.scheduler.sleep(ms)
   }
+  waiting(): string[] {
+    return this.#world.scheduler.waiting()
+  }
   loseThread(n: number): void {
     this.#world.logicalThreads.lose(this.#hostThread('loseThread', n), new Error('lost by the simulation'))
   }
@@ -359,6 +379,7 @@ const OPTIONS = [
   'offload',
   'latency',
   'steps',
+  'disturb',
   ...threadOptions,
 ] satisfies (keyof SimulationOptions)[]
 
@@ -373,5 +394,6 @@ export function checkSimulationOptions(call: string, options: SimulationOptions)
   const latency = aboveZero(call, 'latency', options.latency, 10)
   const steps = aboveZero(call, 'steps', options.steps, 1_000_000)
   const offloadThreads = checkOffloadOptions(call, options.offload).maxThreads
-  return { count: threads + 1, limits, offloadThreads, latency, steps, rules: checkThreadOptions(call, options) }
+  const [rules, disturb] = [checkThreadOptions(call, options), checkDisturb(call, options.disturb)]
+  return { count: threads + 1, limits, offloadThreads, latency, steps, rules, disturb }
 }

@@ -24,6 +24,10 @@ export class WaitScope {
     this.cell = cell
   }
 
+  get waitsFor(): string[] {
+    return Array.from(this.waits, ({ what }) => what)
+  }
+
   /** Records the promise in `waits` until it settles, and returns an equivalent promise. */
   track<T>(what: string, promise: Promise<T>): Promise<T> {
     const wait = { what }

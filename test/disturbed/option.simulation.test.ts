@@ -1,0 +1,170 @@
+// The option `disturb` finds code that cannot move, and leaves other code alone. A failure tells its story.
+import { behavior, type Channel, goroutine, node, type Receiver, type Sender } from '@troupe/actors'
+import { sites } from '@troupe/actors/hosting'
+import { persistent } from '@troupe/actors/persistent'
+import { simulate, simulateNodes, type Simulation, type SimulationOptions } from '@troupe/actors/testing'
+import { sharded } from '@troupe/ring'
+import { describe, expect, test } from 'vitest'
+
+const SEEDS = Array.from({ length: 12 }, (_, seed) => seed)
+
+/** Returns the message of the first seed that fails. */
+async function firstFailure(run: (seed: number) => Promise<unknown>): Promise<string | undefined> {
+  for (const seed of SEEDS) {
+    const [outcome] = await Promise.allSettled([run(seed)])
+    if (outcome.status === 'rejected') return (outcome.reason as Error).message
+  }
+  return undefined
+}
+
+const diary = behavior(import.meta, {
+  name: 'diary',
+  state: () => ({ count: 0, starts: [] as string[] }),
+  started: (ctx, why) => void ctx.state.starts.push(`${why} on ${sites(ctx)[0]!.name}`),
+  handlers: { add: ctx => ++ctx.state.count, starts: ctx => ctx.state.starts },
+})
+const forgetful = behavior(import.meta, {
+  name: 'forgetful',
+  state: () => ({ count: 0 }),
+  started: ctx => void (ctx.state.count = 0),
+  handlers: {
+    add: (ctx, by: number) => (ctx.state.count += by),
+    fail(_ctx, _order: { sku: string }) {
+      throw new Error('no such thing')
+    },
+  },
+})
+const link = behavior(import.meta, {
+  name: 'link',
+  state: () => new URL('http://localhost'),
+  handlers: { host: ctx => ctx.state.host },
+})
+const square = goroutine(import.meta, 'square', async (_ctx, from: Receiver<number>, to: Sender<number>) => {
+  for await (const n of from) await to.send(n * n)
+})
+
+async function countToTen(actor: { readonly ask: { add(by: number): Promise<number> } }): Promise<void> {
+  for (let n = 1; n <= 10; n++) if ((await actor.ask.add(1)) !== n) throw new Error('a count was lost')
+}
+
+describe('moves', () => {
+  const count = (options: SimulationOptions) => (seed: number) =>
+    simulate(seed, async sim => await countToTen(await sim.spawn(forgetful)), options)
+
+  test('find a `started` hook that resets the state', async () => {
+    expect(await firstFailure(count({}))).toBeUndefined()
+    expect(await firstFailure(count({ disturb: { moves: false } }))).toBeUndefined()
+    expect(await firstFailure(count({ disturb: true }))).toMatch(
+      /\n» .* forgetful #1 +moves to thread \d\n.* started\('moved'\)\n.* add\(1\) → 1$/,
+    )
+  })
+
+  test('find a state that cannot move, unless its actor is pinned', async () => {
+    const use = (pinned: boolean) => async (sim: Simulation) => {
+      const ref = await sim.spawn(link, undefined, { pinned })
+      for (let n = 0; n < 10; n++) await ref.ask.host()
+    }
+    expect(await firstFailure(seed => simulate(seed, use(false), { disturb: true }))).toMatch(/URL.*pinned: true/)
+    expect(await firstFailure(seed => simulate(seed, use(true), { disturb: true }))).toBeUndefined()
+  })
+
+  test('follow from the seed', async () => {
+    const traceOf = (seed: number): Promise<string> =>
+      simulateNodes(
+        seed,
+        async cluster => {
+          await countToTen(await cluster.system('a').spawn(diary))
+          return cluster.system('a').trace
+        },
+        { disturb: true },
+      )
+    for (const seed of [1, 2, 3]) expect(await traceOf(seed)).toBe(await traceOf(seed))
+  })
+})
+
+describe('evictions', () => {
+  const disturb = { moves: false }
+
+  test('end a persistent key, which goes on with its stored state', async () => {
+    const starts = await simulate(
+      1,
+      async sim => {
+        const ann = (await sim.spawn(sharded(persistent(diary), { shards: 2 }))).at('ann')
+        await countToTen(ann)
+        return await ann.ask.starts()
+      },
+      { disturb },
+    )
+    expect(starts.length).toBeGreaterThan(1)
+  })
+})
+
+describe('leaves', () => {
+  test('take actors from guests, and leave the nodes of the test alone', async () => {
+    const seen: string[] = []
+    for (const seed of SEEDS) {
+      await simulateNodes(
+        seed,
+        async cluster => {
+          const ref = await cluster.system('a').spawn(diary, undefined, { on: node('b') })
+          await countToTen(ref)
+          seen.push((await ref.ask.starts()).join())
+          expect(cluster.names).toEqual(['a', 'b'])
+          for (const name of cluster.names) await cluster.system(name).spawn(diary)
+        },
+        { nodes: 2, disturb: { moves: false } },
+      )
+    }
+    expect(seen).toContainEqual(expect.stringMatching(/^spawned on guest1,moved on [ab]$/))
+  })
+})
+
+describe('a failure', () => {
+  test('shows the last messages and faults, and who still waits', async () => {
+    const message = await firstFailure(seed =>
+      simulate(seed, async sim => {
+        sim.on('fault', () => {})
+        const ref = await sim.spawn(forgetful)
+        ref.tell.fail({ sku: 'pear' })
+        for (let n = 0; n < 30; n++) await ref.ask.add(2)
+        const [jobs, results] = [sim.channel<number>(), sim.channel<number>()]
+        for (let n = 0; n < 3; n++) sim.go(square(jobs, results))
+        for (let n = 0; ; n++) await jobs.send(n)
+      }),
+    )
+    const lines = message!.split('\n')
+    expect(lines.length).toBeLessThan(30)
+    expect(lines[2]).toMatch(/^ +ms {2}thread {2}actor +event$/)
+    expect(lines[3]).toMatch(/^! .* forgetful #1 {2}fault in fail \(restart\): no such thing$/)
+    expect(lines[4]).toMatch(/⋮ +\(\d+ events up to here are left out\)$/)
+    expect(message).toMatch(/forgetful #1 {2}add\(2\) → 60\n[^]*square #\d +receives 2\n/)
+    expect(lines.slice(-2)).toEqual(['Waiting at the end:', '  3 × goroutine square for room in a channel'])
+  })
+
+  test('by a deadlock is found at once, although nodes have joined', async () => {
+    const stuck = async (sim: Simulation): Promise<Channel<number>> => {
+      const jobs = sim.channel<number>()
+      await sim.go(square(jobs, jobs)).done
+      return jobs
+    }
+    const message = await firstFailure(seed => simulateNodes(seed, all => stuck(all.system('a')), { disturb: true }))
+    expect(message).toMatch(/nothing is left to happen[^]*goroutine square #1 for a value from a channel/)
+  })
+})
+
+test('`waiting` lists the goroutines that a passing test leaves behind', async () => {
+  await simulate(1, async sim => {
+    const jobs = sim.channel<number>()
+    const task = sim.go(square(jobs, sim.channel<number>()))
+    await sim.sleep(100)
+    expect(sim.waiting()).toEqual(['goroutine square #1 for a value from a channel'])
+    jobs.close()
+    await task.done
+    expect(sim.waiting()).toEqual([])
+  })
+})
+
+test('a mistyped option is refused', async () => {
+  await expect(simulate(1, () => {}, { disturb: { move: true } as never })).rejects.toThrow("there is no 'move'")
+  await expect(simulate(1, () => {}, { disturb: { moves: 1 } as never })).rejects.toThrow('must be true or false')
+})
