@@ -97,6 +97,13 @@ describe('evictions', () => {
     )
     expect(starts.length).toBeGreaterThan(1)
   })
+
+  test('end a key in memory only if its group has `idle`', async () => {
+    const count = (idle: number) => (seed: number) =>
+      simulate(seed, async sim => await countToTen((await sim.spawn(sharded(diary, { idle }))).at('ann')), { disturb })
+    expect(await firstFailure(count(Infinity))).toBeUndefined()
+    expect(await firstFailure(count(60_000))).toMatch(/a count was lost[^]*diary 'ann' +is evicted/)
+  })
 })
 
 describe('leaves', () => {

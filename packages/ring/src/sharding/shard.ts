@@ -205,7 +205,7 @@ async function start(
 
 function routeHandler(inner: AnyBehavior, settings: GroupSettings): Handlers['route'] {
   return (ctx, key, method, ...args) => {
-    if (method === FLUSH) return flushed(ctx, settings, key, args[0])
+    if (method === FLUSH) return flushed(ctx, inner, settings, key, args[0])
     const actor = ctx.state.live.get(key)
     if (actor === undefined && lacksRoom(ctx, settings, key)) return undefined
     return send(ctx, inner, settings, key, ({ child }) => handOver(ctx, child, method, args), actor)
@@ -338,8 +338,11 @@ function startSweeps(ctx: Ctx, settings: GroupSettings): Timer | undefined {
   return idle < Infinity ? ctx.every(Math.max(1, idle / 2), 'sweep') : undefined
 }
 /** Handles a `FLUSH`, with which a key's actor may ask to be passivated before its idle time is over. */
-function flushed(ctx: Ctx, { isSingleton }: GroupSettings, key: string, request: unknown): void {
-  const actor = request === PASSIVATE_IF_IDLE && !isSingleton ? ctx.state.live.get(key) : undefined
+function flushed(ctx: Ctx, inner: AnyBehavior, settings: GroupSettings, key: string, request: unknown): void {
+  if (request !== PASSIVATE_IF_IDLE || settings.isSingleton) return
+  // without `idle`, a key that is not stored counts on staying in memory
+  const mayEnd = (ctx.state.idle ?? settings.idle) < Infinity || persistentName(inner) !== undefined
+  const actor = mayEnd ? ctx.state.live.get(key) : undefined
   if (actor?.ending === false && actor.waiting === 0) passivate(ctx, key, actor)
 }
 function passivateIdle(ctx: Ctx, settings: GroupSettings): void {

@@ -99,8 +99,7 @@ export class Disturber {
     const cell = cells[random.below(cells.length)]
     if (cell === undefined) return
     const { moves, evictions } = this.#kinds
-    if (evictions && cell.extra?.as?.protocol.isPersistent === true && (!moves || random.below(2) === 0))
-      this.#evict(cell)
+    if (evictions && cell.extra?.as !== undefined && (!moves || random.below(2) === 0)) this.#evict(cell)
     else if (moves) this.#move(cell)
   }
   #canDisturb({ address, status, extra }: Cell): boolean {
