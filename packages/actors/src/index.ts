@@ -89,7 +89,17 @@ export { broadcast } from './hosting/pool-broadcast.ts'
 export { pool } from './hosting/pool.ts'
 export type { PoolOptions } from './hosting/pool.ts'
 export { node, thread } from './api/scope.ts'
-export type { Node, Place, RootSpawnOptions, Scope, SpawnArgs, SpawnOptions, Spot, Thread } from './api/scope.ts'
+export type {
+  GoAllOptions,
+  Node,
+  Place,
+  RootSpawnOptions,
+  Scope,
+  SpawnArgs,
+  SpawnOptions,
+  Spot,
+  Thread,
+} from './api/scope.ts'
 export type { MemberState } from './core/membership/events.ts'
 export type { Health, Member } from './system/cluster.ts'
 export type { RemoteCluster } from './system/remote.ts'

@@ -74,8 +74,21 @@ export type SpawnArgs<Init extends unknown[], O = SpawnOptions> = [] extends Ini
   ? [init?: Init[0], options?: O]
   : [init: Init[0], options?: O]
 
+/** The options of `goAll`. */
+export interface GoAllOptions {
+  /** How many of the goroutines run at once. The others start in order, as earlier ones end. @default no limit */
+  limit?: number | undefined
+  /**
+   * Where the goroutines run. Given several places, each starts where the fewest of the group are running.
+   * @default as for `go`
+   */
+  on?: Place | readonly Place[] | undefined
+  /** Aborting it stops the goroutines. `goAll` then rejects with Aborted. @default none */
+  signal?: AbortSignal | undefined
+}
+
 /**
- * The operations that a system, `ctx` and the context of a goroutine share: `channel`, `go`, `run`, `spawn` and
+ * The operations that a system, `ctx` and the context of a goroutine share: `channel`, `go`, `goAll`, `run`, `spawn` and
  * `lookup`.
  */
 export interface Scope {
@@ -90,6 +103,16 @@ export interface Scope {
    */
   go<R, M>(start: Start<R, M>, options?: SpawnOptions): Task<R, M>
   go<A extends unknown[], R, M>(goroutine: Goroutine<A, R, M>, ...args: A): Task<R, M>
+  /**
+   * Runs goroutines that fail together, and resolves with their results in order: `await goAll([fetchUser(id),
+   * fetchOrders(id)])`. The first failure stops the others, and is thrown once they have ended. A stop of the calling
+   * actor or goroutine does the same. What the goroutines start ends with the group, too.
+   */
+  goAll<const S extends readonly Start<unknown, unknown>[]>(
+    starts: S,
+    options?: GoAllOptions,
+  ): Promise<{ -readonly [K in keyof S]: S[K] extends Start<infer R, unknown> ? R : never }>
+  goAll<R>(starts: Iterable<Start<R, unknown>>, options?: GoAllOptions): Promise<R[]>
   /** Runs a function that may block, on a separate thread pool. Rejects with what the function throws. */
   run<A extends unknown[], R>(work: Offload<A, R>, ...args: { [K in keyof A]: ArgumentOf<A[K]> }): Promise<Awaited<R>>
   /**

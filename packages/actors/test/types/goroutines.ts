@@ -96,3 +96,16 @@ export const inside = goroutine(import.meta, 'inside', async ctx => {
   is<Eq<typeof found, typeof ref | undefined>>()
   return await ctx.go(worker(jobs, done)).done
 })
+
+// ── goAll ───────────────────────────────────────────────────────────────────────────────────────────────────────
+const size = goroutine(import.meta, 'size', async (_ctx: GoContext<string>, text: string) => text.length)
+const mixed = await system.goAll([last(jobs), size('a')], { limit: 1, on: [thread(1), thread(2)] })
+is<Eq<typeof mixed, [Job | undefined, number]>>()
+const mapped = await ctx.goAll(['a', 'b'].map(text => size(text)))
+is<Eq<typeof mapped, number[]>>()
+const lazy = await simulation.goAll(new Set(['a']).values().map(text => size(text)))
+is<Eq<typeof lazy, number[]>>()
+// @ts-expect-error a goroutine without its arguments
+void system.goAll([size])
+// @ts-expect-error a promise cannot be stopped
+void system.goAll([Promise.resolve(1)])

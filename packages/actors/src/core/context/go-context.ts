@@ -10,6 +10,7 @@ import type { Cell } from '../turns/cell.ts'
 import type { Channel } from '../channels/ends.ts'
 import type { Context } from './context.ts'
 import { InvalidCall, describeValue } from '../errors.ts'
+import type { GroupOptions } from './goroutine-group.ts'
 import type { GoroutineRunner } from './goroutine-run.ts'
 import { ActorScope, scopeOwner } from './scope.ts'
 import type { SpawnOptions } from './spawn.ts'
@@ -69,6 +70,11 @@ export class GoContext extends ActorScope {
 
   override go(what: unknown, ...rest: unknown[]): Task {
     return this.#running.go(this[scopeOwner](), what, rest)
+  }
+  override goAll(calls: Iterable<unknown>, options?: GroupOptions): Promise<unknown[]> {
+    this[scopeOwner]()
+    this.#running.checkNotStopping('goAll')
+    return super.goAll(calls, options)
   }
   override spawn(behavior: BehaviorValue, init?: unknown, options?: SpawnOptions): ActorRef {
     this[scopeOwner]()

@@ -7,6 +7,7 @@
 // - A goroutine is never restarted.
 // - A goroutine that ends leaves the goroutines that it started running, as in Go. One that is stopped stops them.
 // - All of them end with the actor whose turn started the first one, or with the system.
+import type { Address } from '../actors/address.ts'
 import { type BehaviorValue, body } from '../behaviors/definition.ts'
 import { toRefusal } from '../values/declared-refusals.ts'
 import type { Cell } from '../turns/cell.ts'
@@ -42,6 +43,7 @@ export class GoroutineRunner {
   readonly ended: Promise<unknown>
   /** Set once the goroutine is asked to stop. The body's pending waits are rejected with this error. */
   stopped: ActorStopped | undefined = undefined
+  awaitLateChild: ((child: Address) => void) | undefined = undefined
   /** The local actor that started the goroutine, if any. The result is copied for it. */
   readonly #by: Cell | undefined
   /** The goroutines that this one has started and that are still running. */
@@ -189,7 +191,7 @@ export class GoroutineRunner {
     return task
   }
   /** Throws ActorStopped if the goroutine is being stopped, because nothing would stop what it starts now. */
-  checkNotStopping(call: 'go' | 'spawn'): void {
+  checkNotStopping(call: 'go' | 'goAll' | 'spawn'): void {
     if (this.stopped === undefined) return
     const { id } = this.cell.address
     throw new ActorStopped(`${call}: ${id} is being stopped, and can start nothing any more`, {

@@ -70,7 +70,8 @@ export function parseGoArguments(
   return { goroutine, args: rest, options: {} }
 }
 
-function notAGoroutine(value: unknown): string {
+/** Says why `value` cannot be started, and what to write instead. */
+export function notAGoroutine(value: unknown): string {
   if (typeof value === 'function') {
     const name = value.name || 'work'
     return `${describeValue(value)} is not a goroutine; declare it at module level, export const ${name} = goroutine(import.meta, '${name}', async ctx => …), then go(${name}(…))`

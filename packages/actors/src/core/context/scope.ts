@@ -1,4 +1,5 @@
-// The operations that systems, simulations, turns and goroutines share: `channel`, `go`, `run`, `spawn` and `lookup`.
+// The operations that systems, simulations, turns and goroutines share: `channel`, `go`, `goAll`, `run`, `spawn` and
+// `lookup`.
 //
 // Invariants:
 // - Each operation first gets the scope's owner, which throws if the scope has ended.
@@ -12,6 +13,7 @@ import { Channel } from '../channels/ends.ts'
 import type { ChannelOverflow } from '../channels/channel.ts'
 import { InvalidCall, SystemClosed } from '../errors.ts'
 import { refuseGoroutine } from './goroutine.ts'
+import { goAll, type GroupOptions } from './goroutine-group.ts'
 import { type HostedValue, isHosted, opened, opening } from './opening.ts'
 import { RoutedRef } from '../actors/keyed-ref.ts'
 import type { RootSpawnOptions, SpawnOptions } from './spawn.ts'
@@ -43,6 +45,9 @@ abstract class Scope {
   }
   go(what: unknown, ...rest: unknown[]): Task {
     return go(this[scopeOwner](), what, rest).task
+  }
+  goAll(calls: Iterable<unknown>, options?: GroupOptions): Promise<unknown[]> {
+    return goAll(this[scopeOwner](), calls, options)
   }
   run(work: unknown, ...args: unknown[]): Promise<unknown> {
     const by = this[scopeOwner]()
@@ -79,6 +84,10 @@ export abstract class SystemScope extends Scope {
   override go(what: unknown, ...rest: unknown[]): Task {
     this.#refuseIfClosing('go')
     return super.go(what, ...rest)
+  }
+  override goAll(calls: Iterable<unknown>, options?: GroupOptions): Promise<unknown[]> {
+    this.#refuseIfClosing('goAll')
+    return super.goAll(calls, options)
   }
   /** Moves the given actors to a thread. Throws a single failure as it is, and several as an AggregateError. */
   async move(refs: ActorRef | readonly ActorRef[], to: ThreadLocation): Promise<void> {

@@ -5,7 +5,7 @@
 // - A failed start rejects the promise of a top-level spawn, or emits an event in the parent's name.
 // - `init` is copied once for the actor, and kept unchanged for restarts.
 // - A goroutine's parent is the nearest actor among its starters. It may outlive a goroutine that started it, but not
-//   that actor.
+//   that actor. In a group, the parent is the group's anchor (goroutine-group.ts).
 import { ActorRef } from '../actors/ref.ts'
 import type { Address } from '../actors/address.ts'
 import { checkOpen, type ThreadLocation, threadOf } from '../peers/thread-ids.ts'
@@ -184,16 +184,18 @@ export class Spawning {
     known: GoroutineValue,
     init: unknown[],
     options: SpawnOptions,
+    anchor?: Address,
   ): { address: Address; outcome: Promise<unknown> } {
     const behavior = this.#core.upgrades.newest(known)
-    const parent = by?.extra?.run === undefined ? by?.address : by.parent
+    const parent = anchor ?? (by?.extra?.run === undefined ? by?.address : by.parent)
     const started = this.#spawn({ call: 'go', behavior, init, options, by, parent })
     const { address, outcome } = started
     if (by === undefined && options.on === undefined)
       this.goroutines.add(address.home, address.protocol.number, outcome)
     if (parent === undefined) return started
     // The last item of `init` is the goroutine's mailbox.
-    if (by!.turn?.method.name === 'started') noteStartedGoroutine(by!, address, init.slice(0, -1), outcome)
+    if (anchor === undefined && by!.turn?.method.name === 'started')
+      noteStartedGoroutine(by!, address, init.slice(0, -1), outcome)
     const { directory, calls } = this.#core
     const child = directory.at(address)
     const parentCell = directory.at(parent)
@@ -203,8 +205,23 @@ export class Spawning {
       const extra = parentCell.ensureExtra()
       ;(extra.remoteChildren ??= new Map()).set(address.id, address)
       outcome.catch(() => extra.remoteChildren?.delete(address.id))
+    } else {
+      // The child's thread tells the parent too, but the news of the starter's end could overtake that.
+      const forget = (): void => {
+        if (!this.#core.phase.isStoppingAll) calls.childLost(parent, address)
+      }
+      calls.childStarted(parent, address)
+      outcome.then(forget, forget)
     }
     return started
+  }
+
+  /** Starts the anchor of a group of goroutines on this thread. It is a child of `by`, even if that is a goroutine. */
+  anchor(by: Cell | undefined, behavior: GoroutineValue, init: unknown[]): { cell: Cell; ended: Promise<unknown> } {
+    flush(by)
+    const cell = this.#spawnHere(this.#check('go', behavior, {}), init, by?.address, {}, by)
+    if (by !== undefined) link(by, cell)
+    return { cell, ended: outcomeOf('go', cell, by) }
   }
 
   #check(call: Call, behavior: BehaviorValue, options: SpawnOptions, parent?: Cell): LoadedBehavior {

@@ -114,19 +114,31 @@ function close(mailbox: Channel): void {
 }
 
 /**
- * Starts a goroutine. `ended` settles with its result. Throws InvalidCall, NotSendable, MailboxFull or SystemClosed.
+ * Starts a goroutine. `ended` settles with its result. One of a group is a child of the group's `anchor`. Throws
+ * InvalidCall, NotSendable, MailboxFull or SystemClosed.
  */
-export function go(by: ScopeOwner, what: unknown, rest: readonly unknown[]): { task: Task; ended: Promise<unknown> } {
+export function go(
+  by: ScopeOwner,
+  what: unknown,
+  rest: readonly unknown[],
+  anchor?: Address,
+): { task: Task; ended: Promise<unknown> } {
   const core = threadOf(by)
   const { cell } = by
   const { goroutine, args, options } = parseGoArguments(what, rest)
   core.checkEarlyReply?.(cell, 'go', args)
-  if (core.phase.isStoppingAll) throw new SystemClosed('go: the system is closed')
-  // The system's limit may be Infinity or fractional, but a channel needs an integer.
-  const capacity = Math.min(Math.ceil((core.limits.paced ?? core.limits).capacity), Number.MAX_SAFE_INTEGER)
-  const mailbox = new Channel(core.channels.make({ capacity }), cell)
-  const { address, outcome } = core.spawning.goroutine(cell, goroutine, [...args, mailbox], options)
+  const mailbox = newMailbox(by)
+  const { address, outcome } = core.spawning.goroutine(cell, goroutine, [...args, mailbox], options, anchor)
   const task = new Task(core, address, cell, outcome, mailbox)
   cell?.extra?.transactions?.ownTurn()?.started(address, task)
   return { task, ended: outcome }
+}
+
+/** Makes the mailbox of a goroutine that `by` starts. Throws SystemClosed. */
+export function newMailbox(by: ScopeOwner): Channel {
+  const core = threadOf(by)
+  if (core.phase.isStoppingAll) throw new SystemClosed('go: the system is closed')
+  // The system's limit may be Infinity or fractional, but a channel needs an integer.
+  const capacity = Math.min(Math.ceil((core.limits.paced ?? core.limits).capacity), Number.MAX_SAFE_INTEGER)
+  return new Channel(core.channels.make({ capacity }), by.cell)
 }

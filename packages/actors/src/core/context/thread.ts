@@ -56,6 +56,9 @@ export interface ContextThread extends FailoverThread {
     afterMessagesFrom(thread: number, cell: Cell): Promise<void>
     /** Registers a goroutine as a child of `parent`, the parent of the goroutine that started it. */
     childAdopted(parent: Address, child: Cell): void
+    /** Tells a parent on another thread of a goroutine that was started on a third one. `childLost` takes that back. */
+    childStarted(parent: Address, child: Address): void
+    childLost(parent: Address, child: Address): void
     /** Sends the value of a piped promise to an actor that has moved since. `pipeFailed` sends a rejection. */
     piped(to: Address, lives: number, number: number, args: unknown[]): void
     pipeFailed(to: Address, lives: number, number: number, error: unknown): void

@@ -406,7 +406,8 @@ export function beginStopping(cell: Cell, why: 'stopped' | 'faulted', error: Tro
   cell.status = 'stopping'
   cell.extra?.idleStop?.(true)
   returnMessages(cell, error)
-  if (!hasBegun) return finishStopping(cell, why, error)
+  // The anchor of a group of goroutines has children before it begins.
+  if (!hasBegun) return stopChildren(cell, finisher(cell, why, error))
   if (!hasPlainEnd(cell)) return endLife(cell, why, error, finisher(cell, why, error))
   turns.endContext(cell)
   endOwnCalls(cell)
@@ -499,6 +500,14 @@ function stopChildren(cell: Cell, then: () => void): void {
   let left = children.length + away.length
   const childStopped = (): void => {
     if (--left === 0) runUnnested(then)
+  }
+  // The goroutines of a group may start others until their stop reaches them, and the group must outlast those too.
+  if (extra.run !== undefined) {
+    extra.run.awaitLateChild = child => {
+      if (left === 0) return
+      left++
+      core.stop(child, false).then(childStopped, childStopped)
+    }
   }
   const drain = extra.draining && !extra.stopping && isDispatcher(cell.loaded!.behavior)
   for (const child of children) requestStop(child, drain, childStopped)

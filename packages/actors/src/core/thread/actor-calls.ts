@@ -81,6 +81,7 @@ const calls = {
   }),
   childAdopted: byAll(['ref', 'ref'], (core, [parent, child]: [ActorRef, ActorRef]) => {
     const cell = cellOf(core, parent)
+    cell?.extra?.run?.awaitLateChild?.(child.address)
     if (isAlive(cell)) (cell.ensureExtra().remoteChildren ??= new Map()).set(child.id, child.address)
     else stopChild(core, child)
   }),
@@ -380,6 +381,7 @@ export class ActorCalls extends Calls<CallName, CalledThread> {
   childAdopted(parent: Address, child: Cell): void {
     const { core } = this
     const { cell, gone } = this.#locate(parent)
+    cell?.extra?.run?.awaitLateChild?.(child.address)
     if (gone || (cell !== undefined && !isAlive(cell))) return requestStop(child, false)
     if (cell !== undefined) {
       if (core.handoffs.departures.defers(cell, () => this.childAdopted(parent, child))) return
@@ -407,6 +409,9 @@ export class ActorCalls extends Calls<CallName, CalledThread> {
     const isLost = this.#locate(address).cell === undefined && peers.hasNoReplacement(routes.threadIdOf(address))
     if (isLost) void names.release(name, address)
     else this.#tell(address, 'named', name)
+  }
+  childStarted(parent: Address, child: Address): void {
+    this.#tell(parent, 'childAdopted', ref(child))
   }
   childLost(parent: Address, child: Address): void {
     this.#tell(parent, 'childGone', ref(child))

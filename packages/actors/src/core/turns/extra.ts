@@ -67,6 +67,8 @@ export interface MoveRequest {
 
 /** The body of a goroutine (core/context/goroutine-run.ts). */
 interface Body {
+  /** Set while the goroutine waits for its children to stop. Adds one that it has only now heard of. */
+  awaitLateChild: ((child: Address) => void) | undefined
   begin(): void
   /** Asks the goroutine to stop. */
   interrupt(): void

@@ -136,6 +136,9 @@ export class RecordingContext extends Context {
   override go(): Task {
     return this.#refuse('go', 'the goroutine would run once for each replica')
   }
+  override goAll(): Promise<never> {
+    return this.#refuse('goAll', 'the goroutines would run once for each replica')
+  }
   override run(): Promise<never> {
     return this.#refuse('run', 'the result may differ between replicas')
   }

@@ -132,8 +132,9 @@ class SimSpawning extends Spawning {
     behavior: GoroutineValue,
     init: unknown[],
     options: SpawnOptions,
+    anchor?: Address,
   ): { address: Address; outcome: Promise<unknown> } {
-    return super.goroutine(by, this.#simulated(behavior), init, options)
+    return super.goroutine(by, this.#simulated(behavior), init, options, anchor)
   }
   #simulated<B extends BehaviorValue>(behavior: B): B {
     return this.#behaviors.simulated(this.#core.upgrades.newest(behavior))

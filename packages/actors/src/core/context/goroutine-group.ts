@@ -1,0 +1,189 @@
+// `goAll`: goroutines that fail together, as with Go's errgroup.
+//
+// A group has an **anchor**, an idle goroutine on the starter's thread. It is the parent of the group's goroutines, and
+// of all that those start. So one stop ends them all, wherever they run, and so does the loss of the starter's thread.
+//
+// Invariants:
+// - The promise settles only after the anchor and all its children have ended.
+// - The first failure is the group's error. After it, nothing more is started.
+// - A group is one of its starter's waits. Whatever rejects those ends the group: a stop, a restart, a cut, a rollback.
+import { checkOptionKeys } from '../behaviors/definition.ts'
+import { pendingStop } from '../channels/waiter.ts'
+import { Aborted, ActorStopped, describeValue, InvalidCall } from '../errors.ts'
+import { checkOption } from '../option-checks.ts'
+import type { ThreadLocation } from '../peers/thread-ids.ts'
+import { requestStop } from '../supervision/lifecycle.ts'
+import type { Cell } from '../turns/cell.ts'
+import type { WaitNode, Waits } from '../turns/waits.ts'
+import type { GoContext } from './go-context.ts'
+import { GoroutineCall, goroutineValue, notAGoroutine } from './goroutine.ts'
+import { go, newMailbox } from './task.ts'
+import { type ScopeOwner, threadOf } from './thread.ts'
+
+export interface GroupOptions {
+  readonly limit?: number | undefined
+  readonly on?: ThreadLocation | readonly ThreadLocation[] | undefined
+  readonly signal?: AbortSignal | undefined
+}
+
+/** The anchor never leaves its thread, so no other thread has to find its definition. */
+const ANCHOR = goroutineValue('troupe:goAll', 'goAll', ctx => {
+  const { signal } = ctx as GoContext
+  return new Promise<void>(stopped => signal.addEventListener('abort', () => stopped()))
+})
+
+/** A place that the user has named, or the default one, with the number of the group's goroutines that run there. */
+interface Placement {
+  readonly on: ThreadLocation | undefined
+  running: number
+}
+
+/** Runs the goroutines as a group, and resolves with their results. Throws InvalidCall or SystemClosed. */
+export function goAll(by: ScopeOwner, calls: Iterable<unknown>, options: GroupOptions = {}): Promise<unknown[]> {
+  checkArguments(calls, options)
+  if (options.signal?.aborted === true) return Promise.reject(abortedError(options.signal))
+  return pendingStop(by.cell) ?? new GoroutineGroup(by, calls[Symbol.iterator](), options).start()
+}
+
+class GoroutineGroup implements WaitNode {
+  listed: Waits | undefined = undefined
+  prior: WaitNode | undefined = undefined
+  later: WaitNode | undefined = undefined
+  readonly #by: ScopeOwner
+  readonly #limit: number
+  readonly #placements: readonly Placement[]
+  readonly #signal: AbortSignal | undefined
+  readonly #anchor: Cell
+  readonly #results: unknown[] = []
+  readonly #outcome = Promise.withResolvers<unknown[]>()
+  /** The goroutines that have yet to start. Undefined once there are none, or the group has failed. */
+  #calls: Iterator<unknown> | undefined
+  #running = 0
+  #hasAnchorEnded = false
+  #failure: { readonly error: unknown } | undefined = undefined
+  /** The promise that the user holds. A simulation wraps that of `#outcome`. */
+  #promise = this.#outcome.promise
+
+  constructor(by: ScopeOwner, calls: Iterator<unknown>, { limit = Infinity, on, signal }: GroupOptions) {
+    this.#by = by
+    this.#calls = calls
+    this.#limit = limit
+    this.#placements = [on].flat().map(place => ({ on: place, running: 0 }))
+    this.#signal = signal
+    const { cell, ended } = threadOf(by).spawning.anchor(by.cell, ANCHOR, [newMailbox(by)])
+    this.#anchor = cell
+    ended.then(this.#onAnchorEnded, this.#onAnchorEnded)
+  }
+
+  start(): Promise<unknown[]> {
+    const core = threadOf(this.#by)
+    this.#promise = core.noted(this.#outcome.promise, 'the end of its goAll')
+    core.channels.waitsOf(this.#by.cell).add(this)
+    this.#signal?.addEventListener('abort', this.#onAbort)
+    this.#fill()
+    return this.#promise
+  }
+
+  /** Ends the group because its starter stops, or must go elsewhere. */
+  abandon(error: Error): void {
+    this.listed?.remove(this)
+    // Code that is being stopped may never await its group.
+    if (this.#failure === undefined) this.#promise.catch(() => {})
+    this.#fail(error)
+  }
+  readonly #onAbort = (): void => this.#fail(abortedError(this.#signal!))
+
+  /** Starts goroutines up to the limit. After the last one has ended, stops the anchor, and so what they left running. */
+  #fill(): void {
+    try {
+      while (this.#calls !== undefined && this.#running < this.#limit && !this.#anchor.extra!.stopping) {
+        const next = this.#calls.next()
+        if (next.done === true) this.#calls = undefined
+        else if (this.#failure === undefined) this.#launch(next.value) // a generator may have aborted the signal
+      }
+    } catch (error) {
+      this.#fail(error)
+    }
+    if (this.#calls === undefined && this.#running === 0) requestStop(this.#anchor, false)
+  }
+
+  #launch(call: unknown): void {
+    if (!(call instanceof GoroutineCall)) throw new InvalidCall(`goAll: ${notAGoroutine(call)}`)
+    const placement = this.#placements.reduce((least, other) => (other.running < least.running ? other : least))
+    const { task } = go(this.#by, call, [{ on: placement.on }], this.#anchor.address)
+    const index = this.#results.push(undefined) - 1
+    placement.running++
+    this.#running++
+    const onEnded = (): void => {
+      placement.running--
+      this.#running--
+      this.#fill()
+      this.#settle()
+    }
+    task.done.then(
+      value => {
+        this.#results[index] = value
+        onEnded()
+      },
+      (error: unknown) => {
+        // If Troupe has stopped the group, as in a close, that is reported there.
+        if (error instanceof ActorStopped && this.#isStoppedByTroupe) this.abandon(error)
+        else this.#fail(error)
+        onEnded()
+      },
+    )
+  }
+  get #isStoppedByTroupe(): boolean {
+    const { phase } = threadOf(this.#by)
+    return this.#failure === undefined && (phase.isStoppingAll || this.#anchor.extra!.stopping)
+  }
+
+  #fail(error: unknown): void {
+    if (this.#failure !== undefined) return
+    this.#failure = { error }
+    const calls = this.#calls
+    this.#calls = undefined
+    requestStop(this.#anchor, false)
+    try {
+      calls?.return?.()
+    } catch {
+      // As in a `for … of` loop that throws, an error of the iterator's cleanup does not replace the first one.
+    }
+  }
+
+  readonly #onAnchorEnded = (): void => {
+    this.#hasAnchorEnded = true
+    // Troupe has stopped the anchor, and the goroutines that ran have returned instead of throwing.
+    if (this.#calls !== undefined) this.abandon(new ActorStopped('goAll was stopped before all had started'))
+    this.#settle()
+  }
+
+  #settle(): void {
+    if (!this.#hasAnchorEnded || this.#running > 0) return
+    this.listed?.remove(this)
+    this.#signal?.removeEventListener('abort', this.#onAbort)
+    if (this.#failure === undefined) this.#outcome.resolve(this.#results)
+    else this.#outcome.reject(this.#failure.error)
+  }
+}
+
+function abortedError({ reason }: AbortSignal): Aborted {
+  return new Aborted('goAll: its signal was aborted', { method: 'goAll', ran: 'unknown', cause: reason })
+}
+
+function checkArguments(calls: Iterable<unknown>, options: GroupOptions): void {
+  if (typeof calls?.[Symbol.iterator] !== 'function') {
+    const advice =
+      Symbol.asyncIterator in Object(calls)
+        ? 'for work that arrives over time, start workers that receive it from a channel'
+        : 'pass an array: goAll([worker(a), worker(b)])'
+    throw new InvalidCall(`goAll: ${describeValue(calls)} is not a list of goroutines; ${advice}`)
+  }
+  checkOptionKeys('goAll', options, ['limit', 'on', 'signal'] satisfies (keyof GroupOptions)[])
+  const { limit = Infinity, on, signal } = options
+  const isLimit = limit === Infinity || (Number.isInteger(limit) && limit > 0)
+  checkOption('goAll', 'limit', limit, isLimit, 'a whole number above 0')
+  checkOption('goAll', 'on', on, [on].flat().length > 0, 'a place, or a list of at least one')
+  const isSignal = signal === undefined || typeof signal?.addEventListener === 'function'
+  checkOption('goAll', 'signal', signal, isSignal, 'an AbortSignal')
+}
