@@ -3,7 +3,6 @@
 // Invariant: the list is gathered on demand from records that the core keeps anyway, so it costs a message nothing.
 import type { Address } from '../actors/address.ts'
 import { Ask, type From } from '../actors/ask.ts'
-import { inMessage } from '../actors/display-names.ts'
 import { Selection } from '../channels/select.ts'
 import { Wait } from '../channels/waiter.ts'
 import type { Cell } from '../turns/cell.ts'
@@ -20,24 +19,28 @@ export interface Waiting {
   readonly waitsFor: readonly string[]
 }
 
+type NameOf = (actor: Address) => string
+
 const MAX_LISTED_WAITS = 4
 
-export function listWaiting(core: Core): Waiting[] {
+export function listWaiting(core: Core, nameOf: NameOf): Waiting[] {
   const asks = asksBySender(core)
   return [...core.directory].flatMap(cell => {
     const turns = openTurns(cell)
     if (turns.length === 0) return []
     const waitsFor = [
       ...Array.from(cell.extra?.waits ?? [], describeWait),
-      ...(asks.get(cell.address.id) ?? []).map(ask => inMessage(ask.via?.id ?? ask.target.id, ask.method)),
+      ...(asks.get(cell.address.id) ?? []).map(
+        ({ via, target, method }) => `the reply of ${via?.id ?? nameOf(target)} to ${method}`,
+      ),
       ...(core.offloads.has(cell) ? ['a run'] : []),
     ]
     return turns.map(({ method }) => ({ cell, method: method.name, waitsFor }))
   })
 }
 
-/** Returns one line for each group of equal waiters, as in Go's dumps. `nameOf` names the actor of a group of one. */
-export function describeWaiting(waiters: readonly Waiting[], nameOf: (actor: Address) => string): string[] {
+/** Returns one line for each group of equal waiters, as in Go's dumps. */
+export function describeWaiting(waiters: readonly Waiting[], nameOf: NameOf): string[] {
   const lineOf = (name: string, { cell, method, waitsFor }: Waiting): string =>
     `${cell.extra?.run === undefined ? `${name}, in ${method},` : `goroutine ${name}`} for ${describeWaits(waitsFor)}`
   const groups = Map.groupBy(waiters, waiter => lineOf(waiter.cell.address.protocol.name, waiter))

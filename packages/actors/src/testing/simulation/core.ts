@@ -61,8 +61,8 @@ export class SimCore extends Core {
   override removed(cell: Cell): void {
     const { story, disturber } = this.#thread.world.scheduler
     if (disturber?.evicting.has(cell) === true) story.about(cell, '»', 'is evicted')
-    else if (isUsersActor(cell.address) && cell.loaded !== undefined && !this.phase.isStoppingAll)
-      story.about(cell, ' ', 'ends')
+    else if (isUsersActor(cell.address) && cell.extra?.run === undefined && !this.phase.isStoppingAll)
+      story.about(cell, ' ', 'stops')
     super.removed(cell)
   }
   override ask(ref: ActorRef, method: number, name: string, shape: number, argument: unknown): Promise<unknown> {
@@ -214,7 +214,7 @@ export class SimBehaviors {
       ...(started && { started: (ctx, why) => this.#started(behavior, cellOf(ctx), why, () => started(ctx, why)) }),
       ...(stopping && { stopping: (ctx, why) => this.#turn(cellOf(ctx), () => stopping(ctx, why)) }),
       ...(run && {
-        [body]: (ctx, ...args) => this.#call(GoContext.cellOf(ctx as GoContext), 'go', args, () => run(ctx, ...args)),
+        [body]: (ctx, ...args) => this.#call(GoContext.cellOf(ctx as GoContext), 'body', args, () => run(ctx, ...args)),
       }),
       [source]: from,
     }

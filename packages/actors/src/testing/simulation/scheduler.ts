@@ -272,7 +272,7 @@ export class SimScheduler {
   /** Lists the user's goroutines and open turns. Scopes know the waits that the core keeps no record of. */
   waiting(): string[] {
     const all = this.threads.flatMap(({ core, world }) =>
-      listWaiting(core)
+      listWaiting(core, this.story.nameOf)
         .filter(({ cell }) => isUsersActor(cell.address))
         .map(one => (one.waitsFor.length > 0 ? one : { ...one, waitsFor: world.behaviors.scopeOf(one.cell).waitsFor })),
     )

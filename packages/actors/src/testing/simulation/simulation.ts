@@ -117,8 +117,9 @@ export interface Simulation extends System {
 export class SimulationFailed extends Error {
   readonly seed: number
   constructor(seed: number, at: number, cause: unknown, story = '') {
-    const what = messageOf(cause)
-    super(`simulate(seed ${seed}), at ${at.toFixed(3)} ms: ${what}; replay with simulate(${seed}, …)${story}`, {
+    const what = messageOf(cause).trimEnd()
+    const replay = `${what.includes('\n') ? '\n' : '; '}replay with simulate(${seed}, …)`
+    super(`simulate(seed ${seed}), at ${at.toFixed(3)} ms: ${what}${replay}${story}`, {
       cause,
     })
     this.seed = seed

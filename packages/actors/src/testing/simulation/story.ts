@@ -6,6 +6,7 @@
 import { inspect } from 'node:util'
 import type { Events } from '../../api/events.ts'
 import type { Address } from '../../core/actors/address.ts'
+import { DeferredReply } from '../../core/actors/deferred-reply.ts'
 import { displayBehavior } from '../../core/actors/display-names.ts'
 import { escapeControls, keyOf, quoteKey } from '../../core/actors/keys.ts'
 import { ActorRef } from '../../core/actors/ref.ts'
@@ -21,7 +22,7 @@ const SHOWN_EVENTS = 18
 /** How many moves and faults are shown from before the last `SHOWN_EVENTS`. */
 const EARLIER_INCIDENTS = 5
 const SHOWN_WAITERS = 6
-const LINE_WIDTH = 110
+const LINE_WIDTH = 120
 const VALUE_WIDTH = 32
 
 /** `»` marks what is done to the program, such as a move, and `!` what has gone wrong. */
@@ -77,15 +78,18 @@ export class Story {
     return this.add(mark, this.nameOf(cell.address), text, cell.core.platform as SimThread)
   }
 
-  /** Runs a handler, and records the call and its result. */
+  /** Runs a handler, and records the call and its result. A result that comes after other events gets its own line. */
   call(cell: Cell, handler: string, args: readonly unknown[], run: () => unknown): unknown {
     const { sender, head = 0 } = cell.turn ?? {}
     const call = `${handler}(${args.map(argument => brief(argument)).join(', ')})`
     const origin = sender && isUsersActor(sender) ? `, from ${this.nameOf(sender)}` : head & TIMED ? ', by itself' : ''
     const entry = this.about(cell, ' ', `${call} …${origin}`)
-    const returned = (value: unknown): void =>
-      void (entry.text = `${call}${value === undefined ? '' : ` → ${brief(value)}`}${origin}`)
-    const threw = (error: unknown): void => void (entry.text = `${call} throws ${brief(error)}${origin}`)
+    const ended = (outcome: string): void => {
+      if (this.#last.at(-1) === entry && entry.at === this.#clock.now) entry.text = call + outcome + origin
+      else this.about(cell, ' ', `… ${handler}${outcome || ' returns'}`)
+    }
+    const returned = (value: unknown): void => ended(value === undefined ? '' : ` → ${brief(value)}`)
+    const threw = (error: unknown): void => ended(` throws ${brief(error)}`)
     try {
       const result = run()
       if (result instanceof Promise) result.then(returned, threw)
@@ -149,6 +153,7 @@ export function brief(value: unknown, depth = 0): string {
   if (typeof value === 'function') return 'a function'
   if (typeof value !== 'object' || value === null) return inspect(value)
   if (value instanceof ActorRef) return 'a ref'
+  if (value instanceof DeferredReply) return 'a deferred reply'
   if (value instanceof End) return 'a channel'
   if (value instanceof Error) return `${value.name}: ${value.message}`
   const isList = Array.isArray(value)

@@ -1,0 +1,17 @@
+// Each classic program gives its undisturbed result while its actors move, its keys are evicted, and nodes leave.
+// `search.ts` replays a seed.
+import { describe, expect, test } from 'vitest'
+import { CLASSICS } from './classics/all.ts'
+import { PLACES, play } from './play.ts'
+
+const SEEDS = Math.ceil(Number(process.env['SEEDS'] ?? 100))
+
+describe.each(Object.keys(CLASSICS).filter(name => /pipeline|sieve|paxos/.test(name)))('%s', name => {
+  test('gives its result if nothing disturbs it', async () => {
+    await expect(play('nodes', 1, CLASSICS[name]!, false)).resolves.toBeUndefined()
+  })
+
+  test.each(PLACES)('gives the same on %s that are disturbed', async place => {
+    for (let seed = 0; seed < SEEDS; seed++) await expect(play(place, seed, CLASSICS[name]!)).resolves.toBeUndefined()
+  })
+})
