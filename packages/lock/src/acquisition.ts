@@ -6,16 +6,26 @@
 // - The lease of a returned lock counts from an ask that did not wait.
 // - A waiting request is repeated as often as a held one is renewed, and the server drops it after two such intervals.
 //   So the waiting requests of a dead process are gone before its lease ends, and do not take the lock in turn.
+// - The server does not learn which actor asks, as it would free the lock when that stops, while its code may still run.
 // - Only the server's own answer becomes Busy or WaitTimeout.
 import { Expired, MailboxFull, MoveInDoubt, NodeLost, type Ref, ThreadLost } from '@troupe/actors'
-import { allSupport, detached, holderOf, isPersistent, joinLine, lifeOf, localNodeOf } from '@troupe/actors/hosting'
+import {
+  allSupport,
+  detached,
+  holderOf,
+  isPersistent,
+  joinLine,
+  lifeOf,
+  localNodeOf,
+  trackLock,
+} from '@troupe/actors/hosting'
 import { Backlog } from './backlog.ts'
 import type { LockOptions, LockServer } from './client.ts'
 import { type LockPlatform, platformOf } from './client-platform.ts'
-import { type DefaultOwner, defaultOwner } from './default-owner.ts'
+import { DefaultOwner, type Holder } from './default-owner.ts'
 import { HeldLock, RENEWAL_SHARE } from './held-lock.ts'
 import { ALL } from './lock.ts'
-import { Busy, lockErrorOf, LockMismatch, WaitTimeout } from './lock-errors.ts'
+import { Busy, lockErrorOf, LockLost, LockMismatch, WaitTimeout } from './lock-errors.ts'
 import type { AcquireMore, Grant } from './lock-server.ts'
 import { requestId } from './request-id.ts'
 
@@ -51,8 +61,8 @@ export class Acquisition {
   /** The signals that end the wait. */
   readonly #signals: readonly AbortSignal[]
   readonly #callerSignal: AbortSignal | undefined
-  /** The signal that also ends the held lock. A goroutine has none, as it finishes its own code. */
-  readonly #actorSignal: AbortSignal | undefined
+  /** The actor or goroutine that asks, if any. */
+  readonly #holder: Holder | undefined
   readonly #goroutineSignal: AbortSignal | undefined
   readonly #platform: LockPlatform
   readonly #owner: DefaultOwner | undefined
@@ -66,7 +76,7 @@ export class Acquisition {
 
   constructor(target: Target, wants: number, wait: number, lease: number, signal: AbortSignal | undefined) {
     const { locks, name, permits, delay } = target
-    const holder = holderOf(locks)
+    const holder = (this.#holder = holderOf(locks))
     const isSemaphore = target.kind === 'semaphore'
     this.#target = target
     this.#wait = wait
@@ -74,23 +84,40 @@ export class Acquisition {
     this.#repeatMs = Math.max(MIN_REPEAT_MS, lease * RENEWAL_SHARE || 0)
     if (isPersistent(locks)) this.#repeatMs = Math.min(this.#repeatMs, PERSISTENT_REPEAT_MS)
     this.#callerSignal = signal
-    this.#actorSignal = lifeOf(locks)
     // A goroutine that has been stopped already may need a lock to clean up.
-    this.#goroutineSignal = this.#actorSignal === undefined && !holder?.signal.aborted ? holder?.signal : undefined
-    this.#signals = [signal, this.#actorSignal, this.#goroutineSignal].filter(one => one !== undefined)
+    this.#goroutineSignal = lifeOf(locks) === undefined && !holder?.signal.aborted ? holder?.signal : undefined
+    this.#signals = [signal, holder?.endSignal, this.#goroutineSignal].filter(one => one !== undefined)
     this.#platform = target.platform ?? platformOf(locks)
     this.#startedAt = this.#platform.now()
     this.#owner =
-      target.owner === undefined && holder ? defaultOwner(holder, isSemaphore ? name : undefined) : undefined
+      target.owner === undefined && holder ? new DefaultOwner(holder, isSemaphore ? name : undefined) : undefined
     this.#request = { id: requestId(this.#platform.id(), localNodeOf(locks), isSemaphore), permits, wants }
-    const owner = target.owner ?? this.#owner?.name
-    if (owner !== undefined) this.#request.owner = owner
+    if (target.owner !== undefined) this.#request.owner = target.owner
     if (delay !== undefined) this.#request.delay = delay
   }
 
-  async run(): Promise<HeldLock> {
+  /** Runs `work` under the lock, and then releases it. */
+  async use<T>(work: (lock: HeldLock) => T): Promise<Awaited<T>> {
+    const lock = await this.run(true)
+    try {
+      const result = await (this.#owner === undefined ? work(lock) : this.#owner.enclose(() => work(lock)))
+      if (lock.remaining() > 0) return result
+      const { reason } = lock.signal
+      if (!(LockLost.is(reason) && reason.data.why === 'released')) throw reason
+      return result
+    } finally {
+      await lock.release()
+    }
+  }
+
+  /** Waits for the lock. `isScoped`: the caller is certain to release it when its code ends. */
+  async run(isScoped = false): Promise<HeldLock> {
     const { locks, name, owner } = this.#target
+    const holder = this.#holder
+    const untrack = trackLock(locks)
     const place = joinLine(locks, name, error => {
+      // The handler's caller does not wait for a request that has been piped since.
+      if (holder!.isBackground() && !holder!.isInterleaved()) return
       this.#refusal = error
       this.#failWait?.(error)
     })
@@ -100,17 +127,21 @@ export class Acquisition {
     const admitted = backlog?.enter(this.#wait, this.#callerSignal, this.#platform)
     let answer: Answer | undefined
     try {
+      if (this.#owner?.dependsOnHandler) await Promise.resolve()
+      if (this.#owner !== undefined) this.#request.owner = this.#owner.choose()
       if (admitted !== undefined) await admitted
       answer = await this.#awaitGrant()
       this.#goroutineSignal?.throwIfAborted()
-      return this.#toHeldLock(answer)
+      holder?.endSignal.throwIfAborted()
+      this.#owner?.onGranted()
+      return this.#toHeldLock(answer, isScoped)
     } catch (error) {
-      this.#owner?.ended()
+      this.#owner?.onEnded()
       throw this.#withdraw(error)
     } finally {
       place?.leave(answer !== undefined)
       backlog?.leave()
-      this.#owner?.answered()
+      untrack?.()
     }
   }
   get #remainingMs(): number {
@@ -153,7 +184,7 @@ export class Acquisition {
       // A repeat is detached, as its timer may fire during another turn of the actor.
       if (wait < left) cancelRepeat = this.#platform.after(this.#repeatMs, () => void ask(detached(locks)))
       try {
-        const server = locks.with({ deadline, signal: asks.signal })
+        const server = (this.#holder?.anonymous(locks) ?? locks).with({ deadline, signal: asks.signal })
         resolve(await server.ask.acquire(this.#target.name, wait, this.#lease, this.#request))
       } catch (error) {
         // The server answers only the latest ask of a request.
@@ -205,7 +236,7 @@ export class Acquisition {
     )
   }
 
-  #toHeldLock({ grant, sent }: Answer): HeldLock {
+  #toHeldLock({ grant, sent }: Answer, isScoped: boolean): HeldLock {
     const { locks, name, delay = 0, renew: renews = true } = this.#target
     return new HeldLock({
       ...grant,
@@ -218,8 +249,9 @@ export class Acquisition {
       sent,
       renews,
       platform: this.#platform,
-      actorSignal: this.#actorSignal,
-      onEnd: () => this.#owner?.ended(),
+      holder: this.#holder,
+      owner: this.#owner,
+      isScoped,
     })
   }
   /** Withdraws the request, unless the server has refused its only ask. Returns the error for the caller. */

@@ -1,14 +1,14 @@
 // The lock client: `mutex`, `semaphore` and `readWrite`. Each is a name at a lock server, cheap enough to create per
 // use.
 import { InvalidCall, type Ref } from '@troupe/actors'
-import { trackLock, warnOfOptions } from '@troupe/actors/hosting'
+import { warnOfOptions } from '@troupe/actors/hosting'
 import { Acquisition, type Target } from './acquisition.ts'
 import type { AcquireMore, Grant } from './lock-server.ts'
 import type { LockPlatform } from './client-platform.ts'
 import type { HeldLock } from './held-lock.ts'
 import { ALL } from './lock.ts'
 import type { ServerReport } from './lock-report.ts'
-import { Busy, checkOptions, LockLost } from './lock-errors.ts'
+import { Busy, checkOptions } from './lock-errors.ts'
 
 export type { Grant }
 
@@ -52,7 +52,7 @@ export interface PermitOptions extends AcquireOptions {
 export interface LockOptions {
   /**
    * The owner of the requests, for deadlock detection. An owner that waits is assumed to release nothing meanwhile.
-   * @default the actor or goroutine that holds the ref, unless it fans out; otherwise each request by itself
+   * @default the actor or goroutine that holds the ref, unless it fans out or works in the background; otherwise each request by itself
    */
   owner?: string
   /**
@@ -136,7 +136,7 @@ class Acquirer implements Mutex<PermitOptions> {
     this.#target = target
   }
 
-  async acquire(options: PermitOptions = {}): Promise<HeldLock> {
+  #acquisition(options: PermitOptions): Acquisition {
     checkOptions(`lock '${this.name}'`, options, ACQUIRE_OPTIONS)
     const { wait = Infinity, lease = DEFAULT_LEASE_MS, signal, permits = 1 } = options
     if (!(wait >= 0)) throw new InvalidCall(`lock '${this.name}': wait is ${String(wait)}; it must be a number of ms`)
@@ -144,12 +144,10 @@ class Acquirer implements Mutex<PermitOptions> {
       throw new InvalidCall(`lock '${this.name}': signal must be an AbortSignal`)
     const target = this.#target
     const wants = target.kind === 'write' ? target.permits : permits
-    const untrack = trackLock(target.locks)
-    try {
-      return await new Acquisition(target, wants, wait, lease, signal ?? undefined).run()
-    } finally {
-      untrack?.()
-    }
+    return new Acquisition(target, wants, wait, lease, signal ?? undefined)
+  }
+  async acquire(options: PermitOptions = {}): Promise<HeldLock> {
+    return await this.#acquisition(options).run()
   }
   async tryAcquire(options: Omit<PermitOptions, 'wait'> = {}): Promise<HeldLock | undefined> {
     try {
@@ -160,15 +158,6 @@ class Acquirer implements Mutex<PermitOptions> {
     }
   }
   async using<T>(work: (lock: HeldLock) => T, options: PermitOptions = {}): Promise<Awaited<T>> {
-    const lock = await this.acquire(options)
-    try {
-      const result = await work(lock)
-      if (lock.remaining() > 0) return result
-      const { reason } = lock.signal
-      if (!(LockLost.is(reason) && reason.data.why === 'released')) throw reason
-      return result
-    } finally {
-      await lock.release()
-    }
+    return await this.#acquisition(options).use(work)
   }
 }

@@ -1,64 +1,104 @@
 // Chooses the owner of a request that an actor or goroutine makes without naming one.
 //
 // The search for deadlocks assumes that a waiting owner does nothing else. That is wrong for a handler that fans out,
-// and for interleaved handlers: the others go on, and release what they hold. So such a request gets an owner of its own.
+// for interleaved handlers and for background work: the others go on, and release what they hold. So such a request
+// gets an owner of its own.
 //
-// Invariant: of the requests that the actor itself owns, at most one waits, and at most one is for each semaphore.
+// Invariant: of the requests that share an owner, at most one waits, and at most one is for each semaphore.
+import type { holderOf } from '@troupe/actors/hosting'
 
-/** Who makes one request: the result of `holderOf`. */
-interface Requester {
-  readonly id: string
-  readonly signal: AbortSignal
-  readonly isInterleaved: () => boolean
-}
+export type Holder = NonNullable<ReturnType<typeof holderOf>>
+
 /** The open requests of one incarnation of an actor. */
 interface OpenRequests {
-  /** True while a request that the actor owns has no answer. */
-  isWaiting: boolean
-  /** The semaphores for which the actor owns a request. */
-  readonly semaphores: Set<string>
-  /** Who has made the requests that the actor owns, one for each. */
-  readonly requesters: Set<Requester>
-  /** How many requests with owners of their own are open. */
+  /** Those that the actor itself owns. */
+  readonly owned: Set<DefaultOwner>
+  /** How many have owners of their own. */
   concurrent: number
   lastNumber: number
-}
-export interface DefaultOwner {
-  /** Undefined if the actor itself owns the request. */
-  readonly name: string | undefined
-  /** Call this when the request has been granted or has failed. */
-  answered(): void
-  /** Call this when the request has failed, or its lock has ended. */
-  ended(): void
 }
 
 /** By the actor's `ctx.signal`, which lasts as long as its requests can. */
 const openRequests = new WeakMap<AbortSignal, OpenRequests>()
 
-/** `semaphore` is the name of the lock, if that is a semaphore. */
-export function defaultOwner(actor: Requester, semaphore: string | undefined): DefaultOwner {
-  const open = openRequests.get(actor.signal) ?? {
-    isWaiting: false,
-    semaphores: new Set(),
-    requesters: new Set(),
-    concurrent: 0,
-    lastNumber: 0,
+/** One request of an actor, from the choice of its owner until it has failed or its lock has ended. */
+export class DefaultOwner {
+  readonly #holder: Holder
+  /** The name of the lock, if that is a semaphore. */
+  readonly #semaphore: string | undefined
+  readonly #open: OpenRequests
+  #name = ''
+  /** Who has the lock: nobody yet, a handler and after it the actor, background work, or nobody any more. */
+  #status: 'waiting' | 'handler' | 'background' | 'ended' = 'waiting'
+  #isScoped = false
+  /** The piped promise that has acquired the lock, if that is known. */
+  #pipe: object | undefined = undefined
+  /** In background work: the request whose `using` has made this one, and the one that this one's `using` has made. */
+  #outer: DefaultOwner | undefined = undefined
+  #inner: DefaultOwner | undefined = undefined
+
+  constructor(holder: Holder, semaphore: string | undefined) {
+    this.#holder = holder
+    this.#semaphore = semaphore
+    this.#open = openRequests.get(holder.signal) ?? { owned: new Set(), concurrent: 0, lastNumber: 0 }
+    openRequests.set(holder.signal, this.#open)
   }
-  openRequests.set(actor.signal, open)
-  const fansOut = open.isWaiting || open.concurrent > 0 || (semaphore !== undefined && open.semaphores.has(semaphore))
-  if (fansOut || open.requesters.values().some(earlier => earlier.isInterleaved())) {
-    open.concurrent++
-    return { name: `${actor.id} #${++open.lastNumber}`, answered() {}, ended: () => void open.concurrent-- }
+
+  /** True if the choice must wait until the handler has yielded, and so has had its chance to pipe the request. */
+  get dependsOnHandler(): boolean {
+    return this.#open.owned.size > 0 && !this.#holder.isBackground()
   }
-  open.isWaiting = true
-  open.requesters.add(actor)
-  if (semaphore !== undefined) open.semaphores.add(semaphore)
-  return {
-    name: undefined,
-    answered: () => void (open.isWaiting = false),
-    ended() {
-      open.requesters.delete(actor)
-      if (semaphore !== undefined) open.semaphores.delete(semaphore)
-    },
+  /** Returns the name of the owner. Call it once. */
+  choose(): string {
+    const open = this.#open
+    const { id, enclosing } = this.#holder
+    if (enclosing instanceof DefaultOwner && this.#mayNestIn(enclosing)) {
+      this.#outer = enclosing
+      enclosing.#inner = this
+      this.#name = enclosing.#name
+    } else {
+      const isAlone = open.concurrent === 0 && open.owned.values().every(earlier => this.#continues(earlier))
+      this.#name = isAlone ? id : `${id} #${++open.lastNumber}`
+    }
+    if (this.#name === id) open.owned.add(this)
+    else open.concurrent++
+    return this.#name
+  }
+  #mayNestIn(enclosing: DefaultOwner): boolean {
+    if (enclosing.#open !== this.#open || enclosing.#status === 'ended' || enclosing.#inner !== undefined) return false
+    for (let outer: DefaultOwner | undefined = enclosing; outer !== undefined; outer = outer.#outer)
+      if (this.#sharesSemaphore(outer)) return false
+    return true
+  }
+  /** True if the code that has the `earlier` lock waits for this request. */
+  #continues(earlier: DefaultOwner): boolean {
+    if (earlier.#status === 'waiting' || this.#sharesSemaphore(earlier)) return false
+    if (earlier.#status === 'background')
+      return earlier.#pipe !== undefined && earlier.#pipe === this.#holder.solePipe()
+    const hasOutlivedHandler = earlier.#isScoped && earlier.#holder.isBackground()
+    return !hasOutlivedHandler && !earlier.#holder.isInterleaved() && !this.#holder.isBackground()
+  }
+  #sharesSemaphore(other: DefaultOwner): boolean {
+    return this.#semaphore !== undefined && this.#semaphore === other.#semaphore
+  }
+
+  onGranted(): void {
+    this.#status = this.#holder.isBackground() ? 'background' : 'handler'
+    if (this.#status === 'background') this.#pipe = this.#holder.solePipe()
+  }
+  /** Notes that the lock ends with a block of code, and so never passes to the actor. */
+  onScoped(): void {
+    this.#isScoped = true
+  }
+  /** Runs the function of `using`. In background work, the requests that it makes get the owner of this one. */
+  enclose<T>(work: () => T): T {
+    if (this.#status !== 'background') return work()
+    this.#pipe = undefined
+    return this.#holder.enclose(this, work)
+  }
+  onEnded(): void {
+    this.#status = 'ended'
+    if (this.#outer !== undefined) this.#outer.#inner = undefined
+    if (!this.#open.owned.delete(this)) this.#open.concurrent--
   }
 }

@@ -5,11 +5,13 @@
 //   on the server, if the clock rates differ by at most CLOCK_DRIFT_MARGIN.
 // - `signal` is aborted when the lease ends, and never earlier without a reason.
 // - A suspended process detects the loss at its first use of `signal`, `remaining` or a guarded ref, without timers.
-// - A lock ends with the incarnation of the actor that acquired it, as no other actor would release it.
+// - When the incarnation of its actor ends, the signal aborts and renewals stop. The lock is released then only if no
+//   code may still use it. Otherwise that code releases it, or the lease lapses.
 import type { Ref } from '@troupe/actors'
 import { trackLock } from '@troupe/actors/hosting'
 import type { Grant, LockServer } from './client.ts'
 import type { LockPlatform } from './client-platform.ts'
+import type { DefaultOwner, Holder } from './default-owner.ts'
 import type { Pass } from './fenced.ts'
 import { guardedRef, type Unfenced } from './guarded-ref.ts'
 import { LockLost, StaleToken } from './lock-errors.ts'
@@ -40,10 +42,11 @@ export interface Granted extends Grant {
   readonly sent: number
   readonly renews: boolean
   readonly platform: LockPlatform
-  /** Aborted when the incarnation of the acquiring actor ends. Undefined outside an actor. */
-  readonly actorSignal: AbortSignal | undefined
-  /** Called once, when the lock is released or lost. */
-  readonly onEnd: () => void
+  /** The actor or goroutine that has acquired the lock, if any. */
+  readonly holder: Holder | undefined
+  readonly owner: DefaultOwner | undefined
+  /** True if the lock is for `using`. */
+  readonly isScoped: boolean
 }
 
 /**
@@ -66,12 +69,14 @@ export class HeldLock implements AsyncDisposable {
   /** Why the lock is no longer held; undefined while it is held. */
   #lossReason: LossReason | undefined = undefined
   #trustedUntil: number
+  /** True if a block of code has the lock, and releases it at its end. */
+  #isScoped = false
   #clearEnd: (() => void) | undefined
   #clearRenewal: (() => void) | undefined
   #releasing: Promise<boolean> | undefined
 
   constructor(granted: Granted) {
-    const { name, token, oldest, sent, lease, actorSignal } = granted
+    const { name, token, oldest, sent, lease, holder, isScoped } = granted
     this.#granted = granted
     this.#untrack = trackLock(granted.locks)
     this.name = name
@@ -80,8 +85,8 @@ export class HeldLock implements AsyncDisposable {
     this.#trustedUntil = sent + lease * (1 - CLOCK_DRIFT_MARGIN)
     this.#awaitEnd()
     if (granted.renews) this.#renewIn(sent + lease * RENEWAL_SHARE - granted.platform.now())
-    if (this.#lossReason === undefined) actorSignal?.addEventListener('abort', this.#onActorEnd)
-    if (actorSignal?.aborted) this.#onActorEnd()
+    if (this.#lossReason === undefined) holder?.endSignal.addEventListener('abort', this.#onActorEnd)
+    if (isScoped) this.#enterScope()
   }
 
   /**
@@ -118,13 +123,19 @@ export class HeldLock implements AsyncDisposable {
   release(): Promise<boolean> {
     return (this.#releasing ??= this.#release())
   }
-  async [Symbol.asyncDispose](): Promise<void> {
-    await this.release()
+  /** `await using` reads this when its block begins, which tells the lock that the block will release it. */
+  get [Symbol.asyncDispose](): () => Promise<void> {
+    this.#enterScope()
+    return async () => void (await this.release())
   }
   toString(): string {
     return `Lock(${this.name}, token ${this.token})`
   }
 
+  #enterScope(): void {
+    this.#isScoped = true
+    this.#granted.owner?.onScoped()
+  }
   async #release(): Promise<boolean> {
     const { locks, name, token, id, retried } = this.#granted
     this.remaining()
@@ -138,12 +149,13 @@ export class HeldLock implements AsyncDisposable {
       return false
     }
   }
-  /** Ends the lock when its actor ends. With a `delay` it is not released, as the actor's work may still be running. */
+  /** A `delay` stands for work that Troupe cannot see, such as a request that is on its way to the resource. */
   readonly #onActorEnd = (): void => {
-    const { locks, name, token, id, delay } = this.#granted
+    const { locks, name, token, id, delay, holder } = this.#granted
     this.#end('ended')
+    if (this.#isScoped || delay > 0 || holder!.mayStillRun()) return
     // on failure, the lock is freed when its lease ends
-    if (delay === 0) locks.ask.release(name, token, id).catch(() => {})
+    locks.ask.release(name, token, id).catch(() => {})
   }
   #end(why: LossReason): void {
     if (this.#lossReason !== undefined) return
@@ -151,8 +163,8 @@ export class HeldLock implements AsyncDisposable {
     this.#untrack?.()
     this.#clearEnd?.()
     this.#clearRenewal?.()
-    this.#granted.onEnd()
-    this.#granted.actorSignal?.removeEventListener('abort', this.#onActorEnd)
+    this.#granted.owner?.onEnded()
+    this.#granted.holder?.endSignal.removeEventListener('abort', this.#onActorEnd)
     this.#abort()
   }
   /**

@@ -1,22 +1,26 @@
 // Functions for packages that hold something on behalf of an actor for longer than a turn, such as a lock.
 //
 // Invariant: the ref decides on whose behalf that is: the actor that holds the ref, or no actor.
-import type { ActorRef } from '../core/actors/ref.ts'
+import type { ActorRef, AskLimits } from '../core/actors/ref.ts'
 import type { Core } from '../core/thread/core.ts'
 import type { Cell } from '../core/turns/cell.ts'
 import { supports } from '../core/peers/release.ts'
 import { nameOf } from '../core/peers/thread-ids.ts'
 import type { SimulatedTime } from '../core/platform.ts'
 import type { AnyRef, Ref } from '../api/ref.ts'
-import { beginWork, endWork } from '../core/turns/under-way.ts'
+import { openTurns } from '../core/turns/turns.ts'
+import { beginWork, contextsOfCutTurns, endWork, type Work } from '../core/turns/under-way.ts'
 
 /**
  * Returns a copy of the ref whose asks end only at their own deadline. They do not end with the ask that the current
  * turn handles. In a persistent actor, its messages are not taken back with the turn.
  */
 export function detached<B>(ref: Ref<B>): Ref<B> {
+  return withLimits(ref, { lasting: true })
+}
+function withLimits<B>(ref: Ref<B>, more: AskLimits): Ref<B> {
   const { owner, limits } = ref as unknown as ActorRef
-  return (ref as unknown as ActorRef).bound(owner, { ...limits, lasting: true }) as unknown as Ref<B>
+  return (ref as unknown as ActorRef).bound(owner, { ...limits, ...more }) as unknown as Ref<B>
 }
 
 /**
@@ -39,24 +43,54 @@ export function allSupport(ref: AnyRef, feature: Parameters<typeof supports>[1])
   return core?.sites.all.every(({ release }) => supports(release, feature)) ?? true
 }
 
-/**
- * Returns the id and `ctx.signal` of the actor or goroutine that holds the ref. Undefined for other code.
- * `isInterleaved` tells later code whether the handler that runs now is still open, and may be another than its own.
- */
-export function holderOf(
-  ref: AnyRef,
-): { readonly id: string; readonly signal: AbortSignal; readonly isInterleaved: () => boolean } | undefined {
+/** The code of an actor or goroutine that makes a request: the result of `holderOf`. */
+interface Holder {
+  readonly id: string
+  /** Its `ctx.signal`. */
+  readonly signal: AbortSignal
+  /** Like `lifeOf`, but also for a goroutine, whose `ctx.signal` only asks it to end. */
+  readonly endSignal: AbortSignal
+  /** Returns a copy of a ref whose asks have no sender, so that the receiver does not act on this actor's end. */
+  anonymous<B>(ref: Ref<B>): Ref<B>
+  /** Tells later code whether the handler that runs now is still open, and may be another than its own. */
+  isInterleaved(): boolean
+  /** True unless the handler that runs now is still open, and has piped nothing. */
+  isBackground(): boolean
+  /** Identifies the actor's piped promise, if it has one and runs no other code. */
+  solePipe(): object | undefined
+  /** When `endSignal` aborts: true if a handler or a piped promise of the actor may still be running. */
+  mayStillRun(): boolean
+  /** Runs background work so that it, and all that it starts, gets `value` as the `enclosing` of later holders. */
+  enclose<T>(value: object, work: () => T): T
+  readonly enclosing: unknown
+}
+
+/** Describes the actor or goroutine that holds the ref, and its code that runs now. Undefined for other code. */
+export function holderOf(ref: AnyRef): Holder | undefined {
   const owner = (ref as unknown as ActorRef).owner as Cell | undefined
   if (owner === undefined) return undefined
-  const { current: turn, extra } = owner
+  const { current: turn, extra, core } = owner
+  const context = (owner.context ??= core.contextOf(owner, undefined))
+  // A persistent actor needs the async context for its rollbacks.
+  const asyncContext = extra?.transactions === undefined ? core.platform.asyncContext : undefined
   const isAmbiguous = turn === undefined && Boolean(extra?.concurrentTurns?.size)
   const serial = turn?.serial // Calls that end at once reuse one Turn.
+  const isOpen = (): boolean => turn?.ended === false && turn.cell === owner && turn.serial === serial
+  const pipe = (): Work | undefined => owner.extra?.underWay?.entries.values().find(isPipe)
   return {
     id: owner.address.id,
-    signal: (owner.context ??= owner.core.contextOf(owner, undefined)).lifeSignal,
-    isInterleaved: () => isAmbiguous || (turn?.ended === false && turn.serial === serial && turn !== owner.current),
+    signal: context.lifeSignal,
+    endSignal: lifeOf(ref) ?? extra!.run!.endSignal,
+    anonymous: <B>(to: Ref<B>) => withLimits(to, { '~anonymous': true }),
+    isInterleaved: () => isAmbiguous || (isOpen() && turn !== owner.current),
+    isBackground: () => !isOpen() || turn!.hasPiped,
+    solePipe: () => (owner.extra?.pipes?.size === 1 && openTurns(owner).length === 0 ? pipe() : undefined),
+    mayStillRun: () => contextsOfCutTurns.has(context) || pipe() !== undefined,
+    enclose: (value, work) => (asyncContext === undefined ? work() : asyncContext.run(value, work)),
+    enclosing: asyncContext?.getStore(),
   }
 }
+const isPipe = ({ kind }: Work): boolean => kind === 'piped promise'
 
 /**
  * Returns the simulated clock of the ref's system, for code that measures time itself. Undefined outside simulations.

@@ -58,6 +58,7 @@ function holdReply(outbox: ActorOutbox, core: ActorThread, to: [number, number],
 /** Sends the contents of the actor's outbox now, before an operation that cannot wait for the checkpoint. */
 export function flush(owner: LiveActor | undefined): void {
   refuseToWait(owner, 'stop or ready')
+  owner?.core.sendHeldAsks(owner)
   owner?.extra?.checkpoint?.outbox?.release()
 }
 /** Throws if a replicated actor tries to wait in a turn, since each replica could get a different answer. */

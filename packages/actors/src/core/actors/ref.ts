@@ -60,6 +60,8 @@ export interface AskLimits {
   signal?: AbortSignal | undefined
   /** If true, messages outlast the current turn: the deadline of the ask that it handles, and its rollback. */
   lasting?: boolean
+  /** If true, asks have no sender, so their receiver cannot watch the actor that makes them. */
+  '~anonymous'?: boolean
   /** The caller's identity, which is attached to both asks and tells. */
   caller?: Identity | undefined
   /** Makes the actor's host run the call once, however often it is sent. */

@@ -22,7 +22,7 @@ import { go, type Task } from './task.ts'
 import { threadOf } from './thread.ts'
 import { Alarm } from '../timers.ts'
 import * as turns from '../turns/turns.ts'
-import { abandon } from '../turns/waits.ts'
+import { abandon, INCARNATION_ENDED } from '../turns/waits.ts'
 import { birthOf } from '../frames/channel-frame.ts'
 
 /** Throws InvalidCall unless a received start request is consistent: `go` for a goroutine, `spawn` for an actor. */
@@ -55,6 +55,7 @@ export class GoroutineRunner {
   readonly #servesMessage: boolean
   #senders: readonly Sender[] | undefined = undefined
   #grace: Alarm | undefined = undefined
+  #end: AbortController | undefined = undefined
   #resolve!: (value: unknown) => void
   #reject!: (error: TroupeError) => void
 
@@ -67,6 +68,10 @@ export class GoroutineRunner {
       this.#reject = reject
     })
     cell.ensureExtra().run = this
+  }
+
+  get endSignal(): AbortSignal {
+    return (this.#end ??= new AbortController()).signal
   }
 
   /** Runs the body. Called once the actor has started. */
@@ -171,6 +176,7 @@ export class GoroutineRunner {
   /** Settles `ended` after the actor has stopped. `error` is the cause of the stop, if there is one. */
   finish(error: TroupeError | undefined): void {
     if (this.#grace !== undefined) this.cell.core.timers.clear(this.#grace)
+    this.#end?.abort(new TurnEnded(INCARNATION_ENDED))
     const outcome = this.#outcome
     if (outcome !== undefined && 'value' in outcome) this.#resolve(outcome.value)
     else this.#reject(outcome?.error ?? error ?? this.stopped ?? this.#neverStarted())

@@ -5,6 +5,7 @@
 import { DeferredReply } from '../actors/deferred-reply.ts'
 import { inMessage } from '../actors/display-names.ts'
 import { isCut, messageOf, withRan, WorkCut } from '../errors.ts'
+import { notePipe } from '../turns/background.ts'
 import type { Cell } from '../turns/cell.ts'
 import { queuePipedResult } from '../turns/end-notices.ts'
 import { isOverload } from '../turns/overload/shedder.ts'
@@ -14,6 +15,7 @@ import { threadOf } from './thread.ts'
 
 export function pipe(cell: Cell, promise: Promise<unknown>, then: string, args: readonly unknown[]): void {
   const method = cell.methodNamed(then)
+  notePipe(cell)
   const turn = cell.extra?.transactions?.ownTurn()
   if (turn !== undefined) {
     // The pipe begins with the commit, as a result that is queued during the turn could not be taken back.

@@ -108,6 +108,13 @@ export function deadlineOf(word: number, now: number): number {
   return nowMs + ((word - nowMs) | 0)
 }
 
+/** Changes the deadline of an ask that has one, and is held since `now`. */
+export function setDeadline(held: HeldFrame, until: number, now: number): void {
+  const words = wordsOf(held)
+  const at = HEADER_WORDS + ROUTED_WORDS + (((words[1]! >>> 8) & SENDER) === 0 ? 0 : SENDER_WORDS)
+  if (((words[1]! >>> 8) & DEADLINE) !== 0) words[at] = Math.ceil(Math.min(until, now + MAX_DEADLINE_MS))
+}
+
 export function methodWord(protocol: number, method: number): number {
   return (protocol << 16) | method
 }

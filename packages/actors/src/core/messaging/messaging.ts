@@ -20,10 +20,12 @@ import { FIRST_REMOTE_THREAD, type SystemLimits, type Platform } from '../platfo
 import type { Timers } from '../timers.ts'
 import type { MessagingThread } from './thread.ts'
 import { unsendableArgument } from './unsendable.ts'
+import { NestedAsk, sendHeldAsks } from '../turns/background.ts'
+import type { Turn } from '../turns/turn.ts'
 import { checkCallChain } from '../turns/turns.ts'
 import { Copier } from '../values/copy.ts'
 import { ASKED, MANY_ARGUMENTS, METHOD_SHIFT, ONE_ARGUMENT, UNBOUND } from '../frames/message.ts'
-import { fenceTo, flush, outboxOf, refuseToWait } from '../actors/gate.ts'
+import { fenceTo, outboxOf, refuseToWait } from '../actors/gate.ts'
 import { MESSAGE_BYTES } from '../transit.ts'
 
 export abstract class Messaging implements RefReceiver {
@@ -45,6 +47,7 @@ export abstract class Messaging implements RefReceiver {
   readonly #copier = new Copier(array => this.platform.isBareArray?.(array) === true, refCopier)
   /** Counts tells, asks and the replies to these, so that balancing can tell a handler's talk from its work. */
   sentMessages = 0
+  readonly heldAsks: NestedAsk[] = []
 
   // ── values ────────────────────────────────────────────────────────────────────────────────────────────────────
 
@@ -117,6 +120,7 @@ export abstract class Messaging implements RefReceiver {
       const args = argumentList(shape, argument)
       return recorded.tell(new ActorRef(to, undefined), this.platform.methods.text(method), args)
     }
+    sendHeldAsks(this.core, owner)
     const outbox = outboxOf(owner)
     const fence = fenceTo(owner, to)
     const { cell } = to
@@ -178,7 +182,7 @@ export abstract class Messaging implements RefReceiver {
     core.checkEarlyReply?.(owner, 'ask', argument)
     const to = ref.address.cell === undefined ? this.routes.of(ref.address) : ref.address
     const turn = owner?.current
-    const ask = new Ask(core, to, name, owner?.address, turn?.chain)
+    const ask = new Ask(core, to, name, limits?.['~anonymous'] === true ? undefined : owner?.address, turn?.chain)
     const promise = ask.promise()
     const now = this.platform.now()
     ask.startedAt = now
@@ -187,7 +191,7 @@ export abstract class Messaging implements RefReceiver {
     ask.until = now + (limits?.deadline ?? this.limits.askDeadline)
     // A nested ask must not outlast the ask that the current turn handles.
     const outer = limits?.lasting === true ? undefined : turn?.asker
-    if (outer !== undefined && outer.until < ask.until) ask.until = outer.until
+    const nested = outer !== undefined && outer.until < ask.until ? new NestedAsk(turn as Turn, ask) : undefined
     if (limits?.signal !== undefined) ask.follow(limits.signal)
     if (ask.via !== undefined && heldActors(this.core)?.includes(ask.via.id)) ask.fail(askOfHeldActor(ask.via.id, name))
     if (transactions?.isLateWork === true && limits?.lasting !== true)
@@ -195,7 +199,7 @@ export abstract class Messaging implements RefReceiver {
     if (ask.settled) return promise
     try {
       if (transactions?.isStored === false) this.#sendWhenStored(ask, owner!, method, shape, argument)
-      else this.#send(ask, owner, method, shape, argument)
+      else this.#send(ask, owner, method, shape, argument, nested)
     } catch (error) {
       const sent = ask.via === undefined ? name : this.platform.methods.text(method)
       ask.fail(unsendableArgument(this.failures, error, { to, method: sent, shape, argument }))
@@ -220,16 +224,24 @@ export abstract class Messaging implements RefReceiver {
       }
     })
   }
-  #send(ask: Ask, owner: LiveActor | undefined, method: number, shape: number, argument: unknown): void {
+  #send(
+    ask: Ask,
+    owner: LiveActor | undefined,
+    method: number,
+    shape: number,
+    argument: unknown,
+    nested?: NestedAsk,
+  ): void {
     const { target: to } = ask
-    flush(owner)
+    owner?.extra?.checkpoint?.outbox?.release()
     const { cell } = to
     let head = (method << METHOD_SHIFT) | shape | ASKED
     const fence = fenceTo(owner, to)
     if (cell === undefined || fence !== undefined) {
       const reason = fence === undefined ? this.unreachable(to) : undefined
       if (reason !== undefined) return this.undeliverable(to, head, ask, reason, argument)
-      if (!this.outbound.ask(ask, method, shape, argument, fence))
+      if (nested === undefined || fence !== undefined) sendHeldAsks(this.core, owner)
+      if (!this.outbound.ask(ask, method, shape, argument, fence ?? nested))
         return this.undeliverable(to, head, ask, 'full', argument)
       ask.ran = 'unknown'
       return
@@ -241,6 +253,9 @@ export abstract class Messaging implements RefReceiver {
       head |= this.#unbound()
     }
     this.deliver(cell, head, ask, argument, bytes)
+  }
+  sendHeldAsks(sender: LiveActor): void {
+    sendHeldAsks(this.core, sender)
   }
   /**
    * Delivers a message to a local actor, or fails an ask that would deadlock. The argument must be the actor's copy.
@@ -265,6 +280,7 @@ export abstract class Messaging implements RefReceiver {
     const to = address.cell === undefined ? this.routes.of(address) : address
     const asker = (head & ASKED) === 0 ? undefined : (from as Asker)
     if (asker?.settled === true) return this.undeliverable(to, head, from, 'expired', argument)
+    sendHeldAsks(this.core, owner)
     const outbox = outboxOf(owner)
     const fence = fenceTo(owner, to)
     const { cell } = to

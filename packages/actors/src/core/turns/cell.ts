@@ -8,6 +8,7 @@
 // - The cell is in the scheduler's queue exactly when it has something that can run now.
 import type { Address } from '../actors/address.ts'
 import type { Asker, From } from '../actors/ask.ts'
+import { mayBeBackground } from './background.ts'
 import { InvalidCall, type TroupeError } from '../errors.ts'
 import { Extra } from './extra.ts'
 import type { LiveActor } from '../actors/live-actor.ts'
@@ -95,8 +96,13 @@ export class Cell implements LiveActor {
     this.parent = parent
   }
 
-  /** The turn that a message sent now belongs to. Undefined if several turns are suspended, so that it is ambiguous. */
+  /** The turn that the running code belongs to. Undefined for background work, and if that is ambiguous. */
   get current(): Turn | undefined {
+    if (this.extra === undefined) return this.turn
+    const turn = this.#soleTurn()
+    return turn === undefined || mayBeBackground(this, turn) ? undefined : turn
+  }
+  #soleTurn(): Turn | undefined {
     const { turn } = this
     const beside = this.extra?.concurrentTurns
     if (beside === undefined || beside.size === 0) return turn

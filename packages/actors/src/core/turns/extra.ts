@@ -69,6 +69,8 @@ export interface MoveRequest {
 interface Body {
   /** Set while the goroutine waits for its children to stop. Adds one that it has only now heard of. */
   awaitLateChild: ((child: Address) => void) | undefined
+  /** Aborted when the goroutine's actor has stopped. */
+  readonly endSignal: AbortSignal
   begin(): void
   /** Asks the goroutine to stop. */
   interrupt(): void

@@ -8,6 +8,7 @@ import type { Asker, From } from '../actors/ask.ts'
 import type { DeadLetters, Undelivered } from '../actors/dead-letters.ts'
 import type { LiveActor } from '../actors/live-actor.ts'
 import type { ActorThread } from '../actors/thread.ts'
+import type { NestedAsk } from './background.ts'
 import type { Cell } from './cell.ts'
 import type { Checkpoint } from './checkpoint.ts'
 import type { Directory } from './directory.ts'
@@ -32,6 +33,8 @@ export interface TurnThread extends ActorThread {
   readonly deadLetters: DeadLetters
   /** The work that is under way on this thread. Its actors may have moved since. */
   readonly work: Set<Work>
+  /** The nested asks whose frames wait until the running handler yields. */
+  readonly heldAsks: NestedAsk[]
   /** `has` is true if the actor has a call of `run` that has not settled. */
   readonly offloads: { has(cell: Cell): boolean }
   readonly checkpoints: {

@@ -7,6 +7,7 @@
 // - Once a turn has `ended`, nothing that its handler does has any effect.
 import { type Asker, Chain, type From } from '../actors/ask.ts'
 import { Address } from '../actors/address.ts'
+import type { NestedAsk } from './background.ts'
 import type { Cell } from './cell.ts'
 import type { TakenMessage } from './mailbox.ts'
 import type { Method } from '../behaviors/protocol.ts'
@@ -55,6 +56,10 @@ export class Turn extends TimerNode implements TakenMessage {
   context: TurnContext | undefined = undefined
   /** True while a wrapper has the call, and has not passed it on. A persistent actor resets it for each turn. */
   isIntercepted = false
+  /** The turn's asks that have inherited its deadline, and may be open. */
+  nested: NestedAsk[] | undefined = undefined
+  /** True once the turn has called `ctx.pipe`, so that not all of its code is awaited. */
+  hasPiped = false
   #chain: Chain | undefined = undefined
 
   get asker(): Asker | undefined {
@@ -99,6 +104,7 @@ export class Turn extends TimerNode implements TakenMessage {
     this.after = undefined
     this.context?.end()
     this.context = undefined
+    this.hasPiped = false
     this.#chain = undefined
     this.ended = true
   }

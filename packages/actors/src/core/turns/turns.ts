@@ -7,7 +7,9 @@
 // - A turn ends once: by its handler, its time limit, or the end of the incarnation. Later effects are ignored.
 // - Messages, timers and piped results are served round-robin, so none of them starves the others.
 import type { Asker, Chain } from '../actors/ask.ts'
+import { argumentList } from '../actors/caller.ts'
 import { routedCall } from '../actors/call.ts'
+import { endNestedAsks, needsContext, sendHeldAsks } from './background.ts'
 import { toRefusal } from '../values/declared-refusals.ts'
 import type { Cell } from './cell.ts'
 import { ROUTE } from '../actors/keyed-ref.ts'
@@ -26,7 +28,7 @@ import { abandon, INCARNATION_ENDED } from './waits.ts'
 import { ASKED, MANY_ARGUMENTS, METHOD_SHIFT, ONE_ARGUMENT, PARCEL, TIMED, UNBOUND } from '../frames/message.ts'
 import type { Parcel } from '../frames/frame.ts'
 import { identify } from '../actors/keys.ts'
-import { forgetWork } from './under-way.ts'
+import { contextsOfCutTurns, forgetWork } from './under-way.ts'
 
 /** Runs turns until none can start, or the batch or the time slice is over. */
 export function run(cell: Cell): void {
@@ -144,7 +146,8 @@ function begin(cell: Cell, turn: Turn): void {
   const startedAt = method.limit === undefined ? 0 : core.platform.now()
   let result: unknown
   try {
-    if ((head & MANY_ARGUMENTS) !== 0) result = callWith(method, ctx, turn.argument as unknown[])
+    if (cell.extra?.underWay !== undefined && needsContext(cell, turn)) result = callInContext(turn, ctx)
+    else if ((head & MANY_ARGUMENTS) !== 0) result = callWith(method, ctx, turn.argument as unknown[])
     else if ((head & ONE_ARGUMENT) !== 0) result = method.handler(ctx, turn.argument)
     else result = method.handler(ctx)
   } catch (error) {
@@ -171,6 +174,11 @@ function callWith({ handler }: Method, ctx: TurnContext, args: unknown[]): unkno
   if (args.length === 2) return handler(ctx, args[0], args[1])
   if (args.length === 3) return handler(ctx, args[0], args[1], args[2])
   return handler(ctx, ...args)
+}
+
+function callInContext({ cell, head, method, argument, chain }: Turn, ctx: TurnContext): unknown {
+  const args = argumentList(head & (ONE_ARGUMENT | MANY_ARGUMENTS), argument)
+  return cell.core.platform.asyncContext!.run(chain, () => method.handler(ctx, ...args))
 }
 
 /**
@@ -242,6 +250,7 @@ function hold(
   const { core } = cell
   const { method } = turn
   if (turn === core.spare) core.keepSpare()
+  if (turn.nested !== undefined) sendHeldAsks(core)
   if (method.interleave || method.readonly) cell.ensureExtra().open(turn)
   else cell.turn = turn
   if (limit < Infinity) core.timers.set(turn, core.platform.now() + limit)
@@ -278,6 +287,7 @@ function holdFor(cell: Cell, turn: Turn, storing: Promise<unknown>, end: () => u
 /** Completes a successful turn. The reply is sent only after its events are stored and its checkpoint is made. */
 function finish(cell: Cell, turn: Turn, value: unknown): void {
   const { extra } = cell
+  if (turn.nested !== undefined) endNestedAsks(turn)
   if (extra !== undefined && (extra.checkpoint !== undefined || extra.feed !== undefined)) {
     const storing = extra.feed?.store(turn)
     if (storing !== undefined) return holdFor(cell, turn, storing, () => value)
@@ -299,6 +309,7 @@ function commitTurn(cell: Cell, { checkpoint, feed }: Extra, turn: Turn): Troupe
 }
 
 function handleThrow(cell: Cell, turn: Turn, thrown: unknown): void {
+  if (turn.nested !== undefined) endNestedAsks(turn)
   const error = toRefusal(thrown)
   const { asker, after, method } = turn
   const { core, address, extra } = cell
@@ -387,6 +398,8 @@ export function openTurns({ extra, turn }: Cell): Turn[] {
 /** Like `revoke`, but leaves the context that exclusive turns share to the caller. */
 export function endTurns(cell: Cell, error: () => TroupeError): void {
   for (const turn of openTurns(cell)) {
+    if (cell.context !== undefined) contextsOfCutTurns.add(cell.context)
+    sendHeldAsks(cell.core)
     close(cell, turn)
     turn.context?.revoke()
     turn.asker?.fail(error())

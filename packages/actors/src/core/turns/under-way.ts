@@ -9,6 +9,7 @@ import { traitsOf } from '../behaviors/traits.ts'
 import type { WorkCut } from '../errors.ts'
 import type { Cell } from './cell.ts'
 import type { TurnThread } from './thread.ts'
+import type { TurnContext } from './turn.ts'
 
 /** A kind of work, as reports name it. */
 export type WorkKind = 'piped promise' | 'run' | 'channel wait' | 'lock' | 'transaction' | 'goroutine' | 'turn'
@@ -18,6 +19,8 @@ export interface Work {
   readonly core: TurnThread
   /** Undefined for the work of code outside actors. */
   readonly cell: Cell | undefined
+  /** The serial number of the turn that has begun the work. Undefined if background work has. */
+  readonly turn: number | undefined
   readonly isBegunByStarted: boolean
   /** Ends work that has outlived its actor's move, because its thread ends. */
   readonly cut: ((error: WorkCut) => void) | undefined
@@ -39,7 +42,8 @@ export class UnderWay {
 
 /** Records work until `endWork`, or until its actor stops or restarts on this thread. */
 export function beginWork(core: TurnThread, cell: Cell | undefined, kind: WorkKind, cut?: Work['cut']): Work {
-  const work: Work = { kind, core, cell, cut, isBegunByStarted: cell?.turn?.method.name === 'started' }
+  const isBegunByStarted = cell?.turn?.method.name === 'started'
+  const work: Work = { kind, core, cell, cut, turn: cell?.current?.serial, isBegunByStarted }
   core.work.add(work)
   if (cell === undefined) return work
   const record = cell.extra?.underWay ?? recordOf(cell)
@@ -74,6 +78,9 @@ export function workOf(cell: Cell): Set<WorkKind> {
   if (cell.core.offloads.has(cell)) kinds.add('run')
   return kinds
 }
+
+/** The contexts of actors whose open turns were ended, although their handlers may still run. */
+export const contextsOfCutTurns = new WeakSet<TurnContext>()
 
 /** True if the actor is a part of a host, or the run of a workflow. It sees to its own work when it moves. */
 export function managesOwnWork({ address, extra }: Cell): boolean {

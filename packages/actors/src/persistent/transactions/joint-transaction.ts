@@ -58,11 +58,12 @@ export async function transaction<const Refs extends readonly AnyRef[], Result>(
   const { deadline = core.limits.askDeadline, signal, caller } = limits
   const receipt = limits.idempotencyKey === undefined ? undefined : new JointReceipt({ core, cell, ids }, limits)
   const terms = { core, cell, refs, ids, signal, receipt }
-  const run = (): Promise<unknown> => {
-    // Like an ask, it does not outlast the ask that the current turn handles.
-    const until = Math.min(core.platform.now() + deadline, cell?.current?.asker?.until ?? Infinity)
+  const run = async (): Promise<unknown> => {
     const entry = beginWork(core, cell, 'transaction')
-    return coordinate({ ...terms, until }, given, caller, work as Work).finally(() => endWork(entry))
+    // Like an ask, it does not outlast the ask that its turn handles, unless the handler goes on to pipe it.
+    if (cell?.current?.asker !== undefined) await Promise.resolve()
+    const until = Math.min(core.platform.now() + deadline, cell?.current?.asker?.until ?? Infinity)
+    return await coordinate({ ...terms, until }, given, caller, work as Work).finally(() => endWork(entry))
   }
   const step = limits['~calls'] as TransactionFollower | undefined
   return (await (step?.transact(inStep(terms, run)) ?? run())) as Awaited<Result>
