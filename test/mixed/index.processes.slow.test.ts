@@ -7,8 +7,8 @@ import { copyStore, findKeys, persistent, postgres, sqlite, type StoreDescriptio
 import { sharded } from '@troupe/ring'
 import { afterAll, expect, onTestFinished, test } from 'vitest'
 import { hasPostgres, PostgresServer } from '../../packages/actors/test/fixtures/postgres-server.ts'
-import { node } from '../harness/run.ts'
-import { checkOut, missing, PREVIOUS, V0_2_0 } from './releases.ts'
+import { node, type Said } from '../harness/run.ts'
+import { checkOut, missing, PREVIOUS, programs, V0_2_0, V0_4_0 } from './releases.ts'
 
 const root = mkdtempSync(join(tmpdir(), 'troupe-index-'))
 afterAll(() => rmSync(root, { recursive: true, force: true }))
@@ -66,4 +66,18 @@ test('answers stay complete after the previous release has taken the index over'
   await node(['write-orders.ts', server.url, 'indexed'], { cwd, timeout: 120_000 })
   const { items, incomplete } = await findKeys(orders, { orderBy: 'customer' })
   expect([items.map(({ key }) => key), incomplete]).toEqual([['kept', 'changed', 'created'], undefined])
+})
+
+test('random defaults that 0.4.0 has only indexed are stored, and survive a rollback', async ({ skip }) => {
+  const why = await missing()
+  if (why !== undefined) skip(why)
+  const old = await checkOut(join(root, 'tokens'), V0_4_0)
+  const tokens = (cwd: string, step: string): Promise<Said> =>
+    node(['index-tokens.ts', join(root, 'tokens.sqlite'), step], { cwd })
+  await tokens(old, 'fill')
+  await tokens(old, 'query')
+  const shown = await tokens(programs, 'query')
+  expect(shown).toEqual({ stdout: expect.stringMatching(/^([\da-f-]{36}\n){2}$/), stderr: '' })
+  const later = [await tokens(old, 'query'), await tokens(programs, 'query'), await tokens(programs, 'ask')]
+  expect(later).toEqual([shown, shown, shown])
 })

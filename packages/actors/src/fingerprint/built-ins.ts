@@ -29,11 +29,17 @@ export function isService(value: object): boolean {
   return value instanceof EventEmitter || types.isPromise(value)
 }
 
+/** True for `require` and a module's object, which lead to all that the process has loaded. */
+export function isLoader(value: object): boolean {
+  if (typeof value === 'function') return Object.hasOwn(value, 'resolve') && Object.hasOwn(value, 'cache')
+  return Object.hasOwn(value, 'exports') && Object.hasOwn(value, 'children')
+}
+
 /** Returns what an instance of a built-in class holds, or undefined for any other object. */
 export function contentOf(value: object): unknown[] | undefined {
   if (types.isMap(value) || types.isSet(value)) return [...value]
   if (types.isDate(value)) return [value.getTime()]
-  if (types.isTypedArray(value)) return [value.join()]
+  if (types.isTypedArray(value)) return [process.getBuiltinModule('node:crypto').hash('sha256', value)]
   const tag = String(Reflect.get(value, Symbol.toStringTag))
   if (tag.startsWith('Intl.') && 'resolvedOptions' in value) return [(value as Intl.Collator).resolvedOptions()]
   if (types.isRegExp(value) || /^(URL|Temporal\.|Intl\.)/.test(tag)) return [(value as URL).toString()]

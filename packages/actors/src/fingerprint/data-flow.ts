@@ -27,6 +27,8 @@ export interface Call {
   readonly ownsArguments: boolean
   /** Returns what an outside function needs of one argument. */
   readonly argumentOf: (callee: Path, position: number, result: Demand) => Demand
+  /** Counts work, and throws if there is too much. */
+  readonly spend: (steps: number) => void
 }
 
 export class DataFlow {
@@ -66,6 +68,12 @@ export class DataFlow {
 
   /** Returns what is needed of an expression's value. */
   of(node: AnyNode): Demand {
+    const demand = this.#inParent(node)
+    this.#call.spend(1 + demand.length)
+    return demand
+  }
+
+  #inParent(node: AnyNode): Demand {
     const parent = this.#parentOf(node)
     if (parent.type === 'CallExpression' && this.#isLogging(parent)) return NOTHING
     if (this.#isOpaque) return ALL

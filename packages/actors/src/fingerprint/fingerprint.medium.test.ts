@@ -80,11 +80,40 @@ test.each([
   'const s = v.object({ a: v.optional(v.number(), 1) }); if (N > 1) s["~standard"].validate({}); return s',
 ])('N does not count in: %s', body => expect(hashOf(body, 1)).toBe(hashOf(body, 2)))
 
+const chainOf = (length: number, link: (n: number) => string): string =>
+  Array.from({ length }, (_, n) => link(n)).join('')
+
 test.each([
   ['return () => readFileSync("limit")', 'reads a file'],
   ['const all = new Array(1_000_001); return s => all[s]', 'more than'],
+  [
+    `return s => { const a0 = s; ${chainOf(40, n => `const a${n + 1} = s ? a${n}.x : a${n}.y;`)} return a40 }`,
+    'more than',
+  ],
+  [`${chainOf(1_500, n => `const f${n + 1} = s => f${n}(s);`)} const f0 = s => s; return f1500`, 'more than'],
+  [
+    'const require = process.getBuiltinModule("module").createRequire(process.cwd()); return s => require(s)',
+    '`require`',
+  ],
   ['const { proxy, revoke } = Proxy.revocable({}, {}); revoke(); return () => proxy', 'has failed'],
 ])('a gap is named in: %s', (body, gap) => expect(fingerprintOf(build(body, 0)).gap).toContain(gap))
+
+test.each([
+  ['return () => ({ a: Date.now() })', true],
+  ['return () => ({ a: new Date().getUTCFullYear() })', true],
+  ['const id = length => randomUUID().slice(length); return () => ({ a: id(8) })', true],
+  ['return z.object({ a: z.number().default(Date.now) })', true],
+  ['return () => ({ a: 1, b: Date.now(), c: new Date(), d: randomUUID() })', false],
+  [
+    'const list = [N], f = () => list.slice(); return s => ({ a: [f(), new Map(), new Date(s.at), s.b.trim()] })',
+    false,
+  ],
+  ['return z.object({ a: z.number().min(0).default(N) })', false],
+])('whether the field `a` varies in: %s', (body, varies) =>
+  expect(fingerprintOf(build(body, 1), { skipsRandom: true, demand: body.includes('z.') ? ALL : [['a']] }).varies).toBe(
+    varies,
+  ),
+)
 
 // Each function runs too, which shows whether `N` changes the needed field.
 test.each([

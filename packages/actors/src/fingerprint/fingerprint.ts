@@ -4,17 +4,21 @@
 // Invariants:
 // - It calls no function of the program, apart from getters and the traps of proxies.
 // - It never throws. What it cannot read is named in `gap`.
+// - Its work is counted in steps, and not in time, so that a slow machine gets the same hash.
 import { types } from 'node:util'
 import { isCodec, serializerOf } from '../core/values/sendable.ts'
 import { messageOf } from '../core/errors.ts'
 import { isRecord } from '../core/values/fields.ts'
-import { contentOf, isBuiltIn, isObject, isService } from './built-ins.ts'
+import { contentOf, isBuiltIn, isLoader, isObject, isService } from './built-ins.ts'
 import { ALL, DataFlow, type Demand, demandAt, needsAll } from './data-flow.ts'
 import { type FunctionSource, parseFunction, type Path } from './function-source.ts'
 import { Internals } from './internals.ts'
+import { type Package, packageOf } from './packages.ts'
 
-/** Bound the time for which a thread is blocked. */
-const [MAX_FUNCTIONS, MAX_VALUES] = [2_000, 1_000_000]
+/** Bounds the time for which a thread is blocked. A step is one value, one character of code, or one node that is followed. */
+const MAX_STEPS = 1_000_000
+/** What it costs to read a function's scopes through the inspector. */
+const STEPS_PER_CLOSURE = 300
 const [MAX_FOLLOWED_CALLS, MAX_CALL_DEPTH, MAX_VISITS] = [1_000, 8, 16]
 const LOCAL_TIME = /^([gs]et(FullYear|Month|Date|Day|Hours|Minutes)|to(Locale)?(Date|Time)String|DateTimeFormat)$/
 const HIDDEN_PARTS = /^(#|\[\[(TargetFunction|BoundThis|BoundArgs|PrimitiveValue)\]\])/
@@ -29,6 +33,8 @@ export interface Fingerprint {
   readonly variables: ReadonlySet<string>
   /** The names of the codecs whose classes it covers. */
   readonly codecs: ReadonlySet<string>
+  /** True if the result may depend on chance or on the time, as the code calls `Date.now()` or the like. */
+  readonly varies: boolean
   /** Why an equal hash does not prove equal results, if that is known. */
   readonly gap: string | undefined
 }
@@ -39,6 +45,8 @@ export interface FingerprintOptions {
   readonly sortsKeys?: boolean
   /** The parts that count of a function's result, or of any other value. By default, all. */
   readonly demand?: Demand
+  /** A function of the application, whose package is no border. By default, the root. */
+  readonly home?: unknown
 }
 
 const sources = new WeakMap<object, FunctionSource | undefined>()
@@ -51,21 +59,33 @@ function sourceOf(code: object): FunctionSource | undefined {
 
 export function fingerprintOf(root: unknown, options: FingerprintOptions = {}): Fingerprint {
   let internals: Internals | undefined
-  const written: Written = new Map()
+  const shared: Shared = {
+    internals: () => (internals ??= new Internals()),
+    written: new Map(),
+    paid: new Set(),
+    steps: 0,
+  }
   try {
     // One function may read a cache before the walk has met the one that fills it.
     for (;;) {
-      const walk = new Walk(root, options, written, () => (internals ??= new Internals()))
+      const walk = new Walk(root, options, shared)
       const fingerprint = walk.run()
-      if (!walk.hasFoundWrite) return fingerprint
+      if (!walk.hasFoundWrite || shared.steps > MAX_STEPS) return fingerprint
     }
   } finally {
     internals?.close()
   }
 }
 
-/** The names that the code itself writes to: variables by the id of their script, and properties by their object. */
-type Written = Map<unknown, Set<PropertyKey>>
+/** What the walks of one fingerprint share. */
+interface Shared {
+  readonly internals: () => Internals
+  /** The names that the code itself writes to: variables by the id of their script, and properties by their object. */
+  readonly written: Map<unknown, Set<PropertyKey>>
+  /** The functions whose parsing and scopes are counted in `steps`. */
+  readonly paid: Set<object>
+  steps: number
+}
 /** A value, and the object from which it was read, which is the `this` of a method. A path may end before its last step. */
 type Found = readonly [value: unknown, holder?: unknown, isEndOfPath?: boolean]
 /** The demand on a function is that on its result. */
@@ -75,7 +95,8 @@ class Walk {
   hasFoundWrite = false
   readonly #root: unknown
   readonly #options: FingerprintOptions
-  readonly #written: Written
+  readonly #shared: Shared
+  readonly #written: Shared['written']
   readonly #internals: () => Internals
   readonly #queue: Visit[]
   readonly #texts: string[] = []
@@ -85,27 +106,29 @@ class Walk {
   readonly #visits = new Map<object, Map<string, Set<unknown>>>()
   readonly #found = { words: new Set<string>(), variables: new Set<string>(), codecs: new Set<string>() }
   #gap: string | undefined = undefined
+  #varies = false
   #argument = ALL
   #followedCalls = 0
 
-  constructor(root: unknown, options: FingerprintOptions, written: Written, internals: () => Internals) {
+  constructor(root: unknown, options: FingerprintOptions, shared: Shared) {
     this.#root = root
     this.#options = options
-    this.#written = written
-    this.#internals = internals
+    this.#shared = shared
+    this.#written = shared.written
+    this.#internals = shared.internals
     this.#queue = [[root, undefined, options.demand ?? ALL]]
   }
 
   run(): Fingerprint {
     for (const [value, holder, demand = ALL] of this.#queue) {
-      if (this.#queue.length > MAX_VALUES || this.#visits.size > MAX_FUNCTIONS) {
-        this.#gap = `it reaches more than ${MAX_FUNCTIONS} functions or ${MAX_VALUES} values`
-        break
-      }
       try {
         this.#visit(value, holder, demand)
       } catch (error) {
         this.#gap ??= `reading what it uses has failed (${messageOf(error)})`
+      }
+      if (this.#shared.steps > MAX_STEPS) {
+        this.#gap = 'it reaches more than Troupe has time to read'
+        break
       }
       this.#texts.push(String(this.#queue.length)) // tells whose parts the later values are
     }
@@ -116,19 +139,40 @@ class Walk {
     const zone = words.some(word => LOCAL_TIME.test(word)) && new Intl.DateTimeFormat().resolvedOptions().timeZone
     if (words.includes('readFileSync')) this.#gap ??= 'it reads a file'
     const hash = process.getBuiltinModule('node:crypto').hash('sha256', JSON.stringify([this.#texts, settings, zone]))
-    return { hash, argument: this.#argument, ...this.#found, gap: this.#gap }
+    return { hash, argument: this.#argument, ...this.#found, varies: this.#varies, gap: this.#gap }
+  }
+
+  #spend(steps: number): void {
+    if ((this.#shared.steps += steps) > MAX_STEPS) throw new RangeError('too many steps')
+  }
+  #sourceOf(code: object): FunctionSource | undefined {
+    const { paid } = this.#shared
+    if (paid.has(code)) return sourceOf(code)
+    paid.add(code)
+    this.#spend(STEPS_PER_CLOSURE + textOf(code).length)
+    const source = sourceOf(code)
+    // The inspector copies all variables around a function, which are thousands in a bundle.
+    if (source?.reads.size) for (const scope of this.#internals().scopesOf(code)) this.#spend(Object.keys(scope).length)
+    return source
+  }
+  #packageOf(code: unknown): Package | undefined {
+    const { home = this.#root } = this.#options
+    return typeof code !== 'function' || code === home ? undefined : packageOf(code, home, this.#internals())
   }
 
   #visit(value: unknown, holder: unknown, demand: Demand): void {
     if (!isObject(value)) return void this.#texts.push(`${typeof value} ${String(value)}`)
     if (canSelect(value, demand)) return this.#visitSelected(value, demand)
+    if (isLoader(value)) return void (this.#gap ??= 'it uses `require` or a module as a whole')
     const isNew = !this.#numbers.has(value)
     if (isNew) this.#numbers.set(value, this.#numbers.size)
     this.#texts.push(`${Array.isArray(value) ? 'array' : 'object'} ${this.#numbers.get(value)}`)
     if (value === process.env || isService(value)) return
     if (value !== this.#root && isBuiltIn(value)) return void this.#texts.push(String(Reflect.get(value, 'name')))
     if (typeof value === 'function' && rulesOf(value) === undefined) this.#visitCode(value, holder, demand, isNew)
-    if (isNew) for (const part of this.#partsOf(value)) this.#queue.push([part])
+    const parts = isNew ? this.#partsOf(value) : []
+    this.#spend(parts.length)
+    for (const part of parts) this.#queue.push([part])
   }
 
   #visitSelected(value: object, demand: Demand): void {
@@ -141,8 +185,10 @@ class Walk {
   }
 
   #visitCode(code: object, receiver: unknown, demand: Demand, isNew: boolean): void {
-    const source = sourceOf(code)
-    if (isNew) this.#texts.push(source?.syntax ?? textOf(code))
+    const owner = this.#packageOf(code)
+    if (owner?.id === 'node') return void this.#texts.push(String(Reflect.get(code, 'name')))
+    const source = this.#sourceOf(code)
+    if (isNew) this.#texts.push((owner?.id ?? '') + (source?.syntax ?? textOf(code)))
     if (source === undefined) return
     for (const word of source.words) this.#found.words.add(word)
     const visits = this.#visits.get(code) ?? new Map<string, Set<unknown>>()
@@ -153,7 +199,8 @@ class Walk {
     const [writes, reads] = [source.writes.filter(isDue), [...source.reads].filter(([, path]) => isDue(path))]
     this.#visits.set(code, visits.set(JSON.stringify(result), receivers.add(receiver)))
     for (const path of writes) this.#noteWrite(code, receiver, path)
-    if (this.#options.skipsRandom && code !== this.#root && isRandom(source)) return
+    if (this.#options.skipsRandom && code !== this.#root && isRandom(source))
+      return void (this.#varies ||= result.length > 0)
     const isRoot = isNew && code === this.#root
     const flow = this.#flowOf(code, receiver, result, isRoot ? 0 : 1)
     if (isRoot) this.#argument = flow.ofParameter(0)
@@ -162,6 +209,9 @@ class Walk {
       const [value, holder, isEndOfPath] = this.#resolve(code, receiver, path)
       const call = flow.callOf(node)
       const needed = flow.of(call ?? node)
+      const use = call ?? (path.join() === 'Date' ? source.parents.get(node)! : node)
+      if (path[0] !== 'this' && 'arguments' in use && use.arguments.length === 0 && flow.of(use).length > 0)
+        this.#varies ||= value === undefined ? owner === undefined : this.#isUnread(value)
       // The methods of a string, a number or a date only return a result.
       if (
         needed.length === 0 &&
@@ -175,14 +225,25 @@ class Walk {
     }
   }
 
+  /** True for a function that the walk does not follow. Called without arguments, it may read the clock or the like. */
+  #isUnread(value: unknown): boolean {
+    return (
+      typeof value === 'function' &&
+      (isBuiltIn(value) || this.#packageOf(value) !== undefined || !this.#sourceOf(value))
+    )
+  }
+
   #flowOf(code: object, receiver: unknown, result: Demand, depth: number): DataFlow {
-    return new DataFlow(sourceOf(code)!, {
+    const source = this.#sourceOf(code)!
+    this.#spend(source.parents.size / 10)
+    return new DataFlow(source, {
       result,
+      spend: steps => this.#spend(steps),
       ownsArguments: depth === 0,
       argumentOf: (path, position, needed) => {
         if (depth >= MAX_CALL_DEPTH || path[0] === 'this' || ++this.#followedCalls > MAX_FOLLOWED_CALLS) return ALL
         const [callee, holder, isEndOfPath] = this.#resolve(code, receiver, path)
-        if (!isEndOfPath || typeof callee !== 'function' || isBuiltIn(callee) || !sourceOf(callee)) return ALL
+        if (!isEndOfPath || typeof callee !== 'function' || this.#isUnread(callee)) return ALL
         return this.#flowOf(callee, holder, needed, depth + 1).ofParameter(position)
       },
     })
@@ -204,6 +265,7 @@ class Walk {
     for (const name of properties) {
       const [holder] = found
       if (!isObject(holder) || rulesOf(holder) !== undefined) return found
+      if (isLoader(holder) && name !== 'exports') return found
       if (this.#written.get(holder)?.has(name)) return [undefined]
       if (holder === process && name !== 'env' && name !== 'argv') return found
       const owner = ownerOf(holder, name)
@@ -221,7 +283,11 @@ class Walk {
   #variable(code: object, name: string): unknown {
     const internals = this.#internals()
     if (this.#written.get(internals.scriptOf(code))?.has(name)) return undefined
-    return propertyOf(internals.scopeWith(code, name) ?? globalThis, name)
+    const scopes = internals.scopesOf(code)
+    // Of a package's function, only those variables count that a call has given it.
+    const readable = scopes.length - (this.#packageOf(code)?.moduleScopes ?? 0)
+    const at = scopes.findIndex(variables => Object.hasOwn(variables, name))
+    return at >= 0 && at >= readable ? undefined : propertyOf(scopes[at] ?? globalThis, name)
   }
 
   #partsOf(value: object): unknown[] {
@@ -232,25 +298,35 @@ class Walk {
     if (content !== undefined) return content
     if (Array.isArray(value)) return value
     if (isRecord(value)) return this.#propertiesOf(value)
+    // The application may have set an option of a package's class, such as `Decimal.rounding`.
+    if (this.#packageOf(value))
+      return [...this.#codecOf(value), ...this.#propertiesOf(value, name => !isObject(propertyOf(value, name)))]
     const prototype = Reflect.getPrototypeOf(value)
     if (typeof value !== 'function' && isBuiltIn(prototype)) return []
     const isPlainFunction = sources.get(value) !== undefined && !textOf(value).startsWith('class')
     const hidden = isPlainFunction ? [] : [...this.#internals().of(value)].filter(([name]) => HIDDEN_PARTS.test(name))
-    const instances = Reflect.getOwnPropertyDescriptor(value, 'prototype')?.value as object | undefined
-    const codec = instances && serializerOf(instances)
-    if (codec) this.#found.codecs.add(codec.tag)
+    const instances = prototypeIn(value)
     return [
       ...this.#propertiesOf(value),
       ...hidden.filter(([name]) => !this.#written.get(value)?.has(name)),
       ...(instances ? this.#propertiesOf(instances) : []),
-      ...(codec ? [propertyOf(codec, 'pack'), propertyOf(codec, 'unpack')] : []),
+      ...this.#codecOf(value),
       !isPlainFunction &&
         (typeof value === 'function' || !isClassPrototype(prototype) ? prototype : prototype.constructor),
     ]
   }
 
-  #propertiesOf(value: object): unknown[] {
-    const names = Object.keys(value).filter(name => !this.#written.get(value)?.has(name))
+  #codecOf(value: object): unknown[] {
+    const instances = prototypeIn(value)
+    const codec = instances && serializerOf(instances)
+    if (!codec) return []
+    this.#found.codecs.add(codec.tag)
+    return [propertyOf(codec, 'pack'), propertyOf(codec, 'unpack')]
+  }
+
+  #propertiesOf(value: object, counts: (name: string) => boolean = () => true): unknown[] {
+    const names = Object.keys(value).filter(name => !this.#written.get(value)?.has(name) && counts(name))
+    this.#spend(names.length)
     return (this.#options.sortsKeys ? names.toSorted() : names).flatMap(name => {
       propertyOf(value, name) // A lazy getter replaces itself when it is first read, which may have happened or not.
       const descriptor = Reflect.getOwnPropertyDescriptor(value, name)
@@ -275,6 +351,10 @@ const isSetting = (name: string): boolean => name !== '_' && Object.hasOwn(proce
 
 function isRandom({ words, buildsRecord }: FunctionSource): boolean {
   return !buildsRecord && words.values().some(word => /random/i.test(word))
+}
+
+function prototypeIn(constructor: object): object | undefined {
+  return Reflect.getOwnPropertyDescriptor(constructor, 'prototype')?.value as object | undefined
 }
 
 function isClassPrototype(prototype: object | null): prototype is object {

@@ -170,5 +170,5 @@ function namesIn(node: AnyNode): string[] {
 }
 
 const isNode = (value: unknown): value is AnyNode => typeof (value as Partial<AnyNode> | null)?.type === 'string'
-const childrenOf = (node: AnyNode): AnyNode[] => Object.values(node).flat().filter(isNode)
+export const childrenOf = (node: AnyNode): AnyNode[] => Object.values(node).flat().filter(isNode)
 export const descendantsOf = (node: AnyNode): AnyNode[] => [node, ...childrenOf(node).flatMap(descendantsOf)]

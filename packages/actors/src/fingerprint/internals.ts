@@ -1,10 +1,30 @@
 // Reads what the language hides: the variables of a closure, the parts of a bound function, and private fields.
 //
-// Invariant: it talks to V8's inspector within this thread. That opens no port, and does not turn the debugger on.
+// Invariant: it talks to V8's inspector within this thread. That opens no port, and never pauses.
 import type { Runtime, Session } from 'node:inspector'
 
 /** The inspector can reach an object only through a global, which exists for one call. */
 const GLOBAL_NAME = 'troupe:internals'
+
+const scriptUrls = new Map<string, string>()
+
+/** Only the debugger knows the files of scripts. It lists them all when it is turned on, which is for a moment. */
+export function urlOfScript(id: string): string {
+  if (scriptUrls.has(id)) return scriptUrls.get(id)!
+  const session = new (process.getBuiltinModule('node:inspector').Session)()
+  session.connect()
+  session.on('Debugger.scriptParsed', ({ params }) => scriptUrls.set(params.scriptId, params.url))
+  session.post('Debugger.enable')
+  session.post('Debugger.setSkipAllPauses', { skip: true })
+  // V8 discards its counters of coverage when the debugger is turned off.
+  if (!mayMeasureCoverage()) session.disconnect()
+  return scriptUrls.get(id) ?? ''
+}
+
+function mayMeasureCoverage(): boolean {
+  const vitest = Reflect.get(globalThis, '__vitest_worker__') as { config?: { coverage?: { enabled?: boolean } } }
+  return Boolean(process.env['NODE_V8_COVERAGE'] || process.env['JEST_WORKER_ID'] || vitest?.config?.coverage?.enabled)
+}
 
 export class Internals {
   readonly #session: Session
@@ -36,11 +56,10 @@ export class Internals {
     return this.#cache.get(value)!
   }
 
-  /** Returns the variables of the innermost scope around a function that has the name. Undefined for a global. */
-  scopeWith(closure: object, name: string): Readonly<Record<string, unknown>> | undefined {
+  /** Returns the variables of each scope around a function, from the innermost to the last before the global one. */
+  scopesOf(closure: object): Readonly<Record<string, unknown>>[] {
     const scopes = this.of(closure).get('[[Scopes]]') as ArrayLike<{ object: Record<string, unknown> }> | undefined
-    const local = Array.from(scopes ?? [], ({ object }) => object).slice(0, -1)
-    return local.find(variables => Object.hasOwn(variables, name))
+    return Array.from(scopes ?? [], ({ object }) => object).slice(0, -1)
   }
 
   scriptOf(closure: object): string | undefined {

@@ -224,6 +224,61 @@ describe('after a deployment', () => {
       expect(await shop.keys({ customer: 'ANN', total: 3000, currency: 'EUR' })).toBe('a')
     }))
 
+  let serial = 0
+  const withToken = (token: () => unknown) => ({ state: () => ({ customer: '', total: 0, token: token() }) })
+  const withUpgrade = (token: () => unknown) => ({
+    version: 2,
+    upgrade: (_from: number, old: object) => ({ ...old, token: token() }),
+  })
+  const withSchema = (token: () => unknown) => ({ schema: z.looseObject({ token: z.any().default(token) }) })
+  describe.each([withToken, withUpgrade, withSchema].map(of => [of.name, of] as const))('%s', (_name, optionsWith) => {
+    test.each<[string, () => unknown, number]>([
+      ['a random id', () => crypto.randomUUID(), 3],
+      ['a rare chance', () => Math.random() < 0.001, 3],
+      ['the year', () => new Date().getUTCFullYear(), 3],
+      ['a counter', () => ++serial, 3],
+      ['a constant', () => 'none', 0],
+    ])('the index shows what the actor has, and stores it only if it varies: %s', (_kind, token, woken) =>
+      shopWith(byCustomer, async shop => {
+        let starts = 0
+        const code = release(state => ({ token: state.token }), { ...optionsWith(token), started: () => starts++ })
+        const answers = []
+        for (const _start of [1, 2]) answers.push(await shop.deploy(code).then(() => findKeys(shop.orders)))
+        expect(starts).toBe(woken)
+        const stateOf = (key: string) => shop.orders.at(key).ask.get() as Promise<{ token: unknown }>
+        const items = await Promise.all(
+          ['a', 'b', 'c'].map(async key => ({ key, fields: { token: (await stateOf(key)).token } })),
+        )
+        expect([answers, shop.logs]).toEqual([[{ items }, { items }], []])
+      }),
+    )
+  })
+
+  test('a varying default wakes no key that has the field, also in an upgrade', () =>
+    shopWith(byCustomer, async shop => {
+      const code = release(withTotal, {
+        version: 2,
+        state: () => ({ customer: crypto.randomUUID(), total: 0, token: crypto.randomUUID() }),
+        upgrade: (_from: number, old: { total: number }) => ({ ...old, total: old.total * 100 }),
+        started: () => shop.logs.push('started'),
+      })
+      await shop.deploy(code)
+      expect([await shop.keys({ total: 3000 }), shop.logs]).toEqual(['a', []])
+    }))
+
+  test('a varying default leaves the index incomplete while its keys cannot start', () =>
+    shopWith(byCustomer, async shop => {
+      let isBroken = true
+      const started = (): void => {
+        if (isBroken) throw new Error('broken')
+      }
+      await shop.deploy(release(({ token }) => ({ token }), { ...withToken(Math.random), started }))
+      expect(await countKeys(shop.orders)).toMatchObject({ incomplete: { remaining: 3 } })
+      isBroken = false
+      await shop.sim.sleep(5_000)
+      expect(await countKeys(shop.orders)).toEqual({ count: 3 })
+    }))
+
   test('a change in a function that index calls is noticed', async () => {
     let factor = 1
     const index: Index = ({ total }) => ({ total: total * factor })

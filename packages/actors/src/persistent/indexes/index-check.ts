@@ -54,8 +54,8 @@ export class IndexCheck {
   async #confirmed<T>(checked: CheckedAnswer<T> | null, { indexer, init }: Reader): Promise<T | null> {
     if (checked === null) return null
     const agrees = async (item: IndexedKey): Promise<boolean> => {
-      const { fields, error } = await repairOf(item, { thread: this.#thread, group: this.#group, indexer, init })
-      return error === null && areEqual(item.fields, fields)
+      const repair = await repairOf(item, { thread: this.#thread, group: this.#group, indexer, init })
+      return repair?.error === null && areEqual(item.fields, repair.fields)
     }
     for (let at = 0; at < checked.unconfirmed.length; at += PAGE_KEYS) {
       if (at > 0) await this.#thread.core.sleep(0) // leaves room for turns

@@ -24,6 +24,8 @@ export interface IndexDefinition {
   readonly definition: string
   /** Some of the outside variables that count. */
   readonly variables: readonly string[]
+  /** The names of the options in `migration` that may give an indexed field another value each time. */
+  readonly varying: readonly string[]
   /** Warnings of changes that the definition would not show. */
   readonly gaps: readonly string[]
   /** The same for the classes in a stored value. */
@@ -35,7 +37,7 @@ export function defineIndex({ label, index, migration = {} }: IndexCode, init?: 
   /** Returns what the code needs of its argument. */
   const add = (name: string, code: unknown, demand: Demand): Demand => {
     if (code === undefined) return demand
-    parts.push({ name, ...fingerprintOf(code, { skipsRandom: name !== 'index', demand }) })
+    parts.push({ name, ...fingerprintOf(code, { skipsRandom: name !== 'index', demand, home: index }) })
     return parts.at(-1)!.argument
   }
   // A stored state passes these in the opposite order.
@@ -46,7 +48,9 @@ export function defineIndex({ label, index, migration = {} }: IndexCode, init?: 
   add('upgrade', migration.upgrade, ofState)
   const ofInit = add('state', migration.state, ofState)
   const countsInit = init !== undefined && ofInit.length > 0
-  const ofCode = shortHash([label, ...parts.map(({ name, hash }) => `${name} ${hash}`)].join())
+  const varying = parts.filter(({ name, varies }) => varies && name !== 'index').map(({ name }) => name)
+  // Release 0.4.0 indexes varying defaults without storing them, so its fields for the same code must not be trusted.
+  const ofCode = shortHash([label, ...parts.map(({ name, hash }) => `${name} ${hash}`), ...varying].join())
   const mayRead = (property: string | undefined): boolean =>
     index !== undefined && (property === undefined || parts[0]!.words.has(property))
   return {
@@ -54,6 +58,7 @@ export function defineIndex({ label, index, migration = {} }: IndexCode, init?: 
       ? `${ofCode}.${shortHash(fingerprintOf(init, { sortsKeys: true, demand: ofInit }).hash)}`
       : ofCode,
     variables: [...new Set(parts.flatMap(({ variables }) => [...variables]))].slice(0, MAX_NAMED_VARIABLES),
+    varying,
     gaps: parts
       .filter(({ gap }) => gap !== undefined)
       .map(

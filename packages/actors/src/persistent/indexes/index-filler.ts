@@ -1,11 +1,12 @@
 // Keeps one group's index complete, on a thread that has spawned the group. It computes the fields of stale keys from
-// their stored states, and wakes none.
+// their stored states. It wakes only those whose migration gives an indexed field a random value or the time.
 //
 // Invariants:
 // - The index follows the code that was spawned last. Other code takes it over only once nobody renews it, so the two
 //   sides of a rolling deployment do not undo each other's work.
 // - All progress is in the store. Nodes share the pages of a scan, and any of them may end at any time.
 // - It pauses after each page for as long as the page took, which leaves room for turns.
+import { WAKE } from '../../core/behaviors/built-in.ts'
 import { withTimeout } from '../../core/timeout.ts'
 import type { IndexedKey, IndexId, IndexStatus, KeyStatus, Repair } from '../../store/index-contract.ts'
 import { nextName } from '../../store/names.ts'
@@ -79,7 +80,7 @@ export class IndexFiller {
     if (from === undefined) return
     const { items, more } = await index.read({ group: this.#id.group, status: 'current', from, limit: PAGE_KEYS })
     const repairs = await Promise.all(items.map(item => this.#repairOf(item)))
-    const changed = items.find(({ fields }, at) => !areEqual(fields, repairs[at]!.fields))
+    const changed = items.find(({ fields }, at) => repairs[at] === undefined || !areEqual(fields, repairs[at].fields))
     if (changed === undefined) return void (this.#verifyFrom = more ? nextName(items.at(-1)!.key) : undefined)
     this.#log(
       'warn',
@@ -145,8 +146,10 @@ export class IndexFiller {
     const { core, store } = this.#thread
     const startedAt = core.platform.now()
     const { items, more } = await store.index.read({ group: this.#id.group, status, from, limit: PAGE_KEYS })
-    const repairs = await Promise.all(items.map(item => this.#repairOf(item)))
+    const outcomes = await Promise.all(items.map(item => this.#repairOf(item)))
+    const repairs = outcomes.filter(repair => repair !== undefined)
     await store.index.repair(this.#id, repairs)
+    await Promise.allSettled(items.filter((_, at) => outcomes[at] === undefined).map(item => this.#migrate(item)))
     const failed = repairs.find(({ error }) => error !== null)
     if (failed !== undefined && !this.#hasLoggedFailure) {
       this.#hasLoggedFailure = true
@@ -157,7 +160,20 @@ export class IndexFiller {
     return nextName(items.at(-1)!.key)
   }
 
-  #repairOf(item: IndexedKey): Promise<Repair> {
+  /**
+   * Wakes a key, which stores its migrated state together with its fields. One that cannot start, or that older code
+   * hosts, stays stale, and is woken again later.
+   */
+  async #migrate({ key, state }: IndexedKey): Promise<void> {
+    const { core, store, refs } = this.#thread
+    const { group } = this.#id
+    await refs.group(group).at(key).askUnknown(WAKE, [])
+    // The reply comes when the key is claimed, before it has started and committed.
+    for (let ms = 1; ms < MAX_WAIT_MS && (await store.peek({ group, key }))?.state === state; ms *= 2)
+      await core.sleep(ms)
+  }
+
+  #repairOf(item: IndexedKey): Promise<Repair | undefined> {
     const code = { thread: this.#thread, group: this.#id.group, indexer: this.indexer, init: this.#init }
     return repairOf(item, code, stored => this.#warnOnce(this.indexer.gapsIn(stored)))
   }

@@ -14,6 +14,7 @@ test.each([
   ['s => (s.a ? { a: 1 } : s.tags)', 'varying'],
   ['s => ({ a: 1, ...(s.b && { b: 1 }) })', 'varying'],
   ['s => ({ [s.kind]: 1 })', 'varying'],
+  ['s => { const f = a => { return /["{]/.test(a) }; return { a: f(s.a) } }', 'fixed'],
   ['s => clean({ a: s.a })', 'varying'],
   ['s => { const f = { a: 1 }; if (s.b) f.b = 1; return f }', 'varying'],
 ])('the fields of %s are %s', (source, shape) => expect(shapeOf(source)).toBe(shape))

@@ -50,9 +50,12 @@ export interface Indexer extends IndexDefinition, Pick<IndexHook, 'checkWhere' |
   /** True if `fieldsAtRest` needs the group's init. */
   readonly takesInit?: boolean
   fieldsOf(state: unknown): StoredFields
-  fieldsAtRest(key: KeyAtRest): Promise<StoredFields>
+  /** Undefined if the key must wake and store its migrated state first, as that differs from one load to the next. */
+  fieldsAtRest(key: KeyAtRest): Promise<StoredFields | undefined>
 }
 
+/** After this pause, a second migration reads another time. */
+const CLOCK_TICK_MS = 2
 const WITHOUT_PARAMETERS = /^[\w\s$]*\(\s*\)/
 
 /** `behavior` is the one inside `persistent(…)`. Returns undefined if it has no index. */
@@ -71,12 +74,12 @@ export function indexerOf(
   return indexers.get(behavior)
 }
 
-/** Computes the fields of a stored key. `onRead` sees its state, and each row that is read. */
+/** Computes the fields of a stored key, unless it must wake for that. `onRead` sees its state, and each row that is read. */
 export async function repairOf(
   item: IndexedKey,
   { thread, group, indexer, init }: Pick<KeyAtRest, 'thread' | 'group' | 'init'> & { readonly indexer: Indexer },
   onRead?: (stored: JsonText) => void,
-): Promise<Repair> {
+): Promise<Repair | undefined> {
   const { key, state, version } = item
   if (state === null) return { ...item, fields: null, error: null }
   const id = `${group}/${key}` as ActorId
@@ -88,7 +91,8 @@ export async function repairOf(
   }
   const owner = { id, group, thread, refs: thread.detachedRefs, readRow }
   try {
-    return { ...item, fields: await indexer.fieldsAtRest({ ...owner, init, stored: { state, version } }), error: null }
+    const fields = await indexer.fieldsAtRest({ ...owner, init, stored: { state, version } })
+    return fields === undefined ? undefined : { ...item, fields, error: null }
   } catch (error) {
     return { ...item, fields: null, error: storedError(`key ${JSON.stringify(key)}: ${messageOf(error)}`) }
   }
@@ -107,8 +111,23 @@ function usersIndexer(outer: BehaviorValue, init: unknown): Indexer | undefined 
   const varies = shapeOf(source) === 'varying'
   const code = { label: String(version), index, migration: { state, upgrade, snapshot, restore, schema } }
   const fieldsOf = (whole: unknown): StoredFields => encodeFields(index(valueAt(whole, path)))
+  const defined = defineIndex(code, init)
+  async function load(key: KeyAtRest): Promise<[StoredFields, StoredState]> {
+    const owner: StateOwner = { ...key, behavior: outer, state: undefined, isEnded: false }
+    const stored = new StoredState(owner, key.init)
+    await stored.load(key.stored)
+    return [fieldsOf(owner.state), stored]
+  }
+  /** True if the fields are not those of an earlier stage of the migration, which `index` may be unable to read. */
+  function differ(fields: StoredFields, earlierState: () => unknown): boolean {
+    try {
+      return !areEqual(fields, fieldsOf(earlierState()))
+    } catch {
+      return true
+    }
+  }
   return {
-    ...defineIndex(code, init),
+    ...defined,
     names,
     takesInit: path.length > 0 || !WITHOUT_PARAMETERS.test(String(state)),
     readsClock: readsClock(source),
@@ -116,9 +135,15 @@ function usersIndexer(outer: BehaviorValue, init: unknown): Indexer | undefined 
     mayGive: field => varies && mentions(source, field),
     fieldsOf,
     async fieldsAtRest(key) {
-      const owner: StateOwner = { ...key, behavior: outer, state: undefined, isEnded: false }
-      await new StoredState(owner, key.init).load(key.stored)
-      return fieldsOf(owner.state)
+      const [fields, stored] = await load(key)
+      if (!stored.isMigrated) return fields
+      const isUpgraded = key.stored.version < outer.version
+      if (isUpgraded && defined.varying.includes('upgrade') && differ(fields, () => stored.stateAt('stored'))) return
+      const hasNewDefault = differ(fields, () => stored.stateAt('upgraded'))
+      if (hasNewDefault && defined.varying.some(name => name !== 'upgrade')) return
+      if (!hasNewDefault && !isUpgraded) return fields
+      await key.thread.core.sleep(CLOCK_TICK_MS)
+      return areEqual(fields, (await load(key))[0]) ? fields : undefined
     },
   }
 }

@@ -56,6 +56,8 @@ export class StoredState {
   #version: number | undefined = undefined
   /** Undefined for a workflow's run, whose state is not the user's. */
   #absent: AbsentFields | undefined = undefined
+  /** The texts that a key at rest has passed before its defaults and its schema. */
+  #stages: Record<'stored' | 'upgraded', JsonText> | undefined = undefined
   /** True if the state was changed while it was loaded, and the store does not have that yet. */
   isMigrated = false
 
@@ -90,12 +92,17 @@ export class StoredState {
       this.#text = this.#encode((plain = plainOf(this.#behavior, this.#owner.state)))
       this.isMigrated = true
     }
+    if (this.#owner.cell === undefined) this.#stages = { stored, upgraded: this.#text }
     let missing = this.#absent?.missingIn(plain) ?? []
     // What `upgrade` has removed counts as deleted.
     if (version < own) missing = missing.filter(path => valueAt(decode(stored, this.#refs), path) === undefined)
     if (missing.length > 0 || this.#schema !== undefined) return this.#migrate(missing, state.endsWith(TRACKED_SUFFIX))
     if (version >= own) this.#adopt(plain)
     if (version < own || this.#behavior.restore !== undefined) this.#unshare()
+  }
+  /** For a key at rest: returns its state at an earlier stage of `load`. */
+  stateAt(stage: 'stored' | 'upgraded'): unknown {
+    return this.#restored(decode(this.#stages![stage], this.#refs))
   }
   /** Loads a workflow's state, which needs no migration, so that a turn that leaves it unchanged stores nothing. */
   show(stored: Pick<Claimed, 'state' | 'version'> | null): void {
