@@ -158,7 +158,7 @@ describe('bytes', () => {
     const bytesOf = (...args: unknown[]): number =>
       jobOf(new OffloadValue('file:///work.ts', 'work', () => 0), args, here).bytes
     expect(bytesOf(1, null, 'text', undefined)).toBe(4)
-    expect(bytesOf(new Uint8Array(1_000), 1)).toBe(1_000)
+    expect(bytesOf(new Uint8Array(10_000), 1)).toBe(10_000)
     expect(bytesOf(new MovedBytes(new Uint8Array(1_000)), 1)).toBe(0)
     expect(bytesOf([new Uint8Array(1_000)])).toBeGreaterThan(1_000)
   })

@@ -298,7 +298,7 @@ describe('at the limit', () => {
     const waiting = Array.from({ length: 20 }, (_, i) => system.run(pool.square, i))
     const refused = await thrown<MailboxFull>(system.run(pool.square, 20))
     expect(refused).toBeInstanceOf(MailboxFull)
-    expect(refused.message).toMatch(/^run 'square': 20 runs with \d+ bytes of arguments wait for a thread already/)
+    expect(refused.message).toMatch(/^run 'square': 20 runs wait for a thread already/)
     expect(refused.ran).toBe('no')
     await hearts.stop()
     expect(await Promise.all(waiting)).toEqual(Array.from({ length: 20 }, (_, i) => i * i))

@@ -1,12 +1,8 @@
 // `run` in a simulation and in a probe: the function is called in place, and all else is as in earnest. SEEDS=500 looks
 // longer.
 import { describe, expect, test } from 'vitest'
-import { checkedOffload } from '../src/core/offload/offload.ts'
-import { jobOf } from '../src/core/offload/job.ts'
-import { defaultLimits } from '../src/core/platform.ts'
 import { behavior, moved, NotSendable, offload, type Ref, thread } from '../src/index.ts'
 import { probe, simulate, type Simulation, SimulationFailed } from '../src/testing/index.ts'
-import { runWorld } from '../src/testing/simulation/simulation.ts'
 
 /** What was called, in order. */
 let called: number[] = []
@@ -45,6 +41,12 @@ const runner = behavior(import.meta, {
       const run = ctx.run(first, moved(bytes))
       return [bytes.length, ...(await run)]
     },
+    async giveUp(ctx, count: number) {
+      const abort = new AbortController()
+      const runs = Array.from({ length: count }, (_, n) => ctx.run(square.with({ signal: abort.signal }), n))
+      abort.abort()
+      await Promise.allSettled(runs)
+    },
     begin(ctx, from: number, count: number, to: Ref<typeof notes>) {
       for (let n = from; n < from + count; n++) {
         ctx.run(square, n).then(
@@ -60,7 +62,6 @@ const runner = behavior(import.meta, {
 const MANY = 400
 /** ms after which whatever was on its way to another thread has come. */
 const ARRIVED = 40
-const world = { count: 2, limits: defaultLimits, latency: 10, steps: 1e6 }
 /** Fewer seeds do not meet every kind of case that the tests require. */
 const MIN_SEEDS = 25
 const SEEDS = Math.max(MIN_SEEDS, Number(process.env['SEEDS'] ?? 100))
@@ -153,21 +154,16 @@ describe('in a simulation', () => {
     }
   })
 
-  test('a cancel that overtakes its run is remembered until that comes, and no longer', async () => {
-    const got = await runWorld({ seed: 1, ...world }, async (sim, { offloading, threads }) => {
-      const { offloads } = threads[0]!.core
-      const job = jobOf(checkedOffload(square), [5], offloading.codec)
-      called = []
-      offloads.cancel(2, 1)
-      const runs = [1, 2, 3].map(number => offloads.receive(number, job, 1))
-      offloads.cancel(3, 1)
-      const ended = Promise.allSettled(runs)
-      await sim.sleep(ARRIVED)
-      const outcomes = await ended
-      offloads.cancel(1, 1) // it has ended
-      return { called, outcomes: outcomes.map(({ status }) => status) }
-    })
-    expect(got).toEqual({ called: [5], outcomes: ['fulfilled', 'rejected', 'rejected'] })
+  test('a cancel never overtakes its run on the way to thread 0', async () => {
+    for (const seed of seeds) {
+      await simulate(seed, async sim => {
+        const actor = await sim.spawn(runner, undefined, { on: thread(1) })
+        called = []
+        await actor.ask.giveUp(MANY)
+        await sim.sleep(1_000)
+        expect(called.length).toBeLessThan(MANY / 2)
+      })
+    }
   })
 
   test('a function that waits for the real world is found, by its name', async () => {

@@ -60,6 +60,7 @@ export class AttachmentCollector {
   /** Takes the moved bytes from their owner. Throws InvalidCall first if they, or the `others`, cannot all be taken. */
   take(name: string, others: readonly MovedBytes[] = []): Attached {
     const { moved, shared } = this
+    if (moved.length + shared.length + others.length === 0) return {}
     const buffers = new Set<ArrayBuffer>()
     for (const bytes of [...moved, ...others]) {
       bytes.check()

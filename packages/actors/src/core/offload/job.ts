@@ -3,7 +3,8 @@
 // Invariants:
 // - Objects are packed at their source and unpacked at their destination, by a codec without refs. Threads in between
 //   never decode them. Primitives are sent as they are.
-// - Byte arguments travel in separate buffers if they are transferred, or share nothing with another argument.
+// - Byte arguments travel in separate buffers if they are transferred, or are large and share nothing with another
+//   argument.
 // - `perform` never throws: an error from the user's function becomes an outcome.
 // - Once the function has been called, no error says `ran: 'no'`.
 import {
@@ -30,6 +31,11 @@ import { assertNever, type FrameCodec } from '../platform.ts'
 import { toRefusal } from '../values/declared-refusals.ts'
 
 const MIN_TRANSFER_BYTES = 16 * 1024
+/** Fewer bytes are packed like any other value, so that they fit into the memory that the pool's threads share. */
+const MIN_BESIDE_BYTES = 4000
+/** Up to this many bytes, a loop copies faster than a typed array's methods. */
+export const MAX_LOOP_COPY_BYTES = 64
+export const NO_BYTES: readonly ByteArgument[] = []
 /** The way out for the unsendable arguments that `run` takes in another form. */
 const ARGUMENT_ADVICE: ReadonlyMap<string, string> = new Map([
   ['a function', 'wrap a callback in progress(…)'],
@@ -55,6 +61,8 @@ export interface Job extends Attached {
   readonly beside: readonly ByteArgument[]
   /** The number of bytes copied for the job's arguments, which counts against the limit of the pool's queue. */
   readonly bytes: number
+  /** True if the arguments hold a `progress` listener. */
+  readonly hasListeners: boolean
 }
 
 export type JobOutcome = Attached &
@@ -73,14 +81,17 @@ export type OnProgress = (listener: number, value: JobOutcome) => Promise<unknow
  * `progress` listeners to `listeners`.
  */
 export function jobOf(
-  { url, name }: OffloadValue,
+  { url, name }: Pick<OffloadValue, 'url' | 'name'>,
   callerArgs: readonly unknown[],
   codec: FrameCodec,
-  listeners?: ProgressListener[],
+  listeners: ProgressListener[] = [],
 ): Job {
+  const single = callerArgs.length === 1
+  if (callerArgs.every(isPrimitive)) {
+    const bytes = textLengthOf(callerArgs)
+    return { url, name, args: callerArgs, single, beside: NO_BYTES, bytes, hasListeners: false }
+  }
   const args = [...callerArgs]
-  const single = args.length === 1
-  if (args.every(isPrimitive)) return { url, name, args, single, beside: [], bytes: textLengthOf(args) }
   const moved = extractMoved(args)
   const beside = extractSoleBytes(args)
   const collector = new AttachmentCollector(listeners)
@@ -92,7 +103,7 @@ export function jobOf(
     moved.map(argument => argument.bytes),
   )
   for (const { at, bytes: transferred } of moved) beside.push({ at, ...transferred.takeBare() })
-  return { url, name, args: packed ?? args, single, beside, bytes, ...attached }
+  return { url, name, args: packed ?? args, single, beside, bytes, hasListeners: listeners.length > 0, ...attached }
 }
 function textLengthOf(args: readonly unknown[]): number {
   let length = 0
@@ -119,14 +130,19 @@ function extractMoved(args: unknown[]): TransferredArgument[] {
 function extractSoleBytes(args: unknown[]): ByteArgument[] {
   const at = args.findIndex(argument => !isPrimitive(argument))
   if (at < 0 || !args.every((argument, other) => other === at || isPrimitive(argument))) return []
-  const bytes = isShared(args[at]) ? undefined : copiedBytes(args[at])
+  const bytes = copiedIfLarge(args[at])
   if (bytes === undefined) return []
   args[at] = undefined
   return [{ at, ...bytes }]
 }
 
+function copiedIfLarge(value: unknown): BareBytes | undefined {
+  const isSmall = ArrayBuffer.isView(value) && value.byteLength < MIN_BESIDE_BYTES
+  return isSmall || isShared(value) ? undefined : copiedBytes(value)
+}
+
 /** True if the value can be sent to any thread without the codec. */
-function isPrimitive(value: unknown): boolean {
+export function isPrimitive(value: unknown): boolean {
   switch (typeof value) {
     case 'object':
       return value === null
@@ -138,26 +154,50 @@ function isPrimitive(value: unknown): boolean {
   }
 }
 
-/** Runs the function on the pool thread. Never rejects. Progress that is reported after its end is ignored. */
-export async function perform(work: Work, job: Job, codec: FrameCodec, onProgress?: OnProgress): Promise<JobOutcome> {
+/**
+ * Runs the function on the pool thread. Returns a promise only if the function does, and that never rejects. Progress
+ * that is reported after the function's end is ignored.
+ */
+export function perform(
+  work: Work,
+  job: Job,
+  codec: FrameCodec,
+  onProgress?: OnProgress,
+): JobOutcome | Promise<JobOutcome> {
   let isRunning = false
   const report = (listener: number, value: unknown): void => {
     if (isRunning) void onProgress?.(listener, outcomeOf(value, job.name, 'its progress', codec))
   }
+  const onResult = (result: unknown): JobOutcome => {
+    try {
+      const outcome = outcomeOf(result, job.name, 'the result', codec)
+      isRunning = false
+      return outcome
+    } catch (error) {
+      return onError(error)
+    }
+  }
+  const onError = (error: unknown): JobOutcome => {
+    const thrown = isRunning ? withRan(error, 'yes') : error
+    isRunning = false
+    return failed(thrown, codec)
+  }
   try {
     const args = argumentsOf(job, codec, { attached: job, report })
     isRunning = true
-    return outcomeOf(await work(...args), job.name, 'the result', codec)
+    const result = work(...args)
+    return isThenable(result) ? Promise.resolve(result).then(onResult, onError) : onResult(result)
   } catch (error) {
-    return failed(isRunning ? withRan(error, 'yes') : error, codec)
-  } finally {
-    isRunning = false
+    return onError(error)
   }
 }
+const isThenable = (value: unknown): boolean =>
+  !isPrimitive(value) && typeof (value as PromiseLike<unknown>).then === 'function'
+
 function outcomeOf(value: unknown, name: string, what: string, codec: FrameCodec): JobOutcome {
   if (isPrimitive(value)) return { kind: 'value', value }
   if (value instanceof MovedBytes) return { kind: 'bytes', bytes: value.takeBare() }
-  const bytes = isShared(value) ? undefined : copiedBytes(value)
+  const bytes = copiedIfLarge(value)
   if (bytes !== undefined) return { kind: 'bytes', bytes }
   const collector = new AttachmentCollector()
   return { kind: 'packed', packed: pack(codec, value, `${name}: ${what}`, collector), ...collector.take(name) }
@@ -201,7 +241,12 @@ export function buffersOf(message: Job | JobOutcome): ArrayBuffer[] {
   return parts.map(({ buffer }) => buffer).filter(({ byteLength }) => byteLength >= MIN_TRANSFER_BYTES)
 }
 
-function argumentsOf({ name, args, single, beside }: Job, codec: FrameCodec, source: AttachmentSource): unknown[] {
+function argumentsOf(
+  { name, args, single, beside }: Job,
+  codec: FrameCodec,
+  source: AttachmentSource,
+): readonly unknown[] {
+  if (!(args instanceof Uint8Array) && beside.length === 0) return args
   let list: unknown[]
   if (!(args instanceof Uint8Array)) list = [...args]
   else if (single) list = [unpack(codec, args, `${name}: argument`, source, 'no')]
@@ -213,7 +258,7 @@ function argumentsOf({ name, args, single, beside }: Job, codec: FrameCodec, sou
 function pack(codec: FrameCodec, value: unknown, root: string, collector?: AttachmentCollector): PackedBytes {
   try {
     const { bytes, start, end } = collect(collector, () => codec.pack(value))
-    return new Uint8Array(bytes.subarray(start, end))
+    return copyOfRange(bytes, start, end)
   } catch (error) {
     if (error instanceof NotSendable) {
       const advice = collector?.listeners && ARGUMENT_ADVICE.get(error.what)
@@ -223,6 +268,13 @@ function pack(codec: FrameCodec, value: unknown, root: string, collector?: Attac
     // A getter or a user's codec threw.
     throw new ActorFault(`${root}: ${messageOf(error)}`, { cause: error })
   }
+}
+
+export function copyOfRange(bytes: Uint8Array, start: number, end: number): PackedBytes {
+  if (end - start > MAX_LOOP_COPY_BYTES) return new Uint8Array(bytes.subarray(start, end))
+  const copy = new Uint8Array(end - start)
+  for (let at = start; at < end; at++) copy[at - start] = bytes[at]!
+  return copy
 }
 
 function unpack(

@@ -33,10 +33,11 @@ export class OffloadValue {
   }
 }
 
-const defined = new Map<string, OffloadValue>()
+/** By URL and name. A thread looks its function up for each job, and a joined key would cost more than a small job. */
+const defined = new Map<string, Map<string, OffloadValue>>()
 const clashes = new Set<string>()
 
-/** Returns an offloaded function's registry key. It is unambiguous because a URL contains no space. */
+/** Returns an offloaded function's key in `clashes`. It is unambiguous because a URL contains no space. */
 const keyOf = (url: string, name: string): string => `${url} ${name}`
 
 export function defineOffload(meta: Module, name: string, work: Work): OffloadValue {
@@ -45,7 +46,7 @@ export function defineOffload(meta: Module, name: string, work: Work): OffloadVa
   if (claimName(meta, 'offload', name)) clashes.delete(key)
   else clashes.add(key)
   const value = new OffloadValue(url, name, work)
-  defined.set(key, value)
+  defined.set(url, (defined.get(url) ?? new Map<string, OffloadValue>()).set(name, value))
   return value
 }
 
@@ -60,13 +61,12 @@ export function definedOffload({
   readonly url: string
   readonly name: string
 }): OffloadValue | undefined {
-  const key = keyOf(url, name)
-  if (clashes.has(key)) {
+  if (clashes.size > 0 && clashes.has(keyOf(url, name))) {
     throw new InvalidCall(
       `${url} gives offload() the name '${name}' twice; give each a name of its own, at module level`,
     )
   }
-  return defined.get(key)
+  return defined.get(url)?.get(name)
 }
 
 /** Validates the function passed to `run`. Throws InvalidCall if it was not made by `offload()`, or is ambiguous. */

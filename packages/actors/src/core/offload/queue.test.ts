@@ -3,24 +3,37 @@ import { describe, expect, test } from 'vitest'
 import { MailboxFull } from '../errors.ts'
 import type { Job, JobOutcome } from './job.ts'
 import { defaultLimits } from '../platform.ts'
-import { RunQueue } from './queue.ts'
+import { type JobClient, RunQueue, type Submission } from './queue.ts'
 
 const outcome: JobOutcome = { kind: 'value', value: 5 }
-const job = (name: string, bytes = 0): Job => ({ url: '', name, args: [], single: false, beside: [], bytes })
+const job = (name: string, bytes = 0): Job => ({
+  url: '',
+  name,
+  args: [],
+  single: false,
+  beside: [],
+  bytes,
+  hasListeners: false,
+})
 
-function pool(width: number, limits = defaultLimits) {
-  const running = new Map<string, PromiseWithResolvers<JobOutcome>>()
-  const offloading = {
-    width,
-    run({ name }: Job, signal: AbortSignal) {
-      const run = Promise.withResolvers<JobOutcome>()
-      running.set(name, run)
-      signal.addEventListener('abort', () => run.reject(signal.reason as Error))
-      return run.promise.finally(() => running.delete(name))
-    },
+function pool(width: number, limits = defaultLimits, lookahead = 0) {
+  /** The jobs that the pool has been given. */
+  const running = new Map<string, Pick<JobClient, 'resolve' | 'reject'>>()
+  const memory = { isShort: true, checks: 0 }
+  const submit = ({ name }: Job, client: JobClient): Submission => {
+    const reject = (error: unknown): void => (running.delete(name), client.reject(error))
+    running.set(name, { resolve: outcome => (running.delete(name), client.resolve(outcome)), reject })
+    return { withdraw: () => [...running.keys()].indexOf(name) >= width && running.delete(name), cancel: reject }
   }
-  const queue = new RunQueue(offloading, limits, undefined as never, undefined as never)
-  const add = (name: string, bytes = 0) => queue.add(job(name, bytes))
+  const offloading = { width, lookahead, submit, isMemoryShort: () => (memory.checks++, memory.isShort) }
+  const core = { limits, platform: { now: () => 0 } }
+  const queue = new RunQueue(offloading, limits, undefined as never, core as never)
+  const add = (name: string, bytes = 0) => {
+    const { promise, resolve, reject } = Promise.withResolvers<JobOutcome>()
+    return Object.assign(queue.add(job(name, bytes), { resolve, reject, progress: () => undefined }), {
+      outcome: promise,
+    })
+  }
   const run = (name: string, bytes = 0) => add(name, bytes).outcome
   /** All that can go on has gone on. */
   const settled = async (): Promise<string[]> => {
@@ -28,7 +41,7 @@ function pool(width: number, limits = defaultLimits) {
     return [...running.keys()]
   }
   const end = (name: string): void => running.get(name)!.resolve(outcome)
-  return { add, run, end, settled, running }
+  return { queue, add, run, end, settled, running, memory }
 }
 
 test('as many run as there are threads; the others follow in the order in which they came', async () => {
@@ -71,8 +84,8 @@ describe('a run that is ended', () => {
     const runs = names.map(each => add(each))
     await settled()
     const ended = runs[names.indexOf(name)]!
-    ended.end(new Error('no more'))
-    ended.end(new Error('again'))
+    ended.cancel(new Error('no more'))
+    ended.cancel(new Error('again'))
     await expect(ended.outcome).rejects.toThrow('no more')
     const order: string[] = []
     for (let [next] = await settled(); next !== undefined; [next] = await settled()) {
@@ -87,22 +100,25 @@ describe('a run that is ended', () => {
     const { add, run, settled, end } = pool(1)
     const [first, second] = [add('a'), run('b')]
     await settled()
-    first.end(new Error('no more'))
+    first.cancel(new Error('no more'))
     await expect(first.outcome).rejects.toThrow('no more')
     expect(await settled()).toEqual(['b'])
     end('b')
     await second
-    first.end(new Error('too late'))
+    first.cancel(new Error('too late'))
     expect(await settled()).toEqual([])
   })
 })
 
 describe('at the limit', () => {
-  const full = /^run 'd': 2 runs with 20 bytes of arguments wait for a thread already; start fewer at a time$/
   test.each([
-    ['of runs', { ...defaultLimits, capacity: 2 }],
-    ['of bytes', { ...defaultLimits, bytes: 25 }],
-  ])('%s, the new one is refused, and those that wait are not', async (_, limits) => {
+    [
+      'of runs',
+      { ...defaultLimits, capacity: 2 },
+      /^run 'd': 2 runs wait for a thread already; start fewer at a time$/,
+    ],
+    ['of memory', { ...defaultLimits, bytes: 25 }, /^run 'd': memory is short, and 20 bytes of arguments wait/],
+  ])('%s, the new one is refused, and those that wait are not', async (_, limits, full) => {
     const { run, end, settled } = pool(1, limits)
     const runs = ['a', 'b', 'c'].map(name => run(name, 10))
     expect(() => run('d', 10)).toThrow(MailboxFull)
@@ -120,11 +136,20 @@ describe('at the limit', () => {
     await Promise.all([...runs, later])
   })
 
+  test('arguments wait as long as memory lasts, which is measured once for each step', () => {
+    const { add, memory } = pool(1, { ...defaultLimits, bytes: 100 })
+    memory.isShort = false
+    for (let n = 0; n <= 110; n++) add(`${n}`, 10)
+    expect(memory.checks).toBe(10)
+    memory.isShort = true
+    expect(() => add('more', 101)).toThrow(MailboxFull)
+  })
+
   test('one alone may always wait, and what was ended counts no longer', async () => {
     const { add, run, end, settled } = pool(1, { ...defaultLimits, bytes: 25 })
     const [first, large] = [run('a', 10), add('b', 1000)]
     expect(() => run('c', 1)).toThrow(MailboxFull)
-    large.end(new Error('no more'))
+    large.cancel(new Error('no more'))
     await expect(large.outcome).rejects.toThrow('no more')
     const small = run('c', 1)
     for (const name of ['a', 'c']) {
@@ -132,5 +157,29 @@ describe('at the limit', () => {
       end(name)
     }
     await Promise.all([first, small])
+  })
+})
+
+describe('the lookahead', () => {
+  test('gives the pool the next runs, which still count as waiting', async () => {
+    const { queue, add, end, settled } = pool(1, defaultLimits, 2)
+    const runs = ['a', 'b', 'c', 'd', 'e'].map(name => add(name))
+    expect([await settled(), queue.counts]).toEqual([['a', 'b', 'c'], { running: 1, waiting: 4 }])
+    end('b')
+    expect([await settled(), queue.counts]).toEqual([['a', 'c', 'd'], { running: 1, waiting: 3 }])
+    runs[2]!.cancel(new Error('no more'))
+    await expect(runs[2]!.outcome).rejects.toThrow('no more')
+    expect(await settled()).toEqual(['a', 'd', 'e'])
+  })
+
+  test('stops before a run that may have to be refused', async () => {
+    const { queue, add, end, settled } = pool(1, defaultLimits, 3)
+    const runs = ['a', 'b', 'c', 'd'].map(name => add(name))
+    queue.setPatience(runs[2]!, { waitedMs: 20, timeoutMs: 100, hasBegun: false })
+    expect(await settled()).toEqual(['a', 'b'])
+    end('a')
+    expect(await settled()).toEqual(['b'])
+    end('b')
+    expect(await settled()).toEqual(['c', 'd'])
   })
 })

@@ -1,20 +1,24 @@
 // The FIFO queue of runs that wait for a pool thread. There is one per system, on thread 0.
 //
 // Invariants:
-// - At most `width` runs are active, and no run waits while fewer are.
-// - A run that is cancelled while it waits never starts, and retains nothing.
-// - The queue is limited by count and by copied bytes, but always accepts one run. Transferred bytes do not count,
-//   because they take no additional memory.
-// - Under overload, a run is refused instead of started, and only if somebody waits for it with a deadline.
+// - The oldest `width` runs are active, and no run waits while fewer are.
+// - The pool also gets the next `lookahead` runs, so that a thread that becomes free need not wait for this thread. Such a
+//   run counts as waiting until an active one ends.
+// - A run that is withdrawn never starts, and retains nothing.
+// - The queue is limited by count and by memory, but always accepts one run.
+// - Under overload, a run is refused instead of started, and only if somebody waits for it with a deadline. So a run that
+//   has waited long for such a caller, and all behind it, stay out of the pool until it is active.
 import { MailboxFull } from '../errors.ts'
-import type { SharedBytesPost } from './attachments.ts'
-import type { Job, JobOutcome, OnProgress } from './job.ts'
 import type { FrameCodec } from '../platform.ts'
-import type { MailboxSize } from '../transit.ts'
 import type { Resources } from '../resources.ts'
+import type { MailboxSize } from '../transit.ts'
 import { Congestion, type Waiter, waiterFor } from '../turns/overload/congestion.ts'
 import { OVERLOAD } from '../turns/overload/shedder.ts'
 import type { TurnThread } from '../turns/thread.ts'
+import { ArgumentBudget } from './argument-budget.ts'
+import type { SharedBytesPost } from './attachments.ts'
+import type { Job, JobOutcome, OnProgress } from './job.ts'
+import { type Linked, LinkedList } from './linked-list.ts'
 import type { Patience } from './patience.ts'
 
 /** The thread pool that runs blocking or CPU-heavy functions away from the actors' threads. */
@@ -24,174 +28,211 @@ export interface Offloading {
   readonly sharedBytes: SharedBytesPost
   /** The maximum number of offloaded calls that run at the same time. */
   readonly width: number
-  /**
-   * Runs a job; only on thread 0. Rejects with ThreadLost, or when the signal aborts, which terminates the run. A pool
-   * without threads of its own lets the job use `resources`, those of thread 0. The signal is reused for later jobs.
-   */
-  run(job: Job, signal: AbortSignal, resources: Resources, onProgress?: OnProgress): Promise<JobOutcome>
+  /** How many more jobs may be submitted. The pool starts them in order. */
+  readonly lookahead: number
+  /** Only on thread 0. A pool without threads of its own lets the job use `resources`, those of thread 0. */
+  submit(job: Job, client: JobClient, resources: Resources): Submission
+  /** True if the process, or this thread's heap, has little memory left. */
+  isMemoryShort(): boolean
   /** Closes the resources of the pool's idle threads, and resolves within `withinMs`. */
   closeResources?(withinMs: number): Promise<void>
   /** Shuts the pool down. Resolves when its threads have ended. */
   close(): Promise<void>
 }
 
-/** A call of an offloaded function that waits for a pool thread or runs on one. */
-export class QueuedRun {
-  readonly job: Job
-  readonly onProgress: OnProgress | undefined
-  readonly outcome: Promise<JobOutcome>
-  /** Aborts the function call while a pool thread executes it; undefined while the call still waits in the queue. */
-  abort: AbortController | undefined = undefined
-  /** Set once somebody with a deadline has waited long for the run. */
-  waiter: Waiter | undefined = undefined
-  before: QueuedRun | undefined = undefined
-  behind: QueuedRun | undefined = undefined
-  readonly #queue: RunQueue
-  /** True once the run has been cancelled, or has its outcome. */
-  isEnded = false
-  resolve!: (outcome: JobOutcome) => void
-  reject!: (error: unknown) => void
+/** Receives a job's progress, and then either its outcome or an error such as ThreadLost. */
+export interface JobClient {
+  progress: OnProgress
+  resolve(outcome: JobOutcome): void
+  reject(error: unknown): void
+}
 
-  constructor(queue: RunQueue, job: Job, onProgress: OnProgress | undefined) {
-    this.onProgress = onProgress
+/** A job that the pool has been given. */
+export interface Submission {
+  /** Takes the job back, unless a thread has it. Returns true if it did, and then the client gets nothing. */
+  withdraw(): boolean
+  /** For a job that could not be withdrawn: stops it, and rejects its client once its function does not run. */
+  cancel(error: Error): void
+}
+
+/** A call of an offloaded function that waits for a pool thread or runs on one. */
+export class QueuedRun implements JobClient, Linked<QueuedRun> {
+  previous: QueuedRun | undefined = undefined
+  next: QueuedRun | undefined = undefined
+  readonly job: Job
+  readonly client: JobClient
+  submission: Submission | undefined = undefined
+  /** True if the run takes one of the places of the lookahead. */
+  isAhead = false
+  isActive = false
+  /** True once the run has been cancelled or refused, or has its outcome. */
+  isEnded = false
+  /** Set once somebody with a deadline has waited long for the run, while it was in the queue. */
+  waiter: Waiter | undefined = undefined
+  readonly #queue: RunQueue
+
+  constructor(queue: RunQueue, job: Job, client: JobClient) {
     this.#queue = queue
     this.job = job
-    this.outcome = new Promise((resolve, reject) => {
-      this.resolve = resolve
-      this.reject = reject
-    })
+    this.client = client
   }
   get settled(): boolean {
     return this.isEnded
   }
-  /**
-   * Cancels the offloaded call: removes it from the queue, or terminates the pool thread that executes it. Idempotent.
-   */
-  end(error: Error): void {
+  progress(listener: number, value: JobOutcome): Promise<unknown> | undefined {
+    return this.client.progress(listener, value)
+  }
+  resolve(outcome: JobOutcome): void {
+    this.#queue.release(this)
+    this.client.resolve(outcome)
+  }
+  reject(error: unknown): void {
+    this.#queue.release(this)
+    this.client.reject(error)
+  }
+
+  /** Takes the run back from the pool, unless a thread has it. Returns true if its function has not been called. */
+  withdraw(): boolean {
+    if (this.submission?.withdraw() === true) this.submission = undefined
+    return this.submission === undefined
+  }
+  /** Removes the run from the queue, or stops its function. `hasExpired`: its deadline has passed. Idempotent. */
+  cancel(error: Error, hasExpired = false): void {
     if (this.isEnded) return
-    this.isEnded = true
-    if (this.abort !== undefined) return this.#queue.terminate(this.abort, error)
-    this.#queue.remove(this)
-    this.reject(error)
+    this.#queue.abandon(this, hasExpired)
+    if (this.withdraw()) this.client.reject(error)
+    else this.submission!.cancel(error)
   }
 }
 
+type QueueOffloading = Pick<Offloading, 'width' | 'lookahead' | 'submit' | 'isMemoryShort'>
+
 export class RunQueue {
-  readonly #offloading: Pick<Offloading, 'width' | 'run'>
-  readonly #limits: MailboxSize
+  readonly #offloading: QueueOffloading
+  readonly #capacity: number
+  readonly #budget: ArgumentBudget
   readonly #resources: Resources
-  /** The controllers of finished runs. Making one costs more than the rest of a small run's bookkeeping. */
-  readonly #spareControllers: AbortController[] = []
   readonly #core: TurnThread
   readonly #congestion: Congestion
   #completed = 0
   #active = 0
-  #count = 0
-  #bytes = 0
-  #first: QueuedRun | undefined = undefined
-  #last: QueuedRun | undefined = undefined
+  readonly #waiting = new LinkedList<QueuedRun>()
+  /** The pool has all waiting runs before this one, and none from it on. */
+  #firstUnsubmitted: QueuedRun | undefined = undefined
+  #ahead = 0
 
-  constructor(
-    offloading: Pick<Offloading, 'width' | 'run'>,
-    limits: MailboxSize,
-    resources: Resources,
-    core: TurnThread,
-  ) {
+  constructor(offloading: QueueOffloading, limits: MailboxSize, resources: Resources, core: TurnThread) {
     this.#core = core
     this.#congestion = new Congestion(core)
     this.#offloading = offloading
-    this.#limits = limits
+    this.#capacity = limits.capacity
+    this.#budget = new ArgumentBudget(limits.bytes, offloading)
     this.#resources = resources
   }
 
   get counts(): { running: number; waiting: number } {
-    return { running: this.#active, waiting: this.#count }
+    return { running: this.#active, waiting: this.#waiting.size }
   }
 
-  /**
-   * Starts a function call on a pool thread, or queues it if all are busy. Throws MailboxFull if the queue is full. The
-   * outcome rejects with ThreadLost, or with the error passed to `end`.
-   */
-  add(job: Job, onProgress?: OnProgress): QueuedRun {
-    const run = new QueuedRun(this, job, onProgress)
-    if (this.#active < this.#offloading.width) this.#start(run)
-    else this.#enqueue(run)
+  /** Starts a function call on a pool thread, or queues it if all are busy. Throws MailboxFull if the queue is full. */
+  add(job: Job, client: JobClient): QueuedRun {
+    const run = new QueuedRun(this, job, client)
+    if (this.#active < this.#offloading.width) this.#activate(run)
+    else {
+      this.#enqueue(run)
+      this.#submitAhead()
+    }
     return run
   }
-
-  #start(run: QueuedRun): void {
+  #activate(run: QueuedRun): void {
     this.#active++
-    const abort = (run.abort = this.#spareControllers.pop() ?? new AbortController())
-    const release = (): void => {
-      if (run.isEnded) return
-      run.isEnded = true
-      this.#completed = (this.#completed + 1) | 0
-      this.#spareControllers.push(abort)
-      this.#ended()
-    }
-    this.#offloading.run(run.job, abort.signal, this.#resources, run.onProgress).then(
-      outcome => {
-        release()
-        run.resolve(outcome)
-      },
-      (error: unknown) => {
-        release()
-        run.reject(error)
-      },
-    )
+    run.isActive = true
+    run.submission ??= this.#offloading.submit(run.job, run, this.#resources)
   }
-  /** Ends an active run. */
-  terminate(abort: AbortController, error: Error): void {
+  #submitAhead(): void {
+    for (let run = this.#firstUnsubmitted; run !== undefined; run = this.#firstUnsubmitted) {
+      if (run.waiter !== undefined || this.#ahead >= this.#offloading.lookahead) return
+      this.#firstUnsubmitted = run.next
+      this.#ahead++
+      run.isAhead = true
+      run.submission = this.#offloading.submit(run.job, run, this.#resources)
+    }
+  }
+
+  /** Makes room after a run's outcome. */
+  release(run: QueuedRun): void {
+    if (run.isEnded) return
+    run.isEnded = true
+    this.#completed = (this.#completed + 1) | 0
+    if (run.isActive) this.#activateNext()
+    else this.#dequeue(run)
+    this.#submitAhead()
+  }
+  /** Makes room for a run that is being cancelled. */
+  abandon(run: QueuedRun, hasExpired: boolean): void {
+    run.isEnded = true
+    // An expired run frees its thread, so in a queue that is too long each run starts just in time to expire. Such a run
+    // has a waiter too, and counts like one that has expired in the queue.
+    if (hasExpired && run.waiter !== undefined) this.#congestion.noteExpiry(run.waiter, this.#core.platform.now())
+    if (!run.isActive) this.#dequeue(run)
     // A terminated thread may be stuck in native code, so the next run does not wait for its exit. The microtask lets
-    // the owner cancel its waiting runs first.
-    void Promise.resolve().then(() => this.#ended())
-    abort.abort(error)
+    // the owner cancel its other runs first.
+    void Promise.resolve().then(() => {
+      if (run.isActive) this.#activateNext()
+      this.#submitAhead()
+    })
   }
-  #ended(): void {
+  #activateNext(): void {
     this.#active--
-    for (let next = this.#first; next !== undefined; next = this.#first) {
-      this.remove(next)
-      if (next.waiter === undefined || !this.#sheds(next, next.waiter)) return this.#start(next)
+    for (let next = this.#waiting.first; next !== undefined; next = this.#waiting.first) {
+      this.#dequeue(next)
+      if (next.submission !== undefined || !this.#tryShed(next)) return this.#activate(next)
     }
   }
+
+  // ── overload ──────────────────────────────────────────────────────────────────────────────────────────────────
 
   setPatience(run: QueuedRun, { waitedMs, timeoutMs, hasBegun }: Patience): void {
+    if (run.isEnded || (run.isActive && run.waiter === undefined)) return
     const startedAt = this.#core.platform.now() - waitedMs
     run.waiter = waiterFor(run, startedAt, startedAt + timeoutMs, hasBegun || undefined)
+    while (!run.isActive && run.submission !== undefined) {
+      const last = this.#firstUnsubmitted?.previous ?? this.#waiting.last!
+      if (!last.withdraw()) return
+      this.#firstUnsubmitted = last
+      this.#ahead--
+      last.isAhead = false
+    }
   }
-  #sheds(run: QueuedRun, waiter: Waiter): boolean {
+  #tryShed(run: QueuedRun): boolean {
+    const { waiter, job, client } = run
+    if (waiter === undefined) return false
     const { platform, shedder } = this.#core
-    if (!this.#congestion.refusesQueued(waiter, platform.now(), this.#count, this.#completed)) return false
-    const { name } = run.job
-    const text = `run '${name}': more runs wait for a thread than can end in time; try again later`
+    if (!this.#congestion.refusesQueued(waiter, platform.now(), this.#waiting.size, this.#completed)) return false
+    const text = `run '${job.name}': more runs wait for a thread than can end in time; try again later`
     run.isEnded = true
-    shedder.refuse({ fail: run.reject }, 'offload', () => new MailboxFull(text, { method: name, cause: OVERLOAD }))
+    const makeError = (): MailboxFull => new MailboxFull(text, { method: job.name, cause: OVERLOAD })
+    shedder.refuse({ fail: error => client.reject(error) }, 'offload', makeError)
     return true
   }
 
+  // ── the waiting runs ──────────────────────────────────────────────────────────────────────────────────────────
+
   #enqueue(run: QueuedRun): void {
-    const { name, bytes } = run.job
-    const { capacity, bytes: maxBytes } = this.#limits
-    if (this.#count > 0 && (this.#count >= capacity || this.#bytes + bytes > maxBytes)) {
-      const waiting = `${this.#count} runs with ${this.#bytes} bytes of arguments`
-      const text = `run '${name}': ${waiting} wait for a thread already; start fewer at a time`
+    const { size } = this.#waiting
+    if (size > 0 && size >= this.#capacity) {
+      const { name } = run.job
+      const text = `run '${name}': ${size} runs wait for a thread already; start fewer at a time`
       throw new MailboxFull(text, { method: name })
     }
-    run.before = this.#last
-    if (this.#last === undefined) this.#first = run
-    else this.#last.behind = run
-    this.#last = run
-    this.#count++
-    this.#bytes += bytes
+    this.#budget.add(run.job)
+    this.#waiting.push(run)
+    this.#firstUnsubmitted ??= run
   }
-  /** Removes an offloaded call from the queue of calls that wait for a pool thread. */
-  remove(run: QueuedRun): void {
-    const { before, behind } = run
-    if (before === undefined) this.#first = behind
-    else before.behind = behind
-    if (behind === undefined) this.#last = before
-    else behind.before = before
-    this.#count--
-    this.#bytes -= run.job.bytes
+  #dequeue(run: QueuedRun): void {
+    if (run.isAhead) this.#ahead--
+    if (run === this.#firstUnsubmitted) this.#firstUnsubmitted = run.next
+    this.#waiting.remove(run)
+    this.#budget.remove(run.job.bytes)
   }
 }

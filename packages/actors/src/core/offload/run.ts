@@ -2,11 +2,23 @@
 //
 // Invariant: a run settles once. Its listeners get all progress that arrived before its outcome, and nothing afterwards.
 import type { Failures } from '../actors/failures.ts'
-import { type Ran, TroupeError } from '../errors.ts'
-import type { JobOutcome } from './job.ts'
-import type { QueuedRun } from './queue.ts'
+import { TroupeError } from '../errors.ts'
+import type { FrameCodec } from '../platform.ts'
+import { type JobOutcome, resultOf } from './job.ts'
+import type { Linked, LinkedList } from './linked-list.ts'
+import type { JobClient, QueuedRun } from './queue.ts'
 
-export class Run {
+/** What all runs of one thread share. */
+export interface RunDeps {
+  /** A run is in this list until it settles. */
+  readonly open: LinkedList<Run>
+  readonly failures: Failures
+  readonly codec: FrameCodec
+}
+
+export class Run implements JobClient, Linked<Run> {
+  previous: Run | undefined = undefined
+  next: Run | undefined = undefined
   readonly name: string
   readonly number: number
   readonly promise: Promise<unknown>
@@ -16,36 +28,34 @@ export class Run {
    * This offloaded call's entry in the thread pool's queue. Set only for calls made on thread 0, which owns the pool.
    */
   queued: QueuedRun | undefined = undefined
-  /**
-   * The sets of pending offloaded calls, the thread's and the calling actor's, from which this one is removed when it
-   * settles.
-   */
-  readonly #lists: readonly Set<Run>[]
-  readonly #failures: Failures
+  readonly #deps: RunDeps
+  /** The sets of the calling actor's and the signal's pending calls, from which this one is removed when it settles. */
+  readonly #sets: readonly Set<Run>[]
+  /** The signal of the run's turn or step. Once it is aborted, its reason replaces the run's error. */
+  readonly #signal: AbortSignal | undefined
   #cleanups: (() => void)[] | undefined = undefined
   /** The progress that has arrived, and the function that starts its delivery. */
   #progress: Set<{ listener: number; value: JobOutcome; done: () => void }> | undefined = undefined
   #wake: (() => void) | undefined = undefined
+  /** Resolves when the listeners have handled the latest progress, or never will. */
+  #delivered: Promise<void> | undefined = undefined
   #settled = false
   #resolve!: (value: unknown) => void
   #reject!: (error: unknown) => void
 
-  constructor(name: string, number: number, lists: readonly Set<Run>[], failures: Failures) {
-    this.#failures = failures
+  constructor(name: string, number: number, deps: RunDeps, sets: readonly Set<Run>[], signal: AbortSignal | undefined) {
     this.name = name
     this.number = number
-    this.#lists = lists
+    this.#deps = deps
+    this.#sets = sets
+    this.#signal = signal
     this.promise = new Promise((resolve, reject) => {
       this.#resolve = resolve
       this.#reject = reject
     })
     this.userPromise = this.promise
-    for (const list of lists) list.add(this)
-  }
-
-  /** Whether the function may have been called. Only thread 0 can know that it has not. */
-  get ran(): Ran {
-    return this.queued !== undefined && this.queued.abort === undefined ? 'no' : 'unknown'
+    deps.open.push(this)
+    for (const set of sets) set.add(this)
   }
 
   onSettled(cleanUp: () => void): void {
@@ -55,6 +65,7 @@ export class Run {
   /** Passes progress to `deliver`, one value at a time, until the run settles. It keeps the caller's async context. */
   async deliverProgress(deliver: (listener: number, value: JobOutcome) => Promise<void>): Promise<void> {
     const progress = (this.#progress ??= new Set())
+    this.#delivered = Promise.resolve()
     while (this.#progress !== undefined) {
       await new Promise<void>(resolve => (this.#wake = resolve))
       for (const next of progress) {
@@ -64,41 +75,53 @@ export class Run {
       }
     }
   }
-  /** Resolves when the listener has handled the value, or never will. */
-  addProgress(listener: number, value: JobOutcome): Promise<void> | undefined {
+  progress(listener: number, value: JobOutcome): Promise<void> | undefined {
     if (this.#progress === undefined) return undefined
     this.#wake!()
-    return new Promise(done => this.#progress!.add({ listener, value, done }))
+    return (this.#delivered = new Promise(done => this.#progress!.add({ listener, value, done })))
   }
   /** Ends the delivery, so that a cancelled run does not wait for its listeners. */
   dropProgress(): void {
-    for (const { done } of this.#progress ?? []) done()
-    this.#progress?.clear()
+    if (this.#progress === undefined) return
+    for (const { done } of this.#progress) done()
+    this.#progress.clear()
     this.#progress = undefined
     this.#wake?.()
   }
 
-  /** Settles the offloaded call's promise with the value that `result` returns, or the error that it throws. */
-  settle(result: () => unknown): void {
+  resolve(outcome: JobOutcome): void {
+    if (this.#delivered === undefined) return this.#settle(outcome)
+    // A result would hide that the abort has dropped progress.
+    void this.#delivered.then(() => (this.#signal?.aborted ? this.fail(this.#signal.reason) : this.#settle(outcome)))
+  }
+  reject(error: unknown): void {
+    const fail = (): void => this.fail(this.#signal?.aborted === true ? this.#signal.reason : error)
+    if (this.#delivered === undefined) fail()
+    else void this.#delivered.then(fail)
+  }
+  #settle(outcome: JobOutcome): void {
     if (this.#settled) return
     try {
-      this.#resolve(result())
+      this.#resolve(resultOf(outcome, this.name, this.#deps.codec))
     } catch (error) {
-      this.#failures.reject(error, this.#resolve, this.#reject)
+      this.#deps.failures.reject(error, this.#resolve, this.#reject)
     }
     this.#close()
   }
+  /** Rejects the run at once. */
   fail(error: unknown): void {
     if (this.#settled) return
     // Any other error is the caller's own, such as the reason of its signal.
-    if (error instanceof TroupeError) this.#failures.reject(error, this.#resolve, this.#reject)
+    if (error instanceof TroupeError) this.#deps.failures.reject(error, this.#resolve, this.#reject)
     else this.#reject(error)
     this.#close()
   }
   #close(): void {
+    if (this.#settled) return // a codec of the user's has cancelled the run while it decoded the result
     this.#settled = true
     this.#cleanups?.forEach(cleanUp => cleanUp())
     this.dropProgress()
-    for (const list of this.#lists) list.delete(this)
+    this.#deps.open.remove(this)
+    for (const set of this.#sets) set.delete(this)
   }
 }

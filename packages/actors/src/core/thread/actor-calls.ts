@@ -180,18 +180,19 @@ const calls = {
   /** To a node's main thread, for work that is suspected of crashes. */
   acquireSlots: byNode((core, request: SlotRequest, from) => core.suspects.acquire(from, request)),
   releaseSlots: byNode((core, [number]: [number], from) => core.suspects.release(from, number)),
-  runProgress: byNode((core, call: [number, number, JobOutcome]) => core.offloads.progress(...call)),
+  runProgress: byNode((core, call: [number, number, JobOutcome]) => core.offloads.sent().progress(...call)),
   /** To a node that has joined: how many ms ago its cluster has last lost a node or a thread. */
   lostBefore: byAll(['whole'], (core, [agoMs]: [number]) => core.nodes.lostBefore(agoMs)),
   checkEndedNodes: byHub((core, [ids]: [string[]]) => checkEndedNodes(core, ids)),
   /** The sender has forgotten these nodes, and needs another answer if it asks about their loss again. */
   forgotNodes: byAll([list('text')], (core, [ids]: [string[]], from) => core.nodes.losses.forgottenBy(from, ids)),
   serialsUsed: byNode((core, [share]: [number]) => core.reportSerials(share)),
-  runPatience: byNode((core, call: [number, Patience], from) => core.offloads.setPatience(...call, from)),
+  runPatience: byNode((core, call: [number, Patience], from) => core.offloads.receivedFrom(from).setPatience(...call)),
   /** To a node's main thread, from a worker that has other code for a group's index. */
   queryIndex: byNode((core, [group, question, version]: [string, never, number]) =>
     core.indexes?.get(group)?.answerWorker(question, version),
   ),
+  runOutcomes: byNode((core, batch: unknown[]) => core.offloads.sent().settle(batch)),
 }
 export type CallName = keyof typeof calls
 export const callNames: readonly string[] = Object.keys(calls)

@@ -20,7 +20,7 @@ import {
   findSourceOnMain,
 } from '../behaviors/by-name.ts'
 import type { NodeInfo } from '../peers/node-settings.ts'
-import type { Job } from '../offload/job.ts'
+import type { RunBatch } from '../offload/thread.ts'
 import { endChildren } from '../supervision/dependents.ts'
 import { sample } from '../balance/sampling.ts'
 import type { SpawnCall } from '../context/spawn.ts'
@@ -64,8 +64,8 @@ export const threadCalls = {
   }),
   /** Stops the local children of the given ended actors. Resolves when they have stopped. */
   bereft: byAll([list('ref')], (core, [parents]: [ActorRef[]]) => endChildren(core, parents)),
-  run: byNode((core, [number, job]: [number, Job], from) => core.offloads.receive(number, job, from)),
-  cancelRun: byNode((core, [number]: [number], from) => core.offloads.cancel(number, from)),
+  run: byNode((core, call: [string, string, RunBatch], from) => core.offloads.receive(...call, from)),
+  cancelRun: byNode((core, call: [number, boolean], from) => core.offloads.receivedFrom(from).cancel(...call)),
   sample: byNode(core => sample(core)),
   adopt: byNode((core, state: ChannelState, from) => core.channels.adopt(state, from)),
   /**
@@ -119,6 +119,7 @@ export const threadCalls = {
   close: byNode((core, request: CloseRequest) => core.closeStages.run(request)),
   end: byNode(core => {
     rejectAsks(core)
+    void core.offloads.close()
     core.onEnd(false)
   }),
   node: byHub((core, [node]: [NodeInfo]) => core.nodes.update(node)),

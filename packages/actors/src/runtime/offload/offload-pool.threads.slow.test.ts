@@ -18,10 +18,8 @@ import {
 } from '../../../test/fixtures/offloads.ts'
 import { useOffloaded } from '../../../test/fixtures/resources.ts'
 import { ThreadLost } from '../../core/errors.ts'
-import { type Job, jobOf, resultOf } from '../../core/offload/job.ts'
+import { type Job, jobOf, type JobOutcome, resultOf } from '../../core/offload/job.ts'
 import type { OffloadValue } from '../../core/offload/offload.ts'
-import { RunQueue } from '../../core/offload/queue.ts'
-import { defaultLimits } from '../../core/platform.ts'
 import { MovedBytes } from '../../core/values/transfer.ts'
 import { Codec } from '../codec/codec.ts'
 import { OffloadPool } from './offload-pool.ts'
@@ -35,6 +33,8 @@ afterEach(() => Promise.all(open.splice(0).map(pool => pool.close())))
 function opened(threads: number, idle?: number, { memory } = shapes, minThreads = 0) {
   const left: Error[] = []
   const pool = new OffloadPool({
+    width: threads,
+    lookahead: 32,
     shapes: memory,
     codec,
     minThreads,
@@ -43,25 +43,25 @@ function opened(threads: number, idle?: number, { memory } = shapes, minThreads 
   })
   open.push(pool)
   const job = (work: object, ...args: unknown[]): Job => jobOf(work as OffloadValue, args, codec)
-  const never = new AbortController().signal
-  // runs wait for a thread where they always do
-  const queue = new RunQueue(
-    { width: threads, run: job => pool.run(job, never) },
-    defaultLimits,
-    undefined as never, // this pool's threads have their own resources
-    undefined as never, // no run has a caller with a deadline
-  )
+  const runUntil = (signal: AbortSignal | undefined, work: object, ...args: unknown[]) =>
+    new Promise<JobOutcome>((resolve, reject) => {
+      const submission = pool.submit(job(work, ...args), { resolve, reject, progress: () => undefined })
+      signal?.addEventListener('abort', () => submission.cancel(signal.reason as Error))
+    })
   const run = async (work: object, ...args: unknown[]): Promise<any> =>
-    resultOf(await queue.add(job(work, ...args)).outcome, (work as OffloadValue).name, codec)
-  const runUntil = (signal: AbortSignal, work: object, ...args: unknown[]) => pool.run(job(work, ...args), signal)
+    resultOf(await runUntil(undefined, work, ...args), (work as OffloadValue).name, codec)
   return { pool, run, runUntil, left }
 }
 
 test('functions run on threads of the pool, one at a time on each', async () => {
   const { run, pool } = opened(2)
-  const places = await Promise.all(Array.from({ length: 20 }, () => run(where)))
-  expect(places.every(({ isMainThread }) => !isMainThread)).toBe(true)
-  expect(new Set(places.map(({ threadId }) => threadId)).size).toBe(2)
+  const threadIds = new Set<number>()
+  while (threadIds.size < 2) {
+    const places = await Promise.all(Array.from({ length: 20 }, () => run(where)))
+    expect(places.every(({ isMainThread }) => !isMainThread)).toBe(true)
+    for (const { threadId } of places) threadIds.add(threadId)
+  }
+  expect(threadIds.size).toBe(2)
   expect(pool.threads).toBe(2)
 })
 
@@ -156,7 +156,9 @@ test('a thread without a run ends after a while', async () => {
 test('warm threads start at once, outlast the others, and are replaced', async () => {
   const { run, pool } = opened(2, 10, shapes, 1)
   expect(pool.threads).toBe(1)
-  await Promise.all([run(count), run(count)])
+  expect(await run(count)).toBe(1)
+  await Promise.all([run(echo), run(echo)])
+  expect(pool.threads).toBe(2)
   await expect.poll(() => pool.threads, { timeout: 15_000 }).toBe(1)
   await new Promise(done => setTimeout(done, 50))
   expect(await run(count)).toBe(2)

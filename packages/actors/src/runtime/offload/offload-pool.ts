@@ -1,28 +1,37 @@
 // The pool of threads that run offloaded functions, separate from the threads that host actors.
 //
 // Invariants:
+// - The pool has a thread for each unfinished job, up to its width. A job belongs to no thread until one is free for it.
 // - A thread runs one function at a time, and exits after an idle timeout. It first closes its resources.
 //   `minThreads` threads start with the pool, and stay.
-// - Aborting a run terminates its thread at once, even inside a loop. The run rejects when the thread has exited.
-// - A thread that still starts or loads for the run is kept. Otherwise deadlines shorter than a start would end every
-//   new thread, and no run would succeed again.
-// - A thread that exits or cannot start fails its run. If an earlier run may have ended it before this one began, this
-//   one gets another thread.
-// - A function's exception is returned as an outcome, so a rejected request means that the thread has ended.
-// - The pool has no queue. Its caller limits the number of runs, and so of threads (core/offload/queue.ts).
+// - Cancelling a function that has been called terminates its thread at once, even inside a loop. The job fails when the
+//   thread has exited.
+// - A thread that still starts or loads is kept. Otherwise deadlines shorter than a start would end every new thread, and
+//   no job would succeed again.
+// - The pool ends a thread only if that can take no further job, so no other job fails with it.
+// - A thread that exits fails the job that it has taken. One that cannot start fails the oldest waiting job.
+import { performance } from 'node:perf_hooks'
 import { clearTimeout, setTimeout } from 'node:timers' // Imported, so that a test's fake timers do not replace them.
-import { ThreadLost, messageOf } from '../../core/errors.ts'
-import { buffersOf, type Job, type JobOutcome, type OnProgress } from '../../core/offload/job.ts'
+import { type Ran, ThreadLost, messageOf } from '../../core/errors.ts'
+import type { Job } from '../../core/offload/job.ts'
+import type { JobClient, Submission } from '../../core/offload/queue.ts'
 import { RESOURCE_CLOSE_TIMEOUT_MS } from '../../core/resources.ts'
+import { declaredRefusals } from '../../core/values/declared-refusals.ts'
 import type { Codec } from '../codec/codec.ts'
 import { hostMark } from '../modules/host-mark.ts'
+import { MAX_LOAD_MS } from '../modules/loads.ts'
+import { CALLED, phaseIn, POSTED, TAKEN, threadIn, WITHDRAWN } from './job-ring.ts'
+import { OutcomeWatch } from './outcome-watch.ts'
 import { isRequired } from './own-files.ts'
+import { type FinishedJob, PendingJob, PendingJobs } from './pending-jobs.ts'
 import { PoolThread, type PoolThreadEvents } from './pool-thread.ts'
 import type { TaskWorkerOptions } from './task-worker.ts'
 import { MAX_DELAY_MS, within } from './time-limit.ts'
-import { declaredRefusals } from '../../core/values/declared-refusals.ts'
 
 export interface OffloadPoolOptions {
+  /** The most threads, and how many jobs beyond one for each of them may be submitted. */
+  readonly width: number
+  readonly lookahead: number
   /** The shared table of object key lists, which the pool's threads need to decode arguments and encode results. */
   readonly shapes: SharedArrayBuffer
   readonly codec: Codec
@@ -35,6 +44,8 @@ export interface OffloadPoolOptions {
 }
 
 const IDLE_TIMEOUT_MS = 10_000
+/** How long a free thread may be blocked after a job was given up before its call. */
+const BLOCKED_TIMEOUT_MS = 1_000
 /** How long after its time limit the pool still waits for a thread to report the resources that are left open. */
 const REPLY_MARGIN_MS = 200
 
@@ -44,26 +55,27 @@ const STRAY_TEXTS = {
 }
 
 export class OffloadPool {
-  readonly #options: TaskWorkerOptions
-  readonly #events: PoolThreadEvents
-  readonly #idleMs: number
-  readonly #stray: (error: Error) => void
+  readonly #workerOptions: TaskWorkerOptions
+  readonly #options: OffloadPoolOptions
+  readonly #jobs: PendingJobs
+  readonly #watch: OutcomeWatch
   #minThreads: number
   #isClosed = false
-  /** The threads that are idle or have a run. */
-  readonly #serving = new Set<PoolThread>()
-  /** The idle threads, as a stack: the most recently used one gets the next run. */
-  readonly #free: PoolThread[] = []
+  #isDispatchQueued = false
+  #lastNumber = 0
+  /** The threads that start or serve, by number. */
+  readonly #threads = new Map<number, PoolThread>()
+  /** Those of them that have started, oldest first. */
+  #ready: PoolThread[] = []
   /** The threads that are closing their resources, and their ends. */
   readonly #retiring = new Map<PoolThread, Promise<void>>()
 
-  constructor({ shapes, codec, stray, idle = IDLE_TIMEOUT_MS, minThreads = 0, resourceLimits }: OffloadPoolOptions) {
+  constructor(options: OffloadPoolOptions) {
+    const { width, lookahead, shapes, codec, minThreads = 0, resourceLimits } = options
     const extension = import.meta.url.slice(import.meta.url.lastIndexOf('.'))
-    const report = (text: string, cause: unknown): void => stray(new Error(`${text}: ${messageOf(cause)}`, { cause }))
-    this.#idleMs = idle
-    this.#stray = stray
+    this.#options = options
     this.#minThreads = minThreads
-    this.#options = {
+    this.#workerOptions = {
       url: isRequired
         ? new URL(`./offload-worker${extension}`, import.meta.url)
         : new URL(`./offload-import-worker${extension}`, import.meta.url),
@@ -74,109 +86,247 @@ export class OffloadPool {
       // Mark the thread as Troupe's, so that a program file loaded there halts at its createSystem call.
       workerData: { ...hostMark, shapes, refusals: declaredRefusals() },
     }
-    this.#events = {
-      stray: (thread, kind, packed) => {
-        if (!thread.isUsable && this.#free.includes(thread)) this.#retire(thread)
-        report(STRAY_TEXTS[kind], codec.decode(packed, 0, packed.length, undefined))
-      },
-      endedIdle: (thread, cause) => {
-        this.#retire(thread)
-        report('an idle thread for offloaded functions has ended', cause)
-      },
-    }
+    // Each thread may also hold the slot of a cancelled job.
+    const jobs = (this.#jobs = new PendingJobs(2 * width + lookahead, codec))
+    this.#watch = new OutcomeWatch(jobs.ring.signals, {
+      jobs: () => jobs.inRing.size,
+      threads: () => this.#ready.length,
+      hasOutcome: jobs.hasOutcome,
+      collect: () => this.#collect(),
+    })
     this.#startWarmThreads()
   }
 
-  async run(job: Job, signal: AbortSignal, onProgress?: OnProgress): Promise<JobOutcome> {
-    signal.throwIfAborted()
-    const thread = this.#free.pop() ?? this.#start()
-    const transfer = buffersOf(job)
-    let isWithdrawn = false
-    const end = (): void => {
-      isWithdrawn = thread.withdraw(signal.reason)
-      if (isWithdrawn) return this.#giveBack(thread)
-      void thread.end()
-      this.#retire(thread)
-    }
-    signal.addEventListener('abort', end)
-    try {
-      return await thread.request(job, transfer, onProgress)
-    } catch (cause) {
-      if (isWithdrawn) throw cause
-      if (thread.isLoading) void thread.end()
-      else await thread.end()
-      if (signal.aborted) throw signal.reason
-      const canRetry = thread.isLoading || (!thread.hasBegun && thread.hasServed && transfer.length === 0)
-      if (!canRetry || this.#isClosed) {
-        const text = `run '${job.name}': the thread for it has ended: ${messageOf(cause)}`
-        throw new ThreadLost(text, { method: job.name, ran: thread.hasBegun ? 'unknown' : 'no', cause })
-      }
-    } finally {
-      signal.removeEventListener('abort', end)
-      if (!isWithdrawn) this.#giveBack(thread)
-    }
-    return await this.run(job, signal, onProgress)
+  /** The number of threads that are currently running. */
+  get threads(): number {
+    return this.#threads.size + this.#retiring.size
   }
 
-  #start(): PoolThread {
-    const thread = new PoolThread(this.#options, this.#events)
-    this.#serving.add(thread)
-    return thread
+  // ── jobs ──────────────────────────────────────────────────────────────────────────────────────────────────────
+
+  submit(job: Job, client: JobClient): Submission {
+    const pending = new PendingJob(job, client, this)
+    this.#jobs.backlog.push(pending)
+    this.#dispatch()
+    return pending
+  }
+
+  /** Passes on as many jobs as possible, and starts or wakes a thread for each. */
+  #dispatch(): void {
+    if (this.#isClosed) return
+    const jobs = this.#jobs
+    const { backlog, inRing } = jobs
+    for (jobs.offerBacklog(); backlog.size > 0 && inRing.size < this.#ready.length; jobs.offerBacklog()) {
+      // A thread is free, but the next job needs its port. Older offers go first, and must not take that thread.
+      jobs.recallOffers()
+      const thread = this.#ready.find(({ number }) => jobs.jobsOf(number).length === 0)!
+      const { slot, job, client } = jobs.assignFirst(thread.number)
+      thread.postJob(slot, job, client)
+    }
+    while (this.#threads.size < Math.min(this.#options.width, backlog.size + inRing.size)) this.#start()
+    if (inRing.size === 0) return
+    // Only the oldest threads are woken, so that spare ones stay idle, and end.
+    for (let at = 0; at < Math.min(inRing.size, this.#ready.length); at++) this.#ready[at]!.wake()
+    this.#watch.arm()
+  }
+  /** The microtask lets the owner of a cancelled job cancel its others first, so that no thread starts for them. */
+  #dispatchSoon(): void {
+    if (this.#isDispatchQueued) return
+    this.#isDispatchQueued = true
+    void Promise.resolve().then(() => {
+      this.#isDispatchQueued = false
+      this.#dispatch()
+    })
+  }
+
+  #collect(): boolean {
+    const finished = this.#jobs.takeFinished()
+    if (finished.length > 0) this.#settle(finished)
+    return finished.length > 0
+  }
+  #settle(finished: readonly FinishedJob[]): void {
+    const now = performance.now()
+    for (const { thread: number } of finished) {
+      const thread = this.#threads.get(number)
+      if (thread === undefined) continue
+      thread.hasServed = true
+      thread.idleSince = now
+      if (!thread.isUsable) this.#retireIfFree(thread)
+    }
+    for (const { pending, outcome } of finished) if (outcome !== undefined) pending.client.resolve(outcome)
+    if (this.#jobs.backlog.size > 0) this.#dispatch()
+  }
+
+  withdraw(pending: PendingJob): boolean {
+    if (!this.#jobs.withdraw(pending)) return false
+    for (const thread of this.#threads.values()) this.#probe(thread)
+    this.#dispatchSoon()
+    return true
+  }
+  cancel(pending: PendingJob, error: Error): void {
+    if (pending.isRemoved) return // its client is about to be told how it has ended
+    const state = this.#jobs.ring.cancel(pending.slot)
+    const thread = this.#threads.get(threadIn(state))
+    pending.cancelledIn = phaseIn(state)
+    if (pending.cancelledIn === CALLED) {
+      this.#jobs.remove(pending)
+      void this.#terminate(thread).then(() => pending.client.reject(error))
+    } else {
+      if (thread !== undefined) this.#probe(thread)
+      pending.client.reject(error)
+    }
+  }
+
+  // ── threads ───────────────────────────────────────────────────────────────────────────────────────────────────
+
+  #start(): void {
+    const { ring, names } = this.#jobs
+    const shared = { number: ++this.#lastNumber, ring: ring.words.buffer, names: names.memory }
+    this.#threads.set(shared.number, new PoolThread(this.#workerOptions, this.#events, shared))
   }
   #startWarmThreads(): void {
-    while (this.#serving.size < this.#minThreads) this.#free.unshift(this.#start())
+    while (this.#threads.size < this.#minThreads) this.#start()
   }
-  #giveBack(thread: PoolThread): void {
-    if (!thread.isUsable) return this.#retire(thread)
-    if (thread.isLoading) this.#free.unshift(thread)
-    else this.#free.push(thread)
-    thread.idleTimer =
-      thread.idleTimer?.refresh() ?? setTimeout(() => this.#retireIfSpare(thread), this.#idleMs).unref()
+  readonly #events: PoolThreadEvents = {
+    ready: thread => {
+      if (thread.hasEnded || !this.#threads.has(thread.number)) return
+      this.#ready.push(thread)
+      thread.idleSince = performance.now()
+      this.#retireWhenIdle(thread)
+      this.#dispatch()
+    },
+    woken: () => {
+      this.#collect()
+      this.#watch.arm()
+    },
+    outcome: (slot, outcome) => {
+      this.#collect() // the thread's earlier jobs settle first
+      this.#settle([this.#jobs.takePosted(slot, outcome)])
+    },
+    stray: (thread, kind, packed) => {
+      if (!thread.isUsable) this.#retireIfFree(thread)
+      this.#report(STRAY_TEXTS[kind], this.#options.codec.decode(packed, 0, packed.length, undefined))
+    },
+    ended: (thread, cause, isExpected) => this.#onEnded(thread, cause, isExpected),
   }
-  #retireIfSpare(thread: PoolThread): void {
-    if (this.#free.includes(thread) && this.#serving.size > this.#minThreads) this.#retire(thread)
+  #report(text: string, cause: unknown): void {
+    this.#options.stray(new Error(`${text}: ${messageOf(cause)}`, { cause }))
   }
-  /** Takes a thread out of the pool. If it still runs, it closes its resources and ends. */
-  #retire(thread: PoolThread, withinMs: number = RESOURCE_CLOSE_TIMEOUT_MS): void {
-    if (!this.#serving.delete(thread)) return
-    if (this.#free.includes(thread)) this.#free.splice(this.#free.indexOf(thread), 1)
-    clearTimeout(thread.idleTimer)
-    // Replacing a thread that could not start might go on for ever.
-    if (thread.hasServed || thread.hasBegun) this.#startWarmThreads()
-    if (thread.hasEnded) return
+
+  #onEnded(thread: PoolThread, cause: unknown, isExpected: boolean): void {
+    const jobs = this.#jobs
+    const fail = (pending: PendingJob, ran: Ran): void => {
+      jobs.remove(pending)
+      if (pending.cancelledIn !== undefined) return
+      const { name } = pending.job
+      const text = `run '${name}': the thread for it has ended: ${messageOf(cause)}`
+      void thread.end().then(() => pending.client.reject(new ThreadLost(text, { method: name, ran, cause })))
+    }
+    const wasInPool = this.#remove(thread)
+    const hasServed = thread.hasServed || jobs.jobsOf(thread.number).some(job => jobs.phaseOf(job) !== POSTED)
+    this.#collect()
+    jobs.recallOffers()
+    const held = jobs.jobsOf(thread.number)
+    for (const pending of held) {
+      if (jobs.phaseOf(pending) !== POSTED) fail(pending, 'unknown')
+      // Something that an earlier job left behind may have ended the thread, so this job gets another.
+      else if (hasServed && !this.#isClosed && pending.isRepeatable) jobs.requeue(pending)
+      else fail(pending, 'no')
+    }
+    if (wasInPool && !isExpected && held.length === 0) {
+      // Each failed start uses up a job. Otherwise the pool would start threads for ever.
+      if (!hasServed && jobs.backlog.first !== undefined) fail(jobs.backlog.first, 'no')
+      else this.#report('an idle thread for offloaded functions has ended', cause)
+    }
+    if (hasServed) this.#startWarmThreads()
+  }
+
+  /**
+   * After a job was given up before its call: terminates the thread if it is stuck, so that later jobs get another. It may
+   * start or load for ever, or be blocked by what an earlier job left behind.
+   */
+  #probe(thread: PoolThread): void {
+    thread.needsProbe = thread.probeTimer !== undefined
+    if (thread.needsProbe) return
+    thread.probe()
+    let silentMs = 0
+    const check = (): void => {
+      const jobs = this.#jobs.jobsOf(thread.number)
+      if (thread.hasAnsweredProbe || jobs.some(job => this.#jobs.phaseOf(job) !== WITHDRAWN)) {
+        thread.probeTimer = undefined
+        if (thread.needsProbe) this.#probe(thread)
+        return
+      }
+      const isLoading = !this.#ready.includes(thread) || jobs.some(job => job.cancelledIn === TAKEN)
+      silentMs += BLOCKED_TIMEOUT_MS
+      const isStuck = !isLoading || silentMs >= MAX_LOAD_MS
+      if (isStuck && this.#stopOffers(thread, job => this.#jobs.phaseOf(job) === WITHDRAWN))
+        void this.#terminate(thread)
+      else thread.probeTimer!.refresh()
+    }
+    thread.probeTimer = setTimeout(check, BLOCKED_TIMEOUT_MS).unref()
+  }
+  /** Keeps the thread from all further offers, and returns true, unless it has a job that must not be lost. */
+  #stopOffers(thread: PoolThread, mayLose: (job: PendingJob) => boolean = () => false): boolean {
+    this.#jobs.recallOffers()
+    this.#dispatchSoon()
+    if (!this.#jobs.jobsOf(thread.number).every(mayLose)) return false
+    thread.stopOffers()
+    return true
+  }
+  async #terminate(thread: PoolThread | undefined): Promise<void> {
+    if (thread === undefined) return
+    const wasReady = this.#ready.includes(thread)
+    this.#remove(thread)
+    const exit = thread.end()
+    if (wasReady) this.#startWarmThreads()
+    await exit
+  }
+
+  #retireWhenIdle(thread: PoolThread): void {
+    const { idle = IDLE_TIMEOUT_MS } = this.#options
+    const leftMs = thread.idleSince + idle - performance.now()
+    if (leftMs <= 0 && this.#ready.indexOf(thread) >= this.#minThreads && this.#retireIfFree(thread)) return
+    thread.idleTimer = setTimeout(() => this.#retireWhenIdle(thread), leftMs > 0 ? leftMs : idle).unref()
+  }
+  /** Takes a thread without a job out of the pool. It closes its resources, and ends. */
+  #retireIfFree(thread: PoolThread, withinMs: number = RESOURCE_CLOSE_TIMEOUT_MS): boolean {
+    if (thread.hasEnded || !this.#threads.has(thread.number) || !this.#stopOffers(thread)) return false
+    this.#remove(thread)
+    if (thread.hasServed) this.#startWarmThreads()
     const retired = this.#closeResourcesOf(thread, withinMs)
       .then(() => thread.end())
       .then(() => void this.#retiring.delete(thread))
     this.#retiring.set(thread, retired)
+    return true
   }
   async #closeResourcesOf(thread: PoolThread, withinMs: number): Promise<void> {
-    if (!thread.hasServed || thread.isLoading) return
-    const closed = thread.request({ closeWithinMs: Math.min(withinMs, MAX_DELAY_MS) }).then(
-      outcome => (outcome as { value: string[] }).value,
-      () => [], // the thread has ended meanwhile, so nothing is left to close
-    )
+    if (!thread.hasServed) return
+    const failures = await within(withinMs + REPLY_MARGIN_MS, thread.closeResources(Math.min(withinMs, MAX_DELAY_MS)))
     const blocked = 'a thread for offloaded functions was blocked while it closed its resources'
-    for (const text of (await within(withinMs + REPLY_MARGIN_MS, closed)) ?? [blocked]) this.#stray(new Error(text))
+    for (const text of failures ?? [blocked]) this.#options.stray(new Error(text))
+  }
+  /** Returns false if the thread has left the pool before. */
+  #remove(thread: PoolThread): boolean {
+    clearTimeout(thread.idleTimer)
+    clearTimeout(thread.probeTimer)
+    this.#ready = this.#ready.filter(other => other !== thread)
+    this.#dispatchSoon()
+    return this.#threads.delete(thread.number)
   }
 
   /** Ends the idle threads after they have closed their resources. Resolves within about `withinMs`. */
   async closeResources(withinMs: number): Promise<void> {
     this.#minThreads = 0
-    for (const thread of this.#free.splice(0)) this.#retire(thread, withinMs)
+    this.#collect()
+    for (const thread of this.#ready) this.#retireIfFree(thread, withinMs)
     await within(withinMs + 2 * REPLY_MARGIN_MS, Promise.all(this.#retiring.values()))
   }
 
-  /** The number of threads that are currently running. */
-  get threads(): number {
-    return this.#serving.size + this.#retiring.size
-  }
-
-  /** Terminates all threads, even in the middle of an offloaded call. */
+  /** Terminates all threads, even in the middle of an offloaded call. The caller has cancelled the waiting jobs. */
   async close(): Promise<void> {
     this.#isClosed = true
     this.#minThreads = 0
-    const exits = [...this.#serving, ...this.#retiring.keys()].map(thread => thread.end())
-    for (const thread of this.#serving) this.#retire(thread)
-    await Promise.all(exits)
+    await Promise.all([...this.#threads.values(), ...this.#retiring.keys()].map(thread => this.#terminate(thread)))
   }
 }

@@ -1,34 +1,47 @@
-// What the first thread and an offload thread exchange. All messages use one port, so progress arrives before its result.
+// What the first thread and one offload thread exchange beside the job ring: a few shared words, and messages.
+// All messages use one port, so progress arrives before its result.
 import type { MessagePort } from 'node:worker_threads'
 import type { Job, JobOutcome, PackedBytes } from '../../core/offload/job.ts'
 
 /** The one task that Piscina gives a thread. */
 export interface OffloadTask {
   readonly port: MessagePort
-  /** Two words of shared memory: STAGE and UNDELIVERED. */
+  /** The thread's number in the states of the ring. No other thread of the pool ever has it. */
+  readonly number: number
+  readonly ring: SharedArrayBuffer
+  /** The table of the URLs and names of functions. */
+  readonly names: SharedArrayBuffer
+  /** The thread's own words. */
   readonly words: Int32Array
 }
-/** How far the current job has come. The threads race for each step, so a job is either called or withdrawn. */
-export const STAGE = 0
+
+/** 1 if only a message makes the thread look at the ring. */
+export const IS_ASLEEP = 0
+/** Why the thread must take no offer: AWAITS_JOB, IS_ENDING, or 0 if it may. */
+export const PAUSE = 1
+/** The first thread sets it to 1, and the thread clears it whenever it is free to take a job. */
+export const IS_PROBED = 2
 /** The number of the current job's progress values that their listeners have not handled. */
-export const UNDELIVERED = 1
+export const UNDELIVERED = 3
+/** Two cache lines, so that no other thread's words share one. */
+export const THREAD_WORDS = 32
 
-export const POSTED = 0
-export const LOADING = 1
-export const CALLED = 2
-/** The thread still loads the job's module and answers, but does not call the function. */
-export const WITHDRAWN = 3
+/** A posted job is on its way. The thread clears this when it has the job. */
+export const AWAITS_JOB = 1
+export const IS_ENDING = 2
 
-/** Changes the stage if it is `from`, and returns whether it was. */
-export const advance = (words: Int32Array, from: number, to: number): boolean =>
-  Atomics.compareExchange(words, STAGE, from, to) === from
-
-/** A job, or the order to close the thread's resources. The outcome of that lists those that have not closed properly. */
-export type OffloadRequest = Job | { readonly closeWithinMs: number }
+export type OffloadRequest =
+  | 'wake'
+  | { readonly kind: 'job'; readonly slot: number; readonly job: Job }
+  | { readonly kind: 'close'; readonly withinMs: number }
 
 export type OffloadNotice =
-  | JobOutcome
+  | 'ready'
+  /** The ring has an outcome. */
+  | 'wake'
+  | { readonly kind: 'outcome'; readonly slot: number; readonly outcome: JobOutcome }
   | { readonly kind: 'progress'; readonly listener: number; readonly value: JobOutcome }
   /** An unhandled rejection, or an uncaught exception that is not the current job's. */
-  | { readonly kind: 'rejection'; readonly packed: PackedBytes }
-  | { readonly kind: 'exception'; readonly packed: PackedBytes }
+  | { readonly kind: 'rejection' | 'exception'; readonly packed: PackedBytes }
+  /** Lists the resources that have not closed properly. */
+  | { readonly kind: 'closed'; readonly failures: readonly string[] }

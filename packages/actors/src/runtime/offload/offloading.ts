@@ -5,12 +5,16 @@
 // - Only thread 0 receives runs. The other threads use only the codec.
 import { availableParallelism } from 'node:os'
 import { attachmentSerializer, type SharedBytesPost } from '../../core/offload/attachments.ts'
-import type { Job, JobOutcome, OnProgress } from '../../core/offload/job.ts'
-import type { Offloading } from '../../core/offload/queue.ts'
+import type { Job } from '../../core/offload/job.ts'
+import type { JobClient, Offloading, Submission } from '../../core/offload/queue.ts'
 import { Codec } from '../codec/codec.ts'
 import type { OffloadPool } from './offload-pool.ts'
 import { assertNotBundled } from './own-files.ts'
 import type { SharedTable } from '../codec/shared-table.ts'
+
+/** So many waiting jobs lie ready in the ring, so that threads go on while the first thread does something else. */
+const MIN_LOOKAHEAD = 128
+const LOOKAHEAD_PER_THREAD = 16
 
 export interface OffloadSettings {
   readonly minThreads: number
@@ -18,25 +22,51 @@ export interface OffloadSettings {
   readonly resourceLimits: object | undefined
 }
 
+/** A job that was submitted while the pool's module was loading. */
+class EarlySubmission implements Submission {
+  readonly job: Job
+  readonly client: JobClient
+  inPool: Submission | undefined = undefined
+  isWithdrawn = false
+
+  constructor(job: Job, client: JobClient) {
+    this.job = job
+    this.client = client
+  }
+  withdraw(): boolean {
+    return this.inPool?.withdraw() ?? (this.isWithdrawn = true)
+  }
+  cancel(error: Error): void {
+    this.inPool!.cancel(error)
+  }
+}
+
 export class PoolOffloading implements Offloading {
   width: number = availableParallelism()
   /** Set when the thread starts. */
   sharedBytes!: SharedBytesPost
+  readonly isMemoryShort: () => boolean
   #settings: OffloadSettings | undefined
   readonly #shapes: SharedTable
   readonly #stray: (error: Error) => void
   #codec: Codec | undefined
-  #pool: Promise<OffloadPool> | undefined
-  #openPool: OffloadPool | undefined
+  #opening: Promise<OffloadPool> | undefined
+  #pool: OffloadPool | undefined
+  readonly #early: EarlySubmission[] = []
 
   /** `stray` receives the unhandled rejections of the pool's threads. */
-  constructor(shapes: SharedTable, stray: (error: Error) => void) {
+  constructor(shapes: SharedTable, stray: (error: Error) => void, isMemoryShort: () => boolean) {
+    this.isMemoryShort = isMemoryShort
     this.#shapes = shapes
     this.#stray = stray
   }
 
   get codec(): Codec {
     return (this.#codec ??= new Codec(this.#shapes, [attachmentSerializer]))
+  }
+
+  get lookahead(): number {
+    return Math.max(MIN_LOOKAHEAD, LOOKAHEAD_PER_THREAD * this.width)
   }
 
   /** On thread 0: applies the system's options, and starts the threads that stay warm. */
@@ -46,25 +76,34 @@ export class PoolOffloading implements Offloading {
     if (settings.minThreads > 0) this.#ensurePool().catch(this.#stray)
   }
 
-  run(job: Job, signal: AbortSignal, _resources: unknown, onProgress?: OnProgress): Promise<JobOutcome> {
-    return (
-      this.#openPool?.run(job, signal, onProgress) ?? this.#ensurePool().then(pool => pool.run(job, signal, onProgress))
-    )
+  submit(job: Job, client: JobClient): Submission {
+    if (this.#pool !== undefined) return this.#pool.submit(job, client)
+    const early = new EarlySubmission(job, client)
+    if (this.#early.push(early) === 1)
+      this.#ensurePool().catch((error: unknown) => {
+        for (const { client, isWithdrawn } of this.#early.splice(0)) if (!isWithdrawn) client.reject(error)
+      })
+    return early
   }
   async closeResources(withinMs: number): Promise<void> {
-    await (await this.#pool)?.closeResources(withinMs)
+    await (await this.#opening)?.closeResources(withinMs)
   }
   async close(): Promise<void> {
-    await (await this.#pool)?.close()
+    await (await this.#opening)?.close()
   }
 
-  async #ensurePool(): Promise<OffloadPool> {
-    if (this.#pool === undefined) assertNotBundled('run')
-    return (this.#openPool = await (this.#pool ??= this.#open()))
+  async #ensurePool(): Promise<void> {
+    if (this.#opening === undefined) assertNotBundled('run')
+    await (this.#opening ??= this.#open())
   }
   async #open(): Promise<OffloadPool> {
     // Piscina takes 10 ms to load, so it is imported on demand.
     const { OffloadPool } = await import('./offload-pool.ts')
-    return new OffloadPool({ ...this.#settings, shapes: this.#shapes.memory, codec: this.codec, stray: this.#stray })
+    const { width, lookahead, codec } = this
+    const shapes = this.#shapes.memory
+    const pool = new OffloadPool({ ...this.#settings, width, lookahead, shapes, codec, stray: this.#stray })
+    for (const early of this.#early.splice(0))
+      if (!early.isWithdrawn) early.inPool = pool.submit(early.job, early.client)
+    return (this.#pool = pool)
   }
 }

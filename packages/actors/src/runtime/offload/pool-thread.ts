@@ -1,55 +1,62 @@
 // One offload thread, as the first thread sees it.
 //
-// Invariants:
-// - The thread has at most one request at a time, and each request settles.
-// - A request behind a withdrawn one is posted only when the thread has answered that.
-// - All that a thread has posted before it ends by itself is handled before its end.
-import { clearTimeout, setTimeout } from 'node:timers'
+// Invariant: all that a thread has posted before it ends is handled before its end.
 import { setImmediate } from 'node:timers/promises'
 import { MessageChannel, type MessagePort, receiveMessageOnPort } from 'node:worker_threads'
-import type { JobOutcome, OnProgress, PackedBytes } from '../../core/offload/job.ts'
+import { buffersOf, type Job, type JobOutcome, type PackedBytes } from '../../core/offload/job.ts'
+import type { JobClient } from '../../core/offload/queue.ts'
 import {
-  advance,
-  LOADING,
+  AWAITS_JOB,
+  IS_ASLEEP,
+  IS_ENDING,
+  IS_PROBED,
   type OffloadNotice,
   type OffloadRequest,
   type OffloadTask,
-  POSTED,
-  STAGE,
+  PAUSE,
+  THREAD_WORDS,
   UNDELIVERED,
-  WITHDRAWN,
 } from './offload-protocol.ts'
-import { MAX_LOAD_MS } from '../modules/loads.ts'
 import { TaskWorker, type TaskWorkerOptions } from './task-worker.ts'
 
 export interface PoolThreadEvents {
+  ready(thread: PoolThread): void
+  /** The ring has an outcome. */
+  woken(): void
+  /** An outcome has come through the port. */
+  outcome(slot: number, outcome: JobOutcome): void
   stray(thread: PoolThread, kind: 'rejection' | 'exception', packed: PackedBytes): void
-  /** The thread has ended by itself, or could not start, while it had no request. */
-  endedIdle(thread: PoolThread, cause: unknown): void
+  /** The thread has ended, or could not start. `isExpected`: `end` was called before. */
+  ended(thread: PoolThread, cause: unknown, isExpected: boolean): void
 }
 
 export class PoolThread {
-  /** False once the thread has ended, or has had an uncaught exception. */
+  readonly number: number
+  /** False once the thread has had an uncaught exception. It takes no more offers then. */
   isUsable = true
-  /** True once the thread has answered a request. */
+  /** True once the thread has finished a job. */
   hasServed = false
+  /** When the thread has last finished a job, or become ready. */
+  idleSince = 0
   idleTimer: NodeJS.Timeout | undefined = undefined
+  probeTimer: NodeJS.Timeout | undefined = undefined
+  /** True if a job was cancelled while a probe was under way, so that another must follow. */
+  needsProbe = false
   readonly #worker: TaskWorker
   readonly #events: PoolThreadEvents
   readonly #port: MessagePort
   readonly #portClosed: Promise<unknown>
-  readonly #words = new Int32Array(new SharedArrayBuffer(8))
-  #pending: PromiseWithResolvers<JobOutcome> | undefined = undefined
-  #onProgress: OnProgress | undefined = undefined
-  /** Set while the thread still works on a withdrawn request. */
-  #loadTimer: NodeJS.Timeout | undefined = undefined
-  /** The request that waits behind the withdrawn one. */
-  #next: [request: OffloadRequest, transfer: ArrayBuffer[]] | undefined = undefined
+  readonly #words = new Int32Array(new SharedArrayBuffer(THREAD_WORDS * 4))
+  /** The client of the latest posted job, if that reports progress. */
+  #listener: JobClient | undefined = undefined
+  readonly #resourcesClosed = Promise.withResolvers<readonly string[]>()
   #exited: Promise<void> | undefined = undefined
 
-  constructor(options: TaskWorkerOptions, events: PoolThreadEvents) {
+  constructor(options: TaskWorkerOptions, events: PoolThreadEvents, shared: Omit<OffloadTask, 'port' | 'words'>) {
     const { port1, port2 } = new MessageChannel()
-    const task: OffloadTask = { port: port2, words: this.#words }
+    const task: OffloadTask = { ...shared, port: port2, words: this.#words }
+    this.number = shared.number
+    this.#words[IS_ASLEEP] = 1
     this.#events = events
     this.#port = port1.on('message', (notice: OffloadNotice) => this.#receive(notice))
     this.#portClosed = new Promise(resolve => port1.once('close', resolve))
@@ -60,71 +67,67 @@ export class PoolThread {
   get hasEnded(): boolean {
     return this.#exited !== undefined
   }
-  /** False if the thread has not taken up its latest request. */
-  get hasBegun(): boolean {
-    return !this.isLoading && Atomics.load(this.#words, STAGE) !== POSTED
-  }
-  /** True if the thread has not answered a withdrawn request, and so has not been sent any later one. */
-  get isLoading(): boolean {
-    return this.#loadTimer !== undefined
-  }
 
-  /** Rejects with the cause of the thread's end. */
-  request(request: OffloadRequest, transfer: ArrayBuffer[] = [], onProgress?: OnProgress): Promise<JobOutcome> {
-    if (this.isLoading) this.#next = [request, transfer]
-    else this.#post(request, transfer)
-    this.#onProgress = onProgress
-    return (this.#pending = Promise.withResolvers()).promise
+  /** Makes the thread look at the ring, if it sleeps. */
+  wake(): void {
+    const words = this.#words
+    if (Atomics.load(words, IS_ASLEEP) === 1 && Atomics.exchange(words, IS_ASLEEP, 0) === 1) this.#post('wake')
   }
-  #post(request: OffloadRequest, transfer: ArrayBuffer[]): void {
-    Atomics.store(this.#words, STAGE, POSTED)
+  /** Keeps the thread from all offers that are published from now on. */
+  stopOffers(): void {
+    Atomics.store(this.#words, PAUSE, IS_ENDING)
+  }
+  /** Gives a job to the thread, which must be free. It takes no offer before that job. */
+  postJob(slot: number, job: Job, client: JobClient): void {
+    Atomics.store(this.#words, PAUSE, AWAITS_JOB)
     Atomics.store(this.#words, UNDELIVERED, 0)
+    this.#listener = job.hasListeners ? client : undefined
+    this.#post({ kind: 'job', slot, job }, buffersOf(job))
+  }
+  /** Resolves with a text for each resource that has not closed properly. The thread must be free, and take no offers. */
+  closeResources(withinMs: number): Promise<readonly string[]> {
+    this.#post({ kind: 'close', withinMs })
+    return this.#resourcesClosed.promise
+  }
+  /** Asks the thread for a sign of life, which it gives as soon as it could take a job. */
+  probe(): void {
+    Atomics.store(this.#words, IS_PROBED, 1)
+    this.#post('wake')
+  }
+  get hasAnsweredProbe(): boolean {
+    return Atomics.load(this.#words, IS_PROBED) === 0
+  }
+  #post(request: OffloadRequest, transfer: ArrayBuffer[] = []): void {
     this.#port.postMessage(request, transfer)
   }
 
-  /**
-   * Rejects the request, if it only waits for the thread to start or to load a module. Returns false otherwise: its
-   * function has been called, or something that an earlier job left behind may block the thread.
-   */
-  withdraw(reason: unknown): boolean {
-    if (this.#pending === undefined || !this.isUsable) return false
-    if (!this.isLoading) {
-      const wasStarting = !this.hasServed && advance(this.#words, POSTED, WITHDRAWN)
-      if (!wasStarting && !advance(this.#words, LOADING, WITHDRAWN)) return false
-      const giveUp = (): void => this.#ended(new Error(`it has not loaded a module within ${MAX_LOAD_MS} ms`))
-      this.#loadTimer = setTimeout(giveUp, MAX_LOAD_MS).unref()
-    }
-    this.#pending.reject(reason)
-    this.#pending = this.#onProgress = this.#next = undefined
-    return true
-  }
-  #loaded(): void {
-    if (this.hasEnded) return
-    clearTimeout(this.#loadTimer)
-    this.hasServed = true
-    if (this.#next !== undefined) this.#post(...this.#next)
-    this.#loadTimer = this.#next = undefined
-  }
-
   #receive(notice: OffloadNotice): void {
-    if (notice.kind === 'progress') {
-      const request = this.#pending
-      const delivered = this.#onProgress?.(notice.listener, notice.value)
-      if (delivered === undefined) this.#noteDelivered()
-      else void delivered.then(() => this.#pending === request && this.#noteDelivered())
-    } else if (notice.kind === 'rejection' || notice.kind === 'exception') {
-      if (notice.kind === 'exception') this.isUsable = false
-      this.#events.stray(this, notice.kind, notice.packed)
-    } else if (this.isLoading) this.#loaded()
-    else {
-      this.hasServed = true
-      this.#pending?.resolve(notice)
-      this.#pending = this.#onProgress = undefined
+    if (notice === 'wake') return this.#events.woken()
+    if (notice === 'ready') return this.#events.ready(this)
+    switch (notice.kind) {
+      case 'outcome':
+        this.#listener = undefined
+        return this.#events.outcome(notice.slot, notice.outcome)
+      case 'progress':
+        return this.#passProgress(notice.listener, notice.value)
+      case 'closed':
+        return this.#resourcesClosed.resolve(notice.failures)
+      case 'exception':
+      case 'rejection':
+        if (notice.kind === 'exception') this.isUsable = false
+        return this.#events.stray(this, notice.kind, notice.packed)
     }
   }
-  #noteDelivered(): void {
-    Atomics.sub(this.#words, UNDELIVERED, 1)
-    Atomics.notify(this.#words, UNDELIVERED)
+  #passProgress(listener: number, value: JobOutcome): void {
+    const client = this.#listener
+    const noteDelivered = (): void => {
+      if (this.#listener !== client) return
+      Atomics.sub(this.#words, UNDELIVERED, 1)
+      Atomics.notify(this.#words, UNDELIVERED)
+    }
+    const delivered = client?.progress(listener, value)
+    if (delivered === undefined) noteDelivered()
+    else void delivered.then(noteDelivered)
   }
 
   #ended(cause: unknown): void {
@@ -133,13 +136,11 @@ export class PoolThread {
     for (let entry = receiveMessageOnPort(this.#port); entry !== undefined; entry = receiveMessageOnPort(this.#port))
       this.#receive(entry.message as OffloadNotice)
     this.#port.close()
-    if (this.#pending !== undefined) this.#pending.reject(cause)
-    else if (!isExpected) this.#events.endedIdle(this, cause)
+    this.#resourcesClosed.resolve([]) // nothing is left to close
+    this.#events.ended(this, cause, isExpected)
   }
   /** Terminates the thread. Resolves when it has exited, so never if it is stuck. */
   end(): Promise<void> {
-    this.isUsable = false
-    clearTimeout(this.#loadTimer)
     // A quick exit overtakes the closing of the ports, ours and Piscina's, which takes until the event loop has turned.
     return (this.#exited ??= Promise.all([this.#worker.end(), this.#portClosed]).then(() => setImmediate()))
   }

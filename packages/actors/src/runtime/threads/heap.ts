@@ -22,6 +22,12 @@ export function heapUse(): { used: number; limit: number } {
   return { used, limit: heapLimit.oldMb * MIB }
 }
 
+/** True if the process has filled its memory, or this thread its heap, up to the mark `full`. Takes some 20 µs. */
+export function isMemoryShort(): boolean {
+  if (process.memoryUsage.rss() > HEAP_MARKS.full * memoryLimitMb() * MIB) return true
+  return heapGauge !== undefined && heapGauge.use().old > HEAP_MARKS.full
+}
+
 interface HeapWatcher {
   onCollected(heap: number): void
 }

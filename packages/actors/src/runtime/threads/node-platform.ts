@@ -26,7 +26,7 @@ import { asyncContext } from './async-context.ts'
 import { EventLoop } from './event-loop.ts'
 import { RemoteLanes, type PostToHub, receiveRemote } from '../lanes/remote-lanes.ts'
 import { afterMicrotasks } from './microtasks.ts'
-import { heapGauge, heapUse } from './heap.ts'
+import { heapGauge, heapUse, isMemoryShort } from './heap.ts'
 import type { Receive } from '../lanes/lane.ts'
 import { Lanes } from '../lanes/lanes.ts'
 import { leaseOf, overridesOf } from '../lanes/lease.ts'
@@ -157,7 +157,7 @@ export class NodePlatform implements ThreadPlatform {
     this.#emit = emit
     this.#openPaths = openPaths
     const stray = (error: Error): void => this.emit('unhandledRejection', { actor: undefined, thread, error })
-    this.offloading = new PoolOffloading(this.#shapes, stray)
+    this.offloading = new PoolOffloading(this.#shapes, stray, isMemoryShort)
   }
 
   /** Starts the event loop that drives `core`, this thread's actor runtime. It wakes other threads through `ports`. */

@@ -7,10 +7,10 @@
 // - The number of concurrent jobs and their order do not depend on the machine.
 import { AsyncLocalStorage } from 'node:async_hooks'
 import { attachmentSerializer, type SharedBytes, type SharedBytesPost } from '../../core/offload/attachments.ts'
-import type { Job, JobOutcome, OnProgress } from '../../core/offload/job.ts'
+import type { Job, JobOutcome } from '../../core/offload/job.ts'
 import { perform } from '../../core/offload/job.ts'
 import { definedOffload } from '../../core/offload/offload.ts'
-import type { Offloading } from '../../core/offload/queue.ts'
+import type { JobClient, Offloading, Submission } from '../../core/offload/queue.ts'
 import { offloadedResources, type Resources } from '../../core/resources.ts'
 import { Codec } from '../../runtime/codec/codec.ts'
 import { SharedTable } from '../../runtime/codec/shared-table.ts'
@@ -34,6 +34,7 @@ class SharedBytesInPlace implements SharedBytesPost {
 
 export class OffloadingInPlace implements Offloading {
   width = 4
+  readonly lookahead = 0
   readonly sharedBytes: SharedBytesPost = new SharedBytesInPlace()
   readonly codec = new Codec(SharedTable.create({ entries: 256, units: 2 ** 12 }), [attachmentSerializer])
   readonly #pause: () => Promise<void>
@@ -42,7 +43,15 @@ export class OffloadingInPlace implements Offloading {
     this.#pause = pause
   }
 
-  async run(job: Job, signal: AbortSignal, resources: Resources, onProgress?: OnProgress): Promise<JobOutcome> {
+  submit(job: Job, client: JobClient, resources: Resources): Submission {
+    const abort = new AbortController()
+    this.#run(job, client, resources, abort.signal).then(
+      outcome => client.resolve(outcome),
+      (error: unknown) => client.reject(error),
+    )
+    return { withdraw: () => false, cancel: error => abort.abort(error) }
+  }
+  async #run(job: Job, client: JobClient, resources: Resources, signal: AbortSignal): Promise<JobOutcome> {
     await this.#pause()
     signal.throwIfAborted()
     // The function is always defined here, because the caller runs in this same process.
@@ -51,13 +60,18 @@ export class OffloadingInPlace implements Offloading {
     const outcome = await new Promise<JobOutcome>((resolve, reject) => {
       const abort = (): void => reject(signal.reason as Error)
       signal.addEventListener('abort', abort)
-      void Promise.resolve(runningResources.run(resources, () => perform(work, job, this.codec, onProgress)))
+      void Promise.resolve(
+        runningResources.run(resources, () => perform(work, job, this.codec, client.progress.bind(client))),
+      )
         .then(resolve, reject)
         .then(() => signal.removeEventListener('abort', abort))
     })
     await this.#pause()
     signal.throwIfAborted()
     return outcome
+  }
+  isMemoryShort(): boolean {
+    return false
   }
   async close(): Promise<void> {}
 }

@@ -1,0 +1,226 @@
+// Carries runs from a thread that hosts actors to the queue on thread 0, and their outcomes back.
+//
+// A frame costs more than a small run, so the runs or outcomes of one microtask share one.
+//
+// Invariants:
+// - All calls between the two threads keep their order. So a cancel follows its run, and an outcome its progress.
+// - Each run that is sent gets one outcome or failure, also after a cancel, unless one of the two threads ends.
+import { Aborted, type TroupeError } from '../errors.ts'
+import { ArgumentBudget } from './argument-budget.ts'
+import type { Attached } from './attachments.ts'
+import { isPrimitive, type Job, jobOf, type JobOutcome } from './job.ts'
+import type { Patience } from './patience.ts'
+import type { JobClient, QueuedRun, RunQueue } from './queue.ts'
+import type { Run } from './run.ts'
+import type { OffloadThread, RunBatch, OutcomeBatch } from './thread.ts'
+
+/** A full batch leaves at once, so that the other thread works on it while this one fills the next. */
+const MAX_BATCH_ENTRIES = 32
+/** A larger value gets a frame of its own. */
+const MAX_BATCHED_BYTES = 4096
+
+/** Collects values, and sends them as one list at the end of the microtask. */
+class Batch {
+  #values: unknown[] = []
+  #entries = 0
+  #isQueued = false
+  readonly #send: (values: unknown[]) => void
+
+  constructor(send: (values: unknown[]) => void) {
+    this.#send = send
+  }
+  /** An entry that `isLarge` is sent alone and at once, and this throws if that fails. */
+  add(number: number, value: unknown, isLarge: boolean): void {
+    if (isLarge) this.flush()
+    this.#values.push(number, value)
+    if (++this.#entries === MAX_BATCH_ENTRIES || isLarge) return this.flush()
+    if (this.#isQueued) return
+    this.#isQueued = true
+    void Promise.resolve().then(this.#onMicrotask)
+  }
+  readonly #onMicrotask = (): void => {
+    this.#isQueued = false
+    this.flush()
+  }
+  flush(): void {
+    if (this.#entries === 0) return
+    const values = this.#values
+    this.#values = []
+    this.#entries = 0
+    this.#send(values)
+  }
+}
+
+/** On a thread that hosts actors: its runs that thread 0 has not answered. */
+export class SentRuns {
+  readonly #core: OffloadThread
+  readonly #open = new Map<number, { readonly run: Run; readonly bytes: number }>()
+  readonly #budget: ArgumentBudget
+  /** The function of all runs in the batch. */
+  #url = ''
+  #name = ''
+  readonly #batch = new Batch(runs => this.#core.calls.send(0, 'run', [this.#url, this.#name, runs]))
+
+  constructor(core: OffloadThread) {
+    this.#core = core
+    this.#budget = new ArgumentBudget((core.limits.paced ?? core.limits).bytes, core.platform.offloading)
+  }
+
+  /** Throws MailboxFull if memory is short. */
+  send(run: Run, job: Job): void {
+    const { url, name, args, beside, bytes } = job
+    this.#budget.add(job)
+    this.#open.set(run.number, { run, bytes })
+    if (url !== this.#url || name !== this.#name) this.#batch.flush()
+    this.#url = url
+    this.#name = name
+    const isList = !(args instanceof Uint8Array) && beside.length === 0
+    const isLarge = bytes > MAX_BATCHED_BYTES || beside.length > 0 || job.moved !== undefined
+    try {
+      this.#batch.add(run.number, isList ? args : toFrame(this.#core, 0, { ...job, url: '', name: '' }), isLarge)
+    } catch (error) {
+      this.#take(run.number)
+      throw error
+    }
+  }
+  cancel({ number }: Run, hasExpired: boolean): void {
+    this.#batch.flush()
+    if (this.#open.has(number)) this.#core.calls.send(0, 'cancelRun', [number, hasExpired])
+  }
+  setPatience({ number }: Run, patience: Patience): void {
+    this.#batch.flush()
+    if (this.#open.has(number)) this.#core.calls.send(0, 'runPatience', [number, patience])
+  }
+
+  progress(number: number, listener: number, value: JobOutcome): Promise<void> | undefined {
+    const received = fromFrame(this.#core, 0, value)
+    return this.#open.get(number)?.run.progress(listener, received)
+  }
+  settle(batch: OutcomeBatch): void {
+    for (let at = 0; at < batch.length; at += 2) {
+      const [run, value] = [this.#take(batch[at] as number), batch[at + 1]]
+      const sent = (isPrimitive(value) ? { kind: 'value', value } : value) as JobOutcome | Failure
+      if (sent.kind === 'failure') run?.reject(sent.error)
+      else {
+        const outcome = fromFrame(this.#core, 0, sent)
+        run?.resolve(outcome)
+      }
+    }
+  }
+  #take(number: number): Run | undefined {
+    const sent = this.#open.get(number)
+    if (sent === undefined) return undefined
+    this.#open.delete(number)
+    this.#budget.remove(sent.bytes)
+    return sent.run
+  }
+}
+
+interface Failure {
+  readonly kind: 'failure'
+  readonly error: TroupeError
+}
+
+/** On thread 0: the open runs of one other thread. */
+export class ReceivedRuns {
+  readonly #core: OffloadThread
+  readonly #from: number
+  readonly #queue: RunQueue
+  readonly #open = new Map<number, QueuedRun>()
+  readonly #batch = new Batch(outcomes => {
+    if (!this.#core.peers.hasLost(this.#from)) this.#core.calls.send(this.#from, 'runOutcomes', outcomes)
+  })
+
+  constructor(core: OffloadThread, from: number, queue: RunQueue) {
+    this.#core = core
+    this.#from = from
+    this.#queue = queue
+  }
+
+  /** Queues the runs of a batch, or fails them with `refusal`. */
+  receive(url: string, name: string, batch: RunBatch, refusal: TroupeError | undefined): void {
+    const core = this.#core
+    const work = { url, name }
+    for (let at = 0; at < batch.length; at += 2) {
+      const [number, sent] = [batch[at] as number, batch[at + 1] as Job | unknown[]]
+      try {
+        const job = Array.isArray(sent)
+          ? jobOf(work, sent, core.platform.offloading.codec)
+          : fromFrame(core, this.#from, { ...sent, url, name })
+        if (refusal !== undefined) throw refusal
+        this.#open.set(number, this.#queue.add(job, new RemoteClient(this, number)))
+      } catch (error) {
+        this.reject(number, error)
+      }
+    }
+  }
+  setPatience(number: number, patience: Patience): void {
+    const run = this.#open.get(number)
+    if (run !== undefined) this.#queue.setPatience(run, patience)
+  }
+  cancel(number: number, hasExpired: boolean): void {
+    this.#open.get(number)?.cancel(cancelledError(), hasExpired)
+  }
+  cancelAll(): void {
+    for (const run of this.#open.values()) run.cancel(cancelledError())
+  }
+
+  progress(number: number, listener: number, value: JobOutcome): Promise<unknown> {
+    const [core, to] = [this.#core, this.#from]
+    // A lost caller needs no progress.
+    return core.calls.ask(to, 'runProgress', [number, listener, toFrame(core, to, value)]).catch(() => {})
+  }
+  resolve(number: number, outcome: JobOutcome): void {
+    this.#open.delete(number)
+    try {
+      const sent = outcome.kind === 'value' ? outcome.value : toFrame(this.#core, this.#from, outcome)
+      this.#batch.add(number, sent, isLargeOutcome(outcome))
+    } catch (error) {
+      this.reject(number, error)
+    }
+  }
+  reject(number: number, error: unknown): void {
+    this.#open.delete(number)
+    const failure: Failure = { kind: 'failure', error: this.#core.failures.toTroupeError(error) }
+    this.#batch.add(number, failure, false)
+  }
+}
+
+class RemoteClient implements JobClient {
+  readonly #runs: ReceivedRuns
+  readonly #number: number
+
+  constructor(runs: ReceivedRuns, number: number) {
+    this.#runs = runs
+    this.#number = number
+  }
+  progress(listener: number, value: JobOutcome): Promise<unknown> {
+    return this.#runs.progress(this.#number, listener, value)
+  }
+  resolve(outcome: JobOutcome): void {
+    this.#runs.resolve(this.#number, outcome)
+  }
+  reject(error: unknown): void {
+    this.#runs.reject(this.#number, error)
+  }
+}
+
+function isLargeOutcome(outcome: JobOutcome): boolean {
+  if (outcome.kind === 'value') return typeof outcome.value === 'string' && outcome.value.length > MAX_BATCHED_BYTES
+  return outcome.kind === 'bytes' || outcome.moved !== undefined || outcome.packed.length > MAX_BATCHED_BYTES
+}
+
+/** Sends a message's shared memory ahead, and puts its ticket in its place. */
+function toFrame<T extends Attached>({ platform }: OffloadThread, to: number, message: T): T {
+  const { shared } = message
+  if (typeof shared !== 'object') return message
+  return { ...message, shared: platform.offloading.sharedBytes.send(to, shared) }
+}
+function fromFrame<T extends Attached>({ platform }: OffloadThread, from: number, message: T): T {
+  const { shared } = message
+  if (typeof shared !== 'number') return message
+  return { ...message, shared: platform.offloading.sharedBytes.take(from, shared) }
+}
+
+export const cancelledError = (): TroupeError =>
+  new Aborted('run: the caller no longer waits for it', { ran: 'unknown' })

@@ -1,0 +1,225 @@
+// An offload thread's side of the job ring: takes jobs, one at a time, calls their functions, and reports the outcomes.
+//
+// A turn of the event loop costs more than a small job, so one turn has several steps, each an immediate. A step reports
+// the outcome of the last job, and starts the next.
+//
+// Invariants:
+// - Node.js runs a function's microtasks, and reports its unhandled rejections, before its outcome is reported. If the
+//   function has started anything else that is asynchronous, the event loop turns first, and so its immediates run.
+// - No job starts later than TURN_MS after the first of its turn, so timers and sockets are served between jobs.
+// - Without a job, the thread spins briefly at most. Then it sleeps in its event loop, until a message wakes it.
+// - An outcome never overtakes a message about its job, or what its function has printed.
+import { AsyncResource } from 'node:async_hooks'
+import { performance } from 'node:perf_hooks'
+import { setImmediate } from 'node:timers'
+import { buffersOf, failed, type Job, type JobOutcome, perform } from '../../core/offload/job.ts'
+import { definedOffload, type OffloadValue } from '../../core/offload/offload.ts'
+import type { FrameCodec } from '../../core/platform.ts'
+import { SharedTable } from '../codec/shared-table.ts'
+import { CALLED, DONE, JobRing, NO_SLOT, POSTED, RETURNED, TAKEN, WITHDRAWN } from './job-ring.ts'
+import {
+  AWAITS_JOB,
+  IS_ASLEEP,
+  IS_PROBED,
+  type OffloadNotice,
+  type OffloadTask,
+  PAUSE,
+  UNDELIVERED,
+} from './offload-protocol.ts'
+import { claimWakeUp, maySpin } from './outcome-watch.ts'
+import { SlotPayloads } from './slot-payloads.ts'
+import { Spin } from './spin.ts'
+
+const TURN_MS = 0.1
+const MAX_STEPS_PER_TURN = 64
+/** A function that has reported this many progress values more than its caller has received waits for the caller. */
+const MAX_UNDELIVERED = 256
+
+export interface JobRunnerDeps {
+  readonly codec: FrameCodec
+  load(job: Job): Promise<OffloadValue>
+  /** Marks the running code, and all that it starts, as that of the job with this number. */
+  enterJob(number: number): void
+  /** Returns a promise if the thread has output that is not written yet. */
+  flushOutput(): Promise<void> | undefined
+}
+
+export class JobRunner {
+  /** False once the thread takes no more offers. It still runs a job that is posted to it. */
+  takesOffers = true
+  readonly #task: OffloadTask
+  readonly #deps: JobRunnerDeps
+  readonly #ring: JobRing
+  readonly #payloads: SlotPayloads
+  readonly #spin = new Spin()
+  #isAwake = false
+
+  /** The current job: its slot, its number among this thread's jobs, and the phase to which this thread has brought it. */
+  #slot = NO_SLOT
+  #jobNumber = 0
+  #phase = TAKEN
+  #outcome: JobOutcome | undefined = undefined
+  #hasPosted = false
+  #asyncIdAtCall = 0
+  /** What the next step starts, instead of an offer: a posted job, or one whose module has loaded. */
+  #next: (() => void) | undefined = undefined
+
+  /** The current turn of the event loop. */
+  #steps = 0
+  #stepsLeft = 0
+  #jobsInTurn = 0
+  #turnEndsAt = 0
+  #isOutcomeOfEarlierTurn = false
+
+  constructor(task: OffloadTask, deps: JobRunnerDeps) {
+    this.#task = task
+    this.#deps = deps
+    this.#ring = new JobRing(task.ring)
+    this.#payloads = new SlotPayloads(this.#ring, new SharedTable(task.names), deps.codec)
+  }
+
+  /** The number of the current job, if there is one. */
+  get currentJob(): number | undefined {
+    return this.#slot === NO_SLOT ? undefined : this.#jobNumber
+  }
+  post(notice: OffloadNotice, transfer: ArrayBuffer[] = []): void {
+    this.#hasPosted = true
+    this.#task.port.postMessage(notice, transfer)
+  }
+  wake(): void {
+    Atomics.store(this.#task.words, IS_ASLEEP, 0)
+    this.#isAwake = true
+    if (this.#stepsLeft === 0) this.#queueTurn()
+  }
+  /** Takes a job that has come through the port. */
+  receive(slot: number, job: Job): void {
+    this.#next = () => {
+      Atomics.compareExchange(this.#task.words, PAUSE, AWAITS_JOB, 0)
+      if (this.#ring.advance(slot, this.#task.number, POSTED, TAKEN)) this.#start(slot, job)
+      else this.#release(slot, WITHDRAWN)
+    }
+    this.wake()
+  }
+
+  // ── turns and steps ───────────────────────────────────────────────────────────────────────────────────────────
+
+  /** Queues a step for each job of the last turn, or twice as many if they were too few. The last step starts no job. */
+  #queueTurn(): void {
+    const wanted = this.#jobsInTurn === this.#steps - 1 ? 2 * this.#steps : this.#jobsInTurn + 1
+    this.#stepsLeft = this.#steps = Math.max(2, Math.min(wanted, MAX_STEPS_PER_TURN))
+    this.#jobsInTurn = this.#turnEndsAt = 0
+    this.#isOutcomeOfEarlierTurn = this.#outcome !== undefined
+    for (let step = 0; step < this.#steps; step++) setImmediate(this.#step)
+  }
+  /** For callbacks that have a job's async context, which later jobs must not inherit. */
+  readonly #queueTurnOutsideJob = AsyncResource.bind(() => this.#queueTurn())
+
+  readonly #step = (): void => {
+    this.#stepsLeft--
+    const outcome = this.#outcome
+    if (outcome !== undefined && (this.#isOutcomeOfEarlierTurn || nextAsyncId() === this.#asyncIdAtCall + 1))
+      this.#finish(outcome)
+    const mayStart = this.#next !== undefined || (this.#slot === NO_SLOT && this.#isAwake)
+    if (this.#stepsLeft === 0) {
+      if (mayStart || this.#outcome !== undefined) this.#queueTurn()
+    } else if (mayStart) {
+      const now = performance.now()
+      if (now < (this.#turnEndsAt ||= now + TURN_MS)) this.#startNext()
+    }
+  }
+
+  #startNext(): void {
+    const { words, number } = this.#task
+    words[IS_PROBED] = 0
+    const next = this.#next
+    this.#next = undefined
+    if (next !== undefined) return next()
+    let slot = this.#ring.take(number, this.#mayTake)
+    if (slot === NO_SLOT && maySpin(this.#ring.signals) && this.#spin.until(this.#hasOfferOrIsPaused))
+      slot = this.#ring.take(number, this.#mayTake)
+    if (slot !== NO_SLOT) return this.#start(slot, this.#payloads.readJob(slot))
+    // The first thread reads this word after it has published an offer, so the thread looks once more after writing it.
+    Atomics.store(words, IS_ASLEEP, 1)
+    if (this.#ring.hasOffer() && this.#mayTake()) Atomics.store(words, IS_ASLEEP, 0)
+    else this.#isAwake = false
+  }
+  readonly #mayTake = (): boolean => this.takesOffers && Atomics.load(this.#task.words, PAUSE) === 0
+  readonly #hasOfferOrIsPaused = (): boolean => this.#ring.hasOffer() || !this.#mayTake()
+
+  // ── one job ───────────────────────────────────────────────────────────────────────────────────────────────────
+
+  #start(slot: number, job: Job): void {
+    this.#slot = slot
+    this.#phase = TAKEN
+    this.#hasPosted = this.#isOutcomeOfEarlierTurn = false
+    this.#jobNumber++
+    this.#jobsInTurn++
+    let offload: OffloadValue | undefined
+    try {
+      offload = definedOffload(job)
+    } catch (error) {
+      return this.#settle(failed(error, this.#deps.codec))
+    }
+    if (offload === undefined) void this.#load(job)
+    else this.#call(offload, job)
+  }
+  async #load(job: Job): Promise<void> {
+    try {
+      const offload = await this.#deps.load(job)
+      this.#next = () => this.#call(offload, job)
+      this.wake()
+    } catch (error) {
+      this.#settle(failed(error, this.#deps.codec))
+    }
+  }
+  #call({ work }: OffloadValue, job: Job): void {
+    if (!this.#ring.advance(this.#slot, this.#task.number, TAKEN, CALLED)) return this.#release(this.#slot, WITHDRAWN)
+    this.#phase = CALLED
+    this.#deps.enterJob(this.#jobNumber)
+    this.#asyncIdAtCall = nextAsyncId()
+    const outcome = perform(work, job, this.#deps.codec, this.#reportProgress)
+    if (outcome instanceof Promise) void outcome.then(this.#settle)
+    else this.#outcome = outcome
+  }
+  readonly #reportProgress = (listener: number, value: JobOutcome): undefined => {
+    const { words } = this.#task
+    while (Atomics.load(words, UNDELIVERED) === MAX_UNDELIVERED) Atomics.wait(words, UNDELIVERED, MAX_UNDELIVERED)
+    Atomics.add(words, UNDELIVERED, 1)
+    this.post({ kind: 'progress', listener, value }, buffersOf(value))
+  }
+  readonly #settle = (outcome: JobOutcome): void => {
+    this.#outcome = outcome
+    if (this.#stepsLeft === 0) this.#queueTurnOutsideJob()
+  }
+
+  #finish(outcome: JobOutcome): void {
+    this.#outcome = undefined
+    // The thread may be terminated right after an outcome, and what it has printed would be lost.
+    const flushed = this.#deps.flushOutput()
+    if (flushed === undefined) return this.#report(outcome)
+    void flushed.then(() => {
+      this.#report(outcome)
+      this.wake()
+    })
+  }
+  #report(outcome: JobOutcome): void {
+    const slot = this.#slot
+    if (!this.#ring.advance(slot, this.#task.number, this.#phase, RETURNED)) {
+      // If the function was called, its job has been cancelled. The thread keeps it until it is terminated.
+      if (this.#phase === TAKEN) this.#release(slot, WITHDRAWN)
+    } else if (!this.#hasPosted && this.#payloads.writeOutcome(slot, outcome)) this.#release(slot, RETURNED)
+    else {
+      this.#slot = NO_SLOT
+      this.post({ kind: 'outcome', slot, outcome }, buffersOf(outcome))
+    }
+  }
+  /** Hands the slot back to the first thread. */
+  #release(slot: number, phase: number): void {
+    this.#slot = NO_SLOT
+    this.#ring.advance(slot, this.#task.number, phase, DONE)
+    if (claimWakeUp(this.#ring.signals)) this.post('wake')
+  }
+}
+
+/** Node.js numbers its timers, immediates, handles and requests. Two successive ids prove that none was made between. */
+const nextAsyncId = (): number => new AsyncResource('troupe:job').asyncId()

@@ -1,0 +1,261 @@
+// A seeded search of the real queue, pool, ring and job runners, on simulated threads: small and large jobs, cancellations,
+// crashes between any two atomic operations, blocked threads, and rings that fill and wrap. SEEDS=20000 looks longer.
+import { afterEach, expect, test, vi } from 'vitest'
+import { ThreadLost } from '../../src/core/errors.ts'
+import { jobOf, resultOf } from '../../src/core/offload/job.ts'
+import { defineOffload, OffloadValue, type Work } from '../../src/core/offload/offload.ts'
+import { type QueuedRun, RunQueue } from '../../src/core/offload/queue.ts'
+import { defaultLimits } from '../../src/core/platform.ts'
+import { Codec } from '../../src/runtime/codec/codec.ts'
+import { SharedTable } from '../../src/runtime/codec/shared-table.ts'
+import { MAX_LOAD_MS } from '../../src/runtime/modules/loads.ts'
+import { JobRunner } from '../../src/runtime/offload/job-runner.ts'
+import { OffloadPool } from '../../src/runtime/offload/offload-pool.ts'
+import type { OffloadRequest, OffloadTask } from '../../src/runtime/offload/offload-protocol.ts'
+import { Random } from '../../src/testing/simulation/random.ts'
+import { interruptedAtomics, type SimulatedThread, World } from './simulated-threads.ts'
+
+vi.mock('node:timers', async () => (await import('./simulated-threads.ts')).timers)
+vi.mock('node:timers/promises', () => ({ setImmediate: () => Promise.resolve() }))
+vi.mock('node:perf_hooks', () => import('./simulated-threads.ts'))
+vi.mock('node:os', async original => ({ ...(await original<object>()), availableParallelism: () => 3 }))
+vi.mock('node:worker_threads', async original => ({
+  ...(await original<object>()),
+  ...(await import('./simulated-threads.ts')).workerThreads,
+}))
+vi.mock('../../src/runtime/offload/task-worker.ts', () => import('./simulated-threads.ts'))
+
+const SEEDS = Math.max(150, Number(process.env['SEEDS'] ?? 400))
+const CALLS = 60
+const LARGE = 'x'.repeat(5_000)
+const realAtomics = Atomics
+afterEach(() => void vi.unstubAllGlobals())
+
+const shapes = SharedTable.create({ entries: 16, units: 256 })
+const codec = new Codec(shapes, [])
+
+/** `hang` never returns, and `stuck` never finishes loading. */
+const DEEDS = ['return', 'return', 'return', 'return', 'await', 'await', 'large', 'throw', 'hang', 'stuck'] as const
+interface Call {
+  readonly id: number
+  readonly deed: (typeof DEEDS)[number]
+  run: QueuedRun
+  calledOn?: SimulatedThread
+  isCancelled?: true
+  isSettled?: true
+}
+
+let search: Search
+const work = ((id: number) => search.call(id)) as Work
+const loaded = defineOffload({ url: 'file:///loaded.ts' }, 'work', work)
+/** Not in the registry, so a thread loads them for each job. */
+const [unloaded, stuck] = ['work', 'stuck'].map(name => new OffloadValue('file:///unloaded.ts', name, work))
+
+class Search {
+  readonly faults: string[] = []
+  readonly #seen: Set<string>
+  readonly #random: Random
+  readonly #world: World
+  readonly #width: number
+  readonly #pool: OffloadPool
+  readonly #queue: RunQueue
+  readonly #calls: Call[] = []
+  /** The threads that have failed a call without having called it. */
+  readonly #blamed = new Set<SimulatedThread>()
+
+  constructor(seed: number, seen: Set<string>) {
+    const random = (this.#random = new Random(seed))
+    this.#seen = seen
+    this.#world = new World({
+      random,
+      preemption: this.#oneOf([0.02, 0.2, 0.5]),
+      crash: this.#oneOf([0, 0.002, 0.01]),
+      serve: (thread, task) => this.#serve(thread, task),
+    })
+    const width = (this.#width = 1 + random.below(3))
+    const size = { width, lookahead: this.#oneOf([0, 2, 6, 20]) }
+    const options = { minThreads: random.below(2), idle: this.#oneOf([50, 1e5]), shapes: shapes.memory, codec }
+    const pool = (this.#pool = new OffloadPool({ ...size, ...options, stray: () => {} }))
+    const offloading = { ...size, submit: pool.submit.bind(pool), isMemoryShort: () => false }
+    const core = { limits: { shedding: false }, platform: { now: () => this.#world.now } }
+    this.#queue = new RunQueue(offloading, defaultLimits, undefined as never, core as never)
+  }
+  #oneOf<T>(values: readonly T[]): T {
+    return values[this.#random.below(values.length)]!
+  }
+  #check(holds: boolean, fault: string): void {
+    if (!holds) this.faults.push(fault)
+  }
+
+  #serve(thread: SimulatedThread, task: OffloadTask): void {
+    if (this.#world.crashes && this.#random.below(30) === 0) return this.#world.end(thread)
+    const runner = new JobRunner(task, {
+      codec,
+      load: ({ name }) => new Promise(resolve => name !== 'stuck' && thread.events.push(() => resolve(unloaded!))),
+      enterJob: () => {},
+      flushOutput: () => undefined,
+    })
+    task.port.on('message', (request: OffloadRequest) => {
+      if (request === 'wake') runner.wake()
+      else if (request.kind === 'job') runner.receive(request.slot, request.job)
+      else runner.post({ kind: 'closed', failures: [] })
+    })
+    runner.post('ready')
+  }
+  /** The offloaded function. */
+  call(id: number): unknown {
+    const [call, thread] = [this.#calls[id]!, this.#world.current!]
+    this.#check(call.calledOn === undefined, `${id} was called twice`)
+    this.#check(!call.isSettled, `${id} was called after it had settled`)
+    call.calledOn = thread
+    // An older call may only be in the hands of another thread.
+    const older = this.#calls.slice(0, id).filter(other => other.calledOn === undefined && !other.run.isEnded)
+    const others = this.#world.threads.filter(other => other !== thread && !other.isEndReported)
+    const failing = this.#world.threads.filter(other => other.hasCrashed && !this.#blamed.has(other))
+    this.#check(
+      older.length <= others.length + failing.length,
+      `${id} has overtaken ${older.map(other => other.id).join()}`,
+    )
+    if (call.deed === 'throw') throw new RangeError(String(id))
+    if (call.deed === 'hang') return new Promise(() => {})
+    if (call.deed === 'await') return new Promise(resolve => thread.events.push(() => resolve(id)))
+    return call.deed === 'large' ? String(id).padEnd(LARGE.length) : id
+  }
+
+  #add(): void {
+    const id = this.#calls.length
+    const call = { id, deed: this.#oneOf(this.#random.below(3) === 0 ? DEEDS : DEEDS.slice(0, -2)) } as Call
+    this.#calls.push(call)
+    const offload = call.deed === 'stuck' ? stuck! : this.#oneOf([loaded, loaded, loaded, unloaded!])
+    const job = jobOf(offload, [id, this.#oneOf([0, 0, 0, 'é', { id }, LARGE])], codec)
+    const settle = (): void => {
+      this.#check(!call.isSettled, `${id} has settled twice`)
+      call.isSettled = true
+    }
+    call.run = { isEnded: false } as QueuedRun // a thread may call the function before `add` returns
+    call.run = this.#queue.add(job, {
+      progress: () => undefined,
+      resolve: outcome => {
+        settle()
+        let result: unknown
+        try {
+          result = resultOf(outcome, 'work', codec)
+        } catch (error) {
+          result = (error as Error).message
+        }
+        this.#check(Number(result) === id && call.calledOn !== undefined, `${id} has got the result ${String(result)}`)
+        this.#seen.add(call.deed)
+      },
+      reject: error => {
+        settle()
+        if (error instanceof ThreadLost) this.#judgeLoss(call, error)
+        else this.#check(call.isCancelled === true, `${id} has failed: ${String(error)}`)
+      },
+    })
+  }
+  #judgeLoss({ id, calledOn, isCancelled }: Call, { ran, cause }: ThreadLost): void {
+    const { thread } = cause as { thread: SimulatedThread }
+    this.#seen.add(`lost, ran ${ran}, ${calledOn === undefined ? 'not ' : ''}called`)
+    this.#check(thread.hasCrashed || isCancelled === true, `the pool has terminated the thread of ${id}`)
+    if (calledOn !== undefined) return this.#check(calledOn === thread && ran !== 'no', `${id} was lost wrongly`)
+    this.#check(!this.#blamed.has(thread), `thread ${thread.number} has failed two calls`)
+    this.#blamed.add(thread)
+  }
+  #cancel(call: Call): void {
+    call.isCancelled = true
+    const isWithdrawn = !call.run.isActive && call.run.withdraw()
+    this.#check(!isWithdrawn || call.calledOn === undefined, `${call.id} was withdrawn after its call`)
+    this.#seen.add(isWithdrawn ? 'withdrawn' : `cancelled, ${call.calledOn === undefined ? 'not ' : ''}called`)
+    call.run.cancel(new Error('cancelled'))
+  }
+  #act(): void {
+    const open = this.#calls.filter(call => !call.run.isEnded)
+    const choice = this.#random.below(10)
+    if (choice < 6 || open.length === 0) for (let count = 1 + this.#random.below(4); count > 0; count--) this.#add()
+    else if (choice < 8) this.#cancel(this.#oneOf(open))
+    else if (choice < 9) for (const call of open.slice(1 + this.#random.below(open.length))) this.#cancel(call)
+    else this.#queue.setPatience(this.#oneOf(open).run, { waitedMs: 1, timeoutMs: 1e9, hasBegun: false })
+  }
+
+  /** Runs until all threads sleep. */
+  async #drain(): Promise<void> {
+    let steps = 0
+    while (await this.#world.step()) if (++steps > 20_000) throw new Error('the threads never sleep')
+  }
+  /** While all sleep: no call that could go on may wait, and no outcome. */
+  #checkRest(): void {
+    const open = this.#calls.filter(call => !call.isSettled)
+    for (const { id, deed, calledOn } of open) this.#check(!calledOn || deed === 'hang', `the outcome of ${id} waits`)
+    const hasStuck = this.#calls.some(({ deed }) => deed === 'stuck')
+    const waiting = open.find(call => call.calledOn === undefined)
+    if (waiting === undefined || hasStuck || this.#world.threads.some(({ state }) => state === 'blocked')) return
+    this.#check(open.filter(call => call.calledOn).length === this.#width, `${waiting.id} waits beside a free thread`)
+  }
+  /** Blocks a thread that has no job, as a timer of an earlier job would. */
+  #blockThread(): void {
+    if (this.#calls.some(call => !call.isSettled)) return
+    const thread = this.#world.threads.find(({ state }) => state === 'running')
+    if (thread !== undefined) thread.state = 'blocked'
+    if (thread !== undefined) this.#seen.add('blocked')
+  }
+
+  async run(): Promise<void> {
+    const world = this.#world
+    const pace = this.#oneOf([3, 10, 40])
+    while (this.#calls.length < CALLS) {
+      await world.step(() => this.#act())
+      for (let steps = this.#random.below(pace); steps > 0; steps--) await world.step()
+      if (this.#random.below(8) === 0) await world.fireTimer(1_000)
+      if (this.#random.below(6) > 0) continue
+      await this.#drain()
+      this.#checkRest()
+      if (this.#random.below(4) === 0) this.#blockThread()
+    }
+    // Callers give up, as at a deadline, only when nothing else goes on. After that, the pool must work again.
+    world.crashes = false
+    for (let isIdle = false; !isIdle;) {
+      await this.#drain()
+      this.#checkRest()
+      const oldest = this.#calls.find(call => !call.run.isEnded)
+      if (oldest !== undefined) await world.step(() => this.#cancel(oldest))
+      for (const end = world.now + MAX_LOAD_MS + 5_000; await world.fireTimer(end - world.now);) await this.#drain()
+      isIdle = oldest === undefined
+    }
+    for (const { id, isSettled } of this.#calls) this.#check(isSettled === true, `${id} has never settled`)
+    const closed = this.#pool.close()
+    await this.#drain()
+    await closed
+  }
+}
+
+async function faultsOf(seed: number, seen = new Set<string>()): Promise<string[]> {
+  search = new Search(seed, seen)
+  await search.run().catch((error: Error) => search.faults.push(error.stack!))
+  return search.faults
+}
+
+test('each call starts in order and settles once, and fails only for its own cancel or crash', async () => {
+  vi.stubGlobal('Atomics', interruptedAtomics(realAtomics, false))
+  const seen = new Set<string>()
+  for (let seed = 1; seed <= SEEDS; seed++) expect(await faultsOf(seed, seen), `seed ${seed}`).toEqual([])
+  expect([...seen].sort()).toEqual([
+    'await',
+    'blocked',
+    'cancelled, called',
+    'cancelled, not called',
+    'large',
+    'lost, ran no, not called',
+    'lost, ran unknown, called',
+    'lost, ran unknown, not called',
+    'return',
+    'throw',
+    'withdrawn',
+  ])
+})
+
+test('the search finds a compare-and-swap that is not atomic', async () => {
+  vi.stubGlobal('Atomics', interruptedAtomics(realAtomics, true))
+  let seed = 1
+  while (seed <= SEEDS && (await faultsOf(seed)).length === 0) seed++
+  expect(seed).toBeLessThanOrEqual(SEEDS)
+})
