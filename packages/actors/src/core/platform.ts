@@ -310,6 +310,8 @@ export interface FrameCodec {
   packShort?(list: readonly unknown[]): Packed | undefined
   /** Like `pack`, but in the wire encoding for other nodes. Available only in a cluster node. */
   packWire(value: unknown): Packed
+  /** Converts an encoded value to the wire encoding, without decoding it. Available only in a cluster node. */
+  transcode(bytes: Uint8Array, start: number, end: number): Packed
   decode(bytes: Uint8Array, start: number, end: number, to: unknown): unknown
   /** Describes the first part of a value that `pack` accepts but would change, such as a getter. */
   findLoss(value: unknown): string | undefined

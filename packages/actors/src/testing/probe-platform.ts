@@ -106,6 +106,7 @@ export class ProbePlatform implements ThreadPlatform {
     },
     pack: () => ({ bytes: new Uint8Array(0), start: 0, end: 0 }),
     packWire: () => ({ bytes: new Uint8Array(0), start: 0, end: 0 }),
+    transcode: (bytes, start, end) => ({ bytes, start, end }),
     decode() {
       throw new Error('a probe gets no frames')
     },

@@ -155,7 +155,7 @@ export class ExploredThread implements ThreadPlatform {
   }
   notice(thread: number): true {
     const unread = this.world.threads[thread]!.lanes[this.thread]!
-    for (const { words } of unread.splice(0)) this.core.inbound.returned(words, 0)
+    for (const { words } of unread.splice(0)) this.core.inbound.returned(new Uint8Array(words.buffer), words, 0, thread)
     this.core.lostThread(thread)
     this.core.deadLetters.publish()
     return true

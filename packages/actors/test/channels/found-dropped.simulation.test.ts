@@ -290,7 +290,7 @@ describe('what has come before its turn, which never comes', () => {
     const release = cores.hold(from, 1)
     void sender.send('on its way').catch(() => {})
     await cores.call(home)
-    await cores.until(() => chanOf(sender).proxy!.homeThread === to)
+    await cores.until(() => chanOf(sender).proxy!.entry.homeThread === to)
     return { first, sender, home, release }
   }
   interface Ends {

@@ -48,7 +48,7 @@ describe('message numbers come round after 2^32', () => {
         await cores.until(() => {
           send()
           chanOf(there).proxy?.requestHome()
-          return from === 1 ? chanOf(there).home !== undefined : proxy.homeThread === 1
+          return from === 1 ? chanOf(there).home !== undefined : proxy.entry.homeThread === 1
         })
         last = proxy.sent
         for (let i = 0; i < 20; i++) {

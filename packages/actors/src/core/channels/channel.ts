@@ -175,7 +175,8 @@ export class Chan {
         }
       }
     } else if (this.proxy!.readiness?.isDrained === true) return this.#receiveEnd()
-    else if (this.broken !== undefined) return Promise.reject(this.broken)
+    // On a node that has left, the wait below ends as in a close.
+    else if (this.broken !== undefined && this.broken !== this.core.channels.hasLeft) return Promise.reject(this.broken)
     return this.#wait(undefined, owner, false, loops) as Promise<Received>
   }
   #receiveEnd(): Promise<Received> {

@@ -9,12 +9,13 @@ import { ChannelFrame, type ChannelKey } from '../frames/channel-frame.ts'
 import { type ChannelEntry, ChannelEntries } from './entries.ts'
 import { Chan, type ChannelOverflow, checkedChannel } from './channel.ts'
 import type { Home } from './home.ts'
-import { type ChannelState, duplicateValues, pack, ship, unpack } from './relocation.ts'
+import { type ChannelState, duplicateValues, encoded, pack, type PackedValue, ship, unpack } from './relocation.ts'
 import { Proxy } from './proxy.ts'
 import type { Cell } from '../turns/cell.ts'
 import { type ActorId, InvalidCall, SystemClosed, unpackError } from '../errors.ts'
 import { closedError } from './errors.ts'
-import { breakOff, checkArrived } from './loss.ts'
+import { lookUp, lookUpIfStale, mayHaveLeft } from './lookup.ts'
+import { awaitForwarded, breakOff, checkArrived, failWaitersOf, applyLoss } from './loss.ts'
 import { NO_TICKET, type StreamNotice, receiveNotice } from './stream.ts'
 import { handleHoldRequest } from './remote-waiter.ts'
 import { discard, type HeldValue, retain, release } from './value.ts'
@@ -35,7 +36,13 @@ export class Channels {
   readonly #message = new ChannelFrame()
   #lastIncarnation = 0
   #ticket = 0
-  #hasWarnedOfPoll = false
+  readonly #warnings = new Set<string>()
+  /** The threads of other nodes that this thread has handed homes to, or forwarded frames to. */
+  readonly forwardedTo = new Set<number>()
+  /** By thread of a leaving node: the values that it has sent ahead of their homes. */
+  readonly arrivingValues = new Map<number, Map<ChannelKey, PackedValue[]>>()
+  /** Set once this thread of a leaving node has given up its ends. Their operations then fail with this error. */
+  hasLeft: SystemClosed | undefined = undefined
   /** After this thread has retired: the thread that takes over forwarding its channels' frames. -1 until then. */
   successor = -1
   /** Set once the system is closed. New waits then fail with this error. */
@@ -156,7 +163,9 @@ export class Channels {
   post(proxy: Proxy, op: number, ticket: number, value: HeldValue, wait: Wait | undefined): boolean {
     const message = this.#message
     const { outbound, platform } = this.core
-    outbound.value(op === frame.PUT || op === frame.SEND, wait !== undefined && wait.claimAt >= 0, value)
+    const { entry } = proxy
+    if (entry.held !== undefined) value = encoded(this.core, value)
+    else outbound.value(op === frame.PUT || op === frame.SEND, wait !== undefined && wait.claimAt >= 0, value)
     message.op = op
     message.key = proxy.key
     message.origin = platform.thread
@@ -167,9 +176,10 @@ export class Channels {
     message.claimWord = wait === undefined ? 0 : wait.claimWord
     // User code that ran while the value was encoded may have closed the channel.
     if (proxy.closed && (op === frame.PUT || op === frame.SEND)) throw closedError(this.idOf(proxy.key), 'send')
+    if (entry.held !== undefined) return this.#hold(entry, message, value)
     // Only a PUT to a channel that drops on overflow may be refused by a full queue. Flow control bounds the rest.
     return outbound.channel(
-      proxy.homeThread,
+      entry.homeThread,
       message,
       op !== frame.PUT || proxy.overflow === 'wait',
       wait === undefined,
@@ -213,11 +223,9 @@ export class Channels {
     chan.home.peers!.receive(message, typeof value === 'object' ? retain(value) : value)
     return true
   }
-  /**
-   * Handles any other frame for a home. `value` is borrowed for the call. `pass` forwards the frame to another thread.
-   */
-  receive(message: ChannelFrame, value: HeldValue, pass: (thread: number) => void): void {
-    const { key, origin } = message
+  /** Handles any other frame for a home. `value` is borrowed for the call. */
+  receive(message: ChannelFrame, value: HeldValue): void {
+    const { op, key, origin } = message
     const entry = this.entries.get(key)
     const chan = entry?.known
     if (chan?.home !== undefined) {
@@ -225,11 +233,19 @@ export class Channels {
       return chan.home.peers!.receive(message, retain(value))
     }
     const here = this.core.platform.thread
-    if (entry === undefined || entry.homeThread < 0 || entry.homeThread === here)
-      return this.#lost(message, value, here)
-    if (this.core.peers.hasLost(entry.homeThread)) return this.#lost(message, value, entry.homeThread)
-    pass(entry.homeThread)
-    this.sendToPeer(origin, key, frame.MOVED, entry.homeThread, entry.epoch, 0)
+    if (entry === undefined || entry.homeThread < 0) return this.#lost(message, value, here)
+    if (lookUpIfStale(this, entry)) return void this.#hold(entry, message, value)
+    const { homeThread, epoch } = entry
+    if (homeThread === here || this.core.peers.hasLost(homeThread)) return this.#lost(message, value, homeThread)
+    this.core.outbound.value(op === frame.PUT || op === frame.SEND, message.claimAt >= 0, value)
+    this.core.outbound.channel(homeThread, message, true, false)
+    if (this.hasLeft !== undefined) this.forwardedTo.add(homeThread)
+    this.sendToPeer(origin, key, frame.MOVED, homeThread, epoch, 0)
+  }
+  #hold({ held }: ChannelEntry, message: ChannelFrame, value: HeldValue): true {
+    const [copy, retained] = [message.copy(), retain(value)]
+    held!.push(() => this.receive(copy, retained))
+    return true
   }
   /** Answers an operation on a channel whose buffer was lost when `thread` died, so that its sender does not hang. */
   #lost({ op, key, origin, ticket }: ChannelFrame, value: HeldValue, thread: number): void {
@@ -242,9 +258,13 @@ export class Channels {
     }
   }
 
-  /** Handles a channel frame that was returned because its destination thread is lost. */
-  returned(message: ChannelFrame): void {
+  /** Handles a channel frame that was returned because its destination `thread` is lost. */
+  returned(message: ChannelFrame, value: HeldValue, thread: number): void {
     const { op, key, ticket } = message
+    const entry = frame.isToHome(op) && mayHaveLeft(this.core, thread) ? this.entries.get(key) : undefined
+    // The home lives on if its node has left in order. It ignores a frame that it has had already.
+    if (entry !== undefined && (entry.homeThread !== thread || entry.chan !== undefined || lookUp(this, entry)))
+      return this.receive(message, value)
     if (op === frame.GREET) this.entries.registered(key, ticket)
     // A channel user's unregistration (DROP) has bounced off a dead thread. If the channel has moved here meanwhile,
     // apply it here.
@@ -300,20 +320,24 @@ export class Channels {
     const here = this.core.platform.thread
     const packing = pack(home, entry, maxValues)
     if (packing === undefined) return peers!.placement.stay()
-    const proxy = new Proxy(this, entry.key, entry.overflow, to, entry.epoch + 1)
-    proxy.closed = home.state !== 'open'
+    const proxy = new Proxy(this, entry)
     const state = ship(home, packing, proxy)
+    this.vacate(home, entry, to, proxy)
     entry.epoch++
-    entry.homeThread = to
-    entry.isFormerHome = true
-    entry.formers = []
-    entry.chan = undefined
-    entry.proxy = chan.proxy = proxy
-    chan.home = undefined
     this.core.calls.send(to, 'adopt', state)
     for (const { thread } of peers!.all) {
       if (thread !== to && thread !== here) this.sendToPeer(thread, entry.key, frame.MOVED, to, entry.epoch, 0)
     }
+  }
+
+  /** Replaces a home that is on its way to thread `to` by a proxy. */
+  vacate({ chan, state }: Home, entry: ChannelEntry, to: number, proxy = new Proxy(this, entry)): Proxy {
+    proxy.closed = state !== 'open'
+    entry.homeThread = to
+    entry.isFormerHome = true
+    entry.formers = []
+    entry.chan = chan.home = undefined
+    return (entry.proxy = chan.proxy = proxy)
   }
 
   /** Installs the buffer and waiters of a channel that has moved here from thread `from`. */
@@ -326,32 +350,53 @@ export class Channels {
     entry.chan = chan
     entry.epoch = epoch
     entry.isFormerHome = false
-    entry.formers = formers.filter(thread => thread !== this.core.platform.thread)
+    // A node that has left forwards nothing, and must be forgotten some day.
+    const hasLeft = (thread: number): boolean =>
+      mayHaveLeft(this.core, thread) && this.core.nodes.infoOf(thread)?.state !== 'leaving'
+    entry.formers = formers.filter(thread => thread !== this.core.platform.thread && !hasLeft(thread))
     const home = (chan.home = unpack(chan, state, proxy, from))
     for (const value of duplicateValues(state, this.core.platform.thread)) discard(this.core, value)
     if (state.stream !== undefined) chan.ensureStream().update(state.stream)
     chan.stream?.publish()
     checkArrived(this, entry, home)
-    home.settle()
+    home.reclaim(0) // a close may have waited for this thread's credit
+    if (state.lostSides) failWaitersOf(home, state.lostSides, from)
     home.peers?.begin()
+    entry.releaseHeld()
     proxy?.readiness?.resumeAll()
+  }
+
+  /** Ends the search for a home (lookup.ts). `to` is undefined if no thread has it. */
+  lookedUp(entry: ChannelEntry, to: number | undefined, epoch = 0): void {
+    if (entry.held === undefined) return // the home has come to this thread
+    if (to !== undefined) this.#moved(entry, to, epoch)
+    entry.releaseHeld()
+    const { homeThread } = entry
+    if (this.core.peers.hasLost(homeThread)) applyLoss(this, entry, homeThread)
+    else lookUpIfStale(this, entry)
   }
 
   /** Warns, once for each thread, that a poll misses a ready channel because its home cannot come from another node. */
   warnOfBlindPoll(key: ChannelKey): void {
-    if (this.#hasWarnedOfPoll) return
-    this.#hasWarnedOfPoll = true
     const text =
       'trySend, tryReceive and trySelect cannot reach a channel on another node; use send or receive with a deadline, or select with after(1)'
+    this.warnOnce(key, text)
+  }
+  warnOnce(key: ChannelKey, text: string): void {
+    if (this.#warnings.has(text)) return
+    this.#warnings.add(text)
     this.core.emit('log', { actor: this.idOf(key), level: 'warn', text, data: undefined })
   }
 
   #moved(entry: ChannelEntry, to: number, epoch: number): void {
     if (epoch <= entry.epoch || to === this.core.platform.thread || entry.chan?.home !== undefined) return
-    entry.proxy?.moved(to, epoch)
+    const { homeThread, proxy } = entry
+    proxy?.moved(to, epoch)
     entry.homeThread = to
     entry.epoch = epoch
-    if (this.core.peers.hasLost(to)) breakOff(this, entry, to)
+    if (proxy !== undefined && mayHaveLeft(this.core, homeThread) && this.core.peers.hasLost(homeThread))
+      awaitForwarded(this, entry, homeThread)
+    if (!lookUpIfStale(this, entry) && this.core.peers.hasLost(to)) breakOff(this, entry, to)
   }
 
   // ── closing ─────────────────────────────────────────────────────────────────────────────────────────────────

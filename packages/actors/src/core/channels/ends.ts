@@ -8,6 +8,7 @@ import { ChannelCase } from './cases.ts'
 import type { Cell } from '../turns/cell.ts'
 import { type Chan, OVERFLOWS, type Received } from './channel.ts'
 import type { ChannelDescriptor } from './entries.ts'
+import { BOTH_SIDES, RECEIVES, SENDS } from './loss.ts'
 import { performWithin } from './limited-wait.ts'
 import { limitsWait, type WaitOptions } from './wait-options.ts'
 import { NotSendable } from '../errors.ts'
@@ -29,6 +30,9 @@ export abstract class End {
   }
   static chanOf(end: End): Chan {
     return end.#chan
+  }
+  static ownerOf(end: End): Cell | undefined {
+    return end.#owner
   }
 
   toString(): string {
@@ -162,6 +166,7 @@ export function producerDied(senders: readonly Sender[], error: unknown): void {
 }
 
 const END_CLASSES = [Channel, Sender, Receiver]
+const SIDES_OF_CLASSES = [BOTH_SIDES, SENDS, RECEIVES]
 
 /** Serializes a channel end as the index of its class, followed by the channel's descriptor. */
 export const endSerializer: Serializer<End> = {
@@ -182,15 +187,15 @@ export const endSerializer: Serializer<End> = {
   },
   pack(end, from) {
     const chan = checkedChanOf(end, from)
-    return [
-      END_CLASSES.indexOf(end.constructor as (typeof END_CLASSES)[number]),
-      ...chan.core.channels.entries.give(chan),
-    ]
+    const index = END_CLASSES.indexOf(end.constructor as (typeof END_CLASSES)[number])
+    const status = End.ownerOf(end)?.status
+    const isMoving = status === 'leaving' || status === 'moved'
+    return [index, ...chan.core.channels.entries.give(chan, SIDES_OF_CLASSES[index]!, isMoving)]
   },
   unpack(plain, to) {
-    const [side, ...descriptor] = plain as [number, ...ChannelDescriptor]
+    const [index, ...descriptor] = plain as [number, ...ChannelDescriptor]
     const { core, cell } = to as ChannelReceiver
-    return new END_CLASSES[side]!(core.channels.entries.meet(descriptor), cell)
+    return new END_CLASSES[index]!(core.channels.entries.meet(descriptor, SIDES_OF_CLASSES[index]!), cell)
   },
 }
 Object.defineProperty(End.prototype, serializerKey, { value: endSerializer })

@@ -4,7 +4,7 @@
 // - An error names the channel and the call, and says what to do.
 // - For a lost channel `ran` is 'unknown', because a value may have arrived before the thread was lost.
 import type { Chan } from './channel.ts'
-import { type ActorId, ChannelClosed, InvalidCall, type TroupeError, WorkCut } from '../errors.ts'
+import { type ActorId, ChannelClosed, InvalidCall, NodeLost, type TroupeError, WorkCut } from '../errors.ts'
 
 export function closedError(id: ActorId, call: 'send' | 'trySend' | 'close'): ChannelClosed {
   const what =
@@ -16,8 +16,14 @@ export function closedError(id: ActorId, call: 'send' | 'trySend' | 'close'): Ch
 
 export function lostError({ core, id }: Chan, thread: number): TroupeError {
   const text = (what: string): string => `${id}: this channel, or a value on its way, is lost: ${what}`
-  const cause = core.peers.hasEnded(thread) ? new WorkCut('a channel does not move to another node') : undefined
+  const cause = core.peers.hasEnded(thread) ? new WorkCut('the channel could not move to another node') : undefined
   return core.nodes.lossOf(thread, text, { actor: id, ran: 'unknown', cause })
+}
+
+/** The error for a waiter whose partners have all ended with the node of `thread`, which leaves. */
+export function leftError({ core, id }: Chan, thread: number): TroupeError {
+  const text = `${id}: the code at the other end has stopped with node ${core.threadIds.place(thread).node}, which has left`
+  return new NodeLost(text, { actor: id, ran: 'unknown', cause: new WorkCut('only actors move to another node') })
 }
 
 /** The error for a select's send case whose `moved` (zero-copy) bytes were given away while the select waited. */

@@ -12,6 +12,7 @@ import { discard, type HeldValue } from './value.ts'
 import { FIRST_REMOTE_THREAD } from '../platform.ts'
 import * as frame from '../frames/channel-frame.ts'
 import type { Home } from './home.ts'
+import { departed } from './loss.ts'
 import { RemoteWaiters, waiterOf } from './remote-waiter.ts'
 import { CAN_RECEIVE, CAN_SEND, IS_DRAINED } from './readiness.ts'
 import type { Proxy } from './proxy.ts'
@@ -66,6 +67,11 @@ export class ChannelPeers {
    * that still arrive from them are discarded.
    */
   readonly dropped = new Set<string>()
+  /** How many ends are in transit from threads that have left the cluster. The home is retained for them. */
+  strayEnds = 0
+  /** While the threads of a leaving node unregister: the sides (loss.ts) that they had, and those that live on. */
+  departedSides = 0
+  survivingSides = 0
   /** Caches the last result of `find`. */
   #last: ChannelPeer | undefined = undefined
   /** True once a reader on another thread has got the channel's end. A leaving node waits for that. */
@@ -99,7 +105,12 @@ export class ChannelPeers {
     let peer = this.find(thread, incarnation)
     if (peer === undefined) this.all.push((peer = new ChannelPeer(thread, incarnation, 0)))
     this.#last = undefined
-    if (peer.next === sent) return void this.all.splice(this.all.indexOf(peer), 1)
+    if (peer.sent) this.home.sent++
+    if (peer.received) this.home.received++
+    if (peer.next === sent) {
+      this.home.granted -= peer.credit
+      return void this.all.splice(this.all.indexOf(peer), 1)
+    }
     this.formerProxy = peer
     this.#formerProxySent = sent
   }
@@ -200,7 +211,8 @@ export class ChannelPeers {
     const { channels } = home.core
     switch (message.op) {
       case frame.GREET:
-        home.joined()
+        // The thread that sent a stray end has accounted for it.
+        if (!channels.entries.isStray(home, message.ticket)) home.joined()
         home.chan.stream?.publish(peer.thread)
         if (home.state !== 'open') this.#notifyClosed(peer)
         return channels.entries.registered(home.chan.key!, message.ticket)
@@ -240,7 +252,7 @@ export class ChannelPeers {
         return this.waiters.answered(peer.thread, message.ticket, message.op === frame.HELD)
       case frame.BYE:
         channels.sendToPeer(peer.thread, home.chan.key!, frame.GONE, 0, 0, 0)
-        return this.leave(peer, false)
+        return message.ticket === 0 ? this.leave(peer, false) : departed(home, peer, message.ticket)
     }
   }
 
@@ -365,8 +377,8 @@ export class ChannelPeers {
     const to = placement.betterThread(home.core.platform.now(), home.received, home.sent)
     // Skip the move if thread `to` no longer uses the channel: its frames can arrive after it has unregistered.
     if (to === undefined || to === home.core.platform.thread || !this.has(to) || home.core.peers.hasLost(to)) return
-    // Never move to another node: the channel would be lost with that node, which its creator does not expect.
-    if (to >= FIRST_REMOTE_THREAD) return placement.stay()
+    // Only a leave moves a home to another node: it would be lost with that node, which its creator does not expect.
+    if (to >= FIRST_REMOTE_THREAD || home.core.channels.hasLeft !== undefined) return placement.stay()
     if (home.core.channels.entries.get(home.chan.key!)!.epoch >= MAX_MOVES) return placement.stay()
     if (home.granted > 0) {
       placement.leaving = true

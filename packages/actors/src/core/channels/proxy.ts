@@ -10,6 +10,7 @@
 import * as frame from '../frames/channel-frame.ts'
 import type { ChannelKey } from '../frames/channel-frame.ts'
 import type { Channels } from './channels.ts'
+import type { ChannelEntry } from './entries.ts'
 import { type HeldValue, packable } from './value.ts'
 import { MovedBytes } from '../values/transfer.ts'
 import { TimerNode } from '../timers.ts'
@@ -28,9 +29,8 @@ export class Proxy extends TimerNode {
   readonly core: ChannelThread
   readonly key: ChannelKey
   readonly overflow: ChannelOverflow
-  /** The thread last known to hold the channel's buffer. `epoch` is the number of times that it had moved by then. */
-  homeThread: number
-  epoch: number
+  /** This thread's record of the channel, which says where the home is. */
+  readonly entry: ChannelEntry
   /** Distinguishes this proxy from earlier proxies of this thread for the same channel. */
   readonly incarnation: number
   /** The number of frames sent to the thread that holds the channel, modulo 2^32: the next frame's sequence number. */
@@ -49,13 +49,12 @@ export class Proxy extends TimerNode {
   /** True if the channel is broken for this thread. The proxy then sends no more frames. */
   #isBroken = false
 
-  constructor(channels: Channels, key: ChannelKey, overflow: ChannelOverflow, homeThread: number, epoch: number) {
+  constructor(channels: Channels, entry: ChannelEntry) {
     super()
     this.core = channels.core
-    this.key = key
-    this.overflow = overflow
-    this.homeThread = homeThread
-    this.epoch = epoch
+    this.key = entry.key
+    this.overflow = entry.overflow
+    this.entry = entry
     this.incarnation = channels.nextIncarnation()
   }
 
@@ -73,12 +72,12 @@ export class Proxy extends TimerNode {
   }
   /**
    * Tells the channel's thread that this thread no longer uses it (BYE). Returns false, and sends nothing, if the
-   * channel was lost with a thread.
+   * channel was lost with a thread. Only a thread of a leaving node has a `farewell` (loss.ts).
    */
-  leave(): boolean {
+  leave(farewell = 0): boolean {
     if (this.slot >= 0) this.core.timers.clear(this)
     this.#credit = 0 // BYE gives back all reserved buffer space
-    return this.#post(frame.BYE, 0)
+    return this.#post(frame.BYE, farewell)
   }
 
   /** Stops the proxy because the channel is broken for this thread. */
@@ -149,7 +148,7 @@ export class Proxy extends TimerNode {
   missed(sends: boolean): void {
     this.requestHome()
     const { readiness } = this
-    if (this.homeThread < FIRST_REMOTE_THREAD || readiness === undefined || readiness.isDrained) return
+    if (this.entry.homeThread < FIRST_REMOTE_THREAD || readiness === undefined || readiness.isDrained) return
     if (sends && (this.closed || this.#credit > 0 || this.overflow !== 'wait')) return
     if (readiness.isReportedReady(sends ? CAN_SEND : CAN_RECEIVE)) this.core.channels.warnOfBlindPoll(this.key)
   }
@@ -196,22 +195,21 @@ export class Proxy extends TimerNode {
   // ── the home moves ──────────────────────────────────────────────────────────────────────────────────────────
 
   moved(to: number, epoch: number): void {
-    if (epoch <= this.epoch) return
-    this.#post(frame.SWITCHED, epoch)
-    this.routes.push(this.homeThread)
+    const { entry, core } = this
+    // A home changes its node only when that one leaves, so the old route may be gone. The new home is there already.
+    const isNewNode = core.threadIds.node(to) !== core.threadIds.node(entry.homeThread)
+    if (!isNewNode) this.#post(frame.SWITCHED, epoch)
+    this.routes.push(entry.homeThread)
     this.readiness?.reset()
-    this.homeThread = to
-    this.epoch = epoch
+    entry.homeThread = to
+    entry.epoch = epoch
+    if (isNewNode) this.#post(frame.SWITCHED, epoch)
   }
   /**
    * Records that all frames sent through the channel's previous threads have arrived, so the death of one of those
    * threads no longer breaks the channel.
    */
   settled(epoch: number): void {
-    if (epoch === this.epoch) this.routes.length = 0
-  }
-  /** True if the loss of `thread` would break the channel for this proxy. */
-  needs(thread: number): boolean {
-    return this.homeThread === thread || this.routes.includes(thread)
+    if (epoch === this.entry.epoch) this.routes.length = 0
   }
 }

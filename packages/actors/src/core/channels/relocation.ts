@@ -1,5 +1,4 @@
-// Serializes a channel's home so that it can move to another thread. A home moves only when it has granted no credit,
-// so it consists of values, waiters and the state of its peers.
+// Serializes a channel's home so that it can move to another thread: its values, its waiters and the state of its peers.
 //
 // Invariants:
 // - After `ship`, the old thread makes no decisions and forwards all frames for the channel.
@@ -12,7 +11,7 @@ import { ChannelPeer, ChannelPeers, HomePlacement } from './peers.ts'
 import type { ChannelEntry } from './entries.ts'
 import type { StreamStatus } from './stream.ts'
 import type { Proxy } from './proxy.ts'
-import { waiterOf } from './remote-waiter.ts'
+import { type HoldState, RemoteNodeWaiter, waiterOf } from './remote-waiter.ts'
 import { type HeldValue, sealed } from './value.ts'
 import { EndsParcel, Parcel } from '../frames/frame.ts'
 import { Wait, type Waiter, type WaitQueue } from './waiter.ts'
@@ -20,16 +19,28 @@ import type { ChannelThread } from './thread.ts'
 import type { Channels } from './channels.ts'
 
 /** A serialized channel value: a primitive, or msgpack bytes with a flag for whether they contain channel ends. */
-type PackedValue = string | number | boolean | bigint | null | undefined | readonly [bytes: Uint8Array, ends: boolean]
-type PackedWaiter = [thread: number, ticket: number, claimAt: number, claimWord: number, value: PackedValue]
+export type PackedValue =
+  | string
+  | number
+  | boolean
+  | bigint
+  | null
+  | undefined
+  | readonly [bytes: Uint8Array, ends: boolean]
+type PackedWaiter = [
+  thread: number,
+  ticket: number,
+  claimAt: number,
+  claimWord: number,
+  value: PackedValue,
+  hold: HoldState,
+]
 type PackedPeer = [
   thread: number,
-  incarnation: number,
-  next: number,
-  sent: boolean,
-  received: boolean,
   early: [frame: ChannelFrameData, value: PackedValue][],
+  fields: Pick<ChannelPeer, 'incarnation'> & Partial<Pick<ChannelPeer, (typeof PEER_FIELDS)[number]>>,
 ]
+const PEER_FIELDS = ['next', 'sent', 'received', 'credit', 'revoking'] as const
 
 /** A channel with more buffered values changes threads only if it must, since serializing them blocks its thread. */
 const MAX_VALUES_TO_MOVE = 4_096
@@ -46,7 +57,10 @@ export interface ChannelState {
   readonly senders: readonly PackedWaiter[]
   readonly receivers: readonly PackedWaiter[]
   readonly peers: readonly PackedPeer[]
-  readonly dropped: readonly string[]
+  readonly dropped: readonly (readonly [thread: number, incarnation: number])[]
+  readonly departures: Pick<ChannelPeers, 'strayEnds' | 'departedSides' | 'survivingSides'>
+  /** The sides of the channel (loss.ts) that end with the node that the home leaves. */
+  readonly lostSides?: number
   readonly isShared?: boolean
   readonly stream?: StreamStatus
 }
@@ -84,11 +98,14 @@ interface Packing {
 
 /**
  * Commits the move of a channel's buffer and wait queues after `pack`, and returns the state to send to the new thread.
- * Local waiters pass to `proxy`, which represents the channel here from now on. Cannot fail.
+ * Local waiters pass to `proxy`, which represents the channel here from now on. A leaving node has neither. Cannot fail.
  */
-export function ship(home: Home, { values, sent, peers, entry }: Packing, proxy: Proxy): ChannelState {
+export function ship(home: Home, { values, sent, peers, entry }: Packing, proxy: Proxy | undefined): ChannelState {
   const { senders, receivers, state } = home
+  const { dropped, strayEnds, departedSides, survivingSides } = home.peers!
   const here = home.core.platform.thread
+  if (proxy !== undefined)
+    peers.unshift([here, [], { incarnation: proxy.incarnation, sent: home.sent > 0, received: home.received > 0 }])
   return {
     key: entry.key,
     capacity: entry.capacity,
@@ -100,8 +117,9 @@ export function ship(home: Home, { values, sent, peers, entry }: Packing, proxy:
     values,
     senders: [...senders].map((waiter, i) => packWaiter(waiter, senders, sent[i], proxy)),
     receivers: [...receivers].map(waiter => packWaiter(waiter, receivers, undefined, proxy)),
-    peers: [[here, proxy.incarnation, 0, home.sent > 0, home.received > 0, []], ...peers],
-    dropped: [...home.peers!.dropped],
+    peers,
+    dropped: Array.from(dropped, text => text.split(' ').map(Number) as [number, number]),
+    departures: { strayEnds, departedSides, survivingSides },
     isShared: home.chan.isShared === true,
     ...(home.chan.stream && { stream: home.chan.stream.status }),
   }
@@ -117,25 +135,30 @@ function packed(core: ChannelThread, value: HeldValue, exportedKeys: ChannelKey[
   exportedKeys.push(...ends)
   return [bytes, value instanceof EndsParcel || ends.length > 0]
 }
+/** Encodes a value as a frame would, for a frame that must wait. Throws NotSendable. */
+export function encoded(core: ChannelThread, value: HeldValue): HeldValue {
+  return unpackValue(packed(core, value, []))
+}
 function unpackValue(packed: PackedValue): HeldValue {
   if (typeof packed !== 'object' || packed === null) return packed
   const [bytes, ends] = packed
   return ends ? new EndsParcel(bytes, 0, bytes.length) : new Parcel(bytes, 0, bytes.length)
 }
 
-function packWaiter(waiter: Waiter, queue: WaitQueue, value: PackedValue, proxy: Proxy): PackedWaiter {
+function packWaiter(waiter: Waiter, queue: WaitQueue, value: PackedValue, proxy: Proxy | undefined): PackedWaiter {
   queue.remove(waiter)
-  if (waiter instanceof Wait) proxy.await(waiter)
-  return [waiter.thread, waiter.ticket, waiter.claimAt, waiter.claimWord, value]
+  if (waiter instanceof Wait) proxy?.await(waiter)
+  const hold = waiter instanceof RemoteNodeWaiter ? waiter.hold : 'free'
+  return [waiter.thread, waiter.ticket, waiter.claimAt, waiter.claimWord, value, hold]
 }
 
 function packPeer(core: ChannelThread, peer: ChannelPeer, exportedKeys: ChannelKey[]): PackedPeer {
-  const { thread, incarnation, next, sent, received, early } = peer
+  const { thread, incarnation, early } = peer
   const waiting = [...(early ?? []).values()].map(({ frame, value }): [ChannelFrameData, PackedValue] => [
     frame.data(),
     packed(core, value, exportedKeys),
   ])
-  return [thread, incarnation, next, sent, received, waiting]
+  return [thread, waiting, { incarnation, ...Object.fromEntries(PEER_FIELDS.map(field => [field, peer[field]])) }]
 }
 
 /**
@@ -155,7 +178,9 @@ export function unpack(chan: Chan, shipped: ChannelState, proxy: Proxy | undefin
   unsettled.delete(here)
   home.peers = new ChannelPeers(home, new HomePlacement(shipped.moves, core.platform.now(), unsettled))
   home.peers.all.push(...peers)
-  for (const proxy of shipped.dropped) home.peers.dropped.add(proxy)
+  for (const { credit } of peers) home.granted += credit
+  for (const proxy of shipped.dropped) home.peers.dropped.add(proxy.join(' '))
+  Object.assign(home.peers, shipped.departures)
   if (proxy !== undefined) home.peers.absorbProxy(proxy)
   enqueueWaiters(home, home.senders, shipped.senders)
   enqueueWaiters(home, home.receivers, shipped.receivers)
@@ -170,10 +195,8 @@ export function duplicateValues({ senders }: ChannelState, here: number): HeldVa
   return senders.filter(([thread]) => thread === here).map(([, , , , value]) => unpackValue(value))
 }
 
-function unpackPeer(key: ChannelKey, [thread, incarnation, next, sent, received, early]: PackedPeer): ChannelPeer {
-  const peer = new ChannelPeer(thread, incarnation, next)
-  peer.sent = sent
-  peer.received = received
+function unpackPeer(key: ChannelKey, [thread, early, fields]: PackedPeer): ChannelPeer {
+  const peer = Object.assign(new ChannelPeer(thread, fields.incarnation, 0), fields)
   if (early.length > 0) peer.early = new Map()
   for (const [frame, value] of early) {
     const message = ChannelFrame.of(key, frame)
@@ -184,13 +207,14 @@ function unpackPeer(key: ChannelKey, [thread, incarnation, next, sent, received,
 
 function enqueueWaiters(home: Home, queue: WaitQueue, waiters: readonly PackedWaiter[]): void {
   const { core } = home
-  for (const [thread, ticket, claimAt, claimWord, value] of waiters) {
+  for (const [thread, ticket, claimAt, claimWord, value, hold] of waiters) {
     if (thread === core.platform.thread) {
       const wait = core.channels.redeem(ticket)
       if (wait !== undefined) queue.add(wait)
+      if (hold !== 'free') wait?.letGo() // this thread claims its own selects without asking
       continue
     }
-    const waiter = waiterOf(home, thread, ticket, unpackValue(value), claimAt, claimWord)
+    const waiter = waiterOf(home, thread, ticket, unpackValue(value), claimAt, claimWord, hold)
     home.peers!.waiters.add(waiter)
     queue.add(waiter)
   }

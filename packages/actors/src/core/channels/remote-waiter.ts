@@ -118,27 +118,32 @@ function key(thread: number, ticket: number): number {
 // - Other operations skip an asked or held select as busy. If its match is gone once it is held, it is released.
 // - Of two selects that match each other, the earlier in the global order is held first, and stays held while the other
 //   is busy. The later one is released.
-// - A home does not move while it has an asked or held select.
+// - A home that leaves its node takes these states with it. Otherwise it does not move while it has such a select.
 /**
  * The delay before a channel asks again to reserve a select on another node that was busy or released. It exceeds the
  * retry delay of other channels (home.ts), so that they get a chance to claim the select.
  */
 const HOLD_RETRY_DELAY_MS = 2.5
 
+export type HoldState = 'free' | 'asked' | 'held'
+
 export class RemoteNodeWaiter extends RemoteWaiter {
-  #state: 'free' | 'asked' | 'held' = 'free'
+  hold: HoldState = 'free'
   /** True if this channel keeps its lock on a remote select while it waits to lock the select that it pairs with. */
   #kept = false
   /** The earliest time at which this channel may again ask another node to lock a waiting select for it. */
   #notBefore = 0
 
+  override get needsHold(): boolean {
+    return true
+  }
   override get asked(): boolean {
-    return this.#state === 'asked'
+    return this.hold === 'asked'
   }
   override claim(): ClaimOutcome {
-    if (this.#state === 'held') return 'won'
-    if (this.#state === 'free' && this.home.core.platform.now() >= this.#notBefore) {
-      this.#state = 'asked'
+    if (this.hold === 'held') return 'won'
+    if (this.hold === 'free' && this.home.core.platform.now() >= this.#notBefore) {
+      this.hold = 'asked'
       this.home.peers!.waiters.onRemoteNodes.add(this)
       this.tell(frame.HOLD)
     }
@@ -154,7 +159,7 @@ export class RemoteNodeWaiter extends RemoteWaiter {
     if (onRemoteNodes.delete(this) && onRemoteNodes.size > 0) this.home.scheduleRetry()
   }
   held(): void {
-    this.#state = 'held'
+    this.hold = 'held'
     this.home.settle()
   }
   /** Handles the BUSY answer to a reservation request: another channel has claimed the select, so retry later. */
@@ -169,12 +174,12 @@ export class RemoteNodeWaiter extends RemoteWaiter {
   letGo(): void {
     const kept = this.#kept
     this.#kept = false
-    if (kept || this.#state !== 'held') return
+    if (kept || this.hold !== 'held') return
     this.#free()
     this.tell(frame.LET_GO)
   }
   #free(): void {
-    this.#state = 'free'
+    this.hold = 'free'
     this.#notBefore = this.home.core.platform.now() + HOLD_RETRY_DELAY_MS
     this.home.peers!.waiters.onRemoteNodes.delete(this)
   }
@@ -191,9 +196,15 @@ export function waiterOf(
   value: HeldValue,
   claimAt: number,
   claimWord: number,
+  hold: HoldState = 'free',
 ): RemoteWaiter {
-  const Class = claimAt >= 0 && thread >= FIRST_REMOTE_THREAD ? RemoteNodeWaiter : RemoteWaiter
-  return Object.assign(new Class(home, thread, ticket, value), { claimAt, claimWord })
+  // The claim of a local thread may have come through another node, so its index is checked.
+  const isLocal = thread < FIRST_REMOTE_THREAD && hold === 'free' && home.core.claims.has(claimAt)
+  if (claimAt < 0 || isLocal)
+    return Object.assign(new RemoteWaiter(home, thread, ticket, value), { claimAt, claimWord })
+  const waiter = Object.assign(new RemoteNodeWaiter(home, thread, ticket, value), { claimAt, claimWord, hold })
+  if (hold !== 'free') home.peers!.waiters.onRemoteNodes.add(waiter)
+  return waiter
 }
 
 /**

@@ -89,7 +89,7 @@ export class Stream {
     const chan = this.#chan
     const { home } = chan
     if (chan.broken !== undefined) return
-    if (home === undefined) return sendNotice(chan.core.channels, chan.proxy!.homeThread, chan.key!, { change })
+    if (home === undefined) return receiveNotice(chan.core.channels, chan.key!, { change })
     const { version, readers = 0 } = this.status
     const isReaders = 'readers' in change
     if (isReaders ? chan.isShared : home.state !== 'open') return
@@ -175,6 +175,7 @@ export function receiveNotice(channels: Channels, key: ChannelKey, notice: Strea
   const chan = entry.known
   if ('status' in notice) return chan?.ensureStream().update(notice.status)
   if (chan?.home !== undefined) return chan.ensureStream().report(notice.change)
+  if (entry.held !== undefined) return void entry.held.push(() => receiveNotice(channels, key, notice))
   const { homeThread } = entry
   if (homeThread >= 0 && homeThread !== channels.core.platform.thread) sendNotice(channels, homeThread, key, notice)
 }

@@ -4,6 +4,7 @@ import type { Channels } from './channels.ts'
 import type { Claims } from './claims.ts'
 import type { DeadLetters } from '../actors/dead-letters.ts'
 import type { ChannelState, ForwardingRecord } from './relocation.ts'
+import type { NodeInfo } from '../peers/node-settings.ts'
 import type { MessagingThread } from '../messaging/thread.ts'
 
 export interface ChannelThread extends MessagingThread {
@@ -17,7 +18,19 @@ export interface ChannelThread extends MessagingThread {
   later(ms: number, run: () => void): () => void
   /** Returns a promise that user code will await. In a simulation, also records what that code waits for. */
   noted<T>(promise: Promise<T>, what: string): Promise<T>
+  readonly nodes: MessagingThread['nodes'] & {
+    /** All other threads, of this node and of others. */
+    readonly everywhere: readonly number[]
+    /** Describes the node of a thread; undefined for this node and for unknown nodes. */
+    infoOf(thread: number): NodeInfo | undefined
+    releaseOf(thread: number): number
+    isDown(thread: number): boolean
+  }
+  /** `has` is true while this thread disconnects from a thread of a leaving node. */
+  readonly retirements: MessagingThread['retirements'] & { has(thread: number): boolean }
+  readonly stalls: MessagingThread['stalls'] & { isBlocked(thread: number): boolean }
   readonly calls: MessagingThread['calls'] & {
+    ask(thread: number, operation: 'takeChannel' | 'findChannel' | 'openAsks', args: unknown): Promise<unknown>
     /** Sends a retiring thread's successor the current location of each channel that has moved away from here. */
     ask(thread: number, operation: 'formerly', all: readonly ForwardingRecord[]): Promise<unknown>
     /** Moves a channel to `thread` by sending it the channel's buffered values and waiters. */

@@ -7,7 +7,6 @@
 // - A Wait ends once: through its channel, when its select chooses another case, or when its owner's incarnation ends.
 //   Afterwards it has no queue and no ticket.
 // - The channel must win `choose` for a waiter before it completes that waiter.
-import { FIRST_REMOTE_THREAD } from '../platform.ts'
 import type { Cell } from '../turns/cell.ts'
 import type { Chan } from './channel.ts'
 import { closedError } from './errors.ts'
@@ -55,6 +54,10 @@ export abstract class Waiter {
   claim(claims: Claims): ClaimOutcome {
     return claims.choose(this.claimAt, this.claimWord)
   }
+  /** True if the home must ask the thread of this waiter's select to hold it (remote-waiter.ts). */
+  get needsHold(): boolean {
+    return false
+  }
   /** True while a request to reserve this waiter's select on another node is pending. Its answer triggers the retry. */
   get asked(): boolean {
     return false
@@ -80,7 +83,7 @@ export function choose(waiter: Waiter, { claims }: Chooser): ClaimOutcome {
 
 /** Claims a sender and a receiver, both or neither. If one of them has already completed, returns that waiter. */
 export function choosePair(a: Waiter, b: Waiter, core: Chooser): 'won' | 'busy' | Waiter {
-  if (isOnRemoteNode(a) || isOnRemoteNode(b)) return chooseAcrossNodes(a, b, core)
+  if (a.needsHold || b.needsHold) return chooseAcrossNodes(a, b, core)
   if (a.claimAt >= 0 && b.claimAt >= 0) {
     const outcome = core.claims.choosePair(a.claimAt, a.claimWord, b.claimAt, b.claimWord)
     if (outcome === 'first gone') return a
@@ -102,7 +105,7 @@ function chooseInOrder(first: Waiter, last: Waiter, core: Chooser): 'won' | 'bus
  * as chosen once its result is sent.
  */
 function chooseAcrossNodes(a: Waiter, b: Waiter, core: Chooser): 'won' | 'busy' | Waiter {
-  const inOrder = isOnRemoteNode(b) && (!isOnRemoteNode(a) || comesBefore(b, a, core)) ? [b, a] : [a, b]
+  const inOrder = b.needsHold && (!a.needsHold || comesBefore(b, a, core)) ? [b, a] : [a, b]
   const [first, second] = inOrder as [Waiter, Waiter]
   if (second.claimAt < 0) return chooseInOrder(first, second, core)
   if (choose(first, core) !== 'won') return 'busy'
@@ -110,7 +113,6 @@ function chooseAcrossNodes(a: Waiter, b: Waiter, core: Chooser): 'won' | 'busy' 
   if (outcome === 'busy' && comesBefore(first, second, core)) first.keep()
   return outcome === 'gone' ? second : outcome
 }
-const isOnRemoteNode = ({ claimAt, thread }: Waiter): boolean => claimAt >= 0 && thread >= FIRST_REMOTE_THREAD
 
 /**
  * True if the first select must be locked before the second. A global order, by node and then by index in shared

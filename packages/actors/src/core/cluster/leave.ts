@@ -1,5 +1,5 @@
 // The graceful leave of a node, which applications notice only through events. The node is drained, immovable actors
-// stop, another node agrees to replace it, and all other threads disconnect from its threads (retire.ts).
+// stop, its channels move, another node agrees to replace it, and all other threads disconnect from it (retire.ts).
 //
 // Invariants:
 // - Actors that start here during the drain move too.
@@ -7,6 +7,7 @@
 //   replacements form no cycle.
 // - A thread that is unreachable until the deadline learns the replacement from other threads (node-down.ts).
 // - A thread of this node that is blocked or lost neither fails the leave, nor holds it up long past the deadline.
+import { handOver, type HandoverStep } from '../channels/handover.ts'
 import { Drain, type ThreadDrainResult, type Left } from './drain.ts'
 import { type ActorId, isLoss, NodeRefused } from '../errors.ts'
 import { withTimeout } from '../timeout.ts'
@@ -129,6 +130,13 @@ async function stopRemaining(
 async function retire(core: ClusterThread, threads: readonly number[], until: number): Promise<void> {
   const { calls, retirements, platform } = core
   const stepMs = (): number => stageTimes({ at: until, isFirm: true }, platform.now()).retirementStepMs
+  const handOverChannels = (step: HandoverStep): Promise<unknown> => {
+    const stepEnd = platform.now() + stepMs()
+    const others = threads.map(thread => calls.ask(thread, 'leaveChannels', [step, stepEnd]).catch(ignoreLoss))
+    return withTimeout(core, stepMs(), Promise.all([handOver(core.channels, step, stepEnd), ...others]))
+  }
+  await handOverChannels('ends')
+  await handOverChannels('homes')
   const replacement = await withTimeout(core, stepMs(), findReplacement(core, [platform.thread, ...threads]))
   if (replacement === undefined || replacement === NOBODY) return
   const partedBy = platform.now() + stepMs()
@@ -136,6 +144,7 @@ async function retire(core: ClusterThread, threads: readonly number[], until: nu
   // The replacement disconnects after all other threads, so it gets an extra `MIN_STEP_MS`.
   const parted = Promise.all([retirements.retire(replacement, partedBy), ...others])
   await withTimeout(core, partedBy + MIN_STEP_MS - platform.now(), parted)
+  await handOverChannels('frames')
 }
 
 /** Returns the first remote thread that agrees to replace the threads of this node; NOBODY if all refuse. */

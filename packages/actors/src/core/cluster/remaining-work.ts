@@ -4,7 +4,7 @@
 // Invariants:
 // - Promises of moved actors, and transactions, get nearly all the time. All else is often endless, and gets half.
 // - Only a leave waits for that other work and cuts it, since a drained node keeps running.
-import type { Home } from '../channels/home.ts'
+import { isStillRead } from '../channels/handover.ts'
 import { FIRST_REMOTE_THREAD } from '../platform.ts'
 import { cutGoroutine, cutLeftWork, cutTurns, reportCut } from '../supervision/cuts.ts'
 import { warnOfDropped } from '../supervision/standing-work.ts'
@@ -74,7 +74,7 @@ export class RemainingWork {
     if ([...this.#core.asks].some(({ isRelay }) => isRelay)) return true
     return (
       [...directory].some(cell => isAtWork(cell) || isAwaitedKey(cell, cutAt)) ||
-      [...channels.entries].some(({ known }) => isStillRead(known?.home))
+      [...channels.entries].some(isStillRead)
     )
   }
   /** Lets each host take its next step, and returns true if all have finished. */
@@ -124,12 +124,4 @@ function isOwedElsewhere({ cell }: Work): boolean {
 function isAtWork(cell: Cell): boolean {
   if (cell.extra?.run !== undefined) return cell.parent !== undefined || cell.address.birth >= FIRST_REMOTE_THREAD
   return hasWorkUnderWay(cell) && isUsersActor(cell)
-}
-
-/** True if another node has an end of the channel, and has yet to receive its values or its end. */
-function isStillRead(home: Home | undefined): boolean {
-  const remote = home?.peers?.all.filter(({ thread }) => thread >= FIRST_REMOTE_THREAD) ?? []
-  if (home === undefined || remote.length === 0) return false
-  if (home.buffer.count > 0) return true
-  return home.state !== 'open' && !home.peers!.hasSentEnd && remote.some(({ received }) => received)
 }

@@ -52,7 +52,15 @@ export interface ClusterThread extends GroupThread {
  * The requests between threads that a node's graceful leave and the name registry use. Their names are fixed by the
  * wire; core/thread/thread-calls.ts has the handlers.
  */
-type ClusterRequest = 'drain' | 'empty' | 'retire' | 'standIn' | 'retires' | 'nameMoved' | RegistryOperation
+type ClusterRequest =
+  | 'drain'
+  | 'leaveChannels'
+  | 'empty'
+  | 'retire'
+  | 'standIn'
+  | 'retires'
+  | 'nameMoved'
+  | RegistryOperation
 /** The calls that a process sends to the name registry. */
 export type RegistryOperation = 'claim' | 'claimed' | 'find' | 'release' | 'namePassed'
 type ClusterNotice =

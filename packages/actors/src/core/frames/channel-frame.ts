@@ -26,7 +26,7 @@
 //   WANT      the sender polls without waiting, and invites the home to move to its thread. With a ticket other
 //             than 0 it is a probe instead, which asks for READY. A home of release 9 does not answer probes
 //   SWITCHED  the sender now writes to the home of epoch `ticket`
-//   BYE       the sender holds no more ends
+//   BYE       the sender holds no more ends. ticket: 0, or the farewell of a leaving node (core/channels/loss.ts)
 //   DROP      like BYE, but out of sequence, because earlier frames may be lost
 //   HELD      the ticket's select is reserved for this home (core/channels/remote-waiter.ts)
 //   BUSY      the ticket's select is claimed by another channel

@@ -556,14 +556,6 @@ export class Outbound {
     this.#postHeld(thread, held, this.bytes, passedOn, true)
     this.shrink()
   }
-  /** Relays another thread's frame unchanged, as a system frame, which is never refused for lack of room. */
-  pass(thread: number, bytes: Uint8Array, start: number, length: number): void {
-    this.reserve(length)
-    this.bytes.set(bytes.subarray(start, start + length))
-    this.#addressed[thread] = 1
-    this.core.platform.post(thread, this.bytes, length, true)
-    this.shrink()
-  }
   /**
    * Flags that an actor on `thread` was sent a message. After an actor moves away from here, a main thread must confirm
    * the receipt of earlier messages only if it is flagged.

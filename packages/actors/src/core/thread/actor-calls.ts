@@ -15,11 +15,14 @@ import {
   byHub,
   byNode,
   type CalledThread,
+  channelSchemas,
   endedSchema,
   endingCall,
   type CallSchema,
   list,
 } from './call-schemas.ts'
+import { handOver, type HandoverStep, type TakeCall, takeHome } from '../channels/handover.ts'
+import { keyFromWire, type KeyWire, locationOf } from '../channels/lookup.ts'
 import { Calls } from '../messaging/calls.ts'
 import type { Cell } from '../turns/cell.ts'
 import { link, unlink } from '../turns/extra.ts'
@@ -193,6 +196,9 @@ const calls = {
     core.indexes?.get(group)?.answerWorker(question, version),
   ),
   runOutcomes: byNode((core, batch: unknown[]) => core.offloads.sent().settle(batch)),
+  leaveChannels: byNode((core, call: [HandoverStep, until: number]) => handOver(core.channels, ...call)),
+  takeChannel: byAll(channelSchemas, (core, call: TakeCall, from) => takeHome(core.channels, call, from), 2),
+  findChannel: byAll(['thread', 'whole'], (core, key: KeyWire) => locationOf(core.channels, keyFromWire(key))),
 }
 export type CallName = keyof typeof calls
 export const callNames: readonly string[] = Object.keys(calls)

@@ -5,6 +5,7 @@
 // Invariant: every call that another node may make has a schema. User data is `any`, and its reader checks it.
 import type { Address } from '../actors/address.ts'
 import type { BalanceThread } from '../balance/thread.ts'
+import { OVERFLOWS } from '../channels/channel.ts'
 import type { Cell } from '../turns/cell.ts'
 import type { Ended } from '../turns/self-calls.ts'
 import type { SystemCall } from '../messaging/calls.ts'
@@ -127,3 +128,19 @@ export const errorSchema: CallSchema = {
     ...{ data: 'any', cause: 'any', stack: optional('text') },
   },
 }
+
+const waiters = list(items('thread', 'whole', 'number', 'number', 'any', { oneOf: ['free', 'asked', 'held'] }))
+const channelPeer: CallSchema = {
+  fields: { incarnation: 'whole', next: 'number', sent: 'flag', received: 'flag', credit: 'whole', revoking: 'flag' },
+}
+const channelState: CallSchema = {
+  fields: {
+    ...{ capacity: 'whole', overflow: { oneOf: OVERFLOWS }, state: { oneOf: ['open', 'closing', 'closed'] } },
+    ...{ epoch: 'whole', moves: 'whole', formers: list('thread'), senders: waiters, receivers: waiters },
+    ...{ peers: list(items('thread', items(), channelPeer)), dropped: list(items('thread', 'whole')) },
+    departures: { fields: { strayEnds: 'whole', departedSides: 'whole', survivingSides: 'whole' } },
+    ...{ lostSides: 'whole', isShared: 'flag', stream: 'any' },
+  },
+}
+/** The schemas of a channel that a leaving node hands over (core/channels/handover.ts): its key, values and state. */
+export const channelSchemas: readonly CallSchema[] = [items('thread', 'whole'), list('any'), channelState]

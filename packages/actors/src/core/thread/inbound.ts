@@ -152,20 +152,20 @@ export class Inbound {
   }
 
   #channel(bytes: Uint8Array, words: Int32Array, base: number, end: number, from: number): void {
+    const { channels } = this.#core
+    const value = this.#readChannelFrame(bytes, words, base, end, from)
+    if (!channels.receiveHere(this.#channelFrame, value)) channels.receive(this.#channelFrame, value)
+  }
+  /** Reads the header into `#channelFrame`, and returns the value. */
+  #readChannelFrame(bytes: Uint8Array, words: Int32Array, base: number, end: number, from: number): unknown {
     const head = words[base + 1]!
     const message = this.#channelFrame
     const flags = (head >>> 8) & 255
     readChannelFrame(words, base, (flags & CLAIM) !== 0, message)
     message.from = from
     const at = (base + CHANNEL_WORDS + (message.claimAt < 0 ? 0 : CLAIM_WORDS)) * 4
-    let value: unknown
-    if ((head & 3) === frame.PACKED) value = new ((flags & ENDS) === 0 ? Parcel : EndsParcel)(bytes, at, end)
-    else if (((head >>> 2) & 63) !== 0) value = this.#readSingle(head, bytes, at)
-    if (!this.#core.channels.receiveHere(message, value)) this.#channelElsewhere(bytes, words, base, value)
-  }
-  #channelElsewhere(bytes: Uint8Array, words: Int32Array, base: number, value: unknown): void {
-    const { outbound, channels } = this.#core
-    channels.receive(this.#channelFrame, value, to => outbound.pass(to, bytes, base * 4, words[base]!))
+    if ((head & 3) === frame.PACKED) return new ((flags & ENDS) === 0 ? Parcel : EndsParcel)(bytes, at, end)
+    return ((head >>> 2) & 63) === 0 ? undefined : this.#readSingle(head, bytes, at)
   }
 
   /** Decodes a reply or failure, and settles the ask. A user's codec may throw, or be unknown on this thread. */
@@ -186,13 +186,14 @@ export class Inbound {
    * Handles a frame (an encoded message) that was returned undelivered because its target thread is lost. A message
    * becomes a dead letter. This thread's own asks have already failed.
    */
-  returned(words: Int32Array, start: number): void {
+  returned(bytes: Uint8Array, words: Int32Array, start: number, thread: number): void {
     const base = start >> 2
     const kind = frame.kindIn(words[base + 1]!)
     const core = this.#core
     if (kind === frame.CHANNEL) {
-      readChannelFrame(words, base, false, this.#channelFrame)
-      return core.channels.returned(this.#channelFrame)
+      const end = start + words[base]! - frame.unusedIn(words[base + 1]!)
+      const value = this.#readChannelFrame(bytes, words, base, end, core.platform.thread)
+      return core.channels.returned(this.#channelFrame, value, thread)
     }
     if (kind === frame.HANDOFF) return core.handoffs.returned(words, base)
     if (kind !== frame.TELL && kind !== frame.ASK) return

@@ -119,6 +119,7 @@ describe('a frame that cannot be right is refused', () => {
     answer(frame.FAILURE, 1, ...failure),
     about(1),
     claim(channel.RECEIVE, both(1, 1)),
+    claim(channel.RECEIVE, both(1, FAR)),
   ])('though a right one is not (%#)', ({ enter }) => {
     expect(enter).not.toThrow()
   })
@@ -148,7 +149,6 @@ describe('a frame that cannot be right is refused', () => {
     ['an answer to an actor', made({ kind: frame.REPLY }, both(0, 1), 7, 0, 1)],
     ['news of a channel that there are not', about(14)],
     ['a claim of nobody who waits', claim(channel.WITHDRAW, both(1, 1))],
-    ["a claim in the name of this process's thread", claim(channel.RECEIVE, both(1, FAR))],
     [
       'a claim that is cut',
       made({ kind: frame.CHANNEL, flags: channel.CLAIM }, both(1, 1), 5, channel.RECEIVE << 24, 0, 0, 0),

@@ -6,7 +6,6 @@
 //   check the types of what it decodes.
 // - Any other frame throws BadFrame, which closes the link. A refused frame may be partly translated.
 // - Accepting a message or a reply allocates nothing.
-import { FIRST_REMOTE_THREAD } from '../../core/platform.ts'
 import { snapshotSchema, errorSchema, type CallSchema, subscribersSchema } from '../../core/thread/call-schemas.ts'
 import * as channel from '../../core/frames/channel-frame.ts'
 import * as frame from '../../core/frames/frame.ts'
@@ -157,7 +156,7 @@ export class FrameValidator {
 
   /**
    * Validates another node's frame for a Go-style channel. A claim (the shared word by which one case of a `select`
-   * wins) is valid only in its own process, so the frame must not carry one for a local thread.
+   * wins) may be of a local thread, if a leaving node forwards the frame. The home checks its index.
    */
   #channel(head: number): void {
     const claims = (this.#flags(head, channel.ENDS | channel.CLAIM) & channel.CLAIM) !== 0
@@ -175,7 +174,7 @@ export class FrameValidator {
     if (op === channel.GREET || op === channel.MOVED) words[base + 7] = this.#thread(words[base + 7]!, 7)
     if (op === channel.BROKEN) words[base + 5] = this.#thread(words[base + 5]!, 5)
     const waits = op === channel.SEND || op === channel.RECEIVE
-    if (claims && !(waits && origin >= FIRST_REMOTE_THREAD && words[base + 8]! >= 0)) this.#bad('claim', 8)
+    if (claims && !(waits && words[base + 8]! >= 0)) this.#bad('claim', 8)
     this.#arguments(head, channel.CHANNEL_WORDS + (claims ? channel.CLAIM_WORDS : 0), this.#valueOf(op))
   }
   #valueOf(op: number): Arguments {

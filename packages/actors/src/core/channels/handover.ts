@@ -1,0 +1,213 @@
+// Hands the channels of a leaving node to the nodes that stay. Its actors have moved or stopped by then. All its threads
+// take each step together:
+//
+// 1. `ends`: each thread unregisters from the homes that it uses, and says what has become of its ends (loss.ts).
+// 2. `homes`: each home goes to another node, with its values, waiters and credit. No peer has to answer for that.
+// 3. `frames`, after the other threads have disconnected: each thread waits until what it has forwarded has arrived.
+//
+// Invariants:
+// - The old home holds all frames until the new one has answered. So no frame gets there ahead of the home.
+// - A home is offered to another thread only if the last one has certainly not taken it.
+import { isLoss, messageOf, NodeRefused, SystemClosed } from '../errors.ts'
+import { type ChannelKey, MOVED } from '../frames/channel-frame.ts'
+import { nameOf } from '../peers/thread-ids.ts'
+import { FIRST_REMOTE_THREAD } from '../platform.ts'
+import { ThreadNumber } from '../values/local-numbers.ts'
+import { Sealed } from '../values/sealed.ts'
+import type { Channels } from './channels.ts'
+import type { ChannelEntry } from './entries.ts'
+import type { Home } from './home.ts'
+import { keyFromWire, keyToWire, type KeyWire, takesChannels } from './lookup.ts'
+import { farewellOf, RECEIVES, sidesLostWithHome } from './loss.ts'
+import { type ChannelState, pack, type PackedValue, ship } from './relocation.ts'
+import type { ChannelThread } from './thread.ts'
+
+export type HandoverStep = 'ends' | 'homes' | 'frames'
+
+const POLL_INTERVAL_MS = 1
+/** A buffer is sent in parts of about this size, since a frame for another node is limited. */
+const MAX_PART_BYTES = 1024 * 1024
+/** What a small value counts towards the size of a part. */
+const VALUE_BYTES = 64
+
+/** Takes one step on this thread. `until`: the deadline, by `platform.now()`. */
+export async function handOver(channels: Channels, step: HandoverStep, until: number): Promise<void> {
+  const { core, entries, forwardedTo } = channels
+  if (step === 'ends') return await giveUpEnds(channels, until)
+  if (step === 'homes') return void (await Promise.all(Array.from(entries, entry => sendHome(channels, entry))))
+  const reachable = [...forwardedTo].filter(thread => !core.stalls.isBlocked(thread))
+  await Promise.allSettled(reachable.map(thread => core.calls.ask(thread, 'openAsks', [[]])))
+}
+
+async function giveUpEnds(channels: Channels, until: number): Promise<void> {
+  const { core, entries } = channels
+  channels.close()
+  channels.hasLeft = new SystemClosed('channel: this node has left the cluster')
+  for (const entry of entries) {
+    const { proxy, known, homeThread } = entry
+    // A home of an older release must see this thread as lost, or its waiters would not learn of the leave.
+    if (proxy === undefined || (!takesChannels(core, homeThread) && entry.held === undefined)) continue
+    if (proxy.leave(farewellOf(entry))) entry.pendingByes++
+    proxy.quit()
+    if (known !== undefined) known.broken ??= channels.hasLeft
+    entry.pins = 0
+    entry.proxy = undefined
+    entry.lose()
+  }
+  const isPending = ({ pendingByes, homeThread }: ChannelEntry): boolean =>
+    pendingByes > 0 && !core.stalls.isBlocked(homeThread)
+  while ([...entries].some(isPending) && core.platform.now() < until) await core.sleep(POLL_INTERVAL_MS)
+}
+
+// ── the old home ─────────────────────────────────────────────────────────────────────────────────────────────
+
+/** True if a leave should wait for the readers of a channel, since its values will not reach them from another node. */
+export function isStillRead({ known, movedSides }: ChannelEntry): boolean {
+  const home = known?.home
+  const remote = home?.peers?.all.filter(({ thread }) => thread >= FIRST_REMOTE_THREAD) ?? []
+  if (home === undefined || remote.length === 0) return false
+  const isReadHere = home.received > 0 && (movedSides & RECEIVES) === 0
+  if (remote.every(({ thread }) => takesChannels(home.core, thread))) return isReadHere && home.buffer.count > 0
+  if (home.buffer.count > 0) return true
+  return home.state !== 'open' && !home.peers!.hasSentEnd && remote.some(({ received }) => received)
+}
+
+/** Lists the threads that could take a home, best first: its receivers, its other peers, and one of each node. */
+function targetsOf({ core, peers }: Home): number[] {
+  const { nodes, stalls } = core
+  const holders = peers!.all.toSorted((a, b) => Number(b.received) - Number(a.received)).map(({ thread }) => thread)
+  const others = nodes.hosting.map(({ id }) => nodes.threadOf(nameOf(id), undefined, 'leave'))
+  const risk = (thread: number): number => {
+    const { state, hosts } = nodes.infoOf(thread)!
+    return (state !== 'up' || stalls.isBlocked(thread) ? 2 : 0) + (hosts === false ? 1 : 0)
+  }
+  return [...new Set([...holders, ...others])]
+    .filter(thread => stays(core, thread) && takesChannels(core, thread))
+    .toSorted((a, b) => risk(a) - risk(b))
+}
+function stays({ nodes, peers }: ChannelThread, thread: number): boolean {
+  const state = nodes.infoOf(thread)?.state
+  return state !== undefined && state !== 'leaving' && !peers.hasLost(thread) && !nodes.isDown(thread)
+}
+
+async function sendHome(channels: Channels, entry: ChannelEntry): Promise<void> {
+  const { core } = channels
+  const chan = entry.known
+  const home = chan?.home
+  if (chan === undefined || home === undefined || chan.broken !== undefined) return
+  const peers = home.peers!
+  const lostSides = sidesLostWithHome(home, entry)
+  // Without a receiver the channel ends here, so that its senders fail instead of filling a buffer that nobody reads.
+  if ((peers.all.length === 0 && peers.strayEnds === 0) || (lostSides & RECEIVES) !== 0) return
+  const targets = targetsOf(home)
+  const isOver = home.state === 'closed' && home.buffer.count === 0 && peers.hasSentEnd
+  const isNeeded = !isOver && peers.all.some(({ thread }) => stays(core, thread))
+  if (targets.length === 0)
+    return isNeeded ? warnOfLoss(channels, entry, 'no other node runs Troupe 0.5 or later') : undefined
+  const packing = pack(home, entry, Infinity)
+  if (packing === undefined) return warnOfLoss(channels, entry, 'one of its values cannot be sent')
+  const state: ChannelState = { ...ship(home, packing, undefined), lostSides }
+  // Frames that came early go on as frames, since they have thread ids in them.
+  entry.held = peers.all.flatMap(({ early }) =>
+    Array.from(
+      early?.values() ?? [],
+      ({ frame, value }) =>
+        () =>
+          channels.receive(frame, value),
+    ),
+  )
+  channels.vacate(home, entry, core.platform.thread).quit()
+  chan.broken = channels.hasLeft
+  entry.proxy = undefined
+  try {
+    entry.homeThread = await offer(core, state, targets)
+    entry.epoch = state.epoch
+    channels.forwardedTo.add(entry.homeThread)
+    for (const { thread } of peers.all) channels.sendToPeer(thread, entry.key, MOVED, entry.homeThread, entry.epoch, 0)
+  } catch (error) {
+    entry.homeThread = -1
+    if (!(error instanceof NodeRefused)) warnOfLoss(channels, entry, messageOf(error))
+  }
+  entry.releaseHeld()
+}
+
+/** Offers a home to each target in turn, and returns the one that has taken it. Throws NodeRefused if all of them leave. */
+async function offer(core: ChannelThread, { values, ...state }: ChannelState, targets: number[]): Promise<number> {
+  const seal = (value: PackedValue): unknown => {
+    if (typeof value !== 'object' || value === null) return value
+    const { bytes, start, end } = core.platform.codec.transcode(value[0], 0, value[0].length)
+    return [new Sealed(new Uint8Array(bytes.subarray(start, end))), value[1]]
+  }
+  const key = keyToWire(state.key)
+  const { key: _, ...rest } = convert(state, (thread: number) => new ThreadNumber(thread), seal)
+  for (const to of targets) {
+    try {
+      const parts = partsOf(values)
+      const last = parts.pop()!
+      for (const part of parts) await core.calls.ask(to, 'takeChannel', [key, part.map(seal)])
+      await core.calls.ask(to, 'takeChannel', [key, last.map(seal), rest])
+      return to
+    } catch (error) {
+      if (!(error instanceof NodeRefused || (isLoss(error) && core.peers.hasEnded(to)))) throw error
+    }
+  }
+  throw new NodeRefused('all other nodes leave the cluster, too')
+}
+function partsOf(values: readonly PackedValue[]): PackedValue[][] {
+  const parts: PackedValue[][] = [[]]
+  let bytes = 0
+  for (const value of values) {
+    const size = VALUE_BYTES + (typeof value === 'string' ? value : Array.isArray(value) ? value[0] : '').length
+    if (bytes > 0 && bytes + size > MAX_PART_BYTES) parts.push([])
+    bytes = parts.at(-1)!.push(value) === 1 ? size : bytes + size
+  }
+  return parts
+}
+
+function warnOfLoss(channels: Channels, { key }: ChannelEntry, why: string): void {
+  const text = `a channel that other nodes use ends with this node, as ${why}; their ends fail with NodeLost, so make the channel again`
+  channels.warnOnce(key, text)
+}
+
+type StateWithoutValues = Omit<ChannelState, 'values'>
+/** Replaces the thread ids and values in a home's state, between their forms in this process and on the wire. */
+function convert(
+  state: StateWithoutValues,
+  thread: (id: never) => unknown,
+  value: (value: never) => unknown,
+): StateWithoutValues {
+  const waiters = (all: ChannelState['senders']): unknown[] =>
+    all.map(([id, ticket, at, word, sent, hold]) => [thread(id as never), ticket, at, word, value(sent as never), hold])
+  return {
+    ...state,
+    formers: state.formers.map(id => thread(id as never)),
+    senders: waiters(state.senders),
+    receivers: waiters(state.receivers),
+    peers: state.peers.map(([id, , ...rest]) => [thread(id as never), [], ...rest]),
+    dropped: state.dropped.map(([id, incarnation]) => [thread(id as never), incarnation]),
+  } as StateWithoutValues
+}
+
+// ── the new home ─────────────────────────────────────────────────────────────────────────────────────────────
+
+export type TakeCall = [key: KeyWire, values: unknown[], state?: StateWithoutValues]
+
+/** Takes a part of a leaving node's channel. The last part has the state. Throws NodeRefused if this thread ends too. */
+export function takeHome(channels: Channels, [keyWire, part, wire]: TakeCall, from: number): void {
+  const arrivingValues = channels.arrivingValues.get(from) ?? new Map<ChannelKey, PackedValue[]>()
+  channels.arrivingValues.set(from, arrivingValues)
+  const key = keyFromWire(keyWire)
+  const unseal = (value: unknown): PackedValue => {
+    if (typeof value !== 'object' || value === null) return value as PackedValue
+    const [sealed, hasEnds] = value as unknown[]
+    if (sealed instanceof Sealed) return [sealed.bytes, hasEnds === true]
+    throw new TypeError('another node has sent invalid data')
+  }
+  const values = arrivingValues.get(key) ?? []
+  arrivingValues.delete(key)
+  if (channels.closed !== undefined || channels.successor >= 0 || channels.core.phase.isStoppingAll)
+    throw new NodeRefused('this thread ends, too')
+  for (const value of part) values.push(unseal(value))
+  if (wire === undefined) return void arrivingValues.set(key, values)
+  channels.adopt({ ...convert(wire, ({ number }: ThreadNumber) => number, unseal), key, values }, from)
+}
