@@ -173,6 +173,8 @@ export interface Platform {
    */
   readonly claims: Int32Array
   readonly slot: number
+  /** Shared memory that shows how full the channels of this process are (core/channels/gauge.ts). */
+  readonly gauges?: Int32Array
   /** The tables of method names and protocols. All threads number them identically. */
   readonly methods: Symbols
   readonly protocols: Symbols

@@ -10,7 +10,7 @@ export abstract class AnyCase {
    * Performs the case if this thread knows it to be ready, and returns the select's result. Otherwise returns
    * undefined.
    */
-  abstract try(name: string): object | undefined
+  abstract try(name: string, canWait?: boolean): object | undefined
 }
 
 /** A select case that sends to a channel or receives from it. */
@@ -28,9 +28,9 @@ export class ChannelCase extends AnyCase {
     if (owner?.extra?.transactions === undefined) chan.core.turnTracker?.running?.cannotUndo('channel')
   }
 
-  try(name: string): object | undefined {
+  try(name: string, canWait = true): object | undefined {
     const { chan } = this
-    if (this.sends) return chan.sendNow(this.value, 'send') ? { case: name } : undefined
+    if (this.sends) return chan.sendNow(this.value, canWait ? 'send' : 'trySend') ? { case: name } : undefined
     if (chan.broken !== undefined && !chan.proxy?.readiness?.isDrained) throw chan.broken
     const got = chan.receiveNow(this.owner)
     return got && { case: name, value: got.value, done: got.done }
@@ -109,7 +109,7 @@ export function tryCases(names: string[], cases: Cases, random: () => number, ca
     const at = left === 1 ? 0 : Math.floor(random() * left)
     const name = names[at]!
     const selectCase: Cases[string] = isTrying ? cases[name] : undefined
-    const won = selectCase?.try(name)
+    const won = selectCase?.try(name, canWait)
     if (won !== undefined) return won
     if (canWait && selectCase instanceof ChannelCase && selectCase.chan.home === undefined)
       isTrying = !selectCase.mayBeReady

@@ -14,7 +14,7 @@ import type { Proxy } from './proxy.ts'
 import type { DeadReason } from '../actors/dead-letters.ts'
 import { closedError } from './errors.ts'
 import { isProducer, Stream } from './stream.ts'
-import { type HeldValue, hold, offer } from './value.ts'
+import { type HeldValue, hold, offer, takeOffered } from './value.ts'
 import { checkNotStopped, pendingStop, END, Wait } from './waiter.ts'
 import type { ChannelThread } from './thread.ts'
 
@@ -115,13 +115,18 @@ export class Chan {
   }
 
   /**
-   * Sends if this thread knows that there is room, and returns whether it did. Throws ChannelClosed, TroupeError and
-   * NotSendable.
+   * Sends if this thread knows that there is room, and returns whether it did. A 'send' can still wait for room, so it
+   * takes only what is certain. Throws ChannelClosed, TroupeError and NotSendable.
    */
   sendNow(value: unknown, call: 'send' | 'trySend'): boolean {
     this.#checkOpen(call)
     const { home, proxy, core } = this
-    if (home === undefined) return proxy!.put(value)
+    if (home === undefined) {
+      if (call === 'send' ? proxy!.put(value) : proxy!.tryPut(value)) return true
+      this.#checkOpen(call) // the gauge may have shown a close
+      return false
+    }
+    if (call === 'trySend') home.room?.gauge?.markPolled()
     if (home.blocked) {
       home.peers?.revoke()
       return false
@@ -138,8 +143,12 @@ export class Chan {
     const home = this.home!
     home.sent++
     home.noSender = undefined
-    // The channel may have just moved here. Do not overtake values that this thread sent to its previous thread.
-    return home.peers?.hasOwnFramesInTransit !== true && home.place(held)
+    if (home.peers?.hasOwnFramesInTransit !== true) return home.place(held)
+    // The channel has just moved here. Do not overtake values that this thread sent to its previous thread.
+    if (call === 'send' || !home.reserve()) return false
+    const taken = takeOffered(held)
+    home.peers.afterOwnFrames(() => (this.broken === undefined ? home.redeem(taken) : this.dropped('lost')))
+    return true
   }
   #checkOpen(call: 'send' | 'trySend' | 'close'): void {
     if (this.broken !== undefined) throw this.broken

@@ -303,6 +303,7 @@ export class Channels {
     if (proxy === undefined || (incarnation !== proxy.incarnation && op !== frame.SETTLED)) return
     if (op === frame.CREDIT) proxy.credited(ticket)
     else if (op === frame.READY) proxy.readiness?.update(ticket, seq)
+    else if (op === frame.ROOM) proxy.roomReported(ticket, seq)
     else if (op === frame.REVOKE) proxy.revoked()
     else if (op === frame.CLOSED) proxy.closed = true
     else if (op === frame.SETTLED) proxy.settled(ticket)
@@ -379,7 +380,7 @@ export class Channels {
   /** Warns, once for each thread, that a poll misses a ready channel because its home cannot come from another node. */
   warnOfBlindPoll(key: ChannelKey): void {
     const text =
-      'trySend, tryReceive and trySelect cannot reach a channel on another node; use send or receive with a deadline, or select with after(1)'
+      'a try on a channel of another node cannot receive, nor send without a buffer or to Troupe 0.4; use send or receive with a deadline, or select with after(1)'
     this.warnOnce(key, text)
   }
   warnOnce(key: ChannelKey, text: string): void {

@@ -195,7 +195,10 @@ export const endSerializer: Serializer<End> = {
   unpack(plain, to) {
     const [index, ...descriptor] = plain as [number, ...ChannelDescriptor]
     const { core, cell } = to as ChannelReceiver
-    return new END_CLASSES[index]!(core.channels.entries.meet(descriptor, SIDES_OF_CLASSES[index]!), cell)
+    const sides = SIDES_OF_CLASSES[index]!
+    const chan = core.channels.entries.meet(descriptor, sides)
+    if (cell?.status === 'arriving' && (sides & SENDS) !== 0) chan.proxy?.watchRoom()
+    return new END_CLASSES[index]!(chan, cell)
   },
 }
 Object.defineProperty(End.prototype, serializerKey, { value: endSerializer })

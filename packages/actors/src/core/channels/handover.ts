@@ -116,6 +116,7 @@ async function sendHome(channels: Channels, entry: ChannelEntry): Promise<void> 
           channels.receive(frame, value),
     ),
   )
+  home.room?.release()
   channels.vacate(home, entry, core.platform.thread).quit()
   chan.broken = channels.hasLeft
   entry.proxy = undefined

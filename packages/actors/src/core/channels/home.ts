@@ -2,7 +2,8 @@
 //
 // Invariants, as in Go's chan.go:
 // - No receiver waits while a value is available to it, and no sender waits while there is room.
-// - buffer.count + granted <= capacity, where `granted` is the credit of other threads (peers.ts).
+// - buffer.count + granted <= capacity, where `granted` is the credit of other threads (peers.ts). Only a `trySend` on
+//   another node can exceed that (room.ts).
 // - Values and waiters are both served in FIFO order.
 // - A case of a select is chosen before it is completed (claims.ts). A case that another home has claimed is skipped
 //   and retried later. A case whose select has completed leaves the queue.
@@ -11,6 +12,7 @@ import { goneError } from './errors.ts'
 import { discard, type HeldValue, isDetached, takeOffered } from './value.ts'
 import type { ChannelPeers } from './peers.ts'
 import { CAN_RECEIVE, CAN_SEND, IS_DRAINED } from './readiness.ts'
+import type { Room } from './room.ts'
 import { choose, choosePair, type Waiter, WaitQueue } from './waiter.ts'
 import type { ChannelThread } from './thread.ts'
 
@@ -38,6 +40,8 @@ export class Home {
   granted = 0
   /** The other threads that hold an end of the channel; undefined if there are none. */
   peers: ChannelPeers | undefined = undefined
+  /** Set while there are peers, if the channel has a buffer that makes senders wait. */
+  room: Room | undefined = undefined
   /** The numbers of sends and receives by code on this thread, used to decide which thread should hold the channel. */
   sent = 0
   received = 0
@@ -60,6 +64,10 @@ export class Home {
   #hasRoom(): boolean {
     return this.buffer.count + this.granted < this.capacity
   }
+  /** Like `#hasRoom`, but keeps other threads from taking the slot. */
+  #takeRoom(): boolean {
+    return this.#hasRoom() && this.room?.take(1) !== false
+  }
 
   // ── non-blocking operations ─────────────────────────────────────────────────────────────────────────────────
 
@@ -81,17 +89,19 @@ export class Home {
    * Sends a value without waiting: hands it to a receiver, buffers it, or applies the overflow policy. Returns false if
    * the sender must wait.
    */
-  place(value: HeldValue): boolean {
+  place(value: HeldValue, hasSlot = false): boolean {
     // Hand the value straight to a receiver only if no earlier value waits. One can wait despite queued receivers, if
     // those are selects that other channels have locked.
     const isNext = this.senders.first === undefined && this.buffer.count === 0
     const receiver = isNext ? this.#take(this.receivers) : undefined
     if (receiver !== undefined) {
+      if (hasSlot) this.room?.publish()
       receiver.deliver(takeOffered(value))
       return true
     }
-    if (this.#hasRoom()) {
+    if (hasSlot || this.#takeRoom()) {
       this.buffer.push(takeOffered(value))
+      this.room?.publish()
       if (this.receivers.first !== undefined) this.settle()
       else if (this.awaitedFlags !== 0) this.peers?.announceReadiness()
       return true
@@ -114,8 +124,20 @@ export class Home {
   /** Accepts a value from a sender on another thread that had reserved a buffer slot in advance, so it always fits. */
   redeem(value: HeldValue): void {
     this.granted--
-    this.place(value)
+    this.accept(value)
+  }
+  /** Accepts a value whose sender has been told that it is sent. */
+  accept(value: HeldValue): void {
+    this.place(value, this.overflow === 'wait')
+    if (this.senders.first !== undefined && this.#hasRoom()) this.settle()
     this.#finishClosing()
+  }
+  /** Reserves a slot as credit for this thread itself. Returns false if there is none. */
+  reserve(): boolean {
+    if (this.overflow === 'wait' && !this.#takeRoom()) return false
+    this.granted++
+    this.room?.publish()
+    return true
   }
 
   /** Takes the next value without waiting, or returns NOTHING or DRAINED. */
@@ -125,6 +147,7 @@ export class Home {
       const value = buffer.shift()
       if (this.senders.first !== undefined) this.#admit()
       this.peers?.grantCredit()
+      this.room?.publish()
       if (this.awaitedFlags !== 0) this.peers?.announceReadiness()
       return value
     }
@@ -154,7 +177,9 @@ export class Home {
         const receiver = this.#take(this.receivers)
         if (receiver === undefined) break
         madeProgress = true
-        receiver.deliver(buffer.shift())
+        const value = buffer.shift()
+        if (this.senders.first === undefined) this.room?.publish()
+        receiver.deliver(value)
       }
     }
     if (buffer.count === 0 && this.state === 'open') this.#pair()
@@ -162,6 +187,7 @@ export class Home {
     this.#failUnservable()
     if (this.granted > 0 && this.senders.first !== undefined) this.peers!.revoke()
     else this.peers?.grantCredit()
+    this.room?.publish()
     this.peers?.waiters.letGo()
     if (this.awaitedFlags !== 0) this.peers?.announceReadiness()
     if (!this.#isRetryScheduled) this.#retries = 0
@@ -189,11 +215,12 @@ export class Home {
   /** Moves the values of waiting senders into free buffer space. Returns true if it moved any. */
   #admit(): boolean {
     let any = false
-    while (this.state === 'open' && this.#hasRoom()) {
+    while (this.state === 'open' && this.senders.first !== undefined && this.#takeRoom()) {
       const sender = this.#takeSender()
       if (sender === undefined) break
       any = true
       this.buffer.push(takeOffered(sender.value))
+      this.room?.publish()
       sender.accepted()
     }
     return any
@@ -292,12 +319,13 @@ export class Home {
   close(): void {
     this.state = 'closing'
     this.peers?.closed()
+    this.room?.close()
     if (this.granted > 0) this.peers!.revoke()
     this.#finishClosing()
     this.settle()
   }
   #finishClosing(): void {
-    if (this.state !== 'closing' || this.granted > 0) return
+    if (this.state !== 'closing' || this.granted > 0 || this.room?.awaitsValues === true) return
     this.state = 'closed'
     this.#endWaiters()
     if (this.awaitedFlags !== 0) this.peers?.announceReadiness()

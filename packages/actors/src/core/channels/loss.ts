@@ -12,6 +12,7 @@ import { leftError, lostError } from './errors.ts'
 import type { Home } from './home.ts'
 import type { Channels } from './channels.ts'
 import { askLocation, lookUp, mayHaveLeft } from './lookup.ts'
+import { FIRST_REMOTE_THREAD } from '../platform.ts'
 import type { ChannelPeer } from './peers.ts'
 
 /** What a node has forwarded before it left, and has not arrived this long after it, counts as lost. */
@@ -33,6 +34,7 @@ export function applyLoss(channels: Channels, entry: ChannelEntry, thread: numbe
     const hasForwarded = underWay && entry.formers.includes(thread)
     if (hasForwarded && !hasLeft) return breakHome(channels, entry, home, thread)
     if (hasForwarded) awaitForwarded(channels, entry, thread)
+    if (thread < FIRST_REMOTE_THREAD) writeOffTries(home)
     return losePeers(home, thread)
   }
   if (homeThread === thread) {
@@ -41,6 +43,13 @@ export function applyLoss(channels: Channels, entry: ChannelEntry, thread: numbe
     breakOff(channels, entry, thread)
     channels.entries.clearForwarding(entry)
   } else if (proxy?.routes.includes(thread) === true) (hasLeft ? awaitForwarded : breakOff)(channels, entry, thread)
+}
+
+/** Stops waiting for the values of `trySend` that are on their way, since their sender may be lost. */
+export function writeOffTries(home: Home): void {
+  if (home.room?.gauge?.isPolled !== true) return
+  home.room.writeOff()
+  home.reclaim(0)
 }
 
 /** Breaks a channel for this thread unless the frames that it sent through `thread`, which has left, reach the home. */

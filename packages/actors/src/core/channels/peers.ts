@@ -12,7 +12,8 @@ import { discard, type HeldValue } from './value.ts'
 import { FIRST_REMOTE_THREAD } from '../platform.ts'
 import * as frame from '../frames/channel-frame.ts'
 import type { Home } from './home.ts'
-import { departed } from './loss.ts'
+import { departed, writeOffTries } from './loss.ts'
+import { WATCH_ROOM } from './room.ts'
 import { RemoteWaiters, waiterOf } from './remote-waiter.ts'
 import { CAN_RECEIVE, CAN_SEND, IS_DRAINED } from './readiness.ts'
 import type { Proxy } from './proxy.ts'
@@ -40,6 +41,11 @@ export class ChannelPeer {
   revoking = false
   sent = false
   received = false
+  sends = 0
+  /** True if the peer goes by reports of room (room.ts). `tries` counts the values that it has sent so. */
+  watchesRoom = false
+  tries = 0
+  reportedLimit: number | undefined = undefined
   /** The number of the peer's latest probe, and the flags of readiness that it has not been sent since. */
   probe = 0
   awaitedFlags = 0
@@ -54,6 +60,8 @@ export class ChannelPeer {
 
 /** The maximum number of buffer slots that one grant of credit reserves for a sender on another thread. */
 const MAX_CREDIT_PER_GRANT = 65_536
+/** A sole sender gets all of the free space after this many sends. Until then, half stays for a `trySend` elsewhere. */
+const SENDS_BEFORE_FULL_CREDIT = 16
 const ALL_FLAGS = CAN_RECEIVE | CAN_SEND | IS_DRAINED
 
 export class ChannelPeers {
@@ -167,6 +175,7 @@ export class ChannelPeers {
 
   #drop(thread: number, incarnation: number): void {
     this.dropped.add(`${thread} ${incarnation}`)
+    if (thread < FIRST_REMOTE_THREAD) writeOffTries(this.home)
     this.leave(this.find(thread, incarnation), true)
   }
   /** Discards a late channel operation whose sending thread has since died or been cut off from the channel. */
@@ -203,7 +212,7 @@ export class ChannelPeers {
 
   #apply(peer: ChannelPeer, message: ChannelFrame, value: HeldValue): void {
     peer.next = (peer.next + 1) | 0
-    if (message.op === frame.PUT) this.#put(peer, value)
+    if (message.op === frame.PUT) this.#put(peer, value, message.ticket)
     else this.#applyRequest(peer, message, value)
   }
   #applyRequest(peer: ChannelPeer, message: ChannelFrame, value: HeldValue): void {
@@ -218,6 +227,7 @@ export class ChannelPeers {
         return channels.entries.registered(home.chan.key!, message.ticket)
       case frame.SEND:
         peer.sent = true
+        peer.sends++
         this.placement.sent(peer.thread)
         this.#wait(message, value, true)
         if (home.senders.first !== undefined) home.chan.stream?.senderWaits()
@@ -240,6 +250,10 @@ export class ChannelPeers {
         this.#takeBackCredit(peer, message.ticket)
         return this.#considerMove()
       case frame.WANT:
+        if (message.ticket === WATCH_ROOM) {
+          home.room?.watch(peer)
+          return home.room?.publish()
+        }
         if (message.ticket !== 0) return this.#answerProbe(peer, message.ticket)
         this.placement.wanted(peer.thread)
         return this.#considerMove()
@@ -256,17 +270,19 @@ export class ChannelPeers {
     }
   }
 
-  #put(peer: ChannelPeer, value: HeldValue): void {
+  #put(peer: ChannelPeer, value: HeldValue, ticket: number): void {
     const { home } = this
     peer.sent = true
     this.placement.sent(peer.thread)
-    if (home.overflow !== 'wait') {
-      if (home.state === 'open') return void home.place(value)
+    if (home.overflow !== 'wait' || ticket !== 0) {
+      home.room?.arrived(peer, ticket)
+      if (home.state !== 'closed') return home.accept(value)
       discard(home.core, value)
       home.chan.dropped('stopped')
       return this.#notifyClosed(peer)
     }
     peer.credit--
+    peer.sends++
     home.redeem(value)
     this.#latestSender = peer
     this.grantCredit()
@@ -312,12 +328,16 @@ export class ChannelPeers {
   }
   #grant(peer: ChannelPeer, free: number): void {
     const { home } = this
-    // A sole sender may get all of the free space.
-    const alone = home.sent === 0 && !this.all.some(other => other !== peer && other.sent)
+    const isPolled = home.room?.gauge?.isPolled === true
+    // Credit would hide room from `trySend`. The gauge and the reports serve such senders instead.
+    if (peer.watchesRoom || (isPolled && peer.thread < FIRST_REMOTE_THREAD)) return
+    const isSteady = peer.sends >= SENDS_BEFORE_FULL_CREDIT && !isPolled && home.room?.isWatched !== true
+    const alone = isSteady && home.sent === 0 && !this.all.some(other => other !== peer && other.sent)
     const amount = Math.min(alone ? free : Math.floor(free / 2), MAX_CREDIT_PER_GRANT)
-    if (amount === 0 || peer.credit > amount) return
+    if (amount === 0 || peer.credit > amount || home.room?.take(amount) === false) return
     peer.credit += amount
     home.granted += amount
+    home.room?.publish()
     home.core.channels.sendToPeer(peer.thread, home.chan.key!, frame.CREDIT, amount, 0, peer.incarnation)
   }
 
@@ -398,7 +418,7 @@ export class ChannelPeers {
     if (this.#last === peer) this.#last = undefined
     this.placement.settled(peer.thread)
     if (lost) this.waiters.leave(peer.thread)
-    if (peer.credit > 0) home.reclaim(peer.credit)
+    if (peer.credit > 0 || peer.revoking) home.reclaim(peer.credit)
     this.discardOutOfOrder(peer)
     home.core.channels.entries.releaseIfUnshared(home)
   }

@@ -17,6 +17,9 @@ import { TimerNode } from '../timers.ts'
 import type { ChannelOverflow } from './channel.ts'
 import { FIRST_REMOTE_THREAD } from '../platform.ts'
 import { CAN_RECEIVE, CAN_SEND, RemoteReadiness } from './readiness.ts'
+import { Gauge, wrapped } from './gauge.ts'
+import { takesChannels } from './lookup.ts'
+import { BY_GAUGE, BY_REPORT, MAX_ROOM, WATCH_ROOM } from './room.ts'
 import type { Wait } from './waiter.ts'
 import type { ChannelThread } from './thread.ts'
 
@@ -46,6 +49,12 @@ export class Proxy extends TimerNode {
    */
   #sending = 0
   #lastMoveRequestAt = -Infinity
+  #gauge: Gauge | undefined = undefined
+  /** Without a gauge: the values sent by `tryPut`, and how many the home of `#limitEpoch` has last allowed in all. */
+  #tries = 0
+  #limit: number
+  #limitEpoch = -1
+  #isWatchingRoom = false
   /** True if the channel is broken for this thread. The proxy then sends no more frames. */
   #isBroken = false
 
@@ -55,6 +64,7 @@ export class Proxy extends TimerNode {
     this.key = entry.key
     this.overflow = entry.overflow
     this.entry = entry
+    this.#limit = Math.min(entry.capacity, MAX_ROOM)
     this.incarnation = channels.nextIncarnation()
   }
 
@@ -100,7 +110,8 @@ export class Proxy extends TimerNode {
       }
       return true
     }
-    if (this.#credit === 0 || this.#sending > 0) return false
+    if (this.#sending > 0) return false
+    if (this.#credit === 0) return this.#findGauge()?.isPolled === true && this.#putByGauge(value)
     this.#credit-- // use up the reserved slot before encoding, which may run user code that also sends
     try {
       this.#post(frame.PUT, 0, this.#unwrapBytes(value))
@@ -110,6 +121,57 @@ export class Proxy extends TimerNode {
     }
     this.#used = true
     return true
+  }
+  /** Like `put`, but also uses the room that this thread has no credit for (room.ts). */
+  tryPut(value: unknown): boolean {
+    const gauge = this.#findGauge()
+    gauge?.markPolled()
+    if (this.put(value)) return true
+    if (gauge !== undefined) return this.#sending > 0 && this.#putByGauge(value)
+    if (!this.knowsRoom) return false
+    if (wrapped(this.#limit - this.#tries) <= this.#sending) return false
+    this.#post(frame.PUT, BY_REPORT, this.#unwrapBytes(value))
+    this.#tries = wrapped(this.#tries + 1)
+    return (this.#isWatchingRoom = true)
+  }
+  #putByGauge(value: unknown): boolean {
+    const gauge = this.#gauge!
+    if (!gauge.take(1, this.entry.capacity - this.#sending)) {
+      this.closed ||= gauge.isClosed
+      return false
+    }
+    try {
+      this.#post(frame.PUT, BY_GAUGE, this.#unwrapBytes(value))
+    } catch (error) {
+      gauge.giveBack()
+      this.revoked() // a sender or a close may wait for the slot
+      throw error
+    }
+    return true
+  }
+  #findGauge(): Gauge | undefined {
+    const { capacity, homeThread } = this.entry
+    if (this.#gauge !== undefined || capacity === 0 || homeThread >= FIRST_REMOTE_THREAD) return this.#gauge
+    return this.overflow === 'wait' ? (this.#gauge = Gauge.find(this.core.platform.gauges, this.key)) : undefined
+  }
+  /** True if a `tryPut` that fails has found the buffer full. Otherwise only the home can tell. */
+  get knowsRoom(): boolean {
+    const { core, entry } = this
+    if (entry.capacity === 0 || this.overflow !== 'wait') return false
+    // A home that is being looked for may be on any node.
+    const homes = entry.held === undefined ? [entry.homeThread] : core.nodes.everywhere
+    return homes.every(thread => takesChannels(core, thread))
+  }
+  /** Asks a home on another node for reports, so that even the first `tryPut` knows of the values in its buffer. */
+  watchRoom(): void {
+    if (this.#isWatchingRoom || this.entry.homeThread < FIRST_REMOTE_THREAD || !this.knowsRoom) return
+    this.#isWatchingRoom = true
+    this.#post(frame.WANT, WATCH_ROOM)
+  }
+  roomReported(limit: number, epoch: number): void {
+    if (epoch < this.#limitEpoch) return
+    this.#limit = limit
+    this.#limitEpoch = epoch
   }
   /** Unwraps transferred bytes. Other values need no copy, because they are encoded immediately. */
   #unwrapBytes(value: unknown): unknown {
@@ -146,6 +208,7 @@ export class Proxy extends TimerNode {
 
   /** Handles a poll that has not sent or received. If later ones cannot succeed either, it warns. */
   missed(sends: boolean): void {
+    if (sends && this.knowsRoom) return
     this.requestHome()
     const { readiness } = this
     if (this.entry.homeThread < FIRST_REMOTE_THREAD || readiness === undefined || readiness.isDrained) return

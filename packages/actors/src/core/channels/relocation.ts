@@ -10,6 +10,7 @@ import { Home } from './home.ts'
 import { ChannelPeer, ChannelPeers, HomePlacement } from './peers.ts'
 import type { ChannelEntry } from './entries.ts'
 import type { StreamStatus } from './stream.ts'
+import { roomOf } from './room.ts'
 import type { Proxy } from './proxy.ts'
 import { type HoldState, RemoteNodeWaiter, waiterOf } from './remote-waiter.ts'
 import { type HeldValue, sealed } from './value.ts'
@@ -40,7 +41,7 @@ type PackedPeer = [
   early: [frame: ChannelFrameData, value: PackedValue][],
   fields: Pick<ChannelPeer, 'incarnation'> & Partial<Pick<ChannelPeer, (typeof PEER_FIELDS)[number]>>,
 ]
-const PEER_FIELDS = ['next', 'sent', 'received', 'credit', 'revoking'] as const
+const PEER_FIELDS = ['next', 'sent', 'received', 'credit', 'revoking', 'watchesRoom', 'tries'] as const
 
 /** A channel with more buffered values changes threads only if it must, since serializing them blocks its thread. */
 const MAX_VALUES_TO_MOVE = 4_096
@@ -61,6 +62,8 @@ export interface ChannelState {
   readonly departures: Pick<ChannelPeers, 'strayEnds' | 'departedSides' | 'survivingSides'>
   /** The sides of the channel (loss.ts) that end with the node that the home leaves. */
   readonly lostSides?: number
+  /** Within a process: `known` of the home's Room, if it has a gauge. */
+  readonly knownSlots?: number
   readonly isShared?: boolean
   readonly stream?: StreamStatus
 }
@@ -121,6 +124,7 @@ export function ship(home: Home, { values, sent, peers, entry }: Packing, proxy:
     dropped: Array.from(dropped, text => text.split(' ').map(Number) as [number, number]),
     departures: { strayEnds, departedSides, survivingSides },
     isShared: home.chan.isShared === true,
+    ...(proxy && home.room?.gauge && { knownSlots: home.room.known }),
     ...(home.chan.stream && { stream: home.chan.stream.status }),
   }
 }
@@ -182,6 +186,7 @@ export function unpack(chan: Chan, shipped: ChannelState, proxy: Proxy | undefin
   for (const proxy of shipped.dropped) home.peers.dropped.add(proxy.join(' '))
   Object.assign(home.peers, shipped.departures)
   if (proxy !== undefined) home.peers.absorbProxy(proxy)
+  home.room = roomOf(home, shipped.knownSlots)
   enqueueWaiters(home, home.senders, shipped.senders)
   enqueueWaiters(home, home.receivers, shipped.receivers)
   return home

@@ -17,14 +17,15 @@
 //
 // To the home, applied in the order of seq:
 //   GREET     the sender now holds an end. ticket: the thread that it got the end from
-//   PUT       a value that uses up one credit
+//   PUT       a value that uses up one credit. With a ticket, the value of a `trySend` (core/channels/room.ts)
 //   SEND      a value; the sender waits for TAKEN
 //   RECEIVE   the sender waits for VALUE or ENDED
 //   WITHDRAW  cancels the operation with this ticket
 //   CLOSE     closes the channel. ticket: the unused credit
 //   RETURN    ticket: the unused credit that the sender gives back
 //   WANT      the sender polls without waiting, and invites the home to move to its thread. With a ticket other
-//             than 0 it is a probe instead, which asks for READY. A home of release 9 does not answer probes
+//             than 0 it is a probe instead, which asks for READY. A home of release 9 does not answer probes.
+//             The ticket -1 asks for ROOM
 //   SWITCHED  the sender now writes to the home of epoch `ticket`
 //   BYE       the sender holds no more ends. ticket: 0, or the farewell of a leaving node (core/channels/loss.ts)
 //   DROP      like BYE, but out of sequence, because earlier frames may be lost
@@ -44,6 +45,7 @@
 //   HOLD      asks to reserve the ticket's select, which is on another node, for this home
 //   LET_GO    cancels a HOLD
 //   READY     seq: which operations would not wait (core/channels/readiness.ts). ticket: the receiver's latest probe
+//   ROOM      ticket: how many values the receiver may send without credit, in all. seq: the home's epoch
 
 export const GREET = 1
 export const PUT = 2
@@ -75,6 +77,7 @@ export const GONE = 28
 export const HOLD = 29
 export const LET_GO = 30
 export const READY = 31
+export const ROOM = 32
 
 /** True if the operation goes to the thread that holds the channel's buffer, and false if that thread sends it. */
 export function isToHome(op: number): boolean {

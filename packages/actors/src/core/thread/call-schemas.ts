@@ -131,7 +131,10 @@ export const errorSchema: CallSchema = {
 
 const waiters = list(items('thread', 'whole', 'number', 'number', 'any', { oneOf: ['free', 'asked', 'held'] }))
 const channelPeer: CallSchema = {
-  fields: { incarnation: 'whole', next: 'number', sent: 'flag', received: 'flag', credit: 'whole', revoking: 'flag' },
+  fields: {
+    ...{ incarnation: 'whole', next: 'number', sent: 'flag', received: 'flag' },
+    ...{ credit: 'whole', revoking: 'flag', watchesRoom: 'flag', tries: 'number' },
+  },
 }
 const channelState: CallSchema = {
   fields: {

@@ -180,7 +180,7 @@ export class FrameValidator {
   #valueOf(op: number): Arguments {
     if (op === channel.PUT || op === channel.SEND || op === channel.VALUE) return 'one'
     if (op === channel.FAILED) return 'object'
-    const known = (op >= channel.GREET && op <= channel.BUSY) || (op >= channel.TAKEN && op <= channel.READY)
+    const known = (op >= channel.GREET && op <= channel.BUSY) || (op >= channel.TAKEN && op <= channel.ROOM)
     return known ? 'none' : this.#bad('operation of a channel', 4)
   }
 

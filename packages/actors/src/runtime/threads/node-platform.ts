@@ -66,6 +66,7 @@ export class NodePlatform implements ThreadPlatform {
   readonly protocols: SharedTable
   readonly transit: TransitLimit
   readonly claims: Int32Array
+  readonly gauges: Int32Array
   readonly slot: number
   readonly node: LocalNode | undefined
   readonly #sharedNode: SharedNode | undefined
@@ -144,6 +145,7 @@ export class NodePlatform implements ThreadPlatform {
     const replaced = shared.node && new Int32Array(shared.node.replaced)
     this.isReplaced = replaced && (() => Atomics.load(replaced, 0) === 1)
     this.claims = new Int32Array(shared.claims)
+    this.gauges = new Int32Array(shared.gauges)
     this.#vaults = shared.vaults
     const vault = shared.vaults[this.slot]
     this.vault = vault && new VaultWriter(vault, thread)

@@ -4,6 +4,7 @@
 // - Claims and vaults are indexed by slot (runtime/lanes/thread-table.ts), because they may outlive a thread.
 // - An interned string has the same number on all threads.
 import { CLAIMS_PER_THREAD } from '../../core/channels/claims.ts'
+import { GAUGE_TABLE_WORDS } from '../../core/channels/gauge.ts'
 import type { NodeTransport, Reach } from '../../core/peers/node-settings.ts'
 import { MAX_REMOTE_THREADS } from '../../core/peers/thread-ids.ts'
 import { defaultLimits } from '../../core/platform.ts'
@@ -34,6 +35,8 @@ export interface SharedSystem {
   readonly node: SharedNode | undefined
   /** The shared words on which the cases of a Go-style `select` across threads race, so that exactly one wins. */
   readonly claims: SharedArrayBuffer
+  /** The table from which `trySend` learns how full a channel on another thread is. */
+  readonly gauges: SharedArrayBuffer
   /** The memory of the TransitLimit. */
   readonly transit: SharedArrayBuffer
   /**
@@ -97,6 +100,7 @@ export function createSharedSystem(
     shapes: SharedTable.create({ entries: MAX_SHAPES, units: 2 ** 18 }).memory,
     node: node === undefined ? undefined : createNode(node, slots),
     claims: new SharedArrayBuffer(4 * CLAIMS_PER_THREAD * slots),
+    gauges: new SharedArrayBuffer(4 * GAUGE_TABLE_WORDS),
     transit: new TransitLimit().memory,
     vaults: Array.from({ length: slots }, (_, slot) => (slot === 0 ? undefined : reserveVault(vault))),
   }

@@ -118,6 +118,9 @@ export abstract class SimPlatform {
   get claims(): Int32Array {
     return this.world.claims
   }
+  get gauges(): Int32Array {
+    return this.world.gauges
+  }
 
   async load(source: Source): Promise<BehaviorValue> {
     const { behaviors, random, latency } = this.world

@@ -6,6 +6,7 @@
 // - A node's clock is ahead of the scheduler's by a whole number of ms. Steps use the scheduler's time.
 import { type BehaviorValue, definedIn } from '../../core/behaviors/definition.ts'
 import { CLAIMS_PER_THREAD } from '../../core/channels/claims.ts'
+import { GAUGE_TABLE_WORDS } from '../../core/channels/gauge.ts'
 import type { SystemLimits } from '../../core/platform.ts'
 import { systemSerializers } from '../../core/thread/serializers.ts'
 import { Codec } from '../../runtime/codec/codec.ts'
@@ -85,6 +86,7 @@ export class World {
    * The shared memory in which a select atomically claims one of its cases, used by all threads as in a real system.
    */
   readonly claims: Int32Array
+  readonly gauges = new Int32Array(GAUGE_TABLE_WORDS / 16)
   readonly transit = new TransitLimit()
   readonly methods: SimSymbols
   readonly protocols: SimSymbols

@@ -1,0 +1,124 @@
+// Lets other threads know the free room in a channel's buffer, so that their `trySend` can answer at once.
+//
+// A thread of this process takes a slot from the gauge (gauge.ts), which is exact. A thread of another node goes by the
+// home's last report, less the values that it has sent since. That is exact for a sole sender. If it was wrong, the home
+// keeps the value all the same, and warns.
+//
+// Invariants:
+// - A value that `trySend` has accepted enters the buffer, so a close waits for those that may be on their way.
+// - A thread that goes by reports gets one whenever its room has changed, ahead of whatever that change causes.
+import { REVOKE, ROOM } from '../frames/channel-frame.ts'
+import { Gauge, wrapped } from './gauge.ts'
+import type { Home } from './home.ts'
+import type { ChannelPeer } from './peers.ts'
+
+/** The tickets of a PUT without credit: its sender has taken a slot from the gauge, or has gone by a report. */
+export const BY_GAUGE = 1
+export const BY_REPORT = 2
+/** The ticket of a WANT that asks for reports. */
+export const WATCH_ROOM = -1
+/** A gauge counts up to 2^29, and a report has 31 bits. No buffer holds that many values. */
+export const MAX_ROOM: number = 2 ** 28
+
+/** Returns the Room for a home that gets peers. Only a buffer that makes senders wait needs one. */
+export function roomOf(home: Home, known?: number): Room | undefined {
+  return home.capacity > 0 && home.overflow === 'wait' ? new Room(home, known) : undefined
+}
+
+export class Room {
+  readonly #home: Home
+  gauge: Gauge | undefined
+  /** How many of the slots that were taken from the gauge the home knows of. */
+  known: number
+  /** True if some peer goes by reports. */
+  isWatched: boolean
+
+  /** `known` is given if the home has come from another thread of this process, and so has a gauge already. */
+  constructor(home: Home, known: number | undefined) {
+    const key = home.chan.key!
+    const { gauges } = home.core.platform
+    this.#home = home
+    this.known = known ?? 0
+    this.gauge = known === undefined ? Gauge.open(gauges, key, this.#used) : Gauge.find(gauges, key)
+    this.isWatched = home.peers!.all.some(({ watchesRoom }) => watchesRoom)
+    if (home.state !== 'open') this.gauge?.close()
+  }
+  release(): void {
+    this.gauge?.release()
+    this.gauge = undefined
+  }
+
+  get #used(): number {
+    return this.#home.buffer.count + this.#home.granted
+  }
+  /** Takes free slots for the home's own use. They are free again at the next `publish`, unless the home fills them. */
+  take(count: number): boolean {
+    const { gauge } = this
+    if (gauge?.isPolled !== true) return true
+    if (!gauge.take(count, this.#home.capacity, this.#used - this.known)) return false
+    this.known = wrapped(this.known + count)
+    return true
+  }
+
+  /** Call this whenever the buffer or the credit has changed. */
+  publish(): void {
+    const { buffer, granted } = this.#home
+    this.gauge?.setBase(buffer.count + granted - this.known)
+    if (this.isWatched) for (const peer of this.#home.peers!.all) if (peer.watchesRoom) this.#report(peer)
+  }
+  watch(peer: ChannelPeer): void {
+    this.isWatched = peer.watchesRoom = true
+  }
+  #report(peer: ChannelPeer): void {
+    const { core, chan, capacity } = this.#home
+    const free = Math.min(MAX_ROOM, Math.max(0, capacity - this.#used))
+    const limit = wrapped(peer.tries + free)
+    if (limit === peer.reportedLimit) return
+    peer.reportedLimit = limit
+    core.channels.sendToPeer(
+      peer.thread,
+      chan.key!,
+      ROOM,
+      limit,
+      core.channels.entries.get(chan.key!)!.epoch,
+      peer.incarnation,
+    )
+  }
+
+  /** Counts a value that `peer` has sent without credit, before the home takes it. */
+  arrived(peer: ChannelPeer, ticket: number): void {
+    if (ticket === BY_GAUGE) {
+      if (this.#inTransit > 0) this.known = wrapped(this.known + 1)
+      return
+    }
+    const { core, chan, capacity, buffer, receivers } = this.#home
+    peer.tries = wrapped(peer.tries + 1)
+    this.watch(peer)
+    if (buffer.count < capacity || receivers.first !== undefined) return
+    const text =
+      'trySend on another node has put a value into a full channel, as it could not know that in time; where the capacity must hold exactly, use send with a deadline'
+    core.channels.warnOnce(chan.key!, text)
+  }
+  get #inTransit(): number {
+    return this.gauge?.isPolled === true ? wrapped(this.gauge.taken - this.known) : 0
+  }
+  /** Frees the slots whose values are on their way, because a thread that may have taken them is lost. */
+  writeOff(): void {
+    this.known = wrapped(this.known + this.#inTransit)
+  }
+
+  /** Stops all tries. Each thread that goes by reports answers the REVOKE behind its last value. */
+  close(): void {
+    const { core, chan, peers } = this.#home
+    this.gauge?.close()
+    for (const peer of peers!.all) {
+      if (!peer.watchesRoom || peer.revoking || peer === peers!.formerProxy) continue
+      peer.revoking = true
+      core.channels.sendToPeer(peer.thread, chan.key!, REVOKE, 0, 0, peer.incarnation)
+    }
+  }
+  /** After `close`: true if a value may still come. */
+  get awaitsValues(): boolean {
+    return this.#inTransit > 0 || this.#home.peers!.all.some(peer => peer.watchesRoom && peer.revoking)
+  }
+}
