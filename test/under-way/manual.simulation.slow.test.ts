@@ -51,7 +51,13 @@ test('each member of ctx has a row, or leaves nothing under way', () => {
 
 const ROWS_OF_LINE: Record<string, RowName[]> = {
   '`after`, `later`': ['after', 'later'],
-  '`every`, watch, subscription, child': ['every', 'watch', 'subscription', 'named child with state'],
+  '`every`, watch, subscription, child, channel': [
+    'every',
+    'watch',
+    'subscription',
+    'named child with state',
+    'own channel with a value',
+  ],
   'piped promise': ['piped promise'],
   '`run`, channel wait, lock, piped use of `ctx`': [
     'piped run',
@@ -61,7 +67,6 @@ const ROWS_OF_LINE: Record<string, RowName[]> = {
     'piped work that uses ctx',
   ],
   goroutine: ['goroutine', 'goroutine, result piped', 'streamed reply'],
-  "values in the actor's own channel": ['own channel with a value'],
 }
 const ORDERS: Record<string, (deadline: number) => Disturbance> = {
   move: deadline => ({ act: ({ subject }) => subject.with({ deadline }).move(thread(2)) }),
