@@ -380,7 +380,7 @@ export class Channels {
   /** Warns, once for each thread, that a poll misses a ready channel because its home cannot come from another node. */
   warnOfBlindPoll(key: ChannelKey): void {
     const text =
-      'a try on a channel of another node cannot receive, nor send without a buffer or to Troupe 0.4; use send or receive with a deadline, or select with after(1)'
+      'a try cannot reach a channel on another node, except to send into the buffer of Troupe 0.5 or later; use send or receive with a deadline, or select with after(1)'
     this.warnOnce(key, text)
   }
   warnOnce(key: ChannelKey, text: string): void {

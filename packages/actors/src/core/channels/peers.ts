@@ -60,8 +60,8 @@ export class ChannelPeer {
 
 /** The maximum number of buffer slots that one grant of credit reserves for a sender on another thread. */
 const MAX_CREDIT_PER_GRANT = 65_536
-/** A sole sender gets all of the free space after this many sends. Until then, half stays for a `trySend` elsewhere. */
-const SENDS_BEFORE_FULL_CREDIT = 16
+/** After this many sends and no try, a sole sender gets all of the free space. Until then, half stays for `trySend`. */
+const STEADY_SENDS = 16
 const ALL_FLAGS = CAN_RECEIVE | CAN_SEND | IS_DRAINED
 
 export class ChannelPeers {
@@ -330,8 +330,9 @@ export class ChannelPeers {
     const { home } = this
     const isPolled = home.room?.gauge?.isPolled === true
     // Credit would hide room from `trySend`. The gauge and the reports serve such senders instead.
-    if (peer.watchesRoom || (isPolled && peer.thread < FIRST_REMOTE_THREAD)) return
-    const isSteady = peer.sends >= SENDS_BEFORE_FULL_CREDIT && !isPolled && home.room?.isWatched !== true
+    if (peer.tries !== 0 || (isPolled && peer.thread < FIRST_REMOTE_THREAD)) return
+    if (peer.watchesRoom && peer.sends >= STEADY_SENDS) home.room!.unwatch(peer)
+    const isSteady = peer.sends >= STEADY_SENDS && !isPolled && home.room?.isWatched !== true
     const alone = isSteady && home.sent === 0 && !this.all.some(other => other !== peer && other.sent)
     const amount = Math.min(alone ? free : Math.floor(free / 2), MAX_CREDIT_PER_GRANT)
     if (amount === 0 || peer.credit > amount || home.room?.take(amount) === false) return

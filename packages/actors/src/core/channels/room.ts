@@ -1,8 +1,8 @@
 // Lets other threads know the free room in a channel's buffer, so that their `trySend` can answer at once.
 //
 // A thread of this process takes a slot from the gauge (gauge.ts), which is exact. A thread of another node goes by the
-// home's last report, less the values that it has sent since. That is exact for a sole sender. If it was wrong, the home
-// keeps the value all the same, and warns.
+// home's last report, less the values that it has sent since. Until the first report it takes the buffer for empty.
+// If it was wrong, the home keeps the value all the same, and warns.
 //
 // Invariants:
 // - A value that `trySend` has accepted enters the buffer, so a close waits for those that may be on their way.
@@ -69,10 +69,15 @@ export class Room {
   watch(peer: ChannelPeer): void {
     this.isWatched = peer.watchesRoom = true
   }
-  #report(peer: ChannelPeer): void {
+  /** Ends the reports to a peer that has no use for them. It then takes the buffer for empty, as it did at first. */
+  unwatch(peer: ChannelPeer): void {
+    peer.watchesRoom = false
+    this.isWatched = this.#home.peers!.all.some(({ watchesRoom }) => watchesRoom)
+    this.#report(peer, 0)
+  }
+  #report(peer: ChannelPeer, used = this.#used): void {
     const { core, chan, capacity } = this.#home
-    const free = Math.min(MAX_ROOM, Math.max(0, capacity - this.#used))
-    const limit = wrapped(peer.tries + free)
+    const limit = wrapped(peer.tries + Math.min(MAX_ROOM, Math.max(0, capacity - used)))
     if (limit === peer.reportedLimit) return
     peer.reportedLimit = limit
     core.channels.sendToPeer(
