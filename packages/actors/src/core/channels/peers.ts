@@ -229,6 +229,8 @@ export class ChannelPeers {
         peer.sent = true
         peer.sends++
         this.placement.sent(peer.thread)
+        // Credit goes ahead of the answer, so that a `trySend` right after this send has it.
+        if (peer.sends < STEADY_SENDS) this.#noteSender(peer)
         this.#wait(message, value, true)
         if (home.senders.first !== undefined) home.chan.stream?.senderWaits()
         return this.#noteSender(peer)
