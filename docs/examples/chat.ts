@@ -14,24 +14,33 @@ export interface Session {
   end(): void
 }
 
+interface RoomState {
+  members: Record<string, Ref<Session>>
+  history: string[]
+}
+
+function announce({ members, history }: RoomState, line: string): void {
+  history.push(line)
+  for (const member of Object.values(members)) member.tell.deliver(line)
+}
+
 export const room = behavior(import.meta, {
   name: 'room',
-  state: () => ({ members: {} as Record<string, Ref<Session>>, history: [] as string[] }),
+  state: (): RoomState => ({ members: {}, history: [] }),
   handlers: {
     join(ctx, nick: string, who: Ref<Session>) {
       ctx.state.members[nick] = who
       ctx.watch(who, 'left', nick)
-      ctx.self.tell.say('*', `${nick} joined`)
-      return ctx.state.history.slice(-50)
+      const past = ctx.state.history.slice(-50)
+      announce(ctx.state, `*: ${nick} joined`)
+      return past
     },
     left(ctx, nick: string) {
       delete ctx.state.members[nick]
-      ctx.self.tell.say('*', `${nick} left`)
+      announce(ctx.state, `*: ${nick} left`)
     },
     say(ctx, nick: string, text: string) {
-      const line = `${nick}: ${text}`
-      ctx.state.history.push(line)
-      for (const member of Object.values(ctx.state.members)) member.tell.deliver(line)
+      announce(ctx.state, `${nick}: ${text}`)
     },
     leave(ctx, nick: string) {
       ctx.state.members[nick]?.tell.end() // after all lines that were sent to it
@@ -46,8 +55,8 @@ export const room = behavior(import.meta, {
 export const session = behavior(import.meta, {
   name: 'session',
   state: (me: { nick: string; out: Sender<string> }) => ({ ...me, room: null as Ref<Room> | null }),
-  stopping(ctx) {
-    ctx.state.out.close()
+  stopping(ctx, why) {
+    if (why !== 'moved') ctx.state.out.close() // after a move, the session goes on
   },
   handlers: {
     async enter(ctx, to: Ref<Room>) {

@@ -17,8 +17,8 @@ const voting = (async () => {
   }
 })()
 
-const { behaviors, actors } = await system.upgrade(new URL('./upgrade/tally-2.ts', import.meta.url))
-for (const { name, from, to } of behaviors) console.log(`${name}: version ${from} is version ${to}, ${actors} actors`)
+const { behaviors } = await system.upgrade(new URL('./upgrade/tally-2.ts', import.meta.url))
+for (const { name, from, to } of behaviors) console.log(`${name}: version ${from} is version ${to}`)
 upgraded = true
 await voting
 
@@ -32,7 +32,7 @@ console.log(Object.keys(await first.ask.votes()).join(', '))
 await system.close()
 
 /* prints
-tally: version 1 is version 2, 100 actors
+tally: version 1 is version 2
 all votes are there: true
 yes, no, maybe
 */

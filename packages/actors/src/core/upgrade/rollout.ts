@@ -54,7 +54,7 @@ export interface UpgradeOptions {
 export interface Upgraded {
   /** The behaviors that have new code, with their old and new version. */
   readonly behaviors: readonly { readonly name: string; readonly from: number | undefined; readonly to: number }[]
-  /** How many actors run the new code now. */
+  /** How many actors the upgrade has moved. One that you move meanwhile may count twice, or not at all. */
   readonly actors: number
   /** The work that did not end in time, each as `{ actor, work }`. Absent if there is none. */
   readonly cut?: readonly Cut[]
