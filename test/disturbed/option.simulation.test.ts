@@ -124,6 +124,23 @@ describe('leaves', () => {
     }
     expect(seen).toContainEqual(expect.stringMatching(/^spawned on guest1,moved on [ab]$/))
   })
+
+  test('do not hide a fault on a guest from the listeners of the test', async () => {
+    const actors: string[] = []
+    for (const seed of SEEDS) {
+      await simulateNodes(
+        seed,
+        async cluster => {
+          const a = cluster.system('a').on('fault', ({ actor }) => actors.push(actor))
+          await expect((await a.spawn(forgetful)).ask.fail({ sku: 'pear' })).rejects.toThrow('no such thing')
+          await a.sleep(100)
+        },
+        { nodes: 1, disturb: true },
+      )
+    }
+    expect(actors).toHaveLength(SEEDS.length)
+    expect(actors).toContainEqual(expect.stringContaining('guest1'))
+  })
 })
 
 describe('a failure', () => {

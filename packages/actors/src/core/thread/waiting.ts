@@ -3,8 +3,10 @@
 // Invariant: the list is gathered on demand from records that the core keeps anyway, so it costs a message nothing.
 import type { Address } from '../actors/address.ts'
 import { Ask, type From } from '../actors/ask.ts'
+import { source } from '../behaviors/definition.ts'
 import { Selection } from '../channels/select.ts'
 import { Wait } from '../channels/waiter.ts'
+import { TimerNode } from '../timers.ts'
 import type { Cell } from '../turns/cell.ts'
 import { openTurns } from '../turns/turns.ts'
 import type { WaitNode } from '../turns/waits.ts'
@@ -27,7 +29,8 @@ export function listWaiting(core: Core, nameOf: NameOf): Waiting[] {
   const asks = asksBySender(core)
   return [...core.directory].flatMap(cell => {
     const turns = openTurns(cell)
-    if (turns.length === 0) return []
+    // The anchor of a `goAll` only stands for its starter's wait.
+    if (turns.length === 0 || cell.loaded!.behavior[source].url === 'troupe:goAll') return []
     const waitsFor = [
       ...Array.from(cell.extra?.waits ?? [], describeWait),
       ...(asks.get(cell.address.id) ?? []).map(
@@ -57,7 +60,8 @@ export function describeWaits(waitsFor: readonly string[]): string {
 
 function describeWait(wait: WaitNode): string {
   if (wait instanceof Wait) return wait.sends ? 'room in a channel' : 'a value from a channel'
-  return wait instanceof Selection ? 'a select' : 'the end of a sleep'
+  if (wait instanceof Selection) return 'a select'
+  return wait instanceof TimerNode ? 'the end of a sleep' : 'its goroutines'
 }
 
 /** An ask of an actor on this thread may be in no table. Only that actor's mailbox or turn has it then. */

@@ -9,15 +9,7 @@ import { copySchemas } from '../../api/takes.ts'
 import type { ActorRef } from '../../core/actors/ref.ts'
 import type { Address } from '../../core/actors/address.ts'
 import type { LiveActor } from '../../core/actors/live-actor.ts'
-import {
-  type BehaviorValue,
-  body,
-  defined,
-  remake,
-  type Source,
-  source,
-  wraps,
-} from '../../core/behaviors/definition.ts'
+import { type BehaviorValue, body, defined, remake, type Source, source } from '../../core/behaviors/definition.ts'
 import { handlerIn, hasCaller, ONCE } from '../../core/behaviors/built-in.ts'
 import { Channels } from '../../core/channels/channels.ts'
 import type { HeldValue } from '../../core/channels/value.ts'
@@ -211,7 +203,7 @@ export class SimBehaviors {
     return {
       ...behavior,
       handlers: Object.fromEntries(handlers) as BehaviorValue['handlers'],
-      ...(started && { started: (ctx, why) => this.#started(behavior, cellOf(ctx), why, () => started(ctx, why)) }),
+      ...(started && { started: (ctx, why) => this.#started(from, cellOf(ctx), why, () => started(ctx, why)) }),
       ...(stopping && { stopping: (ctx, why) => this.#turn(cellOf(ctx), () => stopping(ctx, why)) }),
       ...(run && {
         [body]: (ctx, ...args) => this.#call(GoContext.cellOf(ctx as GoContext), 'body', args, () => run(ctx, ...args)),
@@ -231,13 +223,12 @@ export class SimBehaviors {
     disturber?.noteActivity(thread)
     return this.#turn(cell, () => story.call(cell, handler, hasCaller(method) ? rest.slice(1) : rest, run))
   }
-  /** Runs a `started` hook. The story shows it if it is the user's own, and not only a wrapper's. */
-  #started(behavior: BehaviorValue, cell: Cell, why: string, run: () => unknown): unknown {
-    const inner = behavior[wraps]?.inner
-    if (inner !== undefined) return this.#started(inner, cell, why, run)
-    const { story } = (cell.core.platform as SimThread).world.scheduler
-    const isShown = behavior.started !== undefined && isUsersActor(cell.address)
-    return this.#turn(cell, isShown ? () => story.call(cell, 'started', [why], run) : run)
+  /** Runs a `started` hook. The story leaves out that of a wrapper, which need not call the user's. */
+  #started(from: Source, cell: Cell, why: string, run: () => unknown): unknown {
+    if ('inner' in from || !isUsersActor(cell.address)) return this.#turn(cell, run)
+    return this.#turn(cell, () =>
+      (cell.core.platform as SimThread).world.scheduler.story.call(cell, 'started', [why], run),
+    )
   }
   #turn(cell: Cell, run: () => unknown): unknown {
     const scope = this.scopeOf(cell)

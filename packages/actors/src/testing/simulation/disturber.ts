@@ -150,7 +150,8 @@ export class Disturber {
     const cluster = this.#cluster!
     const joined = cluster.join(cluster.nodes[0]!.world.count, `guest${this.#guests.length + 1}`)
     const guest = cluster.nodes.at(-1)!
-    guest.isGuest = true
+    // The test cannot listen on a guest, and would miss the faults there.
+    guest.reportsTo = () => cluster.members.find(({ reportsTo }) => reportsTo === undefined) ?? guest
     this.#guests.push(guest)
     await joined
     this.#guest = guest

@@ -89,7 +89,7 @@ function toPublicApi(cluster: SimCluster, count: number): SimulatedNodes {
     if (found !== undefined) return found
     throw new InvalidCall(`there is no simulated node '${name}', but ${names().join(', ')}`)
   }
-  const names = (): string[] => [...new Set(cluster.nodes.flatMap(({ name, isGuest }) => (isGuest ? [] : [name])))]
+  const names = (): string[] => [...new Set(cluster.nodes.flatMap(({ name, reportsTo }) => (reportsTo ? [] : [name])))]
   return {
     get names() {
       return names()

@@ -22,6 +22,8 @@ const SHOWN_EVENTS = 18
 /** How many moves and faults are shown from before the last `SHOWN_EVENTS`. */
 const EARLIER_INCIDENTS = 5
 const SHOWN_WAITERS = 6
+/** Keeps the memory of a long run flat. An actor that is forgotten gets a new number. */
+const MAX_NAMES = 200
 const LINE_WIDTH = 120
 const VALUE_WIDTH = 32
 
@@ -56,14 +58,17 @@ export class Story {
 
   readonly nameOf = (actor: Address): string => this.#name(actor.id, keyOf(actor))
   #name(id: string, key: string | undefined): string {
-    let name = this.#names.get(id)
-    if (name !== undefined) return name
+    const name = this.#names.get(id) ?? this.#newName(id, key)
+    this.#names.delete(id) // so that the actor which has been quiet the longest comes first
+    if (this.#names.set(id, name).size > MAX_NAMES) this.#names.delete(this.#names.keys().next().value!)
+    return name
+  }
+  #newName(id: string, key: string | undefined): string {
     const behavior = displayBehavior(id.replace(/#[^#]*$/, ''))
+    if (key !== undefined) return `${behavior} ${quoteKey(key)}`
     const number = (this.#actorsOfBehavior.get(behavior) ?? 0) + 1
     this.#actorsOfBehavior.set(behavior, number)
-    name = `${behavior} ${key === undefined ? `#${number}` : quoteKey(key)}`
-    this.#names.set(id, name)
-    return name
+    return `${behavior} #${number}`
   }
 
   add(mark: Mark, who: string, text: string, thread?: SimThread): Entry {
