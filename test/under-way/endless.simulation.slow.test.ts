@@ -13,7 +13,7 @@ beforeEach(() => void (loops = 0))
 const loop = goroutine(import.meta, 'loop', async (ctx, _argument?: unknown) => {
   loops++
   try {
-    for (;;) await ctx.sleep(1_000)
+    while (!ctx.signal.aborted) await ctx.sleep(1_000)
   } finally {
     loops--
   }
@@ -179,9 +179,9 @@ test.for<[Way, number]>([
   ['until aborted', 1],
   ['with other arguments', 3],
   ['with a channel', 3],
-  ['with its result', 3],
+  ['with its result', 1],
   ['with its mailbox', 3],
-])('a move replaces the goroutine of started(), or reports that it runs twice: %s', ([way, copies]) =>
+])('a move keeps the goroutine of started(), or reports that it runs twice: %s', ([way, copies]) =>
   onNodes(async (a, _b, reports) => {
     const ref = await a.spawn(starter, way)
     for (const name of ['b', 'c']) {
@@ -234,7 +234,9 @@ test('a leave does not warn of the goroutine that started() of an available key 
     const pollers = sharded(available(mergingPoller, { durable: false }), { shards: 6 })
     const [group] = await Promise.all([a.spawn(pollers), b.spawn(pollers)])
     for (const key of KEYS) await group.at(key).ask.add()
-    await b.leave({ deadline: 2_000 })
+    const startedAt = a.now()
+    await b.leave()
+    expect(a.now() - startedAt).toBeLessThan(5_000)
     expect(reports).toEqual([])
   }))
 

@@ -9,6 +9,9 @@ import type { RoutedRef } from '../core/actors/keyed-ref.ts'
 import { hasOnlyStartedWork, hasWork, WAS_IDLE } from '../core/supervision/idle.ts'
 import { receiver, type Sends } from './host.ts'
 import { warnOfDropped } from '../core/supervision/standing-work.ts'
+import { cutContext } from '../core/supervision/cuts.ts'
+import { startedGoroutines } from '../core/supervision/started-goroutines.ts'
+import type { Cell } from '../core/turns/cell.ts'
 
 export { FLUSH, PASSIVATE_IF_IDLE } from '../core/behaviors/built-in.ts'
 
@@ -31,16 +34,29 @@ export function stopIfIdle(ctx: Sends, ref: AnyRef): Promise<boolean> {
   return core.calls.stopIfIdle((ref as unknown as ActorRef).address, cell)
 }
 
+/** The actors that `stopIfRenewable` is about to stop. */
+const displaced = new WeakSet<Cell>()
+
 /**
  * For a key that another node serves now: stops its actor on this thread, if only goroutines and pipes of `started`
- * keep it awake. If this returns true, start the key on that node, where the hook begins them again.
+ * keep it awake. Those goroutines are asked to end first. If this returns true, start the key on that node, where the
+ * hook begins them again.
  */
 export function stopIfRenewable(ctx: Sends, ref: AnyRef): boolean {
   const { core } = receiver(ctx)
   const cell = core.directory.at(core.routes.of((ref as unknown as ActorRef).address))
-  if (cell === undefined || !hasOnlyStartedWork(cell)) return false
+  if (cell === undefined || displaced.has(cell) || !hasOnlyStartedWork(cell)) return false
+  displaced.add(cell)
   warnOfDropped(cell, 'another node serves it now')
-  void core.stop(cell.address, true)
+  // As after a move, a listener of `ctx.signal` may stop the goroutines.
+  if (cell.context?.isSignalTaken === true) {
+    cell.context.suspend()
+    cutContext(cell)
+  }
+  const ended = startedGoroutines(cell).map(goroutine => core.calls.adoptGoroutine(goroutine, 'replace', []))
+  Promise.all(ended)
+    .then(() => core.stop(cell.address, true))
+    .catch(() => {}) // the system is closed
   return true
 }
 

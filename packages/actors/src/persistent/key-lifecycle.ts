@@ -9,7 +9,7 @@ import type { Started, Stopping } from '../core/behaviors/definition.ts'
 import type { Context } from '../core/context/context.ts'
 import { SpawnFailed, TroupeError } from '../core/errors.ts'
 import { beginStopping, reincarnate } from '../core/supervision/lifecycle.ts'
-import { watchForDoubles } from '../core/supervision/started-goroutines.ts'
+import { offerEarlierGoroutines } from '../core/supervision/started-goroutines.ts'
 import * as turns from '../core/turns/turns.ts'
 import type { WakeQueue } from '../hosting/overload/wake-queue.ts'
 import type { Claimed } from '../store/contract.ts'
@@ -202,7 +202,7 @@ export class KeyLifecycle {
       if (storedState.isMigrated) data.transact(() => {})
       return started()
     }
-    const endDoubles = cell.extra!.origins === undefined ? undefined : watchForDoubles(cell)
+    offerEarlierGoroutines(cell)
     turns.hook(
       cell,
       'started',
@@ -210,7 +210,6 @@ export class KeyLifecycle {
       ctx => cell.loaded!.behavior.started!(ctx, this.#why),
       error => {
         if (error !== undefined) return this.#failStart(error)
-        endDoubles?.()
         if (startReminders === undefined) started()
         else startReminders.whenCompared(started)
       },

@@ -97,6 +97,7 @@ export class Drain {
       if (platform.now() > until) break
       for (const cell of here) this.#seen.add(cell)
       if (moving > 0) this.#sawMove = true
+      this.#work.advance()
       if (here.length === 0 && moving === 0 && !this.#work.isAwaited) {
         // Wait until the other threads of this node have received what this thread sent, including spawns.
         const flushed = Promise.all(this.#core.others().map(thread => handoffs.senders.flushed(thread)))

@@ -1,16 +1,16 @@
 // The work that remains on a drained thread when its actors have moved: promises, transactions, goroutines, unread
 // channels, and the work of actors that stay.
 //
-// Invariants:
-// - Promises of moved actors, and transactions, get nearly all the time. All else is often endless, and gets half.
-// - Only a leave waits for that other work and cuts it, since a drained node keeps running.
+// Invariant: core/supervision/work-rules.ts says who waits for which kind. Only a leave cuts, since a drained node keeps
+// running.
 import { isStillRead } from '../channels/handover.ts'
 import { FIRST_REMOTE_THREAD } from '../platform.ts'
-import { cutGoroutine, cutLeftWork, cutTurns, reportCut } from '../supervision/cuts.ts'
+import { askGoroutineToEnd, cutGoroutine, cutLeftWork, cutTurns, reportCut } from '../supervision/cuts.ts'
 import { warnOfDropped } from '../supervision/standing-work.ts'
+import { type RemainingKind, WORK_RULES } from '../supervision/work-rules.ts'
 import type { Cell } from '../turns/cell.ts'
 import { openTurns } from '../turns/turns.ts'
-import { hasWorkUnderWay, managesOwnWork, type Work, workOf } from '../turns/under-way.ts'
+import { hasWorkUnderWay, managesOwnWork, type Work, type WorkKind, workOf } from '../turns/under-way.ts'
 import type { ClusterThread } from './thread.ts'
 
 const NODE_LEAVES = 'its node leaves the cluster'
@@ -33,13 +33,14 @@ export class RemainingWork {
   readonly #earlier: ReadonlySet<Work>
   /** The pinned hosts that have data to give to other nodes. */
   readonly #hosts: readonly Cell[]
+  #isHandingOver = false
 
   constructor(core: ClusterThread, order: DrainOrder) {
     this.#core = core
     this.#order = order
     this.#earlier = new Set(core.work.values().filter(({ kind }) => kind === 'transaction' && !core.phase.isLeaving))
     this.#hosts = [...core.directory].filter(({ extra }) => extra?.handover !== undefined)
-    this.#handOver()
+    this.advance()
   }
 
   /**
@@ -60,29 +61,39 @@ export class RemainingWork {
     return () => cancel()
   }
 
+  /** Lets each host take its next step, and asks the goroutines to end whose successors wait on other nodes. */
+  advance(): void {
+    const busy = this.#hosts.filter(host => host.status === 'running' && host.extra!.handover?.toOtherNodes() === false)
+    this.#isHandingOver = busy.length > 0
+    if (this.#order.stage === 'drain') return
+    for (const cell of this.#core.directory)
+      if ((cell.extra?.run?.successor?.thread ?? 0) >= FIRST_REMOTE_THREAD) askGoroutineToEnd(cell, NODE_LEAVES)
+  }
+
   /** True if the drain should go on waiting, although no actor is left to move. */
   get isAwaited(): boolean {
-    const { work, platform, directory, channels } = this.#core
     const { until, cutAt, lastCall, stage } = this.#order
-    const isEarly = platform.now() < cutAt
-    if (!this.#handOver() && (until === Infinity || platform.now() < lastCall)) return true
-    if (platform.now() >= lastCall) return false
-    if (work.values().some(entry => this.#earlier.has(entry) || isOwedElsewhere(entry))) return true
-    if (!isEarly || stage === 'drain') return false
-    if (work.values().some(({ cell, kind }) => kind === 'piped promise' && isUsersActor(cell!))) return true
-    if (!this.#clusterGoesOn) return false
-    if ([...this.#core.asks].some(({ isRelay }) => isRelay)) return true
-    return (
-      [...directory].some(cell => isAtWork(cell) || isAwaitedKey(cell, cutAt)) ||
-      [...channels.entries].some(isStillRead)
-    )
+    const leaveEnd = stage === 'drain' ? -Infinity : cutAt
+    const ends = { drain: lastCall, 'any leave': leaveEnd, leave: this.#clusterGoesOn ? leaveEnd : -Infinity }
+    const now = this.#core.platform.now()
+    // Data is never given up for a deadline that the program has not set.
+    if (until === Infinity && this.#isHandingOver) return true
+    return this.#remaining().some(kind => now < ends[WORK_RULES[kind].awaitedBy])
   }
-  /** Lets each host take its next step, and returns true if all have finished. */
-  #handOver(): boolean {
-    return (
-      this.#hosts.filter(host => host.status === 'running' && host.extra!.handover?.toOtherNodes() === false).length ===
-      0
-    )
+  *#remaining(): Generator<RemainingKind> {
+    const { work, asks, directory, channels } = this.#core
+    if (this.#isHandingOver) yield 'handover'
+    for (const entry of work) {
+      if (isOwedElsewhere(entry)) yield 'left behind'
+      else if (this.#earlier.has(entry)) yield entry.kind
+    }
+    for (const cell of directory) {
+      if (isAwaitedKey(cell, this.#order.cutAt)) yield 'service'
+      // A transaction that has begun during the drain is awaited like a message.
+      if (isAtWork(cell)) for (const kind of kindsOf(cell)) yield kind === 'transaction' ? 'service' : kind
+    }
+    if ([...asks].some(({ isRelay }) => isRelay)) yield 'service'
+    if ([...channels.entries].some(isStillRead)) yield 'service'
   }
   get #clusterGoesOn(): boolean {
     return this.#core.nodes.hosting.some(({ state }) => state === 'up')
@@ -119,6 +130,8 @@ function isAwaitedKey(cell: Cell, until: number): boolean {
 function isOwedElsewhere({ cell }: Work): boolean {
   return cell?.status === 'moved' || cell?.extra?.group !== undefined
 }
+
+const kindsOf = (cell: Cell): Iterable<WorkKind> => (cell.extra?.run === undefined ? workOf(cell) : ['goroutine'])
 
 /** A goroutine that this node's own program has started ends with that program. */
 function isAtWork(cell: Cell): boolean {

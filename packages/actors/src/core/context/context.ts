@@ -121,6 +121,10 @@ export class Context extends ActorScope {
     if (this.#lazy?.isSignalTaken === true) this.noteInterrupted()
     this.#lazy?.abort?.abort(movedOnError())
   }
+  get isSignalTaken(): boolean {
+    const lazy = this.#lazy
+    return lazy?.isSignalTaken === true || lazy?.layers?.values().some(layer => layer.isSignalTaken) === true
+  }
   get hasInterrupted(): boolean {
     const lazy = this.#lazy
     return lazy?.move === 'interrupted' || lazy?.layers?.values().some(layer => layer.hasInterrupted) === true

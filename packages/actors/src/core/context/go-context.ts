@@ -44,9 +44,9 @@ export class GoContext extends ActorScope {
     this[scopeOwner]()
     return this.#mailbox
   }
-  /** Aborted when the goroutine is asked to stop, or has ended. */
+  /** Aborted when the goroutine is asked to stop or to make way for its successor, or has ended. */
   get signal(): AbortSignal {
-    return this.#context.signal
+    return this.#running.bodySignal(this.#context.signal)
   }
   sleep(ms: number): Promise<void> {
     const { cell } = this.#running

@@ -49,6 +49,7 @@ class GoroutineGroup implements WaitNode {
   listed: Waits | undefined = undefined
   prior: WaitNode | undefined = undefined
   later: WaitNode | undefined = undefined
+  readonly isGroup = true
   readonly #by: ScopeOwner
   readonly #limit: number
   readonly #placements: readonly Placement[]

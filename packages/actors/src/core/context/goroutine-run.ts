@@ -14,8 +14,19 @@ import type { Cell } from '../turns/cell.ts'
 import { Channel, End, producerDied, Sender } from '../channels/ends.ts'
 import { isReaderLeft } from '../channels/stream.ts'
 import { CLOSE_GRACE_MS } from '../supervision/shutdown.ts'
-import { ActorStopped, InvalidCall, Refusal, SystemClosed, type TroupeError, TurnEnded } from '../errors.ts'
+import {
+  Aborted,
+  ActorStopped,
+  InvalidCall,
+  isCausedBy,
+  Refusal,
+  SystemClosed,
+  type TroupeError,
+  TurnEnded,
+  WorkCut,
+} from '../errors.ts'
 import { GoContext } from './go-context.ts'
+import { cutGoroutine } from '../supervision/cuts.ts'
 import { beginStopping } from '../supervision/lifecycle.ts'
 import type { Context } from './context.ts'
 import { go, type Task } from './task.ts'
@@ -44,6 +55,7 @@ export class GoroutineRunner {
   /** Set once the goroutine is asked to stop. The body's pending waits are rejected with this error. */
   stopped: ActorStopped | undefined = undefined
   awaitLateChild: ((child: Address) => void) | undefined = undefined
+  successor: { readonly thread: number; readonly supersede: () => void } | undefined = undefined
   /** The local actor that started the goroutine, if any. The result is copied for it. */
   readonly #by: Cell | undefined
   /** The goroutines that this one has started and that are still running. */
@@ -53,6 +65,10 @@ export class GoroutineRunner {
   #cut: TroupeError | undefined = undefined
   /** True if a handler has started the goroutine. What a hook starts, it may start again on the same channels. */
   readonly #servesMessage: boolean
+  /** Set by `askToEnd`. It aborts only the body's own signal: its runs and its waits for locks go on. */
+  #endRequest: TroupeError | undefined = undefined
+  #bodyAbort: AbortController | undefined = undefined
+  #args: readonly unknown[] | undefined = undefined
   #senders: readonly Sender[] | undefined = undefined
   #grace: Alarm | undefined = undefined
   #end: AbortController | undefined = undefined
@@ -70,6 +86,20 @@ export class GoroutineRunner {
     cell.ensureExtra().run = this
   }
 
+  get args(): readonly unknown[] {
+    return this.#args ?? (Array.isArray(this.cell.init) ? this.cell.init.slice(0, -1) : [])
+  }
+  get hasEndedByItself(): boolean {
+    return this.#senders !== undefined && (this.stopped ?? this.#cut ?? this.#endRequest) === undefined
+  }
+  /** Returns the body's `ctx.signal`, which follows that of its actor. */
+  bodySignal(ofActor: AbortSignal): AbortSignal {
+    if (this.#bodyAbort !== undefined) return this.#bodyAbort.signal
+    const abort = (this.#bodyAbort = new AbortController())
+    if (this.#endRequest !== undefined || ofActor.aborted) abort.abort(this.#endRequest ?? ofActor.reason)
+    else ofActor.addEventListener('abort', () => abort.abort(ofActor.reason))
+    return abort.signal
+  }
   get endSignal(): AbortSignal {
     return (this.#end ??= new AbortController()).signal
   }
@@ -81,6 +111,7 @@ export class GoroutineRunner {
     const args = cell.init as unknown[]
     cell.init = undefined // The body owns the arguments from now on.
     const mailbox = args.pop() as Channel
+    if (cell.parent !== undefined) this.#args = args
     const senders = (this.#senders = args.filter(arg => arg instanceof Sender))
     const run = cell.loaded!.behavior[body]!
     turns.hook(
@@ -88,7 +119,8 @@ export class GoroutineRunner {
       'body',
       ctx => run(new GoContext(ctx as Context, this, mailbox), ...args),
       (error, value) => {
-        if (error !== undefined) {
+        // The successor of a goroutine that has not ended by itself goes on with its channels.
+        if (error !== undefined && (this.successor === undefined || this.hasEndedByItself)) {
           this.#failCutStreams()
           producerDied(senders, error)
         }
@@ -104,6 +136,11 @@ export class GoroutineRunner {
     const { cell } = this
     const { failures, phase, scheduler } = cell.core
     scheduler.balancer?.goroutineEnded(cell)
+    if (error !== undefined && this.#endRequest !== undefined && isCausedBy(error, WorkCut)) {
+      // A wait that has had no effect leaves no job unfinished. Any other use of the signal may.
+      if (error instanceof Aborted && error.ran === 'no') this.cut(this.#endRequest)
+      else cutGoroutine(cell, 'it has failed with its signal')
+    }
     if (error === undefined) this.#outcome = this.#result(value)
     else if (
       (this.stopped ?? this.#cut) !== undefined ||
@@ -161,12 +198,18 @@ export class GoroutineRunner {
     if (!notified) core.channels.waitsOf(cell).due = stopped
   }
 
+  askToEnd(reason: TroupeError): void {
+    const { cell } = this
+    if (this.#endRequest !== undefined || this.stopped !== undefined || cell.status !== 'running') return
+    this.#endRequest = reason
+    this.#bodyAbort?.abort(reason)
+  }
   cut(cause: TroupeError): boolean {
     return (this.#cut ??= cause) === cause
   }
   /** Fails the replies that a cut goroutine streams. A channel that was made elsewhere may have other producers. */
   #failCutStreams(): void {
-    if (this.#cut === undefined || !this.#servesMessage) return
+    if (this.#cut === undefined || !this.#servesMessage || this.successor !== undefined) return
     for (const chan of this.#senders?.map(sender => End.chanOf(sender)) ?? []) {
       const isOwn = chan.key === undefined || birthOf(chan.key) === this.cell.address.birth
       if (isOwn) chan.ensureStream().producerCut(this.#cut)

@@ -37,7 +37,6 @@ import { GoroutineSpread } from './goroutine-spread.ts'
 import { PendingStarts } from './pending-starts.ts'
 import { type NumberedSource, SourceNumbers } from './source-numbers.ts'
 import type { ContextThread } from './thread.ts'
-import { noteStartedGoroutine } from '../supervision/started-goroutines.ts'
 import { identify } from '../actors/keys.ts'
 
 export interface SpawnOptions {
@@ -193,9 +192,6 @@ export class Spawning {
     if (by === undefined && options.on === undefined)
       this.goroutines.add(address.home, address.protocol.number, outcome)
     if (parent === undefined) return started
-    // The last item of `init` is the goroutine's mailbox.
-    if (anchor === undefined && by!.turn?.method.name === 'started')
-      noteStartedGoroutine(by!, address, init.slice(0, -1), outcome)
     const { directory, calls } = this.#core
     const child = directory.at(address)
     const parentCell = directory.at(parent)

@@ -5,9 +5,15 @@
 // - `done` settles once, and never causes an unhandled rejection.
 // - A failure emits an event if `done` was never read. Faults, stops, a close and lost threads are not reported again.
 // - The mailbox is an ordinary channel. The caller's thread creates it, and closes it when the goroutine has ended.
+// - A task of `started` may stand for an earlier goroutine, until its own one starts (goroutine-adoption.ts).
 import type { Address } from '../actors/address.ts'
 import { fromRefusal } from '../values/declared-refusals.ts'
-import { noteTaskInUse } from '../supervision/started-goroutines.ts'
+import {
+  noteMailboxInUse,
+  noteStartedGoroutine,
+  originOfCall,
+  takeEarlierGoroutine,
+} from '../supervision/started-goroutines.ts'
 import type { Cell } from '../turns/cell.ts'
 import { Channel } from '../channels/ends.ts'
 import {
@@ -21,6 +27,8 @@ import {
   TroupeError,
 } from '../errors.ts'
 import { parseGoArguments } from './goroutine.ts'
+import { adopt } from './goroutine-adoption.ts'
+import { threadOf as threadAt } from '../peers/thread-ids.ts'
 import { flush } from '../actors/gate.ts'
 import { type ContextThread, type ScopeOwner, threadOf } from './thread.ts'
 
@@ -28,11 +36,13 @@ import { type ContextThread, type ScopeOwner, threadOf } from './thread.ts'
 export class Task {
   readonly #mailbox: Channel['sender']
   readonly #core: ContextThread
-  readonly #address: Address
+  #address: Address
   readonly #by: Cell | undefined
   readonly #ended: Promise<unknown>
   /** The promise of `done`, created on first access. */
   #done: Promise<unknown> | undefined = undefined
+  #isStopped = false
+  #onMailboxTaken: (() => void) | undefined = undefined
 
   constructor(core: ContextThread, address: Address, by: Cell | undefined, ended: Promise<unknown>, mailbox: Channel) {
     this.#core = core
@@ -50,14 +60,13 @@ export class Task {
     return this.#address.id
   }
   get mailbox(): Channel['sender'] {
-    if (this.#by?.extra?.origins !== undefined) noteTaskInUse(this.#by, this.#address)
+    this.#onMailboxTaken?.()
     return this.#mailbox
   }
   /** Resolves with the goroutine's result, or rejects with the error that its body threw. */
   get done(): Promise<unknown> {
     flush(this.#by)
     if (this.#done === undefined) {
-      if (this.#by?.extra?.origins !== undefined) noteTaskInUse(this.#by, this.#address)
       const ended = this.#by === undefined ? this.#ended : this.#endedAfterMessages(this.#by)
       this.#done = this.#core.noted(ended, `the end of ${this.id}`)
       this.#done.catch(() => {}) // The caller may attach its handler later.
@@ -77,8 +86,49 @@ export class Task {
   }
   /** Stops the goroutine. Resolves when it has ended. */
   stop(): Promise<void> {
+    this.#isStopped = true
     this.#core.turnTracker?.running?.stops(this.id)
     return this.#core.stop(this.#address, false, this.#by)
+  }
+
+  /** Starts a goroutine for an actor's `started` hook, unless that has begun an equal one before a move. */
+  static ofStartedHook(
+    cell: Cell,
+    { goroutine, args, options }: ReturnType<typeof parseGoArguments>,
+  ): { task: Task; ended: Promise<unknown> } {
+    const core = threadOf(cell)
+    const mailbox = newMailbox(cell)
+    const copies = core.copyFor(args, cell, `${goroutine.name}: arguments`) as unknown[]
+    let origin = originOfCall(cell, goroutine.name, copies)
+    const spawn = (): { address: Address; outcome: Promise<unknown> } => {
+      const spawned = core.spawning.goroutine(cell, goroutine, [...copies, mailbox], options)
+      noteStartedGoroutine(cell, spawned.address, origin, spawned.outcome)
+      return spawned
+    }
+    const earlier = takeEarlierGoroutine(cell, origin)
+    const [outcome, mailboxTaken] = [Promise.withResolvers<unknown>(), Promise.withResolvers<void>()]
+    const spawned = earlier === undefined ? spawn() : undefined
+    const task = new Task(core, (spawned ?? earlier!).address, cell, spawned?.outcome ?? outcome.promise, mailbox)
+    task.#onMailboxTaken = () => {
+      origin = 'started'
+      noteMailboxInUse(cell, task.#address)
+      mailboxTaken.resolve()
+    }
+    cell.extra!.transactions?.ownTurn()?.started(task.#address, task)
+    if (earlier === undefined) return { task, ended: task.#ended }
+    const isInPlace = options.on === undefined || threadAt(core, options.on, 'go') === earlier.address.home
+    const begin = (): Promise<unknown> => {
+      const { address, outcome } = spawn()
+      task.#address = address
+      return outcome
+    }
+    const use = {
+      isObserved: () => task.isObserved,
+      isStopped: () => task.#isStopped,
+      mailboxTaken: mailboxTaken.promise,
+    }
+    outcome.resolve(adopt(cell, { earlier, args: copies, wish: isInPlace ? 'adopt' : 'replace', begin, ...use }))
+    return { task, ended: task.#ended }
   }
 
   /** Converts an internal failure into the error that `done` rejects with, such as the body's original exception. */
@@ -125,8 +175,10 @@ export function go(
 ): { task: Task; ended: Promise<unknown> } {
   const core = threadOf(by)
   const { cell } = by
-  const { goroutine, args, options } = parseGoArguments(what, rest)
+  const call = parseGoArguments(what, rest)
+  const { goroutine, args, options } = call
   core.checkEarlyReply?.(cell, 'go', args)
+  if (anchor === undefined && cell?.turn?.method.name === 'started') return Task.ofStartedHook(cell, call)
   const mailbox = newMailbox(by)
   const { address, outcome } = core.spawning.goroutine(cell, goroutine, [...args, mailbox], options, anchor)
   const task = new Task(core, address, cell, outcome, mailbox)

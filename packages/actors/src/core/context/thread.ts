@@ -6,6 +6,7 @@ import type { KeyedRefs } from '../actors/keyed-ref.ts'
 import type { BehaviorValue } from '../behaviors/definition.ts'
 import type { Cell } from '../turns/cell.ts'
 import type { FailoverThread } from '../failover/thread.ts'
+import type { AdoptionAnswer, AdoptionWish } from './goroutine-adoption.ts'
 import type { SpawnCall, Spawning } from './spawn.ts'
 import type { TurnThread } from '../turns/thread.ts'
 import type { Turn } from '../turns/turn.ts'
@@ -54,6 +55,8 @@ export interface ContextThread extends FailoverThread {
      * goroutine's end cannot overtake them.
      */
     afterMessagesFrom(thread: number, cell: Cell): Promise<void>
+    /** Resolves when an earlier goroutine of `started` has ended, or cannot be adopted. Never rejects. */
+    adoptGoroutine(goroutine: Address, wish: AdoptionWish, channels: readonly string[]): Promise<AdoptionAnswer>
     /** Registers a goroutine as a child of `parent`, the parent of the goroutine that started it. */
     childAdopted(parent: Address, child: Cell): void
     /** Tells a parent on another thread of a goroutine that was started on a third one. `childLost` takes that back. */

@@ -166,7 +166,8 @@ export class ThreadFeeds {
     const loaded = core.behaviors.load(listener)
     const address = core.directory.next(loaded.protocol, core.platform.thread)
     const cell = new Cell(core, address, 'placed', undefined, undefined)
-    cell.pinned = true
+    // It serves the program of this process, so a drain neither moves nor reports it.
+    cell.pinned = cell.ensureExtra().resident = true
     core.spawning.place(cell, loaded)
     core.directory.add(cell)
     return (this.#listener = new ActorRef(address, undefined))

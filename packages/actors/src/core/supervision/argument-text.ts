@@ -1,26 +1,41 @@
-// Writes small arguments as text, so that two calls can be compared across threads and nodes.
+// Writes the arguments of a goroutine as text, so that two calls can be compared across threads and nodes.
 //
-// Invariant: equal texts mean equal arguments. Anything but primitives, refs, arrays and plain objects has no text.
+// Invariant: arguments are equal if their texts and their channels are. A channel has no lasting name until it is
+// shared, so the text has only its position. Troupe's other values that are tied to a thread have no text.
 import { RoutedRef } from '../actors/keyed-ref.ts'
 import { ActorRef } from '../actors/ref.ts'
+import { ValueHasher } from '../actors/value-hash.ts'
+import type { Chan } from '../channels/channel.ts'
+import { End } from '../channels/ends.ts'
+import { nativeOf } from '../values/natives.ts'
+import { serializerOf } from '../values/sendable.ts'
 
-/** The limit on the number of values plus the lengths of strings. It also ends cycles. */
-const MAX_SIZE = 1_000
+/** A longer text is replaced by its hash, as it moves with the actor. */
+const MAX_LENGTH = 2_000
 
-export function argumentText(args: readonly unknown[]): string | undefined {
-  let room = MAX_SIZE
+/** `args` must be sendable. */
+export function describeArguments(core: unknown, args: readonly unknown[]): { text?: string; channels: Chan[] } {
+  const channels: Chan[] = []
+  const seen = new Map<object, number>()
+  let hasText = true
   const write = (value: unknown): string => {
-    room -= typeof value === 'string' ? value.length + 1 : 1
-    if (room < 0) return ''
     if (typeof value === 'string') return JSON.stringify(value)
     if (typeof value === 'bigint') return `${value}n`
-    if (value instanceof ActorRef || value instanceof RoutedRef) return `ref ${write(value.id)}`
     if (typeof value !== 'object' || value === null) return String(value)
-    if (Array.isArray(value)) return `[${value.slice(0, MAX_SIZE).map(write).join()}]`
-    if (Object.getPrototypeOf(value) === Object.prototype) return `{${write(Object.entries(value))}}`
-    room = -1
-    return ''
+    if (value instanceof ActorRef || value instanceof RoutedRef) return `ref ${write(value.id)}`
+    if (value instanceof End) return `channel ${channels.push(End.chanOf(value))}`
+    if (seen.has(value)) return `same ${seen.get(value)}`
+    seen.set(value, seen.size)
+    if (Array.isArray(value)) return `[${value.map(write).join()}]`
+    if (value instanceof Uint8Array) return `bytes ${value.join()}`
+    const serializer = serializerOf(value)
+    if (serializer?.wire !== undefined) return String((hasText = false))
+    if (serializer !== undefined) return `${serializer.tag}(${write(serializer.pack(value, core))})`
+    const native = nativeOf(value, Object.getPrototypeOf(value) as object | null)
+    return native === undefined ? `{${write(Object.entries(value))}}` : `${native.tag}(${write(native.parts(value))})`
   }
   const text = write(args)
-  return room < 0 ? undefined : text
+  if (!hasText) return { channels }
+  const hashOf = (part: string): number => new ValueHasher(core).hash(part)
+  return { text: text.length > MAX_LENGTH ? `${hashOf(text)} ${hashOf(text.slice(1))}` : text, channels }
 }

@@ -1,23 +1,20 @@
-// Cuts the work that Troupe can neither carry nor wait for (settling.ts), and says so.
+// Cuts the work that Troupe can neither carry nor wait for (settling.ts, work-rules.ts), and says so.
 //
 // Invariants:
 // - Each error that a cut causes has a WorkCut among its causes, so supervision keeps the actor's state.
 // - The log has one warning for each behavior and kind of work. A drain, a leave and an upgrade list all their cuts.
 // - What `started` has piped gets no warning. That hook runs again, and an error that it does not catch is a fault.
+// - A cut frees no lock. It aborts the lock's signal, and the code that has the lock releases it.
+import type { Address } from '../actors/address.ts'
 import { inMessage } from '../actors/display-names.ts'
 import { layersIn } from '../behaviors/traits.ts'
-import { type ActorId, WorkCut } from '../errors.ts'
+import { type ActorId, ActorStopped, WorkCut } from '../errors.ts'
 import type { Cell } from '../turns/cell.ts'
 import { endTurns, openTurns, proceed } from '../turns/turns.ts'
 import { movedOnError } from '../turns/waits.ts'
 import { endWork, hasWorkUnderWay, managesOwnWork, type WorkKind, workOf } from '../turns/under-way.ts'
-import { endsWithContext } from './started-goroutines.ts'
 import { type SupervisionThread, threadOf } from './thread.ts'
-
-const ADVICE: Partial<Record<WorkKind, string>> = {
-  turn: 'as the state keeps what the handler had changed until then',
-  goroutine: 'or begin the work again in started(), and stop its task when ctx.signal aborts',
-}
+import { WORK_RULES } from './work-rules.ts'
 
 /** Work that was cut, because it did not end in time. */
 export interface Cut {
@@ -35,21 +32,19 @@ export function listOf(cuts: readonly Cut[]): { cut?: Cut[] } {
 export function cutContext(cell: Cell): void {
   const { context, extra } = cell
   const record = extra!.underWay
-  const kinds = hasWorkUnderWay(cell) ? workOf(cell) : undefined
-  const pipes = kinds && [...(record?.entries ?? [])].filter(({ kind }) => kind === 'piped promise')
-  const isRenewed = Boolean(pipes?.length) && pipes!.every(({ isBegunByStarted }) => isBegunByStarted)
+  const kinds = hasWorkUnderWay(cell) ? [...workOf(cell)] : []
+  const pipes = [...(record?.entries ?? [])].filter(({ kind }) => kind === 'piped promise')
+  const isRenewed = pipes.length > 0 && pipes.every(({ isBegunByStarted }) => isBegunByStarted)
   cell.context = undefined
   context?.cut()
-  if (kinds !== undefined) {
-    // A piped producer takes nothing from others, so it may go on. But `started` would begin a second one.
-    const keepsSends = kinds.has('piped promise') && !record!.isBegunByStarted
-    if (extra!.waits?.abandon(movedOnError(), keepsSends) !== true) kinds.delete('channel wait')
-    // Promises and transactions go on. A promise suffers only through the other kinds, or through `ctx.signal`.
-    kinds.delete('transaction')
-    if (kinds.size > 1 || context?.hasInterrupted !== true) kinds.delete('piped promise')
-    if (kinds.size > 0) context?.noteInterrupted()
-    for (const kind of kinds) reportCut(cell, kind, isRenewed && kind !== 'lock')
-  }
+  // A piped producer takes nothing from others, so its sends may go on. But `started` would begin a second one.
+  const waits = kinds.length === 0 ? undefined : extra!.waits
+  const abandoned = waits?.abandon(movedOnError(), pipes.length > 0 && !record!.isBegunByStarted)
+  const ruled = (atMove: string): WorkKind[] => kinds.filter(kind => WORK_RULES[kind].atMove === atMove)
+  const cut = ruled('cut').filter(kind => kind !== 'channel wait' || abandoned)
+  if (cut.length > 0) context?.noteInterrupted()
+  else if (context?.hasInterrupted === true) cut.push(...ruled('may fail'))
+  for (const kind of cut) reportCut(cell, kind, isRenewed && kind !== 'lock')
   if (record !== undefined) record.isBegunByStarted = false
 }
 
@@ -84,10 +79,18 @@ export function cutLeftWork(core: SupervisionThread, why: string): void {
   }
 }
 
+/** Aborts the signal of a goroutine whose successor waits, so that it can finish the job in its hands and return. */
+export function askGoroutineToEnd(cell: Cell, why: string): void {
+  const { id } = cell.address
+  cell.extra!.run!.askToEnd(
+    new ActorStopped(`${id} should end, as ${why}`, { actor: id, cause: cutError(cell, 'goroutine', why) }),
+  )
+}
+
 /** Marks an actor's goroutine as cut, before it is stopped. Returns the cause. */
 export function cutGoroutine(cell: Cell, why: string): WorkCut {
   const error = cutError(cell, 'goroutine', why)
-  if (cell.extra!.run!.cut(error)) reportCut(cell, 'goroutine', endsWithContext(cell))
+  if (cell.extra!.run!.cut(error)) reportCut(cell, 'goroutine')
   return error
 }
 
@@ -95,15 +98,22 @@ function cutError({ address: { id } }: Cell, kind: WorkKind, why: string): WorkC
   return new WorkCut(`${inMessage(id)}: a ${kind} was cut, as ${why}`, { actor: id, ran: 'unknown' })
 }
 
+/** Returns the actor whose work a goroutine is. Its parent may be the anchor of a group, which is a goroutine too. */
+function ownerOf(cell: Cell): Address {
+  if (cell.extra?.run === undefined || cell.parent === undefined) return cell.address
+  const parent = cell.core.directory.at(cell.core.routes.of(cell.parent))
+  return parent === undefined ? cell.parent : ownerOf(parent)
+}
+
 export function reportCut(cell: Cell, work: WorkKind, isRenewed = false): void {
   if (managesOwnWork(cell)) return
   const { cuts, stateChecks } = threadOf(cell)
-  const owner = work === 'goroutine' ? (cell.parent ?? cell.address) : cell.address
+  const owner = ownerOf(cell)
   cuts?.push({ actor: cell.extra?.as?.id ?? owner.id, work })
   if (isRenewed) return
   const what = `a ${work} of '${layersIn(owner.protocol).at(-1)!.name}' did not end in time for a move, a leave or an upgrade, and was cut`
   stateChecks.warnOnce(
     cell,
-    `${what}; give that a longer deadline, ${ADVICE[work] ?? 'or begin the work again in started()'}`,
+    `${what}; give that a longer deadline, ${WORK_RULES[work].advice ?? 'or end the work first'}`,
   )
 }

@@ -28,7 +28,7 @@ import {
   TurnExpired,
 } from '../errors.ts'
 import { decideIdleStop } from './idle.ts'
-import { watchForDoubles } from './started-goroutines.ts'
+import { offerEarlierGoroutines } from './started-goroutines.ts'
 import { endLost } from '../turns/pipes.ts'
 import { type SupervisionDecision, supervise, WORKER_SUPERVISION } from './strategy.ts'
 import { type SupervisionThread, threadOf } from './thread.ts'
@@ -144,16 +144,12 @@ export function arrive(cell: Cell, runsHook: boolean): void {
 function runStartedHook(cell: Cell, why: 'moved' | 'revived'): void {
   const { started } = cell.loaded!.behavior
   if (started === undefined) return hasStarted(cell, why)
-  const endDoubles = cell.extra?.origins === undefined ? undefined : watchForDoubles(cell)
+  offerEarlierGoroutines(cell)
   turns.hook(
     cell,
     'started',
     ctx => started(ctx, why),
-    error => {
-      if (error !== undefined) return startFailed(cell, why, error)
-      endDoubles?.()
-      hasStarted(cell, why)
-    },
+    error => (error === undefined ? hasStarted(cell, why) : startFailed(cell, why, error)),
   )
 }
 

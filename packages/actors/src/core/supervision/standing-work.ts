@@ -5,6 +5,7 @@
 // - Only a timer of `ctx.after` that a message has set keeps a key awake, and only within MAX_AWAKE_MS of its time.
 // - Work is known by the name of the handler that it calls, and a child by its behavior's. So the record is bounded.
 // - What a timer, a watch or a piped result sets has the origin of that call.
+import { GONE } from '../behaviors/built-in.ts'
 import { layersIn } from '../behaviors/traits.ts'
 import type { Address } from '../actors/address.ts'
 import type { Cell } from '../turns/cell.ts'
@@ -30,6 +31,7 @@ export function handlesMessage({ extra }: Cell, turn: Turn | undefined): boolean
 
 /** Records who has made a keyed actor set up the work of this name. */
 export function noteOrigin(cell: Cell, name: string, turn = cell.current): void {
+  if (name === GONE) return // a feed watches its own listeners
   const origins = (cell.extra!.origins ??= new Map())
   const origin = originOf(cell, turn)
   if (origin !== undefined && origins.get(name) !== 'started') origins.set(name, origin)

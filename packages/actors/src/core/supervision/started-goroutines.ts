@@ -1,32 +1,72 @@
-// Knows which goroutines an actor's `started` hook has begun. They outlive a move, after which that hook runs again.
+// Knows which goroutines an actor's `started` hook has begun. They outlive a move, after which that hook runs again,
+// and may adopt them (core/context/goroutine-adoption.ts).
 //
 // Invariants:
 // - Each is listed among the actor's `origins`, which move with it, until it ends or the actor moves without it.
-// - One is stopped only if the hook has begun it again with equal arguments, and nobody has taken its result or its
-//   mailbox. Any other may have work of its own, so it gets only a warning.
+// - Each is adopted once in a run of the hook, by a call with equal arguments. A mailbox that somebody has taken counts
+//   as an argument, and is never equal. A goroutine that runs on beside a new one of its name gets a warning.
 import type { Address } from '../actors/address.ts'
 import { layersIn } from '../behaviors/traits.ts'
 import type { Cell } from '../turns/cell.ts'
-import { argumentText } from './argument-text.ts'
+import type { WorkOrigin } from '../turns/extra.ts'
+import { describeArguments } from './argument-text.ts'
 import { threadOf } from './thread.ts'
 
 /** How long a goroutine may run beside its successor. It exceeds the time that a stopped one has to clean up. */
 const MAX_OVERLAP_MS = 10_000
 const LABEL_PREFIX = '~goroutine '
 
+/** The latest run of an actor's `started` hook. */
+interface HookRun {
+  /** The goroutines of earlier runs that it has not adopted, by label. */
+  readonly earlier: Map<string, Address>
+  /** How often it has made each call that has channels. */
+  readonly counts: Map<string, number>
+}
+const hookRuns = new WeakMap<object, HookRun>()
+
+function hookRunOf(cell: Cell): HookRun {
+  // Each run has a context of its own.
+  const run = hookRuns.get(cell.context!) ?? { earlier: new Map(), counts: new Map() }
+  hookRuns.set(cell.context!, run)
+  return run
+}
 const labelOf = ({ id }: Address): string => LABEL_PREFIX + id
 
-export function noteStartedGoroutine(cell: Cell, goroutine: Address, args: unknown[], outcome: Promise<unknown>): void {
-  const origins = (cell.ensureExtra().origins ??= new Map())
-  const label = labelOf(goroutine)
-  const forget = (): void => void origins.delete(label)
-  const text = argumentText([goroutine.protocol.name, ...args])
-  origins.set(label, text === undefined ? 'started' : `started as ${text}`)
-  outcome.then(forget, forget)
+/** Describes a call that the running hook makes. Calls that differ only in their channels are told apart by their order. */
+export function originOfCall(cell: Cell, name: string, args: readonly unknown[]): WorkOrigin {
+  const { text, channels } = describeArguments(cell.core, [name, ...args])
+  if (text === undefined) return 'started'
+  if (channels.length === 0) return `started as ${text}`
+  const { counts } = hookRunOf(cell)
+  return `started as ${text} ${counts.set(text, (counts.get(text) ?? 0) + 1).get(text)}`
 }
 
-/** Keeps a goroutine from being replaced, because somebody has taken its result or its mailbox. */
-export function noteTaskInUse(cell: Cell, goroutine: Address): void {
+export function noteStartedGoroutine(
+  cell: Cell,
+  goroutine: Address,
+  origin: WorkOrigin,
+  ended: Promise<unknown>,
+): void {
+  const origins = (cell.ensureExtra().origins ??= new Map())
+  const forget = (): void => void origins.delete(labelOf(goroutine))
+  origins.set(labelOf(goroutine), origin)
+  ended.then(forget, forget)
+}
+
+/** Finds a goroutine of an earlier run of the hook that has this origin. `giveBack` is for one that differs after all. */
+export function takeEarlierGoroutine(
+  cell: Cell,
+  origin: WorkOrigin,
+): { address: Address; giveBack: () => void } | undefined {
+  const { earlier } = hookRunOf(cell)
+  const found = earlier.entries().find(([label]) => origin !== 'started' && cell.extra!.origins!.get(label) === origin)
+  if (found === undefined) return undefined
+  earlier.delete(found[0])
+  return { address: found[1], giveBack: () => void earlier.set(...found) }
+}
+
+export function noteMailboxInUse(cell: Cell, goroutine: Address): void {
   if (isStartedGoroutine(cell, goroutine)) cell.extra!.origins!.set(labelOf(goroutine), 'started')
 }
 
@@ -34,50 +74,23 @@ export function isStartedGoroutine({ extra }: Cell, child: Address): boolean {
   return extra?.origins?.has(labelOf(child)) === true
 }
 
-/** True if the goroutine's actor is still here, and its `started` has begun it beside work that ends with `ctx`. */
-export function endsWithContext(goroutine: Cell): boolean {
-  const { directory, routes } = threadOf(goroutine)
-  const extra = goroutine.parent && directory.at(routes.of(goroutine.parent))?.extra
-  return extra?.underWay?.isBegunByStarted === true && extra.origins?.has(labelOf(goroutine.address)) === true
-}
-
-/** Called before `started` runs again. Call the result after it, to deal with the goroutines that it has doubled. */
-export function watchForDoubles(cell: Cell): (() => void) | undefined {
-  const origins = cell.extra!.origins!
-  const earlier = new Set(startedGoroutines(cell).map(labelOf))
-  for (const label of origins.keys()) if (label.startsWith(LABEL_PREFIX) && !earlier.has(label)) origins.delete(label)
-  if (earlier.size === 0) return undefined
-  return () => {
-    stopReplaced(cell, earlier)
-    warnOfDoubles(cell, earlier)
-  }
-}
-
-/** Stops one earlier goroutine for each equal one that is new. */
-function stopReplaced(cell: Cell, earlier: ReadonlySet<string>): void {
-  const { origins } = cell.extra!
-  for (const [origin, equal] of Map.groupBy(startedGoroutines(cell), goroutine => origins!.get(labelOf(goroutine)))) {
-    if (origin === 'started') continue
-    const old = equal.filter(goroutine => earlier.has(labelOf(goroutine)))
-    for (const goroutine of old.slice(0, equal.length - old.length)) {
-      origins!.delete(labelOf(goroutine))
-      void threadOf(cell).stop(goroutine, false)
-    }
-  }
-}
-
-function warnOfDoubles(cell: Cell, earlier: ReadonlySet<string>): void {
+/** Called before `started` runs again. Offers it the earlier goroutines, and later warns of those that it has doubled. */
+export function offerEarlierGoroutines(cell: Cell): void {
   const core = threadOf(cell)
+  const origins = cell.extra?.origins
+  if (origins === undefined) return
+  const earlier = new Map(startedGoroutines(cell).map(goroutine => [labelOf(goroutine), goroutine]))
+  for (const label of origins.keys()) if (label.startsWith(LABEL_PREFIX) && !earlier.has(label)) origins.delete(label)
+  if (earlier.size === 0) return
+  hookRuns.set((cell.context ??= core.contextOf(cell, undefined)), { earlier, counts: new Map() })
   core.later(MAX_OVERLAP_MS, () => {
     if (cell.status !== 'running') return
     for (const [name, all] of Map.groupBy(startedGoroutines(cell), ({ protocol }) => protocol.name)) {
       const old = all.filter(goroutine => earlier.has(labelOf(goroutine)))
       if (old.length === 0 || old.length === all.length) continue
       const what = `the goroutine '${name}' of '${layersIn(cell.address.protocol).at(-1)!.name}' runs twice`
-      core.stateChecks.warnOnce(
-        cell,
-        `${what}, as started() runs again after a move; stop its task when ctx.signal aborts`,
-      )
+      const advice = "give it the same arguments each time, or do not begin it if the hook's second argument is 'moved'"
+      core.stateChecks.warnOnce(cell, `${what}, as started() runs again after a move; ${advice}`)
     }
   })
 }

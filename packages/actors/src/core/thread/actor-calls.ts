@@ -23,6 +23,7 @@ import {
 } from './call-schemas.ts'
 import { handOver, type HandoverStep, type TakeCall, takeHome } from '../channels/handover.ts'
 import { keyFromWire, type KeyWire, locationOf } from '../channels/lookup.ts'
+import { type AdoptionAnswer, type AdoptionWish, answerAdoption } from '../context/goroutine-adoption.ts'
 import { Calls } from '../messaging/calls.ts'
 import type { Cell } from '../turns/cell.ts'
 import { link, unlink } from '../turns/extra.ts'
@@ -199,6 +200,13 @@ const calls = {
   leaveChannels: byNode((core, call: [HandoverStep, until: number]) => handOver(core.channels, ...call)),
   takeChannel: byAll(channelSchemas, (core, call: TakeCall, from) => takeHome(core.channels, call, from), 2),
   findChannel: byAll(['thread', 'whole'], (core, key: KeyWire) => locationOf(core.channels, keyFromWire(key))),
+  adoptGoroutine: endingCall(
+    byAll(
+      ['ref', { oneOf: ['adopt', 'replace', 'await'] }, list('text')],
+      (core, [ref, wish, channels]: [ActorRef, AdoptionWish, string[]], from) =>
+        answerAdoption(cellOf(core, ref), wish, channels, from),
+    ),
+  ),
 }
 export type CallName = keyof typeof calls
 export const callNames: readonly string[] = Object.keys(calls)
@@ -303,6 +311,13 @@ export class ActorCalls extends Calls<CallName, CalledThread> {
     if (cell !== undefined || gone) return stopIfIdle(cell)
     const retry = (): Promise<boolean> => this.stopIfIdle(address, by)
     return (await this.askActor(address, 'stopIfIdle', [ref(address)], true, retry).catch(() => false)) === true
+  }
+  async adoptGoroutine(address: Address, wish: AdoptionWish, channels: readonly string[]): Promise<AdoptionAnswer> {
+    const { cell, gone } = this.#locate(address)
+    if (cell !== undefined || gone) return await answerAdoption(cell, wish, channels, this.core.platform.thread)
+    const retry = (): Promise<AdoptionAnswer> => this.adoptGoroutine(address, wish, channels)
+    const answer = this.askActor(address, 'adoptGoroutine', [ref(address), wish, channels], false, retry)
+    return (await answer.catch(() => 'ended')) as AdoptionAnswer
   }
   async openAsks(thread: number, numbers: readonly number[]): Promise<readonly number[]> {
     if (this.core.peers.hasLost(thread)) return []

@@ -71,6 +71,10 @@ interface Body {
   awaitLateChild: ((child: Address) => void) | undefined
   /** Aborted when the goroutine's actor has stopped. */
   readonly endSignal: AbortSignal
+  /** Set if a later run of `started` has adopted it: the thread of its actor (core/context/goroutine-adoption.ts). */
+  readonly successor: { readonly thread: number } | undefined
+  /** Aborts its signal, and leaves the end to the goroutine. */
+  askToEnd(reason: TroupeError): void
   begin(): void
   /** Asks the goroutine to stop. */
   interrupt(): void
@@ -82,7 +86,7 @@ interface Body {
 
 /**
  * Who has made an actor set up a timer, a watch, a subscription or a child (core/supervision/standing-work.ts). A
- * goroutine that may be replaced also has its name and arguments here (core/supervision/started-goroutines.ts).
+ * goroutine that may be adopted also has its name and arguments here (core/supervision/started-goroutines.ts).
  */
 export type WorkOrigin = 'started' | 'message' | `started as ${string}`
 

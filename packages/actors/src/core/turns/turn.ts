@@ -26,6 +26,8 @@ export interface TurnContext {
   reopen(cell: Cell): void
   /** Aborts the signal of a suspended context, as its actor goes on without it. */
   cut(): void
+  /** True if the user's code has taken `signal`. */
+  readonly isSignalTaken: boolean
   /** True if a move has aborted the signal, or has failed any code of this context. */
   readonly hasInterrupted: boolean
   noteInterrupted(): void

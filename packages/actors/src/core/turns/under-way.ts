@@ -74,7 +74,7 @@ export function hasWorkUnderWay(cell: Cell): boolean {
 /** Returns the kinds of the work that `hasWorkUnderWay` finds. */
 export function workOf(cell: Cell): Set<WorkKind> {
   const kinds = new Set(Array.from(cell.extra?.underWay?.entries ?? [], ({ kind }) => kind))
-  if (cell.extra?.waits?.isWaiting === true) kinds.add('channel wait')
+  for (const wait of cell.extra?.waits ?? []) kinds.add(wait.isGroup === true ? 'goroutine' : 'channel wait')
   if (cell.core.offloads.has(cell)) kinds.add('run')
   return kinds
 }

@@ -23,6 +23,8 @@ export interface WaitNode {
   prior: WaitNode | undefined
   later: WaitNode | undefined
   readonly sends?: boolean
+  /** True for the wait of `goAll`. */
+  readonly isGroup?: boolean
   /** Rejects the wait because its owner is stopping or has ended. */
   abandon(error: Error): void
 }

@@ -7,6 +7,7 @@
 // - The work and the goroutines of an upgraded actor are cut at the limit. Those of other actors keep this thread alive,
 //   and the upgrade does not wait for them.
 // - A goroutine that must end has its signal aborted, and is stopped after a grace period.
+// - A goroutine that `started` has adopted on another thread is asked to end at once, as its successor waits for that.
 // - The main thread cannot be replaced, so its actors are upgraded in place.
 import type { Cell } from '../turns/cell.ts'
 import { leaveChannels } from '../channels/relocation.ts'
@@ -19,7 +20,7 @@ import { requestStop } from '../supervision/lifecycle.ts'
 import { RESOURCE_CLOSE_TIMEOUT_MS, resourcesOf } from '../resources.ts'
 import type { UpgradeThread } from './thread.ts'
 import { layersIn, type Named } from '../behaviors/traits.ts'
-import { type Cut, cutGoroutine, cutLeftWork } from '../supervision/cuts.ts'
+import { askGoroutineToEnd, type Cut, cutGoroutine, cutLeftWork } from '../supervision/cuts.ts'
 import { isSettling, settle, SETTLE_POLL_MS } from '../supervision/settling.ts'
 import { managesOwnWork } from '../turns/under-way.ts'
 import { reportLocations } from '../failover/revival.ts'
@@ -101,6 +102,10 @@ class Evacuation {
     const cutAtOf = (cell: Cell): number => (this.#isUpgraded(cell.address) ? cutAt : Infinity)
     for (;;) {
       const now = core.platform.now()
+      for (const cell of this.#inPlace ? [] : core.directory) {
+        const successor = cell.extra?.run?.successor
+        if (successor !== undefined && successor.thread !== core.platform.thread) askGoroutineToEnd(cell, THREAD_ENDS)
+      }
       // Include actors that are leaving: they come back if their target is lost.
       const left = [...core.directory, ...core.handoffs.departures.leaving].filter(cell => this.#mustGo(cell))
       if (left.length === 0 && !core.takeover.isReviving && !(isForced && now < cutAt && hasUsersWork(core))) break

@@ -1,0 +1,217 @@
+// A goroutine of `started` goes on through its actor's moves. Where it must end, it finishes its job first, or is reported.
+import { behavior, type Channel, goroutine, node, type Receiver, type Ref, type Task, thread } from '@troupe/actors'
+import { persistent } from '@troupe/actors/persistent'
+import { type SimulatedNodes, simulateNodes, type Simulation } from '@troupe/actors/testing'
+import { type LockServer, lockServer, mutex } from '@troupe/lock'
+import { sharded } from '@troupe/ring'
+import { expect, test } from 'vitest'
+import { UNRELATED_MODULE } from './columns.ts'
+
+const JOBS = 60
+const JOB_MS = 200
+let [starts, running, mostRunning] = [0, 0, 0]
+let done: number[] = []
+let results: unknown[] = []
+let task: Task<unknown, number>
+
+type Style = 'heeds its signal' | 'ignores its signal' | 'passes its signal on' | 'reads its mailbox'
+interface Plan {
+  readonly style: Style
+  readonly jobs: Channel<number>
+  readonly locks: Ref<LockServer>
+  readonly workers?: number
+  readonly pipesResult?: boolean
+  readonly extra?: unknown
+}
+
+const work = goroutine(import.meta, 'work', async (ctx, jobs: Receiver<number>, { style, locks }: Plan) => {
+  starts++
+  mostRunning = Math.max(mostRunning, ++running)
+  try {
+    const from = style === 'reads its mailbox' ? (ctx.mailbox as Receiver<number>) : jobs
+    for (;;) {
+      const job = await from.receive(style === 'ignores its signal' ? {} : { signal: ctx.signal })
+      if (job.done) return 'all done'
+      await ctx.sleep(JOB_MS / 2)
+      await mutex(locks, `job ${job.value}`).using(() => ctx.sleep(JOB_MS / 2))
+      if (style === 'passes its signal on') ctx.signal.throwIfAborted()
+      done.push(job.value)
+    }
+  } finally {
+    running--
+  }
+})
+const worker = behavior(import.meta, {
+  name: 'worker',
+  state: (plan: Plan) => plan,
+  started(ctx) {
+    for (let count = ctx.state.workers ?? 1; count > 0; count--)
+      task = ctx.go(work(ctx.state.jobs.receiver, ctx.state)) as typeof task
+    if (ctx.state.pipesResult) ctx.pipe(task.done, 'ended')
+  },
+  handlers: { ended: (_ctx, result: unknown) => void results.push(result) },
+})
+const quitter = goroutine(import.meta, 'quitter', async (ctx, quit: Receiver<void>) => {
+  running++
+  await quit.receive()
+  await ctx.sleep(500)
+  running--
+})
+const dismissing = behavior(import.meta, {
+  name: 'dismissing',
+  state: (quit: Channel<void>) => ({ quit }),
+  started: ctx => void ctx.go(quitter(ctx.state.quit.receiver)),
+  stopping: ctx => ctx.state.quit.send(),
+  handlers: {},
+})
+const counting = goroutine(import.meta, 'counting', async (ctx, _key: string) => {
+  running++
+  while (!ctx.signal.aborted) {
+    starts++
+    await ctx.sleep(JOB_MS)
+    done.push(0)
+  }
+  running--
+})
+const keyed = behavior(import.meta, {
+  name: 'keyed worker',
+  state: () => ({}),
+  started: ctx => void ctx.go(counting(ctx.key!)),
+  handlers: { wake() {} },
+})
+
+interface Stage {
+  readonly cluster: SimulatedNodes
+  readonly a: Simulation
+  readonly reports: string[]
+}
+function staged(seed: number, play: (stage: Stage) => Promise<void>): Promise<void> {
+  ;[starts, running, mostRunning, done, results] = [0, 0, 0, [], []]
+  return simulateNodes(seed, cluster => {
+    const reports: string[] = []
+    for (const system of cluster.names.map(name => cluster.system(name))) {
+      system.on('fault', ({ error }) => reports.push(String(error)))
+      system.on('log', ({ text }) => reports.push(text))
+    }
+    return play({ cluster, a: cluster.system('a'), reports })
+  })
+}
+async function spawnWorker(
+  { a }: Stage,
+  plan: Omit<Plan, 'jobs' | 'locks'>,
+  count = JOBS,
+): Promise<Ref<typeof worker>> {
+  const jobs = a.channel<number>({ capacity: count })
+  for (let job = 0; job < count; job++) await jobs.send(job)
+  jobs.close()
+  return await a.spawn(worker, { ...plan, jobs, locks: await a.spawn(lockServer) }, { on: node('b') })
+}
+const allJobs = Array.from({ length: JOBS }, (_, job) => job)
+
+const DISTURBANCES: Record<string, [starts: number, (stage: Stage, ref: Ref<typeof worker>) => Promise<unknown>]> = {
+  moves: [
+    1,
+    async ({ a }, ref) => {
+      for (const to of [node('c'), thread(0), thread(1), node('b'), node('c')])
+        await a.sleep(330).then(() => ref.move(to))
+    },
+  ],
+  'a drain': [1, ({ cluster }) => cluster.system('b').drain()],
+  'a leave': [2, ({ cluster }) => cluster.leave('b')],
+  'a leave after a move': [2, ({ cluster }, ref) => ref.move(node('c')).then(() => cluster.leave('b'))],
+  'two leaves': [
+    3,
+    async ({ cluster, a }, ref) => {
+      await ref.move(node('c'))
+      await cluster.leave('b')
+      await a.sleep(330)
+      await cluster.leave('c')
+    },
+  ],
+  'an upgrade of other code': [2, ({ cluster }) => cluster.system('b').upgrade(UNRELATED_MODULE)],
+}
+
+test.for(Object.entries(DISTURBANCES).flatMap(entry => [1, 3].map(workers => [workers, ...entry] as const)))(
+  '%i goroutines that heed their signal lose no job in %s',
+  async ([workers, , [expectedStarts, disturb]]) => {
+    for (const seed of [1, 2, 3])
+      await staged(seed, async stage => {
+        const ref = await spawnWorker(stage, { style: 'heeds its signal', workers })
+        await stage.a.sleep(330)
+        await disturb(stage, ref)
+        await stage.a.sleep(JOBS * JOB_MS + 3_000)
+        expect(done.toSorted((x, y) => x - y)).toEqual(allJobs)
+        expect([starts, mostRunning, stage.reports]).toEqual([expectedStarts * workers, workers, []])
+      })
+  },
+)
+
+test.for(['ignores its signal', 'passes its signal on'] as const)('a leave reports a goroutine that %s', style =>
+  staged(1, async stage => {
+    const ref = await spawnWorker(stage, { style })
+    await stage.a.sleep(330)
+    const { cut } = await stage.cluster.leave('b', { deadline: 4_000 })
+    await stage.a.sleep(JOBS * JOB_MS + 3_000)
+    expect(cut).toEqual([{ actor: ref.id, work: 'goroutine' }])
+    expect(stage.reports).toEqual([expect.stringContaining("a goroutine of 'worker'")])
+    expect([starts, mostRunning, done.at(-1)]).toEqual([2, 1, JOBS - 1])
+  }),
+)
+
+test('the new goroutine starts if the earlier one is lost', () =>
+  staged(1, async stage => {
+    await (await spawnWorker(stage, { style: 'ignores its signal' }, 600)).move(node('c'))
+    stage.cluster.kill('b')
+    await stage.a.sleep(60_000)
+    expect(starts).toBe(2)
+  }))
+
+test('each task has the result of the one goroutine, whose arguments may be large or unusual', () =>
+  staged(1, async stage => {
+    const extra = [new Map([[1, new Date(0)]]), new Uint8Array(3), 'x'.repeat(5_000)]
+    const ref = await spawnWorker(stage, { style: 'ignores its signal', pipesResult: true, extra })
+    for (const name of ['c', 'a']) await ref.move(node(name))
+    await stage.a.sleep(JOBS * JOB_MS + 3_000)
+    expect([starts, results, stage.reports]).toEqual([1, ['all done', 'all done', 'all done'], []])
+  }))
+
+test('the stop of the new task, or of the actor, ends the earlier goroutine for good', async () => {
+  for (const stopped of ['task', 'actor'])
+    await staged(1, async stage => {
+      const ref = await spawnWorker(stage, { style: 'ignores its signal' })
+      await ref.move(node('c'))
+      await stage.a.sleep(100)
+      await (stopped === 'task' ? task : ref).stop()
+      await stage.a.sleep(1_000)
+      expect([starts, running, stage.reports]).toEqual([1, 0, []])
+    })
+})
+
+test('what is sent to the mailbox of the new task is read', () =>
+  staged(1, async stage => {
+    await (await spawnWorker(stage, { style: 'reads its mailbox' })).move(node('c'))
+    await stage.a.sleep(100)
+    await task.mailbox.send(7)
+    await stage.a.sleep(1_000)
+    expect(done).toEqual([7])
+  }))
+
+test('a goroutine that `stopping` tells to return is begun again', () =>
+  staged(1, async ({ a, reports }) => {
+    const ref = await a.spawn(dismissing, a.channel<void>({ capacity: 1 }), { on: node('b') })
+    await ref.move(node('c'))
+    await a.sleep(11_000)
+    expect([running, reports]).toEqual([1, []])
+  }))
+
+test.for([keyed, persistent(keyed)])('the goroutines of keys finish their jobs in a leave: %#', inner =>
+  staged(1, async ({ cluster, a, reports }) => {
+    const group = await a.spawn(sharded(inner, { shards: 6 }))
+    for (const key of 'pqrstu') await group.at(key).ask.wake()
+    const startedAt = a.now()
+    await cluster.leave('b')
+    expect(a.now() - startedAt).toBeLessThan(3_000)
+    await a.sleep(1_000)
+    expect([running, starts - done.length, reports]).toEqual([6, 6, []])
+  }),
+)
