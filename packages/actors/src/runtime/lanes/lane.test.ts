@@ -134,9 +134,29 @@ test('a frame past the limits is taken when nothing waits, alone', () => {
   expect(pair.writer.hasRoomAgain()).toBe(false)
 })
 
+test('batches double after each flush, up to their limit', () => {
+  const pair = new Pair()
+  const visibleCounts = (posts: number): number[] => {
+    const before = pair.received[USER].length
+    const counts = Array.from({ length: posts }, (_, index) => {
+      pair.post(USER, before + index, 32)
+      pair.read()
+      return pair.received[USER].length - before
+    })
+    pair.writer.flush()
+    pair.read()
+    return [...new Set(counts)]
+  }
+  const largest = RING / 4 / 32
+  const sizes = visibleCounts(4 * largest).map((count, index, all) => count - (all[index - 1] ?? 0))
+  expect(sizes.slice(1, 3)).toEqual([32, 64])
+  expect(sizes.slice(-2)).toEqual([largest, largest])
+  expect(visibleCounts(40)).toEqual([0, 32])
+})
+
 test('a batch is published by itself, less is not until the flush', () => {
   const pair = new Pair()
-  const batch = RING / 4 / 32
+  const batch = 1024 / 32
   for (let i = 0; i < batch - 1; i++) pair.post(USER, i, 32)
   pair.read()
   expect(pair.received[USER]).toHaveLength(0)

@@ -5,7 +5,8 @@
 // - System frames, such as replies, overtake waiting user frames and are never refused.
 // - User frames are refused beyond the limits, except with an empty backlog, so that a frame of any size can be sent.
 // - Frames that wait at a `barrier` leave before all later frames of either class.
-// - Written frames are published by `flush` at the latest, or once BATCH_BYTES have accumulated.
+// - Written frames are published by `flush` at the latest, or once a batch has accumulated. The first batch after a
+//   flush is small, so that the consumer works while the producer goes on. Later ones double, up to BATCH_BYTES.
 // - After `flush`, either no frame waits or WANT is set, so that the consumer signals when it has made room.
 
 import { Backlog, copyFrame, padded } from './backlog.ts'
@@ -21,6 +22,8 @@ export interface LaneLimits {
 }
 
 const BATCH_BYTES = 8 * 1024
+/** Some 25 small asks. A smaller batch wakes a consumer on the same core so often that both become slower. */
+const FIRST_BATCH_BYTES = 1024
 /**
  * While frames are backlogged, the ring buffer is checked for room only once in this many posts, because the check
  * contends for the consumer's cache line.
@@ -44,7 +47,8 @@ export class LaneWriter {
   readonly #ring: number
   readonly #mask: number
   readonly #maxUnfragmented: number
-  readonly #batch: number
+  readonly #maxBatch: number
+  #batch = FIRST_BATCH_BYTES
   #system = new Backlog()
   #user = new Backlog()
   /**
@@ -74,7 +78,7 @@ export class LaneWriter {
     this.#ring = bytes.length
     this.#mask = bytes.length - 1
     this.#maxUnfragmented = maxUnfragmentedBytes(bytes.length)
-    this.#batch = Math.min(BATCH_BYTES, this.#maxUnfragmented)
+    this.#maxBatch = Math.min(BATCH_BYTES, this.#maxUnfragmented)
     this.#tail = this.#published = Atomics.load(header, TAIL)
     this.#head = Atomics.load(header, HEAD)
   }
@@ -96,10 +100,14 @@ export class LaneWriter {
   post(words: Int32Array, bytes: Uint8Array, length: number, system: boolean, mustDeliver: boolean): boolean {
     const free = !this.stalled || (system && this.#system.messages === 0 && this.#ahead.length === 0)
     if (free && length <= this.#maxUnfragmented && this.#write(words, bytes, 0, length)) {
-      if (((this.#tail - this.#published) | 0) >= this.#batch) this.publish()
+      if (((this.#tail - this.#published) | 0) >= this.#batch) this.#publishBatch()
       return true
     }
     return this.#queue(words, bytes, length, system, mustDeliver)
+  }
+  #publishBatch(): void {
+    this.#batch = Math.min(2 * this.#batch, this.#maxBatch)
+    this.publish()
   }
 
   /** Makes all later frames, including system frames, leave after all frames posted so far. */
@@ -119,6 +127,7 @@ export class LaneWriter {
   }
 
   flush(): void {
+    this.#batch = FIRST_BATCH_BYTES
     if (this.stalled && !this.pump()) {
       Atomics.store(this.#header, WANT, 1)
       this.pump()

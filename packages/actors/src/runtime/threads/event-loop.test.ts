@@ -269,6 +269,34 @@ describe('several threads', () => {
     expect(spinner.state()).toBe('running')
   })
 
+  /** Returns how many frames a spinning thread handles in each turn of the event loop, if each takes `ms`. */
+  async function exchangesPerTurn(ms: number): Promise<number[]> {
+    const memory = SharedMemory.create(2, { cores: 2, total: 0 })
+    const sender = new Lanes(memory, 1)
+    const frames = new NumberedFrames(64)
+    let [now, handled] = [1000, 0]
+    const clock = {
+      // The other thread answers as soon as this one spins.
+      now(): number {
+        if (memory.threadTable.state(0) === 'spinning') sender.send(0, frames.write(0, handled, 32), 32, false)
+        return (now += 0.0001)
+      },
+    }
+    const receive = (): void => void (handled++, (now += ms))
+    player(memory, 0, { clock, receive, expecting: () => true })
+    const counts: number[] = []
+    for (let before = 0; counts.length < 20; before = handled) {
+      await macrotask()
+      counts.push(handled - before)
+    }
+    return counts.slice(5)
+  }
+  test('quick exchanges share a turn of the event loop, and slow ones leave it to timers and sockets', async () => {
+    expect(new Set(await exchangesPerTurn(0.001))).toEqual(new Set([7]))
+    expect(new Set(await exchangesPerTurn(0.04))).toEqual(new Set([3]))
+    expect(new Set(await exchangesPerTurn(1))).toEqual(new Set([1]))
+  })
+
   test('who is woken soon after it fell asleep spins longer, until that was in vain', async () => {
     const memory = SharedMemory.create(2, { cores: 2, total: 0 })
     let readings = 0

@@ -38,7 +38,14 @@ const SLEEPS_WITHOUT_SPIN = 64
  */
 const MAX_SKIPPED_LONG_SPINS = 64
 /** A thread that busy-waits for frames yields to Node's event loop after this long, and then spins on. */
-const INNER_SPIN_MS = 0.005
+const INNER_SPIN_MS = 0.02
+/**
+ * A turn of Node's event loop costs more than a quick exchange of frames. So after a spin has found a frame, the next
+ * turn gets this many extra immediates (steps), each of which works or spins. No step starts later than STEPS_MS after
+ * the first, so timers and sockets wait at most that much longer.
+ */
+const STEPS_PER_TURN = 7
+const STEPS_MS = 0.1
 /** A busy-waiting thread checks for frames from other threads this many times between two clock readings. */
 const POLLS_PER_CLOCK_READ = 16
 /**
@@ -94,6 +101,12 @@ export class EventLoop {
   /** Resolves the promise on which the next slice (a batch of actor work) waits, and so starts it. */
   #startSlice!: () => void
   #immediate: NodeJS.Immediate | undefined
+  /** True if the next immediate must look for work. */
+  #isStepDue = false
+  /** When the steps of this turn of the event loop end, or 0 if none has run. */
+  #stepsUntil = 0
+  /** True if a spin has found a frame since the last immediates were scheduled. */
+  #hasSpinSucceeded = false
   #hasMoreWork = false
   #waiting = false
   /** The state that this thread last wrote to the thread table. Other threads only change asleep to running. */
@@ -205,7 +218,20 @@ export class EventLoop {
 
   readonly #onImmediate = (): void => {
     this.#immediate = undefined
-    this.#until = 0
+    if (!this.#isStepDue) return
+    if (this.#stepsUntil === 0) this.#step(true)
+    else this.#arm() // The steps have had this turn's time.
+  }
+  readonly #onStep = (): void => {
+    if (!this.#isStepDue) return
+    const now = this.#deps.clock.now()
+    const isFirst = this.#stepsUntil === 0
+    if (isFirst) this.#stepsUntil = now + STEPS_MS
+    if (now < this.#stepsUntil) this.#step(isFirst)
+  }
+  #step(isNewTurn: boolean): void {
+    this.#isStepDue = false
+    if (isNewTurn) this.#until = 0
     if (this.#closed) return
     this.#deps.turned?.()
     if (this.#hasMoreWork || this.#lanes?.hasWork() === true) this.#slice()
@@ -243,7 +269,12 @@ export class EventLoop {
   }
 
   #arm(): void {
-    if (!this.#closed) this.#immediate ??= setImmediate(this.#onImmediate)
+    this.#isStepDue = true
+    if (this.#closed || this.#immediate !== undefined) return
+    if (this.#hasSpinSucceeded) for (let step = 0; step < STEPS_PER_TURN; step++) setImmediate(this.#onStep)
+    this.#hasSpinSucceeded = false
+    this.#stepsUntil = 0
+    this.#immediate = setImmediate(this.#onImmediate)
   }
 
   #slice(): void {
@@ -327,7 +358,10 @@ export class EventLoop {
     const stop = Math.min(now + INNER_SPIN_MS, this.#spinUntil)
     do {
       for (let i = 0; i < POLLS_PER_CLOCK_READ; i++) {
-        if (lanes.hasWork()) return this.#slice()
+        if (lanes.hasWork()) {
+          this.#hasSpinSucceeded = true
+          return this.#slice()
+        }
         pause()
       }
     } while (this.#deps.clock.now() < stop)
