@@ -45,9 +45,15 @@ export interface Asker {
   /** Sends a handler's reply. A value that is not sendable fails the ask. */
   reply(value: unknown, from: Address, method: string): void
   fail(error: TroupeError): void
+  /** The end of an Expired error's message, which says what deadline to raise. It may be empty. */
+  deadlineAdvice?(): string
   /** Identifies the ask for a deferred reply: the asking thread, and the ask's number on that thread. */
   handle(): { thread: number; number: number }
 }
+
+/** For an expired ask whose deadline may come from an outer ask of another thread. */
+export const NESTED_DEADLINE_ADVICE: string =
+  '. A nested ask ends with the outer one at the latest. Raise askDeadline in createSystem, or use ref.with({ deadline }) at each level'
 
 /** The fields of a keyed ref (keyed-ref.ts) that an ask needs for its error messages. */
 export interface KeyedTarget {
@@ -61,6 +67,14 @@ class AskHooks {
   onLateReply: ((value: unknown) => void) | undefined = undefined
   /** The ask's number while it listens for a reply that arrives after the deadline or abort; otherwise -1. */
   lateNumber = -1
+}
+
+type Settler = (value: unknown) => void
+/** The executor of all asks' promises leaves its arguments here for a moment, which saves a closure for each ask. */
+const settlers: Record<'resolve' | 'reject', Settler | undefined> = { resolve: undefined, reject: undefined }
+function keepSettlers(resolve: Settler, reject: Settler): void {
+  settlers.resolve = resolve
+  settlers.reject = reject
 }
 
 export class Ask extends TimerNode implements Asker {
@@ -97,10 +111,11 @@ export class Ask extends TimerNode implements Asker {
   }
 
   promise(): Promise<unknown> {
-    return new Promise((resolve, reject) => {
-      this.#resolve = resolve
-      this.#reject = reject
-    })
+    const promise = new Promise(keepSettlers)
+    this.#resolve = settlers.resolve!
+    this.#reject = settlers.reject!
+    settlers.resolve = settlers.reject = undefined
+    return promise
   }
 
   /** Makes the ask fail with Aborted as soon as `signal` is aborted. */
@@ -176,7 +191,21 @@ export class Ask extends TimerNode implements Asker {
     const senderText = this.sender === undefined ? '' : ` to ${inMessage(this.sender.id)}`
     const hint = this.ran === 'no' ? 'its handler had not begun, and will not run' : 'the handler may still run'
     const text = `${inMessage(this.target.id, this.method)}: no reply${senderText} within ${waited} ms; ${hint}`
-    this.#giveUp(new Expired(text, { actor: this.target.id, method: this.method, ran: this.ran }))
+    this.#giveUp(
+      new Expired(text + this.deadlineAdvice(), { actor: this.target.id, method: this.method, ran: this.ran }),
+    )
+  }
+  /** Names the ask that the deadline comes from, unless the caller has set it on this very ask. */
+  deadlineAdvice(isInherited = false): string {
+    const { chain, until, target, method, core } = this
+    const outer = chain?.actor.present?.openTurn(chain.turn)?.asker
+    if (outer?.until === until) return outer instanceof Ask ? outer.deadlineAdvice(true) : NESTED_DEADLINE_ADVICE
+    const asker = chain === undefined ? '' : ` in ${inMessage(chain.actor.id, chain.method)}`
+    const origin = isInherited ? `the outer ask of ${inMessage(target.id, method)}${asker}` : 'this ask'
+    if (until !== this.startedAt + core.limits.askDeadline)
+      return isInherited ? `. The deadline was set on ${origin}, so raise it there` : ''
+    const places = isInherited ? 'that ask and those below it' : 'this ask'
+    return `. The deadline is the default one of ${origin}. Raise askDeadline in createSystem, or use ref.with({ deadline }) at ${places}`
   }
   /**
    * Fails the ask on its deadline or abort. If `onLateReply` is set, keeps listening for a reply that still arrives.

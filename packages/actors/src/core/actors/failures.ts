@@ -158,7 +158,7 @@ export class Failures {
     )
   }
   /** Builds the error that an asker receives when its message becomes a dead letter. */
-  undelivered(to: Address, method: string, reason: Undelivered, ran: Ran = 'no'): TroupeError {
+  undelivered(to: Address, method: string, reason: Undelivered, ran: Ran = 'no', advice = ''): TroupeError {
     const { id } = to
     const about = { actor: id, method, ran }
     switch (reason) {
@@ -169,7 +169,7 @@ export class Failures {
         )
       case 'expired':
         return new Expired(
-          `${inMessage(id, method)}: the deadline passed before its handler began; ask again, or set a longer deadline`,
+          `${inMessage(id, method)}: the deadline passed before its handler began; ask again, or set a longer deadline${advice}`,
           about,
         )
       case 'full': {

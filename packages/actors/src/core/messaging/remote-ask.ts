@@ -3,7 +3,7 @@
 // Invariant: a RemoteAsk is answered once. Because actors move, it may end up on the thread that asked.
 import { inMessage } from '../actors/display-names.ts'
 import type { Address } from '../actors/address.ts'
-import type { Asker, Chain } from '../actors/ask.ts'
+import { type Asker, type Chain, NESTED_DEADLINE_ADVICE } from '../actors/ask.ts'
 import { NodeLost, type NotSendable, type TroupeError } from '../errors.ts'
 import * as frame from '../frames/frame.ts'
 import { FORWARDED } from '../frames/move-frame.ts'
@@ -55,6 +55,9 @@ export class RemoteAsk implements Asker {
     const next = routes.threadIdOf(to)
     if (peers.hasLost(next)) outbound.handoff(this.#thread, to, FORWARDED, this.#number, 0, platform.thread)
     else outbound.handoff(this.#thread, to, FORWARDED, this.#number, frame.NAMES_DESTINATION, next)
+  }
+  deadlineAdvice(): string {
+    return this.chain === undefined ? '' : NESTED_DEADLINE_ADVICE
   }
   handle(): { thread: number; number: number } {
     return { thread: this.#thread, number: this.#number }

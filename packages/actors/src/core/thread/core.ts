@@ -254,7 +254,10 @@ export class Core extends Messaging implements BalanceThread {
     const meant = userTargetOf(this, to, this.platform.methods.text(head >> METHOD_SHIFT), argument)
     const method = handlerIn(meant.method)
     if (reason !== 'doubt') this.deadLetters.add(to, method, reason, undefined, meant.key)
-    if ((head & ASKED) !== 0) (from as Asker).fail(this.failures.undelivered(to, method, reason))
+    if ((head & ASKED) === 0) return
+    const asker = from as Asker
+    const advice = reason === 'expired' ? asker.deadlineAdvice?.() : undefined
+    asker.fail(this.failures.undelivered(to, method, reason, 'no', advice))
   }
 
   /** Removes an actor that has stopped from this thread's tables. */
