@@ -1,6 +1,6 @@
 // Traces follow messages through threads and nodes: seen by the spans that a real OpenTelemetry SDK has on each thread.
 import { ROOT_CONTEXT, trace } from '@opentelemetry/api'
-import { createSystem, node, type Ref, type System, thread } from '@troupe/actors'
+import { createSystem, node, pool, type Ref, type System, thread } from '@troupe/actors'
 import { tracing } from '@troupe/actors/metrics'
 import { afterAll, beforeAll, beforeEach, expect, test } from 'vitest'
 import { careful, collector, follower, type Seen } from './fixtures/traced.ts'
@@ -86,6 +86,12 @@ test('tells and forwarded messages', async () => {
         server follower/pass on 0
           server follower/echo on 1"
   `)
+})
+
+test("an ask to an idle pool has the router's span, although others skip the router", async () => {
+  const followers = await system.spawn(pool(follower, { size: 1, strategy: 'roundRobin' }), undefined)
+  const lines = (await traced(() => followers.ask.echo('x'))).split('\n')
+  expect(lines.map(line => /^ *\w+/.exec(line)![0])).toEqual(['internal', '  client', '    server', '      server'])
 })
 
 test('what a promise brings that a turn has piped', async () => {

@@ -2,7 +2,8 @@
 //
 // Invariants:
 // - State, hooks and rules are those of the user's behavior. So is the supervision, if it has any.
-// - A turn sends its report before its reply, so the router has the report before the caller's next message.
+// - The turn that empties the mailbox sends its report before its reply, so the router has the report before the
+//   caller's next message. Synchronous turns before it share that report, or one at the end of the thread's slice.
 import type { AnyBehavior } from '../api/behavior.ts'
 import { copySchemas } from '../api/takes.ts'
 import { ActorRef } from '../core/actors/ref.ts'
@@ -73,7 +74,7 @@ function withBacklogReport(handler: Handler, isConcurrent: boolean): Handler {
       isOpen = true
       return Promise.resolve(result).finally(() => report(cell, backlogOf(cell) - Number(isConcurrent)))
     } finally {
-      if (!isOpen) report(cell, backlogOf(cell))
+      if (!isOpen) reportSoon(cell)
     }
   }
 }
@@ -90,10 +91,28 @@ function backlogOf({ mailbox, extra }: Cell): number {
   return (mailbox?.count ?? 0) + (extra?.interleavedQueue?.count ?? 0) + (extra?.concurrentTurns?.size ?? 0)
 }
 
-function report(cell: Cell, backlog: number, sentBefore?: number): void {
+/** By member: the number of turns that have ended, and that no report stands for yet. */
+const unreported = new WeakMap<Cell, { turns: number }>()
+
+/** Reports a synchronous turn. While more messages wait, a router on another thread gets one report for many turns. */
+function reportSoon(cell: Cell): void {
+  const backlog = backlogOf(cell)
+  if (backlog === 0 || cell.parent?.cell !== undefined) return report(cell, backlog)
+  const count = unreported.get(cell) ?? unreported.set(cell, { turns: 0 }).get(cell)!
+  if (count.turns === 0 && !isRouterInProcess(cell)) return report(cell, backlog)
+  if (count.turns++ > 0) return
+  void Promise.resolve().then(() => count.turns > 0 && report(cell, backlogOf(cell), undefined, 0))
+}
+
+/** Reports the backlog, for `turns` turns and for those that are unreported. */
+function report(cell: Cell, backlog: number, sentBefore?: number, turns = 1): void {
+  const count = unreported.get(cell)
+  const finished = turns + (count?.turns ?? 0)
+  if (count !== undefined) count.turns = 0
   if (cell.status !== 'running' || cell.parent === undefined) return
   const router = new ActorRef(cell.parent, cell).tell as Record<string, (...args: unknown[]) => void>
-  router[BACKLOG]!(Math.max(0, backlog), sentBefore)
+  if (finished === 1) router[BACKLOG]!(Math.max(0, backlog), sentBefore)
+  else router[BACKLOG]!(Math.max(0, backlog), sentBefore, finished)
 }
 
 /** Makes the router check the member before it sends more, so that a caller's next call does not end with the member. */

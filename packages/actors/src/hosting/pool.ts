@@ -11,9 +11,12 @@ import type { AnyBehavior, Context, Ended } from '../api/behavior.ts'
 import { checkInner } from '../api/inner-behavior.ts'
 import type { Ref } from '../api/ref.ts'
 import { copySchemas } from '../api/takes.ts'
+import type { Address } from '../core/actors/address.ts'
+import type { ActorRef } from '../core/actors/ref.ts'
 import type { BalanceThread } from '../core/balance/thread.ts'
 import { type BehaviorValue, checkOptionKeys, type Handler, type HandlerRules } from '../core/behaviors/definition.ts'
-import { dispatcher } from '../core/behaviors/dispatcher.ts'
+import { dispatcher, shortcut } from '../core/behaviors/dispatcher.ts'
+import type { Method } from '../core/behaviors/protocol.ts'
 import { grantsLeases } from '../core/behaviors/traits.ts'
 import { ActorStopped, InvalidCall, MailboxFull, describeValue } from '../core/errors.ts'
 import { withTimeout } from '../core/timeout.ts'
@@ -132,10 +135,15 @@ const poolRouter = composed<RouterOptions, AnyBehavior>(moduleAt(import.meta), '
   const { handlers, options, mailbox } = inner as unknown as BehaviorValue
   const member = poolMember(inner, { reports: strategy === 'leastBusy' })
   const methods = Object.entries(handlers)
+  const isForwarded = new Set(Object.keys(handlers))
   // A behavior with mailbox rules has chosen its own overflow policy, so the router applies no backpressure.
   const waitsForRoom = mailbox === undefined
   return {
     [dispatcher]: true,
+    [shortcut]: (cell: Cell, method: Method | undefined) =>
+      strategy === 'byKey' || method === undefined || !isForwarded.has(method.name)
+        ? undefined
+        : chooseMember(cell, strategy, waitsForRoom),
     state: (init?: unknown): RouterState => {
       return { init, members: [], slots: new Map(), firstThread: 0, lastSlot: -1, failures: [], isRefreshDue: false }
     },
@@ -296,6 +304,18 @@ function route(
     strategy === 'byKey' ? slotOf(keyOf(method, args[0]), state.members.length) : nextSlot(state, strategy)
   return forwardToSlot(ctx, state.lastSlot, strategy, waitsForRoom, method, args)
 }
+/** Chooses a member for an ask, and counts the ask. Returns undefined if the router has to wait or to set its timer. */
+function chooseMember(cell: Cell, strategy: Strategy, waitsForRoom: boolean): Address | undefined {
+  const state = cell.state as RouterState
+  const slot = nextSlot(state, strategy)
+  const member = state.members[slot]!
+  if (!isOpen(cell, member) || (strategy === 'leastBusy' && !state.isRefreshDue)) return undefined
+  if (waitsForRoom && gathered(member, strategy) + 1 >= MESSAGES_PER_WAIT) return undefined
+  state.lastSlot = slot
+  member.sent++
+  if (strategy === 'leastBusy') member.backlog++
+  return (member.ref as unknown as ActorRef).address
+}
 function forwardToSlot(
   ctx: RouterContext,
   slot: number,
@@ -382,13 +402,18 @@ async function waitForRoom(ctx: RouterContext, member: Member): Promise<void> {
 /**
  * Applies a member's backlog report. The member cannot count messages in transit, so the router keeps its own count.
  * `sentBefore` is the router's send count when it requested the report, or undefined if the end of a turn caused the
- * report.
+ * report, which then stands for `finished` turns.
  */
-function noteBacklog({ state, sender }: RouterContext, backlog: number | string, sentBefore?: number): void {
+function noteBacklog(
+  { state, sender }: RouterContext,
+  backlog: number | string,
+  sentBefore?: number,
+  finished = 1,
+): void {
   const member = state.members[state.slots.get(typeof backlog === 'string' ? backlog : (sender?.id ?? '')) ?? -1]
   if (member === undefined) return
   if (typeof backlog === 'string') member.aliveAt = undefined
-  else if (sentBefore === undefined) member.backlog = Math.max(backlog, member.backlog - 1)
+  else if (sentBefore === undefined) member.backlog = Math.max(backlog, member.backlog - finished)
   else member.backlog = backlog + member.sent - sentBefore
 }
 

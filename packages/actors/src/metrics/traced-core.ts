@@ -19,7 +19,7 @@ import {
 } from '@opentelemetry/api'
 import { FLUSH_SPANS_WITHIN_MS } from '../system/tracing.ts'
 import type { Address } from '../core/actors/address.ts'
-import type { From } from '../core/actors/ask.ts'
+import type { Ask, From } from '../core/actors/ask.ts'
 import { routedCall } from '../core/actors/call.ts'
 import { ROUTE } from '../core/actors/keyed-ref.ts'
 import { identify } from '../core/actors/keys.ts'
@@ -150,6 +150,10 @@ export class TracedCore extends Core {
       (error: unknown) => endWithError(span, error),
     )
     return reply
+  }
+  /** An ask that belongs to a trace passes through its router, so that the trace shows the router's span. */
+  protected override pastRouter(ask: Ask, method: number): Address {
+    return this.carried === undefined ? super.pastRouter(ask, method) : ask.target
   }
   /** Forwards a message in the current trace, without a span of its own. The next turn becomes a child of this one. */
   override forward(to: Address, owner: Cell, head: number, from: From, argument: unknown): void {

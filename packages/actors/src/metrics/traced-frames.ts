@@ -65,6 +65,11 @@ export class TracedOutbound extends Outbound {
     return super.mail(to, head, from, argument, isOwnCall)
   }
 
+  override forward(to: Address, head: number, from: From, argument: unknown, holder: FrameHolder | undefined): boolean {
+    this.#trace = this.#core.carried
+    return super.forward(to, head, from, argument, holder)
+  }
+
   protected override arguments(at: number, shape: number, argument: unknown): void {
     this.#behindTrace(at, from => super.arguments(from, shape, argument))
   }

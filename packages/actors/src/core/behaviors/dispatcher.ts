@@ -15,6 +15,13 @@ export function isDispatcher(behavior: BehaviorValue): boolean {
 }
 
 /**
+ * The property key of a dispatcher's function that chooses the receiver of an ask without a turn
+ * (core/messaging/messaging.ts). It returns the child's address, or undefined if the ask needs the turn.
+ */
+export const shortcut: unique symbol = Symbol('shortcut')
+export type Shortcut = (cell: unknown, method: { readonly name: string } | undefined) => unknown
+
+/**
  * The property key of a function in the behavior of a dispatcher's child. It is called when the child has a fault or is
  * asked to stop, before any caller hears of that.
  */

@@ -8,7 +8,7 @@
 // So a call needs no closure and no Proxy. Only unknown names reach a Proxy, at the end of the prototype chain.
 import { calledAs, WAKE } from './built-in.ts'
 import type { BehaviorValue, Handler, MailboxRules, Supervision } from './definition.ts'
-import { type MayEnd, mayEnd } from './dispatcher.ts'
+import { type MayEnd, mayEnd, type Shortcut, shortcut } from './dispatcher.ts'
 import { InvalidCall } from '../errors.ts'
 import { MANY_ARGUMENTS } from '../frames/message.ts'
 import type { BehaviorThread } from './thread.ts'
@@ -137,6 +137,7 @@ export class LoadedBehavior {
   readonly interleaves: boolean
   /** True for a router or proxy of a pool or group, whose mailbox is only a stage on the way to other mailboxes. */
   readonly isRouter: boolean
+  readonly shortcut: Shortcut | undefined
   readonly mayEnd: MayEnd | undefined
   /** How many first states may still pass unchecked (core/groups/first-states.ts). */
   statesUntilCheck = 0
@@ -156,6 +157,7 @@ export class LoadedBehavior {
     this.overflow = behavior.mailbox?.overflow ?? 'refuse'
     this.supervision = behavior.supervision ?? {}
     this.isRouter = traitsOf(protocol)?.router === true
+    this.shortcut = (behavior as { [shortcut]?: Shortcut })[shortcut]
     this.mayEnd = (behavior as { [mayEnd]?: MayEnd })[mayEnd]
     let interleaves = false
     for (const [name, declared] of Object.entries(behavior.handlers)) {

@@ -13,7 +13,6 @@ import { NotSendable, TurnEnded } from '../errors.ts'
 import type { Failures } from '../actors/failures.ts'
 import { askOfHeldActor, heldActors } from '../actors/held-actors.ts'
 import type { LiveActor, ActorOutbox } from '../actors/live-actor.ts'
-import type { HeldFrame } from '../frames/frame.ts'
 import type { Outbound } from './outbound.ts'
 import type { Peers } from '../peers/peers.ts'
 import { FIRST_REMOTE_THREAD, type SystemLimits, type Platform } from '../platform.ts'
@@ -22,6 +21,7 @@ import type { MessagingThread } from './thread.ts'
 import { unsendableArgument } from './unsendable.ts'
 import { NestedAsk, sendHeldAsks } from '../turns/background.ts'
 import type { Turn } from '../turns/turn.ts'
+import type { Cell } from '../turns/cell.ts'
 import { checkCallChain } from '../turns/turns.ts'
 import { Copier } from '../values/copy.ts'
 import { ASKED, MANY_ARGUMENTS, METHOD_SHIFT, ONE_ARGUMENT, UNBOUND } from '../frames/message.ts'
@@ -120,7 +120,7 @@ export abstract class Messaging implements RefReceiver {
       const args = argumentList(shape, argument)
       return recorded.tell(new ActorRef(to, undefined), this.platform.methods.text(method), args)
     }
-    sendHeldAsks(this.core, owner)
+    if (this.heldAsks.length > 0) sendHeldAsks(this.core, owner)
     const outbox = outboxOf(owner)
     const fence = fenceTo(owner, to)
     const { cell } = to
@@ -232,15 +232,18 @@ export abstract class Messaging implements RefReceiver {
     argument: unknown,
     nested?: NestedAsk,
   ): void {
-    const { target: to } = ask
+    let { target: to } = ask
     owner?.extra?.checkpoint?.outbox?.release()
-    const { cell } = to
     let head = (method << METHOD_SHIFT) | shape | ASKED
     const fence = fenceTo(owner, to)
+    // The frame of a nested ask is held for a moment, in which the dispatcher could forward a later message.
+    if (to.cell?.loaded?.shortcut !== undefined && fence === undefined && nested === undefined)
+      to = this.pastRouter(ask, method)
+    const { cell } = to
     if (cell === undefined || fence !== undefined) {
       const reason = fence === undefined ? this.unreachable(to) : undefined
       if (reason !== undefined) return this.undeliverable(to, head, ask, reason, argument)
-      if (nested === undefined || fence !== undefined) sendHeldAsks(this.core, owner)
+      if (this.heldAsks.length > 0 && (nested === undefined || fence !== undefined)) sendHeldAsks(this.core, owner)
       if (!this.outbound.ask(ask, method, shape, argument, fence ?? nested))
         return this.undeliverable(to, head, ask, 'full', argument)
       ask.ran = 'unknown'
@@ -256,6 +259,23 @@ export abstract class Messaging implements RefReceiver {
   }
   sendHeldAsks(sender: LiveActor): void {
     sendHeldAsks(this.core, sender)
+  }
+  /**
+   * Points an ask to an idle dispatcher of this thread at the child that the dispatcher would forward it to, and so saves
+   * a turn and a copy. Returns the ask's target.
+   *
+   * An idle dispatcher has forwarded all earlier messages, and the ask follows them on the same route, so it overtakes
+   * none. While turns run, asks take the usual way: there the dispatcher flushes frames before a child's long turn.
+   */
+  protected pastRouter(ask: Ask, method: number): Address {
+    const cell = ask.target.cell as Cell
+    const { extra, loaded } = cell
+    const isIdle = cell.status === 'running' && !cell.queued && cell.turn === undefined && cell.mailbox === undefined
+    if (!isIdle || extra === undefined || extra.attention || extra.holds || this.core.scheduler.running)
+      return ask.target
+    const child = loaded!.shortcut!(cell, loaded!.methods[method]) as Address | undefined
+    if (child !== undefined) ask.retarget(child.cell === undefined ? this.routes.of(child) : child)
+    return ask.target
   }
   /**
    * Delivers a message to a local actor, or fails an ask that would deadlock. The argument must be the actor's copy.
@@ -280,7 +300,7 @@ export abstract class Messaging implements RefReceiver {
     const to = address.cell === undefined ? this.routes.of(address) : address
     const asker = (head & ASKED) === 0 ? undefined : (from as Asker)
     if (asker?.settled === true) return this.undeliverable(to, head, from, 'expired', argument)
-    sendHeldAsks(this.core, owner)
+    if (this.heldAsks.length > 0) sendHeldAsks(this.core, owner)
     const outbox = outboxOf(owner)
     const fence = fenceTo(owner, to)
     const { cell } = to
@@ -297,9 +317,9 @@ export abstract class Messaging implements RefReceiver {
     }
     const reason = fence === undefined ? this.unreachable(to) : undefined
     if (reason !== undefined) return this.undeliverable(to, head, from, reason, argument)
-    let held: HeldFrame
+    let isSent: boolean
     try {
-      held = this.outbound.mail(to, head, from, argument, true)
+      isSent = this.outbound.forward(to, head, from, argument, outbox ?? fence)
     } catch (error) {
       throw unsendableArgument(this.failures, error, {
         to,
@@ -308,10 +328,7 @@ export abstract class Messaging implements RefReceiver {
         argument,
       })
     }
-    asker?.retarget(to)
-    const holder = outbox ?? fence
-    if (holder !== undefined) holder.hold(to, held)
-    else if (!this.routes.dispatch(to, held, false)) this.undeliverable(to, head, from, 'full', argument)
+    if (!isSent) this.undeliverable(to, head, from, 'full', argument)
   }
   /**
    * Records that an ask made on this thread was forwarded to the actor `to`, so that it fails if that actor's thread is

@@ -151,6 +151,33 @@ export class Outbound {
    * `isOwn` says that this thread sends it, in order with its other messages.
    */
   mail(to: Address, head: number, from: From, argument: unknown, isOwn = false): HeldFrame {
+    this.#writeMail(to, head, from, argument, isOwn)
+    return this.copy()
+  }
+  /**
+   * Sends a message that an actor of this thread passes on, or gives it to `holder` if it must wait. Returns false if
+   * the queue is full. The frame is copied only if it may have to be kept.
+   */
+  forward(to: Address, head: number, from: From, argument: unknown, holder: FrameHolder | undefined): boolean {
+    const { core } = this
+    this.#writeMail(to, head, from, argument, true)
+    const home = core.peers.lastReplacement(to.home)
+    const mayBeKept = home >= FIRST_REMOTE_THREAD || home === core.platform.thread || this.#isRouted(to, holder)
+    const held = mayBeKept ? this.copy() : undefined
+    let isSent = true
+    if (held === undefined) {
+      this.words[frame.STAMP] = 0
+      this.#addressed[home] = 1
+      isSent = core.platform.post(home, this.bytes, this.words[0]!, false)
+      this.shrink()
+    }
+    // This may send a notice, so it comes after the last use of the scratch buffer.
+    if ((head & ASKED) !== 0) (from as Asker).retarget(to)
+    if (holder !== undefined) holder.hold(to, held!)
+    else if (held !== undefined) isSent = core.routes.dispatch(to, held, false)
+    return isSent
+  }
+  #writeMail(to: Address, head: number, from: From, argument: unknown, isOwn: boolean): void {
     const asker = (head & ASKED) === 0 ? undefined : (from as Asker)
     const sender = asker === undefined ? (from as Address | undefined) : asker.sender
     let flags = frame.ROUTED
@@ -166,7 +193,6 @@ export class Outbound {
     this.#target(to, head >> METHOD_SHIFT, handle?.number ?? -1)
     if (isOwn) this.words[frame.STAMP] = frame.OWN
     this.finish(asker === undefined ? frame.TELL : frame.ASK, flags)
-    return this.copy()
   }
 
   /**
@@ -436,7 +462,9 @@ export class Outbound {
   /** Writes the arguments in the encoding for a thread: the wire encoding if the thread is on another node. */
   protected argumentsTo(thread: number, at: number, shape: number, argument: unknown): void {
     const before = this.isRemote
-    this.isRemote = thread >= FIRST_REMOTE_THREAD
+    const isRemote = thread >= FIRST_REMOTE_THREAD
+    if (isRemote === before) return this.arguments(at, shape, argument)
+    this.isRemote = isRemote
     try {
       this.arguments(at, shape, argument)
     } finally {
