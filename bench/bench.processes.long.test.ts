@@ -7,6 +7,7 @@ import { promisify } from 'node:util'
 import fc from 'fast-check'
 import { describe, expect, test } from 'vitest'
 import { balance } from './subjects/balance.ts'
+import { calls } from './subjects/calls.ts'
 import { channels } from './subjects/channels.ts'
 import { events } from './subjects/events.ts'
 import { kindsOf, OURS, runSubject, type Report, type Row } from './harness/runner.ts'
@@ -38,6 +39,7 @@ const run = promisify(execFile)
 describe.concurrent('each subject, with tiny counts', () => {
   test.for([
     threads,
+    calls,
     local,
     spawn,
     start,
@@ -80,6 +82,7 @@ describe.concurrent('each subject, with tiny counts', () => {
 test('no two figures of a subject have one name, as they would stand in one block of the table', () => {
   for (const { name, works } of [
     threads,
+    calls,
     local,
     spawn,
     start,

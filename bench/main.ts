@@ -8,6 +8,7 @@
 import { availableParallelism, loadavg } from 'node:os'
 import { parseArgs } from 'node:util'
 import { balance } from './subjects/balance.ts'
+import { calls } from './subjects/calls.ts'
 import { channels } from './subjects/channels.ts'
 import { kindsOf, ROUNDS, runSubject, type Report, type Subject } from './harness/runner.ts'
 import { events } from './subjects/events.ts'
@@ -31,6 +32,7 @@ import { workflows } from './subjects/workflows.ts'
 
 const subjects: Readonly<Record<string, Subject>> = {
   threads,
+  calls,
   local,
   spawn,
   start,

@@ -1,5 +1,5 @@
 // The behaviors of operations.ts. They have a file of their own, as each worker thread imports it.
-import { behavior, goroutine, type Receiver, type Sender } from '@troupe/actors'
+import { behavior, goroutine, offload, type Receiver, type Sender } from '@troupe/actors'
 
 export const counter = behavior(import.meta, {
   name: 'counter',
@@ -36,6 +36,8 @@ export const dictionary = behavior(import.meta, {
   state: () => new Map<string, string>(),
   handlers: { put: (ctx, key: string, value: string) => ctx.state.set(key, value).size },
 })
+
+export const increment = offload(import.meta, 'increment', (n: number) => n + 1)
 
 export const produce = goroutine(import.meta, 'produce', async (_ctx, to: Sender<number>, count: number) => {
   for (let n = 0; n < count; n++) await to.send(1)

@@ -17,6 +17,8 @@ export const BUDGETS: Readonly<Record<string, Budget>> = {
   child: { calls: 203.6, margin: 0.02 },
   'thread-tell': { calls: 94.95, margin: 0.02 },
   'thread-ask': { calls: 131.5, margin: 0.02 },
+  pool: { calls: 165.5, margin: 0.05 },
+  run: { calls: 152, margin: 0.05 },
   'thread-channel': { calls: 76.5, margin: 0.02 },
   'thread-spawn': { calls: 503, margin: 0.02 },
   move: { calls: 2060, margin: 0.06 },

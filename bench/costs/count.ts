@@ -7,7 +7,7 @@ import os from 'node:os'
 import { thread } from '@troupe/actors'
 import { postgresUrl } from '../peers/postgres.ts'
 import { type Cost, MEASURES } from './budget.ts'
-import { callMeter } from './call-meter.ts'
+import { callMeter, runMeter } from './call-meter.ts'
 import { DatabaseMeter } from './database-meter.ts'
 
 export interface Count {
@@ -31,7 +31,7 @@ syncBuiltinESMExports()
 const { OPERATIONS, systemFor } = await import('./operations.ts')
 
 const operation = OPERATIONS[process.argv[2]!]!
-const { count, threads = 0, usesDatabase } = operation
+const { count, threads = 0, usesDatabase, usesRun } = operation
 const system = await systemFor(operation)
 const pass = await operation.prepare(system, process.argv[3]!)
 const database = usesDatabase ? await DatabaseMeter.open(await postgresUrl()) : undefined
@@ -41,7 +41,8 @@ const meters = await Promise.all(
 
 async function readCalls(): Promise<Map<string, number>> {
   const byFunction = new Map<string, number>()
-  for (const json of await Promise.all(meters.map(meter => meter.ask.read())))
+  const reads = [...meters.map(meter => meter.ask.read()), ...(usesRun ? [system.run(runMeter)] : [])]
+  for (const json of await Promise.all(reads))
     for (const [name, calls] of JSON.parse(json) as Count['functions'])
       byFunction.set(name, (byFunction.get(name) ?? 0) + calls)
   return byFunction

@@ -1,11 +1,11 @@
 // The operations whose cost is counted. Each one sets up a system, and gives a pass that repeats it a fixed number of times.
-import { createSystem, type System, thread } from '@troupe/actors'
+import { createSystem, pool, type System, thread } from '@troupe/actors'
 import { persistent, postgres, transaction } from '@troupe/actors/persistent'
 import { replicated } from '@troupe/paxos'
 import { sharded } from '@troupe/ring'
 import { postgresUrl } from '../peers/postgres.ts'
 import { limitedRun } from '../peers/troupe-jobs.actors.ts'
-import { consume, counter, dictionary, once, parent, produce } from './actors.ts'
+import { consume, counter, dictionary, increment, once, parent, produce } from './actors.ts'
 
 type Pass = () => Promise<unknown>
 
@@ -14,6 +14,7 @@ export interface Operation {
   readonly count: number
   readonly threads?: number
   readonly usesDatabase?: boolean
+  readonly usesRun?: boolean
   prepare(system: System, folder: string): Pass | Promise<Pass>
 }
 
@@ -22,7 +23,7 @@ const askDeadline = 600_000
 
 export async function systemFor({ threads = 0, usesDatabase }: Operation): Promise<System> {
   const store = usesDatabase && { store: postgres(await postgresUrl(), { schema: `costs_${process.pid}` }) }
-  return await createSystem({ threads, askDeadline, ...store })
+  return await createSystem({ threads, askDeadline, offload: { maxThreads: 1 }, ...store })
 }
 
 function repeated(count: number, run: () => unknown): Pass {
@@ -93,6 +94,19 @@ export const OPERATIONS: Readonly<Record<string, Operation>> = {
   },
   'thread-tell': tellTo(1),
   'thread-ask': askOf(1),
+  pool: {
+    count: 15_000,
+    threads: 2,
+    async prepare(system) {
+      const ref = await system.spawn(pool(counter))
+      return repeated(150, () => together(100, () => ref.ask.add(1)))
+    },
+  },
+  run: {
+    count: 5000,
+    usesRun: true,
+    prepare: system => repeated(50, () => together(100, n => system.run(increment, n))),
+  },
   'thread-channel': channelTo(1),
   'thread-spawn': {
     count: 2000,

@@ -2,12 +2,12 @@
 // workers of, here used as one would without Troupe.
 //
 // Settings: its defaults, but for the number of threads, which is fixed so that none is started or ended on the way,
-// and for many calls in flight `concurrentTasksPerWorker`, without which each would wait for the one before (nine times
+// and where a row says so `concurrentTasksPerWorker`, without which each would wait for the one before (nine times
 // slower). A call goes to whichever worker is free: no identity, no state, no order between calls.
 
 import { move, Piscina } from 'piscina'
 import { fanOut, idleCpu, inFlight, oneAtATime, type Trials } from '../harness/measure.ts'
-import { BUSY_CALLS } from '../workloads/busy-work.ts'
+import { BUSY_CALLS, CALLERS } from '../workloads/busy-work.ts'
 import { transferTime } from '../workloads/channels.ts'
 
 function pool(threads: number, concurrentTasksPerWorker = 1): Piscina {
@@ -27,7 +27,15 @@ function crunch(pool: Piscina): (n: number) => Promise<number> {
   return n => pool.run(n, { name: 'crunch' })
 }
 
+/** Each thread takes all calls at once. A call that crashes its thread then fails the others. */
+export const concurrent: Trials = { 'calls-empty': plan => inFlight(plan, CALLERS, add(pool(1, CALLERS))) }
+
 export const trials: Trials = {
+  'calls-empty': plan => inFlight(plan, CALLERS, add(pool(1))),
+  'calls-brief': plan => {
+    const two = pool(2)
+    return inFlight(plan, CALLERS, n => two.run(n, { name: 'addBriefly' }))
+  },
   'thread-ask': plan => oneAtATime(plan, add(pool(1))),
   'thread-asks': plan => inFlight(plan, 512, add(pool(1, 512))),
   'thread-idle': async plan => {

@@ -1,6 +1,6 @@
 // The other end of piscina.ts: the functions that its workers run.
 
-export { addSlowly } from '../workloads/busy-work.ts'
+export { addBriefly, addSlowly } from '../workloads/busy-work.ts'
 
 export default function add(n: number): number {
   return n + 1
