@@ -47,7 +47,7 @@ export {
   watchAs,
 } from './lifetime.ts'
 export { keyGate, type RouterGate } from './overload/key-gate.ts'
-export { countRefusal, isEssentialHandler } from './overload/proxy-refusals.ts'
+export { congestion, countRefusal, isEssentialHandler } from './overload/proxy-refusals.ts'
 // oxlint-disable-next-line typescript/no-deprecated -- released programs import it
 export { shedIfOverloaded } from './overload/proxy-refusals.ts'
 export { joinLine, type PlaceInLine } from './overload/waiting-line.ts'

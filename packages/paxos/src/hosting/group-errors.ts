@@ -33,8 +33,8 @@ export const isNotBegun = (error: unknown): boolean => error instanceof Refusal 
 
 /** A group, or a change of its replicas, is not possible. The message says why. */
 export class GroupRefused extends Refusal<{ readonly forNow: true } | undefined> {
-  constructor(message: string, forNow = false, ran: Ran = 'no') {
-    super('group-refused', forNow ? { forNow } : undefined, { message, ran })
+  constructor(message: string, forNow = false, ran: Ran = 'no', cause?: unknown) {
+    super('group-refused', forNow ? { forNow } : undefined, { message, ran, cause })
   }
 }
 /** True if a retry may soon succeed, because a node has just been lost or did not answer. */

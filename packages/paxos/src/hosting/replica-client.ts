@@ -25,6 +25,8 @@ import {
 import type { Ballot } from '../ballot.ts'
 import type { Outcome } from '../log/replica-events.ts'
 import {
+  addWrite,
+  countWaiting,
   type ProxyState,
   type ProxyContext,
   isIdle,
@@ -51,7 +53,7 @@ import {
 import { rejectCall, reportGivenUp, reportStopped } from './client/lost-tells.ts'
 import type { RunningReplica } from './node-replicas.ts'
 import { enqueueNumbered, takeProbe } from './client/numbered-tells.ts'
-import { admit, paceTells, reviewLoad } from './client/overload.ts'
+import { admit, noteExpiry, noteWaste, paceTells, tryShed } from './client/overload.ts'
 import type { ReplicaEndpoint, NumberedKey, ReplicaResponse } from './replica-messages.ts'
 
 /** The tag, passed in place of an entity key, that marks a message to a replicated actor as an ordinary call. */
@@ -94,7 +96,7 @@ export const groupProxy = behavior(import.meta, {
   name: 'way to replicas',
   state: initialProxyState,
   stopping(ctx) {
-    for (const call of ctx.state.pending.values()) reportStopped(ctx, call)
+    for (const call of [...ctx.state.pending.values(), ...ctx.state.backlog]) reportStopped(ctx, call)
   },
   handlers: {
     route(ctx, key: string, method: string, ...args: unknown[]): Later<unknown> {
@@ -107,8 +109,7 @@ export const groupProxy = behavior(import.meta, {
       const ms = remainingTime(ctx)
       const asked = ms < Infinity
       const isRead = asked && (key === STALE || (key === CALL && state.readonly.has(handler)))
-      if (isRead) admit(ctx, state, key === STALE ? 'stale' : 'read', handler, ms)
-      else admit(ctx, state, 'write', handler, asked ? Math.min(ms, TELL_TIMEOUT_MS) : Infinity)
+      admit(ctx)
       if (isIdle(state)) state.lastContactAt = clock(ctx)
       // log the entity key before the command that creates the state, as the initial state may depend on it
       if (key === BEGIN && args[1] !== undefined) enqueueOwn(ctx, ['key', args[1] as string])
@@ -122,15 +123,19 @@ export const groupProxy = behavior(import.meta, {
       const sealed = seal(ctx, command)
       const reply = ctx.later<unknown>()
       if (isRead) {
-        const since = clock(ctx)
+        const startedAt = clock(ctx)
         const reading = {
           reply,
-          since,
-          until: since + ms,
+          startedAt,
+          until: startedAt + ms - DEADLINE_MARGIN_MS,
+          sender: ctx.sender,
+          handler,
+          dequeuedAt: undefined,
           query: sealed,
           isStale: key === STALE,
-          next: state.next,
+          position: state.writes,
           isSent: false,
+          isQueued: key !== STALE,
           tries: 0,
         }
         state.reading.set(++state.reads, reading)
@@ -211,16 +216,15 @@ export const groupProxy = behavior(import.meta, {
         if (waiting !== undefined) deliverAnswer(ctx, waiting, answer)
       }
     },
-    /** The periodic tick while calls wait: expires calls, sheds load, and detects a silent leader. */
+    /** The periodic tick while calls wait: expires calls, and detects a silent leader. */
     look(ctx): void {
       const { state } = ctx
       state.isTickScheduled = false
       expireCalls(ctx)
       if (state.receivedReplies.length > 0) enqueueOwn(ctx, ['heard', state.receivedReplies.splice(0)])
       const now = clock(ctx)
-      reviewLoad(ctx, now)
-      // keep ticking even without waiting calls, to detect the end of sustained overload
-      if (state.flood.isOn) scheduleTick(ctx)
+      state.refusal = undefined
+      paceTells(ctx)
       if (isIdle(state)) return
       const silence = now - state.lastContactAt
       retryStaleReads(state, now)
@@ -229,7 +233,7 @@ export const groupProxy = behavior(import.meta, {
         state.isCutOff = true
         followLeader(ctx, undefined)
       } else if (state.isRelayed && now - state.inquiredAt > DIRECT_RETRY_INTERVAL_MS) askForLeader(ctx, now)
-      else if (silence > LEADER_INQUIRY_MS && state.pending.size + state.reading.size > 0) {
+      else if (silence > LEADER_INQUIRY_MS && countWaiting(state) > 0) {
         // ask who leads less often as the silence grows: replicas announce a new leader anyway, and may only be busy
         if (now - state.inquiredAt > silence / 2) askForLeader(ctx, now)
       } else if (silence > LEADER_TIMEOUT_MS / 2 && state.deferred.size > 0)
@@ -315,8 +319,22 @@ function enqueue(
   handler?: string,
 ): void {
   const { state } = ctx
-  const since = clock(ctx)
-  state.pending.set(state.next++, { reply, since, until: since + ms, command, isSent: false, key, handler })
+  const startedAt = clock(ctx)
+  const until = startedAt + ms - DEADLINE_MARGIN_MS
+  const sender = reply && ctx.sender
+  const position = state.writes++
+  addWrite(state, {
+    reply,
+    startedAt,
+    until,
+    sender,
+    dequeuedAt: undefined,
+    command,
+    position,
+    isSent: false,
+    key,
+    handler,
+  })
 }
 /** Queues a command of the proxy itself, for which no caller waits. */
 function enqueueOwn(ctx: ProxyContext, command: Command): void {
@@ -334,25 +352,44 @@ function send(ctx: ProxyContext): void {
     contacts[read.tries % contacts.length]!.tell.read(number, read.query, true)
   }
   if (leader === undefined) return searchReplicas(ctx)
+  const now = clock(ctx)
+  numberWrites(ctx, now)
   if (pending.size > 0 && state.session === 0) {
     if (state.isOpening) return
     state.isOpening = true
     return leader.tell.open(0)
   }
   const held = sendWrites(ctx, leader)
-  const hasMoreReads = sendReads(ctx, leader, held)
+  const hasMoreReads = sendReads(ctx, leader, held, now)
   state.isHeld = held < Infinity || hasMoreReads
 }
+/** Gives numbers to the writes of the backlog for which the window has room. */
+function numberWrites(ctx: ProxyContext, now: number): void {
+  const { state } = ctx
+  const { backlog, pending, window } = state
+  for (const call of backlog) {
+    if (pending.size >= window.writes) return
+    backlog.delete(call)
+    if (!tryShed(ctx, 'writes', call, backlog.size, now)) pending.set(state.next++, call)
+  }
+}
 /**
- * Sends the reads that arrived before write number `held`, the first write not yet sent. Returns true if the limit of
+ * Sends the reads that arrived before the write at position `held`, the first not yet sent. Returns true if the limit of
  * reads in flight is reached and more wait.
  */
-function sendReads({ state }: ProxyContext, leader: Ref<ReplicaEndpoint>, held: number): boolean {
-  let room = state.window.reads
-  for (const [number, read] of state.reading) {
-    if (read.next > held) return false
-    if (!read.isStale && room-- === 0) return true
+function sendReads(ctx: ProxyContext, leader: Ref<ReplicaEndpoint>, held: number, now: number): boolean {
+  const { reading, window } = ctx.state
+  let ahead = 0
+  for (const [number, read] of reading) {
+    if (read.position > held) return false
+    if (!read.isStale && ahead >= window.reads) return true
+    if (read.isQueued && tryShed(ctx, 'reads', read, reading.size - ahead - 1, now)) {
+      reading.delete(number)
+      continue
+    }
+    if (!read.isStale) ahead++
     if (read.isSent) continue
+    read.isQueued = false
     read.isSent = true
     leader.tell.read(number, read.query, read.isStale)
   }
@@ -360,10 +397,10 @@ function sendReads({ state }: ProxyContext, leader: Ref<ReplicaEndpoint>, held: 
 }
 /**
  * Sends the unsent writes that fit the limit of calls in flight, one message per range of consecutive sequence numbers.
- * Returns the first number that is held back, or Infinity.
+ * Returns the position of the first write that is held back, or Infinity.
  */
 function sendWrites(ctx: ProxyContext, leader: Ref<ReplicaEndpoint>): number {
-  const { session, pending, next, window } = ctx.state
+  const { session, pending, backlog, next, window } = ctx.state
   const answered = pending.keys().next().value ?? next
   let first = 0
   let run: (Sealed | undefined)[] = []
@@ -374,11 +411,11 @@ function sendWrites(ctx: ProxyContext, leader: Ref<ReplicaEndpoint>): number {
     run = []
     keys = undefined
   }
-  let held = Infinity
+  let held = backlog.size === 0 ? Infinity : backlog.values().next().value!.position
   let room = window.writes
   for (const [number, call] of pending) {
     if (room-- === 0) {
-      held = number
+      held = call.position
       break
     }
     if (call.isSent || number !== first + run.length) end()
@@ -390,7 +427,7 @@ function sendWrites(ctx: ProxyContext, leader: Ref<ReplicaEndpoint>): number {
     if (call.key === undefined) continue
     const { key, age, digest, softDigest } = call.key
     keys ??= []
-    keys.push([number, key, age && age + clock(ctx) - call.since, digest, softDigest])
+    keys.push([number, key, age && age + clock(ctx) - call.startedAt, digest, softDigest])
   }
   end()
   return held
@@ -405,7 +442,7 @@ function hasUnsentStaleRead({ reading }: ProxyState): boolean {
 /** Moves stale reads that have waited too long to the next replica, as the previous one may be unreachable. */
 function retryStaleReads({ reading }: ProxyState, now: number): void {
   for (const read of reading.values()) {
-    if (!read.isStale || now - read.since <= LEADER_INQUIRY_MS * (read.tries + 1)) continue
+    if (!read.isStale || now - read.startedAt <= LEADER_INQUIRY_MS * (read.tries + 1)) continue
     read.tries++
     read.isSent = false
   }
@@ -443,8 +480,7 @@ export function handleResponse(ctx: ProxyContext, [what, number, outcome, sessio
       renewSession(ctx, number, call.open === 0)
       return false
     case 'done':
-      state.writeSpeed.answered()
-      state.window.answered(state.lastContactAt - call.since)
+      state.window.answered(state.lastContactAt - call.startedAt)
       deliverAnswer(ctx, call, outcome.reply)
       call.arrived?.resolve()
       state.isStallLogged = false
@@ -469,8 +505,7 @@ function handleReadResponse(ctx: ProxyContext, number: number, outcome: Outcome<
     scheduleFlush(ctx)
     return false
   }
-  ctx.state.readSpeed.answered()
-  if (!read.isStale) ctx.state.window.answered(ctx.state.lastContactAt - read.since)
+  if (!read.isStale) ctx.state.window.answered(ctx.state.lastContactAt - read.startedAt)
   deliverAnswer(ctx, read, outcome.reply, read.isStale ? outcome.age : undefined)
   return false
 }
@@ -482,7 +517,6 @@ function deliverAnswer(
   age?: number,
 ): void {
   const answer = unseal(ctx, sealed) as CallResult
-  ctx.state.flood.answered++
   if (waiting.key?.isTell === true && !('error' in answer)) waiting.reply?.resolve(undefined)
   else if ('late' in answer) {
     ctx.state.deferred.set(answer.late, waiting)
@@ -507,7 +541,6 @@ function renewSession(ctx: ProxyContext, from: number, isSure: boolean): void {
     if (isLost && call.isNumbered !== true) fail(ctx, call)
     else pending.set(state.next++, Object.assign(call, { isSent: false, open: call.open && 0 }))
   }
-  for (const read of state.reading.values()) read.next = state.next
   scheduleFlush(ctx)
 }
 /** Rejects a repeated call with an idempotency key, when it is unknown whether the first attempt ran. */
@@ -517,7 +550,7 @@ function rejectInDoubt(ctx: ProxyContext, call: PendingWrite): void {
 }
 const NO_LEADER = 'none can win an election; if most have lost their data for good, see docs/operate/recovery.md'
 function fail(ctx: ProxyContext, call: WaitingCall & Partial<PendingWrite>): void {
-  const { reply, since, until, open, arrived } = call
+  const { reply, startedAt, until, open, arrived } = call
   const { group, contacts, isCutOff } = ctx.state
   const seen =
     contacts.length === 0
@@ -525,7 +558,10 @@ function fail(ctx: ProxyContext, call: WaitingCall & Partial<PendingWrite>): voi
       : `${contacts.length} of them run, and ${isCutOff ? 'none that leads can be reached' : NO_LEADER}`
   arrived?.resolve()
   if (reply === undefined && call.command === undefined) return
-  const error = new NoQuorum({ group, waited: until - since, seen }, open === undefined ? 'no' : 'unknown')
+  const error = new NoQuorum(
+    { group, waited: until + DEADLINE_MARGIN_MS - startedAt, seen },
+    open === undefined ? 'no' : 'unknown',
+  )
   if (reply === undefined) reportGivenUp(ctx, call, error)
   else reply.reject(error)
 }
@@ -537,14 +573,20 @@ function logStall({ state, log }: ProxyContext): void {
 /** Fails the calls whose deadline is near with NoQuorum, so that their callers get a reason and not a bare timeout. */
 function expireCalls(ctx: ProxyContext): void {
   const { state } = ctx
-  const { pending, reading, deferred } = state
-  const due = clock(ctx) + DEADLINE_MARGIN_MS
-  for (const [number, { until }] of deferred) if (until + DEADLINE_MARGIN_MS < due) deferred.delete(number)
-  for (const [number, call] of pending) {
-    if (call.isNumbered === true && call.since + TELL_TIMEOUT_MS < due) logStall(ctx)
-    if (call.until > due || call.command === undefined) continue
+  const { pending, backlog, reading, deferred } = state
+  const now = clock(ctx)
+  for (const [number, { until }] of deferred) if (until + DEADLINE_MARGIN_MS < now) deferred.delete(number)
+  for (const call of backlog) {
+    if (call.until > now) continue
     fail(ctx, call)
-    state.refused++
+    noteExpiry(ctx, 'writes', call)
+    backlog.delete(call)
+  }
+  for (const [number, call] of pending) {
+    if (call.isNumbered === true && call.startedAt + TELL_TIMEOUT_MS < now) logStall(ctx)
+    if (call.until > now || call.command === undefined) continue
+    fail(ctx, call)
+    noteWaste(ctx, 'writes', call)
     pending.set(number, {
       ...call,
       reply: undefined,
@@ -555,10 +597,11 @@ function expireCalls(ctx: ProxyContext): void {
     })
   }
   for (const [number, read] of reading) {
-    if (read.isProbe && read.since + TELL_TIMEOUT_MS < due) logStall(ctx)
-    if (read.until > due) continue
+    if (read.isProbe && read.startedAt + TELL_TIMEOUT_MS < now) logStall(ctx)
+    if (read.until > now) continue
     fail(ctx, read)
-    state.refused++
+    if (read.isQueued) noteExpiry(ctx, 'reads', read)
+    else noteWaste(ctx, 'reads', read)
     reading.delete(number)
   }
 }

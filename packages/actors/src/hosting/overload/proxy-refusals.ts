@@ -1,7 +1,16 @@
-// Lets the proxy of a replicated group, which sheds load by itself, spare leases and show its refusals to operators.
+// Lets a group's proxy apply the rule of all queues to its own, spare leases, and show its refusals to operators.
 import type { AnyRef } from '../../api/ref.ts'
 import { isEssential } from '../../core/behaviors/traits.ts'
+import { Congestion } from '../../core/turns/overload/congestion.ts'
 import { receiver, type Sends } from '../host.ts'
+
+/**
+ * Returns Troupe's rule against overload, for one queue of a host. Pass each ask at the head of that queue to
+ * `refusesQueued`, each that expires further back to `noteExpiry`, and each that expires after it has left to `noteWaste`.
+ */
+export function congestion(ctx: Sends): Pick<Congestion, 'refusesQueued' | 'noteExpiry' | 'noteWaste'> {
+  return new Congestion(receiver(ctx).core)
+}
 
 /** In a group's proxy: true if its actor has declared the handler `essential`, so that overload must not refuse it. */
 export function isEssentialHandler(ctx: Sends, handler: string): boolean {

@@ -1,68 +1,85 @@
-// Limits the waiting calls of a caller that keeps hanging up on them. Its timeout is shorter than the deadline that the
-// actors see, so they would serve each of its calls just too late.
+// Learns the timeout of a caller that keeps hanging up, and makes it the deadline of that caller's calls. Otherwise the
+// actors would serve each of them just too late, and see none expire. With the deadline, the rule of all queues applies.
 //
 // Invariants:
-// - A limit concerns one caller at one handler, so nobody can set it for others.
-// - It starts after a run of hang-ups without any reply in time, then follows the replies, and ends with the refusals.
+// - A timeout concerns one caller at one handler, so nobody can set it for others.
+// - It is learned only after the caller has had a reply within it, and then none for as long as it lasts.
+// - It is forgotten when a call outwaits it, when none waits, or when hang-ups and refusals have ended.
 // - A call that has been passed on still runs, as its caller may never have wanted the reply.
+import { Expired } from '../../core/errors.ts'
+import { isOverload } from '../../core/turns/overload/shedder.ts'
 import type { Incoming } from '../incoming.ts'
-import { Denied } from '../problem.ts'
 import type { GatewayThread } from '../thread.ts'
 
-/** A call behind fewer others is not watched. That is also the lowest limit. */
+/** With fewer waiting calls a door has no queue, so it spares itself the cost of watching for hang-ups. */
 export const MIN_WAITING_CALLS = 4
-const HANG_UPS_TO_LIMIT = 8
-/** A caller that leaves sooner has not waited for a reply. */
-const MIN_PATIENCE_MS = 100
-const CALM_MS = 2_000
+/** The deadline ends before the caller's timeout, so that the caller learns of a call that has not run. */
+const DEADLINE_SHARE = 0.95
 
-class CallerQueue {
-  waiting = 0
-  limit = Infinity
-  limitedAt = 0
-  /** Undefined until a reply has come in time. Without one, fewer calls might not be faster. */
-  hangUps: number | undefined = undefined
-  patienceMs = 0
+/** A call that the door has passed on. */
+export interface WatchedCall {
+  readonly deadlineMs: number
+  /** Call it once: with the error, if the call has failed. */
+  end(error?: unknown): void
+}
+
+class Caller {
+  calls = 0
+  /** The calls on which the caller has not hung up, oldest first. */
+  readonly awaited = new Set<{ readonly startedAt: number }>()
+  quickestReplyMs = Infinity
+  /** The first hang-up since the last reply, and the longest wait that has ended in one since then. */
+  firstHangUpAt = Infinity
+  longestWaitMs = 0
+  timeoutMs = Infinity
+  /** The latest hang-up or refusal that has shown the need for `timeoutMs`. */
+  confirmedAt = -Infinity
 }
 
 export class HangUps {
   readonly #core: GatewayThread
-  readonly #queues = new Map<string, CallerQueue>()
+  readonly #callers = new Map<string, Caller>()
 
   constructor(core: GatewayThread) {
     this.#core = core
   }
 
-  /** Counts a call of the caller and handler `id` until the returned function is called. Throws Denied. */
-  admit(id: string, incoming: Pick<Incoming, 'signal'>): () => void {
+  /** Watches a call of the caller and handler `id`, whose deadline would be `defaultMs`. */
+  watch(id: string, incoming: Pick<Incoming, 'signal'>, defaultMs: number): WatchedCall {
     const { platform, shedder } = this.#core
-    const startedAt = platform.now()
-    const queue = this.#queues.get(id) ?? new CallerQueue()
-    if (startedAt - queue.limitedAt > CALM_MS) queue.limit = Infinity
-    if (queue.waiting >= queue.limit) {
-      queue.limitedAt = startedAt
-      shedder.count('door')
-      throw new Denied(503, 'too-many-calls', 'more calls wait than can be answered in time', { retryAfter: 1 })
-    }
-    this.#queues.set(id, queue)
-    const ahead = queue.waiting++
+    const call = { startedAt: platform.now() }
+    const caller = this.#callers.get(id) ?? new Caller()
+    const [oldest = call] = caller.awaited
+    const isOutwaited = call.startedAt - oldest.startedAt > caller.timeoutMs
+    // The calls that have the default deadline are ahead for that long, and nothing is refused meanwhile.
+    if (isOutwaited || call.startedAt - caller.confirmedAt > defaultMs) caller.timeoutMs = Infinity
+    const deadlineMs = Math.min(defaultMs, DEADLINE_SHARE * caller.timeoutMs)
     const signal = incoming.signal()
     const onHangUp = (): void => {
       const now = platform.now()
-      if (queue.hangUps === undefined || ahead < MIN_WAITING_CALLS || now - startedAt < MIN_PATIENCE_MS) return
-      if (++queue.hangUps < HANG_UPS_TO_LIMIT) return
-      queue.limit = Math.min(queue.limit, Math.max(MIN_WAITING_CALLS, ahead / 2))
-      queue.limitedAt = now
-      queue.patienceMs = now - startedAt
+      caller.awaited.delete(call)
+      caller.firstHangUpAt = Math.min(caller.firstHangUpAt, now)
+      caller.longestWaitMs = Math.max(caller.longestWaitMs, now - call.startedAt)
+      if (call.startedAt < caller.firstHangUpAt || caller.longestWaitMs <= caller.quickestReplyMs) return
+      caller.timeoutMs = caller.longestWaitMs
+      caller.confirmedAt = now
     }
-    signal.addEventListener('abort', onHangUp)
-    return () => {
+    const end = (error?: unknown): void => {
       signal.removeEventListener('abort', onHangUp)
-      if (--queue.waiting === 0) this.#queues.delete(id)
-      if (signal.aborted) return
-      queue.hangUps = 0
-      const isQuick = platform.now() - startedAt < queue.patienceMs / 2
-      queue.limit = Math.max(MIN_WAITING_CALLS, queue.limit + (isQuick ? 0.25 : -0.25))
+      if (--caller.calls === 0) this.#callers.delete(id)
+      if (!caller.awaited.delete(call)) return
+      const now = platform.now()
+      if (isOverload(error)) caller.confirmedAt = now
+      else if (error instanceof Expired && deadlineMs < defaultMs) shedder.count('door')
+      if (error !== undefined) return
+      caller.quickestReplyMs = Math.min(caller.quickestReplyMs, now - call.startedAt)
+      caller.firstHangUpAt = Infinity
+      caller.longestWaitMs = 0
     }
+    this.#callers.set(id, caller)
+    caller.calls++
+    if (!signal.aborted) caller.awaited.add(call)
+    signal.addEventListener('abort', onHangUp)
+    return { deadlineMs, end }
   }
 }

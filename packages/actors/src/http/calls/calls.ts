@@ -17,7 +17,7 @@ import { protocolOf } from '../door.ts'
 import { asDenied, type CallOutcome, Idempotency, isRandomKey } from './idempotency.ts'
 import type { Incoming } from '../incoming.ts'
 import { CallKeys } from './keys.ts'
-import { HangUps, MIN_WAITING_CALLS } from '../access/hang-ups.ts'
+import { HangUps, MIN_WAITING_CALLS, type WatchedCall } from '../access/hang-ups.ts'
 import type { Limiter } from '../access/limits.ts'
 import { Denied, problemAnswer, SESSION_HEADER } from '../problem.ts'
 import { deliver } from './tell.ts'
@@ -100,17 +100,16 @@ export class Calls {
     const trace = (name: string): string | undefined => incoming.header(name)
     const maxWait = Math.max(handler!.deadlineMs ?? 0, upload === undefined ? MAX_WAIT_MS : UPLOAD_WAIT_MS)
     const deadline = requestedTimeoutOf(incoming, upload === undefined ? DEFAULT_WAIT_MS : maxWait, maxWait)
+    const isBusy = this.#core.limits.shedding !== false && this.#limiter.waiting >= MIN_WAITING_CALLS
     // Only a read is useless without its reply. A write may come from a page that closes, or be repeated with its key.
-    if (handler!.isRead && this.#limiter.waiting >= MIN_WAITING_CALLS && incoming.hasHungUp) {
+    if (handler!.isRead && isBusy && incoming.hasHungUp) {
       upload?.abandon()
       throw new Denied(503, 'too-many-calls', 'the caller has hung up while other calls wait', { retryAfter: 1 })
     }
     const done = this.#limiter.countWaiting()
-    let answered: (() => void) | undefined
+    let watched: WatchedCall | undefined
+    let failure: unknown
     try {
-      // a caller that states its timeout is served within it
-      if (this.#limiter.waiting > MIN_WAITING_CALLS && incoming.header('prefer') === undefined)
-        answered = this.#hangUps.admit(`${request.name} ${handler!.name} ${request.limitKey}`, incoming)
       if (query?.has('tell') === true) {
         await inTrace(this.#system, trace, () =>
           deliver(this.#core, request, { args, key, upload: upload?.done, timeoutMs: deadline }),
@@ -121,7 +120,10 @@ export class Calls {
       // cancel on disconnect only for a long wait without an Idempotency-Key, as a retry may still need the reply
       const isAbandonable = deadline > DEFAULT_WAIT_MS && !incoming.header('idempotency-key')
       const signal = isAbandonable ? delayed(incoming.signal(), DEFAULT_WAIT_MS) : undefined
-      const limits = { deadline, signal, caller: who }
+      // a caller that states its timeout is served within it
+      if (isBusy && upload === undefined && incoming.header('prefer') === undefined)
+        watched = this.#hangUps.watch(`${request.name} ${handler!.name} ${request.limitKey}`, incoming, deadline)
+      const limits = { deadline: watched?.deadlineMs ?? deadline, signal, caller: who }
       const before = incoming.header(SESSION_HEADER)
       const { reply, seen } = await inTrace(this.#system, trace, () =>
         askInSession(ref, handler!, args, limits, { before, key }),
@@ -132,10 +134,11 @@ export class Calls {
       return answer
     } catch (error) {
       upload?.abandon()
+      failure = error
       throw error
     } finally {
       done()
-      answered?.()
+      watched?.end(failure)
     }
   }
 }

@@ -1,28 +1,33 @@
 // The state of a group proxy: the unanswered calls from its thread to a replicated group, and the replica it sends to.
 //
 // Invariants:
-// - Calls are kept and numbered in arrival order, and their numbers have no gaps.
+// - Writes are numbered in arrival order, and their numbers have no gaps. So a write gets its number only when there is
+//   room for it in the window. Until then it can expire or be refused without a trace.
 // - A call that has not been sent to the current leader is sent soon.
 import type { Context, Later, Ref } from '@troupe/actors'
 import type { CallKey, Sealed } from '@troupe/actors/hosting'
 import type { Ballot } from '../../ballot.ts'
-import { Flood } from './flood.ts'
 import type { GroupRefused } from '../group-errors.ts'
+import type { CallQueue } from './overload.ts'
 import type { ReplicaEndpoint } from '../replica-messages.ts'
-import { Throughput } from './throughput.ts'
 import { Window } from './window.ts'
 
 export interface WaitingCall {
   readonly reply: Later<unknown> | undefined
-  /** The caller's deadline, in ms by `clock`. `since` is when the call arrived. */
+  /** When the proxy gives up on the call, in ms by `clock`. `startedAt` is when the call arrived. */
   readonly until: number
-  readonly since: number
+  readonly startedAt: number
+  /** The actor that has called, and the handler that a user has called. */
+  readonly sender: unknown
+  readonly handler?: string | undefined
+  /** When the call has left the proxy's queue, unless it is a write that never had to wait. */
+  dequeuedAt: number | undefined
 }
 export interface PendingWrite extends WaitingCall {
   /** The serialized command. Undefined once the call is abandoned; only its number is still sent. */
   command: Sealed | undefined
-  /** The handler that a user has called. */
-  readonly handler?: string | undefined
+  /** How many writes have arrived before this one. */
+  readonly position: number
   /** True if the call has been sent to the current leader. */
   isSent: boolean
   /**
@@ -56,9 +61,11 @@ interface PendingRead extends WaitingCall {
   readonly isProbe?: true
   readonly query: Sealed
   readonly isStale: boolean
-  /** The number of the first write that arrived after this read. Lower numbers must be sent before the read. */
-  next: number
+  /** How many writes have arrived before this read. They must be sent first. */
+  readonly position: number
   isSent: boolean
+  /** True until the read is sent to a leader for the first time. */
+  isQueued: boolean
   /** For a stale read, which any replica may answer: how many replicas have failed to answer it. */
   tries: number
 }
@@ -84,7 +91,10 @@ export interface ProxyState {
   session: number
   isOpening: boolean
   next: number
+  /** The writes that have a number, and those that wait for one, oldest first. `writes` counts all that have arrived. */
   readonly pending: Map<number, PendingWrite>
+  readonly backlog: Set<PendingWrite>
+  writes: number
   readonly reading: Map<number, PendingRead>
   readonly deferred: Map<number, WaitingCall>
   /** Numbers of the deferred replies that have arrived. The proxy acknowledges them, so the group can drop them. */
@@ -109,11 +119,9 @@ export interface ProxyState {
   readonly: ReadonlySet<string>
   reads: number
   readonly window: Window
-  readonly writeSpeed: Throughput
-  readonly readSpeed: Throughput
-  readonly flood: Flood
-  /** How many calls were refused for overload or have timed out. `refusal` caches the overload error. */
-  refused: number
+  /** Each exists from the first call that has expired because of it. */
+  readonly queues: { writes?: CallQueue; reads?: CallQueue }
+  /** Caches the error for overload. */
   refusal: GroupRefused | undefined
   /** True once the proxy has taken a tell. Asks alone are refused at once if the queue is full. */
   hasTells: boolean
@@ -153,6 +161,8 @@ export function initialProxyState(group: string): ProxyState {
     isOpening: false,
     next: 1,
     pending: new Map(),
+    backlog: new Set(),
+    writes: 0,
     reading: new Map(),
     deferred: new Map(),
     receivedReplies: [],
@@ -168,10 +178,7 @@ export function initialProxyState(group: string): ProxyState {
     readonly: new Set(),
     reads: 0,
     window: new Window(),
-    writeSpeed: new Throughput(),
-    readSpeed: new Throughput(),
-    flood: new Flood(),
-    refused: 0,
+    queues: {},
     refusal: undefined,
     hasTells: false,
     fullSince: undefined,
@@ -179,8 +186,17 @@ export function initialProxyState(group: string): ProxyState {
     early: [],
   }
 }
-export function isIdle({ pending, reading, deferred, receivedReplies, isOpening }: ProxyState): boolean {
-  return pending.size === 0 && reading.size === 0 && deferred.size === 0 && receivedReplies.length === 0 && !isOpening
+export function countWaiting({ pending, backlog, reading }: ProxyState): number {
+  return pending.size + backlog.size + reading.size
+}
+export function isIdle(state: ProxyState): boolean {
+  const { deferred, receivedReplies, isOpening } = state
+  return countWaiting(state) === 0 && deferred.size === 0 && receivedReplies.length === 0 && !isOpening
+}
+/** Queues a write. It gets its number at once if it fits into the window, and no other waits for one. */
+export function addWrite(state: ProxyState, call: PendingWrite): void {
+  if (state.backlog.size === 0 && state.pending.size < state.window.writes) state.pending.set(state.next++, call)
+  else state.backlog.add(call)
 }
 
 /**

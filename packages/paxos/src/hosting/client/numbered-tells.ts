@@ -5,7 +5,7 @@
 //
 // Invariant: a numbered tell goes to a group only after a read has shown that the group has a state.
 import { clock, seal } from '@troupe/actors/hosting'
-import type { ProxyContext, NumberedBatch } from './calls.ts'
+import { addWrite, type ProxyContext, type NumberedBatch, type WaitingCall } from './calls.ts'
 import type { CallResult, Command } from '../machine/command.ts'
 import { isNotBegun } from '../group-errors.ts'
 
@@ -19,8 +19,8 @@ export function enqueueNumbered(ctx: ProxyContext, batch: NumberedBatch): void {
   const { state } = ctx
   if (state.early === undefined) return enqueue(ctx, batch)
   if (state.early.push(batch) > 1) return
-  const read = { reply: undefined, since: clock(ctx), until: Infinity, isStale: false, isSent: false, tries: 0 }
-  state.reading.set(++state.reads, { ...read, query: seal(ctx, PROBE), next: state.next, isProbe: true })
+  const read = { ...withoutCaller(ctx), isStale: false, isSent: false, isQueued: true, tries: 0 }
+  state.reading.set(++state.reads, { ...read, query: seal(ctx, PROBE), position: state.writes, isProbe: true })
 }
 /**
  * Handles the answer to the read that checks whether the group's state is initialized. If it is, releases the waiting
@@ -34,7 +34,12 @@ export function takeProbe(ctx: ProxyContext, answer: CallResult): boolean {
 }
 function enqueue(ctx: ProxyContext, { commands, arrived }: NumberedBatch): void {
   const { state } = ctx
-  const call = { reply: undefined, since: clock(ctx), until: Infinity, isSent: false, isNumbered: true }
-  for (const [at, command] of commands.entries())
-    state.pending.set(state.next++, { ...call, command, arrived: at === commands.length - 1 ? arrived : undefined })
+  const call = { ...withoutCaller(ctx), isSent: false, isNumbered: true }
+  for (const [at, command] of commands.entries()) {
+    const isLast = at === commands.length - 1
+    addWrite(state, { ...call, command, position: state.writes++, arrived: isLast ? arrived : undefined })
+  }
+}
+function withoutCaller(ctx: ProxyContext): WaitingCall {
+  return { reply: undefined, startedAt: clock(ctx), until: Infinity, sender: undefined, dequeuedAt: undefined }
 }

@@ -1,122 +1,77 @@
-// Load shedding in a group proxy: it refuses calls that the group cannot answer in time, on arrival or while they wait.
-// Calls pass two queues. The proxy's mailbox grows if the caller's thread is too slow, and the queue of pending calls
-// grows if the group is.
+// Load shedding in a group proxy. Calls wait here while the leader has a full window of them. When a call's turn comes,
+// the rule of all queues decides whether it is sent.
 //
 // Invariants:
-// - A burst may fill both queues; in a flood both are kept short.
-// - One window of calls may always wait, and a second one if it has the time, so the group never runs out of work.
 // - Only asks that were never sent are refused, so `ran` is 'no'.
+// - A call is refused only when the group could take it. While the group is silent, calls wait and fail with NoQuorum.
 // - Tells wait. Beyond a fixed limit they stay in the mailbox, as long as the group answers.
-// - The remaining calls keep their order, and their numbers have no gaps.
-import { clock, countRefusal, intake, isEssentialHandler } from '@troupe/actors/hosting'
-import type { ProxyState, ProxyContext, WaitingCall } from './calls.ts'
+import { clock, congestion, countRefusal, intake, isEssentialHandler } from '@troupe/actors/hosting'
+import { countWaiting, type ProxyContext, type WaitingCall } from './calls.ts'
 import { GroupRefused } from '../group-errors.ts'
-import { MAX_WINDOW_CALLS } from './window.ts'
 
-type Kind = 'write' | 'read'
+type Kind = 'writes' | 'reads'
 
 const MAX_WAITING_CALLS = 65_536
 /** The longest pause of the mailbox without an answer. It outlasts an election, and then lets calls for repair through. */
 const MAX_PAUSE_MS = 5_000
-/** In a short burst: a call is refused if its estimated wait in the queue exceeds this fraction of its timeout. */
-const BURST_WAIT_SHARE = 0.8
-/** In sustained overload (a flood): a call is refused if its estimated wait exceeds this fraction of its timeout. */
-const FLOOD_WAIT_SHARE = 0.05
+/** The cause that marks a refusal for overload. An actor that lets one escape is not restarted. */
+const OVERLOAD = 'overload'
 
-/**
- * Admission control: throws GroupRefused if the queue is full, or too long for a call with `ms` until its deadline.
- * Stale reads skip the latter check, as any replica answers them. So do calls that keep a lease.
- */
-export function admit(ctx: ProxyContext, state: ProxyState, kind: Kind | 'stale', handler: string, ms: number): void {
-  const { pending, reading } = state
-  const isInTime = kind === 'stale' || fits(state, kind, kind === 'write' ? pending.size : reading.size, ms)
-  if ((isInTime || isEssentialHandler(ctx, handler)) && pending.size + reading.size < MAX_WAITING_CALLS) return
-  state.refused++
-  throw refusal(ctx)
+/** The calls of one kind that wait for room in their window. */
+export interface CallQueue {
+  readonly congestion: ReturnType<typeof congestion>
+  /** How many calls have been sent, in 32 bits. */
+  sent: number
 }
-function fits({ flood, window, writeSpeed, readSpeed }: ProxyState, kind: Kind, ahead: number, ms: number): boolean {
-  const batch = kind === 'write' ? window.writes : window.reads
-  if (ahead < batch) return true
-  const speed = kind === 'write' ? writeSpeed : readSpeed
-  // A call is answered with its whole batch. In a flood, one that would expire by then takes the place of another.
-  if (ahead < 2 * batch) return !flood.isOn || speed.msFor(2 * batch) <= BURST_WAIT_SHARE * ms
-  return speed.msFor(ahead) <= (flood.isOn ? FLOOD_WAIT_SHARE : BURST_WAIT_SHARE) * ms
+
+/** Throws GroupRefused if the proxy holds as many calls as it may. */
+export function admit(ctx: ProxyContext): void {
+  if (countWaiting(ctx.state) < MAX_WAITING_CALLS) return
+  throw refusal(ctx, `${MAX_WAITING_CALLS} calls wait for its replicas already, which is the limit; send less`)
 }
 
 /** Pauses the proxy's mailbox while the queue of waiting calls is full, so that a burst of tells is not refused. */
 export function paceTells(ctx: ProxyContext): void {
   const { state } = ctx
-  const isFull = state.hasTells && state.pending.size + state.reading.size >= MAX_WAITING_CALLS
+  const isFull = state.hasTells && countWaiting(state) >= MAX_WAITING_CALLS
   if (!isFull && state.fullSince === undefined) return
   const now = clock(ctx)
   state.fullSince = isFull ? (state.fullSince ?? now) : undefined
   intake(ctx).isPaused = state.fullSince !== undefined && now - state.fullSince < MAX_PAUSE_MS
 }
 
-/**
- * Updates the load measurements on each tick. Once an overload proves sustained (a flood), refuses the unsent asks that
- * were admitted under the looser limit for bursts.
- */
-export function reviewLoad(ctx: ProxyContext, now: number): void {
-  const { state } = ctx
-  const { flood, window } = state
-  // under sustained overload the group counts as saturated, although load shedding keeps the queues short
-  state.writeSpeed.measure(flood.isOn || state.pending.size > window.writes, now, window.writes)
-  state.readSpeed.measure(flood.isOn || state.reading.size > window.reads, now, window.reads)
-  state.refusal = undefined
-  paceTells(ctx)
-  const mailbox = intake(ctx)
-  const answered = flood.measure(mailbox.refused + state.refused, now)
-  if (answered === undefined) return
-  mailbox.limit(flood.isOn ? 2 * Math.max(MAX_WINDOW_CALLS, answered) : Infinity)
-  if (!flood.isOn) return
-  shedWrites(ctx)
-  shedReads(ctx)
+function congestionOf(ctx: ProxyContext, kind: Kind): CallQueue['congestion'] {
+  return (ctx.state.queues[kind] ??= { congestion: congestion(ctx), sent: 0 }).congestion
 }
-function shedWrites(ctx: ProxyContext): void {
-  const { state } = ctx
-  const { pending, reading } = state
-  const all = [...pending]
-  // shed only calls after the last one ever sent, as calls that a replica may have seen must keep their sequence
-  // numbers
-  const unsent = all.slice(all.findLastIndex(([, { open }]) => open !== undefined) + 1)
-  if (unsent.length === 0) return
-  for (const [number] of unsent) pending.delete(number)
-  state.next = unsent[0]![0]
-  for (const [, call] of unsent) {
-    if (mayStay(state, call, 'write', pending.size) || isEssentialHandler(ctx, call.handler ?? ''))
-      pending.set(state.next++, call)
-    else call.reply?.reject(refusal(ctx))
+/** Records a call that has expired in the queue. */
+export function noteExpiry(ctx: ProxyContext, kind: Kind, call: WaitingCall): void {
+  congestionOf(ctx, kind).noteExpiry(call, clock(ctx))
+}
+/** Records a call that has expired after it was sent. */
+export function noteWaste(ctx: ProxyContext, kind: Kind, call: WaitingCall): void {
+  if (call.dequeuedAt !== undefined) congestionOf(ctx, kind).noteWaste(call, call.dequeuedAt, clock(ctx))
+}
+
+/** Refuses a call that is about to be sent, if that lets the `behind` others end in time. Returns true if it has. */
+export function tryShed(ctx: ProxyContext, kind: Kind, call: WaitingCall, behind: number, now: number): boolean {
+  const { reply, handler = '' } = call
+  const queue = ctx.state.queues[kind]
+  call.dequeuedAt = now
+  if (queue === undefined || reply === undefined) return false
+  if (!queue.congestion.refusesQueued(call, now, behind, queue.sent) || isEssentialHandler(ctx, handler)) {
+    queue.sent = (queue.sent + 1) | 0
+    return false
   }
-  for (const read of reading.values()) read.next = Math.min(read.next, state.next)
-}
-function shedReads(ctx: ProxyContext): void {
-  const { state } = ctx
-  const { reading } = state
-  let ahead = 0
-  for (const [number, read] of reading) {
-    if (read.isStale || read.isSent || mayStay(state, read, 'read', ahead)) ahead++
-    else {
-      reading.delete(number)
-      read.reply?.reject(refusal(ctx))
-    }
-  }
-}
-function mayStay(state: ProxyState, { reply, since, until }: WaitingCall, kind: Kind, ahead: number): boolean {
-  return reply === undefined || fits(state, kind, ahead, until - since)
+  reply.reject(refusal(ctx, 'more calls wait for its replicas than they can answer in time; ask for less'))
+  return true
 }
 
 /**
  * Counts a refusal. Returns its error, cached until the next tick: creating an error costs more than answering a call. Each
  * caller gets a copy.
  */
-function refusal(ctx: ProxyContext): GroupRefused {
+function refusal(ctx: ProxyContext, why: string): GroupRefused {
   const { state } = ctx
   countRefusal(ctx)
-  if (state.refusal !== undefined) return state.refusal
-  const why =
-    state.pending.size + state.reading.size >= MAX_WAITING_CALLS
-      ? `${MAX_WAITING_CALLS} calls wait for its replicas already, which is the limit; send less, or try again later`
-      : 'more calls wait for its replicas than they can answer in time; ask for less, or try again later'
-  return (state.refusal = new GroupRefused(`${state.group}: ${why}`))
+  return (state.refusal ??= new GroupRefused(`${state.group}: ${why}, or try again later`, false, 'no', OVERLOAD))
 }

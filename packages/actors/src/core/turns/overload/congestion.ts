@@ -7,7 +7,7 @@
 // Invariants:
 // - Nothing is refused until an ask has expired in this queue. That starts an episode. It ends with the first ask that
 //   has arrived after the latest expiry or refusal.
-// - The margin covers less than a tenth of the asks that wait or were served, plus one ask for each wasted turn. So
+// - The margin covers less than a tenth of the asks that wait or were served, plus a few asks for each wasted turn. So
 //   little is lost even if the queue could have served them all, as at the end of a slow spell.
 // - An ask with more time left than the expired ones ever had is not refused.
 // - It forecasts nothing, sets no timer and draws no random number.
@@ -17,12 +17,15 @@ export interface Waiter {
   readonly startedAt: number
   readonly until: number
   readonly sender: unknown
-  /** Becomes true when the ask has its reply or has failed. It is also read after the ask has left the queue. */
-  readonly settled: boolean
+  /**
+   * Becomes true when the ask has its reply or has failed. During an episode it is also read after the ask has left the
+   * queue, to notice wasted turns. Without it, the queue must call `noteWaste`.
+   */
+  readonly settled?: boolean
 }
 
 /** Returns a waiter with times of its own, which is settled when `outcome` is. */
-export function waiterFor(outcome: Pick<Waiter, 'settled'>, startedAt: number, until: number, sender: unknown): Waiter {
+export function waiterFor(outcome: { settled: boolean }, startedAt: number, until: number, sender: unknown): Waiter {
   return {
     startedAt,
     until,
@@ -37,10 +40,15 @@ export function waiterFor(outcome: Pick<Waiter, 'settled'>, startedAt: number, u
 export const LONG_WAIT_SHARE = 0.25
 /** The share of the waiting and served asks that the margin may cover. */
 const MARGIN_SHARE = 1 / 12
+/** By how many asks the margin grows for each one that was served too late. */
+const ASKS_PER_WASTE = 3
 /** The margin of an ask from an actor, relative to that of other asks. So new work is refused first. */
 const BEGUN_MARGIN = 0.75
 /** Refusals may be this much faster than arrivals. A burst that is served quickly then loses few asks. */
 const REFUSAL_PACE = 2
+
+const hasWaitedLong = ({ startedAt, until }: Waiter, now: number): boolean =>
+  now - startedAt >= LONG_WAIT_SHARE * (until - startedAt)
 
 /** The time from the first expiry in a queue until it has caught up. */
 class Episode {
@@ -48,19 +56,47 @@ class Episode {
   droppedAt = 0
   /** The longest timeout that has expired. */
   timeoutMs = 0
-  peakSize = 1
-  /** By how many asks the margin has grown, through served asks and wasted turns. */
-  growth = 0
-  /** How many asks may be refused now. `creditedAt` is when that was last raised. */
+  /** How many asks may be refused now. */
   credit = 0
-  creditedAt: number
-  served: number | undefined = undefined
+  #creditedAt: number
+  /** By how many asks the margin has grown, through served asks and wasted turns. */
+  #growth = 0
+  #peakSize = 1
+  #served: number | undefined = undefined
   /** An ask that was let pass, and how many have been served since. If it expires, they all count as wasted. */
-  probe: Waiter | undefined = undefined
-  sinceProbe = 0
+  #probe: Waiter | undefined = undefined
+  #sinceProbe = 0
 
   constructor(now: number) {
-    this.creditedAt = now
+    this.#creditedAt = now
+  }
+
+  marginOf({ startedAt, until, sender }: Waiter): number {
+    const share = Math.min(1, MARGIN_SHARE + this.#growth / this.#peakSize)
+    return share * Math.min(until - startedAt, this.timeoutMs) * (sender === undefined ? 1 : BEGUN_MARGIN)
+  }
+  watch(waiter: Waiter): void {
+    if (waiter.settled !== false || waiter.until >= (this.#probe?.until ?? Infinity)) return
+    this.#probe = waiter
+    this.#sinceProbe = 0
+  }
+  addWaste(asks: number): void {
+    this.#growth += ASKS_PER_WASTE * asks
+    this.credit += ASKS_PER_WASTE * asks
+  }
+  update(now: number, size: number, served: number): void {
+    const passed = (served - (this.#served ?? served)) | 0
+    this.#served = served
+    this.#growth += MARGIN_SHARE * passed
+    this.#sinceProbe += passed
+    const isWasted = this.#probe !== undefined && this.#probe.until <= now
+    if (isWasted) this.addWaste(this.#sinceProbe)
+    if (isWasted || this.#probe?.settled === true) this.#probe = undefined
+    this.#peakSize = Math.max(this.#peakSize, size)
+    // The asks in a full queue have arrived within one timeout.
+    const arrivals = (size * (now - this.#creditedAt)) / this.timeoutMs
+    this.credit = Math.min(this.credit + REFUSAL_PACE * arrivals, MARGIN_SHARE * size + this.#growth)
+    this.#creditedAt = now
   }
 }
 
@@ -85,43 +121,36 @@ export class Congestion {
     this.#episode.timeoutMs = Math.max(this.#episode.timeoutMs, until - startedAt)
   }
 
+  /** Records an ask that has left the queue at `passedAt`, and has expired while it was served. */
+  noteWaste(waiter: Waiter, passedAt: number, now: number): void {
+    if (!hasWaitedLong(waiter, passedAt)) return
+    this.noteExpiry(waiter, now)
+    this.#episode?.addWaste(1)
+  }
+
   /**
    * Decides on the ask at the head of the queue. The result is also true for one that has expired. `size` is the number
    * of entries behind it, and `served` is a running total of 32 bits.
    */
   refusesQueued(waiter: Waiter, now: number, size: number, served: number): boolean {
-    const [leftMs, timeoutMs] = [waiter.until - now, waiter.until - waiter.startedAt]
+    const leftMs = waiter.until - now
     if (leftMs <= 0) this.noteExpiry(waiter, now)
     const episode = this.#episode
-    if (episode === undefined || leftMs > (1 - LONG_WAIT_SHARE) * timeoutMs) return false
+    if (episode === undefined || !hasWaitedLong(waiter, now)) return false
     if (waiter.startedAt > episode.droppedAt) {
       this.#episode = undefined
       return false
     }
-    update(episode, now, size, served)
-    if (leftMs <= 0) return size > 0
-    const share = (MARGIN_SHARE + episode.growth / episode.peakSize) * (waiter.sender === undefined ? 1 : BEGUN_MARGIN)
-    if (size === 0 || episode.credit < 1 || leftMs >= Math.min(1, share) * Math.min(timeoutMs, episode.timeoutMs)) {
-      if (waiter.until < (episode.probe?.until ?? Infinity)) [episode.probe, episode.sinceProbe] = [waiter, 0]
-      return false
+    episode.update(now, size, served)
+    if (size === 0 || leftMs <= 0) return size > 0
+    const marginMs = episode.marginOf(waiter)
+    if (leftMs < marginMs && episode.credit >= 1) {
+      episode.credit--
+      episode.droppedAt = now
+      return true
     }
-    episode.credit--
-    episode.droppedAt = now
-    return true
+    // If an ask with far more time expires, its handler is slow. A wider margin would not have helped.
+    if (leftMs < 2 * marginMs) episode.watch(waiter)
+    return false
   }
-}
-
-function update(episode: Episode, now: number, size: number, served: number): void {
-  const passed = (served - (episode.served ?? served)) | 0
-  episode.served = served
-  episode.growth += MARGIN_SHARE * passed
-  episode.sinceProbe += passed
-  const isWasted = episode.probe !== undefined && episode.probe.until <= now
-  if (isWasted) episode.growth += episode.sinceProbe
-  if (isWasted || episode.probe?.settled === true) episode.probe = undefined
-  episode.peakSize = Math.max(episode.peakSize, size)
-  // The asks in a full queue have arrived within one timeout.
-  const arrivals = (size * (now - episode.creditedAt)) / episode.timeoutMs
-  episode.credit = Math.min(episode.credit + REFUSAL_PACE * arrivals, MARGIN_SHARE * size + episode.growth)
-  episode.creditedAt = now
 }
