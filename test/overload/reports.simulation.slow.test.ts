@@ -50,7 +50,8 @@ test.each<[reason: string, rate: number, Load]>([
       world = sim.on('storeChanged', () => {}).on('fault', () => {})
       const call = await load(sim)
       await Promise.all(await offer(sim, rate, 7_000, () => call().catch(() => {})))
-      expect(await refusalReasons(sim)).toEqual(new Set([reason]))
+      // A door only shortens deadlines. The actor then refuses what it cannot do by them.
+      expect(await refusalReasons(sim)).toEqual(new Set(reason === 'door' ? ['door', 'actor'] : [reason]))
     },
     { ...OPTIONS, threads: reason === 'replicas' ? 3 : 1 },
   ),

@@ -192,32 +192,36 @@ describe('in a flood', () => {
       await flooding
     }))
 
-  test('a hot key refuses transactions early, though it is not their first', () =>
+  test('a hot key answers transactions, though it is not their first', () =>
     run(async sim => {
       const orders = await sim.spawn(sharded(persistent(tally)))
       const stock = (await sim.spawn(sharded(persistent(waiter)))).at('hot')
       let next = 0
       const caller = () => (deadline: number) =>
         transaction(sim, [orders.at(`${next++}`), stock], (_, held) => held.ask.work(), { deadline })
-      const result = await flood(sim, caller, await capacityOf(sim, caller), 3)
-      expect(missedGoals(3, result)).toEqual([])
-      expect(result.refusalMs).toBeLessThan(100)
+      expect(missedGoals(3, await flood(sim, caller, await capacityOf(sim, caller), 3))).toEqual([])
     }))
 
-  test('tells, patient asks and the asks of actors are served, no refused call runs, and each is counted', () =>
+  test('tells and patient asks are served, the asks of actors are refused last, no refused call runs, and each is counted', () =>
     run(async sim => {
       const one = await sim.spawn(waiter)
       const relays = await sim.spawn(sharded(relay, { init: one }))
-      const [flooding, ...spared] = await Promise.all([
-        outcomes(sim, 10 * CAPACITY, 9_000, () => one.ask.work()),
+      const flooding = outcomes(sim, 10 * CAPACITY, 12_000, () => one.ask.work())
+      await sim.sleep(2_000) // The first asks of a flood must expire, whoever makes them.
+      const [nested, ...spared] = await Promise.all([
         outcomes(sim, CAPACITY / 5, 9_000, key => relays.at(key).ask.work()),
         outcomes(sim, CAPACITY / 10, 9_000, () => one.with({ deadline: 30_000 }).ask.work()),
         outcomes(sim, CAPACITY / 10, 9_000, async () => one.tell.work()),
       ])
-      const refused = flooding.filter(kind => kind === REFUSED).length
-      expect([kinds(flooding), kinds(spared.flat())]).toEqual([[REFUSED, 'ok'], ['ok']])
-      expect(await one.ask.calls()).toBe(flooding.length - refused + spared.flat().length)
-      expect(receiver(sim).core.shedder).toMatchObject({ refusals: { actor: refused }, shortage: 'actor' })
+      const count = async (kind: string): Promise<number> => (await flooding).filter(other => other === kind).length
+      expect(kinds(spared.flat())).toEqual(['ok'])
+      const nestedAnswers = nested.filter(kind => kind === 'ok').length
+      expect(nestedAnswers).toBeGreaterThan(0.8 * nested.length)
+      expect(await count(REFUSED)).toBeGreaterThan(0.8 * (await flooding).length)
+      const ran = (await count('ok')) + (await count('expired, ran: unknown'))
+      expect(await one.ask.calls()).toBe(ran + nestedAnswers + spared.flat().length)
+      const refusals = { actor: (await count(REFUSED)) + nested.length - nestedAnswers }
+      expect(receiver(sim).core.shedder).toMatchObject({ refusals, shortage: 'actor' })
     }, 0))
 
   test('a handler that passes a refusal on keeps its state', () =>
@@ -238,7 +242,7 @@ describe('in a flood', () => {
       const [tills, orders] = [await sim.spawn(sharded(till)), await sim.spawn(sharded(persistent(tally)))]
       const stock = (await sim.spawn(sharded(persistent(waiter)))).at('hot')
       const all = await outcomes(sim, 3 * CAPACITY, 5_000, key => tills.at(key).ask.sell(orders.at(key), stock))
-      expect(kinds(all)).toEqual(['mailbox-full, ran: unknown', 'ok'])
+      expect(kinds(all)).toEqual(['expired, ran: unknown', 'mailbox-full, ran: unknown', 'ok'])
       expect(await Promise.all(all.map((_, key) => tills.at(`${key}`).ask.calls()))).not.toContain(0)
       expect(receiver(sim).core.shedder.shortage).toBe(threads === 0 ? 'actor' : undefined)
     }, threads),
@@ -267,17 +271,6 @@ describe('in a flood', () => {
       expect(all.filter(kind => kind === 'ok').length).toBeGreaterThan(0.8 * CAPACITY * 7_000)
     }, 0))
 
-  test('callers that retry without a pause leave the actor its thread', () =>
-    run(async sim => {
-      const one = await sim.spawn(waiter)
-      const flooding = outcomes(sim, 10 * CAPACITY, 6_000, () => one.ask.work())
-      await sim.sleep(4_500)
-      let attempts = 1
-      while ((await outcome(one.ask.work())) !== 'ok' && attempts < 1_000) attempts++
-      expect(attempts).toSatisfy((count: number) => count > 1 && count < 1_000)
-      await flooding
-    }, 0))
-
   test.each([
     ['plain', lessor, 0],
     ['replicated', replicated(lessor, { durable: false }), 3],
@@ -286,7 +279,7 @@ describe('in a flood', () => {
       const one = await sim.spawn(hosted)
       const [flooding, renewals] = await Promise.all([
         outcomes(sim, 3 * CAPACITY, 10_000, () => one.ask.work()),
-        outcomes(sim, 0.002, 10_000, () => one.ask.renew()),
+        outcomes(sim, 0.002, 10_000, () => one.with({ deadline: 6_000 }).ask.renew()),
       ])
       expect(kinds(flooding).join()).toMatch(/(mailbox-full|group-refused), ran: no/)
       expect(kinds(renewals)).toEqual(['ok'])

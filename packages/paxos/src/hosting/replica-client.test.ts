@@ -19,7 +19,7 @@ test('what a session that was forgotten cannot have applied goes again in a new 
   const failed: string[] = []
   const add = (name: string, open?: number): void => {
     const reply = { reject: () => failed.push(name) } as unknown as Later<unknown>
-    const call = { reply, startedAt: 0, until: 0, sender: undefined, dequeuedAt: undefined, isSent: open !== undefined }
+    const call = { reply, startedAt: 0, until: 0, sender: undefined, isSent: open !== undefined }
     state.pending.set(state.next++, {
       ...call,
       command: { bytes: new Uint8Array() },

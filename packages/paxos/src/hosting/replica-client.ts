@@ -53,7 +53,7 @@ import {
 import { rejectCall, reportGivenUp, reportStopped } from './client/lost-tells.ts'
 import type { RunningReplica } from './node-replicas.ts'
 import { enqueueNumbered, takeProbe } from './client/numbered-tells.ts'
-import { admit, noteExpiry, noteWaste, paceTells, tryShed } from './client/overload.ts'
+import { admit, noteExpiry, paceTells, tryShed } from './client/overload.ts'
 import type { ReplicaEndpoint, NumberedKey, ReplicaResponse } from './replica-messages.ts'
 
 /** The tag, passed in place of an entity key, that marks a message to a replicated actor as an ordinary call. */
@@ -130,7 +130,6 @@ export const groupProxy = behavior(import.meta, {
           until: startedAt + ms - DEADLINE_MARGIN_MS,
           sender: ctx.sender,
           handler,
-          dequeuedAt: undefined,
           query: sealed,
           isStale: key === STALE,
           position: state.writes,
@@ -328,7 +327,7 @@ function enqueue(
     startedAt,
     until,
     sender,
-    dequeuedAt: undefined,
+
     command,
     position,
     isSent: false,
@@ -352,38 +351,37 @@ function send(ctx: ProxyContext): void {
     contacts[read.tries % contacts.length]!.tell.read(number, read.query, true)
   }
   if (leader === undefined) return searchReplicas(ctx)
-  const now = clock(ctx)
-  numberWrites(ctx, now)
+  numberWrites(ctx)
   if (pending.size > 0 && state.session === 0) {
     if (state.isOpening) return
     state.isOpening = true
     return leader.tell.open(0)
   }
   const held = sendWrites(ctx, leader)
-  const hasMoreReads = sendReads(ctx, leader, held, now)
+  const hasMoreReads = sendReads(ctx, leader, held)
   state.isHeld = held < Infinity || hasMoreReads
 }
 /** Gives numbers to the writes of the backlog for which the window has room. */
-function numberWrites(ctx: ProxyContext, now: number): void {
+function numberWrites(ctx: ProxyContext): void {
   const { state } = ctx
   const { backlog, pending, window } = state
   for (const call of backlog) {
     if (pending.size >= window.writes) return
     backlog.delete(call)
-    if (!tryShed(ctx, 'writes', call, backlog.size, now)) pending.set(state.next++, call)
+    if (!tryShed(ctx, 'writes', call, backlog.size)) pending.set(state.next++, call)
   }
 }
 /**
  * Sends the reads that arrived before the write at position `held`, the first not yet sent. Returns true if the limit of
  * reads in flight is reached and more wait.
  */
-function sendReads(ctx: ProxyContext, leader: Ref<ReplicaEndpoint>, held: number, now: number): boolean {
+function sendReads(ctx: ProxyContext, leader: Ref<ReplicaEndpoint>, held: number): boolean {
   const { reading, window } = ctx.state
   let ahead = 0
   for (const [number, read] of reading) {
     if (read.position > held) return false
     if (!read.isStale && ahead >= window.reads) return true
-    if (read.isQueued && tryShed(ctx, 'reads', read, reading.size - ahead - 1, now)) {
+    if (read.isQueued && tryShed(ctx, 'reads', read, reading.size - ahead - 1)) {
       reading.delete(number)
       continue
     }
@@ -586,7 +584,6 @@ function expireCalls(ctx: ProxyContext): void {
     if (call.isNumbered === true && call.startedAt + TELL_TIMEOUT_MS < now) logStall(ctx)
     if (call.until > now || call.command === undefined) continue
     fail(ctx, call)
-    noteWaste(ctx, 'writes', call)
     pending.set(number, {
       ...call,
       reply: undefined,
@@ -601,7 +598,6 @@ function expireCalls(ctx: ProxyContext): void {
     if (read.until > now) continue
     fail(ctx, read)
     if (read.isQueued) noteExpiry(ctx, 'reads', read)
-    else noteWaste(ctx, 'reads', read)
     reading.delete(number)
   }
 }

@@ -12,7 +12,7 @@ import { MailboxFull } from '../errors.ts'
 import type { FrameCodec } from '../platform.ts'
 import type { Resources } from '../resources.ts'
 import type { MailboxSize } from '../transit.ts'
-import { Congestion, type Waiter, waiterFor } from '../turns/overload/congestion.ts'
+import { Congestion, type Waiter } from '../turns/overload/congestion.ts'
 import { OVERLOAD } from '../turns/overload/shedder.ts'
 import type { TurnThread } from '../turns/thread.ts'
 import { ArgumentBudget } from './argument-budget.ts'
@@ -75,9 +75,6 @@ export class QueuedRun implements JobClient, Linked<QueuedRun> {
     this.#queue = queue
     this.job = job
     this.client = client
-  }
-  get settled(): boolean {
-    return this.isEnded
   }
   progress(listener: number, value: JobOutcome): Promise<unknown> | undefined {
     return this.client.progress(listener, value)
@@ -195,7 +192,7 @@ export class RunQueue {
   setPatience(run: QueuedRun, { waitedMs, timeoutMs, hasBegun }: Patience): void {
     if (run.isEnded || (run.isActive && run.waiter === undefined)) return
     const startedAt = this.#core.platform.now() - waitedMs
-    run.waiter = waiterFor(run, startedAt, startedAt + timeoutMs, hasBegun || undefined)
+    run.waiter = { startedAt, until: startedAt + timeoutMs, sender: hasBegun || undefined }
     while (!run.isActive && run.submission !== undefined) {
       const last = this.#firstUnsubmitted?.previous ?? this.#waiting.last!
       if (!last.withdraw()) return

@@ -70,6 +70,8 @@ export class Scheduler {
   #several = false
   /** The time of the last clock read. While turns run, it is at most TURNS_PER_CLOCK_READ turns old. */
   now = 0
+  /** Since when actors have been waiting for a turn without a break. Infinity while none does. */
+  busySince = Infinity
   /** Measures the cost of actors' turns, while sampling is enabled. */
   sampler: TurnSampler | undefined = undefined
   sampling = false
@@ -133,6 +135,7 @@ export class Scheduler {
     const queue = this.#queue
     this.#running = true
     this.now = this.#platform.now()
+    this.busySince = Math.min(this.busySince, this.now)
     this.#until = until
     if (this.sampler === undefined) this.#untilRead = this.#turnsPerRead
     else this.#planClockRead(this.#span - this.#untilRead, this.sampler)
@@ -145,6 +148,7 @@ export class Scheduler {
         if (this.now >= until) break
       }
     } finally {
+      if (queue.count === 0) this.busySince = Infinity
       this.#running = false
       this.#words[METHOD] = this.#published = NO_TURN
       this.#after()

@@ -6,9 +6,9 @@ import { receiver, type Sends } from '../host.ts'
 
 /**
  * Returns Troupe's rule against overload, for one queue of a host. Pass each ask at the head of that queue to
- * `refusesQueued`, each that expires further back to `noteExpiry`, and each that expires after it has left to `noteWaste`.
+ * `refusesQueued`, and each that expires further back to `noteExpiry`.
  */
-export function congestion(ctx: Sends): Pick<Congestion, 'refusesQueued' | 'noteExpiry' | 'noteWaste'> {
+export function congestion(ctx: Sends): Pick<Congestion, 'refusesQueued' | 'noteExpiry'> {
   return new Congestion(receiver(ctx).core)
 }
 

@@ -6,7 +6,7 @@ import type { AnyRef } from '../../api/ref.ts'
 import type { ActorRef } from '../../core/actors/ref.ts'
 import { MailboxFull } from '../../core/errors.ts'
 import type { Cell } from '../../core/turns/cell.ts'
-import { Congestion, type Waiter, waiterFor } from '../../core/turns/overload/congestion.ts'
+import { Congestion, type Waiter } from '../../core/turns/overload/congestion.ts'
 import { OVERLOAD } from '../../core/turns/overload/shedder.ts'
 import type { TurnThread } from '../../core/turns/thread.ts'
 
@@ -39,7 +39,7 @@ export function joinLine(server: AnyRef, name: string, onRefused: (error: Error)
   const id = `${server.id} ${name}`
   const line = ofThread.get(id) ?? new Line(core, name, () => ofThread.delete(id))
   lines.set(core, ofThread.set(id, line))
-  return line.join(Object.assign(waiterFor(asker, core.platform.now(), asker.until, asker.sender), { fail: onRefused }))
+  return line.join({ startedAt: core.platform.now(), until: asker.until, sender: asker.sender, fail: onRefused })
 }
 
 /**
@@ -84,8 +84,9 @@ class Line {
     if (!waiters.delete(waiter)) return
     if (waiters.size === 0) return this.#onEmpty()
     const now = this.#core.platform.now()
-    if (isServed) this.#served = (this.#served + 1) | 0
-    else if (waiter.until <= now) this.#congestion.noteExpiry(waiter, now)
+    if (waiter.until <= now) this.#congestion.noteExpiry(waiter, now)
+    if (!isServed) return
+    this.#served = (this.#served + 1) | 0
     for (const oldest of waiters) {
       if (!this.#congestion.refusesQueued(oldest, now, waiters.size - 1, this.#served)) return
       waiters.delete(oldest)

@@ -5,12 +5,13 @@
 //   room for it in the window. Until then it can expire or be refused without a trace.
 // - A call that has not been sent to the current leader is sent soon.
 import type { Context, Later, Ref } from '@troupe/actors'
-import type { CallKey, Sealed } from '@troupe/actors/hosting'
+import type { CallKey, congestion, Sealed } from '@troupe/actors/hosting'
 import type { Ballot } from '../../ballot.ts'
 import type { GroupRefused } from '../group-errors.ts'
-import type { CallQueue } from './overload.ts'
 import type { ReplicaEndpoint } from '../replica-messages.ts'
 import { Window } from './window.ts'
+
+type Congestion = ReturnType<typeof congestion>
 
 export interface WaitingCall {
   readonly reply: Later<unknown> | undefined
@@ -20,8 +21,6 @@ export interface WaitingCall {
   /** The actor that has called, and the handler that a user has called. */
   readonly sender: unknown
   readonly handler?: string | undefined
-  /** When the call has left the proxy's queue, unless it is a write that never had to wait. */
-  dequeuedAt: number | undefined
 }
 export interface PendingWrite extends WaitingCall {
   /** The serialized command. Undefined once the call is abandoned; only its number is still sent. */
@@ -119,8 +118,10 @@ export interface ProxyState {
   readonly: ReadonlySet<string>
   reads: number
   readonly window: Window
-  /** Each exists from the first call that has expired because of it. */
-  readonly queues: { writes?: CallQueue; reads?: CallQueue }
+  /** The rule against overload for each kind of call, from the first that has expired before it was sent. */
+  readonly congestion: { writes?: Congestion; reads?: Congestion }
+  /** How many calls of each kind have left the queue for a leader. */
+  readonly served: { writes: number; reads: number }
   /** Caches the error for overload. */
   refusal: GroupRefused | undefined
   /** True once the proxy has taken a tell. Asks alone are refused at once if the queue is full. */
@@ -178,7 +179,8 @@ export function initialProxyState(group: string): ProxyState {
     readonly: new Set(),
     reads: 0,
     window: new Window(),
-    queues: {},
+    congestion: {},
+    served: { writes: 0, reads: 0 },
     refusal: undefined,
     hasTells: false,
     fullSince: undefined,
@@ -195,8 +197,9 @@ export function isIdle(state: ProxyState): boolean {
 }
 /** Queues a write. It gets its number at once if it fits into the window, and no other waits for one. */
 export function addWrite(state: ProxyState, call: PendingWrite): void {
-  if (state.backlog.size === 0 && state.pending.size < state.window.writes) state.pending.set(state.next++, call)
-  else state.backlog.add(call)
+  if (state.backlog.size > 0 || state.pending.size >= state.window.writes) return void state.backlog.add(call)
+  state.pending.set(state.next++, call)
+  state.served.writes++
 }
 
 /**

@@ -41,5 +41,5 @@ function enqueue(ctx: ProxyContext, { commands, arrived }: NumberedBatch): void 
   }
 }
 function withoutCaller(ctx: ProxyContext): WaitingCall {
-  return { reply: undefined, startedAt: clock(ctx), until: Infinity, sender: undefined, dequeuedAt: undefined }
+  return { reply: undefined, startedAt: clock(ctx), until: Infinity, sender: undefined }
 }

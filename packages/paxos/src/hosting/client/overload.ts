@@ -17,13 +17,6 @@ const MAX_PAUSE_MS = 5_000
 /** The cause that marks a refusal for overload. An actor that lets one escape is not restarted. */
 const OVERLOAD = 'overload'
 
-/** The calls of one kind that wait for room in their window. */
-export interface CallQueue {
-  readonly congestion: ReturnType<typeof congestion>
-  /** How many calls have been sent, in 32 bits. */
-  sent: number
-}
-
 /** Throws GroupRefused if the proxy holds as many calls as it may. */
 export function admit(ctx: ProxyContext): void {
   if (countWaiting(ctx.state) < MAX_WAITING_CALLS) return
@@ -40,29 +33,21 @@ export function paceTells(ctx: ProxyContext): void {
   intake(ctx).isPaused = state.fullSince !== undefined && now - state.fullSince < MAX_PAUSE_MS
 }
 
-function congestionOf(ctx: ProxyContext, kind: Kind): CallQueue['congestion'] {
-  return (ctx.state.queues[kind] ??= { congestion: congestion(ctx), sent: 0 }).congestion
-}
-/** Records a call that has expired in the queue. */
+/** Records a call that has expired before it was sent. */
 export function noteExpiry(ctx: ProxyContext, kind: Kind, call: WaitingCall): void {
-  congestionOf(ctx, kind).noteExpiry(call, clock(ctx))
-}
-/** Records a call that has expired after it was sent. */
-export function noteWaste(ctx: ProxyContext, kind: Kind, call: WaitingCall): void {
-  if (call.dequeuedAt !== undefined) congestionOf(ctx, kind).noteWaste(call, call.dequeuedAt, clock(ctx))
+  ;(ctx.state.congestion[kind] ??= congestion(ctx)).noteExpiry(call, clock(ctx))
 }
 
 /** Refuses a call that is about to be sent, if that lets the `behind` others end in time. Returns true if it has. */
-export function tryShed(ctx: ProxyContext, kind: Kind, call: WaitingCall, behind: number, now: number): boolean {
-  const { reply, handler = '' } = call
-  const queue = ctx.state.queues[kind]
-  call.dequeuedAt = now
-  if (queue === undefined || reply === undefined) return false
-  if (!queue.congestion.refusesQueued(call, now, behind, queue.sent) || isEssentialHandler(ctx, handler)) {
-    queue.sent = (queue.sent + 1) | 0
+export function tryShed(ctx: ProxyContext, kind: Kind, call: WaitingCall, behind: number): boolean {
+  const { state } = ctx
+  const rule = state.congestion[kind]
+  const isRefusable = rule !== undefined && call.reply !== undefined && !isEssentialHandler(ctx, call.handler ?? '')
+  if (!isRefusable || !rule.refusesQueued(call, clock(ctx), behind, state.served[kind] | 0)) {
+    state.served[kind]++
     return false
   }
-  reply.reject(refusal(ctx, 'more calls wait for its replicas than they can answer in time; ask for less'))
+  call.reply.reject(refusal(ctx, 'more calls wait for its replicas than they can answer in time; ask for less'))
   return true
 }
 

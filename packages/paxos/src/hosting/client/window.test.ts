@@ -20,7 +20,7 @@ function group(trip = 1) {
 const many = (count: number, ms: number): number[] => new Array<number>(count).fill(ms)
 
 test('a slow handler gets few calls at a time, and more of them where the replicas are far apart', () => {
-  expect([1, 50, 5_000].map(trip => group(trip)(many(500, 2)).writes)).toEqual([27, 125, 225])
+  expect([1, 50, 5_000].map(trip => group(trip)(many(500, 2)).writes)).toEqual([25, 121, 221])
   expect(group()(many(4, 100)).writes).toBe(MIN_WINDOW_CALLS)
 })
 
@@ -31,8 +31,8 @@ test('a few quick calls between slow ones leave the window narrow', () => {
 })
 
 test('reads and writes do not count for each other, even in one step', () => {
-  expect(group()(many(500, 2), many(1_000, 0))).toMatchObject({ writes: 27, reads: MAX_WINDOW_CALLS })
-  expect(group()(many(1_000, 0), many(500, 2))).toMatchObject({ writes: MAX_WINDOW_CALLS, reads: 27 })
+  expect(group()(many(500, 2), many(1_000, 0))).toMatchObject({ writes: 25, reads: MAX_WINDOW_CALLS })
+  expect(group()(many(1_000, 0), many(500, 2))).toMatchObject({ writes: MAX_WINDOW_CALLS, reads: 25 })
 })
 
 test.each([5, 100, 5_000])('a pause of %i ms narrows it for a few round trips only', pause => {

@@ -11,7 +11,7 @@
 import type { Machine } from '../../log/state-machine.ts'
 
 /** The lower bound of the window, which is the number of calls that a client may have in flight to the leader. */
-export const MIN_WINDOW_CALLS = 8
+export const MIN_WINDOW_CALLS = 4
 /** The upper bound of the window, which is the number of calls that a client may have in flight to the leader. */
 export const MAX_WINDOW_CALLS = 1_024
 /** The target time for the leader to apply one client's in-flight calls. The limit on such calls is sized to fit it. */
@@ -104,10 +104,10 @@ export class Window {
     this.reads = this.#sizeFor(readCost)
   }
   #sizeFor(cost: number | undefined): number {
-    const fits =
-      cost === undefined
-        ? MAX_WINDOW_CALLS
-        : Math.floor((BATCH_TARGET_MS + BATCH_ROUND_TRIPS * this.#roundTripMs) / cost)
+    if (cost === undefined) return MAX_WINDOW_CALLS
+    // Even the quickest call has included the handler's time.
+    const networkMs = Math.max(0, this.#roundTripMs - cost)
+    const fits = Math.floor((BATCH_TARGET_MS + BATCH_ROUND_TRIPS * networkMs) / cost)
     return Math.max(MIN_WINDOW_CALLS, Math.min(MAX_WINDOW_CALLS, fits))
   }
 }

@@ -10,6 +10,8 @@ interface Model {
   readonly servers?: number
   /** The time that a reply needs to reach its caller. */
   readonly returnMs?: number
+  /** How many asks the queue has served before. */
+  readonly history?: number
 }
 interface Result {
   readonly answered: Waiter[]
@@ -20,23 +22,25 @@ const ask = (at: number, timeoutMs = TIMEOUT_MS, sender?: string): Waiter => ({
   startedAt: at,
   until: at + timeoutMs,
   sender,
-  settled: false,
 })
 const steady = (perSecond: number, ms: number, timeoutMs?: number, sender?: string): Waiter[] =>
   Array.from({ length: (perSecond * ms) / 1_000 }, (_, n) => ask((1_000 * n) / perSecond, timeoutMs, sender))
 const burst = (at: number, count: number, timeoutMs?: number): Waiter[] =>
   Array.from({ length: count }, () => ask(at, timeoutMs))
 
-function serve(all: readonly Waiter[], { serviceMs, servers = 1, returnMs = 0 }: Model, shedding = true): Result {
-  const asks = all.map(waiter => ({ ...waiter })).sort((a, b) => a.startedAt - b.startedAt)
+function serve(
+  all: readonly Waiter[],
+  { serviceMs, servers = 1, returnMs = 0, history = 0 }: Model,
+  shedding = true,
+): Result {
+  const asks = all.toSorted((a, b) => a.startedAt - b.startedAt)
   const congestion = new Congestion({ limits: { shedding } })
   const result: Result = { answered: [], refused: [] }
-  const busy = Array.from({ length: servers }, () => ({ until: 0, waiter: { settled: true } }))
-  let [arrived, served] = [0, 0]
+  const busy = Array.from({ length: servers }, () => ({ until: 0 }))
+  let [arrived, served] = [0, history]
   for (const [index, waiter] of asks.entries()) {
     const server = busy.reduce((a, b) => (a.until <= b.until ? a : b))
     const now = Math.max(server.until, waiter.startedAt)
-    for (const { until, waiter: held } of busy) held.settled = until <= now
     while (arrived < asks.length && asks[arrived]!.startedAt <= now) arrived++
     const isRefused = congestion.refusesQueued(waiter, now, arrived - index - 1, served)
     if (waiter.until <= now) continue
@@ -46,7 +50,6 @@ function serve(all: readonly Waiter[], { serviceMs, servers = 1, returnMs = 0 }:
     }
     served++
     server.until = now + serviceMs(now)
-    server.waiter = waiter
     if (server.until + returnMs < waiter.until) result.answered.push(waiter)
   }
   return result
@@ -63,6 +66,11 @@ describe('nothing is refused', () => {
 
   test('with shedding off', () => {
     expect(serve(steady(200, 20_000), { serviceMs: () => 50 }, false).refused).toEqual([])
+  })
+
+  test('while the backlog of a pause shrinks', () => {
+    const { answered, refused } = serve(steady(100, 12_000), { serviceMs: now => (now === 0 ? 6_001 : 5) })
+    expect([answered.length, refused.length]).toEqual([1_099, 0])
   })
 
   test('of a burst that fits, after a flood has ended', () => {
@@ -88,7 +96,7 @@ describe('a flood gets most of the capacity', () => {
   ])('at %d times the capacity, if a call takes %d ms on one of %d servers', (times, ms, servers) => {
     const perSecond = (servers * 1_000) / ms
     const asks = steady(times * perSecond, 60_000)
-    const model = { serviceMs: () => ms, servers }
+    const model = { serviceMs: () => ms, servers, history: ms < 1_000 ? 0 : 1_000 }
     expect(serve(asks, model).answered.length).toBeGreaterThan(0.9 * 60 * perSecond)
     expect(serve(asks, model, false).answered.length).toBeLessThan(0.5 * 60 * perSecond)
   })
@@ -114,6 +122,18 @@ describe('nine tenths are answered of what would be without shedding', () => {
     expect(gain(steady(100, spellMs), model)).toBeGreaterThanOrEqual(0.9)
   })
 
+  test('or nearly, of one incident alone, however long the queue has run well before', () => {
+    const model = { serviceMs: (now: number) => (now < 8_000 ? 290 : 0), history: 1_000_000 }
+    expect(gain(steady(100, 8_000), model)).toBeGreaterThan(0.8)
+  })
+
+  test('if slow spells recur', () => {
+    const spells = [0, 1, 2, 3, 4, 5].flatMap(n =>
+      steady(10, 8_000).map(({ startedAt }) => ask(20_000 * n + startedAt)),
+    )
+    expect(gain(spells, { serviceMs: now => (now % 20_000 < 8_000 ? 1_500 : 0) })).toBeGreaterThanOrEqual(0.9)
+  })
+
   test('if a quick burst starts just before its deadline, behind an ask that has expired', () => {
     const asks = [ask(0), ask(1, 100), ...burst(2, 1_000)]
     expect(gain(asks, { serviceMs: now => (now === 0 ? 4_800 : 0.15) })).toBeGreaterThanOrEqual(0.9)
@@ -124,6 +144,14 @@ test('asks of actors are served while other asks are refused', () => {
   const begun = steady(4, 20_000, TIMEOUT_MS, 'an actor')
   const { refused } = serve([...steady(200, 20_000), ...begun], { serviceMs: () => 50 })
   expect(refused.filter(({ sender }) => sender !== undefined).length).toBeLessThan(0.05 * begun.length)
+})
+
+test('an ask that has hardly waited is not refused, though its queue falls behind', () => {
+  const congestion = new Congestion({ limits: {} })
+  const decide = (startedAt: number, timeoutMs?: number): boolean =>
+    congestion.refusesQueued(ask(startedAt, timeoutMs), 5_000, 1_000, 0)
+  for (const startedAt of [0, 10, 0]) decide(startedAt)
+  expect([decide(4_990, 100), decide(20)]).toEqual([false, true])
 })
 
 test('an episode is on for one timeout after an ask has expired away from the head', () => {

@@ -1,26 +1,23 @@
-// The rule by which every queue refuses asks. docs/internals/overload.md has the reasons.
+// The rule by which queues refuse asks. docs/internals/overload.md has the reasons.
 //
 // In a queue that is too long, each ask gets its turn just before its deadline, so all replies come too late. To end
-// that, the queue refuses the asks at its head that have less than a margin of their time left. The ask behind them
-// then has enough.
+// that, the queue refuses some asks at its head. The ask behind them then has more time left.
 //
 // Invariants:
-// - Nothing is refused until an ask has expired in this queue. That starts an episode. It ends with the first ask that
-//   has arrived after the latest expiry or refusal.
-// - The margin covers less than a tenth of the asks that wait or were served, plus a few asks for each wasted turn. So
-//   little is lost even if the queue could have served them all, as at the end of a slow spell.
+// - An episode starts when an ask expires in the queue. It ends with the first ask that has arrived after the latest
+//   expiry or refusal.
+// - Nothing is refused until the queue has let an ask pass in the episode, and yet another has expired.
+// - Refusals take the queue only a limited number of asks ahead of where it would be without them. That lead is all
+//   that it can lose, even if the service suddenly becomes fast.
 // - An ask with more time left than the expired ones ever had is not refused.
 // - It forecasts nothing, sets no timer and draws no random number.
+import { RingQueue } from '../ring-queue.ts'
 
 /** An ask in a queue. One with a `sender` comes from an actor, so it continues work that has begun. */
 export interface Waiter {
   readonly startedAt: number
   readonly until: number
   readonly sender: unknown
-  /**
-   * Becomes true when the ask has its reply or has failed. During an episode it is also read after the ask has left the
-   * queue, to notice wasted turns. Without it, the queue must call `noteWaste`.
-   */
   readonly settled?: boolean
 }
 
@@ -38,71 +35,48 @@ export function waiterFor(outcome: { settled: boolean }, startedAt: number, unti
 
 /** An ask that has waited for less than this share of its timeout is never refused, so a queue need not look at it. */
 export const LONG_WAIT_SHARE = 0.25
-/** The share of the waiting and served asks that the margin may cover. */
-const MARGIN_SHARE = 1 / 12
-/** By how many asks the margin grows for each one that was served too late. */
-const ASKS_PER_WASTE = 3
-/** The margin of an ask from an actor, relative to that of other asks. So new work is refused first. */
-const BEGUN_MARGIN = 0.75
-/** Refusals may be this much faster than arrivals. A burst that is served quickly then loses few asks. */
-const REFUSAL_PACE = 2
+/** The limit of the lead, as a share of the asks that wait or were served. So over nine tenths of the answers remain. */
+const LEAD_SHARE = 1 / 11
+/**
+ * Asks that were served before an episode count up to the queue's size, and so many more. A slow handler has a short
+ * queue, and needs them. Without a limit, a month of good service would put the whole queue at stake.
+ */
+const EARLIER_ASKS = 100
+/** The share of the lead's limit up to which an ask from an actor is refused. So new work is refused first. */
+const BEGUN_SHARE = 0.75
 
-const hasWaitedLong = ({ startedAt, until }: Waiter, now: number): boolean =>
-  now - startedAt >= LONG_WAIT_SHARE * (until - startedAt)
-
-/** The time from the first expiry in a queue until it has caught up. */
 class Episode {
   /** The time of the latest expiry or refusal. */
   droppedAt = 0
   /** The longest timeout that has expired. */
   timeoutMs = 0
-  /** How many asks may be refused now. */
-  credit = 0
-  #creditedAt: number
-  /** By how many asks the margin has grown, through served asks and wasted turns. */
-  #growth = 0
-  #peakSize = 1
-  #served: number | undefined = undefined
-  /** An ask that was let pass, and how many have been served since. If it expires, they all count as wasted. */
-  #probe: Waiter | undefined = undefined
-  #sinceProbe = 0
+  /** The queue's total of served asks at the episode's first decision, and how many it has served since. */
+  firstServed: number | undefined = undefined
+  served = 0
+  refused = 0
+  hasLetPass = false
+  /** True once an ask has expired after another was let pass. Until then it may be the backlog of a pause, which shrinks. */
+  isFallingBehind = false
+  /** The deadlines of asks that have left the queue, in rising order, and how many had left before each. */
+  readonly #left = new RingQueue<{ readonly until: number; readonly position: number }>(1)
 
-  constructor(now: number) {
-    this.#creditedAt = now
-  }
-
-  marginOf({ startedAt, until, sender }: Waiter): number {
-    const share = Math.min(1, MARGIN_SHARE + this.#growth / this.#peakSize)
-    return share * Math.min(until - startedAt, this.timeoutMs) * (sender === undefined ? 1 : BEGUN_MARGIN)
-  }
-  watch(waiter: Waiter): void {
-    if (waiter.settled !== false || waiter.until >= (this.#probe?.until ?? Infinity)) return
-    this.#probe = waiter
-    this.#sinceProbe = 0
-  }
-  addWaste(asks: number): void {
-    this.#growth += ASKS_PER_WASTE * asks
-    this.credit += ASKS_PER_WASTE * asks
-  }
-  update(now: number, size: number, served: number): void {
-    const passed = (served - (this.#served ?? served)) | 0
-    this.#served = served
-    this.#growth += MARGIN_SHARE * passed
-    this.#sinceProbe += passed
-    const isWasted = this.#probe !== undefined && this.#probe.until <= now
-    if (isWasted) this.addWaste(this.#sinceProbe)
-    if (isWasted || this.#probe?.settled === true) this.#probe = undefined
-    this.#peakSize = Math.max(this.#peakSize, size)
-    // The asks in a full queue have arrived within one timeout.
-    const arrivals = (size * (now - this.#creditedAt)) / this.timeoutMs
-    this.credit = Math.min(this.credit + REFUSAL_PACE * arrivals, MARGIN_SHARE * size + this.#growth)
-    this.#creditedAt = now
+  /**
+   * Records that the ask at the head leaves. Returns how many have left before it since the oldest whose deadline has
+   * yet to come. Without refusals, the queue might still be at that one.
+   */
+  advance(until: number, now: number): number {
+    const [left, position] = [this.#left, this.served + this.refused]
+    while (left.count > 0 && left.at(0).until <= now) left.shift()
+    if (left.count === 0 || until > left.at(left.count - 1).until) left.push({ until, position })
+    return position - left.at(0).position
   }
 }
 
 export class Congestion {
   readonly #thread: { readonly limits: { readonly shedding?: boolean } }
   #episode: Episode | undefined = undefined
+  /** The total of served asks at the end of the last episode with refusals. Those have paid for its lead. */
+  #spent = 0
 
   constructor(thread: { readonly limits: { readonly shedding?: boolean } }) {
     this.#thread = thread
@@ -116,41 +90,41 @@ export class Congestion {
   /** Records an ask that has expired while it waited. `refusesQueued` does that for the one at the head. */
   noteExpiry({ startedAt, until }: Waiter, now: number): void {
     if (this.#thread.limits.shedding === false) return
-    if (this.#episode === undefined || startedAt > this.#episode.droppedAt) this.#episode = new Episode(now)
-    this.#episode.droppedAt = now
-    this.#episode.timeoutMs = Math.max(this.#episode.timeoutMs, until - startedAt)
-  }
-
-  /** Records an ask that has left the queue at `passedAt`, and has expired while it was served. */
-  noteWaste(waiter: Waiter, passedAt: number, now: number): void {
-    if (!hasWaitedLong(waiter, passedAt)) return
-    this.noteExpiry(waiter, now)
-    this.#episode?.addWaste(1)
+    this.#endBefore(startedAt)
+    const episode = (this.#episode ??= new Episode())
+    episode.droppedAt = now
+    episode.timeoutMs = Math.max(episode.timeoutMs, until - startedAt)
+    episode.isFallingBehind = episode.hasLetPass
   }
 
   /**
-   * Decides on the ask at the head of the queue. The result is also true for one that has expired. `size` is the number
-   * of entries behind it, and `served` is a running total of 32 bits.
+   * Decides on the ask at the head of the queue, which may have expired. `size` is the number of entries behind it, and
+   * `served` is the queue's running total, in 32 bits.
    */
   refusesQueued(waiter: Waiter, now: number, size: number, served: number): boolean {
-    const leftMs = waiter.until - now
-    if (leftMs <= 0) this.noteExpiry(waiter, now)
+    const { startedAt, until, sender } = waiter
+    if (now - startedAt < LONG_WAIT_SHARE * (until - startedAt)) return false
+    this.#endBefore(startedAt)
+    if (until <= now) this.noteExpiry(waiter, now)
     const episode = this.#episode
-    if (episode === undefined || !hasWaitedLong(waiter, now)) return false
-    if (waiter.startedAt > episode.droppedAt) {
-      this.#episode = undefined
-      return false
-    }
-    episode.update(now, size, served)
-    if (size === 0 || leftMs <= 0) return size > 0
-    const marginMs = episode.marginOf(waiter)
-    if (leftMs < marginMs && episode.credit >= 1) {
-      episode.credit--
-      episode.droppedAt = now
-      return true
-    }
-    // If an ask with far more time expires, its handler is slow. A wider margin would not have helped.
-    if (leftMs < 2 * marginMs) episode.watch(waiter)
-    return false
+    if (episode === undefined) return false
+    episode.served = (served - (episode.firstServed ??= served)) >>> 0
+    episode.hasLetPass ||= until > now
+    if (!episode.isFallingBehind || size === 0 || until - now > episode.timeoutMs) return false
+    if (until <= now) return true
+    const servedEarlier = Math.min(size + EARLIER_ASKS, (episode.firstServed - this.#spent) >>> 0)
+    const maxLead = LEAD_SHARE * (size + servedEarlier + episode.served) * (sender === undefined ? 1 : BEGUN_SHARE)
+    if (episode.advance(until, now) + 1 > maxLead) return false
+    episode.refused++
+    episode.droppedAt = now
+    return true
+  }
+
+  /** Ends the episode if nothing has expired or been refused since an ask has arrived. */
+  #endBefore(arrivedAt: number): void {
+    const episode = this.#episode
+    if (episode === undefined || arrivedAt <= episode.droppedAt) return
+    if (episode.refused > 0) this.#spent = episode.firstServed! + episode.served
+    this.#episode = undefined
   }
 }

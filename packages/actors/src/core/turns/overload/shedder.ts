@@ -14,7 +14,7 @@ import { METHOD_SHIFT } from '../../frames/message.ts'
 import type { Cell } from '../cell.ts'
 import type { TurnThread } from '../thread.ts'
 import type { Turn } from '../turn.ts'
-import { Congestion, type Waiter, waiterFor } from './congestion.ts'
+import { Congestion, LONG_WAIT_SHARE, type Waiter } from './congestion.ts'
 
 /** What there was too little of: memory, or the time of one of the others. */
 export type Shortage = 'actor' | 'thread' | 'offload' | 'lock' | 'replicas' | 'store' | 'door' | 'memory'
@@ -28,8 +28,6 @@ export const isCausedByOverload = (error: unknown): boolean => hasCause(error, i
 
 /** How often the asks that wait for the thread are counted. That visits each actor that is ready. */
 const RECOUNT_MS = 100
-/** A caller that retries without a pause would otherwise never leave its thread to the actor. */
-const REFUSAL_DELAY_MS = 5
 /** How long a shortage is reported after the last refusal. */
 const REPORTED_MS = 10_000
 
@@ -37,7 +35,6 @@ export class Shedder {
   readonly refusals: Partial<Record<Shortage, number>> = {}
   readonly #core: TurnThread
   readonly #threadCongestion: Congestion
-  readonly #refused: [Pick<Asker, 'fail'>, TroupeError][] = []
   /** The asks to actors that wait for the thread, as last counted, less those taken since. */
   #readyAsks = 0
   #countedAt = -Infinity
@@ -62,10 +59,7 @@ export class Shedder {
   /** Fails an ask that is in no queue any more. */
   refuse(asker: Pick<Asker, 'fail'>, shortage: Shortage, makeError: () => TroupeError): void {
     this.count(shortage)
-    if (this.#refused.push([asker, this.#core.failures.makeThrottled(makeError)]) > 1) return
-    this.#core.later(REFUSAL_DELAY_MS, () => {
-      for (const [refused, error] of this.#refused.splice(0)) refused.fail(error)
-    })
+    asker.fail(this.#core.failures.makeThrottled(makeError))
   }
 
   /** Judges an ask that has waited long, just before its turn. Returns true if it is refused. */
@@ -74,13 +68,16 @@ export class Shedder {
     const { platform, scheduler } = this.#core
     if (traitsOf(cell.loaded!.protocol)?.internal === true) return false
     const now = platform.now()
-    // Quick refusals make the scheduler read the clock seldom, so it would not see that the next asks have waited long.
-    scheduler.expectLongTurn()
     const size = cell.mailbox?.count ?? 0
     if (asker.until <= now && size > 0) cell.ensureExtra().congestion ??= new Congestion(this.#core)
     const isActorBehind =
       cell.extra?.congestion?.refusesQueued(waiterOf(cell, head, asker, argument), now, size, cell.turns) === true
-    const isThreadBehind = this.#threadCongestion.refusesQueued(asker, now, this.#takeReadyAsk(now), this.#served)
+    // If the thread has been idle meanwhile, the ask has waited for something else, such as its actor or the store.
+    const hasWaitedForThread = now - scheduler.busySince >= LONG_WAIT_SHARE * (asker.until - asker.startedAt)
+    const isThreadBehind =
+      hasWaitedForThread && this.#threadCongestion.refusesQueued(asker, now, this.#takeReadyAsk(now), this.#served)
+    // After quick refusals the scheduler reads the clock seldom, so it would not see how long the next asks have waited.
+    if (this.#threadCongestion.isOn(now) || cell.extra?.congestion?.isOn(now) === true) scheduler.expectLongTurn()
     if (asker.until <= now || asker.settled) return false
     const shortage = isActorBehind ? 'actor' : 'thread'
     if ((isActorBehind || isThreadBehind) && this.#sheds(cell, head, asker, argument, shortage)) return true
@@ -124,7 +121,7 @@ function laterJoin(cell: Cell, head: number, argument: unknown): RoutedCall | un
 /** A later join is work that has begun, even if no actor has sent it. */
 function waiterOf(cell: Cell, head: number, asker: Asker, argument: unknown): Waiter {
   if (laterJoin(cell, head, argument) === undefined) return asker
-  return waiterFor(asker, asker.startedAt, asker.until, JOIN)
+  return { startedAt: asker.startedAt, until: asker.until, sender: JOIN }
 }
 
 const idOf = ({ extra, address }: Cell): string => extra?.as?.id ?? address.id
