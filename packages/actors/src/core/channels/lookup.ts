@@ -12,6 +12,9 @@ import type { Channels } from './channels.ts'
 import type { ChannelEntry } from './entries.ts'
 import type { ChannelThread } from './thread.ts'
 
+/** The pause between two rounds of a search. */
+const RETRY_DELAY_MS = 5
+
 /** A channel's key in a call to another node. */
 export type KeyWire = [birth: ThreadNumber, serial: number]
 export const keyToWire = (key: ChannelKey): KeyWire => [new ThreadNumber(birthOf(key)), serialOf(key)]
@@ -52,7 +55,7 @@ export function lookUp(channels: Channels, entry: ChannelEntry): boolean {
 }
 
 async function findHome(core: ChannelThread, { key, epoch }: ChannelEntry): Promise<Location | undefined> {
-  for (let latest = epoch, isMoving = true; isMoving && !core.phase.isClosed;) {
+  for (let latest = epoch, isMoving = true; isMoving && !core.phase.isStoppingAll;) {
     isMoving = false
     const { promise: found, resolve } = Promise.withResolvers<Location>()
     const ask = async (thread: number): Promise<void> => {
@@ -66,6 +69,7 @@ async function findHome(core: ChannelThread, { key, epoch }: ChannelEntry): Prom
     const asks = core.nodes.everywhere.filter(thread => takesChannels(core, thread)).map(ask)
     const location = await Promise.race([found, Promise.all(asks).then(() => undefined)])
     if (location !== undefined) return location
+    if (isMoving) await core.sleep(RETRY_DELAY_MS)
   }
   return undefined
 }
