@@ -27,7 +27,7 @@ const BATCH_ROUND_TRIPS = 4
  */
 const MAX_ROUND_TRIP_MS = 100
 /** The weight of a call in the moving average of handler time falls to about a third after this many further calls. */
-const DECAY_CALLS = 32
+const DECAY_CALLS = 16
 
 class Cost {
   #ms = 0
