@@ -8,7 +8,7 @@ import { codec } from '../core/values/sendable.ts'
 import { ALL, type Demand } from './data-flow.ts'
 import { fingerprintOf } from './fingerprint.ts'
 
-afterEach(() => void vi.unstubAllEnvs().unstubAllGlobals())
+afterEach(() => void vi.unstubAllEnvs().unstubAllGlobals().restoreAllMocks())
 
 /** Evaluates a module in which `N` has a value. The module is text, so that no compiler or formatter changes its forms. */
 function build(body: string, N: number): unknown {
@@ -114,6 +114,15 @@ test.each([
     varies,
   ),
 )
+
+test('without an inspector, the text of a function counts, and only outside variables are a gap', () => {
+  const original = process.getBuiltinModule.bind(process)
+  vi.spyOn(process, 'getBuiltinModule').mockImplementation(name => (name === 'node:inspector' ? {} : original(name)))
+  const bodies = ['return s => s + 1', 'return s => s + 2', 'return s => s + N + 1', 'return s => s + N + 2']
+  const all = bodies.map(body => fingerprintOf(build(body, 1), { home: () => {} }))
+  expect(new Set(all.map(({ hash }) => hash)).size).toBe(4)
+  expect(all.map(({ gap }) => gap !== undefined)).toEqual([false, false, true, true])
+})
 
 // Each function runs too, which shows whether `N` changes the needed field.
 test.each([

@@ -82,7 +82,7 @@ interface Shared {
   readonly internals: () => Internals
   /** The names that the code itself writes to: variables by the id of their script, and properties by their object. */
   readonly written: Map<unknown, Set<PropertyKey>>
-  /** The functions whose parsing and scopes are counted in `steps`. */
+  /** The functions and scopes that are counted in `steps`. */
   readonly paid: Set<object>
   steps: number
 }
@@ -145,19 +145,19 @@ class Walk {
   #spend(steps: number): void {
     if ((this.#shared.steps += steps) > MAX_STEPS) throw new RangeError('too many steps')
   }
-  #sourceOf(code: object): FunctionSource | undefined {
-    const { paid } = this.#shared
-    if (paid.has(code)) return sourceOf(code)
-    paid.add(code)
-    this.#spend(STEPS_PER_CLOSURE + textOf(code).length)
-    const source = sourceOf(code)
-    // The inspector copies all variables around a function, which are thousands in a bundle.
-    if (source?.reads.size) for (const scope of this.#internals().scopesOf(code)) this.#spend(Object.keys(scope).length)
-    return source
+  #spendOnce(subject: object, steps: () => number): void {
+    if (!this.#shared.paid.has(subject)) this.#spend(steps())
+    this.#shared.paid.add(subject)
   }
+  #sourceOf(code: object): FunctionSource | undefined {
+    this.#spendOnce(code, () => STEPS_PER_CLOSURE + textOf(code).length)
+    return sourceOf(code)
+  }
+  /** A function that uses nothing from outside needs no border, and so no inspector. */
   #packageOf(code: unknown): Package | undefined {
     const { home = this.#root } = this.#options
-    return typeof code !== 'function' || code === home ? undefined : packageOf(code, home, this.#internals())
+    if (typeof code !== 'function' || code === home || this.#sourceOf(code)?.reads.size === 0) return undefined
+    return packageOf(code, home, this.#internals())
   }
 
   #visit(value: unknown, holder: unknown, demand: Demand): void {
@@ -185,12 +185,12 @@ class Walk {
   }
 
   #visitCode(code: object, receiver: unknown, demand: Demand, isNew: boolean): void {
-    const owner = this.#packageOf(code)
-    if (owner?.id === 'node') return void this.#texts.push(String(Reflect.get(code, 'name')))
     const source = this.#sourceOf(code)
-    if (isNew) this.#texts.push((owner?.id ?? '') + (source?.syntax ?? textOf(code)))
+    if (isNew) this.#texts.push(source?.syntax ?? textOf(code))
     if (source === undefined) return
     for (const word of source.words) this.#found.words.add(word)
+    const owner = this.#packageOf(code)
+    if (isNew && owner !== undefined) this.#texts.push(owner.id)
     const visits = this.#visits.get(code) ?? new Map<string, Set<unknown>>()
     const result = visits.size < MAX_VISITS ? demand : ALL
     const receivers = visits.get(JSON.stringify(result)) ?? new Set()
@@ -209,6 +209,7 @@ class Walk {
       const [value, holder, isEndOfPath] = this.#resolve(code, receiver, path)
       const call = flow.callOf(node)
       const needed = flow.of(call ?? node)
+      // A call without arguments, of code that the walk does not read, may return the time or a random value.
       const use = call ?? (path.join() === 'Date' ? source.parents.get(node)! : node)
       if (path[0] !== 'this' && 'arguments' in use && use.arguments.length === 0 && flow.of(use).length > 0)
         this.#varies ||= value === undefined ? owner === undefined : this.#isUnread(value)
@@ -225,11 +226,11 @@ class Walk {
     }
   }
 
-  /** True for a function that the walk does not follow. Called without arguments, it may read the clock or the like. */
+  /** True for a function that the walk does not follow. */
   #isUnread(value: unknown): boolean {
     return (
       typeof value === 'function' &&
-      (isBuiltIn(value) || this.#packageOf(value) !== undefined || !this.#sourceOf(value))
+      (isBuiltIn(value) || !this.#sourceOf(value) || this.#packageOf(value) !== undefined)
     )
   }
 
@@ -284,6 +285,8 @@ class Walk {
     const internals = this.#internals()
     if (this.#written.get(internals.scriptOf(code))?.has(name)) return undefined
     const scopes = internals.scopesOf(code)
+    // The inspector copies all variables around a function, which are thousands in a bundle.
+    for (const scope of scopes) this.#spendOnce(scope, () => Object.keys(scope).length)
     // Of a package's function, only those variables count that a call has given it.
     const readable = scopes.length - (this.#packageOf(code)?.moduleScopes ?? 0)
     const at = scopes.findIndex(variables => Object.hasOwn(variables, name))

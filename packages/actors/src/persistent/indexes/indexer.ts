@@ -137,11 +137,13 @@ function usersIndexer(outer: BehaviorValue, init: unknown): Indexer | undefined 
     async fieldsAtRest(key) {
       const [fields, stored] = await load(key)
       if (!stored.isMigrated) return fields
+      // A varying part counts only if it has changed this key's fields. Storing other keys would hinder a rollback.
       const isUpgraded = key.stored.version < outer.version
       if (isUpgraded && defined.varying.includes('upgrade') && differ(fields, () => stored.stateAt('stored'))) return
       const hasNewDefault = differ(fields, () => stored.stateAt('upgraded'))
       if (hasNewDefault && defined.varying.some(name => name !== 'upgrade')) return
       if (!hasNewDefault && !isUpgraded) return fields
+      // No fingerprint shows a counter, for example.
       await key.thread.core.sleep(CLOCK_TICK_MS)
       return areEqual(fields, (await load(key))[0]) ? fields : undefined
     },
