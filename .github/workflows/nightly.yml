@@ -35,7 +35,7 @@ jobs:
     steps:
       - uses: actions/checkout@v5
         with:
-          fetch-depth: 0 # tests run nodes of earlier commits
+          fetch-depth: 0 # tests run nodes of earlier commits, and the step `oracle` builds the last release
           persist-credentials: false
       - name: Let git read the checkout, which belongs to the runner's user
         run: git config --global --add safe.directory "$GITHUB_WORKSPACE"

@@ -5,10 +5,11 @@
 // What imports a package's source files stays behind, as it would bring a second copy of the modules: unit tests, and
 // whatever looks inside. So do the tests of the workspace itself.
 import { spawnSync } from 'node:child_process'
-import { cpSync, globSync, mkdirSync, mkdtempSync, realpathSync, rmSync, symlinkSync } from 'node:fs'
+import { cpSync, globSync, mkdtempSync, realpathSync, rmSync } from 'node:fs'
 import { tmpdir } from 'node:os'
-import { dirname, join, relative } from 'node:path'
+import { join, relative } from 'node:path'
 import { insiders, outsiders } from '../harness/built.ts'
+import { linkDependencies } from '../harness/copied-workspace.ts'
 import { pack, unpack } from '../harness/packed.ts'
 import { root } from '../harness/run.ts'
 
@@ -16,28 +17,19 @@ const OF_THE_WORKSPACE = globSync(
   [
     'test/{repository,documents}/{house,names,readme-commands,require,reference,tiers}.*test.ts',
     'test/{repository,documents}/{package,examples,readme,documents}.*test.ts', // these pack the packages themselves
+    'test/oracle/*.test.ts',
     'packages/actors/test/http/oldest-ws.*test.ts',
   ],
   { cwd: root },
 )
 const place = realpathSync(mkdtempSync(join(tmpdir(), 'troupe-published-')))
 
-/** Gives a folder of the copy what the workspace has installed there, but for our own packages. */
-function link(folder: string): void {
-  for (const name of globSync('{.bin,[!.@]*,@*/*}', { cwd: join(root, folder, 'node_modules') })) {
-    if (name.startsWith('@troupe/')) continue
-    const path = join(place, folder, 'node_modules', name)
-    mkdirSync(dirname(path), { recursive: true })
-    symlinkSync(join(root, folder, 'node_modules', name), path)
-  }
-}
-
 try {
   await unpack(await pack(place), place)
   // without their package.json, what lies in packages/ is no package, and finds the installed one by its name
   const left = /(^|\/)(node_modules|dist|\.git|packages\/\w+\/package\.json)$/
   cpSync(root, place, { recursive: true, filter: path => !left.test(relative(root, path)) })
-  for (const folder of ['.', 'bench', 'test/openapi', ...globSync('{apps,packages}/*', { cwd: root })]) link(folder)
+  linkDependencies(place)
   const behind = [...new Set([...OF_THE_WORKSPACE, ...insiders])]
   for (const file of behind) rmSync(join(place, file))
   console.log(
