@@ -30,6 +30,7 @@ const ROW_OF_MEMBER: Record<keyof Context, RowName | undefined> = {
   lookup: 'named child with state',
   channel: 'own channel with a value',
   go: 'goroutine',
+  goAll: 'goroutine, result piped',
   run: 'piped run',
   caller: LEAVES_NOTHING,
   key: LEAVES_NOTHING,

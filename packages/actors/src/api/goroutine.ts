@@ -21,6 +21,8 @@ export interface GoContext<M = never> extends Scope {
   readonly mailbox: Receiver<M>
   /**
    * An AbortSignal. It is aborted when the goroutine is to stop; waits on its channels and `sleep` are then rejected.
+   * For a goroutine of `started` it is also aborted when a new one waits to take its place. Its waits then go on, so that it
+   * can finish its job and return.
    */
   readonly signal: AbortSignal
   /** Writes lines for the system's `log` event. */
