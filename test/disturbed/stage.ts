@@ -1,0 +1,58 @@
+// Runs a program of the manual in disturbed simulations: `node stage.ts PROGRAM NODES THREADS FIRST-SEED SEEDS`.
+// With 0 nodes there is no cluster. manual.processes.slow.test.ts has made the program's body a function, and lets it import `createSystem` and
+// `setTimeout` from here. Each program needs a process, because nodes find behaviors by their names.
+import { simulate, simulateNodes, type Simulation } from '@troupe/actors/testing'
+import { strictEqual } from 'node:assert'
+import { pathToFileURL } from 'node:url'
+import { format } from 'node:util'
+
+interface Program {
+  readonly main: () => Promise<void>
+  readonly PRINTS: string
+}
+
+let latest: Simulation
+let start: (index: number) => Promise<Simulation>
+let systems = 0
+
+export async function createSystem(): Promise<Simulation> {
+  return (latest = await start(systems++))
+}
+export async function setTimeout<T>(ms: number, value: T): Promise<T> {
+  await latest.sleep(ms)
+  return value
+}
+
+async function perform({ main, PRINTS }: Program, first: Simulation, next: typeof start): Promise<void> {
+  let printed = ''
+  console.log = (...values) => void (printed += `${format(...values)}\n`)
+  systems = 0
+  start = async index => (index === 0 ? first : await next(index))
+  await main()
+  strictEqual(printed, PRINTS)
+}
+
+async function search([file, ...numbers]: string[]): Promise<void> {
+  const [nodes, threads, first, seeds] = numbers.map(Number) as [number, number, number, number]
+  const program = (await import(pathToFileURL(file!).href)) as Program
+  const options = { threads, disturb: true }
+  for (let seed = first; seed < first + seeds; seed++) {
+    if (nodes === 0) await simulate(seed, sim => perform(program, sim, async () => latest.restart()), options)
+    else {
+      await simulateNodes(
+        seed,
+        cluster => perform(program, cluster.system('a'), index => cluster.join(`a${index}`, { threads })),
+        {
+          ...options,
+          nodes,
+        },
+      )
+    }
+  }
+}
+
+// Not awaited, because the program imports this module.
+search(process.argv.slice(2)).catch((error: Error) => {
+  console.error(error.message)
+  process.exit(1)
+})
