@@ -31,9 +31,6 @@ const LARGE = 'x'.repeat(5_000)
 const realAtomics = Atomics
 afterEach(() => void vi.unstubAllGlobals())
 
-const shapes = SharedTable.create({ entries: 16, units: 256 })
-const codec = new Codec(shapes, [])
-
 /** `hang` never returns, and `stuck` never finishes loading. */
 const DEEDS = ['return', 'return', 'return', 'return', 'await', 'await', 'large', 'throw', 'hang', 'stuck'] as const
 interface Call {
@@ -53,6 +50,8 @@ const [unloaded, stuck] = ['work', 'stuck'].map(name => new OffloadValue('file:/
 
 class Search {
   readonly faults: string[] = []
+  readonly #shapes = SharedTable.create({ entries: 16, units: 256 })
+  readonly #codec: Codec
   readonly #seen: Set<string>
   readonly #random: Random
   readonly #world: World
@@ -72,9 +71,10 @@ class Search {
       crash: this.#oneOf([0, 0.002, 0.01]),
       serve: (thread, task) => this.#serve(thread, task),
     })
+    const codec = (this.#codec = new Codec(this.#shapes, []))
     const width = (this.#width = 1 + random.below(3))
     const size = { width, lookahead: this.#oneOf([0, 2, 6, 20]) }
-    const options = { minThreads: random.below(2), idle: this.#oneOf([50, 1e5]), shapes: shapes.memory, codec }
+    const options = { minThreads: random.below(2), idle: this.#oneOf([50, 1e5]), shapes: this.#shapes.memory, codec }
     const pool = (this.#pool = new OffloadPool({ ...size, ...options, stray: () => {} }))
     const offloading = { ...size, submit: pool.submit.bind(pool), isMemoryShort: () => false }
     const core = { limits: { shedding: false }, platform: { now: () => this.#world.now } }
@@ -90,7 +90,7 @@ class Search {
   #serve(thread: SimulatedThread, task: OffloadTask): void {
     if (this.#world.crashes && this.#random.below(30) === 0) return this.#world.end(thread)
     const runner = new JobRunner(task, {
-      codec,
+      codec: this.#codec,
       load: ({ name }) => new Promise(resolve => name !== 'stuck' && thread.events.push(() => resolve(unloaded!))),
       enterJob: () => {},
       flushOutput: () => undefined,
@@ -109,7 +109,7 @@ class Search {
     this.#check(!call.isSettled, `${id} was called after it had settled`)
     call.calledOn = thread
     // An older call may only be in the hands of another thread.
-    const older = this.#calls.slice(0, id).filter(other => other.calledOn === undefined && !other.run.isEnded)
+    const older = this.#calls.slice(0, id).filter(other => !other.calledOn && !other.isCancelled && !other.run.isEnded)
     const others = this.#world.threads.filter(other => other !== thread && !other.isEndReported)
     const failing = this.#world.threads.filter(other => other.hasCrashed && !this.#blamed.has(other))
     this.#check(
@@ -127,7 +127,7 @@ class Search {
     const call = { id, deed: this.#oneOf(this.#random.below(3) === 0 ? DEEDS : DEEDS.slice(0, -2)) } as Call
     this.#calls.push(call)
     const offload = call.deed === 'stuck' ? stuck! : this.#oneOf([loaded, loaded, loaded, unloaded!])
-    const job = jobOf(offload, [id, this.#oneOf([0, 0, 0, 'é', { id }, LARGE])], codec)
+    const job = jobOf(offload, [id, this.#oneOf([0, 0, 0, 'é', { id }, LARGE])], this.#codec)
     const settle = (): void => {
       this.#check(!call.isSettled, `${id} has settled twice`)
       call.isSettled = true
@@ -139,7 +139,7 @@ class Search {
         settle()
         let result: unknown
         try {
-          result = resultOf(outcome, 'work', codec)
+          result = resultOf(outcome, 'work', this.#codec)
         } catch (error) {
           result = (error as Error).message
         }

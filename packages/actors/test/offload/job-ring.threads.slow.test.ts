@@ -6,7 +6,7 @@ import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { setTimeout } from 'node:timers/promises'
 import { createSystem, thread } from '@troupe/actors'
-import { describe, expect, onTestFinished, test } from 'vitest'
+import { describe, expect, onTestFinished, test, vi } from 'vitest'
 import * as runs from '../fixtures/small-runs.ts'
 
 const { act } = runs
@@ -40,7 +40,21 @@ describe.each([0, 1])('from thread %i', n => {
     const sizes = [0, 1, 65, 3_999, 4_000, ...range(40).map(extra => 4_110 + extra)]
     const texts = ['ü', '\ud800', `${'a'.repeat(70)}\ud800`, `\ufeff${'a'.repeat(300)}`, '€'.repeat(2_000)]
     const values = [
-      ...[0, -0, NaN, 2 ** 53, 1n, -(2n ** 70n), null, undefined, { a: [1] }, [], new Date(5), ...texts],
+      ...[
+        0,
+        -0,
+        NaN,
+        2 ** 53,
+        1n,
+        -(2n ** 70n),
+        2n ** 100_000n,
+        null,
+        undefined,
+        { a: [1] },
+        [],
+        new Date(5),
+        ...texts,
+      ],
       ...sizes.flatMap(size => ['a'.repeat(size), Buffer.alloc(size, 7), new Int8Array(size).fill(-1)]),
     ]
     expect(await system.go(runs.echoing(values), { on: thread(n) }).done).toStrictEqual(values)
@@ -50,6 +64,15 @@ describe.each([0, 1])('from thread %i', n => {
     const { system } = await opened(2, n)
     expect(await system.go(runs.batching(200), { on: thread(n) }).done).toBe(200_000_000)
   })
+})
+
+test('when memory is short, only the images beyond the first 16 MiB are refused', async () => {
+  const { system } = await opened(1)
+  const limit = vi.spyOn(process, 'constrainedMemory').mockReturnValue(process.memoryUsage.rss() / 2)
+  const outcomes = Promise.allSettled(range(20).map(() => system.run(runs.sizeOf, new Uint8Array(2 ** 20))))
+  limit.mockRestore()
+  const refused = { reason: { code: 'mailbox-full', ran: 'no', message: expect.stringContaining('memory is short') } }
+  expect(await outcomes).toMatchObject(range(20).map(n => (n <= 16 ? { value: 2 ** 20 } : refused)))
 })
 
 describe.each([1, 3])('%i threads', threads => {

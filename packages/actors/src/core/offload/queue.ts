@@ -49,8 +49,11 @@ export interface JobClient {
 
 /** A job that the pool has been given. */
 export interface Submission {
-  /** Takes the job back, unless a thread has it. Returns true if it did, and then the client gets nothing. */
-  withdraw(): boolean
+  /**
+   * Takes the job back, unless a thread has it. Returns true if it did, and then the client gets nothing. `isDue`: a
+   * thread should have been free for it, so one may be stuck.
+   */
+  withdraw(isDue: boolean): boolean
   /** For a job that could not be withdrawn: stops it, and rejects its client once its function does not run. */
   cancel(error: Error): void
 }
@@ -90,7 +93,7 @@ export class QueuedRun implements JobClient, Linked<QueuedRun> {
 
   /** Takes the run back from the pool, unless a thread has it. Returns true if its function has not been called. */
   withdraw(): boolean {
-    if (this.submission?.withdraw() === true) this.submission = undefined
+    if (this.submission?.withdraw(this.isActive) === true) this.submission = undefined
     return this.submission === undefined
   }
   /** Removes the run from the queue, or stops its function. `hasExpired`: its deadline has passed. Idempotent. */

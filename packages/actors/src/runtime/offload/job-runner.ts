@@ -59,8 +59,8 @@ export class JobRunner {
   #jobNumber = 0
   #phase = TAKEN
   #outcome: JobOutcome | undefined = undefined
-  #hasPosted = false
-  #asyncIdAtCall = 0
+  /** True if the outcome must follow messages about its job through the port. */
+  #needsPort = false
   /** What the next step starts, instead of an offer: a posted job, or one whose module has loaded. */
   #next: (() => void) | undefined = undefined
 
@@ -70,6 +70,7 @@ export class JobRunner {
   #jobsInTurn = 0
   #turnEndsAt = 0
   #isOutcomeOfEarlierTurn = false
+  #lastAsyncId = 0
 
   constructor(task: OffloadTask, deps: JobRunnerDeps) {
     this.#task = task
@@ -83,7 +84,7 @@ export class JobRunner {
     return this.#slot === NO_SLOT ? undefined : this.#jobNumber
   }
   post(notice: OffloadNotice, transfer: ArrayBuffer[] = []): void {
-    this.#hasPosted = true
+    this.#needsPort = true
     this.#task.port.postMessage(notice, transfer)
   }
   wake(): void {
@@ -110,6 +111,7 @@ export class JobRunner {
     this.#jobsInTurn = this.#turnEndsAt = 0
     this.#isOutcomeOfEarlierTurn = this.#outcome !== undefined
     for (let step = 0; step < this.#steps; step++) setImmediate(this.#step)
+    this.#lastAsyncId = nextAsyncId()
   }
   /** For callbacks that have a job's async context, which later jobs must not inherit. */
   readonly #queueTurnOutsideJob = AsyncResource.bind(() => this.#queueTurn())
@@ -117,8 +119,7 @@ export class JobRunner {
   readonly #step = (): void => {
     this.#stepsLeft--
     const outcome = this.#outcome
-    if (outcome !== undefined && (this.#isOutcomeOfEarlierTurn || nextAsyncId() === this.#asyncIdAtCall + 1))
-      this.#finish(outcome)
+    if (outcome !== undefined && (this.#isOutcomeOfEarlierTurn || !this.#hasStartedAsyncWork())) this.#finish(outcome)
     const mayStart = this.#next !== undefined || (this.#slot === NO_SLOT && this.#isAwake)
     if (this.#stepsLeft === 0) {
       if (mayStart || this.#outcome !== undefined) this.#queueTurn()
@@ -126,6 +127,11 @@ export class JobRunner {
       const now = performance.now()
       if (now < (this.#turnEndsAt ||= now + TURN_MS)) this.#startNext()
     }
+  }
+
+  /** True if a timer, an immediate, a handle or a request has been made since this turn's steps were queued. */
+  #hasStartedAsyncWork(): boolean {
+    return nextAsyncId() !== ++this.#lastAsyncId
   }
 
   #startNext(): void {
@@ -151,7 +157,8 @@ export class JobRunner {
   #start(slot: number, job: Job): void {
     this.#slot = slot
     this.#phase = TAKEN
-    this.#hasPosted = this.#isOutcomeOfEarlierTurn = false
+    this.#needsPort = job.hasListeners
+    this.#isOutcomeOfEarlierTurn = false
     this.#jobNumber++
     this.#jobsInTurn++
     let offload: OffloadValue | undefined
@@ -176,7 +183,6 @@ export class JobRunner {
     if (!this.#ring.advance(this.#slot, this.#task.number, TAKEN, CALLED)) return this.#release(this.#slot, WITHDRAWN)
     this.#phase = CALLED
     this.#deps.enterJob(this.#jobNumber)
-    this.#asyncIdAtCall = nextAsyncId()
     const outcome = perform(work, job, this.#deps.codec, this.#reportProgress)
     if (outcome instanceof Promise) void outcome.then(this.#settle)
     else this.#outcome = outcome
@@ -207,7 +213,7 @@ export class JobRunner {
     if (!this.#ring.advance(slot, this.#task.number, this.#phase, RETURNED)) {
       // If the function was called, its job has been cancelled. The thread keeps it until it is terminated.
       if (this.#phase === TAKEN) this.#release(slot, WITHDRAWN)
-    } else if (!this.#hasPosted && this.#payloads.writeOutcome(slot, outcome)) this.#release(slot, RETURNED)
+    } else if (!this.#needsPort && this.#payloads.writeOutcome(slot, outcome)) this.#release(slot, RETURNED)
     else {
       this.#slot = NO_SLOT
       this.post({ kind: 'outcome', slot, outcome }, buffersOf(outcome))
@@ -221,5 +227,5 @@ export class JobRunner {
   }
 }
 
-/** Node.js numbers its timers, immediates, handles and requests. Two successive ids prove that none was made between. */
+/** Node.js numbers its asynchronous resources. Two successive ids prove that no other was made in between. */
 const nextAsyncId = (): number => new AsyncResource('troupe:job').asyncId()

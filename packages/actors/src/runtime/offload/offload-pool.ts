@@ -157,9 +157,9 @@ export class OffloadPool {
     if (this.#jobs.backlog.size > 0) this.#dispatch()
   }
 
-  withdraw(pending: PendingJob): boolean {
+  withdraw(pending: PendingJob, isDue: boolean): boolean {
     if (!this.#jobs.withdraw(pending)) return false
-    for (const thread of this.#threads.values()) this.#probe(thread)
+    if (isDue) for (const thread of this.#threads.values()) this.#probe(thread)
     this.#dispatchSoon()
     return true
   }

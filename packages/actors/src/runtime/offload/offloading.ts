@@ -33,8 +33,8 @@ class EarlySubmission implements Submission {
     this.job = job
     this.client = client
   }
-  withdraw(): boolean {
-    return this.inPool?.withdraw() ?? (this.isWithdrawn = true)
+  withdraw(isDue: boolean): boolean {
+    return this.inPool?.withdraw(isDue) ?? (this.isWithdrawn = true)
   }
   cancel(error: Error): void {
     this.inPool!.cancel(error)

@@ -17,7 +17,7 @@ import { SlotPayloads } from './slot-payloads.ts'
 const NAMES = { entries: 4096, units: 2 ** 18 }
 
 interface JobCanceller {
-  withdraw(pending: PendingJob): boolean
+  withdraw(pending: PendingJob, isDue: boolean): boolean
   cancel(pending: PendingJob, error: Error): void
 }
 
@@ -41,8 +41,8 @@ export class PendingJob implements Submission, Linked<PendingJob> {
     this.client = client
     this.#pool = pool
   }
-  withdraw(): boolean {
-    return this.#pool.withdraw(this)
+  withdraw(isDue: boolean): boolean {
+    return this.#pool.withdraw(this, isDue)
   }
   cancel(error: Error): void {
     this.#pool.cancel(this, error)
