@@ -116,7 +116,7 @@ const actors: Entry = {
     { title: 'wrapper', whole: ['wrapper', 'api/wrapper.ts#WrapperDefinition', 'Call'] },
     {
       title: 'Goroutines, and functions that block',
-      whole: ['goroutine', 'GoContext', 'Task', 'offload', 'Offload', 'progress', 'OffloadOptions'],
+      whole: ['goroutine', 'GoContext', 'Task', 'GoAllOptions', 'offload', 'Offload', 'progress', 'OffloadOptions'],
       rows: ['Goroutine', 'Start', 'Progress'],
     },
     {

@@ -20,6 +20,7 @@ import { Ring } from './views/ring.tsx'
 import { Run } from './views/run.tsx'
 import { Runs } from './views/runs.tsx'
 import { Keys, Store } from './views/store.tsx'
+import { Waits } from './views/waits.tsx'
 
 export interface Section {
   /** The first part of its addresses. */
@@ -35,6 +36,7 @@ export const SECTIONS: readonly Section[] = [
   { path: 'nodes', title: 'Nodes', subject: 'node' },
   { path: 'behaviors', title: 'Behaviors' },
   { path: 'actors', title: 'Actors', subject: 'actor' },
+  { path: 'waits', title: 'Waits' },
   { path: 'groups', title: 'Replicas', subject: 'group', startsGroup: true },
   { path: 'ring', title: 'Ring' },
   { path: 'locks', title: 'Locks', subject: 'lock' },
@@ -59,6 +61,7 @@ const VIEWS = new Map<string, (route: Route, first: string, second: string) => V
   ['actors', route => <Actors route={route} />],
   ['actors/*', (_, actor) => <Actor target={{ actor }} />],
   ['keys/*/*', (_, group, key) => <Actor target={{ group, key }} />],
+  ['waits', () => <Waits />],
   ['groups', route => <Groups route={route} />],
   ['groups/*', (_, name) => <Group name={name} />],
   ['ring', route => <Ring route={route} />],

@@ -60,9 +60,10 @@ export interface Events {
   threadNotReplaced: { thread: number; why: string }
   /**
    * A thread has been blocked for `ms` milliseconds. `actor` and `method` are set if they are known. For thread 0 the
-   * event comes when it continues, for others while they are blocked.
+   * event comes when it continues. For others it comes while they are blocked, and `at` is the
+   * line of your code that blocks, as `path:line`.
    */
-  threadBlocked: { thread: number; ms: number; actor: ActorId | undefined; method: string | undefined }
+  threadBlocked: { thread: number; ms: number; actor: ActorId | undefined; method: string | undefined; at?: string }
   /**
    * The heap of a thread is more than 85 % full (`heap`, 0 to 1). It gets no new actors while another thread has room.
    */

@@ -17,6 +17,7 @@ import { locate, peersOf, type Wanted } from './locate.ts'
 import { logs } from './logs.ts'
 import { Output, type Terminal } from './output.ts'
 import { keys, messages, readers, runs } from './store-views.ts'
+import { profile, waits } from './thread-views.ts'
 import { top } from './top.ts'
 
 const SECTIONS: Readonly<Record<string, readonly Command[]>> = {
@@ -28,6 +29,8 @@ const SECTIONS: Readonly<Record<string, readonly Command[]>> = {
     behaviors,
     actors,
     inspect,
+    waits,
+    profile,
     groups,
     shards,
     locks,

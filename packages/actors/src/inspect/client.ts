@@ -26,6 +26,8 @@ export interface ConnectOptions {
 
 /** How long a view may take. A server answers within some seconds, whatever its cluster does. */
 const VIEW_TIMEOUT_MS = 15_000
+/** A profile may last a minute. */
+const PROFILE_TIMEOUT_MS = 60_000 + VIEW_TIMEOUT_MS
 
 /** Returns the inspector of the dashboard at a URL. It sends nothing until it is used. */
 export function connect(options: ConnectOptions): Inspector {
@@ -75,7 +77,8 @@ export function connect(options: ConnectOptions): Inspector {
   }
 
   return {
-    view: (name, ...[query]) => post(`views/${name}`, query, AbortSignal.timeout(VIEW_TIMEOUT_MS)),
+    view: (name, ...[query]) =>
+      post(`views/${name}`, query, AbortSignal.timeout(name === 'profile' ? PROFILE_TIMEOUT_MS : VIEW_TIMEOUT_MS)),
     act: (name, input) => post(`actions/${name}`, input, null),
     logs,
   }

@@ -2,7 +2,18 @@
 // `npx troupe` both use it, so they write the same, and derive the same from a view.
 //
 // Invariant: a figure that is not known is a dash, never a zero.
-import type { ActionInput, ActorRow, LinkRow, LogLine, NodeRow, StepRow, Target, Unanswered, View } from './api.ts'
+import type {
+  ActionInput,
+  ActorRow,
+  LinkRow,
+  LogLine,
+  NodeRow,
+  StepRow,
+  Target,
+  Unanswered,
+  View,
+  Views,
+} from './api.ts'
 
 const UNKNOWN = '–'
 const integers = new Intl.NumberFormat('en-US')
@@ -132,3 +143,27 @@ export function tooLargeNumberIn(json: string): string | undefined {
 /** Whoever writes an exponent does not mean each digit. */
 const fitsNumber = (token: string): boolean =>
   /e/i.test(token) ? Number.isFinite(Number(token)) : Math.abs(Number(token)) <= Number.MAX_SAFE_INTEGER
+
+type WaitRow = Views['waits']['result']['waits'][number]
+
+export function describeWaiter({ behavior, handler }: WaitRow): string {
+  if (behavior === null) return 'the program'
+  return handler === null ? `goroutine ${behavior}` : `${behavior}.${handler}`
+}
+/** Says what a row of the view `waits` waits for, with the numbers of its channels. */
+export function describeWaitsFor({ waitsFor, channels }: WaitRow): string {
+  if (channels.length === 0) return waitsFor
+  if (channels.length === 1 && waitsFor.endsWith(' a channel'))
+    return waitsFor.replace(/a channel$/, `channel ${channels[0]}`)
+  return `${waitsFor} (${channels.length === 1 ? 'channel' : 'channels'} ${channels.join(', ')})`
+}
+export function describeChannel(row: Views['waits']['result']['channels'][number]): string {
+  const { channel, capacity, length, senders, receivers } = row
+  const buffer = capacity === 0 ? 'has no buffer' : `holds ${count(length)} of ${plural(capacity, 'value')}`
+  return `channel ${channel} ${buffer}; waiting: ${plural(senders, 'sender')}, ${plural(receivers, 'receiver')}`
+}
+/** The start of a wait is known to about a second. */
+export const waitedFor = (ms: Figure): string =>
+  ms != null && ms < 1_000 ? '< 1 s' : duration(ms && ms - (ms % 1_000))
+
+export const fileOf = (url: string | null): string => /[^/]*$/.exec(url?.split('?')[0] ?? '')![0]

@@ -5,6 +5,7 @@ import { type ActionInput, type ActionName, InspectError, type ViewName, type Vi
 
 const MAX_TEXT_CHARS = 4_096
 const MAX_LIMIT = 1_000
+const MAX_PROFILE_SECONDS = 60
 export const DEFAULT_LIMIT = 50
 
 /** Returns what a field must be, if `value` is not that. */
@@ -59,6 +60,8 @@ const QUERIES: { readonly [N in Exclude<ViewName, 'actor'>]: Partial<Fields<View
   groups: list,
   shards: {},
   locks: list,
+  waits: list,
+  profile: { seconds: optional(whole(1, MAX_PROFILE_SECONDS)) },
   stored: {},
   keys: { ...page, ...search },
   messages: { ...page, group: optional(name), key: optional(text), only: optional(oneOf('reminders', 'failing')) },

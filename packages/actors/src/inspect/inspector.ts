@@ -39,6 +39,7 @@ import { StoreReader } from './store-reader.ts'
 import { StoreViews } from './store-views.ts'
 import { shownText } from './value-text.ts'
 import type { ActorView, ProblemsView, Target } from './views.ts'
+import { waitsView } from './waits-view.ts'
 
 const MAX_VIEW_AGE_MS = 900
 /** How often new threads and nodes are asked to record their events. */
@@ -95,6 +96,8 @@ export class ClusterInspector implements Inspector {
       groups: query => groupsView(cluster, query),
       shards: () => shardsView(cluster),
       locks: query => locksView(cluster, query),
+      waits: query => waitsView(cluster, query),
+      profile: async ({ seconds }) => (await import('./profile-view.ts')).profileView(cluster, seconds),
       stored: () => store.stored(),
       keys: query => store.keys(query),
       messages: query => store.messages(query),

@@ -16,6 +16,9 @@ export interface Views {
   groups: { query: ListQuery; result: GroupsView }
   shards: { query: NoQuery; result: ShardsView }
   locks: { query: ListQuery; result: LocksView }
+  waits: { query: ListQuery; result: WaitsView }
+  /** Profiles the process that answers, for 5 `seconds` by default and 60 at most. */
+  profile: { query: { readonly seconds?: number }; result: ProfileView }
   stored: { query: NoQuery; result: StoredView }
   keys: { query: KeysQuery; result: KeysView }
   messages: { query: MessagesQuery; result: MessagesView }
@@ -269,6 +272,45 @@ export interface ActorDetail extends ActorRow {
 export interface Traffic {
   readonly peer: ActorLabel | null
   readonly callsPerSecond: number
+}
+
+// ── waits and profiles ──────────────────────────────────────────────────────────────────────────────────────
+
+interface WaitsView extends View {
+  /** Goroutines and open turns, the longest waits first. Equal ones are one row. `total` counts all of them. */
+  readonly waits: readonly {
+    /** Null for code outside actors, such as the main program. `handler` is null for that, and for a goroutine. */
+    readonly behavior: string | null
+    readonly handler: string | null
+    readonly count: number
+    readonly waitsFor: string
+    /** The numbers of the first few channels that the row waits for. */
+    readonly channels: readonly number[]
+    /** The longest wait, to about a second; then who has it, and where. A turn's age stands in for an unknown wait. */
+    readonly ms: number | null
+    readonly longest: ActorLabel | null
+    readonly node: string
+    readonly thread: number
+    /** The URL of the module that declares the goroutine or the behavior. */
+    readonly module: string | null
+  }[]
+  readonly total: number
+  /** The channels that the rows name, with their waiting senders and receivers. A number holds within this view. */
+  readonly channels: readonly {
+    readonly channel: number
+    readonly capacity: number
+    readonly length: number | null
+    readonly senders: number
+    readonly receivers: number
+  }[]
+}
+
+interface ProfileView extends View {
+  readonly node: string
+  /** Each thread's name, such as `main` or `thread-2`, and the content of its `.cpuprofile`. */
+  readonly threads: readonly { readonly thread: string; readonly profile: object }[]
+  /** The heaviest functions of the user's code, with the libraries that they call. `at` is their busiest `path:line`. */
+  readonly functions: readonly { name: string; at: string; ms: number; threads: readonly string[] }[]
 }
 
 // ── replicated groups, shards and locks ─────────────────────────────────────────────────────────────────────

@@ -111,9 +111,9 @@ function printAbout(key: string | undefined, line: string, ...values: unknown[])
   const escaped = values.map(value => clean(inspect(value)).split('\n').map(escapeControls).join('\n  '))
   console.error(first, ...escaped)
 }
-function blockedLine({ thread, ms, actor, method }: Events['threadBlocked']): string {
+function blockedLine({ thread, ms, actor, method, at }: Events['threadBlocked']): string {
   const cause = actor === undefined ? '' : ` by ${displayCall(actor, method ?? '')}`
-  return `thread ${thread} has been blocked for ${ms} ms${cause}; run long computations with run()`
+  return `thread ${thread} has been blocked for ${ms} ms${cause}${at === undefined ? '' : ` at ${at}`}; run long computations with run()`
 }
 function printStoreChange({ from, to, location, error }: Events['storeChanged']): void {
   // The error comes from a server, and may quote a key.

@@ -9,6 +9,7 @@ import type * as probeModule from '../inspect/probe/probe.ts'
 import type { Probe, SystemControl } from '../inspect/probe/probe.ts'
 import { Endpoint } from '../runtime/inspection/endpoint.ts'
 import type { SharedSystem } from '../runtime/threads/shared-system.ts'
+import { REST_QUESTION, restOf } from './deadlock.ts'
 
 /** The name under which a thread passes on an event that it has recorded. Its data is `[event, data]`. */
 export const RECORDED_EVENT = '~recorded'
@@ -26,7 +27,7 @@ interface Owner {
 export class ProbePort {
   readonly shared: SharedSystem
   readonly #owner: Owner | undefined
-  readonly #endpoint: Endpoint
+  readonly endpoint: Endpoint
   #loading: Promise<Probe> | undefined
   #probe: Probe | undefined
 
@@ -36,11 +37,12 @@ export class ProbePort {
     const load = async (): Promise<Probe> => {
       const { Probe } = await loadProbeModule()
       const announce = (event: string, data: unknown): void => core.emit(RECORDED_EVENT, [event, data])
-      return (this.#probe = new Probe(core, this.#endpoint, announce, owner && controlOf(shared, owner)))
+      return (this.#probe = new Probe(core, this.endpoint, announce, owner && controlOf(shared, owner)))
     }
-    this.#endpoint = new Endpoint(shared, String(core.platform.thread), async question =>
-      question.name === 'ping' ? null : (await (this.#loading ??= load())).answer(question),
-    )
+    this.endpoint = new Endpoint(shared, String(core.platform.thread), async question => {
+      if (question.name === REST_QUESTION) return await restOf(core, question.args === true)
+      return question.name === 'ping' ? null : (await (this.#loading ??= load())).answer(question)
+    })
   }
 
   get isClosing(): boolean {
@@ -50,8 +52,12 @@ export class ProbePort {
   record(event: string, data: unknown): boolean {
     return this.#probe?.record(event, data) === true
   }
+  /** Returns the lines that say who waits for what, on all threads. */
+  async describeWaits(): Promise<string[]> {
+    return (await import('../inspect/waits-view.ts')).describeWaitsOf(this.shared)
+  }
   close(): void {
-    this.#endpoint.close()
+    this.endpoint.close()
   }
 }
 

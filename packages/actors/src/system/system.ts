@@ -43,6 +43,7 @@ import { startWithNode } from '../hosting/nodes/with-node.ts'
 import type { Scope, Place } from '../api/scope.ts'
 import type { AnyRef } from '../api/ref.ts'
 import { MAJORITY_REPORT, type MajorityReport } from '../hosting/nodes/group-majority.ts'
+import { DeadlockWatch } from './deadlock.ts'
 import { Gateways, gateways } from './gateways.ts'
 import { GroupHealth } from './group-health.ts'
 import { idHealth } from './id-health.ts'
@@ -185,6 +186,7 @@ class LocalSystem extends SystemScope implements Methods<System> {
   #signals: SignalShutdown | undefined
   readonly #shutdown: Shutdown
   readonly #endListening: () => void
+  readonly #deadlocks: DeadlockWatch
 
   constructor(
     settings: SystemSettings,
@@ -227,6 +229,13 @@ class LocalSystem extends SystemScope implements Methods<System> {
     this.#platform.start(this.#core, this.#wakePorts)
     if (this.#hosts !== undefined) this.#watchHosts(this.#hosts, settings)
     this.#rollout = new Rollout(this.#core, this.#hosts ?? NO_LOGICAL_THREADS)
+    this.#deadlocks = new DeadlockWatch({
+      core: this.#core,
+      endpoint: this[probePort].endpoint,
+      isConnected: node !== undefined || this.#store !== undefined,
+      threads: () => ({ hosts: this.#hosts?.living ?? [], workers: this.#hosts?.workerCount ?? 0 }),
+      describe: () => this[probePort].describeWaits(),
+    })
   }
 
   /**
@@ -253,8 +262,8 @@ class LocalSystem extends SystemScope implements Methods<System> {
         },
         replaced: (thread, by) => this.#emit('threadReplaced', { thread, by }),
         notReplaced: (thread, why) => this.#emit('threadNotReplaced', { thread, why }),
-        blocked: (thread, { ms, turn }) =>
-          this.#emit('threadBlocked', { thread, ms, ...describeTurn(this.#core, turn) }),
+        blocked: (thread, { ms, turn }, at) =>
+          this.#emit('threadBlocked', { thread, ms, ...describeTurn(this.#core, turn), ...(at && { at }) }),
         stuck: thread => this.#emit('threadStuck', { thread }),
         unwatched: error => this.#emit('unhandledRejection', { actor: undefined, thread: 0, error }),
       },
@@ -459,6 +468,7 @@ class LocalSystem extends SystemScope implements Methods<System> {
         await this.#store?.close()
       },
       release: async () => {
+        this.#deadlocks.close()
         this[probePort].close()
         this.#platform.close()
         await new Promise(done => setImmediate(done)) // Node.js reports the most recent unhandled rejections only now.

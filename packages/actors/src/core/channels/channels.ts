@@ -32,7 +32,7 @@ export class Channels {
   readonly entries: ChannelEntries
   readonly #tickets = new Map<number, Wait>()
   /** The waits of code that runs outside any actor. */
-  readonly #waitsOutsideActors = new Waits()
+  readonly waitsOutsideActors = new Waits()
   readonly #message = new ChannelFrame()
   #lastIncarnation = 0
   #ticket = 0
@@ -53,6 +53,8 @@ export class Channels {
   /** The coarse clock of the time slice, and its value at the last check. */
   #ticks: Int32Array = new Int32Array(1)
   #checkedTick = -1
+  /** The time at the last tick. A wait notes it as its start, since to read the clock would slow each rendezvous. */
+  #coarseNow = Infinity
 
   constructor(core: ChannelThread) {
     this.core = core
@@ -86,12 +88,21 @@ export class Channels {
 
   waitsOf(owner: Cell | undefined): Waits {
     if (this.#ticks[0] !== this.#checkedTick) this.#noteTick()
-    if (owner === undefined) return this.#waitsOutsideActors
+    if (owner === undefined) {
+      this.waitsOutsideActors.since = this.#coarseNow
+      return this.waitsOutsideActors
+    }
     flush(owner) // flush the actor's outbox before it blocks, since the wait may depend on those messages
     const extra = owner.ensureExtra()
     const waits = (extra.waits ??= new Waits())
+    waits.since = this.#coarseNow
     if (extra.transactions !== undefined) waits.owner = owner
     return waits
+  }
+  /** Notes the start of an actor's wait for something that is no channel, for the list of who waits. */
+  noteWaitOf(owner: Cell): void {
+    if (this.#ticks[0] !== this.#checkedTick) this.#noteTick()
+    ;(owner.ensureExtra().waits ??= new Waits()).since = this.#coarseNow
   }
   /** Converts a value from a channel into the receiving actor's own, decoding it and binding its refs if needed. */
   take(value: HeldValue, owner: Cell | undefined): unknown {
@@ -118,8 +129,13 @@ export class Channels {
       timeSlice.noteProgress()
       this.#ticks = timeSlice.ticks
       this.#untilYieldCheck = 0
+      if (this.#ticks[0] !== 0) this.noteTime()
     }
     this.#checkedTick = this.#ticks[0]!
+  }
+  /** Advances the time that waits note as their start. A thread without a watchdog has no ticks, and calls this itself. */
+  noteTime(): void {
+    this.#coarseNow = this.core.platform.now()
   }
   /** Resolves with `value` on a later iteration of the event loop. */
   yieldThen<T>(value: T): Promise<T> {
@@ -416,7 +432,7 @@ export class Channels {
   /** Ends all waits, because the system is closed. */
   close(): void {
     const error = (this.closed = new SystemClosed('the system was closed', { ran: 'unknown' }))
-    this.#waitsOutsideActors.abandon(error)
+    this.waitsOutsideActors.abandon(error)
     for (const wait of this.waits) wait.abandon(error)
   }
 }

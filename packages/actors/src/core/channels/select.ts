@@ -182,6 +182,10 @@ export class Selection implements WaitNode {
     this.owner = owner
   }
 
+  get operations(): readonly Wait[] {
+    return this.#waits
+  }
+
   /** Starts to wait on all cases, and returns the promise of the result. */
   wait(names: readonly string[], cases: Cases, signal: AbortSignal | undefined): Promise<object> {
     const { closed } = this.core.channels

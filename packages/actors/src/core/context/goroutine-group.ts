@@ -32,6 +32,8 @@ const ANCHOR = goroutineValue('troupe:goAll', 'goAll', ctx => {
   return new Promise<void>(stopped => signal.addEventListener('abort', () => stopped()))
 })
 
+export const isAnchor = ({ loaded }: Cell): boolean => loaded?.behavior === ANCHOR
+
 /** A place that the user has named, or the default one, with the number of the group's goroutines that run there. */
 interface Placement {
   readonly on: ThreadLocation | undefined
@@ -45,7 +47,7 @@ export function goAll(by: ScopeOwner, calls: Iterable<unknown>, options: GroupOp
   return pendingStop(by.cell) ?? new GoroutineGroup(by, calls[Symbol.iterator](), options).start()
 }
 
-class GoroutineGroup implements WaitNode {
+export class GoroutineGroup implements WaitNode {
   listed: Waits | undefined = undefined
   prior: WaitNode | undefined = undefined
   later: WaitNode | undefined = undefined

@@ -29,7 +29,7 @@ import { GoContext } from './go-context.ts'
 import { cutGoroutine } from '../supervision/cuts.ts'
 import { beginStopping } from '../supervision/lifecycle.ts'
 import type { Context } from './context.ts'
-import { go, type Task } from './task.ts'
+import { go, Task } from './task.ts'
 import { threadOf } from './thread.ts'
 import { Alarm } from '../timers.ts'
 import * as turns from '../turns/turns.ts'
@@ -231,6 +231,9 @@ export class GoroutineRunner {
 
   // ── goroutines started by this one ─────────────────────────────────────────────────────────────────────────────
 
+  get awaitedTasks(): Address[] {
+    return [...this.#started].filter(task => task.isObserved).map(task => Task.addressOf(task))
+  }
   go(host: Cell, what: unknown, rest: readonly unknown[]): Task {
     this.checkNotStopping('go')
     const { task, ended } = go(host, what, rest)

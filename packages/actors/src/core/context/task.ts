@@ -56,6 +56,10 @@ export class Task {
     this.#ended.catch(() => {}).finally(() => close(mailbox))
   }
 
+  static addressOf(task: Task): Address {
+    return task.#address
+  }
+
   get id(): ActorId {
     return this.#address.id
   }

@@ -154,6 +154,7 @@ export class Offloads {
       this.#runsByIncarnation.set(context, (runs = created))
       signal.addEventListener('abort', () => this.#cancelRunsOf(owner, created, signal.reason), { once: true })
     }
+    if (runs.size === 0) this.#core.channels.noteWaitOf(owner)
     return runs
   }
 

@@ -3,13 +3,13 @@
 // Invariant: the list is gathered on demand from records that the core keeps anyway, so it costs a message nothing.
 import type { Address } from '../actors/address.ts'
 import { Ask, type From } from '../actors/ask.ts'
-import { source } from '../behaviors/definition.ts'
+import { grantsLeases } from '../behaviors/traits.ts'
 import { Selection } from '../channels/select.ts'
 import { Wait } from '../channels/waiter.ts'
-import { TimerNode } from '../timers.ts'
+import { GoroutineGroup, isAnchor } from '../context/goroutine-group.ts'
 import type { Cell } from '../turns/cell.ts'
 import { openTurns } from '../turns/turns.ts'
-import type { WaitNode } from '../turns/waits.ts'
+import type { WaitNode, Waits } from '../turns/waits.ts'
 import type { Core } from './core.ts'
 
 /** A goroutine, or an open turn of an actor. */
@@ -19,6 +19,10 @@ export interface Waiting {
   readonly method: string
   /** What the actor waits for, such as `room in a channel`. Empty if it awaits a promise that Troupe does not know. */
   readonly waitsFor: readonly string[]
+  /** Its sends and receives that wait, the cases of a select included. */
+  readonly operations: readonly Wait[]
+  /** When the wait began, to about a second. Undefined if that is not known. */
+  readonly since: number | undefined
 }
 
 type NameOf = (actor: Address) => string
@@ -29,18 +33,45 @@ export function listWaiting(core: Core, nameOf: NameOf): Waiting[] {
   const asks = asksBySender(core)
   return [...core.directory].flatMap(cell => {
     const turns = openTurns(cell)
-    // The anchor of a `goAll` only stands for its starter's wait.
-    if (turns.length === 0 || cell.loaded!.behavior[source].url === 'troupe:goAll') return []
-    const waitsFor = [
-      ...Array.from(cell.extra?.waits ?? [], describeWait),
-      ...(asks.get(cell.address.id) ?? []).map(
-        ({ via, target, method }) => `the reply of ${via?.id ?? nameOf(target)} to ${method}`,
-      ),
-      ...(core.offloads.has(cell) ? ['a run'] : []),
-    ]
-    return turns.map(({ method }) => ({ cell, method: method.name, waitsFor }))
+    if (turns.length === 0 || isAnchor(cell)) return []
+    const waits = waitsOf(cell.extra?.waits, asks.get(cell.address.id), nameOf)
+    if (core.offloads.has(cell)) {
+      waits.waitsFor.push('a run')
+      waits.since ??= knownTime(cell.extra!.waits!.since)
+    }
+    // Code that has read `done` may await something else first, so a task is listed only if nothing else is known.
+    if (waits.waitsFor.length === 0)
+      waits.waitsFor.push(...(cell.extra?.run?.awaitedTasks ?? []).map(task => `the end of ${nameOf(task)}`))
+    return turns.map(({ method }) => ({ cell, method: method.name, ...waits }))
   })
 }
+
+/** What the code that belongs to no actor waits for, such as the main program. */
+export function waitsOutsideActors(core: Core, nameOf: NameOf): Omit<Waiting, 'cell'> {
+  return { method: '', ...waitsOf(core.channels.waitsOutsideActors, asksBySender(core).get(undefined), nameOf) }
+}
+
+/** True if any code on this thread waits for a channel. */
+export function waitsForChannel({ channels, directory }: Core): boolean {
+  const lists = [channels.waitsOutsideActors, ...Array.from(directory, ({ extra }) => extra?.waits ?? [])]
+  return lists.some(waits => [...waits].some(wait => operationsOf(wait).length > 0))
+}
+
+function waitsOf(
+  waits: Waits | undefined,
+  asks: readonly Ask[] = [],
+  nameOf: NameOf,
+): Pick<Waiting, 'operations'> & { waitsFor: string[]; since: number | undefined } {
+  const nodes = [...(waits ?? [])]
+  const starts = [nodes.length > 0 ? waits!.since : Infinity, ...asks.map(({ startedAt }) => startedAt)]
+  const since = starts.reduce((earliest, start) => Math.min(earliest, start))
+  return {
+    waitsFor: [...nodes.map(describeWait), ...asks.map(ask => describeAsk(ask, nameOf))],
+    operations: nodes.flatMap(operationsOf),
+    since: knownTime(since),
+  }
+}
+const knownTime = (time: number): number | undefined => (time === Infinity ? undefined : time)
 
 /** Returns one line for each group of equal waiters, as in Go's dumps. */
 export function describeWaiting(waiters: readonly Waiting[], nameOf: NameOf): string[] {
@@ -60,8 +91,17 @@ export function describeWaits(waitsFor: readonly string[]): string {
 
 function describeWait(wait: WaitNode): string {
   if (wait instanceof Wait) return wait.sends ? 'room in a channel' : 'a value from a channel'
-  if (wait instanceof Selection) return 'a select'
-  return wait instanceof TimerNode ? 'the end of a sleep' : 'its goroutines'
+  if (wait instanceof GoroutineGroup) return 'its goroutines'
+  return wait instanceof Selection ? 'a select' : 'the end of a sleep'
+}
+function operationsOf(wait: WaitNode): readonly Wait[] {
+  if (wait instanceof Selection) return wait.operations
+  return wait instanceof Wait ? [wait] : []
+}
+function describeAsk({ via, target, method, sender, chain }: Ask, nameOf: NameOf): string {
+  const name = via?.id ?? nameOf(target)
+  const isLock = grantsLeases(target.protocol) || (sender === undefined && chain !== undefined)
+  return isLock && method === 'acquire' ? `a lock of ${name}` : `the reply of ${name} to ${method}`
 }
 
 /** An ask of an actor on this thread may be in no table. Only that actor's mailbox or turn has it then. */
@@ -75,5 +115,8 @@ function asksBySender(core: Core): Map<string | undefined, Ask[]> {
     cell.mailbox?.some(collect)
     for (const turn of openTurns(cell)) collect(undefined, turn.from)
   }
-  return Map.groupBy(asks, ({ sender }) => sender?.id)
+  // A call to a thread carries the start of a goroutine or of a run, which is listed as such, or is Troupe's own.
+  const ofActors = asks.values().filter(({ target }) => target.serial !== 0)
+  // A request for a lock has no sender. Its chain of calls begins at the turn that waits.
+  return Map.groupBy(ofActors, ({ sender, chain }) => (sender ?? chain?.actor)?.id)
 }

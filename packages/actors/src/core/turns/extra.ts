@@ -75,6 +75,8 @@ interface Body {
   readonly successor: { readonly thread: number } | undefined
   /** Aborts its signal, and leaves the end to the goroutine. */
   askToEnd(reason: TroupeError): void
+  /** The running goroutines that it has started, and whose `done` it has read. */
+  readonly awaitedTasks: readonly Address[]
   begin(): void
   /** Asks the goroutine to stop. */
   interrupt(): void

@@ -36,6 +36,9 @@ export class Waits {
    */
   due: Error | undefined = undefined
 
+  /** When the latest wait began, to about a second. Infinity if that is not known. */
+  since = Infinity
+
   /** Set for a persistent actor, whose waits end with the rollback of their turn. */
   owner: Cell | undefined = undefined
   /** The open turn's latest wait. The next one takes its place once it has ended, so that a loop keeps no list. */

@@ -58,8 +58,8 @@ const DRAFTS: { readonly [E in keyof Events]?: (event: Events[E]) => Draft } = {
   threadLost: ({ thread, error }) => failed(`thread ${thread} has ended: `, error),
   threadReplaced: ({ thread, by }) => info(`thread ${by} has replaced thread ${thread}`),
   threadNotReplaced: ({ thread, why }) => ({ level: 'error', text: `thread ${thread} is not replaced: ${why}` }),
-  threadBlocked: ({ thread, ms, method }) => ({
-    ...warn(`thread ${thread} was blocked for ${ms} ms`),
+  threadBlocked: ({ thread, ms, method, at }) => ({
+    ...warn(`thread ${thread} was blocked for ${ms} ms${at === undefined ? '' : ` at ${at}`}`),
     handler: method,
   }),
   threadFull: ({ thread, heap }) => warn(`the heap of thread ${thread} is ${Math.round(heap * 100)} % full`),

@@ -10,6 +10,7 @@ import { WAKE } from '../../core/behaviors/built-in.ts'
 import type { BehaviorValue } from '../../core/behaviors/definition.ts'
 import type { Drained } from '../../core/cluster/leave.ts'
 import { scopeOwner, SystemScope } from '../../core/context/scope.ts'
+import type { Core } from '../../core/thread/core.ts'
 import type { Cell } from '../../core/turns/cell.ts'
 import type { Backup } from '../../hosting/backup.ts'
 import type { Sends } from '../../hosting/host.ts'
@@ -61,6 +62,7 @@ import { type ActorFilter, type Scan, scanActors, USERS_ACTORS, visitActors } fr
 import { changeRuns, type FoundWire, searchKeys, type SearchWire } from './search.ts'
 import type { ProbedThread } from './thread.ts'
 import { troubleOf, type TroubleWire } from './trouble.ts'
+import { waitsOn, type WaitsWire } from './waits.ts'
 
 /** Tells whoever loads this module whether it belongs to the same instance of the package. */
 export { Endpoint }
@@ -190,6 +192,10 @@ export class ProbeQuestions {
         : [{ peer: labelOf(cell), callsPerSecond }]
     })
     return { labels, callees: callees.toSorted((a, b) => b.callsPerSecond - a.callsPerSecond).slice(0, MAX_CALLEES) }
+  }
+
+  waits(query: { search: string; limit: number }): WaitsWire {
+    return waitsOn(this.#core as Core, query)
   }
 
   async sickGroups(query: Parameters<typeof sickGroups>[1]): Promise<SickGroupsWire> {

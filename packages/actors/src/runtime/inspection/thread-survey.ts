@@ -25,6 +25,8 @@ export interface SurveyedThread {
   /** The logical thread, and the id of its present incarnation. */
   readonly thread: number
   readonly id: number
+  /** Node's id of the thread's worker. */
+  readonly worker?: number
   readonly heap: number
   readonly actors: number
   readonly blocked: { readonly ms: number; readonly actor: string | null; readonly handler: string | null } | null
@@ -74,7 +76,7 @@ export class ThreadSurvey {
     const ms = await this.#blockedMs(id, heartbeat)
     if (table.gone(id)) return undefined
     const blocked = ms === undefined ? null : { ms: Math.round(ms), ...this.#runningTurn(heartbeat) }
-    return { thread, id, heap: heartbeat.heap, actors: heartbeat.actors, blocked }
+    return { thread, id, worker: heartbeat.worker, heap: heartbeat.heap, actors: heartbeat.actors, blocked }
   }
 
   /** Wakes a thread, and waits until it beats or proves to be blocked. */

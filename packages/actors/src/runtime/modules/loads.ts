@@ -37,7 +37,8 @@ function beginImport(id: unknown, url: string): void {
   publish()
 }
 function endImport(id: unknown): void {
-  clearTimeout(imports.get(id)?.lapse)
+  // Node.js keeps the due time of a cleared timer that is not ref'd, and that would hide a deadlock until then.
+  clearTimeout(imports.get(id)?.lapse.ref())
   imports.delete(id)
   publish()
 }

@@ -91,7 +91,7 @@ export interface EventLoopDeps {
 export class EventLoop {
   readonly #lanes: Lanes | undefined
   readonly #deps: EventLoopDeps
-  readonly #alive: NodeJS.Timeout = setInterval(() => this.wake(), DAY_MS)
+  #alive: NodeJS.Timeout = setInterval(() => this.wake(), DAY_MS)
   #closed = false
   /** True while a slice (a batch of actor work) runs. `#wakeRequested`: more work became ready meanwhile. */
   #slicing = false
@@ -186,6 +186,22 @@ export class EventLoop {
     if (this.#state === RUNNING) return
     this.#setState(RUNNING)
     this.#arm()
+  }
+
+  /** When the last slice ran. Undefined while the thread has work, or frames that it could not send. */
+  get idleSince(): number | undefined {
+    const hasWork =
+      this.#hasMoreWork || this.#queued || this.#lanes?.hasWork() === true || this.#lanes?.stalled === true
+    return hasWork ? undefined : this.#now
+  }
+  /** Runs a check that must not see the timer by which the loop keeps the process alive. */
+  async withoutKeepAlive<T>(check: () => Promise<T>): Promise<T> {
+    clearInterval(this.#alive)
+    try {
+      return await check()
+    } finally {
+      if (!this.#closed) this.#alive = setInterval(() => this.wake(), DAY_MS)
+    }
   }
 
   /** True while a slice (a batch of actor work) runs. Frames posted now are flushed at its end. */

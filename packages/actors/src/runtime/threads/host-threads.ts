@@ -25,7 +25,8 @@ export interface ThreadEvents {
   lost(thread: number, error: unknown, turn: PublishedTurn | undefined): void
   replaced(thread: number, by: number): void
   notReplaced(thread: number, why: string): void
-  blocked(thread: number, report: BlockedReport): void
+  /** `at` is the line of the user's code that blocks, if that is known. */
+  blocked(thread: number, report: BlockedReport, at: string | undefined): void
   stuck(thread: number): void
   unwatched(error: Error): void
 }
@@ -87,6 +88,11 @@ export class HostThreads implements LogicalThreads {
   /** The ids of the threads that are running or starting. */
   get living(): number[] {
     return [...this.#living.keys()]
+  }
+
+  /** The number of workers that host actors, and the watchdog. */
+  get workerCount(): number {
+    return this.#living.size + (this.#watchdog === undefined ? 0 : 1)
   }
 
   /** All thread ids assigned so far, except that of the main thread. */
@@ -207,6 +213,7 @@ export class HostThreads implements LogicalThreads {
   #declareLost(thread: number, error: unknown): void {
     const { memory, events } = this.#deps
     memory.threadTable.declareLost(thread)
+    this.#reports.flush(thread)
     events.lost(
       thread,
       error,

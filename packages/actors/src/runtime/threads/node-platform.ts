@@ -255,6 +255,10 @@ export class NodePlatform implements ThreadPlatform {
     this.#loop?.wake()
   }
 
+  get loop(): EventLoop {
+    return this.#loop!
+  }
+
   wakeAt(at: number): void {
     if (at >= this.#armedAt) return
     clearTimeout(this.#timeout)
