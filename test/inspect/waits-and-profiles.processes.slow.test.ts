@@ -88,7 +88,10 @@ test('a profile names a loop that was running before it began', async () => {
   const blocked = new Promise(done => system.on('threadBlocked', ({ thread: id }) => id === 1 && done(id)))
   const spun = (await system.spawn(desk)).with({ deadline: 60_000 }).ask.spin(6_000)
   await blocked
-  expect((await inspector.view('profile', { seconds: 1 })).functions[0]).toMatchObject({ name: 'spin', at: SPINNING_LINE })
+  expect((await inspector.view('profile', { seconds: 1 })).functions[0]).toMatchObject({
+    name: 'spin',
+    at: SPINNING_LINE,
+  })
   await spun
 })
 

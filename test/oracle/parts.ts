@@ -47,17 +47,17 @@ const examples: Part = {
   },
 }
 
-/** Runs a file of programs/, which prints each program and its failure as a line of JSON. */
+/** Runs a file that prints each program and its failure as a line of JSON. */
 async function runInside(cwd: string, file: string, programs: readonly string[]): Promise<Outcome[]> {
   const env = { TROUPE_BUILT: 'yes' }
-  const { stdout } = await node([`test/oracle/programs/${file}`, ...programs], { cwd, env, timeout: PART_LIMIT_MS })
+  const { stdout } = await node([file, ...programs], { cwd, env, timeout: PART_LIMIT_MS })
   const lines = stdout.trim().split('\n')
   return lines.map(line => outcomeOf(...(JSON.parse(line) as [string, string | undefined])))
 }
 
 const benchmarks: Part = {
-  list: async cwd => (await runInside(cwd, 'works.ts', [])).map(({ program }) => program),
-  run: (cwd, works) => runInside(cwd, 'works.ts', works),
+  list: async cwd => (await runInside(cwd, 'bench/each-work.ts', [])).map(({ program }) => program),
+  run: (cwd, works) => runInside(cwd, 'bench/each-work.ts', works),
 }
 
 const workloads: Part = {
@@ -65,7 +65,7 @@ const workloads: Part = {
     const count = WORKLOAD_SEEDS * SHAPES.length
     return QUEUE_NAMES.flatMap((queue, at) => Array.from({ length: count }, (_, n) => `${queue}/${at * count + n}`))
   },
-  run: (cwd, names) => runInside(cwd, 'workloads.ts', names),
+  run: (cwd, names) => runInside(cwd, 'test/oracle/programs/workloads.ts', names),
 }
 
 interface VitestReport {

@@ -8,7 +8,12 @@ import { node, root, run } from '../harness/run.ts'
 import { extract } from '../mixed/releases.ts'
 
 /** The programs that are newer than some releases, and so come from this working tree. */
-const OF_THIS_TREE = ['test/oracle/programs', 'test/overload/workloads.ts', 'test/overload/workload-queues.ts']
+const OF_THIS_TREE = [
+  'test/oracle/programs',
+  'bench/each-work.ts',
+  'test/overload/workloads.ts',
+  'test/overload/workload-queues.ts',
+]
 
 /** Returns the folder with the programs. Without `packages`, they run on this working tree. */
 export async function createWorkspace(folder: string, programs: string, packages: string | undefined): Promise<string> {

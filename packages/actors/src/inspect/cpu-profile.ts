@@ -33,7 +33,10 @@ export interface UserFunction {
  * Returns the user's functions that have samples. V8 cannot name a loop that was optimized before the profile began, so
  * the first samples that are neither named nor idle count for `runningAtStart`.
  */
-export function userFunctions({ nodes, samples = [], startTime, endTime }: CpuProfile, runningAtStart: UserFrame | undefined): UserFunction[] {
+export function userFunctions(
+  { nodes, samples = [], startTime, endTime }: CpuProfile,
+  runningAtStart: UserFrame | undefined,
+): UserFunction[] {
   const owners = new Map<number, ProfileNode>()
   // V8 lists a node before its children.
   for (const node of nodes) {
@@ -52,7 +55,9 @@ export function userFunctions({ nodes, samples = [], startTime, endTime }: CpuPr
   const idle = nodes.find(({ callFrame }) => callFrame.functionName === '(idle)')?.id
   const firstKnown = samples.findIndex(sample => sample === idle || owners.has(sample))
   const unnamedMs = (firstKnown < 0 ? samples.length : firstKnown) * msPerSample
-  return runningAtStart && unnamedMs > 0 ? [...functions, { ...runningAtStart, id: runningAtStart.at, ms: unnamedMs }] : functions
+  return runningAtStart && unnamedMs > 0
+    ? [...functions, { ...runningAtStart, id: runningAtStart.at, ms: unnamedMs }]
+    : functions
 }
 
 function busiestLine(nodes: ReadonlySet<ProfileNode>): number | undefined {

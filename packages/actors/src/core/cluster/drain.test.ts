@@ -31,6 +31,8 @@ async function emptied(others: Record<string, string>, takes: string): Promise<u
     peers: { hasLost: () => false },
     threadIds: { node: (name: string) => `${name}~1` },
     work: new Set(),
+    asks: [],
+    channels: { entries: [] },
     later: () => () => {},
     sleep: async () => {},
   } as unknown as ClusterThread

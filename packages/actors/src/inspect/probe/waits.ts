@@ -51,7 +51,10 @@ export function waitsOn(core: Core, { search, limit }: { search: string; limit: 
   const listed = listWaiting(core, nameOf).filter(({ cell }) => !isInternal(cell.address.protocol))
   const outside = waitsOutsideActors(core, nameOf)
   const all: Waiter[] = outside.waitsFor.length > 0 ? [outside, ...listed] : listed
-  const found = search === '' ? all : all.filter(({ cell }) => cell && (nameOf(cell.address).includes(search) || mentions(cell, search)))
+  const found =
+    search === ''
+      ? all
+      : all.filter(({ cell }) => cell && (nameOf(cell.address).includes(search) || mentions(cell, search)))
   const ids = new ChannelIds(core)
   const groups = Map.groupBy(found, one => `${one.cell?.address.protocol.name} ${one.method} ${one.waitsFor.join()}`)
   const waits = Array.from(groups.values(), group => rowOf(core, group, ids))

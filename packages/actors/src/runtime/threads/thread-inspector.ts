@@ -21,7 +21,10 @@ export interface UserFrame {
 }
 
 /** Runs `use` with all threads, each of which has `timeoutMs` for an answer. Throws if the process has no inspector. */
-export async function inspectThreads<T>(timeoutMs: number, use: (threads: InspectedThread[]) => Promise<T>): Promise<T> {
+export async function inspectThreads<T>(
+  timeoutMs: number,
+  use: (threads: InspectedThread[]) => Promise<T>,
+): Promise<T> {
   const session = new Session()
   if (isMainThread) session.connect()
   else session.connectToMainThread()
@@ -33,14 +36,18 @@ export async function inspectThreads<T>(timeoutMs: number, use: (threads: Inspec
 }
 
 async function threadsOf(session: Session, timeoutMs: number): Promise<InspectedThread[]> {
-  const answered = (send: (resolve: (result: unknown) => void, reject: (error: Error) => void) => void): Promise<unknown> => {
+  const answered = (
+    send: (resolve: (result: unknown) => void, reject: (error: Error) => void) => void,
+  ): Promise<unknown> => {
     const { promise, resolve, reject } = Promise.withResolvers<unknown>()
     const timer = setTimeout(() => reject(new Error('it is in a native call, or has ended')), timeoutMs)
     send(resolve, reject)
     return promise.finally(() => clearTimeout(timer))
   }
   const postToMain = (method: string, params: object = {}): Promise<unknown> =>
-    answered((resolve, reject) => session.post(method, params, (error, result) => (error ? reject(error) : resolve(result))))
+    answered((resolve, reject) =>
+      session.post(method, params, (error, result) => (error ? reject(error) : resolve(result))),
+    )
   const threads: InspectedThread[] = [{ worker: 0, title: '', post: postToMain }]
   const pending = new Map<number, (result: unknown) => void>()
   session.on('NodeWorker.receivedMessageFromWorker', ({ params }) => {
@@ -52,7 +59,10 @@ async function threadsOf(session: Session, timeoutMs: number): Promise<Inspected
       answered((resolve, reject) => {
         const id = pending.size + 1
         pending.set(id, resolve)
-        postToMain('NodeWorker.sendMessageToWorker', { sessionId, message: JSON.stringify({ id, method, params }) }).catch(reject)
+        postToMain('NodeWorker.sendMessageToWorker', {
+          sessionId,
+          message: JSON.stringify({ id, method, params }),
+        }).catch(reject)
       })
     threads.push({ worker: Number(/\d+/.exec(workerInfo.title)?.[0]), title: workerInfo.title, post })
   })
