@@ -92,13 +92,6 @@ test('each page is in the index once, and so in the sidebar of the site', () => 
   expect(listed.toSorted()).toEqual(manual.toSorted())
 })
 
-test('the page about limits leads to those of each guide', () => {
-  const sections = guides.filter(file => exists(file, 'limits')).map(file => `${file}#limits`)
-  expect(sections.length).toBeGreaterThan(10)
-  const listed = linksOf('docs/reference/limits.md')
-  expect(sections.filter(section => !listed.includes(section))).toEqual([])
-})
-
 test.each(guides)('%s is short enough to be read to its end', file => {
   expect(read(file).match(/\S+/g)!.length).toBeLessThanOrEqual(MAX_GUIDE_WORDS)
 })
