@@ -1,72 +1,71 @@
-// Chat rooms, one for each key, that show who is here. A room knows who speaks from the gateway, not from what a page
-// says.
-import { behavior, createSystem, event, identity, takes } from '@troupe/actors'
+// Chat rooms for members, one for each key, that show who is here. A room knows who speaks from the gateway, not from
+// what a page says. It decides itself who may enter, as only it knows its members.
+import { behavior, type Context, createSystem, event, identity, refusal, takes } from '@troupe/actors'
 import { client } from '@troupe/actors/client'
 import { door, gateway, serve } from '@troupe/actors/http'
 import { sharded } from '@troupe/ring'
 import { z } from 'zod'
 
-export interface Line {
-  from: string
-  text: string
-}
+export const NoMember = refusal('forbidden', 'this room is for members')
 export const user = identity<{ name: string }>('user')
-export const said = event<Line>('said')
+export const said = event<{ from: string; text: string }>('said')
+
+/** A door's `enter` guards only subscriptions, so each handler checks its caller too. */
+function member(ctx: Context<Set<string>>): string {
+  const { name } = user.of(ctx)
+  if (!ctx.state.has(name)) throw NoMember()
+  return name
+}
 
 export const room = behavior(import.meta, {
   name: 'room',
-  state: () => ({ lines: [] as Line[] }),
+  state: (members: string[]) => new Set(members),
   handlers: {
-    say: takes(z.string().trim().min(1).max(500), (ctx, text) => {
-      const line = { from: user.of(ctx).name, text }
-      ctx.state.lines.push(line)
-      said.emit(ctx, line)
+    enter: ctx => void member(ctx),
+    say: takes(z.string().trim().min(1).max(500), (ctx, text) => said.emit(ctx, { from: member(ctx), text })),
+    here(ctx) {
+      member(ctx)
+      return user.here(ctx).map(({ name }) => name)
+    },
+    ban: takes(z.string(), (ctx, name) => {
+      ctx.state.delete(name)
+      user.dismiss(ctx, who => who.name === name)
     }),
-    past: ctx => ctx.state.lines.slice(-50),
-    here: ctx => user.here(ctx).map(({ name }) => name),
   },
-  options: { past: { readonly: true }, here: { readonly: true } },
+  options: { here: { readonly: true } },
 })
 
 const system = await createSystem({ threads: 2 })
+const rooms = await system.spawn(sharded(room, { init: ['ann', 'bob'] }))
 export const api = gateway(
   system,
   {
-    room: door(await system.spawn(sharded(room)), {
-      reads: ['past', 'here'],
-      calls: ['say'],
-      events: { said },
-      allow: user,
-    }),
+    room: door(rooms, { reads: ['here'], calls: ['say'], events: { said }, enter: 'enter', allow: user }),
+    keeper: door(rooms, { calls: ['ban'], allow: user.if(({ name }) => name === 'ann') }),
   },
-  { identify: request => user({ name: request.headers.get('authorization') ?? 'somebody' }) },
+  { identify: request => user({ name: request.headers.get('authorization') ?? '' }) },
 )
 const server = await serve(api, 0)
 
 // ── two pages ──
-const page = (name: string) =>
-  client<typeof api>(server.url, { headers: () => ({ authorization: name }) }).room.at('lobby')
+const page = (name: string) => client<typeof api>(server.url, { headers: () => ({ authorization: name }) })
 const [ann, bob] = [page('ann'), page('bob')]
-const heard = Promise.withResolvers<void>()
-const stop = [
-  ann.on('said', ({ from, text }) => {
-    console.log(`ann reads ${from}: ${text}`)
-    if (text === 'hello ann') heard.resolve()
-  }),
-  bob.on('said', ({ from }) => from === 'ann' && bob.tell.say('hello ann')),
-]
-await new Promise<void>(resolve => {
-  stop.push(ann.live('here', names => new Set(names).size === 2 && resolve()))
-})
-await ann.ask.say('hello')
-await heard.promise
-console.log((await bob.ask.past()).length, 'lines')
-for (const end of stop) end()
+const [together, heard] = [Promise.withResolvers<void>(), Promise.withResolvers<unknown>()]
+const out = Promise.withResolvers<Error>()
+
+const stop = ann.room.at('lobby').live('here', names => new Set(names).size === 2 && together.resolve())
+bob.room.at('lobby').with({ problem: out.resolve }).on('said', heard.resolve, { past: 50 })
+await together.promise
+await ann.room.at('lobby').ask.say('welcome')
+console.log(await heard.promise)
+
+await ann.keeper.at('lobby').ask.ban('bob')
+console.log((await out.promise).message)
+stop()
 await server.close()
 await system.close()
 
 /* prints
-ann reads ann: hello
-ann reads bob: hello ann
-2 lines
+{ from: 'ann', text: 'welcome' }
+this room is for members
 */
