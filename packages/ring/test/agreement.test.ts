@@ -1,4 +1,4 @@
-// What docs/internals/ring.md gives to programs in other languages to check themselves against. If one of these changes, keys
+// What src/hashing/README.md gives to programs in other languages to check themselves against. If one of these changes, keys
 // move in every cluster that is upgraded: that is a new strategy or a new hash, with a name of its own.
 import { expect, test } from 'vitest'
 import { hashNamed, type HashName } from '../src/hashing/hash/hash.ts'

@@ -1,6 +1,6 @@
 // The hashes that a ring can place by, each as a digest of 64 bits in two halves: no bigint and no object for a lookup.
 //
-// To the bit, so that programs in other languages can agree (docs/internals/ring.md has the values to check against):
+// To the bit, so that programs in other languages can agree (../README.md has the values to check against):
 //   murmur3   hi is MurmurHash3_x86_32 of the key with seed 0, lo the same with seed hi
 //   xxh64     XXH64 with seed 0: hi is its upper half
 //   md5       the first eight bytes of MD5, the first byte the highest
