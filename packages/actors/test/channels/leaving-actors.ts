@@ -48,6 +48,7 @@ export const holder = behavior(import.meta, {
     send: (ctx, item: Item, how: How, withReceipt: boolean) =>
       sendOnce(ctx.state.channel!, withReceipt ? { ...item, receipts: ctx.state.receipts!.sender } : item, how),
     receive: (ctx, how: How) => receiveOnce(ctx.state.channel!, how),
+    end: ctx => ctx.state.channel!,
     close: ctx => ctx.state.channel!.close(),
     async countReceipts(ctx) {
       ctx.state.receipts!.close()

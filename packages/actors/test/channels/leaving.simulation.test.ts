@@ -161,6 +161,21 @@ describe.each([0, 1, 2])('with %i threads', threads => {
   )
 
   test(
+    'a sender gets an error, but can still close, if the only receiver was the program of the leaving node',
+    inCluster(async cluster => {
+      const b = cluster.system('b')
+      const channel = b.channel<Item>({ capacity: 2 })
+      const actor = await cluster.system('a').spawn(holder, undefined, { name: 'writer' })
+      await (await b.lookup(holder, 'writer'))!.ask.keep(channel.sender as never, undefined as never)
+      const sender = await actor.ask.end()
+      await cluster.leave('b')
+      await expect(sender.send(item(0))).rejects.toMatchObject({ code: 'node-lost' })
+      sender.close()
+      expect(sender.closed).toBe(true)
+    }),
+  )
+
+  test(
     'the end of a thread that was blocked during the leave works afterwards',
     inCluster(async cluster => {
       const [a, c] = [cluster.system('a'), cluster.system('c')]

@@ -2,6 +2,7 @@
 // than the capacity have been accepted and not yet received. SEEDS in the environment searches further.
 import { behavior, node, type Sender, thread, trySelect } from '@troupe/actors'
 import { simulate, simulateNodes } from '@troupe/actors/testing'
+import { throws } from 'node:assert'
 import { expect, test } from 'vitest'
 import { Random } from '../../src/testing/simulation/random.ts'
 import { holder } from './leaving-actors.ts'
@@ -14,10 +15,12 @@ export const trier = behavior(import.meta, {
   handlers: {
     /** Tries each of the values, and returns those that were accepted. */
     burst: (ctx, values: number[], bySelect = false) =>
-      values.filter(value => (bySelect ? trySelect({ sent: ctx.state.to.sending(value) }) : ctx.state.to.trySend(value))),
+      values.filter(value =>
+        bySelect ? trySelect({ sent: ctx.state.to.sending(value) }) : ctx.state.to.trySend(value),
+      ),
     send: (ctx, value: number) => ctx.state.to.send(value),
     tryAnother: (_ctx, to: Sender<number>) => to.trySend(0),
-    tryUnsendable: ctx => void expect(() => ctx.state.to.trySend((() => {}) as never)).toThrow('a function'),
+    tryUnsendable: ctx => throws(() => ctx.state.to.trySend((() => {}) as never), /a function/),
   },
 })
 
@@ -45,7 +48,8 @@ test.each(seeds)('a try succeeds exactly if there is room, wherever its actor mo
           expect(await actor.ask.burst(values, what === 0), `step ${step}`).toEqual(accepted)
           model.push(...accepted)
         } else if (what < 7) {
-          for (const value of model.splice(0, 1 + random.below(capacity))) expect(await channel.receive()).toEqual({ value })
+          for (const value of model.splice(0, 1 + random.below(capacity)))
+            expect(await channel.receive()).toEqual({ value })
         } else if (what < 10) await actor.move(node(pick(['a', ...others]), 1 + random.below(2)))
         else if (what === 10 && model.length < capacity) await actor.ask.send(model[model.push(next++) - 1]!)
         else if (what === 11 && others.length > 0 && step > 10) await cluster.leave(others.shift()!)
@@ -86,7 +90,7 @@ test('the first try on an end that has just come in a message succeeds, on any n
     }
   }))
 
-test('nodes that race for the last slot lose no value, and the home warns once', () =>
+test('nodes that race for the last slot lose no value, and get no warning', () =>
   simulateNodes(1, async cluster => {
     const a = cluster.system('a')
     const warnings: string[] = []
@@ -96,7 +100,35 @@ test('nodes that race for the last slot lose no value, and the home warns once',
     const accepted = await Promise.all(actors.map((actor, n) => actor.ask.burst([0, 1, 2].map(k => 10 * n + k))))
     channel.close()
     await a.sleep(100)
-    expect(accepted).toEqual([[0, 1], [10, 11]])
+    expect(accepted).toEqual([
+      [0, 1],
+      [10, 11],
+    ])
     expect(new Set(await Array.fromAsync(channel))).toEqual(new Set(accepted.flat()))
-    expect(warnings).toEqual([expect.stringContaining('has put a value into a full channel')])
+    expect(warnings).toEqual([])
   }))
+
+test('nodes that come and go overfill a channel only up to a bound, and the rest are dead letters', () =>
+  simulateNodes(
+    1,
+    async cluster => {
+      const a = cluster.system('a')
+      let dropped = 0
+      a.on('deadLetter', ({ reason, count }) => void (dropped += reason === 'overflow' ? count : NaN))
+      const channel = a.channel<number>({ capacity: 2 })
+      let accepted = 0
+      for (let n = 0; n < 8; n++) {
+        await cluster.join(`guest${n}`)
+        await a.sleep(100)
+        const actor = await a.spawn(trier, a.channel<number>().sender, { on: node(`guest${n}`) })
+        if (await actor.ask.tryAnother(channel.sender)) accepted++
+        await actor.stop()
+        await cluster.leave(`guest${n}`)
+      }
+      channel.close()
+      const { length } = await Array.fromAsync(channel)
+      await a.sleep(5_000)
+      expect({ accepted, length, dropped }).toEqual({ accepted: 8, length: 4, dropped: 4 })
+    },
+    { nodes: 1, threads: 0 },
+  ))

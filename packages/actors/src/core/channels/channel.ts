@@ -13,6 +13,7 @@ import type { ChannelKey } from '../frames/channel-frame.ts'
 import type { Proxy } from './proxy.ts'
 import type { DeadReason } from '../actors/dead-letters.ts'
 import { closedError } from './errors.ts'
+import { mayHaveLeft } from './lookup.ts'
 import { isProducer, Stream } from './stream.ts'
 import { type HeldValue, hold, offer, takeOffered } from './value.ts'
 import { checkNotStopped, pendingStop, END, Wait } from './waiter.ts'
@@ -254,8 +255,10 @@ export class Chan {
   // ── close ───────────────────────────────────────────────────────────────────────────────────────────────────
 
   close(): void {
+    const { home, proxy } = this
+    // A leave has ended the channel, and told whoever still waited. A close could do no more.
+    if (proxy?.closed === false && mayHaveLeft(this.core, proxy.entry.lostWith)) return proxy.close()
     this.#checkOpen('close')
-    const { home } = this
     if (home === undefined) return this.proxy!.close()
     if (home.peers?.hasOwnFramesInTransit !== true) return home.close()
     this.#closing = true

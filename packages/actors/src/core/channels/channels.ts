@@ -159,9 +159,10 @@ export class Channels {
    * Removes and returns the blocked operation with this id (`ticket`). Its channel has moved to this thread, so no
    * remote reply will look it up any more.
    */
-  redeem(ticket: number): Wait | undefined {
+  redeem(ticket: number, chan: Chan, sends: boolean): Wait | undefined {
     const wait = this.#tickets.get(ticket)
-    if (wait === undefined) return undefined
+    // The ticket may have come from another node, which must not queue the wait of another operation.
+    if (wait?.chan !== chan || wait.sends !== sends) return undefined
     this.#tickets.delete(ticket)
     wait.ticket = -1
     return wait
@@ -291,23 +292,23 @@ export class Channels {
   #answer(op: number, key: ChannelKey, ticket: number, seq: number, incarnation: number, value: HeldValue): void {
     switch (op) {
       case frame.TAKEN:
-        return this.#tickets.get(ticket)?.accepted()
+        return this.#waitOn(key, ticket)?.accepted()
       case frame.VALUE: {
-        const wait = this.#tickets.get(ticket)
+        const wait = this.#waitOn(key, ticket)
         if (wait !== undefined) return wait.deliver(value)
         discard(this.core, value)
         return this.core.deadLetters.add(this.idOf(key), 'receive', 'stopped')
       }
       case frame.ENDED:
-        return this.#tickets.get(ticket)?.ended()
+        return this.#waitOn(key, ticket)?.ended()
       case frame.FAILED:
         if (ticket === NO_TICKET) return receiveNotice(this, key, this.take(value, undefined) as StreamNotice)
-        return this.#tickets.get(ticket)?.fail(unpackError(this.take(value, undefined) as never) as Error)
+        return this.#waitOn(key, ticket)?.fail(unpackError(this.take(value, undefined) as never) as Error)
       case frame.UNPIN:
         return this.entries.unpin(key)
       case frame.HOLD:
       case frame.LET_GO:
-        return handleHoldRequest(this.#tickets.get(ticket), op === frame.HOLD)
+        return handleHoldRequest(this.#waitOn(key, ticket), op === frame.HOLD)
     }
     const entry = this.entries.get(key)
     if (entry === undefined) return
@@ -323,6 +324,12 @@ export class Channels {
     else if (op === frame.REVOKE) proxy.revoked()
     else if (op === frame.CLOSED) proxy.closed = true
     else if (op === frame.SETTLED) proxy.settled(ticket)
+  }
+  /** Returns the wait that an answer is for. An answer about one channel cannot end a wait at the home of another. */
+  #waitOn(key: ChannelKey, ticket: number): Wait | undefined {
+    const wait = this.#tickets.get(ticket)
+    const proxy = wait?.chan.proxy
+    return proxy === undefined || proxy.key === key ? wait : undefined
   }
 
   // ── moving homes ────────────────────────────────────────────────────────────────────────────────────────────
@@ -393,12 +400,6 @@ export class Channels {
     else lookUpIfStale(this, entry)
   }
 
-  /** Warns, once for each thread, that a poll misses a ready channel because its home cannot come from another node. */
-  warnOfBlindPoll(key: ChannelKey): void {
-    const text =
-      'a try cannot reach a channel on another node, except to send into the buffer of Troupe 0.5 or later; use send or receive with a deadline, or select with after(1)'
-    this.warnOnce(key, text)
-  }
   warnOnce(key: ChannelKey, text: string): void {
     if (this.#warnings.has(text)) return
     this.#warnings.add(text)

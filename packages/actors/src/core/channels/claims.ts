@@ -152,10 +152,6 @@ export class Claims {
     return Atomics.load(this.#words, at)
   }
 
-  has(at: number): boolean {
-    return at < this.#words.length
-  }
-
   /** Frees the shared-memory state word of a completed select for reuse. */
   close(at: number): void {
     Atomics.store(this.#words, at, Atomics.load(this.#words, at) | STATE)

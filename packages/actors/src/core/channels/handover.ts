@@ -9,7 +9,7 @@
 // - The old home holds all frames until the new one has answered. So no frame gets there ahead of the home.
 // - A home is offered to another thread only if the last one has certainly not taken it.
 import { isLoss, messageOf, NodeRefused, SystemClosed } from '../errors.ts'
-import { type ChannelKey, MOVED } from '../frames/channel-frame.ts'
+import { type ChannelKey, MOVED, UNTRUSTED_CLAIM } from '../frames/channel-frame.ts'
 import { nameOf } from '../peers/thread-ids.ts'
 import { FIRST_REMOTE_THREAD } from '../platform.ts'
 import { ThreadNumber } from '../values/local-numbers.ts'
@@ -178,7 +178,14 @@ function convert(
   value: (value: never) => unknown,
 ): StateWithoutValues {
   const waiters = (all: ChannelState['senders']): unknown[] =>
-    all.map(([id, ticket, at, word, sent, hold]) => [thread(id as never), ticket, at, word, value(sent as never), hold])
+    all.map(([id, ticket, at, , sent, hold]) => [
+      thread(id as never),
+      ticket,
+      at,
+      UNTRUSTED_CLAIM,
+      value(sent as never),
+      hold,
+    ])
   return {
     ...state,
     formers: state.formers.map(id => thread(id as never)),
@@ -208,6 +215,7 @@ export function takeHome(channels: Channels, [keyWire, part, wire]: TakeCall, fr
   arrivingValues.delete(key)
   if (channels.closed !== undefined || channels.successor >= 0 || channels.core.phase.isStoppingAll)
     throw new NodeRefused('this thread ends, too')
+  if (channels.entries.get(key)?.known?.home !== undefined) throw new TypeError('this thread has the channel already')
   for (const value of part) values.push(unseal(value))
   if (wire === undefined) return void arrivingValues.set(key, values)
   channels.adopt({ ...convert(wire, ({ number }: ThreadNumber) => number, unseal), key, values }, from)

@@ -278,10 +278,11 @@ export class ChannelPeers {
     this.placement.sent(peer.thread)
     if (home.overflow !== 'wait' || ticket !== 0) {
       home.room?.arrived(peer, ticket)
-      if (home.state !== 'closed') return home.accept(value)
+      const isClosed = home.state === 'closed'
+      if (!isClosed && (ticket === 0 || !this.#isOverfilled)) return home.accept(value)
       discard(home.core, value)
-      home.chan.dropped('stopped')
-      return this.#notifyClosed(peer)
+      home.chan.dropped(isClosed ? 'stopped' : 'overflow')
+      return isClosed ? this.#notifyClosed(peer) : home.reclaim(0)
     }
     peer.credit--
     peer.sends++
@@ -289,13 +290,19 @@ export class ChannelPeers {
     this.#latestSender = peer
     this.grantCredit()
   }
+  /** Each new proxy on another node takes the buffer for empty. So proxies that come and go could fill it without end. */
+  get #isOverfilled(): boolean {
+    const { buffer, capacity, core } = this.home
+    if (buffer.count < capacity) return false
+    return buffer.count >= capacity * (1 + Math.max(this.all.length, core.nodes.everywhere.length))
+  }
 
   #wait(message: ChannelFrame, value: HeldValue, sends: boolean): void {
     const { home } = this
     if (message.origin === home.core.platform.thread) {
       // This thread began the wait before the channel moved here and still has the original value, so drop the copy.
       discard(home.core, value)
-      const wait = home.core.channels.redeem(message.ticket)
+      const wait = home.core.channels.redeem(message.ticket, home.chan, sends)
       if (wait !== undefined) home.enter(wait, sends)
       return
     }

@@ -27,6 +27,8 @@ import type { ChannelThread } from './thread.ts'
 const CREDIT_IDLE_MS = 1
 /** The minimum interval between two requests by a polling thread that a channel's buffer move to it. */
 const MOVE_REQUEST_INTERVAL_MS = 1
+const BLIND_POLL =
+  'a try cannot reach a channel on another node, except to send into the buffer of Troupe 0.5 or later; use send or receive with a deadline, or select with after(1)'
 
 export class Proxy extends TimerNode {
   readonly core: ChannelThread
@@ -213,7 +215,7 @@ export class Proxy extends TimerNode {
     const { readiness } = this
     if (this.entry.homeThread < FIRST_REMOTE_THREAD || readiness === undefined || readiness.isDrained) return
     if (sends && (this.closed || this.#credit > 0 || this.overflow !== 'wait')) return
-    if (readiness.isReportedReady(sends ? CAN_SEND : CAN_RECEIVE)) this.core.channels.warnOfBlindPoll(this.key)
+    if (readiness.isReportedReady(sends ? CAN_SEND : CAN_RECEIVE)) this.core.channels.warnOnce(this.key, BLIND_POLL)
   }
   /**
    * Asks for the channel's buffer to move to this thread, because a poll such as `tryReceive` sees only a local buffer.

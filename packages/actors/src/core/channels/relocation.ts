@@ -214,7 +214,7 @@ function enqueueWaiters(home: Home, queue: WaitQueue, waiters: readonly PackedWa
   const { core } = home
   for (const [thread, ticket, claimAt, claimWord, value, hold] of waiters) {
     if (thread === core.platform.thread) {
-      const wait = core.channels.redeem(ticket)
+      const wait = core.channels.redeem(ticket, home.chan, queue === home.senders)
       if (wait !== undefined) queue.add(wait)
       if (hold !== 'free') wait?.letGo() // this thread claims its own selects without asking
       continue

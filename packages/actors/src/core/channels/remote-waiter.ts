@@ -187,7 +187,7 @@ export class RemoteNodeWaiter extends RemoteWaiter {
 
 /**
  * Creates the waiter for an operation of another thread. A select on another node gets a RemoteNodeWaiter, because its
- * claim word is not in this process's memory.
+ * claim word is not in this process's memory. So does a local one that has come through another node.
  */
 export function waiterOf(
   home: Home,
@@ -198,8 +198,7 @@ export function waiterOf(
   claimWord: number,
   hold: HoldState = 'free',
 ): RemoteWaiter {
-  // The claim of a local thread may have come through another node, so its index is checked.
-  const isLocal = thread < FIRST_REMOTE_THREAD && hold === 'free' && home.core.claims.has(claimAt)
+  const isLocal = thread < FIRST_REMOTE_THREAD && claimWord !== frame.UNTRUSTED_CLAIM
   if (claimAt < 0 || isLocal)
     return Object.assign(new RemoteWaiter(home, thread, ticket, value), { claimAt, claimWord })
   const waiter = Object.assign(new RemoteNodeWaiter(home, thread, ticket, value), { claimAt, claimWord, hold })

@@ -2,10 +2,10 @@
 //
 // A thread of this process takes a slot from the gauge (gauge.ts), which is exact. A thread of another node goes by the
 // home's last report, less the values that it has sent since. Until the first report it takes the buffer for empty.
-// If it was wrong, the home keeps the value all the same, and warns.
+// If it was wrong, the home keeps the value all the same. So each thread can add up to one capacity.
 //
 // Invariants:
-// - A value that `trySend` has accepted enters the buffer, so a close waits for those that may be on their way.
+// - A value that `trySend` has accepted enters the buffer, within that bound. So a close waits for those on their way.
 // - A thread that goes by reports gets one whenever its room has changed, ahead of whatever that change causes.
 import { REVOKE, ROOM } from '../frames/channel-frame.ts'
 import { Gauge, wrapped } from './gauge.ts'
@@ -96,13 +96,8 @@ export class Room {
       if (this.#inTransit > 0) this.known = wrapped(this.known + 1)
       return
     }
-    const { core, chan, capacity, buffer, receivers } = this.#home
     peer.tries = wrapped(peer.tries + 1)
     this.watch(peer)
-    if (buffer.count < capacity || receivers.first !== undefined) return
-    const text =
-      'trySend on another node has put a value into a full channel, as it could not know that in time; where the capacity must hold exactly, use send with a deadline'
-    core.channels.warnOnce(chan.key!, text)
   }
   get #inTransit(): number {
     return this.gauge?.isPolled === true ? wrapped(this.gauge.taken - this.known) : 0

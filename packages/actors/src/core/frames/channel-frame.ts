@@ -79,6 +79,12 @@ export const LET_GO = 30
 export const READY = 31
 export const ROOM = 32
 
+/**
+ * Replaces the value of a claim that has come from another node. A home never writes to the word that such a claim
+ * names, which could be that of any select. It asks the select's thread instead (HOLD). No waiting select has this value.
+ */
+export const UNTRUSTED_CLAIM = 0
+
 /** True if the operation goes to the thread that holds the channel's buffer, and false if that thread sends it. */
 export function isToHome(op: number): boolean {
   return op < TAKEN

@@ -119,9 +119,11 @@ describe('a frame that cannot be right is refused', () => {
     answer(frame.FAILURE, 1, ...failure),
     about(1),
     claim(channel.RECEIVE, both(1, 1)),
-    claim(channel.RECEIVE, both(1, FAR)),
   ])('though a right one is not (%#)', ({ enter }) => {
     expect(enter).not.toThrow()
+  })
+  test("nor is a claim in the name of this process's thread, but it is not trusted", () => {
+    expect(claim(channel.RECEIVE, both(1, FAR)).enter().slice(-2)).toEqual([70, channel.UNTRUSTED_CLAIM])
   })
   test.each<[string, { enter: () => unknown }]>([
     ['a kind that there is not', made({ kind: 7 }, ...target)],

@@ -156,7 +156,7 @@ export class FrameValidator {
 
   /**
    * Validates another node's frame for a Go-style channel. A claim (the shared word by which one case of a `select`
-   * wins) may be of a local thread, if a leaving node forwards the frame. The home checks its index.
+   * wins) may be of a local thread, if a leaving node forwards the frame. So each one is marked as untrusted.
    */
   #channel(head: number): void {
     const claims = (this.#flags(head, channel.ENDS | channel.CLAIM) & channel.CLAIM) !== 0
@@ -176,6 +176,7 @@ export class FrameValidator {
     const waits = op === channel.SEND || op === channel.RECEIVE
     if (claims && !(waits && words[base + 8]! >= 0)) this.#bad('claim', 8)
     this.#arguments(head, channel.CHANNEL_WORDS + (claims ? channel.CLAIM_WORDS : 0), this.#valueOf(op))
+    if (claims) words[base + 9] = channel.UNTRUSTED_CLAIM
   }
   #valueOf(op: number): Arguments {
     if (op === channel.PUT || op === channel.SEND || op === channel.VALUE) return 'one'
