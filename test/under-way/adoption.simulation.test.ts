@@ -6,6 +6,7 @@ import { type LockServer, lockServer, mutex } from '@troupe/lock'
 import { sharded } from '@troupe/ring'
 import { expect, test } from 'vitest'
 import { UNRELATED_MODULE } from './columns.ts'
+import type * as Versions from './versions.ts'
 
 const JOBS = 60
 const JOB_MS = 200
@@ -213,5 +214,69 @@ test.for([keyed, persistent(keyed)])('the goroutines of keys finish their jobs i
     expect(a.now() - startedAt).toBeLessThan(3_000)
     await a.sleep(1_000)
     expect([running, starts - done.length, reports]).toEqual([6, 6, []])
+  }),
+)
+
+test.for([1, 2])('an upgrade of its own code lets a goroutine finish its job, and starts the new code, seed %i', seed =>
+  staged(seed, async ({ a, reports }) => {
+    const urlOf = (version: number): URL =>
+      new URL(`./versions.ts?copy=jobs${seed}&version=${version}`, import.meta.url)
+    const { jobWorker } = (await import(urlOf(1).href)) as typeof Versions
+    const [jobs, finished] = [a.channel<number>({ capacity: JOBS }), a.channel<number[]>({ capacity: JOBS })]
+    for (const job of allJobs) await jobs.send(job)
+    const ref = await a.spawn(jobWorker, { jobs: jobs.receiver, finished: finished.sender }, { on: thread(1) })
+    await a.sleep(330)
+    if (seed > 1) await ref.move(thread(0))
+    for (const version of [2, 3]) {
+      expect((await a.upgrade(urlOf(version))).cut).toBeUndefined()
+      await a.sleep(1_030)
+    }
+    await a.sleep(JOBS * JOB_MS)
+    finished.close()
+    const all = await Array.fromAsync(finished)
+    const versions = all.map(([, version]) => version!)
+    expect([all.map(([job]) => job), reports]).toEqual([allJobs, []])
+    expect([new Set(versions), versions]).toEqual([new Set([1, 2, 3]), versions.toSorted((x, y) => x - y)])
+  }),
+)
+
+test('an actor that arrives during a close has no fault, although its goroutine cannot start', async () => {
+  for (let delay = 0; delay < 30; delay++)
+    await staged(delay, async stage => {
+      const ref = await spawnWorker(stage, { style: 'heeds its signal' })
+      const moved = ref.move(node('c')).catch(() => {})
+      await stage.a.sleep(delay / 2)
+      await Promise.all([moved, ...stage.cluster.names.map(name => stage.cluster.system(name).close())])
+      expect(stage.reports.filter(text => text.includes('go: the system is closed'))).toEqual([])
+    })
+})
+
+const napping = goroutine(import.meta, 'napping', ctx => ctx.sleep(1e9))
+const grouping = behavior(import.meta, {
+  name: 'grouping',
+  state: () => ({}),
+  handlers: {
+    piped: (ctx, on?: string) => ctx.pipe(ctx.goAll([napping(), napping()], on ? { on: node(on) } : {}), 'ended'),
+    awaited: (ctx, on?: string) => ctx.goAll([napping(), napping()], on ? { on: node(on) } : {}),
+    ended() {},
+  },
+})
+const GROUP_CUTS: Record<string, [on: string | undefined, disturb: (stage: Stage) => Promise<{ cut?: unknown }>]> = {
+  'the leave of its actor': [undefined, ({ cluster }) => cluster.leave('b', { deadline: 4_000 })],
+  'the leave of its actor, while it runs elsewhere': ['c', ({ cluster }) => cluster.leave('b', { deadline: 4_000 })],
+  'the leave of its goroutines': ['c', ({ cluster }) => cluster.leave('c', { deadline: 4_000 })],
+}
+test.for(
+  Object.entries(GROUP_CUTS).flatMap(entry => (['piped', 'awaited'] as const).map(how => [how, ...entry] as const)),
+)('the cut of a goAll that is %s names a goroutine of its actor: %s', ([how, , [on, disturb]]) =>
+  staged(1, async stage => {
+    const ref = await stage.a.spawn(grouping, undefined, { on: node('b') })
+    ref.tell[how](on)
+    await stage.a.sleep(100)
+    const { cut } = (await disturb(stage)) as { cut: { actor: string; work: string }[] }
+    await stage.a.sleep(1_000)
+    expect(cut).toContainEqual({ actor: ref.id, work: 'goroutine' })
+    expect(cut.filter(({ actor, work }) => actor !== ref.id || work === 'channel wait')).toEqual([])
+    expect(stage.reports).toContainEqual(expect.stringContaining("a goroutine of 'grouping'"))
   }),
 )

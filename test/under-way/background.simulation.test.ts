@@ -1,7 +1,7 @@
 // Background work belongs to itself: it has its own deadlines, and its own locks, which last as long as its code.
 import { behavior, type Context, goroutine, node, type Ref, thread } from '@troupe/actors'
 import { persistent, transaction } from '@troupe/actors/persistent'
-import { simulateNodes, type Simulation } from '@troupe/actors/testing'
+import { type SimulatedNodes, simulateNodes, type Simulation } from '@troupe/actors/testing'
 import { type LockServer, lockServer, mutex } from '@troupe/lock'
 import { sharded } from '@troupe/ring'
 import { describe, expect, test } from 'vitest'
@@ -53,6 +53,7 @@ const holding = goroutine(import.meta, 'holding', async (_ctx, code: number, loc
 )
 
 interface Stage {
+  readonly cluster: SimulatedNodes
   readonly ref: Ref<typeof subject>
   readonly peer: Ref<typeof relay>
   readonly locks: Ref<LockServer>
@@ -78,7 +79,7 @@ function staged(play: (stage: Stage) => Promise<void>, place: keyof typeof PLACE
         .with({ deadline })
         .ask[handler](codes.push(code) - 1, peer, locks)
         .catch(codeOf)
-    await play({ ref, peer, locks, ask })
+    await play({ cluster, ref, peer, locks, ask })
   })
 }
 async function resultsOf(ref: Stage['ref']): Promise<unknown[]> {
@@ -234,6 +235,12 @@ describe.for(Object.entries(FORMS))('a lock with %s', ([form, locked]) => {
       await sleep(100)
       await task.stop()
     },
+    async 'the stop of a key'({ peer, locks }, ms) {
+      const key = (await sim.spawn(sharded(subject, { shards: 1 }))).at('k')
+      await key.ask.run(codes.push(piped(occupy(ms))) - 1, peer, locks)
+      await sleep(100)
+      await key.stop()
+    },
     async 'a rollback'({ peer, locks }, ms) {
       const key = (await sim.spawn(sharded(persistent(subject), { shards: 1 }))).at('k')
       await key.ask.limited(codes.push(inHandler(ms)) - 1, peer, locks).catch(codeOf)
@@ -257,6 +264,27 @@ describe.for(Object.entries(FORMS))('a lock with %s', ([form, locked]) => {
       expect(sim.now() - startedAt).toBeLessThan(7_000)
     }),
   )
+
+  test('keeps an idle key awake until its code has ended', () =>
+    staged(async ({ peer, locks }) => {
+      const key = (await sim.spawn(sharded(persistent(subject), { shards: 1, idle: 500 }))).at('k')
+      await key.ask.run(codes.push(piped(locks => occupy(30_000)(locks).then(() => 'kept'))) - 1, peer, locks)
+      await sleep(100)
+      expect(await mutex(locks, 'm').using(() => inside)).toBe(0)
+      expect(await key.ask.results()).toEqual(['kept'])
+    }))
+
+  test('stays with code that outlives the close of its node', () =>
+    staged(async ({ cluster, peer, locks }) => {
+      inside = 0
+      const startedAt = sim.now()
+      const ref = await sim.spawn(subject, undefined, { on: node('c') })
+      await ref.ask.run(codes.push(piped(occupy(6_000))) - 1, peer, locks)
+      await sleep(100)
+      await cluster.system('c').close({ deadline: 1_000 })
+      expect(inside).toBe(1)
+      expect(await mutex(locks, 'm').using(() => sim.now() - startedAt, { wait: 10_100 })).toBeGreaterThan(6_000)
+    }))
 
   test('lapses with its lease if that code hangs', () =>
     staged(async stage => {

@@ -1,5 +1,5 @@
-// Behaviors for upgrades.simulation.slow.test.ts. The query gives them a version, and names of their own.
-import { behavior, goroutine } from '@troupe/actors'
+// Behaviors for tests of upgrades. The query gives them a version, and names of their own.
+import { behavior, goroutine, type Receiver, type Sender } from '@troupe/actors'
 import { counter, mergeable } from '@troupe/ring/mergeable'
 
 const query = new URL(import.meta.url).searchParams
@@ -35,4 +35,25 @@ export const merging = behavior(import.meta, {
       return version
     },
   },
+})
+
+interface Jobs {
+  readonly jobs: Receiver<number>
+  /** Gets each job with the version that has done it. */
+  readonly finished: Sender<number[]>
+}
+const work = goroutine(import.meta, `work ${copy}`, async (ctx, { jobs, finished }: Jobs) => {
+  for (;;) {
+    const job = await jobs.receive({ signal: ctx.signal })
+    await ctx.sleep(200)
+    await finished.send([job.value!, version])
+  }
+})
+export const jobWorker = behavior(import.meta, {
+  name: `job worker ${copy}`,
+  version,
+  state: (channels: Jobs) => channels,
+  upgrade: (_from, old: Jobs) => old,
+  started: ctx => void ctx.go(work(ctx.state)),
+  handlers: {},
 })

@@ -50,6 +50,7 @@ type GoroutineOutcome = { readonly value: unknown } | { readonly error: TroupeEr
 
 export class GoroutineRunner {
   readonly cell: Cell
+  readonly owner: Address | undefined
   /** Settles when the goroutine has stopped. Rejects with a TroupeError. */
   readonly ended: Promise<unknown>
   /** Set once the goroutine is asked to stop. The body's pending waits are rejected with this error. */
@@ -75,8 +76,9 @@ export class GoroutineRunner {
   #resolve!: (value: unknown) => void
   #reject!: (error: TroupeError) => void
 
-  constructor(cell: Cell, by: Cell | undefined) {
+  constructor(cell: Cell, by: Cell | undefined, owner: Address | undefined) {
     this.cell = cell
+    this.owner = owner
     this.#by = by
     this.#servesMessage = cell.parent !== undefined && by?.turn?.after === undefined
     this.ended = new Promise((resolve, reject) => {

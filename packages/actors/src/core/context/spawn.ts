@@ -6,6 +6,8 @@
 // - `init` is copied once for the actor, and kept unchanged for restarts.
 // - A goroutine's parent is the nearest actor among its starters. It may outlive a goroutine that started it, but not
 //   that actor. In a group, the parent is the group's anchor (goroutine-group.ts).
+import { supports } from '../peers/release.ts'
+import { ownerOf } from '../supervision/cuts.ts'
 import { ActorRef } from '../actors/ref.ts'
 import type { Address } from '../actors/address.ts'
 import { checkOpen, type ThreadLocation, threadOf } from '../peers/thread-ids.ts'
@@ -67,6 +69,8 @@ interface SpawnRequest {
   /** The spawning actor. The new actor runs on its thread by default, and a goroutine's result is copied for it. */
   readonly by: Cell | undefined
   readonly parent: Address | undefined
+  /** The actor whose work a goroutine is, if that is not its parent. */
+  readonly owner?: Address | undefined
 }
 
 interface Started {
@@ -86,6 +90,7 @@ export type SpawnCall = [
   parent?: ActorRef | undefined,
   name?: string | undefined,
   pinned?: boolean | undefined,
+  owner?: ActorRef,
 ]
 
 /** Where the behavior of a spawn from another thread is defined. A wrapped behavior's source is still encoded. */
@@ -187,7 +192,8 @@ export class Spawning {
   ): { address: Address; outcome: Promise<unknown> } {
     const behavior = this.#core.upgrades.newest(known)
     const parent = anchor ?? (by?.extra?.run === undefined ? by?.address : by.parent)
-    const started = this.#spawn({ call: 'go', behavior, init, options, by, parent })
+    const owner = anchor === undefined ? by?.extra?.run?.owner : by && ownerOf(by)
+    const started = this.#spawn({ call: 'go', behavior, init, options, by, parent, owner })
     const { address, outcome } = started
     if (by === undefined && options.on === undefined)
       this.goroutines.add(address.home, address.protocol.number, outcome)
@@ -217,7 +223,7 @@ export class Spawning {
     flush(by)
     const cell = this.#spawnHere(this.#check('go', behavior, {}), init, by?.address, {}, by)
     if (by !== undefined) link(by, cell)
-    return { cell, ended: outcomeOf('go', cell, by) }
+    return { cell, ended: outcomeOf('go', cell, by, by && ownerOf(by)) }
   }
 
   #check(call: Call, behavior: BehaviorValue, options: SpawnOptions, parent?: Cell): LoadedBehavior {
@@ -269,12 +275,12 @@ export class Spawning {
 
   #spawnOn(home: number, loaded: LoadedBehavior, request: SpawnRequest): Started {
     const core = this.#core
-    const { call, behavior, init, options, by, parent } = request
+    const { call, behavior, init, options, by, parent, owner } = request
     const here = core.platform.thread
     if (home !== here || call === 'go') flush(by)
     if (home === here) {
       const cell = this.#spawnHere(loaded, init, parent, options, by)
-      return { address: cell.address, outcome: outcomeOf(call, cell, by) }
+      return { address: cell.address, outcome: outcomeOf(call, cell, by, owner) }
     }
     const { protocol } = loaded
     this.checkDefined(behavior)
@@ -290,6 +296,8 @@ export class Spawning {
     // Omit the optional spawn arguments if all are unset, as that is cheaper to encode. Other nodes always get all.
     if (home >= FIRST_REMOTE_THREAD || (parentRef ?? options.name ?? pinned) !== undefined)
       args.push(parentRef, options.name, pinned)
+    if (owner !== undefined && (home < FIRST_REMOTE_THREAD || supports(core.nodes.releaseOf(home), 'goroutineOwners')))
+      args.push(new ActorRef(owner, undefined))
     try {
       core.nodes.spawnedOn(home)
       const outcome = core.calls.begin(home, call, args, true, by?.address)
@@ -343,7 +351,7 @@ export class Spawning {
 
   /** Handles a spawn from another thread. Resolves when the actor has started, or when the goroutine has ended. */
   receive(call: Call, spawned: SpawnCall, birth: number): Promise<unknown> {
-    const [encoded, number, serial, init, parent, name, pinned] = spawned
+    const [encoded, number, serial, init, parent, name, pinned, owner] = spawned
     const isNumbered = typeof encoded === 'number' || 'sourceNumber' in encoded
     const from = isNumbered ? this.#sourceNumbers.decode(encoded, birth) : encoded
     const core = this.#core
@@ -357,7 +365,7 @@ export class Spawning {
     if (parent !== undefined) core.stalls.noteGuest(parent.address.home)
     cell.pinned = pinned
     if (name !== undefined) cell.ensureExtra().name = name
-    const outcome = outcomeOf(call, cell, undefined)
+    const outcome = outcomeOf(call, cell, undefined, owner?.address)
     if (parent !== undefined && parent.address.home !== birth) core.calls.childAdopted(parent.address, cell)
     try {
       checkOpen(core, call, birth)
@@ -416,8 +424,8 @@ function isRefTo(cell: Cell | undefined, value: unknown): value is ActorRef {
 }
 
 /** Returns a promise that settles when the actor has started, or when the goroutine has ended. */
-function outcomeOf(call: Call, cell: Cell, by: Cell | undefined): Promise<unknown> {
-  if (call === 'go') return new GoroutineRunner(cell, by).ended
+function outcomeOf(call: Call, cell: Cell, by: Cell | undefined, owner?: Address): Promise<unknown> {
+  if (call === 'go') return new GoroutineRunner(cell, by, owner).ended
   return new Promise<void>((done, failed) => {
     cell.onStart = error => (error === undefined ? done() : failed(error))
   })

@@ -98,11 +98,9 @@ function cutError({ address: { id } }: Cell, kind: WorkKind, why: string): WorkC
   return new WorkCut(`${inMessage(id)}: a ${kind} was cut, as ${why}`, { actor: id, ran: 'unknown' })
 }
 
-/** Returns the actor whose work a goroutine is. Its parent may be the anchor of a group, which is a goroutine too. */
-function ownerOf(cell: Cell): Address {
-  if (cell.extra?.run === undefined || cell.parent === undefined) return cell.address
-  const parent = cell.core.directory.at(cell.core.routes.of(cell.parent))
-  return parent === undefined ? cell.parent : ownerOf(parent)
+/** Returns the actor whose work a goroutine is, or the actor itself. */
+export function ownerOf({ address, parent, extra }: Cell): Address {
+  return extra?.run === undefined ? address : (extra.run.owner ?? parent ?? address)
 }
 
 export function reportCut(cell: Cell, work: WorkKind, isRenewed = false): void {

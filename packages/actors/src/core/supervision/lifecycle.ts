@@ -24,6 +24,7 @@ import {
   NameTaken,
   type Ran,
   SpawnFailed,
+  SystemClosed,
   type TroupeError,
   TurnExpired,
 } from '../errors.ts'
@@ -167,8 +168,11 @@ function running(cell: Cell): void {
 
 function startFailed(cell: Cell, why: Started, error: unknown): void {
   if (cell.status !== 'starting') return
-  if (why !== 'spawned') return decide(cell, error, 'started', true)
   const core = threadOf(cell)
+  // The actor has arrived or restarted during a close, which refuses what its hook begins, and stops it anyway.
+  const isClosing = core.phase.isStoppingAll && error instanceof SystemClosed
+  if (why !== 'spawned')
+    return isClosing ? beginStopping(cell, 'stopped', undefined) : decide(cell, error, 'started', true)
   const { address } = cell
   const text = `${inMessage(address.id)} could not start`
   const failure =

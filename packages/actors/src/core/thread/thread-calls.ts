@@ -7,7 +7,7 @@
 import { ActorRef } from '../actors/ref.ts'
 import type { NamedSource, Source } from '../behaviors/definition.ts'
 import type { ChannelState, ForwardingRecord } from '../channels/relocation.ts'
-import { behaviorSchema, byAll, byHub, byNode, endingCall, list, spawnSchemas } from './call-schemas.ts'
+import { behaviorSchema, byAll, byHub, byNode, endingCall, goSchemas, list, spawnSchemas } from './call-schemas.ts'
 import type { CloseRequest } from '../supervision/close-stages.ts'
 import { Drain } from '../cluster/drain.ts'
 import { evacuate, type EvacuationLimits } from '../upgrade/evacuation.ts'
@@ -29,7 +29,9 @@ import type { DrainOrder } from '../cluster/remaining-work.ts'
 
 export const threadCalls = {
   spawn: byAll(spawnSchemas, (core, call: SpawnCall, from) => core.spawning.receive('spawn', call, from)),
-  go: endingCall(byAll(spawnSchemas, (core, call: SpawnCall, from) => core.spawning.receive('go', call, from))),
+  go: endingCall(
+    byAll(goSchemas, (core, call: SpawnCall, from) => core.spawning.receive('go', call, from), spawnSchemas.length),
+  ),
   /** Loads a behavior on the receiving thread, so that an actor can move there. Rejects if it is unavailable. */
   knows: byAll([behaviorSchema, 'whole'], async (core, [from, protocol]: [Source | RemoteBehavior, number]) => {
     const known = isRemoteBehavior(from) ? protocolOf(core, from[1]) : core.behaviors.protocol(protocol)

@@ -69,6 +69,8 @@ export interface MoveRequest {
 interface Body {
   /** Set while the goroutine waits for its children to stop. Adds one that it has only now heard of. */
   awaitLateChild: ((child: Address) => void) | undefined
+  /** The actor whose work the goroutine is, if that is not its parent, but the starter of its group. */
+  readonly owner: Address | undefined
   /** Aborted when the goroutine's actor has stopped. */
   readonly endSignal: AbortSignal
   /** Set if a later run of `started` has adopted it: the thread of its actor (core/context/goroutine-adoption.ts). */
