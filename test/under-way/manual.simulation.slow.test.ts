@@ -51,14 +51,8 @@ test('each member of ctx has a row, or leaves nothing under way', () => {
 })
 
 const ROWS_OF_LINE: Record<string, RowName[]> = {
-  '`after`, `later`': ['after', 'later'],
-  '`every`, watch, subscription, child, channel': [
-    'every',
-    'watch',
-    'subscription',
-    'named child with state',
-    'own channel with a value',
-  ],
+  '`after`, `later`, channel': ['after', 'later', 'own channel with a value'],
+  '`every`, watch, subscription, child': ['every', 'watch', 'subscription', 'named child with state'],
   'piped promise': ['piped promise'],
   '`run`, channel wait, lock, piped use of `ctx`': [
     'piped run',
