@@ -174,6 +174,9 @@ export class Activation implements ActorTransactions, CommitOwner {
   proceed(): void {
     turns.proceed(this.cell)
   }
+  whenStoreHasRoom(submit: () => void): void {
+    this.admission.admitOperation(submit)
+  }
   whenStored(then: Effect): void {
     this.commits.after(then)
   }

@@ -8,7 +8,7 @@
 import type { Asker } from '../core/actors/ask.ts'
 import { JOIN, ONCE, WAKE } from '../core/behaviors/built-in.ts'
 import type { Handler } from '../core/behaviors/definition.ts'
-import { METHOD_SHIFT, TIMED } from '../core/frames/message.ts'
+import { ASKED, METHOD_SHIFT, TIMED } from '../core/frames/message.ts'
 import type { Mailbox } from '../core/turns/mailbox.ts'
 import type { Activation } from './activation.ts'
 import type { Delivery } from './messages/inbox.ts'
@@ -30,6 +30,8 @@ export class Admission {
   transactionMs: readonly [number, number] | undefined = undefined
   /** The callers whose replies were deferred by turns that are not stored yet. */
   unstoredReplies: Set<Asker> | undefined = undefined
+  /** The deadline of the latest ask that has come to the front of a queue. */
+  askedUntil = 0
   readonly #activation: Activation
   /** True while a handler waits for all turns to be stored. No other turn starts meanwhile, or it would starve. */
   #isDraining = false
@@ -43,11 +45,19 @@ export class Admission {
     return (this.#gated ??= new GatedKey(this.#activation))
   }
 
+  /** Calls `submit` when the store has room for an operation of the key. */
+  admitOperation(submit: () => void): void {
+    if (this.#activation.thread.gate.isOpen()) submit()
+    else this.gated.admit(submit)
+  }
+
   admits(queue: Mailbox): boolean {
     const activation = this.#activation
     const { cell, commits, inbox } = activation
     const head = queue.peek()
     const name = cell.loaded!.methods[head >> METHOD_SHIFT]?.name
+    if ((head & ASKED) !== 0 && name !== WAKE) this.askedUntil = (queue.peekFrom() as Asker).until
+    this.#gated?.hurry()
     if (!activation.isReady) {
       if (activation.lifecycle.isClaimPutOff) activation.lifecycle.resumeClaim()
       return name === WAKE
@@ -69,7 +79,7 @@ export class Admission {
       this.#isDraining = false
       if (isMail && activation.ownership.epoch === 0 && this.covered <= 0) return activation.lifecycle.recheck()
     } else if (commits.isFull || (this.#isDraining ||= this.#waitsForStore(handler, isMail))) return false
-    if (isMail && activation.thread.gate.isActive && !this.gated.mayGoOn()) return false
+    if (isMail && activation.thread.gate.isActive && !this.gated.tryPass()) return false
     return call?.receipt === undefined || activation.receipts.lookUp(call.receipt) !== undefined
   }
 

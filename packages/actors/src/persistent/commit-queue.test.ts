@@ -17,6 +17,7 @@ function setUp() {
     id: 'g/a' as never,
     ownership: { epoch: 0 },
     onStored: () => void outcomes.push('stored'),
+    whenStoreHasRoom: (submit: () => void) => submit(),
     proceed() {},
     onLost() {},
     onRejected() {},

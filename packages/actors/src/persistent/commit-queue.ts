@@ -22,6 +22,8 @@ const MAX_PENDING_CHARS = 4 * 2 ** 20
 export interface CommitOwner extends ActorKey {
   readonly id: ActorId
   readonly ownership: Pick<Ownership, 'epoch'>
+  /** Calls `submit`, at once unless the store is behind. */
+  whenStoreHasRoom(submit: () => void): void
   /** Called for each stored commit, before its effects run. */
   onStored(changes: Changes): void
   /** Called after the effects of a stored commit, as more turns may start now. */
@@ -152,8 +154,9 @@ export class CommitQueue {
 
   #submit(): void {
     this.#lastSender = 'queue'
-    this.#store.submit(this.#owner, this.#make, this.#done)
+    this.#owner.whenStoreHasRoom(this.#enqueue)
   }
+  readonly #enqueue = (): void => this.#store.submit(this.#owner, this.#make, this.#done)
   readonly #make = (): Commit | undefined => {
     this.#inFlight = this.#pending
     this.#pending = undefined

@@ -55,7 +55,7 @@ export async function importActors(
   const defaultName = persistentName(behavior)
   if (defaultName === undefined) throw new InvalidCall('importActors: the second argument must be persistent(behavior)')
   const group = checkName('importActors: name', options.name ?? defaultName, MAX_GROUP_BYTES)
-  const { store, detachedRefs } = PersistentThread.of(receiver(system).core)
+  const { store, gate, detachedRefs } = PersistentThread.of(receiver(system).core)
   const refs = redirectedRefs(detachedRefs, options.refs ?? {})
   await store.ready()
 
@@ -63,14 +63,16 @@ export async function importActors(
   const pending: Commit[] = []
   const flush = async (): Promise<void> => {
     const commits = pending.splice(0)
-    for (const [at, answer] of (await Promise.all(commits.map(commit => store.send(commit)))).entries()) {
+    for (const [at, answer] of (await Promise.all(commits.map(commit => gate.send(commit, Infinity)))).entries()) {
       if (answer.kind === 'failed')
         throw new NotStored(`${group}/${commits[at]!.key}` as never, answer.reason, ranOf(answer))
       result[answer.kind === 'committed' ? 'imported' : 'existing']++
     }
   }
   for await (const actor of actors) {
-    if (pending.push(firstCommit(group, behavior, actor, refs)) >= MAX_COMMITS_IN_FLIGHT) await flush()
+    // The first goes alone, so that the gate learns how long an idle store takes, and leaves room for other threads.
+    const size = result.imported + result.existing === 0 ? 1 : MAX_COMMITS_IN_FLIGHT
+    if (pending.push(firstCommit(group, behavior, actor, refs)) >= size) await flush()
   }
   await flush()
   return result

@@ -85,16 +85,15 @@ export class KeyLifecycle {
     if (action !== 'lock' || !thread.sharing.permits(activation, true)) return this.#wakes.onLoaded(this)
     this.#wakes.onLoading(this)
     this.#ownership.locked(thread.sharing.term)
-    this.#submitClaim()
+    if (!this.#tryPutOffClaim()) activation.admission.admitOperation(() => this.#submitClaim())
   }
   #submitClaim(): void {
     const activation = this.#activation
     const { thread, group, key, inbox, admission, cell } = activation
-    if (thread.gate.isActive && this.#putsOffClaim()) return
     thread.store.submit(
       activation,
       () => {
-        if (this.#ownership.phase !== 'claiming' || this.#putsOffClaim() || !inbox.sending()) return undefined
+        if (this.#ownership.phase !== 'claiming' || !inbox.sending()) return undefined
         this.#answer = Promise.withResolvers()
         admission.covered = cell.mailbox?.count ?? 0
         return { kind: 'claim', group, key } as const
@@ -102,7 +101,7 @@ export class KeyLifecycle {
       answer => this.#claimed(answer),
     )
   }
-  #putsOffClaim(): boolean {
+  #tryPutOffClaim(): boolean {
     if (!this.#activation.thread.gate.isActive || !this.#waitsAtGate()) return false
     this.#ownership.putOff()
     this.#wakes.onLoaded(this)
@@ -113,7 +112,7 @@ export class KeyLifecycle {
     const { cell, inbox, thread } = this.#activation
     const isWoken = inbox.overtakes < Infinity || !cell.extra!.empty
     if (this.#why !== 'spawned' || this.#ownership.hasStarted || isWoken) return false
-    return thread.gate.isActive && !this.#activation.admission.gated.mayGoOn()
+    return thread.gate.isActive && !this.#activation.admission.gated.tryPass()
   }
   resumeClaim(): void {
     if (this.#waitsAtGate()) return

@@ -32,7 +32,6 @@ const MAX_RETRY_DELAY_MS = 500
 const SLOW_BATCH_PARTS = 8
 /** An operation fails when it has been too slow this often by itself, while the store has worked in between. */
 const MAX_SLOW_ATTEMPTS = 3
-const GROWTH_STEP = 16
 
 /** The clock, randomness and scheduling that `GroupCommit` needs. The simulation supplies deterministic ones. */
 export interface CommitPlatform {
@@ -75,19 +74,18 @@ const EXPELLED: Failed = {
   reason: 'the store refuses this node, as the cluster has gone on without it',
 }
 
-/** What an observer notes of a batch: when it left, its size, and the operations in flight and delivered by then. */
+/** What an observer notes of a batch: when it left and how many operations it has. */
 export interface SentBatch {
   readonly at: number
   readonly count: number
+  /** The operations in flight with it, and those together with the queued ones. */
   readonly load: number
-  readonly delivered: number
+  readonly size: number
 }
 /** It is not told of the batches on a side track, which hold up no other. */
 export interface QueueObserver {
   onSent(count: number): SentBatch
   onEnded(batch: SentBatch, isApplied: boolean): void
-  /** Another GROWTH_STEP operations have been queued. */
-  onGrowth(): void
   /** An attempt to send a batch has failed. */
   onFailed(): void
 }
@@ -104,7 +102,6 @@ export class GroupCommit {
   readonly #pauses = new Set<() => void>()
   readonly #drainWaiters: (() => void)[] = []
   #jointCommits = 0
-  #submitted = 0
   #isClosed = false
 
   /** `store` may be a proxy for a store on another thread. */
@@ -142,7 +139,6 @@ export class GroupCommit {
 
   #enqueue(submitted: Submitted): void {
     this.#lanes[hash(submitted.id) % this.#lanes.length]!.submit(submitted)
-    if (++this.#submitted % GROWTH_STEP === 0) this.observer?.onGrowth()
   }
 
   /** Submits an operation that is already built, and resolves with its outcome. */

@@ -1,6 +1,8 @@
 // A store that is offered more than it can do keeps answering in time. Any load that fits is served whole.
+import { importActors, persistent, remind, transaction, workflow } from '@troupe/actors/persistent'
 import { simulate, type Simulation } from '@troupe/actors/testing'
-import { afterEach, expect, test, vi } from 'vitest'
+import { sharded } from '@troupe/ring'
+import { afterEach, describe, expect, test, vi } from 'vitest'
 import { MemoryStore, SimDatabase } from '../../../actors/test/fixtures/store-access.ts'
 import { type Group, open, outcome, script } from './script.ts'
 
@@ -66,13 +68,13 @@ test('under overload no tell is lost, no refused call runs, and reads of awake k
     await group.at('awake').ask.add(1)
     throttle(sim)
     let next = 0
-    const calls = await offer(sim, 450, 4, () => group.at(`${next++}`).ask.add(1))
-    expect(await outcome(group.at('awake').ask.add(1))).toBe(REFUSED)
+    const calls = await offer(sim, 200, 8, () => group.at(`${next++}`).ask.add(1))
     expect(await group.at('awake').ask.state()).toMatchObject({ count: 1 })
     const patient = group.at('patient').with({ deadline: 120_000 }).ask.add(1)
     let told = 0
-    void (await offer(sim, 150, 12, async () => group.at(`${told++}`).tell.note('told')))
+    void (await offer(sim, 200, 8, async () => group.at(`${told++}`).tell.note('told')))
     expect(await patient).toBe(1)
+    expect(await errorsOf(calls)).toContain(REFUSED)
     vi.restoreAllMocks()
     await sim.sleep(60_000)
     for (const [n, result] of (await Promise.all(calls)).entries()) {
@@ -82,14 +84,96 @@ test('under overload no tell is lost, no refused call runs, and reads of awake k
     }
   }))
 
-test('a burst that fits its deadlines is served whole, beside calls that are too impatient for it', () =>
+test('a burst that fits its deadlines is served whole, and impatient calls pass it', () =>
   run(async (sim, group) => {
     throttle(sim)
     let next = 0
     const call = (deadline: number) => () => group.at(`${next++}`).with({ deadline }).ask.add(1)
-    const [patient, impatient] = await Promise.all([offer(sim, 100, 12, call(20_000)), offer(sim, 2, 12, call(500))])
+    const [patient, impatient] = await Promise.all([offer(sim, 100, 12, call(20_000)), offer(sim, 2, 12, call(2_000))])
     expect(await errorsOf(patient)).toEqual([])
-    expect(await errorsOf(impatient)).toContain(REFUSED)
+    expect(await errorsOf(impatient)).toEqual([])
+  }))
+
+test.each([
+  [2_400, 0.1],
+  [150, 2.3],
+  [60, 22],
+])('%d calls a second for %d s just fit their deadlines', (perSecond, seconds) =>
+  run(async (sim, group) => {
+    await group.at('first').ask.add(1)
+    throttle(sim)
+    let next = 0
+    expect(await errorsOf(await offer(sim, perSecond, seconds, () => group.at(`${next++}`).ask.add(1)))).toEqual([])
+  }),
+)
+
+describe('bulk work does not starve other callers, and comes to its end', () => {
+  const KEYS = Array.from({ length: 1_000 }, (_, n) => `${n}`)
+  const LONG = { deadline: 300_000 }
+  let world: Simulation
+  let done = 0
+  const count = (state = { count: 0 }): void => {
+    state.count++
+    done++
+  }
+  const bulk = script(
+    {
+      set: (ctx): void => count(ctx.state),
+      setLater: ctx => world.sleep(200).then(() => count(ctx.state)),
+      plan: ctx => remind(ctx, 'set', { in: 15_000 }),
+      tellAll: ctx => KEYS.forEach(key => (ctx.group(bulk) as Group).at(key).tell.set()),
+    },
+    {},
+    'bulk',
+  )
+  const job = workflow(import.meta, {
+    name: 'job',
+    run: async ctx => (await ctx.step('first', () => 1), await ctx.step('second', () => count())),
+  })
+  const inTransaction = (sim: Simulation, group: Group, key: string) =>
+    transaction(sim, [group.at(key), group.at(`with ${key}`)], one => one.ask.set!(), LONG)
+  const ways: Record<string, (sim: Simulation, group: Group) => unknown> = {
+    asks: (_, group) => KEYS.map(key => group.at(key).with(LONG).ask.set()),
+    'asks that await': (_, group) => KEYS.map(key => group.at(key).with(LONG).ask.setLater()),
+    tells: (_, group) => KEYS.map(key => group.at(key).tell.set()),
+    'stored tells': (_, group) => group.at('sender').tell.tellAll(),
+    transactions: (sim, group) => KEYS.map(key => inTransaction(sim, group, key)),
+    reminders: async (sim, group) => {
+      await Promise.all(KEYS.map(key => group.at(key).ask.plan()))
+      await sim.sleep(14_000)
+    },
+    jobs: async sim => {
+      const jobs = await sim.spawn(sharded(job))
+      for (const key of KEYS) jobs.at(key).tell.start()
+    },
+    importActors: sim => {
+      const actors = KEYS.map(key => ({ key, state: { count: 0, log: [] }, version: 1, timers: [] }))
+      void importActors(sim, persistent(bulk), actors).then(({ imported }) => (done = imported))
+    },
+  }
+  test.for(Object.keys(ways))('%s', way =>
+    run(async (sim, group) => {
+      ;[world, done] = [sim, 0]
+      await group.at('first').ask.add(1)
+      await ways[way]!(sim, await open(sim, bulk, { idle: 600_000 }))
+      throttle(sim)
+      let next = 0
+      expect(await errorsOf(await offer(sim, 20, 8, () => group.at(`${next++}`).ask.add(1)))).toEqual([])
+      while (done < KEYS.length && sim.now() < 200_000) await sim.sleep(1_000)
+      expect(done).toBe(KEYS.length)
+    }),
+  )
+})
+
+test('a patient ask gets its share in a flood', () =>
+  run(async (sim, group) => {
+    throttle(sim)
+    let next = 0
+    const flooding = offer(sim, 100, 12, () => group.at(`${next++}`).ask.add(1))
+    await sim.sleep(3_000)
+    const patient = group.at('patient').with({ deadline: 120_000 }).ask.add(1)
+    expect(await Promise.race([patient, flooding.then(() => 'too late')])).toBe(1)
+    await Promise.all(await flooding)
   }))
 
 test('a distant store absorbs a burst in larger batches', () =>
@@ -100,6 +184,16 @@ test('a distant store absorbs a burst in larger batches', () =>
     await call().catch(() => {})
     const calls = [...(await offer(sim, 80, 6, call)), ...burst(group, 800), ...(await offer(sim, 80, 5, call))]
     expect(await errorsOf(calls)).toEqual([])
+  }))
+
+test('a store that is both distant and slow serves two thirds of its capacity', () =>
+  run(async (sim, group) => {
+    sim.store.delay = 600
+    throttle(sim)
+    let next = 0
+    const call = () => group.at(`${next++}`).ask.add(1)
+    await call()
+    expect(await errorsOf(await offer(sim, 33, 20, call))).toEqual([])
   }))
 
 test('calls wait for a store that is down', () =>

@@ -15,7 +15,8 @@ import { FEW_KEYS } from './awake-keys.ts'
 import type { KeyGate, ParkedMessage } from './key-gate.ts'
 import type { KeyMemory, Pressure } from './key-memory.ts'
 
-const POLL_MS = 20
+/** How often a queue looks at its waiters while nothing else prompts it. */
+export const POLL_MS = 20
 
 /** How many keys may wake: in all, and for work that has not begun. */
 interface Room {

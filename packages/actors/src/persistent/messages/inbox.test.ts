@@ -27,6 +27,7 @@ function newInbox() {
     core: { platform, later: platform.later, scheduler: { enqueue() {} } },
     cell: { extra: { interleavedSystemQueue: { push: (...args: Delivery[]) => queue.push(args[2]!) } } },
     thread: { store: { submit: read } },
+    whenStoreHasRoom: (submit: () => void) => submit(),
     behavior: { handlers: { see() {} } },
     commits: { unordered: [] },
     data: { decode: JSON.parse, now: Date.now },

@@ -132,10 +132,12 @@ export class Inbox {
     const activation = this.#activation
     const { group, key } = activation
     this.expect()
-    activation.thread.store.submit(
-      activation,
-      () => (this.sending() ? ({ kind: 'inbox', group, key } as const) : undefined),
-      answer => (answer.kind === 'failed' ? activation.lose(answer.reason) : this.receive(answer)),
+    activation.whenStoreHasRoom(() =>
+      activation.thread.store.submit(
+        activation,
+        () => (this.sending() ? ({ kind: 'inbox', group, key } as const) : undefined),
+        answer => (answer.kind === 'failed' ? activation.lose(answer.reason) : this.receive(answer)),
+      ),
     )
   }
   /** Notes that a read or a claim waits for its batch. */

@@ -2,7 +2,8 @@
 //
 // Invariants:
 // - A pass covers the claim, and the waiting messages that can share one commit.
-// - Stored messages, timers and Troupe's own calls need no pass, and tells wait only behind an ask.
+// - Tells, stored messages, timers and Troupe's own calls need no pass. Only their operations wait.
+// - An operation of the key is as urgent as the asks that wait for it.
 import type { Asker } from '../../core/actors/ask.ts'
 import type { RoutedCall } from '../../core/actors/call.ts'
 import { JOIN } from '../../core/behaviors/built-in.ts'
@@ -11,42 +12,58 @@ import type { TakenMessage } from '../../core/turns/mailbox.ts'
 import type { Waiter } from '../../core/turns/overload/congestion.ts'
 import { refusableCall } from '../../core/turns/overload/shedder.ts'
 import type { Activation } from '../activation.ts'
-import type { Entrant } from './store-gate.ts'
-
-/** The claim, and the commit of the first state. */
-const TRIPS_TO_WAKE = 2
+import type { Entrant, WaitingOperation } from './store-gate.ts'
 
 export class GatedKey implements Entrant {
   /** How many messages of the mailbox have passed. */
   passes = 0
   readonly #activation: Activation
+  #isWaiting = false
+  #operations: WaitingOperation[] = []
 
   constructor(activation: Activation) {
     this.#activation = activation
   }
 
-  /** True if the key may claim, or start the oldest message of its mailbox. Otherwise it is resumed when it may. */
-  mayGoOn(): boolean {
-    if (this.passes > 0 || this.#gatedCall === undefined) return true
-    if (this.#activation.thread.gate.enter(this)) this.#takePass()
-    return this.passes > 0
+  /** Returns true if the key may claim, or start the oldest message of its mailbox. Otherwise it is resumed when it may. */
+  tryPass(): boolean {
+    if (this.#gatedCall === undefined) return true
+    const { thread, cell, core } = this.#activation
+    const { until } = cell.mailbox!.peekFrom() as Asker
+    // An ask that has expired during the claim goes back, or its thread would take it for a sign of its own overload.
+    if (this.passes > 0 && until > core.platform.now()) return true
+    if (!this.#isWaiting) thread.gate.enter(this, until)
+    this.#isWaiting = true
+    return false
+  }
+  /** Calls `submit` when the store has room for an operation of the key. */
+  admit(submit: () => void): void {
+    const place = this.#activation.thread.gate.admit(this.#neededBy, submit)
+    if (place !== undefined) this.#operations = [...this.#operations.filter(({ isRemoved }) => !isRemoved), place]
+  }
+  /** Call it when a message has come, which may be an ask that needs the operations sooner. */
+  hurry(): void {
+    if (this.#operations.length === 0) return
+    const until = this.#neededBy
+    this.#operations = this.#operations.flatMap(place => this.#activation.thread.gate.hurry(place, until) ?? [])
+  }
+  get #neededBy(): number {
+    const { cell, core, admission } = this.#activation
+    let until = admission.askedUntil > core.platform.now() ? admission.askedUntil : Infinity
+    if (cell.mailbox?.asks)
+      cell.mailbox.some((_, from) => from !== undefined && 'until' in from && (until = Math.min(until, from.until)) > 0)
+    return until
   }
 
-  get kind(): Entrant['kind'] {
-    return this.#gatedCall?.handler === JOIN ? 'join' : 'ask'
-  }
-  /** A transaction wakes its actors one after another. If the first one sleeps, the others probably do. */
+  /** A transaction wakes its actors one after another, with a claim and a first commit each, if its first one sleeps. */
   get trips(): number {
     const call = this.#gatedCall
-    if (call?.handler !== JOIN || this.#activation.ownership.epoch !== 0) return 1
-    return TRIPS_TO_WAKE * (call.args[0] as readonly string[]).length + 1
-  }
-  furtherPasses(): number {
-    const asks = this.#activation.cell.mailbox?.asks ?? 0
-    return asks <= 1 || this.sharesCommit ? 0 : asks - 1
+    const { isReady, ownership } = this.#activation
+    if (call?.handler !== JOIN) return isReady ? 1 : 2
+    return ownership.epoch === 0 ? 2 * (call.args[0] as readonly string[]).length + 1 : 1
   }
   /** True if the next turn does not await, so that those behind it need no commit of their own. */
-  get sharesCommit(): boolean {
+  get #sharesCommit(): boolean {
     const handler = this.#activation.handlerNamed(this.#gatedCall?.handler)
     return handler !== undefined && this.#activation.thread.awaits.get(handler) === false
   }
@@ -66,6 +83,7 @@ export class GatedKey implements Entrant {
   /** A key that has lost all its callers leaves memory without a claim. */
   leave(hasPass: boolean): void {
     const activation = this.#activation
+    this.#isWaiting = false
     if (activation.isEnded) return
     if (hasPass) this.#takePass()
     activation.proceed()
@@ -73,7 +91,7 @@ export class GatedKey implements Entrant {
   }
 
   #takePass(): void {
-    this.passes = this.sharesCommit ? this.#activation.cell.mailbox!.count : 1
+    this.passes = this.#sharesCommit ? this.#activation.cell.mailbox!.count : 1
   }
   #takeMessage(): TakenMessage {
     const { cell, admission } = this.#activation

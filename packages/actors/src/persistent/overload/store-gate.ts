@@ -1,185 +1,224 @@
-// Holds new work back while the store is behind, and lets it go on at the store's pace. An ask can expire or be refused
-// here at no cost, whereas the commit of a turn that has run must be stored.
+// Holds work back while the store has all that it can take (store-limit.ts), and lets the most urgent go first.
 //
-//   router ─▶ mailbox ─▶ gate ─▶ claim ─▶ turn ─▶ commit
+//   mailbox ─▶ gate ─▶ claim ─▶ turn ─▶ gate ─▶ commit
+//
+// An ask waits before its turn, where it can expire or be refused at no cost. An operation of work that has begun, such
+// as a commit, waits too, but always gets to the store.
 //
 // Invariants:
-// - Entrants pass in order, except that joins go before a new transaction. So no transaction waits in one line twice.
-// - One whose time is too short for the store's backlog keeps its place, and lets others by.
-// - While the store is silent, they wait for it, and none is refused.
+// - The earliest deadline goes first. Work without a deadline, or else the oldest, gets a share, so that nothing starves.
+// - Once an ask has expired because of the gate, those with too little time left for their trips to the store go last.
+// - Only such an ask is refused, and only while others pass. So calls outwait an outage.
 import type { Asker } from '../../core/actors/ask.ts'
 import { type ActorId, TroupeError } from '../../core/errors.ts'
 import { Congestion, type Waiter } from '../../core/turns/overload/congestion.ts'
 import { OVERLOAD } from '../../core/turns/overload/shedder.ts'
+import { POLL_MS } from '../../hosting/overload/wake-queue.ts'
 import type { StoreClient } from '../../store/client.ts'
+import type { Commit, Committed, Fenced } from '../../store/contract.ts'
+import type { Failed, QueueObserver, SentBatch } from '../../store/group-commit.ts'
 import type { StoringThread } from '../thread.ts'
-import { StoreWindow } from './store-window.ts'
+import { DeadlineQueue, type Place } from './deadline-queue.ts'
+import { QUEUE_MS, StoreLimit } from './store-limit.ts'
 
-const TICK_MS = 10
-const ROUND_MS = 100
-const CALM_MS = 2_000
-/**
- * How fast entrants pass, as a multiple of the store's rate. A handler may await before its commit, so room in the window
- * is no sufficient limit. A few pass without room, or background work would keep all asks out.
- */
-const PACE = { withRoom: 2, withoutRoom: 0.1 }
-/** How much the window grows in a tick if the entrants that have passed leave the store idle. */
-const IDLE_GROWTH = 1.05
-/** One busy actor counts as so many at most, or it would have the asks to all others refused. */
-const MAX_COUNTED_PASSES = 8
-/** In a flood, work of several trips should have time for so many more, as the store's delay varies. */
+/** One pass in so many is not given by deadline. */
+const PASSES_PER_SHARE = 4
+/** Asks pass at most this much faster than the store seems to work, which leaves room to find that it is faster. */
+const PACE = 2
+/** In a flood, an ask should have time for so many more trips than it needs, as the store's delay varies. */
 const SPARE_TRIPS = 3
 
-/** What waits at the gate: a key with its mailbox, or a transaction. */
+/** What waits before its turn: a key with its mailbox, or a transaction. */
 export interface Entrant {
-  /** A `join` is the first actor of a transaction that has passed the gate of its caller's thread. */
-  readonly kind: 'ask' | 'transaction' | 'join'
   /** How many operations its pass leads to, one after another. */
   readonly trips: number
-  /** How many passes it needs after the next one. */
-  furtherPasses(): number
   /** Drops its oldest asks while they have ended or are too many. Returns the next one that needs a pass. */
   oldest(isTooMany: (waiter: Waiter) => boolean): Waiter | undefined
   /** Its wait is over. It has no pass if no ask is left that needs one. */
   leave(hasPass: boolean): void
 }
+/** The function that submits an operation, while it waits. */
+export type WaitingOperation = Place<() => void>
 
-export class StoreGate {
+export class StoreGate implements QueueObserver {
   /** While false, nothing waits. It is no getter, as each turn reads it. */
   isActive = false
   readonly #core: StoringThread
-  readonly #queue: StoreClient['queue']
-  readonly #window: StoreWindow
+  readonly #store: StoreClient
+  readonly #limit = new StoreLimit()
   readonly #congestion: Congestion
-  readonly #waiting = new Set<Entrant>()
-  /** The joins among `#waiting`. */
-  readonly #joins = new Set<Entrant>()
-  /** How many more entrants may pass before the next tick. */
+  readonly #asks = new DeadlineQueue<Entrant>()
+  /** Ordered by the negated deadline, so that the one with the most time left goes first. */
+  readonly #lateAsks = new DeadlineQueue<Entrant>()
+  readonly #operations = new DeadlineQueue<() => void>()
+  /** The operations for which no caller waits. */
+  readonly #background = new DeadlineQueue<() => void>()
+  /** The batches at the store, oldest first. */
+  readonly #sent = new Set<SentBatch>()
+  #failedAt = -Infinity
+  #passes = 0
+  /** How many of those have gone to asks. */
+  #served = 0
+  /** The asks that have passed since the latest release. The store does not have their operations yet. */
+  #starting = 0
+  /** How many more asks may pass at the store's pace. A handler may await before its commit, so room is not enough. */
   #credit = 0
-  #latestTrips = 1
-  #passed = 0
-  #furtherPasses = 0
-  #countedAt = 0
-  #tickedAt = 0
-  /** When no entrant had time for the store's backlog. The search visits them all, so it pauses after that. */
-  #searchedAt = -Infinity
-  #neededAt = 0
+  #releasedAt = 0
+  #isScheduled = false
+  #cancelPoll: (() => void) | undefined = undefined
 
-  constructor(core: StoringThread, { queue }: StoreClient) {
+  constructor(core: StoringThread, store: StoreClient) {
     this.#core = core
+    this.#store = store
     this.#congestion = new Congestion(core)
-    this.#queue = queue
-    this.#window = queue.observer = new StoreWindow(core.platform, queue, () => this.#activate())
+    store.queue.observer = this
   }
 
-  get isShedding(): boolean {
-    return this.#window.isContended && !this.#window.isSilent
+  /** True if an operation need not even be compared with others. */
+  isOpen(): boolean {
+    return !this.isActive && this.#store.queue.size < this.#limit.operations
   }
-  /** Returns true if the entrant gets a pass at once. Otherwise it waits for its `leave`. */
-  enter(entrant: Entrant): boolean {
-    const isFree = this.#waiting.size === 0 && this.#credit >= 1
-    if (isFree) this.#pass(entrant)
-    else this.#waiting.add(entrant)
-    if (!isFree && entrant.kind === 'join') this.#joins.add(entrant)
-    return isFree
+  /** Makes an ask wait for its `leave`. Call it only while the gate is active. */
+  enter(entrant: Entrant, until: number): void {
+    this.#asks.add(entrant, until)
+    this.#schedule()
+  }
+  /** Calls `submit` when the store has room for an operation that is needed by `until`. Returns its place if it waits. */
+  admit(until: number, submit: () => void): WaitingOperation | undefined {
+    const hasRoom = this.#store.queue.size < this.#limit.operations
+    if (hasRoom && (!this.isActive || until < (this.#mostUrgent?.until ?? Infinity))) {
+      submit()
+      return undefined
+    }
+    if (!this.isActive) this.#releasedAt = this.#core.platform.now()
+    this.isActive = true
+    if (this.#cancelPoll === undefined) this.#schedule()
+    return (until === Infinity ? this.#background : this.#operations).add(submit, until)
+  }
+  /** Moves an operation ahead if it is needed earlier now. Returns its place if it still waits. */
+  hurry(place: WaitingOperation, until: number): WaitingOperation | undefined {
+    if (place.isRemoved) return undefined
+    if (until >= place.until) return place
+    place.queue.remove(place)
+    return this.admit(until, place.value)
+  }
+  /** Sends a commit that belongs to no actor. */
+  send(commit: Commit, until: number): Promise<Committed | Fenced | Failed> {
+    return new Promise(resolve => this.admit(until, () => resolve(this.#store.send(commit))))
   }
   refuse(asker: Asker, actor: ActorId): void {
     const text = `${actor}: the call is not stored: the store is overloaded; try again later`
     this.#core.shedder.refuse(asker, 'store', () => new TroupeError('not-stored', text, { actor, cause: OVERLOAD }))
   }
 
-  get #size(): number {
-    return this.#waiting.size === 0 ? 0 : this.#waiting.size + this.#furtherPasses
+  onSent(count: number): SentBatch {
+    const load = this.#sent.values().reduce((sum, batch) => sum + batch.count, count)
+    const batch = { at: this.#core.platform.now(), count, load, size: this.#store.queue.size }
+    this.#sent.add(batch)
+    return batch
   }
-  #countPasses(now: number): void {
-    this.#countedAt = now
-    this.#furtherPasses = 0
-    for (const entrant of this.#waiting)
-      this.#furtherPasses += Math.min(entrant.furtherPasses(), MAX_COUNTED_PASSES - 1)
-  }
-
-  #activate(): void {
-    this.#neededAt = this.#core.platform.now()
-    if (this.isActive) return
-    this.isActive = true
-    this.#credit = 0
-    this.#tickedAt = this.#neededAt
-    this.#core.later(TICK_MS, this.#tick)
-  }
-
-  readonly #tick = (): void => {
+  onEnded(batch: SentBatch, isApplied: boolean): void {
     const now = this.#core.platform.now()
-    const window = this.#window
-    const { size } = this.#queue
-    if (this.#waiting.size > 0) this.#neededAt = now
-    if (this.#waiting.size > 0 && size === 0) window.limit *= IDLE_GROWTH
-    window.isContended = this.#congestion.isOn(now)
-    const rate = window.limit / window.targetMs
-    // Work of several trips needs room for all of them, as it suffers the store's delay at each.
-    const room = window.limit - (size === 0 ? 0 : size + this.#latestTrips - 1)
-    const earned = rate * (now - this.#tickedAt) * PACE[room > 0 ? 'withRoom' : 'withoutRoom']
-    // A tick may come late, but the store has not saved up the time that it was idle.
-    const maxCredit = Math.max(room, 1 + rate * TICK_MS * PACE.withoutRoom)
-    this.#credit = window.isSilent ? 0 : Math.min(this.#credit + earned, maxCredit)
-    this.#tickedAt = now
-    if (now - this.#countedAt >= ROUND_MS) this.#countPasses(now)
-    this.#release(now, room > 0 ? 0 : size / rate)
-    this.isActive = window.isContended || now - this.#neededAt < CALM_MS
-    if (this.isActive) this.#core.later(TICK_MS, this.#tick)
+    const [oldest] = this.#sent
+    this.#sent.delete(batch)
+    const isMeasured = isApplied && oldest!.at > this.#failedAt
+    if (isMeasured) this.#limit.measure(batch, now - batch.at, now - oldest!.at)
+    if (this.isActive) this.#schedule()
+    else if (isMeasured && batch.size === 1) this.#limit.reset(now - batch.at)
+  }
+  onFailed(): void {
+    this.#failedAt = this.#core.platform.now()
   }
 
-  /** `backlogMs` is how long the store needs for what it has. */
-  #release(now: number, backlogMs: number): void {
-    const isTooMany = (waiter: Waiter): boolean =>
-      !this.#window.isSilent && this.#congestion.refusesQueued(waiter, now, this.#size - 1, this.#passed)
-    const leaves = (entrant: Entrant): boolean => {
-      const waiter = entrant.oldest(one => isTooMany(one) || this.#isTooLate(entrant, one.until - now))
-      const needsPass = waiter !== undefined
-      const mustWait =
-        needsPass && (this.#credit < 1 || waiter.until - now < this.#neededMs(entrant, waiter, backlogMs))
-      if (mustWait && !this.#core.phase.isStopping) return false
-      this.#dismiss(entrant, needsPass)
-      return true
+  get #mostUrgent(): Place<Entrant> | WaitingOperation | undefined {
+    const [ask, operation] = [this.#asks.earliest, this.#operations.earliest]
+    if (ask === undefined || operation === undefined) return operation ?? ask
+    // Work that has begun goes first, unless it is bulk work with an unusually long deadline.
+    return operation.until <= Math.max(ask.until, this.#releasedAt + this.#core.limits.askDeadline) ? operation : ask
+  }
+  get #next(): Place<Entrant> | WaitingOperation | undefined {
+    if (this.#passes % PASSES_PER_SHARE === 0) {
+      const share = this.#background.oldest ?? this.#operations.oldest ?? this.#asks.oldest
+      if (share !== undefined) return share
     }
-    for (const entrant of this.#waiting) {
-      if (entrant.kind === 'transaction') this.#joins.values().every(leaves)
-      if (!leaves(entrant)) return this.#releasePatient(now, backlogMs)
+    return this.#mostUrgent ?? this.#lateAsks.earliest ?? this.#background.oldest
+  }
+
+  #schedule(): void {
+    if (this.#isScheduled) return
+    this.#isScheduled = true
+    void this.#core.platform.yieldToEventLoop().then(() => this.#release())
+  }
+  #release(): void {
+    const limit = this.#limit
+    const now = this.#core.platform.now()
+    const elapsedMs = now - this.#releasedAt
+    this.#releasedAt = now
+    this.#cancelPoll?.()
+    this.#cancelPoll = undefined
+    this.#starting = 0
+    if (this.#sent.size === 0) limit.noteIdle(elapsedMs)
+    this.#credit = Math.min(limit.operations, this.#credit + (PACE * limit.rate * elapsedMs || 0))
+    const passes = this.#passes
+    while (this.#tryPass(now));
+    this.#reviewLateAsks(now, this.#passes > passes)
+    this.#isScheduled = false
+    if (this.#starting > 0) this.#schedule()
+    else if (this.#next !== undefined) this.#cancelPoll = this.#core.later(POLL_MS, () => this.#schedule())
+    else if (this.#store.queue.size === 0) this.isActive = false
+  }
+
+  /** Returns false if the next in turn must wait. */
+  #tryPass(now: number): boolean {
+    while (this.#asks.earliest !== undefined && !this.#keepsPlace(this.#asks.earliest, now));
+    const next = this.#next
+    if (next === undefined) return false
+    const { isStopping } = this.#core.phase
+    if (this.#store.queue.size + this.#starting >= this.#limit.operations && !isStopping) return false
+    if (typeof next.value === 'function') {
+      const { queue, value: submit } = next as WaitingOperation
+      // Other threads cannot pass this one's bulk work. So if it is all that waits here, it adds only half the delay.
+      const isBulk = queue === this.#background && this.#mostUrgent === undefined && this.#lateAsks.size === 0
+      if (isBulk && this.#store.queue.size > this.#limit.fitting(QUEUE_MS / 2) && !isStopping) return false
+      queue.remove(next as WaitingOperation)
+      submit()
+    } else {
+      const place = next as Place<Entrant>
+      if (!this.#keepsPlace(place, now)) return true
+      const { trips } = place.value
+      // Work of several trips meets the store's delay at each, so it starts only while that is a fraction of the usual.
+      const isTooSlow = (this.#store.queue.size + this.#starting) * trips > this.#limit.fitting()
+      if ((this.#credit <= 0 || isTooSlow) && !isStopping) return false
+      this.#credit -= trips
+      this.#starting++
+      this.#served = (this.#served + 1) | 0
+      place.queue.remove(place)
+      place.value.leave(true)
     }
+    this.#passes++
+    return true
   }
-  /** Gives the credit that the head of the line cannot use to those who have more time. */
-  #releasePatient(now: number, backlogMs: number): void {
-    if (this.#credit < 1 || now - this.#searchedAt < ROUND_MS) return
-    let mostPatient: { entrant: Entrant; until: number } | undefined
-    for (const entrant of this.#waiting) {
-      const waiter = entrant.oldest(() => false)
-      if (waiter === undefined) continue
-      if (waiter.until - now >= this.#neededMs(entrant, waiter, backlogMs)) this.#dismiss(entrant, true)
-      else if (waiter.until > (mostPatient?.until ?? now)) mostPatient = { entrant, until: waiter.until }
-      if (this.#credit < 1) return
-    }
-    // Room in the window must not go unused.
-    if (mostPatient !== undefined && backlogMs === 0) this.#dismiss(mostPatient.entrant, true)
-    else this.#searchedAt = now
+  #reviewLateAsks(now: number, mayRefuse: boolean): void {
+    while (this.#lateAsks.oldest !== undefined && !this.#keepsPlace(this.#lateAsks.oldest, now, mayRefuse));
   }
-  /** The time that an entrant must have left to pass in its turn. A line that fits its deadlines needs no margin. */
-  #neededMs({ trips }: Entrant, { startedAt, until }: Waiter, backlogMs: number): number {
-    const { limit, targetMs, latestMs } = this.#window
-    const isFlood = this.isShedding || (this.#size * trips * targetMs) / limit > until - startedAt
-    return trips > 1 && isFlood ? Math.max(backlogMs, (trips + SPARE_TRIPS) * latestMs) : backlogMs
-  }
-  #dismiss(entrant: Entrant, hasPass: boolean): void {
-    this.#waiting.delete(entrant)
-    this.#joins.delete(entrant)
-    if (hasPass) this.#pass(entrant)
-    entrant.leave(hasPass)
-  }
-  /** True if the entrant would expire halfway, at the cost of others. */
-  #isTooLate({ trips }: Entrant, remainingMs: number): boolean {
-    return this.isShedding && this.#queue.size > 0 && remainingMs < trips * this.#window.latestMs
-  }
-  #pass({ trips, kind }: Entrant): void {
-    this.#credit -= trips
-    if (kind !== 'transaction') this.#latestTrips = trips
-    this.#passed = (this.#passed + 1) | 0
+  /** Drops the entrant's asks that have expired or are refused, and moves it to where its next ask belongs. */
+  #keepsPlace(place: Place<Entrant>, now: number, mayRefuse = false): boolean {
+    const entrant = place.value
+    const { trips } = entrant
+    const hasTimeFor = (count: number, { until }: Waiter): boolean =>
+      until - now >= Math.min(count * this.#limit.tripMs, this.#congestion.expiredTimeoutMs(now))
+    const waiter = entrant.oldest(one => {
+      if (one.startedAt <= this.#failedAt) return false // The outage has taken its time, not this queue.
+      if (one.until > now && !(mayRefuse && !hasTimeFor(trips, one))) return false
+      const size = this.#asks.size + this.#lateAsks.size - 1
+      return this.#congestion.refusesQueued(one, now, size, this.#served)
+    })
+    const isLate = waiter !== undefined && !hasTimeFor(trips + SPARE_TRIPS, waiter)
+    if (waiter !== undefined && place.until === (isLate ? -waiter.until : waiter.until)) return true
+    place.queue.remove(place)
+    if (waiter === undefined) entrant.leave(false)
+    else if (isLate) this.#lateAsks.add(entrant, -waiter.until)
+    else this.#asks.add(entrant, waiter.until)
+    return false
   }
 }

@@ -10,7 +10,6 @@ import type { HeldActors } from '../../core/actors/held-actors.ts'
 import type { RoutedRef } from '../../core/actors/keyed-ref.ts'
 import { fromRefusal, toRefusal } from '../../core/values/declared-refusals.ts'
 import { Aborted, ActorFault, Expired, InvalidCall, SystemClosed, type TroupeError } from '../../core/errors.ts'
-import type { StoreClient } from '../../store/client.ts'
 import type { Commit } from '../../store/contract.ts'
 import type { Order, Report } from './dialogue.ts'
 import { isAnswer, NotStored, ranOf } from '../errors.ts'
@@ -36,7 +35,6 @@ export interface TransactionPlan extends JoinTerms {
 
 export class Coordinator {
   readonly #plan: TransactionPlan
-  readonly #store: StoreClient
   readonly #gate: StoreGate
   /** The caller's wait. As an ask of this thread, it ends at the deadline, and when the system closes. */
   readonly #outcome: Ask
@@ -50,9 +48,7 @@ export class Coordinator {
   constructor(plan: TransactionPlan) {
     const { core, cell } = plan
     this.#plan = plan
-    const { store, gate } = PersistentThread.of(core)
-    this.#store = store
-    this.#gate = gate
+    this.#gate = PersistentThread.of(core).gate
     this.#outcome = new Ask(core, core.systemOf(core.platform.thread), 'transaction', cell?.address, undefined)
   }
 
@@ -190,7 +186,7 @@ export class Coordinator {
   }
 
   async #commit(actors: readonly HeldActor[], outcome: Outcome): Promise<void> {
-    const { receipt, refs } = this.#plan
+    const { receipt, refs, until } = this.#plan
     const isRefused = 'error' in outcome
     this.#enter('preparing')
     const receipts = receipt?.toStore(outcome)
@@ -199,7 +195,7 @@ export class Coordinator {
     )
     this.#phase = 'storing'
     const commits = reports.map(({ commit }) => JSON.parse(commit!) as Commit)
-    const answer = await this.#store.send(jointCommit(receipt?.complete(commits) ?? commits))
+    const answer = await this.#gate.send(jointCommit(receipt?.complete(commits) ?? commits), until)
     if (answer.kind === 'committed') return this.#release({ kind: 'stored', epoch: answer.epoch }, actors.length)
     if (answer.kind === 'fenced') throw new NotStored(refs[0]!.id, 'one of its actors has another owner')
     throw new NotStored(refs[0]!.id, answer.reason, ranOf(answer))

@@ -23,7 +23,8 @@ import { receiptName } from '../idempotency/receipts.ts'
 import type { Transaction } from '../transaction.ts'
 
 const ABORT: Order = { kind: 'abort' }
-const TIME_MARGIN = 1.25
+/** A transaction may take this much longer than the quicker of the last two, as its commit may wait for a batch. */
+const TIME_MARGIN = 1.5
 const FIRST_ESTIMATE_MS = 50
 
 /** Handles `~join`. `ids` are those of all the transaction's actors. A reply of undefined tells it to queue again. */

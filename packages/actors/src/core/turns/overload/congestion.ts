@@ -18,19 +18,6 @@ export interface Waiter {
   readonly startedAt: number
   readonly until: number
   readonly sender: unknown
-  readonly settled?: boolean
-}
-
-/** Returns a waiter with times of its own, which is settled when `outcome` is. */
-export function waiterFor(outcome: { settled: boolean }, startedAt: number, until: number, sender: unknown): Waiter {
-  return {
-    startedAt,
-    until,
-    sender,
-    get settled() {
-      return outcome.settled
-    },
-  }
 }
 
 /** An ask that has waited for less than this share of its timeout is never refused, so a queue need not look at it. */
@@ -54,7 +41,8 @@ class Episode {
   firstServed: number | undefined = undefined
   served = 0
   refused = 0
-  hasLetPass = false
+  /** When the queue first let an ask pass. A lock and `run` also serve handlers whose ask has expired. */
+  passedAt: number | undefined = undefined
   /** True once an ask has expired after another was let pass. Until then it may be the backlog of a pause, which shrinks. */
   isFallingBehind = false
   /** The deadlines of asks that have left the queue, in rising order, and how many had left before each. */
@@ -87,6 +75,11 @@ export class Congestion {
     return this.#episode !== undefined && now < this.#episode.droppedAt + this.#episode.timeoutMs
   }
 
+  /** Returns the longest timeout that has expired in the episode, or 0 unless that is on. */
+  expiredTimeoutMs(now: number): number {
+    return this.isOn(now) ? this.#episode!.timeoutMs : 0
+  }
+
   /** Records an ask that has expired while it waited. `refusesQueued` does that for the one at the head. */
   noteExpiry({ startedAt, until }: Waiter, now: number): void {
     if (this.#thread.limits.shedding === false) return
@@ -94,7 +87,7 @@ export class Congestion {
     const episode = (this.#episode ??= new Episode())
     episode.droppedAt = now
     episode.timeoutMs = Math.max(episode.timeoutMs, until - startedAt)
-    episode.isFallingBehind = episode.hasLetPass
+    episode.isFallingBehind ||= until >= (episode.passedAt ?? Infinity)
   }
 
   /**
@@ -109,7 +102,7 @@ export class Congestion {
     const episode = this.#episode
     if (episode === undefined) return false
     episode.served = (served - (episode.firstServed ??= served)) >>> 0
-    episode.hasLetPass ||= until > now
+    if (until > now || episode.served > 0) episode.passedAt ??= now
     if (!episode.isFallingBehind || size === 0 || until - now > episode.timeoutMs) return false
     if (until <= now) return true
     const servedEarlier = Math.min(size + EARLIER_ASKS, (episode.firstServed - this.#spent) >>> 0)

@@ -1,0 +1,63 @@
+// Limits the operations that one thread has at the store. The limit doubles while more operations make the store no
+// slower, and falls to what adds QUEUE_MS to a round trip. So a store that is only far away gets ever larger batches.
+//
+// Invariants:
+// - A batch that has met a failure measures nothing.
+// - It sets no timer and draws no random number, so measuring does not change a simulation.
+import type { SentBatch } from '../../store/group-commit.ts'
+
+/** The time that a thread's own operations may add to a round trip. An urgent call waits about this long behind others. */
+export const QUEUE_MS = 200
+/** The limit before the store has been tried. A distant store gets one operation for each ms of its round trip. */
+const FIRST_LIMIT = 64
+/** A batch measures the round trip if the store has had no more operations than this. It is also the lowest limit. */
+const LIGHT_LOAD = 2
+/** The weight of the latest batch in an average. Times that differ by less than this share count as the same. */
+const WEIGHT = 0.2
+
+export class StoreLimit {
+  operations: number = FIRST_LIMIT
+  /** The time of a batch without this thread's load. It includes the queue of other threads, unlike the shortest ever. */
+  #roundTripMs = Infinity
+  #shortestMs = Infinity
+  /** The averages of the load of recent batches, and of the time that it has added to their round trips. */
+  #load = 0
+  #addedMs = 0
+  #previous = { load: 0, ms: 0 }
+
+  /** The operations per ms that the store seems able to do. It is Infinity until a load has slowed the store down. */
+  get rate(): number {
+    return this.#addedMs === 0 ? Infinity : this.#load / this.#addedMs
+  }
+
+  /** The load that would keep the store busy for `ms`, beyond the time that it takes to get there. */
+  fitting(ms: number = QUEUE_MS): number {
+    return this.rate * (ms + this.#shortestMs)
+  }
+  /** How long an operation takes at present. */
+  get tripMs(): number {
+    return this.#load === 0 ? 0 : this.#roundTripMs + Math.min(this.#addedMs, QUEUE_MS + this.#shortestMs)
+  }
+
+  /** `longestMs` is the age of the oldest batch in flight, so that quick reads which overtake it prove nothing. */
+  measure({ load, size }: SentBatch, ms: number, longestMs: number): void {
+    const previous = this.#previous
+    this.#previous = { load, ms }
+    // If twice the load takes no longer, the delay is distance.
+    const isFlat = load >= 2 * previous.load && Math.abs(ms - previous.ms) <= WEIGHT * ms
+    if (ms < this.#roundTripMs || load <= LIGHT_LOAD || isFlat) this.#roundTripMs = ms
+    this.#shortestMs = Math.min(this.#shortestMs, ms)
+    this.#load += WEIGHT * (load - this.#load)
+    this.#addedMs += WEIGHT * (longestMs - this.#roundTripMs - this.#addedMs)
+    const grown = Math.max(this.operations, 2 * size)
+    this.operations = Math.max(LIGHT_LOAD, Math.min(grown, this.fitting()))
+  }
+  /** Work has waited for `ms` while the store had none, so it needs less of the store than was measured. */
+  noteIdle(ms: number): void {
+    this.#addedMs /= 2 ** (ms / QUEUE_MS)
+  }
+  /** Call it when a single operation has found the store idle. What earlier work has cost says nothing about the next burst. */
+  reset(roundTripMs: number): void {
+    this.operations = Math.max(FIRST_LIMIT, roundTripMs)
+  }
+}
