@@ -83,10 +83,12 @@ export class Acquisition {
     this.#lease = lease
     this.#repeatMs = Math.max(MIN_REPEAT_MS, lease * RENEWAL_SHARE || 0)
     if (isPersistent(locks)) this.#repeatMs = Math.min(this.#repeatMs, PERSISTENT_REPEAT_MS)
-    this.#callerSignal = signal
+    this.#callerSignal = signal ?? holder?.cancelSignal
     // A goroutine that has been stopped already may need a lock to clean up.
     this.#goroutineSignal = lifeOf(locks) === undefined && !holder?.signal.aborted ? holder?.signal : undefined
-    this.#signals = [signal, holder?.endSignal, this.#goroutineSignal].filter(one => one !== undefined)
+    this.#signals = [signal, holder?.cancelSignal, holder?.endSignal, this.#goroutineSignal].filter(
+      one => one !== undefined,
+    )
     this.#platform = target.platform ?? platformOf(locks)
     this.#startedAt = this.#platform.now()
     this.#owner =

@@ -181,7 +181,7 @@ export interface Context<State = any, Names extends string = string> extends Sco
   readonly key: string | undefined
   /**
    * An AbortSignal to pass to operations that the handler awaits. It is aborted when the actor stops, restarts or
-   * has moved, or when this turn takes too long.
+   * has moved, or when this turn takes too long. In a `cancellable` handler, also when the caller stops waiting.
    */
   readonly signal: AbortSignal
   /** Writes lines for the system's `log` event. */
@@ -277,7 +277,7 @@ const definitionKeys = [
   'supervision',
   'checkpoint',
 ]
-const handlerRules = ['readonly', 'idempotent', 'deadline', 'interleave', 'presence']
+const handlerRules = ['readonly', 'idempotent', 'deadline', 'interleave', 'cancellable', 'presence']
 const mailboxRules = ['capacity', 'bytes', 'overflow']
 const supervisionRules = ['onFault', 'max', 'within', 'backoff']
 const overflows = ['refuse', 'dropOldest', 'dropNewest']
@@ -300,6 +300,7 @@ function checkRules(what: string, definition: Definition<any, any, any, any>): v
       readonly: 'boolean',
       idempotent: 'boolean',
       interleave: 'boolean',
+      cancellable: 'boolean',
       deadline: 'any',
       presence: 'any',
     })

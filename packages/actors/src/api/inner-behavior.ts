@@ -11,7 +11,11 @@ interface Refusals {
   readonly hosted?: string
   readonly persistent?: string
   readonly pool?: string
+  /** Follows the name of a handler that has this option. */
+  readonly cancellable?: string
 }
+
+const CANCELLABLE_ADVICE = 'leave out cancellable, or move that work to a plain, pooled or sharded actor'
 
 /** Throws InvalidCall unless `inner` is a behavior that the layer `name` takes. */
 export function checkInner(name: string, inner: BehaviorValue, refusals: Refusals = {}): void {
@@ -23,4 +27,7 @@ export function checkInner(name: string, inner: BehaviorValue, refusals: Refusal
     throw new InvalidCall(`${name}(…): the first argument must be a behavior, made by behavior() or another wrapper`)
   if (persistence in inner) refuse(refusals.persistent)
   if (isDispatcher(inner)) refuse(refusals.pool)
+  const handler = Object.keys(inner.options ?? {}).find(name => inner.options![name]?.cancellable === true)
+  if (handler !== undefined && refusals.cancellable !== undefined)
+    refuse(`has the cancellable handler '${handler}', but ${refusals.cancellable}; ${CANCELLABLE_ADVICE}`)
 }

@@ -58,7 +58,7 @@ export type ArgumentsOf<B, M extends keyof ProtocolOf<B>> = Tells<ProtocolOf<B>>
 export interface AskOptions {
   /** How long asks wait for their reply, in ms. @default `askDeadline` of the system, 5,000 */
   deadline?: number | undefined
-  /** Aborting it ends the wait: the ask is rejected with Aborted. @default none */
+  /** Aborting it ends the wait: the ask is rejected with Aborted. A `cancellable` handler stops too. @default none */
   signal?: AbortSignal | undefined
   /** The identity that handlers see as `ctx.caller`: `ref.with({ caller: user({ name: 'ann' }) })`. @default none */
   caller?: Identity | undefined

@@ -3,6 +3,7 @@
 // Invariant: the ref decides on whose behalf that is: the actor that holds the ref, or no actor.
 import type { ActorRef, AskLimits } from '../core/actors/ref.ts'
 import type { Core } from '../core/thread/core.ts'
+import { cancellationOf } from '../core/turns/cancellable-ask.ts'
 import type { Cell } from '../core/turns/cell.ts'
 import { supports } from '../core/peers/release.ts'
 import { nameOf } from '../core/peers/thread-ids.ts'
@@ -50,6 +51,8 @@ interface Holder {
   readonly signal: AbortSignal
   /** Like `lifeOf`, but also for a goroutine, whose `ctx.signal` only asks it to end. */
   readonly endSignal: AbortSignal
+  /** In a cancellable turn: aborted when its caller stops waiting. */
+  readonly cancelSignal: AbortSignal | undefined
   /** Returns a copy of a ref whose asks have no sender, so that the receiver does not act on this actor's end. */
   anonymous<B>(ref: Ref<B>): Ref<B>
   /** Tells later code whether the handler that runs now is still open, and may be another than its own. */
@@ -74,6 +77,7 @@ export function holderOf(ref: AnyRef): Holder | undefined {
   // A persistent actor needs the async context for its rollbacks.
   const asyncContext = extra?.transactions === undefined ? core.platform.asyncContext : undefined
   const isAmbiguous = turn === undefined && Boolean(extra?.concurrentTurns?.size)
+  const cancellation = owner.loaded?.hasCancellable === true ? cancellationOf(owner) : undefined
   const serial = turn?.serial // Calls that end at once reuse one Turn.
   const isOpen = (): boolean => turn?.ended === false && turn.cell === owner && turn.serial === serial
   const pipe = (): Work | undefined => owner.extra?.underWay?.entries.values().find(isPipe)
@@ -81,12 +85,16 @@ export function holderOf(ref: AnyRef): Holder | undefined {
     id: owner.address.id,
     signal: context.lifeSignal,
     endSignal: lifeOf(ref) ?? extra!.run!.endSignal,
+    cancelSignal: cancellation?.workSignal,
     anonymous: <B>(to: Ref<B>) => withLimits(to, { '~anonymous': true }),
     isInterleaved: () => isAmbiguous || (isOpen() && turn !== owner.current),
     isBackground: () => !isOpen() || turn!.hasPiped,
     solePipe: () => (owner.extra?.pipes?.size === 1 && openTurns(owner).length === 0 ? pipe() : undefined),
     mayStillRun: () => contextsOfCutTurns.has(context) || pipe() !== undefined,
-    enclose: (value, work) => (asyncContext === undefined ? work() : asyncContext.run(value, work)),
+    enclose(value, work) {
+      cancellation?.cover(value)
+      return asyncContext === undefined ? work() : asyncContext.run(value, work)
+    },
     enclosing: asyncContext?.getStore(),
   }
 }

@@ -123,6 +123,7 @@ export function hostedAs<Options>(
     checkInner(name, inner, {
       hosted: `has a host already: pass the behavior itself. For one actor a key write sharded(${name}(…))`,
       persistent: `keeps its state in a store, so it needs no ${name}(…); spawn sharded(persistent(…)), or singleton(persistent(…))`,
+      cancellable: 'its copies must agree on a call, so none may stop halfway',
     })
     const value: HostedValue & BehaviorValue = {
       ...inner,

@@ -158,6 +158,7 @@ export interface ExposedHandler {
   readonly gives: Schema | undefined
   /** The handler's deadline in ms, if its behavior sets one. */
   readonly deadlineMs: number | undefined
+  readonly isCancellable: boolean
 }
 
 const OPTION_NAMES = ['allow', 'reads', 'calls', 'events', 'enter', 'key', 'unchecked']
@@ -250,7 +251,8 @@ function exposedHandlersOf(
         `'${name}' does not say what it takes: write takes(schema, handler), or make the door unchecked`,
       )
     const schemas = takes ?? (unchecked ? undefined : [])
-    return [name, { name, isRead, schemas, gives, deadlineMs: rules?.[name]?.deadline }]
+    const { deadline: deadlineMs, cancellable } = rules?.[name] ?? {}
+    return [name, { name, isRead, schemas, gives, deadlineMs, isCancellable: cancellable === true }]
   })
   return new Map(all)
 }

@@ -92,7 +92,8 @@ export function setPersistenceHooks<State>(behavior: AnyBehavior, hooks: Persist
 
 function checked(inner: BehaviorValue): BehaviorValue {
   const hosted = 'has a host already; pass the behavior itself: sharded(persistent(…))'
-  checkInner(NAME, inner, { hosted, pool: hosted, persistent: 'is persistent already' })
+  const cancellable = 'a stored turn runs whole, as its caller may repeat the call to learn the outcome'
+  checkInner(NAME, inner, { hosted, pool: hosted, persistent: 'is persistent already', cancellable })
   for (const [method, rules] of Object.entries(inner.options ?? {})) {
     if (rules?.interleave !== true) continue
     throw new InvalidCall(

@@ -11,6 +11,8 @@ import type { Address } from './address.ts'
 import { TimerNode } from '../timers.ts'
 import type { ActorThread } from './thread.ts'
 import { addKey } from './keys.ts'
+import type { Protocol } from '../behaviors/protocol.ts'
+import { mayGoUnhandled } from '../harmless-rejections.ts'
 
 export class Chain {
   readonly actor: Address
@@ -59,6 +61,7 @@ export const NESTED_DEADLINE_ADVICE: string =
 export interface KeyedTarget {
   readonly id: string
   readonly userKey: string | undefined
+  readonly protocol: Protocol
 }
 
 /** Rarely used fields of an Ask. They are in a separate object because each field of Ask slows down every ask. */
@@ -67,7 +70,10 @@ class AskHooks {
   onLateReply: ((value: unknown) => void) | undefined = undefined
   /** The ask's number while it listens for a reply that arrives after the deadline or abort; otherwise -1. */
   lateNumber = -1
+  /** The threads that have had the ask for a cancellable handler (core/turns/cancellations.ts). */
+  followers = NO_THREADS
 }
+const NO_THREADS: readonly number[] = []
 
 type Settler = (value: unknown) => void
 /** The executor of all asks' promises leaves its arguments here for a moment, which saves a closure for each ask. */
@@ -120,13 +126,24 @@ export class Ask extends TimerNode implements Asker {
 
   /** Makes the ask fail with Aborted as soon as `signal` is aborted. */
   follow(signal: AbortSignal): void {
-    const abort = (): void => {
-      const about = { actor: this.target.id, method: this.method, ran: this.ran, cause: signal.reason }
-      this.#giveUp(new Aborted(`${inMessage(this.target.id, this.method)}: the ask's signal was aborted`, about))
-    }
+    const abort = (): void => this.abort(signal.reason, false)
     if (signal.aborted) return abort()
     signal.addEventListener('abort', abort, { once: true })
     ;(this.#hooks ??= new AskHooks()).unfollow = () => signal.removeEventListener('abort', abort)
+  }
+
+  /** Fails the ask with Aborted. `isNested`: its turn was cancelled, so its handler may never await it. */
+  abort(cause: unknown, isNested: boolean): void {
+    this.#giveUp(false, () => {
+      const { target, method, ran } = this
+      const why = isNested ? 'the turn that asked was cancelled' : "the ask's signal was aborted"
+      const error = new Aborted(`${inMessage(target.id, method)}: ${why}`, { actor: target.id, method, ran, cause })
+      return isNested ? mayGoUnhandled(error) : error
+    })
+  }
+  addFollower(thread: number): void {
+    const hooks = (this.#hooks ??= new AskHooks())
+    if (!hooks.followers.includes(thread)) hooks.followers = [...hooks.followers, thread]
   }
 
   /** Registers a listener for a reply that arrives after the deadline or the abort. */
@@ -181,19 +198,24 @@ export class Ask extends TimerNode implements Asker {
   fail(error: TroupeError): void {
     if (this.settled) return
     this.#close()
+    this.#rejectWith(error)
+  }
+  #rejectWith(error: TroupeError): void {
     if (this.via !== undefined) addKey(error, this.via.userKey, this.via.id)
     this.core.failures.reject(error, this.#resolve, this.#reject)
   }
 
   fire(): void {
+    const advice = this.deadlineAdvice()
+    this.#giveUp(true, () => this.#expiredError(advice))
+  }
+  #expiredError(advice: string): TroupeError {
     // A nested ask has no time at all if the outer one has expired.
     const waited = Math.max(0, Math.round(this.until - this.startedAt))
     const senderText = this.sender === undefined ? '' : ` to ${inMessage(this.sender.id)}`
     const hint = this.ran === 'no' ? 'its handler had not begun, and will not run' : 'the handler may still run'
     const text = `${inMessage(this.target.id, this.method)}: no reply${senderText} within ${waited} ms; ${hint}`
-    this.#giveUp(
-      new Expired(text + this.deadlineAdvice(), { actor: this.target.id, method: this.method, ran: this.ran }),
-    )
+    return new Expired(text + advice, { actor: this.target.id, method: this.method, ran: this.ran })
   }
   /** Names the ask that the deadline comes from, unless the caller has set it on this very ask. */
   deadlineAdvice(isInherited = false): string {
@@ -208,12 +230,23 @@ export class Ask extends TimerNode implements Asker {
     return `. The deadline is the default one of ${origin}. Raise askDeadline in createSystem, or use ref.with({ deadline }) at ${places}`
   }
   /**
-   * Fails the ask on its deadline or abort. If `onLateReply` is set, keeps listening for a reply that still arrives.
+   * Fails the ask on its deadline or abort, and cancels a cancellable handler, whose thread then says whether it had
+   * started. If `onLateReply` is set, keeps listening for a reply that still arrives.
    */
-  #giveUp(error: TroupeError): void {
+  #giveUp(isExpired: boolean, error: () => TroupeError): void {
     if (this.settled) return
+    const wasQueued = this.core.cancellations.withdraw(this, this.#hooks?.followers ?? NO_THREADS, isExpired)
+    if (this.settled) return // A listener of the handler's signal has answered.
+    if (wasQueued === true) this.ran = 'no'
     const number = this.#hooks?.onLateReply === undefined || this.ran === 'no' ? -1 : this.handle().number
-    this.fail(error)
+    if (typeof wasQueued === 'boolean') this.fail(error())
+    else {
+      this.#close()
+      void wasQueued.then(isDropped => {
+        if (isDropped) this.ran = 'no'
+        this.#rejectWith(error())
+      })
+    }
     if (number >= 0) this.core.asks.expectLate((this.#hooks!.lateNumber = number), this)
   }
   startedAt = 0

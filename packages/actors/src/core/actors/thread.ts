@@ -3,7 +3,7 @@
 // Invariant: every operation on an actor goes through this interface, and works the same wherever the actor runs.
 import type { Address } from './address.ts'
 import type { MovedAddresses } from './address-book.ts'
-import type { PendingAsks, From } from './ask.ts'
+import type { Ask, PendingAsks, From } from './ask.ts'
 import type { DeadReason } from './dead-letters.ts'
 import type { ErrorAbout, TroupeError } from '../errors.ts'
 import type { Failures } from './failures.ts'
@@ -23,6 +23,10 @@ export interface ActorThread extends BehaviorThread {
   readonly cell: undefined
   readonly asks: PendingAsks
   readonly failures: Failures
+  readonly cancellations: {
+    /** Cancels an ask at its handler, if that is cancellable. The result is true if the handler will never start. */
+    withdraw(ask: Ask, followers: readonly number[], isExpired: boolean): boolean | Promise<boolean>
+  }
   /** The one shared Address object, with its route, for each actor that is known to have moved between threads. */
   readonly routes: MovedAddresses
   readonly groups: { get(protocol: Protocol, name: string): KeyedGroup }

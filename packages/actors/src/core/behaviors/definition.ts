@@ -41,6 +41,13 @@ export interface HandlerRules {
    */
   interleave?: boolean
   /**
+   * The handler follows its caller. An abort, the ask's deadline or an HTTP caller that hangs up aborts `ctx.signal`
+   * and the turn's asks and runs, and drops an ask that is still queued. If the handler then throws, the actor keeps its
+   * state. Its `ctx` ends with the turn. `persistent`, `replicated` and `available` refuse this option.
+   * @default `false`
+   */
+  cancellable?: boolean
+  /**
    * Makes this a presence handler, called when a client such as a browser page subscribes to the actor's events through
    * a door (`'join'`) or unsubscribes (`'leave'`). Its argument is an id of the page, and `user.of(ctx)` gives the
    * page's user. Anonymous pages cause no calls.
@@ -205,6 +212,11 @@ let count = 0
 /** The number of definitions on this thread. A cache of facts about them holds until it changes. */
 export const definitionCount = (): number => count
 
+const cancellableHandlers = new Set<string>()
+/** True if this thread has defined a behavior of this name in which the handler is cancellable. */
+export const declaresCancellable = (behavior: string, handler: string): boolean =>
+  cancellableHandlers.has(`${behavior} ${handler}`)
+
 function definitionsOf(url: string): Definitions {
   let found = modules.get(url)
   if (found === undefined) modules.set(url, (found = { behaviors: new Map(), wrappers: new Map(), clashes: new Set() }))
@@ -222,6 +234,8 @@ export function define(kind: 'behavior' | 'wrapper', meta: Module, name: string,
     superseded.add(table.get(name)!)
   }
   table.set(name, value)
+  for (const [handler, rules] of Object.entries((value as BehaviorValue).options ?? {}))
+    if (rules?.cancellable === true) cancellableHandlers.add(`${name} ${handler}`)
   count++
 }
 

@@ -23,6 +23,8 @@ export interface Method {
   readonly interleave: boolean
   /** True if the handler may run concurrently with other readonly turns. */
   readonly readonly: boolean
+  /** True if the handler follows its caller's cancellation (core/turns/cancellable-ask.ts). */
+  readonly cancellable: boolean
   /** The time limit of the handler's turn in ms. Undefined selects the system's limit. */
   readonly limit: number | undefined
   /**
@@ -135,6 +137,7 @@ export class LoadedBehavior {
   readonly supervision: Supervision
   /** True if any handler is interleaving, so each arriving message must be checked to choose its queue. */
   readonly interleaves: boolean
+  readonly hasCancellable: boolean
   /** True for a router or proxy of a pool or group, whose mailbox is only a stage on the way to other mailboxes. */
   readonly isRouter: boolean
   readonly shortcut: Shortcut | undefined
@@ -160,12 +163,16 @@ export class LoadedBehavior {
     this.shortcut = (behavior as { [shortcut]?: Shortcut })[shortcut]
     this.mayEnd = (behavior as { [mayEnd]?: MayEnd })[mayEnd]
     let interleaves = false
+    let hasCancellable = false
     for (const [name, declared] of Object.entries(behavior.handlers)) {
       const id = core.platform.methods.intern(name)
       const { interleave = false, readonly = false, deadline } = behavior.options?.[name] ?? {}
       interleaves ||= interleave
+      // A pool's router has the rules of its members, for doors to read, but only passes calls on.
+      const cancellable = behavior.options?.[name]?.cancellable === true && !this.isRouter
+      hasCancellable ||= cancellable
       const handler = readonly ? core.stateChecks.readonlyHandler(behavior, name, declared) : declared
-      const method: Method = { id, name, handler, interleave, readonly, limit: deadline, hasCaller: false }
+      const method: Method = { id, name, handler, interleave, readonly, cancellable, limit: deadline, hasCaller: false }
       this.methods[id] = method
       const called = core.platform.methods.intern(calledAs(name))
       const withoutCaller: Handler = (ctx, _caller, ...args) => handler(ctx, ...args)
@@ -173,6 +180,7 @@ export class LoadedBehavior {
     }
     for (const method of core.feeds.methods) this.methods[method.id] ??= method
     this.interleaves = interleaves
+    this.hasCancellable = hasCancellable
   }
 }
 

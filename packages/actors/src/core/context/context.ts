@@ -4,13 +4,14 @@
 // - A context belongs to one incarnation of its actor. After a restart, a stop or an expired turn, any use throws
 //   TurnEnded, so a handler that keeps running changes nothing.
 // - In a persistent actor, it also throws for the work of a turn that was taken back.
-// - All exclusive turns share one context. Each interleaved or readonly turn has its own, with its own `sender`.
+// - All exclusive turns share one context. Each interleaved, readonly or cancellable turn has its own.
 // - Timers, watches and pipes name a handler and hold data. They never hold a closure.
 import { noteSelfStop } from '../channels/kept-senders.ts'
 import { ActorRef } from '../actors/ref.ts'
 import { type Identity, readCaller } from '../actors/caller.ts'
 import type { KeyedRefs } from '../actors/keyed-ref.ts'
 import type { BehaviorValue } from '../behaviors/definition.ts'
+import type { CancellableAsk } from '../turns/cancellable-ask.ts'
 import type { Cell } from '../turns/cell.ts'
 import { InvalidCall, describeValue, TurnEnded } from '../errors.ts'
 import { UserTimer } from '../turns/self-calls.ts'
@@ -46,6 +47,7 @@ export class Context extends ActorScope {
   #cell: Cell | undefined
   readonly #turn: Turn | undefined
   #lazy: LazyFields | undefined = undefined
+  declare cancellation?: CancellableAsk
 
   constructor(cell: Cell, turn: Turn | undefined) {
     super()
@@ -133,11 +135,13 @@ export class Context extends ActorScope {
     this.#lazyFields().move = 'interrupted'
   }
   /**
-   * Aborts the signal because the actor is about to stop. Creates the signal if needed, so later readers see the abort.
+   * Aborts the signal because the actor is about to stop, or the turn is cancelled. Creates the signal if needed, so
+   * later readers see the abort.
    */
   abort(reason: Error): void {
     const { signal } = this
     if (!signal.aborted) this.#lazy!.abort!.abort(reason)
+    this.#lazy!.layers?.forEach(layer => layer.abort(reason))
   }
 
   get state(): unknown {
@@ -179,7 +183,7 @@ export class Context extends ActorScope {
   get key(): string | undefined {
     return this[scopeOwner]().extra?.as?.key
   }
-  /** Aborted when the actor stops, restarts or has moved, or when its turn exceeds its time limit. */
+  /** Aborted when the actor stops, restarts or has moved, or when its turn is cancelled or exceeds its time limit. */
   get signal(): AbortSignal {
     this.#lazyFields().isSignalTaken = true
     return this.lifeSignal
@@ -270,6 +274,7 @@ export class Context extends ActorScope {
   pipe(work: Promise<unknown>, then: string, ...args: unknown[]): void {
     const cell = this[scopeOwner]()
     pipe(cell, work, then, args)
+    this.#turn?.context?.cancellation?.disownWork()
     if (cell.extra!.as !== undefined) noteOrigin(cell, then, this.turn)
   }
   /** Forwards this turn's message to another actor, which then replies to the asker. */
@@ -314,7 +319,10 @@ export class Context extends ActorScope {
     const cell = this[scopeOwner]()
     const layers = (this.#lazyFields().layers ??= new Map())
     let layer = layers.get(key)
-    if (layer === undefined) layers.set(key, (layer = new Layer(cell, this.#turn, this, key)))
+    if (layer !== undefined) return layer
+    layers.set(key, (layer = new Layer(cell, this.#turn, this, key)))
+    const reason = this.#turn?.context?.cancellation?.reason
+    if (reason !== undefined) layer.abort(reason)
     return layer
   }
 }

@@ -6,6 +6,7 @@ import { DeferredReply } from '../actors/deferred-reply.ts'
 import { inMessage } from '../actors/display-names.ts'
 import { isCut, messageOf, withRan, WorkCut } from '../errors.ts'
 import { notePipe } from '../turns/background.ts'
+import { isCancellation } from '../turns/cancellable-ask.ts'
 import type { Cell } from '../turns/cell.ts'
 import { queuePipedResult } from '../turns/end-notices.ts'
 import { isOverload } from '../turns/overload/shedder.ts'
@@ -44,7 +45,8 @@ export function pipe(cell: Cell, promise: Promise<unknown>, then: string, args: 
     if (wasCut) rejectReplies(args, error as WorkCut)
     else if (isOverload(error)) rejectReplies(args, withRan(error, 'unknown') as Error)
     if (isAway()) return core.calls.pipeFailed(address, incarnation, number, error)
-    if (pipes.end(cell, number) !== undefined) cell.fault(error, then, undefined)
+    // Work that has taken the signal of a cancelled turn ends without a result, and without a fault.
+    if (pipes.end(cell, number) !== undefined && !isCancellation(error)) cell.fault(error, then, undefined)
   }
   void promise.then(deliver).catch(fail)
   const number = pipes.begin(cell, then)

@@ -8,6 +8,7 @@
 // - A system's spawn resolves when the actor has started. A spawn in a turn returns the ref at once.
 import { ActorRef } from '../actors/ref.ts'
 import type { BehaviorValue } from '../behaviors/definition.ts'
+import { cancellationOf } from '../turns/cancellable-ask.ts'
 import type { Cell } from '../turns/cell.ts'
 import { Channel } from '../channels/ends.ts'
 import type { ChannelOverflow } from '../channels/channel.ts'
@@ -51,14 +52,11 @@ abstract class Scope {
   }
   run(work: unknown, ...args: unknown[]): Promise<unknown> {
     const by = this[scopeOwner]()
+    const turn = this[scopeTurn]?.()
+    const cancellation = by.cell?.loaded?.hasCancellable === true ? cancellationOf(by.cell) : undefined
+    const signal = by.cell?.extra?.transactions?.ownTurn()?.signal ?? cancellation?.workSignal
     // Return this exact promise. It is marked as handled, so its actor's end causes no unhandled rejection.
-    return threadOf(by).offloads.run(
-      work,
-      args,
-      by.cell,
-      by.cell?.extra?.transactions?.ownTurn()?.signal,
-      this[scopeTurn]?.(),
-    )
+    return threadOf(by).offloads.run(work, args, by.cell, signal, turn)
   }
   async lookup(behavior: BehaviorValue, name: string): Promise<ActorRef | undefined> {
     const by = this[scopeOwner]()

@@ -86,7 +86,16 @@ export class ThreadFeeds {
   get methods(): readonly Method[] {
     return (this.#methods ??= Object.entries(handlers).map(([name, handler]) => {
       const id = this.#core.platform.methods.intern(name)
-      return { id, name, handler, interleave: false, readonly: true, limit: undefined, hasCaller: false }
+      return {
+        id,
+        name,
+        handler,
+        interleave: false,
+        readonly: true,
+        cancellable: false,
+        limit: undefined,
+        hasCaller: false,
+      }
     }))
   }
   /** Returns the method number of a built-in handler for event subscriptions, or undefined for any other name. */

@@ -20,6 +20,7 @@ import type { Timers } from '../timers.ts'
 import type { MessagingThread } from './thread.ts'
 import { unsendableArgument } from './unsendable.ts'
 import { NestedAsk, sendHeldAsks } from '../turns/background.ts'
+import { cancellationOf } from '../turns/cancellable-ask.ts'
 import type { Turn } from '../turns/turn.ts'
 import type { Cell } from '../turns/cell.ts'
 import { checkCallChain } from '../turns/turns.ts'
@@ -193,6 +194,7 @@ export abstract class Messaging implements RefReceiver {
     const outer = limits?.lasting === true ? undefined : turn?.asker
     const nested = outer !== undefined && outer.until < ask.until ? new NestedAsk(turn as Turn, ask) : undefined
     if (limits?.signal !== undefined) ask.follow(limits.signal)
+    if (owner?.loaded?.hasCancellable === true && limits?.lasting !== true) cancellationOf(owner as Cell)?.bind(ask)
     if (ask.via !== undefined && heldActors(this.core)?.includes(ask.via.id)) ask.fail(askOfHeldActor(ask.via.id, name))
     if (transactions?.isLateWork === true && limits?.lasting !== true)
       ask.fail(new TurnEnded(`${name}: the turn that has started this work was taken back`))

@@ -207,6 +207,11 @@ const calls = {
         answerAdoption(cellOf(core, ref), wish, channels, from),
     ),
   ),
+  /** The sender has this thread's ask for a cancellable handler, and wants to know if the caller gives up. */
+  followAsk: byAll(['whole'], (core, [number]: [number], from) => core.cancellations.follow(from, number)),
+  cancelAsk: byAll(['whole', 'flag'], (core, call: [number, boolean], from) =>
+    core.cancellations.cancel(from, ...call),
+  ),
 }
 export type CallName = keyof typeof calls
 export const callNames: readonly string[] = Object.keys(calls)

@@ -50,6 +50,7 @@ import type { Protocol } from '../behaviors/protocol.ts'
 import { Replacements } from '../peers/replacements.ts'
 import { Retirements } from '../cluster/retire.ts'
 import { Routes } from '../moving/routes.ts'
+import { Cancellations } from '../turns/cancellations.ts'
 import { Scheduler } from '../turns/scheduler.ts'
 import { Sites } from '../peers/sites.ts'
 import { Sources } from '../behaviors/by-name.ts'
@@ -80,6 +81,7 @@ export class Core extends Messaging implements BalanceThread {
   readonly timers: Timers
   readonly phase: Readonly<ThreadPhase> = new ThreadPhase()
   readonly asks = new PendingAsks()
+  readonly cancellations: Cancellations = new Cancellations(this)
   readonly directory: Directory
   readonly lifecycle = lifecycle
   readonly inbound = new Inbound(this)
@@ -310,6 +312,7 @@ export class Core extends Messaging implements BalanceThread {
     while (this.barriers.raised?.has(thread) === true) this.barriers.lift(thread)
     if (!this.peers.lose(thread, inOrder && !this.phase.isStoppingAll)) return
     this.offloads.lostThread(thread)
+    this.cancellations.lostThread(thread)
     this.suspects.lostThread(thread, inOrder)
     this.takeover.lost(thread)
     this.handoffs.lost(thread)

@@ -144,6 +144,7 @@ export class Cell implements LiveActor {
     if (this.status === 'stopped' || this.status === 'stopping' || (extra !== undefined && extra.draining)) {
       return this.core.undeliverable(this.address, head, from, 'stopped', argument)
     }
+    if (loaded !== undefined && loaded.hasCancellable && (head & ASKED) !== 0) from = this.#tracked(head, from as Asker)
     if (loaded !== undefined && loaded.interleaves && loaded.methods[head >> METHOD_SHIFT]?.interleave === true) {
       return this.acceptInterleaved(head, from, argument, bytes)
     }
@@ -156,6 +157,11 @@ export class Cell implements LiveActor {
     }
     mailbox.push(head, from, argument, bytes)
     if (!this.queued && this.turn === undefined) this.core.scheduler.enqueue(this)
+  }
+
+  #tracked(head: number, asker: Asker): Asker {
+    const method = this.loaded!.methods[head >> METHOD_SHIFT]
+    return method?.cancellable === true ? this.core.cancellations.track(asker, this, method.name) : asker
   }
 
   /** Queues a message that may run during a suspended turn, so it must not wait behind the mailbox. */

@@ -9,6 +9,7 @@ import type { DeadLetters, Undelivered } from '../actors/dead-letters.ts'
 import type { LiveActor } from '../actors/live-actor.ts'
 import type { ActorThread } from '../actors/thread.ts'
 import type { NestedAsk } from './background.ts'
+import type { Cancellations } from './cancellations.ts'
 import type { Cell } from './cell.ts'
 import type { Checkpoint } from './checkpoint.ts'
 import type { Directory } from './directory.ts'
@@ -28,6 +29,15 @@ export interface TurnThread extends ActorThread {
   readonly core: TurnThread
   readonly scheduler: Scheduler
   readonly shedder: Shedder
+  readonly cancellations: Cancellations
+  readonly calls: ActorThread['calls'] & {
+    ask(thread: number, operation: 'cancelAsk', args: [number, boolean], ordered: boolean): Promise<unknown>
+    send(thread: number, operation: 'followAsk' | 'cancelAsk', args: unknown): void
+  }
+  readonly nodes: ActorThread['nodes'] & {
+    /** The protocol release of a remote thread's node, or 0 if it is not known. */
+    releaseOf(thread: number): number
+  }
   readonly directory: Directory
   readonly lifecycle: Lifecycle
   readonly deadLetters: DeadLetters

@@ -8,6 +8,7 @@
 import { type Asker, Chain, type From } from '../actors/ask.ts'
 import { Address } from '../actors/address.ts'
 import type { NestedAsk } from './background.ts'
+import type { CancellableAsk } from './cancellable-ask.ts'
 import type { Cell } from './cell.ts'
 import type { TakenMessage } from './mailbox.ts'
 import type { Method } from '../behaviors/protocol.ts'
@@ -18,6 +19,8 @@ import { ASKED, MANY_ARGUMENTS } from '../frames/message.ts'
 export interface TurnContext {
   /** True once the context's turn, or its actor's incarnation, has ended. */
   readonly isEnded: boolean
+  /** Set in the context of a cancellable turn that handles an ask. */
+  cancellation?: CancellableAsk
   end(): void
   /** Invalidates the context and aborts its signal, to notify a handler that may still be running. */
   revoke(): void
@@ -31,7 +34,7 @@ export interface TurnContext {
   /** True if a move has aborted the signal, or has failed any code of this context. */
   readonly hasInterrupted: boolean
   noteInterrupted(): void
-  /** Aborts the signal because the actor is about to stop. Later readers of the signal see the abort too. */
+  /** Aborts the signal because the actor is about to stop, or the turn is cancelled. Later readers of the signal see the abort too. */
   abort(reason: Error): void
   /** Aborted when the actor stops or restarts, or when its turn exceeds its time limit. */
   readonly signal: AbortSignal
@@ -54,7 +57,7 @@ export class Turn extends TimerNode implements TakenMessage {
   after: ((error: unknown, value: unknown) => void) | undefined = undefined
   /** Set if the handler has forwarded the message, or deferred the reply with `ctx.later()`. */
   fate: 'forwarded' | 'later' | undefined = undefined
-  /** A separate `ctx` for this handler call, if it may run concurrently with others (interleaving or readonly). */
+  /** A separate `ctx` for this handler call, if it is cancellable, or may run concurrently with others. */
   context: TurnContext | undefined = undefined
   /** True while a wrapper has the call, and has not passed it on. A persistent actor resets it for each turn. */
   isIntercepted = false
@@ -104,6 +107,7 @@ export class Turn extends TimerNode implements TakenMessage {
     this.from = undefined
     this.argument = undefined
     this.after = undefined
+    this.context?.cancellation?.release()
     this.context?.end()
     this.context = undefined
     this.hasPiped = false

@@ -11,9 +11,19 @@ import { argumentList } from '../actors/caller.ts'
 import { routedCall } from '../actors/call.ts'
 import { endNestedAsks, needsContext, sendHeldAsks } from './background.ts'
 import { toRefusal } from '../values/declared-refusals.ts'
+import { CancellableAsk, isCancellation } from './cancellable-ask.ts'
 import type { Cell } from './cell.ts'
 import { ROUTE } from '../actors/keyed-ref.ts'
-import { type ActorId, Expired, describeValue, Refusal, type TroupeError, TurnEnded, withRan } from '../errors.ts'
+import {
+  type ActorId,
+  Expired,
+  describeValue,
+  hasCause,
+  Refusal,
+  type TroupeError,
+  TurnEnded,
+  withRan,
+} from '../errors.ts'
 import { type Extra, KINDS, MESSAGES, INTERLEAVED_SYSTEM_CALLS } from './extra.ts'
 import { DeferredReply } from '../actors/deferred-reply.ts'
 import type { LiveActor } from '../actors/live-actor.ts'
@@ -126,6 +136,8 @@ function begin(cell: Cell, turn: Turn): void {
   const method = cell.loaded!.methods[head >> METHOD_SHIFT]
   if (method === undefined) return core.undeliverable(cell.address, head, turn.from, 'unknown')
   if ((head & ASKED) !== 0) {
+    // The ask may have arrived before its actor's behavior was loaded.
+    if (method.cancellable) turn.from = core.cancellations.track(turn.from as Asker, cell, method.name)
     const asker = turn.from as Asker
     const { now } = core.scheduler
     const hasWaitedLong = now - asker.startedAt > LONG_WAIT_SHARE * (asker.until - asker.startedAt)
@@ -139,14 +151,15 @@ function begin(cell: Cell, turn: Turn): void {
   const held = cell.turn
   if (cell.extra !== undefined) cell.extra.last = cell.extra.chosen
   open(cell, turn, method)
-  const isConcurrent = method.interleave || method.readonly
-  const ctx = isConcurrent
+  const hasOwnContext = method.interleave || method.readonly || method.cancellable
+  const ctx = hasOwnContext
     ? (turn.context = core.contextOf(cell, turn))
     : (cell.context ??= core.contextOf(cell, undefined))
   const startedAt = method.limit === undefined ? 0 : core.platform.now()
   let result: unknown
   try {
-    if (cell.extra?.underWay !== undefined && needsContext(cell, turn)) result = callInContext(turn, ctx)
+    if (method.cancellable) result = callCancellable(turn, ctx)
+    else if (cell.extra?.underWay !== undefined && needsContext(cell, turn)) result = callInContext(turn, ctx)
     else if ((head & MANY_ARGUMENTS) !== 0) result = callWith(method, ctx, turn.argument as unknown[])
     else if ((head & ONE_ARGUMENT) !== 0) result = method.handler(ctx, turn.argument)
     else result = method.handler(ctx)
@@ -176,6 +189,10 @@ function callWith({ handler }: Method, ctx: TurnContext, args: unknown[]): unkno
   return handler(ctx, ...args)
 }
 
+function callCancellable(turn: Turn, ctx: TurnContext): unknown {
+  if (turn.from instanceof CancellableAsk) turn.from.start(turn)
+  return callInContext(turn, ctx)
+}
 function callInContext({ cell, head, method, argument, chain }: Turn, ctx: TurnContext): unknown {
   const args = argumentList(head & (ONE_ARGUMENT | MANY_ARGUMENTS), argument)
   return cell.core.platform.asyncContext!.run(chain, () => method.handler(ctx, ...args))
@@ -227,7 +244,16 @@ export function hook(
   const turn = new Turn()
   const handler = run as Method['handler']
   turn.head = 0
-  open(cell, turn, { id: -1, name, handler, interleave: false, readonly: false, limit, hasCaller: false })
+  open(cell, turn, {
+    id: -1,
+    name,
+    handler,
+    interleave: false,
+    readonly: false,
+    cancellable: false,
+    limit,
+    hasCaller: false,
+  })
   turn.after = after
   cell.context ??= cell.core.contextOf(cell, undefined)
   let result: unknown
@@ -318,7 +344,10 @@ function handleThrow(cell: Cell, turn: Turn, thrown: unknown): void {
   const timedOut = error instanceof Expired && asker !== undefined && asker.until - 1 < core.platform.now()
   // Nor must overload further down, which the asker is told of.
   const isShed = asker !== undefined && isOverload(error)
-  const failed = after !== undefined || (!timedOut && !isShed && !(error instanceof Refusal))
+  // Nor must a caller that cancels, whatever is thrown then: a library may replace the signal's reason.
+  if (timedOut) turn.context?.cancellation?.cancel(true)
+  const cancelled = turn.context?.cancellation?.reason
+  const failed = after !== undefined || (!timedOut && !isShed && cancelled === undefined && !(error instanceof Refusal))
   const storing = failed ? undefined : extra?.feed?.store(turn)
   if (storing !== undefined) {
     return holdFor(cell, turn, storing, () => {
@@ -335,13 +364,17 @@ function handleThrow(cell: Cell, turn: Turn, thrown: unknown): void {
   if (checkpointError !== undefined) return cell.fault(checkpointError, method.name, asker)
   if (error instanceof Refusal) asker?.fail(core.failures.tracedRefusal(error, address, method.name))
   else if (isShed) asker.fail(core.failures.toTroupeError(withRan(error, 'unknown')))
+  else if (cancelled !== undefined && (timedOut || isAbort(error))) asker?.fail(core.failures.toTroupeError(cancelled))
   else {
-    const expired = core.failures.toTroupeError(error)
-    core.emit('fault', { ...identify(address), method: method.name, error: expired, decision: 'resume' })
-    asker!.fail(expired)
+    const shown = timedOut ? core.failures.toTroupeError(error) : core.failures.fault(error, address, method.name)
+    core.emit('fault', { ...identify(address), method: method.name, error: shown, decision: 'resume' })
+    asker?.fail(shown)
   }
   proceed(cell)
 }
+/** True for the errors by which Troupe, Node.js and the web's APIs report an aborted signal. */
+const isAbort = (error: unknown): boolean =>
+  isCancellation(error) || hasCause(error, cause => (cause as Error).name === 'AbortError')
 
 /** True if the actor only forwards messages to keyed actors: it is a group's proxy or router. */
 export function routesMessages({ extra }: Cell): boolean {

@@ -117,9 +117,7 @@ export class Calls {
         upload?.abandonSoon()
         return { status: 202, headers: {} }
       }
-      // cancel on disconnect only for a long wait without an Idempotency-Key, as a retry may still need the reply
-      const isAbandonable = deadline > DEFAULT_WAIT_MS && !incoming.header('idempotency-key')
-      const signal = isAbandonable ? delayed(incoming.signal(), DEFAULT_WAIT_MS) : undefined
+      const signal = handler!.isCancellable ? incoming.signal() : lateHangUp(incoming, deadline)
       // a caller that states its timeout is served within it
       if (isBusy && upload === undefined && incoming.header('prefer') === undefined)
         watched = this.#hangUps.watch(`${request.name} ${handler!.name} ${request.limitKey}`, incoming, deadline)
@@ -143,10 +141,12 @@ export class Calls {
   }
 }
 
-/** Returns a signal that is aborted `ms` after `signal`. */
-function delayed(signal: AbortSignal, ms: number): AbortSignal {
+/** Returns a signal that ends a long wait some time after a hang-up. With an Idempotency-Key, a retry needs the reply. */
+function lateHangUp(incoming: Incoming, deadlineMs: number): AbortSignal | undefined {
+  if (deadlineMs <= DEFAULT_WAIT_MS || incoming.header('idempotency-key')) return undefined
+  const signal = incoming.signal()
   const later = new AbortController()
-  const start = (): void => void setTimeout(() => later.abort(), ms).unref()
+  const start = (): void => void setTimeout(() => later.abort(), DEFAULT_WAIT_MS).unref()
   if (signal.aborted) start()
   else signal.addEventListener('abort', start)
   return later.signal

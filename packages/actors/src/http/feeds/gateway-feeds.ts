@@ -236,7 +236,7 @@ export class GatewayFeeds {
 
 async function enter({ door: { enter: name }, ref, who: caller }: AuthorizedRequest): Promise<void> {
   if (name === undefined) return
-  const handler = { name, isRead: false, schemas: [], gives: undefined, deadlineMs: undefined }
+  const handler = { name, isRead: false, schemas: [], gives: undefined, deadlineMs: undefined, isCancellable: false }
   await askHandler(ref, handler, [], { caller })
 }
 function startPositionOf({ query }: AuthorizedRequest, incoming: Incoming): ResumePoint {

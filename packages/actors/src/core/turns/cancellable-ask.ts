@@ -1,0 +1,149 @@
+// An ask to a `cancellable` handler, from its arrival in the mailbox until its turn ends. It takes the asker's place in
+// the message, so other messages pay nothing. cancellations.ts brings it the caller's cancellation.
+//
+// Invariants:
+// - If it is cancelled while queued, it counts as settled, so it gets no turn and does not move with its actor.
+// - If it is cancelled in its turn, that turn's signal, nested asks and runs are aborted, and nothing else.
+// - Code that may be background work is aborted only if it has taken the signal itself.
+import type { Address } from '../actors/address.ts'
+import type { Ask, Asker, Chain } from '../actors/ask.ts'
+import { inMessage } from '../actors/display-names.ts'
+import { Aborted, Expired, hasCause, type TroupeError } from '../errors.ts'
+import { mayGoUnhandled } from '../harmless-rejections.ts'
+import { TimerNode } from '../timers.ts'
+import type { Cell } from './cell.ts'
+import type { Turn, TurnContext } from './turn.ts'
+
+const reasons = new WeakSet<object>()
+/** Only the async context tells the code of concurrent turns apart, as they use the same refs. */
+const byAsyncContext = new WeakMap<object, CancellableAsk>()
+
+/** True if a cancelled turn's signal has caused the error. */
+export const isCancellation = (error: unknown): boolean => hasCause(error, cause => reasons.has(cause as object))
+
+/** Returns the ask whose cancellation applies to the running code of an actor, unless that may be background work. */
+export function cancellationOf(cell: Cell): CancellableAsk | undefined {
+  const ask = byAsyncContext.get(cell.core.platform.asyncContext?.getStore() as object)
+  return ask?.cell === cell && ask.ownsWork ? ask : undefined
+}
+
+export class CancellableAsk extends TimerNode implements Asker {
+  readonly sender: Address | undefined
+  readonly chain: Chain | undefined
+  readonly startedAt: number
+  readonly until: number
+  readonly cell: Cell
+  /** The asking thread, and the ask's key in the table of this thread. */
+  readonly thread: number
+  readonly key: string
+  /** Set once the ask is cancelled: the reason of the turn's signal. */
+  reason: TroupeError | undefined = undefined
+  /** True from the start of the turn until it ends or pipes. All its asks and runs are then taken to be awaited. */
+  ownsWork = false
+  readonly #caller: Asker
+  readonly #method: string
+  #context: TurnContext | undefined = undefined
+  #nested: Ask[] = []
+  #work: AbortController | undefined = undefined
+
+  constructor(caller: Asker, cell: Cell, method: string, thread: number, key: string) {
+    super()
+    this.sender = caller.sender
+    this.chain = caller.chain
+    this.startedAt = caller.startedAt
+    this.until = caller.until
+    this.cell = cell
+    this.thread = thread
+    this.key = key
+    this.#caller = caller
+    this.#method = method
+  }
+
+  /** True if the ask was cancelled before its turn. */
+  get isDropped(): boolean {
+    return this.reason !== undefined && this.#context === undefined
+  }
+  get settled(): boolean {
+    return this.isDropped || this.#caller.settled
+  }
+  /** Also called when the ask leaves with its actor. `start` follows only if it gets its turn here. */
+  begin(): void {
+    this.release()
+    this.#caller.begin()
+  }
+  retarget(to: Address): void {
+    this.release()
+    this.#caller.retarget(to)
+  }
+  reply(value: unknown, from: Address, method: string): void {
+    this.release()
+    this.#caller.reply(value, from, method)
+  }
+  fail(error: TroupeError): void {
+    this.release()
+    this.#caller.fail(this.isDropped ? this.reason! : error)
+  }
+  deadlineAdvice(): string {
+    return this.#caller.deadlineAdvice?.() ?? ''
+  }
+  handle(): { thread: number; number: number } {
+    return this.#caller.handle()
+  }
+
+  /** Ties the ask to its turn, just before the handler is called. */
+  start({ context, chain }: Turn): void {
+    const { cancellations, timers } = this.cell.core
+    this.#context = context
+    context!.cancellation = this
+    this.ownsWork = true
+    this.cover(chain)
+    cancellations.held.set(this.key, this)
+    if (this.until < Infinity) timers.set(this, this.until)
+  }
+  /** Counts the code that runs in this async context as the turn's. */
+  cover(asyncContext: object): void {
+    byAsyncContext.set(asyncContext, this)
+  }
+  /** Stops following the caller: the ask is answered, has gone elsewhere, or its turn has ended. */
+  release(): void {
+    const { cancellations, timers } = this.cell.core
+    if (cancellations.held.get(this.key) === this) cancellations.held.delete(this.key)
+    if (this.slot >= 0) timers.clear(this)
+    this.disownWork()
+  }
+  disownWork(): void {
+    this.ownsWork = false
+    this.#nested = []
+    this.#work = undefined
+  }
+
+  /** Makes a nested ask end with this one. */
+  bind(ask: Ask): void {
+    if (this.reason !== undefined) return ask.abort(this.reason, true)
+    const nested = this.#nested
+    while (nested.at(-1)?.settled === true) nested.pop()
+    nested.push(ask)
+  }
+  /** The signal for the turn's runs and its waits for locks. Undefined if they may be background work. */
+  get workSignal(): AbortSignal | undefined {
+    if (!this.ownsWork) return undefined
+    return this.reason === undefined ? (this.#work ??= new AbortController()).signal : AbortSignal.abort(this.reason)
+  }
+
+  fire(): void {
+    this.cancel(true)
+  }
+  cancel(isExpired: boolean): void {
+    if (this.reason !== undefined) return
+    const { id } = this.cell.address
+    const about = { actor: id, method: this.#method, ran: this.#context === undefined ? 'no' : 'unknown' } as const
+    const reason = isExpired
+      ? new Expired(`${inMessage(id, this.#method)}: its caller's deadline has passed`, about)
+      : new Aborted(`${inMessage(id, this.#method)}: its caller has stopped waiting`, about)
+    // A handler that awaits one of several calls leaves the rejections of the others unhandled.
+    reasons.add((this.reason = mayGoUnhandled(reason)))
+    for (const ask of this.#nested.splice(0)) ask.abort(reason, true)
+    this.#work?.abort(reason)
+    this.#context?.abort(reason)
+  }
+}
