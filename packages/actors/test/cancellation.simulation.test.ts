@@ -1,22 +1,12 @@
 // `cancellable` handlers from seeds: each cause, crossed with each moment and each place. SEEDS=500 searches for longer.
-import {
-  after,
-  behavior,
-  node,
-  pool,
-  type Ref,
-  select,
-  thread,
-  type TroupeError,
-  wrapper,
-} from '@troupe/actors'
+import { after, behavior, node, pool, type Ref, select, thread, type TroupeError, wrapper } from '@troupe/actors'
 import { persistent } from '@troupe/actors/persistent'
 import { type SimulatedNodes, simulateNodes, type Simulation } from '@troupe/actors/testing'
 import { lockServer, mutex } from '@troupe/lock'
 import { replicated } from '@troupe/paxos'
 import { available, sharded, singleton } from '@troupe/ring'
 import { describe, expect, test } from 'vitest'
-import { LONG_MS, type Moment, MOMENTS, reentrantWorker, stubbornWorker, worker } from './fixtures/cancellable.ts'
+import { LONG_MS, MOMENTS, reentrantWorker, stubbornWorker, worker } from './fixtures/cancellable.ts'
 
 const SEEDS = Array.from({ length: Math.ceil(Number(process.env['SEEDS'] ?? 100) / 50) }, (_, seed) => seed)
 const GIVE_UP_MS = 500
@@ -111,7 +101,8 @@ describe.each(Object.entries(CAUSES))('a caller whose ask is %s', (code, giveUp)
           const outcome = outcomeOf(giveUp(sim, ref, 0.1 + round * sim.random()).ask.work('brief'))
           await Promise.all([pause, ref.ask.work('brief')])
           const starts = (await ref.ask.log()).filter(line => line === 'started').length
-          const allowed = starts - before === 2 ? ['done', `${code}, ran: unknown`] : [`${code}, ran: no`, `${code}, ran: unknown`]
+          const allowed =
+            starts - before === 2 ? ['done', `${code}, ran: unknown`] : [`${code}, ran: no`, `${code}, ran: unknown`]
           expect(allowed).toContain(await outcome)
           before = starts
         }
@@ -238,10 +229,7 @@ const client = behavior(import.meta, {
 })
 
 test('a handler that throws without a cancellation is restarted', () =>
-  eachSeed(
-    async sim => void (await expect((await sim.spawn(client)).ask.broken()).rejects.toThrow('a bug')),
-    ['restart'],
-  ))
+  eachSeed(async sim => await expect((await sim.spawn(client)).ask.broken()).rejects.toThrow('a bug'), ['restart']))
 
 test('a thread that was blocked drops the ask that was aborted meanwhile, and does not hold the caller', () =>
   eachSeed(async (sim, cluster) => {

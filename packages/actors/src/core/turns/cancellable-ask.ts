@@ -106,8 +106,9 @@ export class CancellableAsk extends TimerNode implements Asker {
   }
   /** Stops following the caller: the ask is answered, has gone elsewhere, or its turn has ended. */
   release(): void {
-    const { cancellations, timers } = this.cell.core
+    const { cancellations, timers, scheduler } = this.cell.core
     if (cancellations.held.get(this.key) === this) cancellations.held.delete(this.key)
+    if (cancellations.held.size === 0) scheduler.readClockEveryTurn(false)
     if (this.slot >= 0) timers.clear(this)
     this.disownWork()
   }

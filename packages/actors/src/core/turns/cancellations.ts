@@ -37,10 +37,11 @@ export class Cancellations {
   /** Returns what stands for `caller` in a message to a cancellable handler of `cell`. */
   track(caller: Asker, cell: Cell, method: string): Asker {
     if (caller.settled || (caller instanceof CancellableAsk && this.held.get(caller.key) === caller)) return caller
-    const { platform, calls } = this.#core
+    const { platform, calls, scheduler } = this.#core
     const { thread, number } = caller.handle()
     const ask = new CancellableAsk(caller, cell, method, thread, this.#keyOf(thread, number))
     this.held.set(ask.key, ask)
+    if (thread !== platform.thread) scheduler.readClockEveryTurn(true)
     if ((this.#early.get(ask.key) ?? -Infinity) > platform.now()) ask.cancel(false)
     else if (thread === platform.thread) this.follow(thread, number)
     else if (this.#understands(thread)) calls.send(thread, 'followAsk', [number])

@@ -64,6 +64,7 @@ export class Scheduler {
   /** The number of turns from the last clock read to the next. `#untilRead` counts those that remain. */
   #span = TURNS_PER_CLOCK_READ
   #untilRead = TURNS_PER_CLOCK_READ
+  #readsEveryTurn = false
   #starts = 0
   #running = false
   #sole: Cell | undefined = undefined
@@ -225,7 +226,7 @@ export class Scheduler {
   turn(): boolean {
     if (--this.#untilRead > 0) return false
     const now = this.#platform.now()
-    this.#turnsPerRead = now - this.now > LONG_INTERVAL_MS ? 1 : TURNS_PER_CLOCK_READ
+    this.#turnsPerRead = now - this.now > LONG_INTERVAL_MS || this.#readsEveryTurn ? 1 : TURNS_PER_CLOCK_READ
     this.now = now
     if (this.sampler === undefined) this.#untilRead = this.#turnsPerRead
     else this.#planClockRead(this.#span, this.sampler)
@@ -243,6 +244,14 @@ export class Scheduler {
   expectLongTurn(): void {
     this.#span -= this.#untilRead - 1
     this.#untilRead = 1
+  }
+
+  /** While this is on, a long turn always ends the slice, so that frames are read before the next turn starts. */
+  readClockEveryTurn(isOn: boolean): void {
+    this.#readsEveryTurn = isOn
+    if (!isOn) return
+    this.#turnsPerRead = 1
+    this.expectLongTurn()
   }
 
   /** Counts an actor's start and periodically reads the clock, so a time slice with only starts and no turns ends. */
