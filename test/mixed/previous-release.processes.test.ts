@@ -7,7 +7,7 @@ import { MixedCluster } from './cluster.ts'
 import { ADMITTED, checkOut, missing, programs } from './releases.ts'
 
 test.for(ADMITTED)(
-  'a node of $version joins, answers an ask, and hands its actor over as it leaves',
+  'a node of $version joins, answers an ask, is sent no ring, and hands its actor over as it leaves',
   async ({ commit }, { skip }) => {
     const why = await missing()
     if (why !== undefined) skip(why)
@@ -24,6 +24,7 @@ test.for(ADMITTED)(
     await cluster.start('b', previous)
     await current.do('spawn', 'plain', 'b')
     expect(await current.do('ask', 'plain')).toBe(1)
+    expect(await current.do('moveRing', 'b')).toEqual([expect.stringContaining("node 'b' needs Troupe 0.5.0"), 'x'])
     await cluster.stop('b', 'leave')
     expect(await current.do('ask', 'plain')).toBe(2)
   },

@@ -79,7 +79,7 @@ const ROOMS: readonly Room[] = [
   room('mergeable', /^packages\/ring\/src\/mergeable\/(?!text|codec|index)/, NOTHING, true),
   room('text', /^packages\/ring\/src\/mergeable\/text\.ts$/, /^(node:(module|url)|yjs)$/),
   room('protocol', /^packages\/ring\/src\/available\/protocol\//, NOTHING, true),
-  room('travel', /^packages\/ring\/src\/mergeable\/codec\.ts$/, ACTORS),
+  room('travel', /^packages\/ring\/src\/(hashing|mergeable)\/codec\.ts$/, ACTORS),
   room('index', /^packages\/ring\/src\/mergeable\/index\.ts$/, NOTHING),
   room('sharding', /^packages\/ring\/src\/sharding\/(?!(sharded|singleton)\.ts)/, ACTORS),
   room('available', /^packages\/ring\/src\/available\//, ACTORS),

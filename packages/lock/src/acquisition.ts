@@ -23,7 +23,7 @@ import { Backlog } from './backlog.ts'
 import type { LockOptions, LockServer } from './client.ts'
 import { type LockPlatform, platformOf } from './client-platform.ts'
 import { DefaultOwner, type Holder } from './default-owner.ts'
-import { HeldLock, RENEWAL_SHARE } from './held-lock.ts'
+import { HeldLock, RENEWAL_SHARE, takeMovedLock } from './held-lock.ts'
 import { ALL } from './lock.ts'
 import { Busy, lockErrorOf, LockLost, LockMismatch, WaitTimeout } from './lock-errors.ts'
 import type { AcquireMore, Grant } from './lock-server.ts'
@@ -68,6 +68,8 @@ export class Acquisition {
   readonly #owner: DefaultOwner | undefined
   readonly #request: AcquireMore & { readonly id: string; readonly wants: number }
   readonly #startedAt: number
+  /** Describes the request, if `started` makes it. */
+  readonly #origin: string | undefined
   /** True if a duplicate of the request may be in flight. */
   #isRepeated = false
   /** Set when the request must give up, as too many handlers wait for the lock. */
@@ -91,6 +93,7 @@ export class Acquisition {
     )
     this.#platform = target.platform ?? platformOf(locks)
     this.#startedAt = this.#platform.now()
+    this.#origin = holder?.isStarting ? JSON.stringify([locks.id, name, permits, wants, target.owner]) : undefined
     this.#owner =
       target.owner === undefined && holder ? new DefaultOwner(holder, isSemaphore ? name : undefined) : undefined
     this.#request = { id: requestId(this.#platform.id(), localNodeOf(locks), isSemaphore), permits, wants }
@@ -116,6 +119,8 @@ export class Acquisition {
   async run(isScoped = false): Promise<HeldLock> {
     const { locks, name, owner } = this.#target
     const holder = this.#holder
+    const moved = isScoped || this.#origin === undefined ? undefined : takeMovedLock(holder!, this.#origin)
+    if (moved !== undefined) return moved
     const untrack = trackLock(locks)
     const place = joinLine(locks, name, error => {
       // The handler's caller does not wait for a request that has been piped since.
@@ -254,6 +259,7 @@ export class Acquisition {
       holder: this.#holder,
       owner: this.#owner,
       isScoped,
+      origin: this.#origin,
     })
   }
   /** Withdraws the request, unless the server has refused its only ask. Returns the error for the caller. */

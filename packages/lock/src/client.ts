@@ -1,7 +1,7 @@
 // The lock client: `mutex`, `semaphore` and `readWrite`. Each is a name at a lock server, cheap enough to create per
 // use.
 import { InvalidCall, type Ref } from '@troupe/actors'
-import { warnOfOptions } from '@troupe/actors/hosting'
+import { ownCodec, warnOfOptions } from '@troupe/actors/hosting'
 import { Acquisition, type Target } from './acquisition.ts'
 import type { AcquireMore, Grant } from './lock-server.ts'
 import type { LockPlatform } from './client-platform.ts'
@@ -134,6 +134,9 @@ class Acquirer implements Mutex<PermitOptions> {
     warnOfOptions('lock', options, { owner: 'string', delay: 'number', renew: 'boolean', platform: 'object' })
     this.name = target.name
     this.#target = target
+  }
+  static {
+    ownCodec('troupe mutex', (target: Target) => new Acquirer(target, {}))(this, acquirer => [acquirer.#target])
   }
 
   #acquisition(options: PermitOptions): Acquisition {

@@ -64,6 +64,18 @@ export class DefaultOwner {
     else open.concurrent++
     return this.#name
   }
+  get name(): string {
+    return this.#name
+  }
+  /** In place of `choose` and `onGranted`, for a lock that has come with the actor's state under this owner's `name`. */
+  resume(name: string): void {
+    const open = this.#open
+    this.#name = name
+    this.#status = 'handler'
+    if (name === this.#holder.id) return void open.owned.add(this)
+    open.concurrent++
+    open.lastNumber = Math.max(open.lastNumber, Number(name.slice(name.lastIndexOf('#') + 1)))
+  }
   #mayNestIn(enclosing: DefaultOwner): boolean {
     if (enclosing.#open !== this.#open || enclosing.#status === 'ended' || enclosing.#inner !== undefined) return false
     for (let outer: DefaultOwner | undefined = enclosing; outer !== undefined; outer = outer.#outer)

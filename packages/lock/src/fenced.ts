@@ -7,7 +7,7 @@
 // - The pass of a shared lock also has the oldest holder's token. So all current holders are admitted, and any token
 //   older than all of theirs is refused.
 import { type AnyBehavior, type Behavior, type HandlersOf, type InitOf, type StateOf, wrapper } from '@troupe/actors'
-import { warnOfOptions } from '@troupe/actors/hosting'
+import { ownCodec, warnOfOptions } from '@troupe/actors/hosting'
 import { NoToken, StaleToken } from './lock-errors.ts'
 
 /**
@@ -40,7 +40,7 @@ export interface Guard {
 
 /** Makes a guard. `what` names the resource in error messages, `newest` is the newest token so far. */
 export function guard(what = 'what is guarded', newest = 0n): Guard {
-  return {
+  const made: Guard = {
     get newest() {
       return newest
     },
@@ -48,7 +48,9 @@ export function guard(what = 'what is guarded', newest = 0n): Guard {
       newest = admit(newest, pass, what)
     },
   }
+  return sendable(made, () => [what, newest])
 }
+const sendable = ownCodec('troupe guard', guard)
 
 interface FenceOptions {
   readonly open: readonly string[]

@@ -2,8 +2,9 @@
 //
 // Invariants:
 // - No call is sent once the lock cannot be trusted, and asks in flight are then aborted.
-// - The ref cannot be sent to another actor, which would not hold the lock.
+// - The ref goes wherever its lock can: it moves with its actor's state, and cannot be sent to another actor.
 import type { AskOptions, ProtocolOf, Ref } from '@troupe/actors'
+import { ownCodec } from '@troupe/actors/hosting'
 import type { Pass } from './fenced.ts'
 
 /** The methods of an actor that checks fencing tokens, as a lock holder calls them: without the token argument. */
@@ -42,8 +43,9 @@ export function guardedRef<B>(ref: Ref<B>, lock: GuardingLock, limits: AskOption
     move: (...args: Parameters<Ref<B>['move']>) => ref.move(...args),
     stop: (...args: Parameters<Ref<B>['stop']>) => ref.stop(...args),
   }
-  return guarded as unknown as Ref<Unfenced<B>>
+  return sendable(guarded, () => [ref as never, lock, limits]) as unknown as Ref<Unfenced<B>>
 }
+const sendable = ownCodec('troupe guarded ref', guardedRef)
 
 /** Returns a proxy that creates each method on first use. */
 function methods(make: (name: string) => Method): object {

@@ -7,11 +7,13 @@
 // - A suspended process detects the loss at its first use of `signal`, `remaining` or a guarded ref, without timers.
 // - When the incarnation of its actor ends, the signal aborts and renewals stop. The lock is released then only if no
 //   code may still use it. Otherwise that code releases it, or the lease lapses.
-import type { Ref } from '@troupe/actors'
-import { trackLock } from '@troupe/actors/hosting'
+// - A lock in its actor's state moves with it, unless code may still use it. The copy then goes on with the same grant.
+// - The copy counts its time from its unpacking. The move is committed later, and only if the original has as much left.
+import { NotSendable, type Ref } from '@troupe/actors'
+import { detached, holderOf, ownCodec, stateOf, trackLock } from '@troupe/actors/hosting'
 import type { Grant, LockServer } from './client.ts'
-import type { LockPlatform } from './client-platform.ts'
-import type { DefaultOwner, Holder } from './default-owner.ts'
+import { type LockPlatform, platformOf } from './client-platform.ts'
+import { DefaultOwner, type Holder } from './default-owner.ts'
 import type { Pass } from './fenced.ts'
 import { guardedRef, type Unfenced } from './guarded-ref.ts'
 import { LockLost, StaleToken } from './lock-errors.ts'
@@ -24,6 +26,9 @@ const CLOCK_DRIFT_MARGIN = 0.05
  */
 export const RENEWAL_SHARE = 1 / 3
 const RENEWAL_RETRY_SHARE = 1 / 10
+
+/** A move takes half of a lock's trusted time for the transit, but no more than this of one that is not renewed. */
+const MAX_TRANSIT_MS = 1_000
 
 /** The reason why a lock is no longer held; see LockLost. */
 type LossReason = LockLost['data']['why']
@@ -47,11 +52,31 @@ export interface Granted extends Grant {
   readonly owner: DefaultOwner | undefined
   /** True if the lock is for `using`. */
   readonly isScoped: boolean
+  /** Describes the request, if the actor's `started` hook has made it. That hook makes it again after a move. */
+  readonly origin: string | undefined
+}
+
+/** A lock in a state that is packed. */
+interface PackedLock {
+  readonly granted: Omit<Granted, 'sent' | 'platform' | 'holder' | 'owner' | 'isScoped'>
+  readonly owner: string | undefined
+  readonly remaining: number
+  readonly lossReason: LossReason | undefined
+}
+
+/** By the `ctx.signal` of an actor: the locks that have moved with it, and that `started` has not asked for again. */
+const movedLocks = new WeakMap<AbortSignal, Map<HeldLock, string | undefined>>()
+
+/** Returns the lock that an earlier run of `started` has got for an equal request, if the actor still holds it. */
+export function takeMovedLock({ signal }: Holder, origin: string): HeldLock | undefined {
+  const moved = movedLocks.get(signal) ?? new Map<HeldLock, string>()
+  for (const [lock, its] of moved) if (its === origin && moved.delete(lock) && lock.remaining() > 0) return lock
+  return undefined
 }
 
 /**
  * A lock that you hold: the result of `acquire`. `await using lock = await mutex.acquire()` releases it at the end of
- * the block.
+ * the block. An actor can keep it in its state, and it moves with that.
  */
 export class HeldLock implements AsyncDisposable {
   /** The name of the lock. */
@@ -63,30 +88,38 @@ export class HeldLock implements AsyncDisposable {
    * holder's token.
    */
   readonly pass: Pass
-  readonly #granted: Granted
-  readonly #untrack: (() => void) | undefined
+  #granted: Granted
+  #untrack: (() => void) | undefined
   #controller: AbortController | undefined = undefined
   /** Why the lock is no longer held; undefined while it is held. */
   #lossReason: LossReason | undefined = undefined
-  #trustedUntil: number
+  #trustedUntil = 0
   /** True if a block of code has the lock, and releases it at its end. */
   #isScoped = false
+  /** True from a move until the next renewal is answered. Moves in a row would otherwise use up the trusted time. */
+  #awaitsRenewal = false
   #clearEnd: (() => void) | undefined
   #clearRenewal: (() => void) | undefined
   #releasing: Promise<boolean> | undefined
 
-  constructor(granted: Granted) {
-    const { name, token, oldest, sent, lease, holder, isScoped } = granted
+  /** A copy that `isDormant` does nothing until its actor has arrived. */
+  constructor(granted: Granted, isDormant = false) {
+    const { name, token, oldest, sent, lease, isScoped } = granted
     this.#granted = granted
-    this.#untrack = trackLock(granted.locks)
     this.name = name
     this.token = token
     this.pass = token === oldest ? token : { token, oldest }
+    if (isDormant) return
     this.#trustedUntil = sent + lease * (1 - CLOCK_DRIFT_MARGIN)
-    this.#awaitEnd()
-    if (granted.renews) this.#renewIn(sent + lease * RENEWAL_SHARE - granted.platform.now())
-    if (this.#lossReason === undefined) holder?.endSignal.addEventListener('abort', this.#onActorEnd)
+    this.#begin(sent + lease * RENEWAL_SHARE - granted.platform.now())
     if (isScoped) this.#enterScope()
+  }
+  #begin(renewInMs: number): void {
+    const { locks, renews, holder } = this.#granted
+    this.#untrack = trackLock(locks, { value: this, canMove: () => !this.#isScoped && !this.#awaitsRenewal })
+    this.#awaitEnd()
+    if (renews) this.#renewIn(renewInMs)
+    if (this.#lossReason === undefined) holder?.endSignal.addEventListener('abort', this.#onActorEnd)
   }
 
   /**
@@ -131,6 +164,54 @@ export class HeldLock implements AsyncDisposable {
   toString(): string {
     return `Lock(${this.name}, token ${this.token})`
   }
+
+  // ── in the state of an actor ──────────────────────────────────────────────────────────────────────────────────
+
+  static {
+    // The result of a piped `acquire` is copied for its actor, and so is a state with checkpoints.
+    const copy = (lock: HeldLock, to: unknown): HeldLock =>
+      stateOf(lock.#granted.locks)?.belongsTo(to) ? lock : refuseLock()
+    ownCodec('troupe held lock', (packed: PackedLock) => this.#unpack(packed), copy)(this, lock => [lock.#pack()])
+  }
+  #pack(): PackedLock {
+    const { sent: _sent, platform: _platform, isScoped: _isScoped, holder, owner, ...granted } = this.#granted
+    const state = stateOf(granted.locks)
+    if (state?.packing === undefined) refuseLock()
+    const left = this.remaining()
+    const remaining = left - Math.min(left / 2, granted.renews ? Infinity : MAX_TRANSIT_MS)
+    // A checkpoint is read when the lock has ended with its actor. The copy could release it under running code.
+    const moves = state.packing === 'move' && left > 0 && !this.#isScoped && !holder!.mayStillRun()
+    const commit = (): void => {
+      this.#releasing ??= Promise.resolve(false)
+      this.#end('ended')
+    }
+    if (moves) state.onDeparture({ isValid: () => this.remaining() >= remaining, commit })
+    return { granted, owner: owner?.name, remaining, lossReason: moves ? undefined : (this.#lossReason ?? 'ended') }
+  }
+  static #unpack({ granted, owner: ownerName, remaining, lossReason }: PackedLock): HeldLock {
+    const locks = detached(granted.locks)
+    const platform = platformOf(locks)
+    const rest = { sent: 0, platform, holder: undefined, owner: undefined, isScoped: false }
+    const lock = new HeldLock({ ...granted, ...rest, locks }, true)
+    lock.#lossReason = lossReason
+    lock.#trustedUntil = platform.now() + remaining
+    if (lossReason === undefined) stateOf(locks)!.onArrival(() => lock.#wake(ownerName))
+    else lock.#releasing = Promise.resolve(false)
+    return lock
+  }
+  #wake(ownerName: string | undefined): void {
+    if (this.remaining() === 0) return
+    const { locks, renews, origin } = this.#granted
+    const holder = holderOf(locks)!
+    const owner = ownerName === undefined ? undefined : new DefaultOwner(holder, undefined)
+    owner?.resume(ownerName!)
+    movedLocks.set(holder.signal, (movedLocks.get(holder.signal) ?? new Map()).set(this, origin))
+    this.#granted = { ...this.#granted, holder, owner }
+    this.#awaitsRenewal = renews
+    this.#begin(0)
+  }
+
+  // ── renewal and end ───────────────────────────────────────────────────────────────────────────────────────────
 
   #enterScope(): void {
     this.#isScoped = true
@@ -194,10 +275,15 @@ export class HeldLock implements AsyncDisposable {
     try {
       const held = await locks.with({ deadline, signal: this.signal }).ask.renew(name, token, lease)
       if (!held) return this.#end('taken')
+      this.#awaitsRenewal = false
       this.#trustedUntil = sent + lease * (1 - CLOCK_DRIFT_MARGIN)
     } catch {
       next = RENEWAL_RETRY_SHARE // retry while the lock can still be trusted
     }
     if (this.#lossReason === undefined) this.#renewIn(sent + lease * next - platform.now())
   }
+}
+
+function refuseLock(): never {
+  throw new NotSendable('', 'a held lock (only the actor that has acquired it can keep it; send its token or pass)')
 }

@@ -11,7 +11,7 @@
 // - A server that was recovered from one disk behaves like a restarted one, as it may have lost grants.
 //   So does the server of a key that starts soon after the loss of a node or thread.
 import { type AnyRef, behavior, type Context, type Ended, type Later, Refusal, type Timer } from '@troupe/actors'
-import { declareTraits, isPersistent, recoveredAt, sinceStateLoss } from '@troupe/actors/hosting'
+import { declareTraits, isPersistent, ownCodec, recoveredAt, sinceStateLoss } from '@troupe/actors/hosting'
 import { lockInspection } from './inspection.ts'
 import {
   Busy,
@@ -131,6 +131,9 @@ function stateOf(options: LockServerOptions): State {
     unnamed: 0,
   }
 }
+
+// So a custom lock server needs no `snapshot`. The table itself needs no actor system.
+ownCodec('troupe lock table', tableOf)(LockTable, table => [snapshotOf(table)])
 
 /** The behavior of a lock server. Spawn one, and pass its ref to `mutex`, `semaphore` and `readWrite`. */
 export const lockServer = behavior(import.meta, {

@@ -3,7 +3,7 @@
 // Invariant: the group itself decides each change, so an interrupted change is made completely or not at all, and
 // repeating it gives the same result.
 import { type AnyRef, InvalidCall, type Ref } from '@troupe/actors'
-import { withKey } from '@troupe/actors/hosting'
+import { ownCodec, withKey } from '@troupe/actors/hosting'
 import { CHANGE_DEADLINE_MS } from './hosting/inspection.ts'
 import { MEMBERS } from './hosting/replica-client.ts'
 import type { GroupReport } from './hosting/group-status.ts'
@@ -33,10 +33,12 @@ export function replicas(ref: AnyRef): Replicas {
         throw new InvalidCall(`replicas(…): name the node by a string, and not ${String(node)}`)
     await members.with({ deadline: CHANGE_DEADLINE_MS }).ask.exchange(leaving, joining)
   }
-  return {
+  const made: Replicas = {
     inspect: () => members.ask.inspect(),
     add: node => exchange(undefined, node),
     remove: node => exchange(node, undefined),
     replace: (from, to) => exchange(from, to),
   }
+  return sendable(made, () => [ref])
 }
+const sendable = ownCodec('troupe replicas', replicas)

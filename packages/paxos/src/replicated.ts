@@ -3,7 +3,7 @@
 //
 // Invariant: invalid options are refused here, before anything starts. Options do not change a group that exists.
 import { type Behavior, InvalidCall, type ProtocolOf, type Ref, type ReplyOf } from '@troupe/actors'
-import { describeUnknownOption, warnOfOptions, withKey } from '@troupe/actors/hosting'
+import { describeUnknownOption, ownCodec, warnOfOptions, withKey } from '@troupe/actors/hosting'
 import { STALE } from './hosting/replica-client.ts'
 import { replicatedHost } from './hosting/replica-actor.ts'
 import type { GroupSpec } from './hosting/replica-spec.ts'
@@ -114,5 +114,9 @@ export type Stale<B> = {
  * a replicated actor.
  */
 export function stale<B>(ref: Ref<B>): Stale<B> {
-  return withKey(ref, STALE).ask as unknown as Stale<B>
+  const ask = withKey(ref, STALE).ask as Record<string, ((...args: unknown[]) => unknown) | undefined>
+  const get = (target: object, name: string | symbol): unknown =>
+    typeof name === 'symbol' ? Reflect.get(target, name) : ask[name]?.bind(ask)
+  return sendableStale(new Proxy({}, { get }), () => [ref as never]) as Stale<B>
 }
+const sendableStale = ownCodec('troupe stale reads', stale)

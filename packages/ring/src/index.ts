@@ -1,5 +1,7 @@
 // @troupe/ring: consistent hashing, which needs no actor system, and behaviors with one actor per key. Public names
 // only.
+import './hashing/codec.ts'
+
 export {
   available,
   type AvailableOptions,

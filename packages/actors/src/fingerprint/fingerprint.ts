@@ -322,7 +322,7 @@ class Walk {
   #codecOf(value: object): unknown[] {
     const instances = prototypeIn(value)
     const codec = instances && serializerOf(instances)
-    if (!codec) return []
+    if (!codec || codec.isOwn) return []
     this.#found.codecs.add(codec.tag)
     return [propertyOf(codec, 'pack'), propertyOf(codec, 'unpack')]
   }

@@ -9,6 +9,14 @@ import { supports } from '../core/peers/release.ts'
 import { nameOf } from '../core/peers/thread-ids.ts'
 import type { SimulatedTime } from '../core/platform.ts'
 import type { AnyRef, Ref } from '../api/ref.ts'
+import {
+  type KeptWork,
+  onArrival,
+  onDeparture,
+  type PackingPurpose,
+  purposeOfPacking,
+  type WorkTransfer,
+} from '../core/turns/kept-work.ts'
 import { openTurns } from '../core/turns/turns.ts'
 import { beginWork, contextsOfCutTurns, endWork, type Work } from '../core/turns/under-way.ts'
 
@@ -66,6 +74,8 @@ interface Holder {
   /** Runs background work so that it, and all that it starts, gets `value` as the `enclosing` of later holders. */
   enclose<T>(value: object, work: () => T): T
   readonly enclosing: unknown
+  /** True in the actor's `started` hook. */
+  readonly isStarting: boolean
 }
 
 /** Describes the actor or goroutine that holds the ref, and its code that runs now. Undefined for other code. */
@@ -96,6 +106,7 @@ export function holderOf(ref: AnyRef): Holder | undefined {
       return asyncContext === undefined ? work() : asyncContext.run(value, work)
     },
     enclosing: asyncContext?.getStore(),
+    isStarting: owner.turn?.method.name === 'started',
   }
 }
 const isPipe = ({ kind }: Work): boolean => kind === 'piped promise'
@@ -124,11 +135,37 @@ export function lifeOf(ref: AnyRef): AbortSignal | undefined {
 
 /**
  * Records that the ref's holder holds or awaits a lock, until the returned function is called. Moves wait for that, and
- * the actor is not idle. Returns undefined if the holder is not an actor.
+ * the actor is not idle. They do not wait for a lock that is `kept` in the state. Returns undefined if the holder is not
+ * an actor.
  */
-export function trackLock(ref: AnyRef): (() => void) | undefined {
+export function trackLock(ref: AnyRef, kept?: KeptWork): (() => void) | undefined {
   const owner = (ref as unknown as ActorRef).owner as Cell | undefined
   if (owner === undefined || owner.extra?.run !== undefined) return undefined
   const work = beginWork(owner.core, owner, 'lock')
+  work.kept = kept
   return () => void endWork(work)
+}
+
+/** What a value in an actor's state can know and do while it is packed, copied or unpacked: the result of `stateOf`. */
+interface KeepingState {
+  /** Why the state is being packed. Undefined if it is not, so a value that is packed now is part of a message. */
+  readonly packing: PackingPurpose | undefined
+  /** True if the receiver of a copy is the same actor. */
+  belongsTo(receiver: unknown): boolean
+  /** Registers work that passes to the copy of the state that is being packed for a move. */
+  onDeparture(transfer: WorkTransfer): void
+  /** Calls `wake` when the actor goes on with the state that is being unpacked. */
+  onArrival(wake: () => void): void
+}
+
+/** Describes the state of the actor that holds the ref. Undefined for other code. */
+export function stateOf(ref: AnyRef): KeepingState | undefined {
+  const owner = (ref as unknown as ActorRef).owner as Cell | undefined
+  if (owner === undefined) return undefined
+  return {
+    packing: purposeOfPacking(owner),
+    belongsTo: receiver => receiver === owner,
+    onDeparture: transfer => onDeparture(owner, transfer),
+    onArrival: wake => onArrival(owner, wake),
+  }
 }

@@ -33,8 +33,10 @@ export {
   lifeOf,
   localNodeOf,
   simulatedTime,
+  stateOf,
   trackLock,
 } from './detached.ts'
+export { ownCodec } from '../core/values/sendable.ts'
 export { isPersistent, sinceStateLoss } from './keys/state-loss.ts'
 export {
   FLUSH,

@@ -18,7 +18,8 @@ export const FOR_CALLERS: Encoding = {
     const serializer = serializerOf(value)
     if (serializer === undefined || (hasToJson(value) && !(value instanceof ActorRef))) return shownOf(value, key)
     // refs and deferred replies mean nothing outside the system, and their fields are Troupe's internals
-    if (codecNamed(serializer.tag) !== serializer) throw new TypeError(`${describe(value)} cannot be sent as JSON`)
+    if (serializer.isOwn || codecNamed(serializer.tag) !== serializer)
+      throw new TypeError(`${describe(value)} cannot be sent as JSON`)
     if (!showsNothing(value) || isEmptyData(serializer.pack(value, undefined))) return value
     throw new TypeError(`${describe(value)} cannot be sent as JSON: it needs public fields or toJSON()`)
   },

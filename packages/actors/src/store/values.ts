@@ -136,6 +136,8 @@ class Encoder {
     if (name !== undefined) return this.#tagged('$ref', () => this.#list(value, name, () => ''))
     const kind = serializerOf(value)
     if (kind !== undefined) {
+      // Every release that shares the store must be able to load the value.
+      if (kind.isOwn) throw this.#refusal(`a ${kind.tag}`)
       // Troupe's own types (other refs, channels, deferred replies) end with their process, so they cannot be stored
       if (codecNamed(kind.tag) !== kind)
         throw this.#refusal(`${describe(value)} that lasts only as long as its process`)

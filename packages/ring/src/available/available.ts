@@ -21,6 +21,7 @@ import {
   describeUnknownOption,
   findOrSpawn,
   hostedAs,
+  ownCodec,
   type HostOptions,
   keyed,
   namesIn,
@@ -240,8 +241,10 @@ function methodProxy(call: (method: string, args: unknown[]) => Promise<unknown>
   return new Proxy(
     {},
     {
-      get: (_, method) =>
-        typeof method === 'string' && method !== 'then' ? (...args: unknown[]) => call(method, args) : undefined,
+      get(target, method) {
+        if (typeof method === 'symbol') return Reflect.get(target, method) as unknown
+        return method === 'then' ? undefined : (...args: unknown[]) => call(method, args)
+      },
     },
   )
 }
@@ -266,8 +269,10 @@ export function stated<B>(ref: Ref<B>): {
     ? (...args: A) => Promise<Stated<ReplyOf<R>>>
     : never
 } {
-  return methodProxy((handler, args) => askCall(ref, { handler, args, isStated: true })) as never
+  const methods = methodProxy((handler, args) => askCall(ref, { handler, args, isStated: true }))
+  return sendableStated(methods, () => [ref as never]) as never
 }
+const sendableStated = ownCodec('troupe stated', stated)
 
 /**
  * A sequence of calls to an available actor that never sees an older state than before, on whichever node they arrive.
@@ -290,13 +295,15 @@ export function session<B>(ref: Ref<B>, seen = ''): Session<B> {
     tokens.add(answer.seen, answers)
     return answer.value
   })
-  return {
+  const made: Session<B> = {
     ask: ask as Ref<B>['ask'],
     get seen() {
       return tokens.token
     },
   }
+  return sendableSession(made, () => [ref as never, tokens.token])
 }
+const sendableSession = ownCodec('troupe session', session)
 
 /** For operators: the nodes that hold the copies of a group. */
 export interface Owners {
@@ -316,8 +323,10 @@ export interface Owners {
  */
 export function ownersOf(group: AnyRef | Keyed<AnyBehavior>): Owners {
   const ref = 'at' in group ? group.at('') : group
-  return {
+  const owners: Owners = {
     inspect: () => askCall(ref, { handler: OWNERS, args: [] }) as Promise<readonly Owner[]>,
     replace: async node => void (await askCall(ref, { handler: REPLACE, args: [node] })),
   }
+  return sendableOwners(owners, () => [group])
 }
+const sendableOwners = ownCodec('troupe owners', ownersOf)

@@ -66,7 +66,7 @@ export function ring(nodes: readonly NodeSpec[], options: RingOptions = {}): Rin
 
 const DEFAULT_LOAD_BOUND = 1.25
 
-class PlacedRing implements Ring, PlannableRing {
+export class PlacedRing implements Ring, PlannableRing {
   readonly nodes: readonly RingNode[]
   readonly #settings: Settings
   readonly #placement: Placement
@@ -79,6 +79,11 @@ class PlacedRing implements Ring, PlannableRing {
     this.#placement = placementOf(nodes, hashNamed(settings.hash), settings)
     this.#zones = new Zones(nodes)
     this.#ids = nodes.map(({ id }) => id)
+  }
+
+  /** Returns the arguments of `ring` that make an equal ring. */
+  static argumentsOf(from: PlacedRing): Parameters<typeof ring> {
+    return [from.nodes.map(spec), from.#settings]
   }
 
   get strategy(): Strategy {
@@ -134,11 +139,22 @@ class PlacedRing implements Ring, PlannableRing {
   }
 
   plan(next: Ring): Plan {
-    if (next instanceof PlacedRing) return planOf(this, next)
+    if (next instanceof PlacedRing) return Object.assign(new RingPlan(this, next), planOf(this, next))
     throw new RingError('bad-option', `plan(next) takes another ring, made by ring(), and not ${formatValue(next)}`)
   }
   describe(): string {
     return describeRing(this.nodes, this.#settings, this.#placement)
+  }
+}
+
+/** A plan remembers its two rings, from which a copy is computed again. */
+export class RingPlan {
+  readonly #rings: [before: Ring, after: Ring]
+  constructor(before: Ring, after: Ring) {
+    this.#rings = [before, after]
+  }
+  static ringsOf(plan: RingPlan): [before: Ring, after: Ring] {
+    return plan.#rings
   }
 }
 

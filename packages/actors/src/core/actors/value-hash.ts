@@ -101,6 +101,8 @@ export class ValueHasher {
     if (value instanceof TroupeError) return this.#items(OPAQUE, [value.code, (value as { data?: unknown }).data])
     if (value instanceof Error) return OPAQUE
     const kind = serializerOf(value)
+    // Replicas compare their hashes with those of releases that have no serializer for such a value.
+    if (kind?.isOwn) return this.#properties(value)
     if (kind !== undefined) {
       // Troupe's own serializable types pack numbers that are valid only within one process, so only their type tag is
       // hashed.

@@ -4,7 +4,7 @@
 // - Like a ref, an end belongs to the actor that received it. Values received through it belong to that actor, and
 //   waits on it end with the actor's incarnation.
 // - A copy of an end, for another actor or thread, refers to the same channel.
-import { ChannelCase } from './cases.ts'
+import { ChannelCase, TimeCase } from './cases.ts'
 import type { Cell } from '../turns/cell.ts'
 import { type Chan, OVERFLOWS, type Received } from './channel.ts'
 import type { ChannelDescriptor } from './entries.ts'
@@ -13,7 +13,7 @@ import { performWithin } from './limited-wait.ts'
 import { limitsWait, type WaitOptions } from './wait-options.ts'
 import { NotSendable } from '../errors.ts'
 import type { ChannelReceiver } from './thread.ts'
-import { serializerKey, type Serializer } from '../values/sendable.ts'
+import { ownCodec, serializerKey, type Serializer } from '../values/sendable.ts'
 
 export abstract class End {
   readonly #chan: Chan
@@ -202,6 +202,12 @@ export const endSerializer: Serializer<End> = {
   },
 }
 Object.defineProperty(End.prototype, serializerKey, { value: endSerializer })
+
+// The cases of a select can be reused, so an actor may keep them.
+ownCodec('troupe channel case', (end: Sender | Receiver, value?: unknown) =>
+  end instanceof Sender ? end.sending(value) : end.receiving(),
+)(ChannelCase, ({ chan, owner, sends, value }) => [new (sends ? Sender : Receiver)(chan, owner), value])
+ownCodec('troupe time case', (ms: number) => new TimeCase(ms))(TimeCase, ({ ms }) => [ms])
 
 function checkedChanOf(end: End, core: unknown): Chan {
   const chan = End.chanOf(end)

@@ -6,6 +6,7 @@
 // - A channel that no caller reads keeps Go's rules (stream.ts).
 import { ActorStopped } from '../errors.ts'
 import type { Cell } from '../turns/cell.ts'
+import { objectsIn } from '../values/objects-in.ts'
 import type { Chan } from './channel.ts'
 import { End, hasHeldSender, Sender } from './ends.ts'
 
@@ -33,19 +34,5 @@ export function failDroppedSenders(cell: Cell, dropped: unknown, kept?: unknown)
 
 /** Returns the channels whose senders occur in a plain-data state. */
 function channelsIn(state: unknown): Set<Chan> {
-  const channels = new Set<Chan>()
-  const objects = new Set<unknown>([state])
-  for (const object of objects) {
-    if (object instanceof Sender) channels.add(End.chanOf(object))
-    else for (const child of childrenOf(object)) if (typeof child === 'object') objects.add(child)
-  }
-  return channels
-}
-function childrenOf(value: unknown): Iterable<unknown> {
-  if (typeof value !== 'object' || value === null) return []
-  if (Array.isArray(value) || value instanceof Set) return value
-  if (value instanceof Map) return [...value.keys(), ...value.values()]
-  const prototype: unknown = Object.getPrototypeOf(value)
-  if (prototype !== Object.prototype && prototype !== null) return []
-  return Object.values(Object.getOwnPropertyDescriptors(value)).map(property => property.value as unknown)
+  return new Set([...objectsIn(state)].filter(object => object instanceof Sender).map(sender => End.chanOf(sender)))
 }

@@ -37,11 +37,15 @@ export interface StreamStatus {
    * from the channel.
    */
   readonly death?: PackedError
+  /** For the channel by which the copies of a task await its goroutine (core/context/task-copy.ts). */
+  readonly outcome?: Outcome
 }
+export type Outcome = { readonly value: unknown } | { readonly error: unknown }
 type StreamChange =
   | { readonly readers: 1 | 0 | -1 }
   | { readonly failure: PackedError }
   | { readonly death: PackedError }
+  | { readonly outcome: Outcome }
 export type StreamNotice = { readonly change: StreamChange } | { readonly status: StreamStatus }
 
 const readerLeftErrors = new WeakSet<object>()
@@ -102,7 +106,8 @@ export class Stream {
     if (death !== undefined && (status.readers ?? 0) > 0) status = { failure: death, ...status }
     this.update(status)
     this.publish()
-    if (death !== undefined) home.settle()
+    if ('outcome' in change) home.close()
+    else if (death !== undefined) home.settle()
   }
   /**
    * Called when another thread's send blocks on this channel. If the client that streamed from it has left, resends

@@ -57,6 +57,8 @@ export class GoroutineRunner {
   stopped: ActorStopped | undefined = undefined
   awaitLateChild: ((child: Address) => void) | undefined = undefined
   successor: { readonly thread: number; readonly supersede: () => void } | undefined = undefined
+  /** Set when the body begins. */
+  mailbox: Channel | undefined = undefined
   /** The local actor that started the goroutine, if any. The result is copied for it. */
   readonly #by: Cell | undefined
   /** The goroutines that this one has started and that are still running. */
@@ -112,7 +114,7 @@ export class GoroutineRunner {
     if (cell.status !== 'running') return // The goroutine was stopped before it could start.
     const args = cell.init as unknown[]
     cell.init = undefined // The body owns the arguments from now on.
-    const mailbox = args.pop() as Channel
+    const mailbox = (this.mailbox = args.pop() as Channel)
     if (cell.parent !== undefined) this.#args = args
     const senders = (this.#senders = args.filter(arg => arg instanceof Sender))
     const run = cell.loaded!.behavior[body]!

@@ -16,6 +16,7 @@ import {
 } from '../supervision/started-goroutines.ts'
 import type { Cell } from '../turns/cell.ts'
 import { Channel } from '../channels/ends.ts'
+import type { Outcome } from '../channels/stream.ts'
 import {
   ActorFault,
   type ActorId,
@@ -39,9 +40,12 @@ export class Task {
   #address: Address
   readonly #by: Cell | undefined
   readonly #ended: Promise<unknown>
+  #outcome: Outcome | undefined = undefined
   /** The promise of `done`, created on first access. */
   #done: Promise<unknown> | undefined = undefined
   #isStopped = false
+  /** True while the task stands for an earlier goroutine. */
+  #isAdopting = false
   #onMailboxTaken: (() => void) | undefined = undefined
 
   constructor(core: ContextThread, address: Address, by: Cell | undefined, ended: Promise<unknown>, mailbox: Channel) {
@@ -51,9 +55,25 @@ export class Task {
     this.#mailbox = mailbox.sender
     ended.catch((error: unknown) => this.#reportUnobserved(error))
     this.#ended = ended.catch((error: unknown) => {
-      throw this.#reason(error)
+      throw reasonOf(core, this.#address, error)
     })
-    this.#ended.catch(() => {}).finally(() => close(mailbox))
+    void this.#ended
+      .then(
+        value => (this.#outcome = { value }),
+        (error: unknown) => (this.#outcome = { error }),
+      )
+      .finally(() => closeMailbox(mailbox))
+  }
+  /** What a copy of the task is made of (task-copy.ts). */
+  static partsOf(task: Task) {
+    return {
+      core: task.#core,
+      address: task.#address,
+      mailbox: task.#mailbox,
+      ended: task.#ended,
+      outcome: task.#outcome,
+      isAdopting: task.#isAdopting,
+    }
   }
 
   static addressOf(task: Task): Address {
@@ -120,10 +140,12 @@ export class Task {
     }
     cell.extra!.transactions?.ownTurn()?.started(task.#address, task)
     if (earlier === undefined) return { task, ended: task.#ended }
+    task.#isAdopting = true
     const isInPlace = options.on === undefined || threadAt(core, options.on, 'go') === earlier.address.home
     const begin = (): Promise<unknown> => {
       const { address, outcome } = spawn()
       task.#address = address
+      task.#isAdopting = false
       return outcome
     }
     const use = {
@@ -133,17 +155,6 @@ export class Task {
     }
     outcome.resolve(adopt(cell, { earlier, args: copies, wish: isInPlace ? 'adopt' : 'replace', begin, ...use }))
     return { task, ended: task.#ended }
-  }
-
-  /** Converts an internal failure into the error that `done` rejects with, such as the body's original exception. */
-  #reason(error: unknown): unknown {
-    const { id, home } = this.#address
-    if (error instanceof ActorFault && error.actor === id && error.method === 'body') return error.cause ?? error
-    const about = { actor: id, method: 'body', ran: 'unknown' as const, cause: (error as Error).cause }
-    // The loss error names the internal call that awaited the goroutine. Rebuild it to name the goroutine.
-    if (isLoss(error)) return this.#core.nodes.lossOf(home, what => `${id}: ${what}`, about)
-    if (error instanceof SystemClosed) return new SystemClosed(`${id}: the system was closed`, about)
-    return fromRefusal(error)
   }
 
   /** Emits a `fault` event for a failure if `done` was never read and the failure was not reported elsewhere. */
@@ -157,8 +168,18 @@ export class Task {
   }
 }
 
+/** Converts an internal failure into the error that `done` rejects with, such as the body's original exception. */
+export function reasonOf(core: ContextThread, { id, home }: Address, error: unknown): unknown {
+  if (error instanceof ActorFault && error.actor === id && error.method === 'body') return error.cause ?? error
+  const about = { actor: id, method: 'body', ran: 'unknown' as const, cause: (error as Error).cause }
+  // The loss error names the internal call that awaited the goroutine. Rebuild it to name the goroutine.
+  if (isLoss(error)) return core.nodes.lossOf(home, what => `${id}: ${what}`, about)
+  if (error instanceof SystemClosed) return new SystemClosed(`${id}: the system was closed`, about)
+  return fromRefusal(error)
+}
+
 /** Closes the mailbox channel of an ended goroutine. Ignores that it may be closed already, or lost with a thread. */
-function close(mailbox: Channel): void {
+export function closeMailbox(mailbox: Channel): void {
   try {
     // Not through the end, as this close is not the work of a persistent actor's turn.
     if (!mailbox.closed) Channel.chanOf(mailbox).close()

@@ -45,6 +45,8 @@ export interface ContextThread extends FailoverThread {
   }
   readonly nodes: FailoverThread['nodes'] & { spawnedOn(thread: number): void }
   readonly calls: FailoverThread['calls'] & {
+    /** Hands a goroutine's thread a channel of the copies of its task (task-copy.ts). */
+    followGoroutine(goroutine: Address, end: object): void
     /**
      * Spawns an actor or goroutine on a thread. Settles when the actor has started, or the goroutine has ended. Throws
      * synchronously if the call cannot be sent.

@@ -51,6 +51,7 @@ import {
   SETTLE_POLL_MS,
   workLimitOf,
 } from '../supervision/settling.ts'
+import { canTransferWork, transferWork } from '../turns/kept-work.ts'
 import { hasWorkUnderWay } from '../turns/under-way.ts'
 
 // ── one outgoing move ────────────────────────────────────────────────────────────────────────────────────────
@@ -84,6 +85,7 @@ export class Departure {
     const { subscribers } = route
     const { to } = request
     if (to >= FIRST_REMOTE_THREAD) core.checkpoints.given(cell, to)
+    transferWork(cell)
     cutContext(cell)
     cell.status = 'moved'
     core.left(cell)
@@ -431,6 +433,7 @@ export class Departures {
     // The actor stays here. If its `stopping` hook has run or it was upgraded, run its arrival hook so that it can set
     // up again.
     const runsHook = renewed || cell.loaded!.behavior.stopping !== undefined
+    if (renewed) transferWork(cell)
     // Its work goes on, unless the hook would begin that a second time.
     if (renewed || (runsHook && (cell.extra!.underWay?.isBegunByStarted === true || !hasWorkUnderWay(cell))))
       cutContext(cell)
@@ -509,11 +512,14 @@ export class Departures {
     const route = routeOf(address)
     const departure = route && this.#departures.get(route)
     if (departure?.ticket !== ticket || departure.request.to !== from || route!.phase !== 'leaving') return
-    if (op === moveFrame.READY && !this.#core.phase.isStoppingAll) return departure.commit(route!)
     if (op === moveFrame.READY) {
+      const isClosed = this.#core.phase.isStoppingAll
+      if (!isClosed && canTransferWork(departure.cell)) return departure.commit(route!)
       this.#core.outbound.handoff(from, address, moveFrame.CANCEL, ticket, 0, 0)
-      const about = { actor: address.id, method: 'move' }
-      return this.#abort(route!, departure, new SystemClosed(`${inMessage(address.id)}: the system is closed`, about))
+      const refusal = isClosed
+        ? new SystemClosed(`${inMessage(address.id)}: the system is closed`, { actor: address.id, method: 'move' })
+        : moveFailure(address, 'late', 'the move took too long for the lease of a lock in its state')
+      return this.#abort(route!, departure, refusal)
     }
     const error = unpackError(value() as PackedError)
     this.#abort(

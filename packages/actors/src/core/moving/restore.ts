@@ -26,6 +26,7 @@ import { pipesOf } from '../turns/pipes.ts'
 import type { Packed } from '../platform.ts'
 import type { LoadedBehavior, Protocol } from '../behaviors/protocol.ts'
 import { stateFrom, UpgradeRefused } from '../behaviors/registry.ts'
+import { takeDormant, whilePacking } from '../turns/kept-work.ts'
 import { type MovingThread, threadOf } from './thread.ts'
 import { restoreStandingWork, type StandingWorkData } from '../supervision/standing-work.ts'
 
@@ -139,7 +140,7 @@ function checkCalls({ address, extra, loaded }: Cell, sourceProtocol: Protocol):
 export function upgradeInPlace(cell: Cell): TroupeError | undefined {
   const { core, loaded, state } = cell
   try {
-    const { bytes, start, end } = packState(cell, moveFailure)
+    const { bytes, start, end } = whilePacking(cell, 'move', () => packState(cell, moveFailure))
     if (--cell.loaded!.copiesUntilCheck < 0) threadOf(cell).stateChecks.copies.check(cell)
     const plain = core.platform.codec.decode(bytes, start, end, cell)
     cell.loaded = core.behaviors.load(core.upgrades.newest(loaded!.behavior))
@@ -150,6 +151,7 @@ export function upgradeInPlace(cell: Cell): TroupeError | undefined {
   } catch (error) {
     cell.loaded = loaded
     cell.state = state
+    takeDormant(cell)
     return core.failures.toTroupeError(error)
   }
 }

@@ -18,6 +18,7 @@ import { withoutHandlers } from '../behaviors/succession.ts'
 import type { Mailbox, TakenMessage } from '../turns/mailbox.ts'
 import type { PackedActor } from '../frames/move-frame.ts'
 import { FIRST_REMOTE_THREAD, MAX_REMOTE_FRAME_BYTES, type Packed } from '../platform.ts'
+import { whilePacking } from '../turns/kept-work.ts'
 import { dataOf, type PipeData } from '../turns/pipes.ts'
 import type { RoutedRef } from '../actors/keyed-ref.ts'
 import { Moment } from '../values/local-numbers.ts'
@@ -80,7 +81,7 @@ export function pack(cell: Cell, { to, isAutomatic, isLastResort = false }: Move
   const { entries } = threadOf(cell).channels
   entries.begin()
   try {
-    const snapshot = packed(cell, to, isLastResort)
+    const snapshot = whilePacking(cell, 'move', () => packed(cell, to, isLastResort))
     if (isAutomatic) refuseLoss(cell)
     else if (--cell.loaded!.copiesUntilCheck < 0) threadOf(cell).stateChecks.copies.check(cell)
     return snapshot
@@ -219,7 +220,7 @@ export function plainState<T>(cell: Cell, refuse: RefuseMove, use: (plain: unkno
   const { address, state, loaded } = cell
   const { snapshot } = loaded!.behavior
   try {
-    return use(snapshot === undefined ? state : snapshot(state), cell)
+    return whilePacking(cell, 'checkpoint', () => use(snapshot === undefined ? state : snapshot(state), cell))
   } catch (error) {
     if (!(error instanceof NotSendable)) throw refuse(address, 'state', `snapshot threw: ${messageOf(error)}`, error)
     const { path, what } = error

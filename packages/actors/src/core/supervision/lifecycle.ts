@@ -39,6 +39,7 @@ import type { Lifecycle } from '../turns/thread.ts'
 import type { Turn } from '../turns/turn.ts'
 import { assertNever } from '../platform.ts'
 import { NO_TURN } from '../turns/current-turn.ts'
+import { takeDormant } from '../turns/kept-work.ts'
 import * as turns from '../turns/turns.ts'
 import type { Address } from '../actors/address.ts'
 import type { Mailbox, TakenMessage } from '../turns/mailbox.ts'
@@ -138,6 +139,7 @@ export function arrive(cell: Cell, runsHook: boolean): void {
   cell.status = 'starting'
   threadOf(cell).closeStages.track(cell)
   cell.extra?.endNotices?.moveBehindMessages()
+  for (const wake of takeDormant(cell)) wake()
   if (runsHook) runStartedHook(cell, 'moved')
   else hasStarted(cell, 'moved')
   endLost(cell)

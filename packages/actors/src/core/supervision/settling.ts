@@ -7,7 +7,8 @@
 // - The actor keeps answering while it waits. Only an actor that keeps beginning work is held, for MAX_HOLD_MS at a
 //   time, as it would otherwise never be free.
 import type { Cell } from '../turns/cell.ts'
-import { hasWorkUnderWay, managesOwnWork, recordOf, type Work } from '../turns/under-way.ts'
+import { hasImmovableWork } from '../turns/kept-work.ts'
+import { managesOwnWork, recordOf, type Work } from '../turns/under-way.ts'
 import { threadOf } from './thread.ts'
 
 /** How long a move waits for work if it has no deadline, or if a key follows its shard. */
@@ -27,7 +28,7 @@ export const workLimitOf = (deadlineMs: number): number =>
  * not keep the actor.
  */
 export function settle(cell: Cell, cutAt: number, onFree?: () => void): boolean {
-  if (!hasWorkUnderWay(cell) || managesOwnWork(cell)) return true
+  if (!hasImmovableWork(cell) || managesOwnWork(cell)) return true
   const settling = (recordOf(cell).settling ??= new Settling(cell)) as Settling
   return settling.ask(cutAt, onFree)
 }
@@ -76,7 +77,7 @@ class Settling {
     if (now > this.#askedAt + ABANDONED_MS) return endSettling(cell)
     threadOf(cell).later(SETTLE_POLL_MS, () => this.#poll())
     if (this.#isHolding) core.scheduler.enqueue(cell)
-    if (hasWorkUnderWay(cell)) return
+    if (hasImmovableWork(cell)) return
     const onFree = this.#onFree
     this.#onFree = undefined
     onFree?.()
@@ -86,7 +87,7 @@ class Settling {
     return (this.#isHolding = this.#shouldHold(this.#cell.core.platform.now()))
   }
   #shouldHold(now: number): boolean {
-    if (!hasWorkUnderWay(this.#cell)) {
+    if (!hasImmovableWork(this.#cell)) {
       // The handler of the last result may begin the next work, so it runs after the move.
       return now < (this.#freeAt ??= now) + MAX_HOLD_MS
     }

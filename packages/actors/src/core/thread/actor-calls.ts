@@ -24,6 +24,7 @@ import {
 import { handOver, type HandoverStep, type TakeCall, takeHome } from '../channels/handover.ts'
 import { keyFromWire, type KeyWire, locationOf } from '../channels/lookup.ts'
 import { type AdoptionAnswer, type AdoptionWish, answerAdoption } from '../context/goroutine-adoption.ts'
+import { followGoroutine } from '../context/task-copy.ts'
 import { Calls } from '../messaging/calls.ts'
 import type { Cell } from '../turns/cell.ts'
 import { link, unlink } from '../turns/extra.ts'
@@ -212,6 +213,9 @@ const calls = {
   cancelAsk: byAll(['whole', 'flag'], (core, call: [number, boolean], from) =>
     core.cancellations.cancel(from, ...call),
   ),
+  followGoroutine: byAll(['ref', 'any'], (core, [ref, end]: [ActorRef, unknown]) =>
+    followGoroutine(cellOf(core, ref), end),
+  ),
 }
 export type CallName = keyof typeof calls
 export const callNames: readonly string[] = Object.keys(calls)
@@ -323,6 +327,9 @@ export class ActorCalls extends Calls<CallName, CalledThread> {
     const retry = (): Promise<AdoptionAnswer> => this.adoptGoroutine(address, wish, channels)
     const answer = this.askActor(address, 'adoptGoroutine', [ref(address), wish, channels], false, retry)
     return (await answer.catch(() => 'ended')) as AdoptionAnswer
+  }
+  followGoroutine(address: Address, end: object): void {
+    this.#tell(address, 'followGoroutine', end)
   }
   async openAsks(thread: number, numbers: readonly number[]): Promise<readonly number[]> {
     if (this.core.peers.hasLost(thread)) return []

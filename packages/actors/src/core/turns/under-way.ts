@@ -8,6 +8,7 @@
 import { traitsOf } from '../behaviors/traits.ts'
 import type { WorkCut } from '../errors.ts'
 import type { Cell } from './cell.ts'
+import type { KeptWork } from './kept-work.ts'
 import type { TurnThread } from './thread.ts'
 import type { TurnContext } from './turn.ts'
 
@@ -24,6 +25,8 @@ export interface Work {
   readonly isBegunByStarted: boolean
   /** Ends work that has outlived its actor's move, because its thread ends. */
   readonly cut: ((error: WorkCut) => void) | undefined
+  /** Set if the work can move with the actor's state. */
+  kept?: KeptWork | undefined
 }
 
 /** An actor's wait for the end of its work, so that it can move (core/supervision/settling.ts). */

@@ -28,7 +28,8 @@ export function publicPart(error: Error, fields: Record<string, unknown>): objec
 }
 
 function convert(value: object, visit: (value: unknown) => unknown): unknown {
-  if (serializerOf(value) !== undefined) return value
+  const serializer = serializerOf(value)
+  if (serializer !== undefined && !serializer.isOwn) return value
   if (Array.isArray(value)) return Array.from(value, visit)
   if (value instanceof Set) return new Set(Array.from(value, visit))
   if (value instanceof Map) return new Map(Array.from(value, ([key, item]) => [visit(key), visit(item)]))

@@ -27,6 +27,8 @@ export interface Serializer<T> {
   readonly tag: string
   /** The schema for translating the packed value between processes. Only the system's own serializers have one. */
   readonly wire?: WireSchema
+  /** Set by `ownCodec`. Nodes of older releases do not know these serializers, and the store refuses their values. */
+  readonly isOwn?: true
   /** Lets a serializer that is passed to a codec take over objects of other classes, for that codec only. */
   matches?(value: object): boolean
   /** Copies an instance within a thread. If it is absent, the instance is packed, copied and unpacked. */
@@ -74,7 +76,9 @@ export function codec<T>(Class: AnyClass<T>, how: CodecOptions<T>): void {
       `codec '${how.name}' belongs to the class ${known.Class.name} already; give the codec of ${Class.name} another name`,
     )
   }
-  if (Object.hasOwn(Class.prototype as object, serializerKey) && known === undefined) {
+  // A user's codec replaces one of `ownCodec`.
+  const prototype = Class.prototype as object
+  if (Object.hasOwn(prototype, serializerKey) && !serializerOf(prototype)!.isOwn && known === undefined) {
     throw new InvalidCall(`${Class.name} has a codec already; call codec() once for each class`)
   }
   const kind: UserSerializer = {
@@ -85,7 +89,40 @@ export function codec<T>(Class: AnyClass<T>, how: CodecOptions<T>): void {
   }
   if (known !== undefined) uniteCopies(known.Class, Class)
   codecs.set(how.name, kind)
-  Object.defineProperty(Class.prototype, serializerKey, { value: kind, configurable: true })
+  Object.defineProperty(prototype, serializerKey, { value: kind, configurable: true })
+}
+
+/** The key of the function that returns the arguments from which a copy of one of Troupe's own values is made. */
+const argumentsKey = Symbol('troupe.arguments')
+
+/**
+ * Makes values of Troupe's own packages sendable, although they hold functions or private fields. A copy is made by
+ * calling `make`, or within a thread by `copy`. Returns a function that marks a class or one plain object, and takes how
+ * to get the arguments of `make` from a value.
+ */
+export function ownCodec<Args extends unknown[]>(
+  name: string,
+  make: (...args: Args) => object,
+  copy?: (value: never, to: unknown) => object,
+): <T extends object>(target: T, argumentsOf: (value: T extends AnyClass<infer V> ? V : T) => Args) => T {
+  class Handle {}
+  const kind: UserSerializer = {
+    Class: Handle,
+    tag: name,
+    isOwn: true,
+    pack: (value: { [argumentsKey]: (value: unknown) => Args }) => value[argumentsKey](value),
+    unpack: args => make(...(args as Args)),
+    ...(copy && { copy }),
+  }
+  codecs.set(name, kind)
+  return (target, argumentsOf) => {
+    // The serializer of an object with the prototype of plain data would not be looked for.
+    const marked: unknown =
+      typeof target === 'function' ? Reflect.get(target, 'prototype') : Object.setPrototypeOf(target, Handle.prototype)
+    Object.defineProperty(marked, serializerKey, { value: kind, configurable: true })
+    Object.defineProperty(marked, argumentsKey, { value: argumentsOf })
+    return target
+  }
 }
 
 /** Returns the serializer that `codec` registered under this name on this thread. */

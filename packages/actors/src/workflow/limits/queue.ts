@@ -4,6 +4,7 @@
 import { KeyedRefs } from '../../core/actors/keyed-ref.ts'
 import { checkOptionKeys } from '../../core/behaviors/definition.ts'
 import { describeValue, InvalidCall } from '../../core/errors.ts'
+import { ownCodec } from '../../core/values/sendable.ts'
 import type { Keyed } from '../../hosting/hosted.ts'
 import { PersistentThread, type StoringThread } from '../../persistent/thread.ts'
 import type { Limit, Startable } from '../context.ts'
@@ -58,7 +59,7 @@ export function queueOf<W extends Startable<never, unknown>>(group: Keyed<W>, na
   const given = { group: refs.group.name, key: limiterKey(name ?? '') }
   const send = async (request: QueueRequest): Promise<QueueStatus> =>
     await ask(refs, name === undefined ? await ask(refs, given, { kind: 'locate' }) : given, request)
-  return {
+  const queue: Queue = {
     status: () => send({ kind: 'status' }),
     pause: () => send({ kind: 'control', change: { isPaused: true } }),
     resume: () => send({ kind: 'control', change: { isPaused: false, heldUntil: 0 } }),
@@ -68,7 +69,9 @@ export function queueOf<W extends Startable<never, unknown>>(group: Keyed<W>, na
       return await send({ kind: 'control', change: { override: settingsOf(checkLimit('setLimit: limit', limit)) } })
     },
   }
+  return sendable(queue, () => [group as never, name])
 }
+const sendable = ownCodec('troupe queue', queueOf)
 
 async function ask<T>(refs: KeyedRefs, { group, key }: RunKey, request: QueueRequest): Promise<T> {
   const keys =
