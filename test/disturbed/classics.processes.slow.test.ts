@@ -5,12 +5,12 @@ import { sqlite } from '@troupe/actors/persistent'
 import { join } from 'node:path'
 import { expect, onTestFinished, test } from 'vitest'
 import { forkForTest, ProcessCluster, type TestProcess } from '../harness/processes.ts'
-import { CLASSICS, UNMOVABLE } from './classics/all.ts'
+import { CLASSICS } from './classics/all.ts'
 import { problemsOf } from './play.ts'
 
 type Spawn = (what: object, init: unknown, options?: object) => Promise<AnyRef>
 
-const programs = Object.entries(CLASSICS).filter(([name]) => !UNMOVABLE.includes(name))
+const programs = Object.entries(CLASSICS)
 const RESULTS = Object.fromEntries(programs.map(([name, { result }]) => [name, result]))
 
 async function twoNodes(): Promise<{ a: System; b: TestProcess; problems: string[] }> {
@@ -49,8 +49,10 @@ test('they give their results while their actors move', async () => {
   }
   const results = await runAll(a, async spawn => {
     const ref = await spawn({ on: node('b') })
-    // A program may stop its actor on the way.
-    tours.push(tour(ref).catch((error: Error) => void (error.name === 'ActorStopped' || problems.push(error.message))))
+    // A program may stop its actor on the way: between two moves, or while one is requested.
+    const isStopped = ({ name, message }: Error): boolean =>
+      name === 'ActorStopped' || (name === 'MoveFailed' && message.endsWith('it is being stopped'))
+    tours.push(tour(ref).catch((error: Error) => void (isStopped(error) || problems.push(error.message))))
     return ref
   })
   await Promise.all(tours)

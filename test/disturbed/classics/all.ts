@@ -21,9 +21,6 @@ const CHAT = [
 const CRAWL = { fetched: ['/', '/cmd', '/doc', '/doc/faq', '/pkg', '/pkg/fmt', '/pkg/os'], isOverloaded: false }
 const LENGTHS = ['but 3', 'by 2', 'communicate 11', 'do 2', 'it 2', 'memory 6', 'not 3', 'share 5', 'sharing 7']
 
-/** These keep a task or a ring in their state, which cannot move. Only `search.ts` runs them. */
-export const UNMOVABLE: readonly string[] = ['fanOutAndIn', 'ringAsActor']
-
 export const CLASSICS: Readonly<Record<string, Classic>> = {
   pipeline: { run: pipeline, result: [1, 16, 81, 256, 625, 1296, 2401, 4096] },
   sieve: { run: sieve, result: [2, 3, 5, 7, 11, 13] },
