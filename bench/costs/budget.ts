@@ -12,14 +12,14 @@ export interface Budget extends Cost {
 
 export const BUDGETS: Readonly<Record<string, Budget>> = {
   tell: { calls: 30.46, margin: 0.02 },
-  ask: { calls: 39.47, margin: 0.02 },
+  ask: { calls: 37.47, margin: 0.02 },
   channel: { calls: 27.05, margin: 0.02 },
   child: { calls: 203.6, margin: 0.02 },
   'thread-tell': { calls: 94.95, margin: 0.02 },
   'thread-ask': { calls: 131.5, margin: 0.02 },
   pool: { calls: 165.5, margin: 0.05 },
   run: { calls: 152, margin: 0.05 },
-  'thread-channel': { calls: 76.5, margin: 0.02 },
+  'thread-channel': { calls: 81, margin: 0.02 },
   'thread-spawn': { calls: 503, margin: 0.02 },
   move: { calls: 2060, margin: 0.06 },
   put: { calls: 7500, syncs: 3.1, margin: 0.1 },

@@ -66,7 +66,7 @@ export class Home {
   }
   /** Like `#hasRoom`, but keeps other threads from taking the slot. */
   #takeRoom(): boolean {
-    return this.#hasRoom() && this.room?.take(1) !== false
+    return this.buffer.count + this.granted < this.capacity && this.room?.take(1) !== false
   }
 
   // ── non-blocking operations ─────────────────────────────────────────────────────────────────────────────────
