@@ -53,7 +53,7 @@ export function allSupport(ref: AnyRef, feature: Parameters<typeof supports>[1])
 }
 
 /** The code of an actor or goroutine that makes a request: the result of `holderOf`. */
-interface Holder {
+export interface Holder {
   readonly id: string
   /** Its `ctx.signal`. */
   readonly signal: AbortSignal

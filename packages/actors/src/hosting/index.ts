@@ -25,6 +25,7 @@ export { isHosted } from '../core/context/opening.ts'
 export { type Layer, layersOf } from '../api/wrapper.ts'
 export {
   allSupport,
+  type Holder,
   holderOf,
   clockOf,
   detached,
@@ -49,7 +50,7 @@ export {
   watchAs,
 } from './lifetime.ts'
 export { keyGate, type RouterGate } from './overload/key-gate.ts'
-export { congestion, countRefusal, isEssentialHandler } from './overload/proxy-refusals.ts'
+export { congestion, countRefusal, type SheddingRule, isEssentialHandler } from './overload/proxy-refusals.ts'
 // oxlint-disable-next-line typescript/no-deprecated -- released programs import it
 export { shedIfOverloaded } from './overload/proxy-refusals.ts'
 export { joinLine, type PlaceInLine } from './overload/waiting-line.ts'

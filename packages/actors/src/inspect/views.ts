@@ -276,7 +276,7 @@ export interface Traffic {
 
 // ── waits and profiles ──────────────────────────────────────────────────────────────────────────────────────
 
-interface WaitsView extends View {
+export interface WaitsView extends View {
   /** Goroutines and open turns, the longest waits first. Equal ones are one row. `total` counts all of them. */
   readonly waits: readonly {
     /** Null for code outside actors, such as the main program. `handler` is null for that, and for a goroutine. */
@@ -305,7 +305,7 @@ interface WaitsView extends View {
   }[]
 }
 
-interface ProfileView extends View {
+export interface ProfileView extends View {
   readonly node: string
   /** Each thread's name, such as `main` or `thread-2`, and the content of its `.cpuprofile`. */
   readonly threads: readonly { readonly thread: string; readonly profile: object }[]

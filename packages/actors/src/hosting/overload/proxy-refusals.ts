@@ -4,11 +4,14 @@ import { isEssential } from '../../core/behaviors/traits.ts'
 import { Congestion } from '../../core/turns/overload/congestion.ts'
 import { receiver, type Sends } from '../host.ts'
 
+/** What a host asks about the waiters of one queue. */
+export type SheddingRule = Pick<Congestion, 'refusesQueued' | 'noteExpiry'>
+
 /**
  * Returns Troupe's rule against overload, for one queue of a host. Pass each ask at the head of that queue to
  * `refusesQueued`, and each that expires further back to `noteExpiry`.
  */
-export function congestion(ctx: Sends): Pick<Congestion, 'refusesQueued' | 'noteExpiry'> {
+export function congestion(ctx: Sends): SheddingRule {
   return new Congestion(receiver(ctx).core)
 }
 
