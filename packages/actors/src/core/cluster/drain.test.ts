@@ -10,7 +10,8 @@ import type { ClusterThread } from './thread.ts'
 /** Empties a node with one actor, of version 1; gives where it was to go, and how that ended. */
 async function emptied(others: Record<string, string>, takes: string): Promise<unknown[]> {
   const loaded = { behavior: { version: 1, [source]: { url: '', name: 'thing' } }, protocol: { name: 'thing' } }
-  const cell = { status: 'running', loaded, address: { id: 'thing#1' } } as unknown as Cell
+  const address = { id: 'thing#1' }
+  const cell = { status: 'running', loaded, address, core: { offloads: new Set() } } as unknown as Cell
   const directory = new Set([cell])
   const asked: string[] = []
   const request = async (_: Cell, to: string): Promise<void> => {

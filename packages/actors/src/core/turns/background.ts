@@ -79,7 +79,7 @@ export function sendHeldAsks({ heldAsks }: TurnThread, sender?: LiveActor): void
 }
 
 /** Gives the open asks of a turn their own deadlines back, unless the turn's deadline has passed already. */
-export function detachAsks(turn: Turn): void {
+function detachAsks(turn: Turn): void {
   const { nested, cell } = turn
   const { timers, platform } = cell.core
   turn.nested = undefined

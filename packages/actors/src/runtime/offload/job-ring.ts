@@ -13,7 +13,7 @@
 // - A thread reads a payload only after it has taken the slot, and writes one only in the phase RETURNED.
 // - A slot that is still in use when its turn comes again is skipped, so a long job holds up no other.
 
-export const FREE = 0
+const FREE = 0
 /** The job is in the slot, and any thread may take it. */
 export const OFFERED = 1
 /** The job is on its way through the port of one thread. */

@@ -15,12 +15,13 @@ function watched() {
   return { board, told, pulse: new ThreadHeartbeat(board, 1), look: () => reports.forward([0, 1]) }
 }
 
-test('each report is told once, and that of a loss comes with the loss', () => {
+test('each report is told once, and that of a loss comes with the loss', async () => {
   const { board, told, pulse, look } = watched()
   pulse.publishReport(200)
   look()
   look()
-  expect(told).toEqual([200])
+  // The report waits for the line at which its thread blocks.
+  await expect.poll(() => told, { timeout: 5_000 }).toEqual([200])
   pulse.publishReport(400)
   board.declareLost(1)
   look()

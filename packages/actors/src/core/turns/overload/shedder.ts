@@ -135,7 +135,7 @@ function callIn({ loaded }: Cell, head: number, argument: unknown): RoutedCall |
 }
 
 /** False for a call to the actor `id` that continues work of Troupe's, or keeps a lease. */
-export function isRefusable(protocol: Protocol, id: string, { handler, args, key }: RoutedCall, asker: Asker): boolean {
+function isRefusable(protocol: Protocol, id: string, { handler, args, key }: RoutedCall, asker: Asker): boolean {
   // A transaction has begun once it holds its first actor.
   if (handler === JOIN) return isFirstJoin(id, args)
   if (handler === '' || handler.startsWith('~') || (key?.isTell === true && asker.sender !== undefined)) return false
