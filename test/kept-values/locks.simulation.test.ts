@@ -199,9 +199,9 @@ test('a lock from a checkpoint is lost', async () => {
   })
 })
 
-test('a key keeps its lock when it follows its shard', async () => {
+test('a key keeps its lock when it follows its shard, and beyond its `idle`', async () => {
   const problems = await scenario(async ({ cluster, locks }) => {
-    const key = (await cluster.system('a').spawn(sharded(holder))).at('k')
+    const key = (await cluster.system('a').spawn(sharded(holder, { idle: LEASE_MS }))).at('k')
     await key.ask.take(locks)
     await cluster.join('d')
     for (const name of ['b', 'c', 'd']) expect(await cluster.leave(name)).not.toHaveProperty('cut')

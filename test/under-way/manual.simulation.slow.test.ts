@@ -51,10 +51,11 @@ test('each member of ctx has a row, or leaves nothing under way', () => {
 })
 
 const ROWS_OF_LINE: Record<string, RowName[]> = {
-  '`after`, `later`, channel': ['after', 'later', 'own channel with a value'],
+  // test/kept-values has the lock.
+  '`after`, `later`, channel, lock in the state': ['after', 'later', 'own channel with a value'],
   '`every`, watch, subscription, child': ['every', 'watch', 'subscription', 'named child with state'],
   'piped promise': ['piped promise'],
-  '`run`, channel wait, lock, piped use of `ctx`': [
+  '`run`, channel wait, other lock, piped use of `ctx`': [
     'piped run',
     'piped receive',
     'held lock',
