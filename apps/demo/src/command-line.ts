@@ -64,6 +64,7 @@ export const usage = `Replays real flights between airports that are actors, on 
 every figure against a plain single-threaded reduce.
 
 Usage: pnpm demo [options]
+       pnpm demo cluster            starts three nodes, moves actors, kills one
        pnpm demo cap [--svg FILE]   cuts a network: consistent, or available
 
   --journeys     instead of a replay, compute the earliest arrivals between all

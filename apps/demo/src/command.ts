@@ -39,16 +39,17 @@ const INTERRUPTED = 130
 
 const now = (): number => performance.now()
 
-async function main(argv: readonly string[]): Promise<number> {
-  const args = argv[0] === '--' ? argv.slice(1) : argv
+async function main(args: readonly string[]): Promise<number> {
   if (args[0] === 'cap') return (await import('./cap/cap.ts')).cap(args.slice(1))
+  const screen = screenOn(process.stdout)
+  if (args[0] === 'cluster')
+    return (await import('./durable/walkthrough.ts')).walkthrough(args.slice(1), dataFile(DEFAULT_FLIGHTS), screen)
   const options = parseCommandLine(args)
   if (options.help) {
     process.stdout.write(usage)
     return 0
   }
   const path = options.input ?? dataFile(DEFAULT_FLIGHTS)
-  const screen = screenOn(process.stdout)
   if (options.journeys) return (await import('./journeys/journeys.ts')).journeys({ ...options, path }, screen)
   if (options.serve) {
     // listen before the import, which takes a moment

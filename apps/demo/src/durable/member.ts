@@ -9,6 +9,7 @@ import type { ReplicatedOptions } from '@troupe/paxos'
 // a node runs only the behaviors that its program has imported
 import '@troupe/paxos'
 import './airport.ts'
+import './departure-boards.ts'
 
 export interface MemberTask {
   readonly node: NodeOptions | AutoNodeOptions

@@ -7,7 +7,7 @@
 //   the order of the answers.
 import type { Keyed } from '@troupe/actors'
 import { slotOf } from '@troupe/actors/hosting'
-import type { Batch } from '../batch.ts'
+import type { Columns } from '../batch.ts'
 import { lossError } from '../faults/losses.ts'
 import type { AllFigures } from '../reference.ts'
 import type { Departure, durableAirport, DurableStatus } from './airport.ts'
@@ -79,12 +79,14 @@ export class DurableTraffic {
     for (const code of codes) this.#origins.push({ code, queue: [], sequence: 0, isSending: false })
   }
 
-  /** Lets the flights of a batch depart. Its airports must have been met. */
-  depart({ origins, destinations, hours, delays }: Batch): void {
-    for (const [at, origin] of origins.entries())
-      this.#origins[origin]!.queue.push([this.codeOf(destinations[at]!), hours[at]!, delays[at]!])
-    this.#fed += origins.length
-    for (const number of new Set(origins)) this.#send(this.#origins[number]!).catch(this.#failure.reject)
+  /** Lets the flights of these batches depart together. Their airports must have been met. */
+  depart(...batches: readonly Columns[]): void {
+    for (const { origins, destinations, hours, delays } of batches) {
+      for (const [at, origin] of origins.entries())
+        this.#origins[origin]!.queue.push([this.codeOf(destinations[at]!), hours[at]!, delays[at]!])
+      this.#fed += origins.length
+    }
+    for (const origin of this.#origins) if (origin.queue.length > 0) this.#send(origin).catch(this.#failure.reject)
   }
 
   async #send(origin: Origin): Promise<void> {
