@@ -139,15 +139,20 @@ export const HEADLINES: readonly Headline[] = [
     row: 'ask across threads, busy machine, p99',
     peer: 'postMessage',
   },
-  { label: 'a small call on a worker pool', table: 'pools', row: 'run, a small call, p50', peer: 'piscina' },
+  {
+    label: 'a small call on a worker pool',
+    table: 'pools',
+    row: 'run, a small call, p50',
+    peer: 'piscina',
+    isInReadme: true,
+  },
   {
     label: 'eleven classic actor programs',
     table: 'savina',
     row: 'the eleven programs, geometric mean',
     peer: 'erlang',
-    isInReadme: true,
   },
-  { label: 'fork-join of 40,000 actors', table: 'savina', row: 'fork-join', peer: 'erlang' },
+  { label: 'fork-join of 40,000 actors', table: 'savina', row: 'fork-join', peer: 'erlang', isInReadme: true },
   {
     label: 'writes to PostgreSQL, 64 callers',
     table: 'persistent',

@@ -55,3 +55,10 @@ test('figures that are unsteady or missing say so', () => {
   expect(text(jobs(2).slice(0, 1))).toContain('| 200 /s | not measured |')
   expect(withRatios(page, 'jobs', jobs(2, 3))).toContain('| pg-boss | 2 × faster † |')
 })
+
+test('the README leaves out a ratio that is not steady', () => {
+  const readmeOf = (unsteady: number): string =>
+    readmeWithRatios(readme, withRatios(page, 'persistent', pair('writes, one caller', 'plain SQL', 0.4, unsteady)))
+  expect(readmeOf(2)).toContain('writes to PostgreSQL, one caller')
+  expect(readmeOf(3)).not.toContain('writes to PostgreSQL, one caller')
+})

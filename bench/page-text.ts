@@ -69,8 +69,8 @@ export function withRatios(page: string, name: string, rows: readonly Row[]): st
   return withBlock(page, RATIOS, RATIOS_HEAD + lines.join(''))
 }
 
+/** The README with its ratios from the page. It leaves out those that did not become steady. */
 export function readmeWithRatios(readme: string, page: string): string {
   const lines = HEADLINES.filter(({ isInReadme }) => isInReadme).map(one => presentLine(page, one))
-  const note = lines.some(line => line.includes('†')) ? '\n† This figure did not become steady.\n' : ''
-  return withBlock(readme, RATIOS, RATIOS_HEAD + lines.join('') + note)
+  return withBlock(readme, RATIOS, RATIOS_HEAD + lines.filter(line => !line.includes('†')).join(''))
 }

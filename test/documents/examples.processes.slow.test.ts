@@ -1,6 +1,7 @@
 // The example programs run as they stand, each as a user would start it: by Node.js, as a whole program in one file,
 // threads included, on the packages as they are published. Each ends with the comment `prints`, and prints just that.
-import { cpSync, globSync, readFileSync } from 'node:fs'
+import { cpSync, globSync, mkdtempDisposableSync, readFileSync } from 'node:fs'
+import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { expect, inject, test } from 'vitest'
 import { usable } from '../harness/packed.ts'
@@ -15,7 +16,7 @@ function printed(source: string): string | undefined {
 
 const place = usable(inject('packed')).folder
 cpSync(join(root, 'docs/examples'), join(place, 'docs/examples'), { recursive: true })
-const examples = globSync('docs/examples/{,http/}*.ts', { cwd: root }).toSorted()
+const examples = globSync(['docs/examples/{,http/}*.ts', 'docs/examples/tour/[1-9]*.ts'], { cwd: root }).toSorted()
 
 await compile(examples, place)
 
@@ -24,7 +25,10 @@ test('there are examples', () => expect(examples.length).toBeGreaterThan(2))
 test.each(examples)('%s prints what it says', async file => {
   const expected = printed(read(file))
   expect(expected, 'ends with /* prints … */').toBeDefined()
-  const { stdout, stderr } = await node([file], { cwd: place, timeout: 120_000 })
+  // nodes find each other in the folder for temporary files: also those of the same program in another checkout
+  using own = mkdtempDisposableSync(join(tmpdir(), 'doc-'))
+  const env = { TMPDIR: own.path, XDG_RUNTIME_DIR: undefined }
+  const { stdout, stderr } = await node([file], { cwd: place, timeout: 120_000, env })
   expect(stderr).toBe('')
   expect(stdout).toBe(expected)
 })

@@ -25,7 +25,7 @@ test('the pages about hosts name all that @troupe/actors/hosting exports', () =>
   const lists = [...source.matchAll(/^export (?:type )?\{([^}]+)\}/gm)]
   const names = lists.flatMap(([, list]) => list!.replaceAll(/\btype |\w+ as /g, '').match(/\w+/g)!)
   expect(names.length).toBeGreaterThan(30)
-  const named = new Set((read('docs/internals/hosting.md') + read('docs/reference/hosting.md')).match(/\w+/g))
+  const named = new Set((read('docs/actors/extending.md') + read('docs/reference/hosting.md')).match(/\w+/g))
   expect(names.filter(name => !named.has(name))).toEqual([])
 })
 

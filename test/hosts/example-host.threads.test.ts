@@ -1,4 +1,4 @@
-// The host of docs/internals/hosting.md, on real threads. repeated-calls.simulation.test.ts has its idempotency keys.
+// The host of docs/examples/host.ts, on real threads. repeated-calls.simulation.test.ts has its idempotency keys.
 import { readFileSync } from 'node:fs'
 import { createSystem, thread } from '@troupe/actors'
 import { inspect } from '@troupe/actors/dashboard'
@@ -11,9 +11,9 @@ import { tally } from '../fixtures/tally.ts'
 
 const read = (path: string): string => readFileSync(new URL(path, import.meta.url), 'utf8')
 
-test('the page shows the whole host, which has under 150 lines and imports public names only', () => {
+test('the example shows the whole host, which has under 150 lines and imports public names only', () => {
   const host = read('../fixtures/per-key.ts')
-  expect(read('../../docs/internals/hosting.md')).toContain(host)
+  expect(read('../../docs/examples/host.ts')).toContain(host)
   expect(host.split('\n').length).toBeLessThan(150)
   expect(new Set(host.match(/(?<=from ')[^']+/g))).toEqual(new Set(['@troupe/actors', '@troupe/actors/hosting']))
 })

@@ -12,6 +12,7 @@ export const isBundled = (): boolean => import.meta.resolve('@troupe/actors').en
 
 /** Builds the packages, runs this command again on them, and returns its exit code. */
 export async function runBundled(): Promise<number> {
+  process.stdout.write('Building the packages …\n')
   const built = await run([join(import.meta.dirname, '../../../build.ts'), '--no-declarations'], 'ignore')
   return built === 0 ? await run([...process.execArgv, ...CONDITIONS, ...process.argv.slice(1)], 'inherit') : built
 }

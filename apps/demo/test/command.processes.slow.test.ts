@@ -134,6 +134,7 @@ test('for people: plain lines of at most 80 columns when piped', async () => {
       'ZZZ                                            1       0       –        –  23:00',
       '',
       'Delays in minutes, the mean and the longest; peak: the hour of most departures.',
+      'Times and rates of the replay include loading its code and its file.',
       '',
       '6 flights landed at 5 airports in … s.',
       'Verified: all 25 figures equal a plain single-threaded reduce of the file.',

@@ -103,10 +103,10 @@ export class Cluster implements AsyncDisposable {
   }
 
   #taskOf(name: string): MemberTask {
-    const { store, over, threads } = this.#options
+    const { store, over, threads, serve } = this.#options
     const isAuto = store !== undefined && over === undefined
     const node = isAuto ? this.#processes.autoOptionsOf(name) : this.#processes.optionsOf(name)
-    return { node, threads, folder: this.#processes.folder }
+    return { node, threads, serve, folder: this.#processes.folder }
   }
 
   /** Starts a node, and resolves when it is a member. */

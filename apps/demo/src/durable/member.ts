@@ -16,6 +16,8 @@ export interface MemberTask {
   readonly threads: number
   /** The temporary folder with the sockets, and the SQLite file that all nodes share. */
   readonly folder: string
+  /** Whether the page is served, whose button hangs threads. */
+  readonly serve: boolean
 }
 
 /** The variable by which children get the URL of `--store`. */
@@ -35,9 +37,9 @@ const EXPECTED_EVENTS = [
 ] as const
 
 /** Starts a node. `storeUrl` names a PostgreSQL database; without it, the store is a SQLite file. */
-export async function startMember({ node, threads, folder }: MemberTask, storeUrl?: string): Promise<System> {
+export async function startMember({ node, threads, folder, serve }: MemberTask, storeUrl?: string): Promise<System> {
   const store = storeUrl === undefined ? sqlite(join(folder, 'airports.sqlite')) : postgres(storeUrl)
-  const system = await createSystem({ node, threads, store, endBlockedAfter: END_BLOCKED_AFTER_MS })
+  const system = await createSystem({ node, threads, store, ...(serve && { endBlockedAfter: END_BLOCKED_AFTER_MS }) })
   for (const event of EXPECTED_EVENTS) system.on(event, () => {})
   system.on('log', ({ level, text }) => level === 'error' && console.error(`${node.name}: ${text}`))
   return system

@@ -86,7 +86,11 @@ async function kill(cluster: Cluster, traffic: DurableTraffic, before: Survey): 
 }
 
 /** Surveys the airports until at most `max` flights are in the air, or the flights have stalled. */
-export async function untilInAir(traffic: DurableTraffic, max: number, show: (survey: Survey) => void = () => {}): Promise<Survey> {
+export async function untilInAir(
+  traffic: DurableTraffic,
+  max: number,
+  show: (survey: Survey) => void = () => {},
+): Promise<Survey> {
   let progress = { inAir: Infinity, at: 0 }
   for (;;) {
     const survey = await traffic.survey()

@@ -34,9 +34,10 @@ type Print = (subject: string, text: string) => void
 /** Runs the command on the flights of this file, and returns its exit code. */
 export async function walkthrough(args: readonly string[], path: string, screen: Screen): Promise<number> {
   if (args.length > 0) throw new UsageError('pnpm demo cluster takes no options; pnpm demo --help lists other replays')
-  screen.write('Real flights between airports that are actors. Starting three processes …\n\n')
+  screen.write('Starting three processes, whose actors are airports with real flights …\n\n')
   await using cluster = new Cluster(parseCommandLine(['--nodes', `${MIN_NODES_TO_LOSE_ONE}`, '--threads', '1']))
-  const interrupted = new Promise<number>(done => process.once('SIGINT', () => done(INTERRUPTED)))
+  // Ctrl-C comes twice: from the terminal, and from the process that has built the packages
+  const interrupted = new Promise<number>(done => process.on('SIGINT', () => done(INTERRUPTED)))
   const lost = new Promise<never>((_, fail) => {
     cluster.onLost = ({ fate }) => void fate.then(text => fail(lossError({ text })))
   })
@@ -69,8 +70,11 @@ async function steps(cluster: Cluster, path: string, screen: Screen, print: Prin
 
   const boards = await moveBoards(system, cluster.names)
   const { movesBetweenThreads, movesBetweenNodes, sent, inOrder, outOfOrder } = boards
-  print('moves', `live actors moved ${movesBetweenThreads} times between threads, ${movesBetweenNodes} between processes`)
-  print('moves', `${grouped(inOrder)} of ${grouped(sent)} messages came in order; longest pause ${duration(boards.longestPauseMs)}`)
+  print('moves', `live actors moved: ${movesBetweenThreads} between threads, ${movesBetweenNodes} between processes`)
+  print(
+    'moves',
+    `${grouped(inOrder)} of ${grouped(sent)} messages came in order; longest pause ${duration(boards.longestPauseMs)}`,
+  )
 
   // the first node prints, so it is spared even if it leads
   const leading = await electedLeader(cluster, running)
@@ -81,7 +85,10 @@ async function steps(cluster: Cluster, path: string, screen: Screen, print: Prin
   await Promise.all([
     electedLeader(cluster, running).then(next => print('Paxos', `2 of 3 replicas go on; ${next} leads`)),
     traffic.survey().then(after => {
-      print('ring', `${movedBetween(before, after)} airports woke on the other nodes; longest pause ${duration(after.ms)}`)
+      print(
+        'ring',
+        `${movedBetween(before, after)} airports woke on the other nodes; longest pause ${duration(after.ms)}`,
+      )
     }),
   ])
   const figures = figuresIn(await allLanded())
@@ -96,7 +103,9 @@ async function steps(cluster: Cluster, path: string, screen: Screen, print: Prin
   ]
   const verified = `Verified: all ${grouped(figures.size * figuresEach)} figures equal a plain single-threaded reduce of the flights.`
   const isVerified = failures.length === 0
-  screen.write(`\n${isVerified ? screen.paint('green', verified) : screen.paint('red', `NOT verified. ${failures.join('\n')}`)}\n`)
+  screen.write(
+    `\n${isVerified ? screen.paint('green', verified) : screen.paint('red', `NOT verified. ${failures.join('\n')}`)}\n`,
+  )
   return isVerified ? 0 : 1
 }
 

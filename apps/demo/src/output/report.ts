@@ -106,6 +106,7 @@ export function report(outcome: ReplayOutcome, names: ReadonlyMap<string, Airpor
     '',
     table(rows, screen, Math.min(screen.columns, WIDEST)),
     screen.paint('dim', 'Delays in minutes, the mean and the longest; peak: the hour of most departures.'),
+    screen.paint('dim', 'Times and rates of the replay include loading its code and its file.'),
     '',
     `${counted(flights, 'flight')} landed at ${counted(airports.size, 'airport')} in ${seconds.toFixed(2)} s${rate}.`,
     ...(outcome.moves === undefined ? [] : describeMoves(outcome.moves)),

@@ -55,7 +55,7 @@ export interface SpawnOptions {
    */
   pinned?: boolean
   /**
-   * For authors of hosts, which run groups of actors (docs/internals/hosting.md): a ref that the child uses as `ctx.self` in
+   * For authors of hosts, which run groups of actors (docs/actors/extending.md): a ref that the child uses as `ctx.self` in
    * place of its own address, such as the ref of its key in a sharded group. @default none
    */
   as?: AnyRef

@@ -1,4 +1,4 @@
-// @troupe/actors/hosting: the API for writing hosts such as `sharded` and `replicated`. docs/internals/hosting.md is the guide.
+// @troupe/actors/hosting: the API for writing hosts such as `sharded` and `replicated`. docs/actors/extending.md is the guide.
 //
 // Invariant: a program that only uses existing hosts needs nothing from this entry.
 export {

@@ -68,8 +68,12 @@ export async function openSide(
   description: StoreDescription,
   { mustExist }: { mustExist: boolean },
 ): Promise<CopySide> {
-  if (description.kind === 'postgres') return await postgresSide(description, mustExist)
-  return sqliteSide(await (mustExist ? SqliteFile.openExisting(description.path) : SqliteFile.open(description.path)))
+  switch (description.kind) {
+    case 'postgres':
+      return await postgresSide(description, mustExist)
+    case 'sqlite':
+      return sqliteSide(await SqliteFile[mustExist ? 'openExisting' : 'open'](description.path))
+  }
 }
 
 function inUse(location: string, note = ''): InvalidCall {

@@ -40,8 +40,12 @@ export interface NodeRegistry {
 }
 
 export async function openNodeRegistry(store: StoreDescription): Promise<NodeRegistry> {
-  if (store.kind === 'postgres') return new PostgresRegistry(await serverAt(store), store)
-  return new SqliteRegistry(await SqliteFile.open(store.path))
+  switch (store.kind) {
+    case 'postgres':
+      return new PostgresRegistry(await serverAt(store), store)
+    case 'sqlite':
+      return new SqliteRegistry(await SqliteFile.open(store.path))
+  }
 }
 
 class PostgresRegistry implements NodeRegistry {

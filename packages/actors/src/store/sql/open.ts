@@ -14,9 +14,14 @@ import { SqliteStore } from './sqlite/sqlite.ts'
  * another attempt may work, and with StoreUnusable if an operator must act first.
  */
 export async function openStore(description: StoreDescription): Promise<StateStore> {
-  if (description.kind === 'sqlite') return new SqliteStore(await SqliteFile.open(description.path))
-  const server = await serverAt(description)
-  const store = new PostgresStore(server, description, await setUp(server, description))
-  await store.keepSession()
-  return store
+  switch (description.kind) {
+    case 'sqlite':
+      return new SqliteStore(await SqliteFile.open(description.path))
+    case 'postgres': {
+      const server = await serverAt(description)
+      const store = new PostgresStore(server, description, await setUp(server, description))
+      await store.keepSession()
+      return store
+    }
+  }
 }

@@ -31,11 +31,15 @@ export class ReadOnlyStore extends SqlQueries {
 
   /** Rejects with StoreUnusable if there is no store, and with StoreUnavailable if it cannot be reached. */
   static async open(description: StoreDescription): Promise<ReadOnlyStore> {
-    if (description.kind === 'sqlite')
-      return new ReadOnlyStore(fileConnection(await SqliteFile.openReadOnly(description.path)), 'begin')
-    const options = { mustExist: true, timeoutMs: STATEMENT_TIMEOUT_MS }
-    const connection = await serverConnection({ ...description, migrate: false }, options)
-    return new ReadOnlyStore(connection, 'begin isolation level repeatable read read only')
+    switch (description.kind) {
+      case 'sqlite':
+        return new ReadOnlyStore(fileConnection(await SqliteFile.openReadOnly(description.path)), 'begin')
+      case 'postgres': {
+        const options = { mustExist: true, timeoutMs: STATEMENT_TIMEOUT_MS }
+        const connection = await serverConnection({ ...description, migrate: false }, options)
+        return new ReadOnlyStore(connection, 'begin isolation level repeatable read read only')
+      }
+    }
   }
 
   /** Keep `read` short: until it ends, the database cannot free the space of old rows. After a failure, close. */
