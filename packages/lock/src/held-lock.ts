@@ -7,6 +7,7 @@
 // - A suspended process detects the loss at its first use of `signal`, `remaining` or a guarded ref, without timers.
 // - When the incarnation of its actor ends, the signal aborts and renewals stop. The lock is released then only if no
 //   code may still use it. Otherwise that code releases it, or the lease lapses.
+// - A cancelled `run` rejects before its function has stopped, so a release waits for that.
 // - A lock in its actor's state moves with it, unless code may still use it. The copy then goes on with the same grant.
 // - The copy counts its time from its unpacking. The move is committed later, and only if the original has as much left.
 import { NotSendable, type Ref } from '@troupe/actors'
@@ -218,11 +219,11 @@ export class HeldLock implements AsyncDisposable {
     this.#granted.owner?.onScoped()
   }
   async #release(): Promise<boolean> {
-    const { locks, name, token, id, retried } = this.#granted
+    const { locks, id, retried } = this.#granted
     this.remaining()
     this.#end('released')
     try {
-      return await (retried ? locks.ask.release(name, token, id) : locks.ask.release(name, token))
+      return await this.#releaseAfterRuns(retried)
     } catch (error) {
       // another client holds the lock already, or the server does not answer; the lease ends in either case
       if (StaleToken.is(error)) return false
@@ -230,13 +231,25 @@ export class HeldLock implements AsyncDisposable {
       return false
     }
   }
+  /** Resolves with false if a run outlasts the lease, which then frees the lock. */
+  #releaseAfterRuns(namesRequest: boolean): Promise<boolean> {
+    const { locks, name, token, id, holder, platform } = this.#granted
+    const release = (): Promise<boolean> =>
+      namesRequest ? locks.ask.release(name, token, id) : locks.ask.release(name, token)
+    const runs = holder?.cancelledRuns()
+    if (!runs?.length) return release()
+    const { promise, resolve } = Promise.withResolvers<boolean>()
+    const cancel = platform.after(Math.max(0, this.#trustedUntil - platform.now()), () => resolve(false))
+    void Promise.all(runs).then(() => resolve(true))
+    return promise.finally(cancel).then(haveEnded => haveEnded && release())
+  }
   /** A `delay` stands for work that Troupe cannot see, such as a request that is on its way to the resource. */
   readonly #onActorEnd = (): void => {
-    const { locks, name, token, id, delay, holder } = this.#granted
+    const { delay, holder } = this.#granted
     this.#end('ended')
     if (this.#isScoped || delay > 0 || holder!.mayStillRun()) return
     // on failure, the lock is freed when its lease ends
-    locks.ask.release(name, token, id).catch(() => {})
+    this.#releaseAfterRuns(true).catch(() => {})
   }
   #end(why: LossReason): void {
     if (this.#lossReason !== undefined) return

@@ -71,6 +71,8 @@ export interface Holder {
   solePipe(): object | undefined
   /** When `endSignal` aborts: true if a handler or a piped promise of the actor may still be running. */
   mayStillRun(): boolean
+  /** Lists the ends of its runs, from the request on, that have been cancelled and may still compute. */
+  cancelledRuns(): Promise<void>[]
   /** Runs background work so that it, and all that it starts, gets `value` as the `enclosing` of later holders. */
   enclose<T>(value: object, work: () => T): T
   readonly enclosing: unknown
@@ -101,6 +103,7 @@ export function holderOf(ref: AnyRef): Holder | undefined {
     isBackground: () => !isOpen() || turn!.hasPiped,
     solePipe: () => (owner.extra?.pipes?.size === 1 && openTurns(owner).length === 0 ? pipe() : undefined),
     mayStillRun: () => contextsOfCutTurns.has(context) || pipe() !== undefined,
+    cancelledRuns: (core as Core).offloads.watchCancelled(owner),
     enclose(value, work) {
       cancellation?.cover(value)
       return asyncContext === undefined ? work() : asyncContext.run(value, work)

@@ -4,6 +4,7 @@
 import type { Failures } from '../actors/failures.ts'
 import { TroupeError } from '../errors.ts'
 import type { FrameCodec } from '../platform.ts'
+import type { Cell } from '../turns/cell.ts'
 import { type JobOutcome, resultOf } from './job.ts'
 import type { Linked, LinkedList } from './linked-list.ts'
 import type { JobClient, QueuedRun } from './queue.ts'
@@ -28,6 +29,11 @@ export class Run implements JobClient, Linked<Run> {
    * This offloaded call's entry in the thread pool's queue. Set only for calls made on thread 0, which owns the pool.
    */
   queued: QueuedRun | undefined = undefined
+  /** The actor or goroutine that has started the run. */
+  owner: Cell | undefined = undefined
+  /** False once the pool has reported that the function does not run. A cancelled run settles before that. */
+  mayCompute = true
+  onStopped: (() => void) | undefined = undefined
   readonly #deps: RunDeps
   /** The sets of the calling actor's and the signal's pending calls, from which this one is removed when it settles. */
   readonly #sets: readonly Set<Run>[]
@@ -90,14 +96,20 @@ export class Run implements JobClient, Linked<Run> {
   }
 
   resolve(outcome: JobOutcome): void {
+    this.#noteStopped()
     if (this.#delivered === undefined) return this.#settle(outcome)
     // A result would hide that the abort has dropped progress.
     void this.#delivered.then(() => (this.#signal?.aborted ? this.fail(this.#signal.reason) : this.#settle(outcome)))
   }
   reject(error: unknown): void {
+    this.#noteStopped()
     const fail = (): void => this.fail(this.#signal?.aborted === true ? this.#signal.reason : error)
     if (this.#delivered === undefined) fail()
     else void this.#delivered.then(fail)
+  }
+  #noteStopped(): void {
+    this.mayCompute = false
+    this.onStopped?.()
   }
   #settle(outcome: JobOutcome): void {
     if (this.#settled) return

@@ -32,6 +32,8 @@ export class Offloads {
   readonly #runsBySignal = new WeakMap<AbortSignal, Set<Run>>()
   /** Like `#runsBySignal`, for the signals of `with`. Each signal gets one listener, however many runs have it. */
   readonly #runsByCallerSignal = new WeakMap<AbortSignal, Set<Run>>()
+  /** By owner: the cancelled runs whose functions may still compute, each with a promise of its end. */
+  readonly #stopping = new WeakMap<Cell, Map<Run, Promise<void>>>()
   #lastNumber = 0
   #queue: RunQueue | undefined = undefined
   #sent: SentRuns | undefined = undefined
@@ -85,6 +87,7 @@ export class Offloads {
     const listeners: ProgressListener[] = []
     const job = jobOf(offload, args, deps.codec, listeners)
     const run = new Run(job.name, ++this.#lastNumber, deps, sets, signal)
+    run.owner = owner
     if (options !== undefined) this.#limit(run, options)
     if (turn !== undefined || options !== undefined)
       this.#watch(run, options?.deadline ?? Infinity, turn, owner === undefined && signal === undefined)
@@ -179,6 +182,22 @@ export class Offloads {
     return Promise.allSettled(Array.from(this.#runsBySignal.get(signal) ?? [], run => run.promise))
   }
 
+  /**
+   * Returns a function that lists a promise for the end of each cancelled run that may still compute, among those that
+   * `owner` starts from now on. A thread in a native call outlives its termination.
+   */
+  watchCancelled(owner: Cell): () => Promise<void>[] {
+    const earlier = this.#lastNumber
+    const context = owner.context!
+    const { lifeSignal } = context
+    return () => {
+      // The caller may have heard of the owner's end before its runs have.
+      const open = lifeSignal.aborted ? this.#runsByIncarnation.get(context) : undefined
+      if (open !== undefined) this.#cancelRunsOf(owner, open, lifeSignal.reason)
+      return [...(this.#stopping.get(owner) ?? [])].flatMap(([run, end]) => (run.number > earlier ? [end] : []))
+    }
+  }
+
   /** True if the actor has an offloaded call that has not settled. */
   has({ context }: Cell): boolean {
     const runs = context && this.#runsByIncarnation.get(context)
@@ -197,6 +216,12 @@ export class Offloads {
     this.#stop(run, error)
   }
   #stop(run: Run, error: TroupeError): void {
+    const { owner } = run
+    if (owner !== undefined && run.mayCompute && run.onStopped === undefined) {
+      const stopping = this.#stopping.get(owner) ?? new Map<Run, Promise<void>>()
+      const end = new Promise<void>(resolve => (run.onStopped = () => stopping.delete(run) && resolve()))
+      this.#stopping.set(owner, stopping.set(run, end))
+    }
     run.dropProgress()
     run.queued?.cancel(error, error instanceof Expired)
     this.#sent?.cancel(run, error instanceof Expired)
