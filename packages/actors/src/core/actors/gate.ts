@@ -22,7 +22,24 @@ export function outboxOf(owner: LiveActor | undefined): ActorOutbox | undefined 
  */
 export function fenceTo(owner: LiveActor | undefined, to: Address): SenderFenceView | undefined {
   const fence = owner?.extra?.senderFence
-  return fence?.holds(to) === true ? fence : undefined
+  return fence?.holds(to) === true && owner!.address !== to ? fence : undefined
+}
+/** Makes a call behind the messages that `owner` has sent to `to`, which may be held or in transit if it has just moved. */
+export function afterEarlierMessages(
+  owner: LiveActor | undefined,
+  to: Address,
+  call: () => Promise<void>,
+): Promise<void> {
+  const fence = fenceTo(owner, to)
+  if (fence === undefined) return call()
+  return owner!.core.noted(new Promise(done => fence.after(to, () => done(call()))), `its messages to ${to.id}`)
+}
+/**
+ * Returns the actor at `to` if a message of `owner` may go straight into its mailbox here. One to itself always may, even
+ * just after a move, as its earlier ones have moved with the mailbox. So no reaction to a turn overtakes them.
+ */
+export function localReceiver(owner: LiveActor | undefined, to: Address): LiveActor | undefined {
+  return to.cell ?? (owner?.address === to && !owner.isLeaving ? owner : undefined)
 }
 
 /**

@@ -14,7 +14,7 @@ import { FLUSH, handlerIn, hasCaller } from '../behaviors/built-in.ts'
 import type { LiveActor } from './live-actor.ts'
 import type { ActorId } from '../errors.ts'
 import { InvalidCall, NotSendable } from '../errors.ts'
-import { fenceTo, refuseToWait, flush } from './gate.ts'
+import { afterEarlierMessages, refuseToWait, flush } from './gate.ts'
 import { isOnNode, type ThreadLocation, threadOf } from '../peers/thread-ids.ts'
 import { type RefCopier, serializerKey, type Serializer } from '../values/copy.ts'
 import { ASKED, MANY_ARGUMENTS, METHOD_SHIFT, ONE_ARGUMENT } from '../frames/message.ts'
@@ -159,11 +159,7 @@ export class ActorRef {
   ready(): Promise<void> {
     flush(this.owner)
     const { address } = this
-    const ready = (): Promise<void> => address.core.ready(address)
-    // If the sending actor has just moved, its earlier tells may still be held back, so check for room after they are
-    // sent.
-    const fence = fenceTo(this.owner, address)
-    return fence === undefined ? ready() : new Promise(done => fence.after(address, () => done(ready())))
+    return afterEarlierMessages(this.owner, address, () => address.core.ready(address))
   }
   /**
    * Moves the actor to a thread, within the ask deadline. If the actor moves itself, the promise resolves at once, and
@@ -194,9 +190,7 @@ export class ActorRef {
     const ownTurn = isSelf ? this.owner.extra?.transactions?.ownTurn() : undefined
     if (ownTurn !== undefined) return Promise.resolve(ownTurn.onCommit(() => void stop()))
     core.turnTracker?.running?.stops(this.id)
-    // If the calling actor has just moved, its earlier tells may still be in flight, and the stop must wait for them.
-    const fence = isSelf ? undefined : fenceTo(this.owner, address)
-    const stopped = fence === undefined ? stop() : new Promise<void>(done => fence.after(address, () => done(stop())))
+    const stopped = isSelf ? stop() : afterEarlierMessages(this.owner, address, stop)
     // An actor that awaited its own stop would deadlock on the current turn.
     return isSelf ? Promise.resolve() : stopped
   }

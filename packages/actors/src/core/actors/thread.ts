@@ -67,6 +67,8 @@ export interface ActorThread extends BehaviorThread {
 
   // ── other operations on an actor, local or remote ──────────────────────────────────────────────────────────────
   ready(address: Address): Promise<void>
+  /** Returns the promise. A simulation notes that the calling code waits for `what`. */
+  noted<T>(promise: Promise<T>, what: string): Promise<T>
   move(address: Address, to: number, within?: number): Promise<void>
   /** Stops an actor. If the actor `by` waits for the stop, it first receives the stopped actor's earlier messages. */
   stop(address: Address, drain: boolean, by?: LiveActor): Promise<void>

@@ -7,7 +7,7 @@
 // - Values are copied when the handler sends them, as usual.
 import { ASKED } from '../frames/message.ts'
 import type { Address } from '../actors/address.ts'
-import { fenceTo } from '../actors/gate.ts'
+import { fenceTo, localReceiver } from '../actors/gate.ts'
 import type { Cell } from './cell.ts'
 import type { HeldFrame } from '../frames/frame.ts'
 import type { Asker, From } from '../actors/ask.ts'
@@ -45,7 +45,8 @@ export class Outbox implements ActorOutbox {
     const owner = this.#owner
     const { core } = owner
     const sent = core.deferred(() => {
-      if (to.cell === cell && fenceTo(owner, to) === undefined) return core.deliver(cell, head, from, argument, bytes)
+      if (localReceiver(owner, to) === cell && fenceTo(owner, to) === undefined)
+        return core.deliver(cell, head, from, argument, bytes)
       if ((head & ASKED) !== 0 && (from as Asker).settled)
         return core.undeliverable(to, head, from, 'expired', argument)
       try {
