@@ -1,6 +1,6 @@
 // The README's first command.
 import { expect, test } from 'vitest'
-import { run } from './fixtures/demo-process.ts'
+import { ended, run, type Sabotage, start } from './fixtures/demo-process.ts'
 
 const LONG = { timeout: 180_000 }
 
@@ -15,4 +15,11 @@ test('pnpm demo cluster tells each step in one line, and verifies its figures', 
   expect(stdout).toMatch(/ [1-9]\d* airports woke on the other nodes/)
   expect(stdout).toMatch(/10,858 of 10,858 flights have landed\n\nVerified: all 200 figures/)
   for (const line of stdout.split('\n')) expect(line.length).toBeLessThanOrEqual(80)
+})
+
+test('it exits with 1 if a message comes out of order', LONG, async () => {
+  const skip: Sabotage = ['durable/departure-boards.ts', 'announce(sent++)', 'announce(++sent)']
+  const { code, stdout } = await ended(start(['cluster'], skip))
+  expect(code).toBe(1)
+  expect(stdout).toContain('NOT verified. The moves have lost, repeated or reordered messages.')
 })
