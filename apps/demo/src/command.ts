@@ -4,8 +4,8 @@
 // Invariants:
 // - With --json, standard output holds one JSON object and nothing else. Other messages go to stderr.
 // - The process exits by itself once everything is closed. Ctrl-C takes the same path: it stops the reader, and the
-//   flights already read land. Only a second Ctrl-C ends the process at once. With --serve or --journeys, the first
-//   one does.
+//   flights already read land. Only a second Ctrl-C ends the process at once. With cluster, --serve or --journeys, the
+//   first one does.
 import { basename } from 'node:path'
 import { inspect } from 'node:util'
 import { createSystem, type Keyed, type Ref, type System, TroupeError } from '@troupe/actors'
@@ -42,8 +42,12 @@ const now = (): number => performance.now()
 async function main(args: readonly string[]): Promise<number> {
   if (args[0] === 'cap') return (await import('./cap/cap.ts')).cap(args.slice(1))
   const screen = screenOn(process.stdout)
-  if (args[0] === 'cluster')
-    return (await import('./durable/walkthrough.ts')).walkthrough(args.slice(1), dataFile(DEFAULT_FLIGHTS), screen)
+  if (args[0] === 'cluster') {
+    const { walkthrough } = await import('./durable/walkthrough.ts')
+    // after Ctrl-C, a node that is still starting would create the temporary folder again
+    const ended = walkthrough(args.slice(1), dataFile(DEFAULT_FLIGHTS), screen)
+    return await ended.finally(() => setImmediate(() => process.exit()))
+  }
   const options = parseCommandLine(args)
   if (options.help) {
     process.stdout.write(usage)
