@@ -150,7 +150,7 @@ export function trackLock(ref: AnyRef, kept?: KeptWork): (() => void) | undefine
 }
 
 /** What a value in an actor's state can know and do while it is packed, copied or unpacked: the result of `stateOf`. */
-interface KeepingState {
+export interface KeepingState {
   /** Why the state is being packed. Undefined if it is not, so a value that is packed now is part of a message. */
   readonly packing: PackingPurpose | undefined
   /** True if the receiver of a copy is the same actor. */

@@ -26,6 +26,7 @@ export { type Layer, layersOf } from '../api/wrapper.ts'
 export {
   allSupport,
   type Holder,
+  type KeepingState,
   holderOf,
   clockOf,
   detached,
