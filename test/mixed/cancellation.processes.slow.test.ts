@@ -1,0 +1,23 @@
+// A caller on node a gives up on a handler of node b, beside the last release.
+import { join } from 'node:path'
+import { expect, onTestFinished, test } from 'vitest'
+import { MixedCluster } from './cluster.ts'
+import { checkOut, missing, PREVIOUS, programs } from './releases.ts'
+
+test.for([
+  { a: 'new', b: 'new', afterAbortAndDeadline: ['cancelled', 'cancelled'] },
+  { a: 'old', b: 'new', afterAbortAndDeadline: ['finished', 'cancelled'] },
+  { a: 'new', b: 'old', afterAbortAndDeadline: ['finished', 'finished'] },
+] as const)('a cancellation goes only where it is understood: %j', async (nodes, { skip }) => {
+  const why = await missing()
+  if (why !== undefined) skip(why)
+  const cluster = new MixedCluster()
+  onTestFinished(() => cluster.end())
+  const releases = { new: programs, old: await checkOut(join(cluster.folder, 'old'), PREVIOUS) }
+  for (const name of ['a', 'b'] as const)
+    await (await cluster.start(name, releases[nodes[name]])).do('loadCancellation')
+
+  expect(await cluster.member('a').do('giveUp', 'b')).toEqual(nodes.afterAbortAndDeadline)
+  // A frame that a node cannot read ends its link, with a warning.
+  for (const { stderr } of cluster.members) expect(stderr).toBe('')
+})

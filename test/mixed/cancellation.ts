@@ -1,0 +1,40 @@
+// An actor that waits until its signal aborts, and a caller that gives up.
+//
+// Invariant: the last release loads this file too. It refuses the option `cancellable`, and so goes without it.
+import { after, behavior, type Context, node, select, type System } from '@troupe/actors'
+
+const WORK_MS = 1_500
+const GIVE_UP_MS = 300
+
+const define = (rules: object) =>
+  behavior(import.meta, {
+    name: 'mixed.waiter',
+    state: () => ({ outcome: 'not started' }),
+    handlers: {
+      async work(ctx: Context<{ outcome: string }>) {
+        const waited = select({ finished: after(WORK_MS) }, { signal: ctx.signal })
+        ctx.state.outcome = (await waited.catch(() => ({ case: 'cancelled' }))).case
+      },
+      outcome: ctx => ctx.state.outcome,
+    },
+    options: { work: rules },
+  })
+function defineWaiter(): ReturnType<typeof define> {
+  try {
+    return define({ cancellable: true })
+  } catch {
+    return define({})
+  }
+}
+export const waiter = defineWaiter()
+
+/** Returns what becomes of a handler on the node `on` after an abort, and after a deadline. */
+export async function giveUp(system: System, on: string): Promise<string[]> {
+  const ref = await system.spawn(waiter, undefined, { on: node(on) })
+  const outcomes = []
+  for (const limits of [{ signal: AbortSignal.timeout(GIVE_UP_MS) }, { deadline: GIVE_UP_MS }]) {
+    await Promise.allSettled([ref.with(limits).ask.work()])
+    outcomes.push(await ref.ask.outcome())
+  }
+  return outcomes
+}
