@@ -255,9 +255,10 @@ export class Chan {
   // ── close ───────────────────────────────────────────────────────────────────────────────────────────────────
 
   close(): void {
-    const { home, proxy } = this
+    const { core, home, proxy } = this
+    const lostWith = proxy?.closed === false ? proxy.entry.lostWith : -1
     // A leave has ended the channel, and told whoever still waited. A close could do no more.
-    if (proxy?.closed === false && mayHaveLeft(this.core, proxy.entry.lostWith)) return proxy.close()
+    if (lostWith >= 0 && (mayHaveLeft(core, lostWith) || core.nodes.hasLeft(lostWith))) return proxy!.close()
     this.#checkOpen('close')
     if (home === undefined) return this.proxy!.close()
     if (home.peers?.hasOwnFramesInTransit !== true) return home.close()

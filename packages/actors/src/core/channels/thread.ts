@@ -25,6 +25,7 @@ export interface ChannelThread extends MessagingThread {
     infoOf(thread: number): NodeInfo | undefined
     releaseOf(thread: number): number
     isDown(thread: number): boolean
+    hasLeft(thread: number): boolean
   }
   /** `has` is true while this thread disconnects from a thread of a leaving node. */
   readonly retirements: MessagingThread['retirements'] & { has(thread: number): boolean }

@@ -125,7 +125,7 @@ export const threadCalls = {
     core.onEnd(false)
   }),
   node: byHub((core, [node]: [NodeInfo]) => core.nodes.update(node)),
-  nodeDown: byHub((core, [id, why]: [string, string]) => core.nodes.down(id, why)),
+  nodeDown: byHub((core, call: [id: string, why: string, hasLeft?: boolean]) => core.nodes.down(...call)),
   /**
    * A thread's acknowledgement that a node is down. It lists the other threads of the sender's node, which will
    * acknowledge too, and the lost node's gracefully retired threads with their replacements.

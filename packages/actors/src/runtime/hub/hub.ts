@@ -402,7 +402,7 @@ export class Hub {
     })
     peer.takeWaiting((bytes, at, length) => back(bytes, at, length, 0))
     this.endedNodes.add(id, peer.isCaller)
-    this.tellAll('nodeDown', [id, why])
+    this.tellAll('nodeDown', [id, why, hasLeft])
     this.#remoteLosses.forget(id)
     if (!hasLeft) this.#lossAcks.nodeDown(id)
   }
