@@ -25,6 +25,8 @@ export interface Feed {
   from: number
   /** The number of retries since the feed was last stable. */
   retries: number
+  /** How many requests in a row have got a 401. */
+  denials?: number
 }
 
 /** The shortest delay before the client retries an interrupted subscription. */
@@ -43,8 +45,11 @@ const STABLE_AFTER_MS = 1_000
 export function scheduleRetry(feed: Feed, now: number, jitter: number, error?: CallError): boolean {
   const { status = 0, retryAfter = 0 } = error ?? {}
   if (now - (feed.liveSince ?? now) > STABLE_AFTER_MS) feed.retries = 0
+  feed.denials = status === 401 ? (feed.liveSince ? 0 : (feed.denials ?? 0)) + 1 : 0
   feed.liveSince = undefined
-  const isTransient = status < 400 || status > 499 || status === 429 || (status === 401 && feed.retries === 0)
+  // a 401 with `retryAfter` comes from an `identify` that has thrown, which an outage can cause too
+  const mayLogIn = status === 401 && (feed.denials < 2 || retryAfter > 0)
+  const isTransient = status < 400 || status > 499 || status === 429 || mayLogIn
   const spread = Math.min(
     MAX_RETRY_DELAY_MS - MIN_RETRY_DELAY_MS,
     MIN_RETRY_DELAY_MS * BACKOFF_FACTOR ** feed.retries++,

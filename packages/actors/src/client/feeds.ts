@@ -8,7 +8,7 @@
 // - Each feed's `from` is the time to request it, and one timer waits for the earliest.
 // - A connection that is idle for too long counts as dead, whatever state its socket reports.
 // - A WebSocket keeps the cookies that it opened with, and a page cannot see cookies change. So a feed is requested on
-//   an open WebSocket only after a probe has shown that the caller is still the same.
+//   an open WebSocket only after a probe has shown that the caller is still the same. After a 401 it gets a new one.
 import { newId } from './call.ts'
 import type { FeedState, Problem, Stop } from './door-types.ts'
 import { eventsOf, IDLE_TIMEOUT_MS } from './event-stream.ts'
@@ -131,7 +131,7 @@ export class Feeds {
       return this.#interrupt([...this.#feeds.values()], error as CallError)
     }
     this.#isProbing = false
-    if (!this.#wantsSocket) this.#close()
+    if (!this.#wantsSocket || this.#all(isDue).some(feed => feed.denials && !feed.liveSince)) this.#close()
     const connection = this.#connection
     const feeds = this.#all(isDue)
     for (const feed of feeds) feed.from = OPEN
@@ -260,6 +260,8 @@ export class Feeds {
   #interrupt(feeds: readonly Feed[], error?: CallError): void {
     const now = performance.now()
     const jitter = Math.random()
+    // the gateway sends a 503 if `identify` throws, so that any client tries again; calls get a 401
+    if (error?.code === 'unauthorized') Object.assign(error, { status: 401 })
     for (const feed of feeds) {
       const isRefused = !scheduleRetry(feed, now, jitter, error)
       if (isRefused) this.#feeds.delete(feed.of)
@@ -267,7 +269,7 @@ export class Feeds {
       feed.state?.(state, error)
       this.#reportState(state)
       // an error without a status comes from the application's `headers`; report it, as it may recur for ever
-      if (isRefused || (error && error.status === undefined)) feed.problem(error!)
+      if (isRefused || feed.denials === 2 || (error && error.status === undefined)) feed.problem(error!)
     }
     this.#schedule()
   }

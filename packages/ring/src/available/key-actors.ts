@@ -139,6 +139,12 @@ export class KeyActors {
       if (ref !== undefined) refreshLiveAnswers(this.#scope, ref)
     }
   }
+  /** Notifies the followers of a shard's keys, or of all, that another node may have emitted events for them. */
+  reportMissed(shard?: number): void {
+    for (const [key, { ref }] of this.#actors)
+      if (shard === undefined || slotOf(key, this.#settings.shards) === shard)
+        refreshLiveAnswers(this.#scope, ref, true)
+  }
 
   /** Stops the actor of a key, after the messages that are held for it. The key's state remains. */
   async stop(key: string, drain: boolean): Promise<void> {

@@ -484,7 +484,10 @@ export class ReplicaGroup implements ReplicaActorHost {
   }
   /** Updates replicas and routes after nodes have joined, left or become unreachable. */
   changed(): void {
+    const cutOff = [...this.#sites].filter(([name, { state }]) => state === 'suspect' && this.#peers.has(name))
     this.#sites = byName(sites(this.#scope))
+    // a node that is lost while it is cut off cannot report the calls that it has run meanwhile
+    if (cutOff.some(([name, { id }]) => this.#sites.get(name)?.id !== id)) this.actors.reportMissed()
     for (const [shard, replica] of this.#replicas) {
       if (this.#owns(shard) && !replica.isOwner) this.#firstCatchUp.begin(shard, clock(this.#scope))
       replica.reaches(this.#members.ownersOf(shard), this.#reach(shard))
@@ -612,6 +615,7 @@ export class ReplicaGroup implements ReplicaActorHost {
     if (!this.isPaused) {
       this.actors.endIdle()
       this.router.handOverGoroutines()
+      this.router.reportServed()
     }
     await this.seek()
   }

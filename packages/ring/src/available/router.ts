@@ -2,8 +2,11 @@
 //
 //   message for a key ─▶ the first reachable owner of its shard ─▶ the key's actor there
 //
-// Invariant: messages for a shard keep going to the same node until the preferred owner has caught up with it. So
-// callers do not see an older state when a node comes back.
+// Invariants:
+// - Messages for a shard keep going to the same node until the preferred owner has caught up with it. So callers do not
+//   see an older state when a node comes back.
+// - Events are not replicated. A node that has run calls tells the next one that serves their shard, whose followers may
+//   have missed events.
 import { ActorStopped, type AnyBehavior, type Context, type Later, type Ref, SystemClosed } from '@troupe/actors'
 import {
   clock,
@@ -14,6 +17,8 @@ import {
   remainingTime,
   slotOf,
   rulesOf,
+  sites,
+  supports,
 } from '@troupe/actors/hosting'
 import type { Replica } from './protocol/replica.ts'
 import type { Reach } from './protocol/replicator.ts'
@@ -62,6 +67,10 @@ interface Call {
 const MAX_HOPS = 2
 /** The hop count of a message that a new owner has passed to the node with its data, which must handle it. */
 const TO_SOURCE = MAX_HOPS + 1
+/** The method by which a node reports that it has run calls for the key's shard. */
+const SERVED = '~served'
+/** How the id of an actor that follows for gateways begins. Its reads go where its subscriptions go. */
+const LISTENER = '~listener#'
 
 export class Router {
   readonly #scope: LastingScope
@@ -75,6 +84,8 @@ export class Router {
   readonly #routes = new Map<number, string>()
   readonly #pendingRoutes = new Map<number, { readonly to: string; readonly seen: VersionVector }>()
   readonly #calls = new Set<Call>()
+  /** The shards for which this node has run calls that are not readonly, each with one of its keys. */
+  readonly #served = new Map<number, string>()
 
   constructor(scope: LastingScope, host: RouterHost, inner: AnyBehavior, actors: KeyActors) {
     this.#scope = scope
@@ -87,6 +98,18 @@ export class Router {
     for (let shard = 0; shard < this.#host.settings.shards; shard++) this.#choose(shard)
     for (const call of this.#calls)
       if (call.to !== this.#host.node && this.#host.hostAt(call.to) === undefined) this.#retry(call)
+    this.reportServed()
+  }
+  /** Reports the shards that this node has run calls for to the nodes that serve them now. */
+  reportServed(): void {
+    for (const [shard, key] of this.#served) {
+      const to = this.#routes.get(shard) ?? this.#host.node
+      const peer = to === this.#host.node ? undefined : this.#host.hostAt(to)
+      if (peer === undefined) continue
+      this.#served.delete(shard)
+      if (sites(this.#scope).some(({ name, release }) => name === to && supports(release, 'servedShards')))
+        peer.tell.run(MAX_HOPS, key, SERVED)
+    }
   }
   /**
    * Called when another node has reported its status for a shard. Redirects the shard's messages to its preferred owner
@@ -149,23 +172,27 @@ export class Router {
     this.#routes.set(shard, to)
     return to
   }
-  #destinationOf(key: string, method: string): string {
-    if (this.#host.settings.copies === Infinity && rulesOf(this.#inner, method)?.readonly === true)
-      return this.#host.node
+  #destinationOf(ctx: Context, key: string, method: string): string {
+    const isLocalRead = this.#host.settings.copies === Infinity && rulesOf(this.#inner, method)?.readonly === true
+    if (isLocalRead && ctx.sender?.id.startsWith(LISTENER) !== true) return this.#host.node
     const shard = slotOf(key, this.#host.settings.shards)
     const isSwitching = this.#pendingRoutes.size > 0 && this.#pendingRoutes.has(shard)
     return (isSwitching ? undefined : this.#routes.get(shard)) ?? this.#choose(shard)
   }
 
   route(ctx: Context, hops: number, key: string, method: string, args: readonly unknown[]): void | Later<unknown> {
+    if (method === SERVED) return this.#actors.reportMissed(slotOf(key, this.#host.settings.shards))
     const handler = method.startsWith('~') ? readCall(method, args).handler : method
-    const owner = hops >= MAX_HOPS ? this.#host.node : this.#destinationOf(key, handler)
+    const owner = hops >= MAX_HOPS ? this.#host.node : this.#destinationOf(ctx, key, handler)
     const source = owner === this.#host.node && hops < TO_SOURCE ? this.#host.sourceOf(key) : undefined
     const to = source ?? owner
     const nextHops = source === undefined ? hops + 1 : TO_SOURCE
     const peer = to === this.#host.node ? undefined : this.#host.hostAt(to)
-    if (peer === undefined) return this.#actors.forward(ctx, key, ...this.#host.envelopes.wrap(method, args))
     const { readonly, idempotent } = rulesOf(this.#inner, handler) ?? {}
+    if (peer === undefined) {
+      if (readonly !== true && !handler.startsWith('~')) this.#served.set(slotOf(key, this.#host.settings.shards), key)
+      return this.#actors.forward(ctx, key, ...this.#host.envelopes.wrap(method, args))
+    }
     const ms = remainingTime(ctx)
     if (ms === Infinity || (readonly !== true && idempotent !== true))
       return ctx.forward(peer, 'run', nextHops, key, method, ...args)

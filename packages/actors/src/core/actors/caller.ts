@@ -5,7 +5,7 @@
 //   the caller passes through threads, nodes, routers and logs, and messages without one pay nothing.
 // - An ask that an actor makes during its turn has no caller, unless the actor passes the caller on.
 import { calledAs } from '../behaviors/built-in.ts'
-import { InvalidCall, describeValue, Refusal } from '../errors.ts'
+import { InvalidCall, describeValue } from '../errors.ts'
 import type { ActorRef } from './ref.ts'
 import { MANY_ARGUMENTS } from '../frames/message.ts'
 
@@ -15,28 +15,6 @@ export interface Identity {
   readonly '~identity': string
   /** The data that identifies the caller, as passed to the identity kind. */
   readonly who: unknown
-}
-
-/**
- * Stands in for `ctx.caller` in an ask whose reply will be shared among several external callers. A handler that reads
- * it gets a Refusal, because its reply would then depend on who asks.
- */
-export const ANYBODY: Identity = { '~identity': '~anybody', who: undefined }
-const CALLER_READ_CODE = '~looked'
-/**
- * True if `error` shows that a handler read `ctx.caller` in an ask made for several external callers at once, so they
- * cannot share one reply.
- */
-export const hasReadCaller = (error: unknown): boolean => error instanceof Refusal && error.code === CALLER_READ_CODE
-
-/**
- * Returns the value of `ctx.caller`. Throws a Refusal if the ask was made for several external callers at once, whose
- * shared reply must not depend on who asks.
- */
-export function readCaller(caller: unknown): Identity | undefined {
-  const identity = caller as Identity | undefined
-  if (identity?.['~identity'] === ANYBODY['~identity']) throw new Refusal(CALLER_READ_CODE)
-  return identity
 }
 
 export function checkCaller(caller: unknown): void {

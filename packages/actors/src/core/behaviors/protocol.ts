@@ -6,6 +6,7 @@
 //
 // `ref.tell` and `ref.ask` are instances of a class that is generated once per protocol, with one method per handler.
 // So a call needs no closure and no Proxy. Only unknown names reach a Proxy, at the end of the prototype chain.
+import { isAnybody, runShared } from './shared-ask.ts'
 import { calledAs, WAKE } from './built-in.ts'
 import type { BehaviorValue, Handler, MailboxRules, Supervision } from './definition.ts'
 import { type MayEnd, mayEnd, type Shortcut, shortcut } from './dispatcher.ts'
@@ -175,7 +176,8 @@ export class LoadedBehavior {
       const method: Method = { id, name, handler, interleave, readonly, cancellable, limit: deadline, hasCaller: false }
       this.methods[id] = method
       const called = core.platform.methods.intern(calledAs(name))
-      const withoutCaller: Handler = (ctx, _caller, ...args) => handler(ctx, ...args)
+      const withoutCaller: Handler = (ctx, caller, ...args) =>
+        isAnybody(caller) ? runShared(caller, () => handler(ctx, ...args)) : handler(ctx, ...args)
       this.methods[called] = { ...method, id: called, handler: withoutCaller, hasCaller: true }
     }
     for (const method of core.feeds.methods) this.methods[method.id] ??= method

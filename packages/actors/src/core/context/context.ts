@@ -8,7 +8,8 @@
 // - Timers, watches and pipes name a handler and hold data. They never hold a closure.
 import { noteSelfStop } from '../channels/kept-senders.ts'
 import { ActorRef } from '../actors/ref.ts'
-import { type Identity, readCaller } from '../actors/caller.ts'
+import type { Identity } from '../actors/caller.ts'
+import { readCaller } from '../behaviors/shared-ask.ts'
 import type { KeyedRefs } from '../actors/keyed-ref.ts'
 import type { BehaviorValue } from '../behaviors/definition.ts'
 import type { CancellableAsk } from '../turns/cancellable-ask.ts'
@@ -169,7 +170,7 @@ export class Context extends ActorScope {
   }
   /** The identity of the caller from outside the system, if the message has one. */
   get caller(): Identity | undefined {
-    return readCaller(this.turn?.caller)
+    return readCaller(this.turn?.caller) as Identity | undefined
   }
   /** The open turn that this context belongs to, if any. */
   get turn(): Turn | undefined {

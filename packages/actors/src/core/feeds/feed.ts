@@ -41,6 +41,8 @@ export interface FollowRequestWire {
    * join or leave was lost.
    */
   readonly checksum?: string
+  /** A number for the actor to put into its following updates, which shows that they are newer than this request. */
+  readonly echo?: number
 }
 /**
  * An update from a publishing actor to a subscriber: new events and notices. The field names are fixed, as they go to
@@ -60,6 +62,11 @@ export interface FeedUpdateWire {
    * `test` saw. Clients that joined later have not been tested.
    */
   readonly testedUpTo?: number
+  /** Set with `testedUpTo`: how many of the follower's pages remain. If the follower has more, a join was lost. */
+  readonly remaining?: number
+  /** Counts the updates with `testedUpTo`, and the actor's restarts. A gap shows that a dismissal may be lost. */
+  readonly dismissals?: number
+  readonly echo?: number
   /** True if the actor does not know this follower or has stopped, so the follower must subscribe again. */
   readonly lost?: true
   /** Set together with `lost` if the publishing actor has stopped. `at` is then the id of its final event. */
@@ -77,6 +84,8 @@ interface Follower {
   readonly here: Map<number, Identity | undefined>
   out: number[]
   testedUpTo: number | undefined
+  dismissals: number
+  echo: number
   /** True if a renewal shows that the follower missed a "state changed" notice, so the notice is sent again. */
   isStale: boolean
 }
@@ -98,6 +107,7 @@ export type FeedData = readonly [
     lastSent: number,
     armed: boolean,
     here: readonly (readonly [number, Identity | undefined])[],
+    dismissals?: number,
   ])[],
 ]
 
@@ -135,20 +145,21 @@ export class Feed implements ActorFeed {
       cell,
       new History(isOld ? newGeneration(cell.core.platform.random()) : generation, last, kept),
     )
-    for (const [ref, token, lastSent, armed, here] of followers)
+    for (const [ref, token, lastSent, armed, here, dismissals = 0] of followers)
       feed.#followers.set(keyOf(ref, token), {
         ...newFollower(ref, token),
         lastSent,
         armed,
         here: new Map(here),
+        dismissals,
         isNew: isOld,
       })
     return feed
   }
   data(): FeedData {
     const { born: generation, last, kept } = this.#history
-    const followers = [...this.#followers.values()].map(({ ref, token, lastSent, armed, here }) => {
-      return [ref, token, lastSent, armed, [...here]] as const
+    const followers = [...this.#followers.values()].map(({ ref, token, lastSent, armed, here, dismissals }) => {
+      return [ref, token, lastSent, armed, [...here], dismissals] as const
     })
     return [generation, last, kept, followers]
   }
@@ -233,9 +244,10 @@ export class Feed implements ActorFeed {
   }
   /**
    * Records that the actor's incarnation has ended, as in a restart. The next one must watch the subscribers again, and
-   * gets a `join` call for each connected client.
+   * gets a `join` call for each connected client. It may not admit them all, as its state is new.
    */
   lifeEnded(): void {
+    for (const follower of this.#followers.values()) follower.dismissals++
     this.#hasIncarnationEnded = true
   }
   onStarted(): void {
@@ -257,7 +269,7 @@ export class Feed implements ActorFeed {
   // ── followers ─────────────────────────────────────────────────────────────────────────────────────────────────
 
   follow(ctx: Context, ref: ActorRef, token: number, request: FollowRequestWire): void {
-    const { begin, after, here = [], gone = [], armed, checksum } = request
+    const { begin, after, here = [], gone = [], armed, checksum, echo } = request
     const key = keyOf(ref, token)
     let follower = this.#followers.get(key)
     const isInStep = follower !== undefined && (checksum === undefined || checksum === checksumOf(follower.here))
@@ -278,6 +290,7 @@ export class Feed implements ActorFeed {
     for (const [number, who] of here) this.#join(follower, number, who)
     for (const number of gone) this.#leave(follower, number)
     if (armed !== undefined) follower.armed = armed
+    if (echo !== undefined) follower.echo = echo
     this.#cell.extra!.touch()
   }
   unfollow(ref: ActorRef, token: number): void {
@@ -337,15 +350,19 @@ export class Feed implements ActorFeed {
         this.#drop(key)
         continue
       }
+      if (testedUpTo !== undefined) follower.dismissals++
       const update = {
         at: id,
         events: this.#eventsAfter(lastSent),
+        dismissals: follower.dismissals,
+        echo: follower.echo,
+        ...(testedUpTo !== undefined && { out, testedUpTo, remaining: follower.here.size }),
         ...(missed && { missed }),
         ...(changed && { changed }),
       }
       if (changed) follower.armed = false
       Object.assign(follower, { lastSent: last, isNew: false }, clearedFlags())
-      sendUpdate(ref, token, testedUpTo === undefined ? update : { ...update, out, testedUpTo })
+      sendUpdate(ref, token, update)
     }
     if (this.#unsent.length > 0) this.#unsent = []
     if (this.#hasChanged) this.publish() // dropping an unreachable follower removed its pages, which is a change
@@ -373,7 +390,17 @@ export class Feed implements ActorFeed {
 }
 
 const newFollower = (ref: ActorRef, token: number): Follower => {
-  return { ref, token, lastSent: 0, armed: false, isNew: true, here: new Map(), ...clearedFlags() }
+  return {
+    ref,
+    token,
+    lastSent: 0,
+    armed: false,
+    isNew: true,
+    here: new Map(),
+    dismissals: 0,
+    echo: 0,
+    ...clearedFlags(),
+  }
 }
 const clearedFlags = () => ({ missed: false, isStale: false, out: [] as number[], testedUpTo: undefined })
 

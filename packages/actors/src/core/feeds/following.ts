@@ -5,6 +5,7 @@
 // - Each renewal carries the last received event id, so a lost message, thread or node costs no event that is still
 //   retained. Any gap is reported.
 // - Each renewal also reconciles the present pages, and whether a change notice is awaited.
+// - An update says so if a dismissal may have passed the pages by, before any event that follows the dismissal.
 import type { ActorRef } from '../actors/ref.ts'
 import type { Identity } from '../actors/caller.ts'
 import { FOLLOW, UNFOLLOW } from '../behaviors/built-in.ts'
@@ -25,6 +26,8 @@ export interface FeedUpdate {
    * `test` saw. Clients that joined later have not been tested.
    */
   readonly testedUpTo: number | undefined
+  /** True if the actor may have dismissed any page unnoticed: it has not known them all, or an update was lost. */
+  readonly mayLackDismissal: boolean
 }
 
 export class Following {
@@ -55,6 +58,10 @@ export class Following {
    * have changed unnoticed.
    */
   #wasLost = false
+  #dismissals = 0
+  #sentEcho = 0
+  /** The `echo` of the latest update. Infinity for an actor of release 0.4, which sends none. */
+  #receivedEcho = 0
   /** The events received so far; undefined until the actor has answered. */
   history: History | undefined
 
@@ -97,6 +104,20 @@ export class Following {
         ...(this.#isArmed && { armed: true }),
       })
   }
+  /** Resolves once all that the actor has published so far has been delivered. Rejects if it does not answer. */
+  async catchUp(): Promise<void> {
+    const echo = ++this.#sentEcho
+    while (!this.#isEnded) {
+      await this.#to.askUnknown(FOLLOW, [this.#self, this.token, { after: this.history!.id, echo }])
+      // The actor's update is usually in the listener's mailbox by now. This ask does nothing but queue behind it.
+      await this.#self.askUnknown(UNFOLLOW, [this.#self, this.token])
+      if (!this.#wasLost && this.#receivedEcho >= echo) return
+    }
+  }
+  /** Returns `ref` with the listener as its sender. An available group serves such reads at the copy that is followed. */
+  asFollower(ref: ActorRef): ActorRef {
+    return ref.bound(this.#self.address.cell)
+  }
   /** Requests one notice when the actor's state may next have changed. */
   arm(): void {
     if (this.#isArmed) return
@@ -133,7 +154,8 @@ export class Following {
       }
     }
   }
-  #apply({ at, events, missed = false, changed = false, out = [], testedUpTo }: FeedUpdateWire): void {
+  #apply(update: FeedUpdateWire): void {
+    const { at, events, missed = false, changed = false, out = [], testedUpTo } = update
     const [generation, last] = parseEventId(at)
     const first = last - events.length
     const known = this.history
@@ -145,9 +167,18 @@ export class Following {
     const fresh = events.slice(history.last - first)
     for (const event of fresh) history.add(event)
     const mayHaveChanged = changed || this.#wasLost
+    for (const number of out) this.#pages.delete(number)
+    this.#receivedEcho = update.echo ?? Infinity
+    const mayLackDismissal = !this.#countDismissals(update) || this.#wasLost || !isComplete
     this.#awaitsSuccessor = this.#wasLost = false
     if (mayHaveChanged) this.#isArmed = false
-    for (const number of out) this.#pages.delete(number)
-    this.#onUpdate({ events: fresh, missed: !isComplete, changed: mayHaveChanged, out, testedUpTo })
+    this.#onUpdate({ events: fresh, missed: !isComplete, changed: mayHaveChanged, out, testedUpTo, mayLackDismissal })
+  }
+  /** Returns false if a dismissal was lost, or has skipped a page. An actor of release 0.4 sends no counts. */
+  #countDismissals({ testedUpTo, dismissals, remaining = Infinity }: FeedUpdateWire): boolean {
+    const expected = this.#dismissals + (testedUpTo === undefined ? 0 : 1)
+    this.#dismissals = dismissals ?? expected
+    const tested = testedUpTo === undefined ? [] : [...this.#pages.keys()].filter(number => number <= testedUpTo)
+    return this.#dismissals === expected && tested.length <= remaining
   }
 }

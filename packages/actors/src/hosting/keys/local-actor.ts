@@ -19,9 +19,12 @@ export function isEnding(by: Sends, ref: AnyRef): boolean {
   return status === 'stopping' || status === 'stopped' || extra?.stopping === true || extra?.draining === true
 }
 
-/** Tells the followers of an actor of this thread that its state has changed outside its turns, as by a merge. */
-export function refreshLiveAnswers(by: Sends, ref: AnyRef): void {
-  localCell(by, ref)?.extra?.feed?.onChangedElsewhere(false)
+/**
+ * Tells the followers of an actor of this thread that its state has changed outside its turns, as by a merge. With
+ * `hasMissedEvents`, they also learn that they may lack events and dismissals.
+ */
+export function refreshLiveAnswers(by: Sends, ref: AnyRef, hasMissedEvents = false): void {
+  localCell(by, ref)?.extra?.feed?.onChangedElsewhere(hasMissedEvents)
 }
 
 function localCell(by: Sends, ref: AnyRef): Cell | undefined {

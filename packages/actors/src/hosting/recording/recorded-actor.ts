@@ -8,7 +8,6 @@
 // - The whole actor can be saved as plain data.
 import type { AnyBehavior } from '../../api/behavior.ts'
 import type { AnyRef } from '../../api/ref.ts'
-import { withoutCaller } from '../../core/actors/call.ts'
 import { DeferredReply } from '../../core/actors/deferred-reply.ts'
 import { RoutedRef } from '../../core/actors/keyed-ref.ts'
 import { mix, type StringHashes, ValueHasher } from '../../core/actors/value-hash.ts'
@@ -155,8 +154,10 @@ export class RecordedActor {
       const { core, cell, behavior } = this.#recording
       const { methods, protocol } = cell.loaded!
       const name = handlerIn(method)
-      if (Object.hasOwn(behavior.handlers, name))
-        return methods[protocol.methods.get(name)!]!.handler(ctx, ...withoutCaller(method, args))
+      if (Object.hasOwn(behavior.handlers, name)) {
+        const id = hasCaller(method) ? core.platform.methods.intern(method) : protocol.methods.get(name)!
+        return methods[id]!.handler(ctx, ...args)
+      }
       const builtIn = core.feeds.methods.find(candidate => candidate.name === method)
       if (builtIn === undefined) throw core.failures.unknownMethod(cell.address, name)
       return builtIn.handler(ctx, ...args)

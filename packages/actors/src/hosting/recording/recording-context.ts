@@ -3,7 +3,8 @@
 // Invariant: nothing here touches this thread's clock, randomness, actors or channels.
 import { callerIn } from '../../core/actors/call.ts'
 import { ActorRef } from '../../core/actors/ref.ts'
-import { type Identity, readCaller } from '../../core/actors/caller.ts'
+import type { Identity } from '../../core/actors/caller.ts'
+import { readCaller } from '../../core/behaviors/shared-ask.ts'
 import type { Channel } from '../../core/channels/ends.ts'
 import { Context } from '../../core/context/context.ts'
 import { InvalidCall, describeValue } from '../../core/errors.ts'
@@ -53,7 +54,7 @@ export class RecordingContext extends Context {
   }
   override get caller(): Identity | undefined {
     const { method, args } = this.#call
-    return readCaller(callerIn(method, args))
+    return readCaller(callerIn(method, args)) as Identity | undefined
   }
   override get isReading(): boolean {
     return this.#recording.isReadonly(this.#call.method)

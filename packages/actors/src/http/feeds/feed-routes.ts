@@ -69,7 +69,7 @@ export class FeedRoutes {
 
   /** Serves several subscriptions in one response of server-sent events. */
   async multiplexed(incoming: Incoming): Promise<HttpAnswer> {
-    const caller = await this.#identify(incoming)
+    const caller = await this.identify(incoming)
     const subscriptions = parseSubscriptions(parseBody(await incoming.read(this.#deps.limiter.limits.body)))
     const sink = new EventSink(HEARTBEAT)
     this.#deps.feeds.addSink(sink, incoming.header('troupe-line'))
@@ -84,14 +84,14 @@ export class FeedRoutes {
         sink.push(`data: ${numberedText(subscription.of, message)}\n\n`)
         if (isLast(message) && --open === 0) sink.end()
       }
-      void this.subscribe(incoming, subscription, sink, closed.signal, send, caller)
+      void this.subscribe(incoming, subscription, sink, closed.signal, send, () => caller)
     }
     return { status: 200, headers: { ...STREAM_HEADERS, ...startLocalHeartbeat(incoming, sink) }, body: sink }
   }
 
   /**
    * Starts one of the feeds that share a connection, and returns the function that stops it. A failure is sent as a
-   * message. Without `caller`, `identify` runs for this feed.
+   * message.
    */
   async subscribe(
     outer: Incoming,
@@ -99,13 +99,13 @@ export class FeedRoutes {
     sink: EventSink,
     closed: AbortSignal,
     send: (message: FeedMessage) => void,
-    caller?: IdentifiedCaller,
+    identify: (inner: Incoming) => IdentifiedCaller | Promise<IdentifiedCaller>,
   ): Promise<(() => void) | undefined> {
     const { admission, base } = this.#deps
     const startedAt = performance.now()
     const inner = new InnerIncoming(outer, `${base}${path}`, { ...headers, accept: 'text/event-stream' }, closed)
     try {
-      const request = await admission.admit(inner, caller ?? (await this.#identify(inner)))
+      const request = await admission.admit(inner, await identify(inner))
       const stop = await this.#follow(inner, request, sink, send)
       this.#deps.observe(inner, startedAt, undefined)
       return stop
@@ -122,14 +122,15 @@ export class FeedRoutes {
 
   /**
    * Identifies the caller of a feed. If `identify` throws, the status is 503, because clients give a feed up after a
-   * 401, and the failure may be a short outage of a database.
+   * 401, and the failure may be a short outage of a database. The code is that of a call, as it may also be an expired
+   * token.
    */
-  async #identify(incoming: Incoming): Promise<IdentifiedCaller> {
+  async identify(incoming: Incoming): Promise<IdentifiedCaller> {
     try {
       return await this.#deps.admission.identify(incoming)
     } catch (error) {
       if (!(error instanceof Denied) || error.status !== 401 || error.retryAfter === undefined) throw error
-      throw new Denied(503, 'service-unavailable', error.message, { retryAfter: error.retryAfter })
+      throw new Denied(503, error.code, error.message, { retryAfter: error.retryAfter })
     }
   }
 

@@ -5,7 +5,10 @@
 // - The subscription lasts while a feed holds it, even one that is still starting, or a page is present.
 // - An event is encoded as JSON once.
 // - An event that a feed does not get is reported to it as `missed`.
+// - If a dismissal may be lost, all pages must reconnect, and so be authorized again, before they get anything more.
+import { RoutedRef } from '../../core/actors/keyed-ref.ts'
 import type { ActorRef } from '../../core/actors/ref.ts'
+import { traitsOf } from '../../core/behaviors/traits.ts'
 import { InvalidCall, messageOf } from '../../core/errors.ts'
 import type { ThreadFeeds } from '../../core/feeds/feeds.ts'
 import type { Following, FeedUpdate } from '../../core/feeds/following.ts'
@@ -19,6 +22,8 @@ import { jsonOf } from '../values.ts'
  * event id anyway. Otherwise its resume point could drop out of the retained history before it reconnects.
  */
 const MAX_SKIPPED_EVENTS = MAX_RETAINED_EVENTS / 4
+/** Live answers are also read at this interval, as one may depend on other actors, a database or the time. */
+const REREAD_INTERVAL_MS = 10_000
 
 interface Listener {
   readonly name: string
@@ -35,6 +40,8 @@ export class FollowedActor {
    * is checked again.
    */
   dismissals = 0
+  /** True once a feed has come through a door with `enter`, so that the actor decides who may follow it. */
+  isGuarded = false
   readonly #id: string
   readonly #feeds: ThreadFeeds
   readonly #following: Following
@@ -48,6 +55,9 @@ export class FollowedActor {
   readonly #listeners = new Set<Listener>()
   readonly #texts = new WeakMap<FeedEvent, string | undefined>()
   readonly #ready = Promise.withResolvers<void>()
+  readonly #rereads = setInterval(() => this.live.changed(), REREAD_INTERVAL_MS).unref()
+  #catchUp: Promise<unknown> = Promise.resolve()
+  #nextCatchUp: Promise<void> | undefined
   #historyId = ''
   #isClosed = false
 
@@ -63,7 +73,11 @@ export class FollowedActor {
       update => this.#receive(update),
       error => this.#fail(error),
     )
-    this.live = new LiveAnswers(() => this.#following.arm(), problem)
+    this.live = new LiveAnswers(
+      () => this.#following.arm(),
+      problem,
+      () => this.#awaitDismissals(),
+    )
     this.pages = new Pages(this.#following, () => this.#closeIfUnused())
     this.#ready.promise.catch(() => {}) // feeds that await `ready` still get the error
     void this.#following.begin()
@@ -72,6 +86,24 @@ export class FollowedActor {
   /** Resolves when the actor has confirmed the subscription. Rejects if it cannot be followed. */
   get ready(): Promise<void> {
     return this.#ready.promise
+  }
+  /** Returns the ref for `enter` and live reads. They must not reach a copy that lags behind the followed one. */
+  refFor(ref: ActorRef): ActorRef {
+    const hasCopies = ref instanceof RoutedRef && traitsOf(ref.group.protocol)?.sessions === true
+    return hasCopies ? this.#following.asFollower(ref) : ref
+  }
+  /**
+   * Resolves when the pages that the actor has dismissed so far are gone. A reply can overtake a dismissal, or come from
+   * a successor that does not know the pages. All who call during one round trip share the next.
+   */
+  #awaitDismissals(): Promise<void> | undefined {
+    if (!this.isGuarded) return undefined
+    return (this.#nextCatchUp ??= this.#catchUp.then(() => {
+      const caughtUp = this.#following.catchUp()
+      this.#nextCatchUp = undefined
+      this.#catchUp = caughtUp.catch(() => {})
+      return caughtUp
+    }))
   }
   /** Keeps the subscription until the returned function is called. `send` gets the problem if the actor is lost. */
   hold(send: SendMessage): () => void {
@@ -94,6 +126,7 @@ export class FollowedActor {
   close(): void {
     if (this.#isClosed) return
     this.#isClosed = true
+    clearInterval(this.#rereads)
     this.#ready.resolve()
     this.#feeds.end(this.#following)
     this.pages.dismiss(() => true)
@@ -150,7 +183,7 @@ export class FollowedActor {
     return text
   }
 
-  #receive({ events, missed, changed, out, testedUpTo }: FeedUpdate): void {
+  #receive({ events, missed, changed, out, testedUpTo, mayLackDismissal }: FeedUpdate): void {
     const history = this.#following.history!
     const isSuccessor = history.born !== this.#historyId
     this.#historyId = history.born
@@ -159,8 +192,12 @@ export class FollowedActor {
     for (const listener of this.#listeners) {
       if (missed) listener.send({ event: 'missed', id, data: 'true' })
       else if (isSuccessor) listener.send({ id })
-      this.#deliver(listener, events)
     }
+    if (mayLackDismissal) {
+      this.dismissals++
+      this.pages.interruptAbove(0)
+    }
+    for (const listener of this.#listeners) this.#deliver(listener, events)
     if (out.length > 0 || testedUpTo !== undefined) {
       this.dismissals++
       const dismissed = new Set(out)

@@ -162,13 +162,14 @@ export class GatewayFeeds {
       cleanups.push(sink.onEnd(stop))
       // `dismiss` was called after `identify` began, so the session may be revoked: make the client reconnect
       if (who !== undefined && request.identifiedAt < this.#dismissedAt) send({ event: 'again', data: '0' })
+      if (request.door.enter !== undefined) actor.isGuarded = true
       await actor.ready
       const { dismissals } = actor
       const start = isStopped ? undefined : await this.#prepare(actor, request, incoming, args)
       if (!isStopped && who !== undefined) {
         cleanups.push(actor.pages.add(sink, who, () => send({ event: 'again', data: '0' })))
         // the actor evicted subscribers while this one was not yet registered, so repeat its admission check (`enter`)
-        if (actor.dismissals !== dismissals) await enter(request)
+        if (actor.dismissals !== dismissals) await enter(actor, request)
       }
       if (!isStopped) cleanups.push(start!(send))
     } catch (error) {
@@ -190,14 +191,14 @@ export class GatewayFeeds {
     args: readonly unknown[],
   ): Promise<StartFeed> {
     const { ref, who, handler, event } = request
-    await enter(request)
+    await enter(actor, request)
     if (event !== undefined) {
       const after = startPositionOf(request, incoming)
       return send => actor.events(event, after, send)
     }
     let isFirst = true
     const ask = async (caller: Identity | undefined): Promise<string> => {
-      const reply = await askHandler(ref, handler!, args, { caller })
+      const reply = await askHandler(actor.refFor(ref), handler!, args, { caller })
       if (!isReceiver(reply)) return jsonOf(reply, 'reply')
       if (!isFirst) abandonStream(reply)
       throw new ReplyIsStream(reply)
@@ -234,10 +235,13 @@ export class GatewayFeeds {
   }
 }
 
-async function enter({ door: { enter: name }, ref, who: caller }: AuthorizedRequest): Promise<void> {
+async function enter(
+  actor: FollowedActor,
+  { door: { enter: name }, ref, who: caller }: AuthorizedRequest,
+): Promise<void> {
   if (name === undefined) return
   const handler = { name, isRead: false, schemas: [], gives: undefined, deadlineMs: undefined, isCancellable: false }
-  await askHandler(ref, handler, [], { caller })
+  await askHandler(actor.refFor(ref), handler, [], { caller })
 }
 function startPositionOf({ query }: AuthorizedRequest, incoming: Incoming): ResumePoint {
   const last = incoming.header('last-event-id')

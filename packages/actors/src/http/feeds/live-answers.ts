@@ -4,8 +4,10 @@
 // - A change notice is requested before each read, and a notice that arrives during a read causes another read. So the
 //   last answer is never older than the last change.
 // - Callers share an answer unless its handler has accessed the caller's identity.
+// - A new answer is sent only after the dismissals that have preceded it.
 // - Each answer is refreshed by itself, at most once in MIN_INTERVAL_MS, so a slow read does not delay the others.
-import { ANYBODY, hasReadCaller, type Identity } from '../../core/actors/caller.ts'
+import type { Identity } from '../../core/actors/caller.ts'
+import { ANYBODY, hasReadCaller } from '../../core/behaviors/shared-ask.ts'
 import type { FeedMessage } from './event-sink.ts'
 import { keyOf } from '../values.ts'
 
@@ -37,10 +39,12 @@ export class LiveAnswers {
   readonly #all = new Map<string, LiveAnswer>()
   readonly #arm: () => void
   readonly #problem: (error: unknown) => string
+  readonly #awaitDismissals: (() => Promise<void> | undefined) | undefined
   #version = 0
 
   /** `arm` asks the actor to report its next change. `problem` turns an error into the JSON that callers may see. */
-  constructor(arm: () => void, problem: (error: unknown) => string) {
+  constructor(arm: () => void, problem: (error: unknown) => string, awaitDismissals?: () => Promise<void> | undefined) {
+    this.#awaitDismissals = awaitDismissals
     this.#arm = arm
     this.#problem = problem
   }
@@ -64,7 +68,9 @@ export class LiveAnswers {
     const version = this.#version
     const askedAt = performance.now()
     this.#arm()
-    return { key, ask, subscribers: new Set(), answer: await ask(), version, askedAt, timer: undefined }
+    const answer = await ask()
+    await this.#awaitDismissals?.()
+    return { key, ask, subscribers: new Set(), answer, version, askedAt, timer: undefined }
   }
   #subscribe(prepared: LiveAnswer, send: SendMessage): () => void {
     // another caller may have subscribed to the same read meanwhile
@@ -100,6 +106,7 @@ export class LiveAnswers {
       const answer = await live.ask()
       live.version = version
       if (answer === live.answer) return
+      await this.#awaitDismissals?.()
       live.answer = answer
       for (const send of live.subscribers) send({ data: answer })
     } catch (error) {

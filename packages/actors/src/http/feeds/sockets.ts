@@ -5,8 +5,10 @@
 // - A message is answered as an HTTP request would be, with the same limits.
 // - A connection is closed if its client violates the protocol, or does not answer a ping.
 // - The queue for a client that does not read has the same bound as that of an event stream.
+// - A connection has the cookies of its upgrade. Once they stand for another caller, or none, the client must reconnect.
 import type { RawData, WebSocket } from 'ws'
 import { fromJson, toJson } from '../../client/value.ts'
+import type { IdentifiedCaller } from '../access/admission.ts'
 import type { FeedDeps, FeedRoutes } from './feed-routes.ts'
 import { type Incoming, InnerIncoming } from '../incoming.ts'
 import { isLast, type FeedMessage, numberedText, EventSink } from './event-sink.ts'
@@ -26,6 +28,8 @@ const MAX_OPEN = 1_000
 export class Sockets {
   readonly #deps: FeedDeps
   readonly #routes: FeedRoutes
+  /** For each connection with cookies: the token that its latest feed had, and the caller that `identify` found. */
+  readonly #callers = new WeakMap<EventSink, readonly [authorization: string | undefined, tag: string | undefined]>()
 
   constructor(deps: FeedDeps, routes: FeedRoutes) {
     this.#deps = deps
@@ -96,10 +100,22 @@ export class Sockets {
     cancelled: AbortSignal,
     send: (feedMessage: FeedMessage) => void,
   ): Promise<void> {
-    const stop = await this.#routes.subscribe(outer, request, sink, cancelled, send)
+    const identify = (inner: Incoming): Promise<IdentifiedCaller> =>
+      this.#routes.identify(inner).finally(() => this.#checkCookies(inner, sink))
+    const stop = await this.#routes.subscribe(outer, request, sink, cancelled, send, identify)
     if (stop === undefined) return
     if (cancelled.aborted) stop()
     else cancelled.addEventListener('abort', stop)
+  }
+  /** Ends a connection whose cookies no longer identify the same caller. The page may have renewed them meanwhile. */
+  #checkCookies(inner: Incoming, sink: EventSink): void {
+    if (inner.header('cookie') === undefined) return
+    const [authorization, tag] = [inner.header('authorization'), inner.callerTag]
+    const before = this.#callers.get(sink)
+    this.#callers.set(sink, [authorization, tag])
+    if (before === undefined || before[0] !== authorization || before[1] === tag) return
+    sink.push('{"event":"again","data":0}')
+    sink.end()
   }
 
   async #call(
