@@ -124,7 +124,7 @@ export abstract class Messaging implements RefReceiver {
     if (this.heldAsks.length > 0) sendHeldAsks(this.core, owner)
     const outbox = outboxOf(owner)
     const fence = fenceTo(owner, to)
-    const cell = localReceiver(owner, to)
+    const cell = to.cell ?? (owner && localReceiver(owner, to))
     if (cell !== undefined && outbox !== undefined) return this.#tellLater(outbox, to, cell, method, shape, argument)
     if (cell !== undefined && fence === undefined) return this.#tellHere(to, cell, owner, method, shape, argument)
     const { methods } = this.platform
@@ -241,7 +241,7 @@ export abstract class Messaging implements RefReceiver {
     // The frame of a nested ask is held for a moment, in which the dispatcher could forward a later message.
     if (to.cell?.loaded?.shortcut !== undefined && fence === undefined && nested === undefined)
       to = this.pastRouter(ask, method)
-    const cell = localReceiver(owner, to)
+    const cell = to.cell ?? (owner && localReceiver(owner, to))
     if (cell === undefined || fence !== undefined) {
       const reason = fence === undefined ? this.unreachable(to) : undefined
       if (reason !== undefined) return this.undeliverable(to, head, ask, reason, argument)
@@ -305,7 +305,7 @@ export abstract class Messaging implements RefReceiver {
     if (this.heldAsks.length > 0) sendHeldAsks(this.core, owner)
     const outbox = outboxOf(owner)
     const fence = fenceTo(owner, to)
-    const cell = localReceiver(owner, to)
+    const cell = to.cell ?? (owner && localReceiver(owner, to))
     const method = head >> METHOD_SHIFT
     const shape = head & (ONE_ARGUMENT | MANY_ARGUMENTS)
     if (cell !== undefined && (outbox !== undefined || fence === undefined)) {
