@@ -18,6 +18,7 @@ const TITLES: Readonly<Record<ProblemKind, string>> = {
   'full-heap': 'Full heap',
   overload: 'Overload',
   'link-down': 'Link down',
+  'wrong-clock': 'Wrong clock',
   'hot-actor': 'Hot actor',
   'full-mailbox': 'Full mailbox',
   'long-turn': 'Long turn',

@@ -226,7 +226,7 @@ export interface Context<State = any, Names extends string = string> extends Sco
   moveTo(to: Place): void
   /** Stops this actor after this turn. */
   stop(): void
-  /** The time of day, in ms since 1970. It jumps when the clock is set. */
+  /** The time of day, in ms since 1970: the cluster's, if this node's clock is wrong. It jumps when clocks are set. */
   now(): number
   /**
    * The ms since the first call of `elapsed` in this actor, with a fraction, on a monotonic clock. Use it to measure

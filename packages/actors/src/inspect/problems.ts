@@ -121,7 +121,7 @@ export function problemsOf({
 const errorsFirst = (problems: Problem[]): Problem[] =>
   problems.toSorted((a, b) => Number(b.severity === 'error') - Number(a.severity === 'error'))
 
-function* ofNode({ node, self, state, why, threads, links }: NodeRow, view: NodesView): Iterable<Problem> {
+function* ofNode({ node, self, state, why, process, threads, links }: NodeRow, view: NodesView): Iterable<Problem> {
   const { majority, unanswered } = view
   const subject = (thread: number | null = null): Subject => ({ kind: 'node', node, thread })
   if (self && !majority)
@@ -154,6 +154,17 @@ function* ofNode({ node, self, state, why, threads, links }: NodeRow, view: Node
       const { cause, advice } = SHORTAGES[shortage]
       yield error('overload', `${name} refuses calls, as ${cause}`, subject(thread), advice)
     }
+  }
+  const skew = process?.clockSkew ?? process?.databaseSkew
+  if (skew !== undefined) {
+    const owner = process!.clockSkew === undefined ? `the database of node ${node}` : `node ${node}`
+    const text = `The clock of ${owner} is ${duration(Math.abs(skew))} ${skew > 0 ? 'ahead' : 'behind'}`
+    yield warning(
+      'wrong-clock',
+      text,
+      subject(),
+      "Set it, as with NTP. Until then the node goes by the cluster's time.",
+    )
   }
   for (const { kind, up, lastError } of links) {
     const what = `Node ${node} cannot reach ${kind === 'nats' ? 'NATS' : 'its store'}`

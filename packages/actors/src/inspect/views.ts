@@ -102,6 +102,7 @@ export type ProblemKind =
   | 'full-heap'
   | 'overload'
   | 'link-down'
+  | 'wrong-clock'
   | 'hot-actor'
   | 'full-mailbox'
   | 'long-turn'
@@ -153,6 +154,10 @@ export interface NodeRow {
     readonly host: string
     readonly startedAt: number
     readonly rss: number
+    /** How many ms its clock is ahead of the cluster's time, or behind if negative. Absent up to 3 s. */
+    readonly clockSkew?: number
+    /** The same for the clock of its database. */
+    readonly databaseSkew?: number
   } | null
   readonly threads: readonly ThreadRow[]
   /** The node's connections to NATS and to the store. */

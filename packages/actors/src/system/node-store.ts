@@ -10,6 +10,7 @@ import type { Core } from '../core/thread/core.ts'
 import { isBundled } from '../runtime/offload/own-files.ts'
 import { NodeConnection, PortConnection, type StoreAccess } from '../runtime/store/port-connection.ts'
 import { StoreThread } from '../runtime/store/store-thread.ts'
+import type { ClockOrigin } from '../runtime/threads/clock.ts'
 import { auditCluster } from '../store/cluster-audit.ts'
 import type { StoreInfo } from '../store/contract.ts'
 import type { StoreDescription } from '../store/description.ts'
@@ -37,6 +38,7 @@ export class NodeStore extends NodeConnection {
   /** Undefined until the store is first needed. */
   health: StoreHealth | undefined
   readonly #description: StoreDescription
+  readonly #origin: ClockOrigin
   readonly #emit: Emit
   readonly #cluster: string | undefined
   readonly #thread: StoreThread | undefined
@@ -50,14 +52,21 @@ export class NodeStore extends NodeConnection {
   readonly #present = Promise.withResolvers<void>()
   readonly #listBeats = (() => this.call('beats', [])) as ListBeats
 
-  constructor({ description, isInDataDir }: StoreSettings, hasOtherThreads: boolean, emit: Emit, cluster?: string) {
+  constructor(
+    { description, isInDataDir }: StoreSettings,
+    origin: ClockOrigin,
+    hasOtherThreads: boolean,
+    emit: Emit,
+    cluster?: string,
+  ) {
     const [lanes, file] = description.kind === 'sqlite' ? [1, description.path] : [description.lanes, undefined]
     super({ lanes, isInDataDir, file })
     this.#description = description
+    this.#origin = origin
     this.#emit = emit
     this.#cluster = cluster
     if (!hasOtherThreads && (description.kind === 'postgres' || isBundled())) return
-    this.#thread = new StoreThread(description, {
+    this.#thread = new StoreThread(description, origin, {
       starting: () => this.#starting(),
       identity: () => this.#identity(),
       changed: health => this.#changed(health),
@@ -176,7 +185,11 @@ export class NodeStore extends NodeConnection {
     const health = this.#starting()
     const { realService } = await import('../runtime/store/real-service.ts')
     const onHealth = (next: StoreHealth): void => this.#changed(next)
-    return realService(this.#description, this.#identity(), { health, onHealth, onRewound: () => this.onRewound() })
+    return realService(this.#description, this.#identity(), this.#origin, {
+      health,
+      onHealth,
+      onRewound: () => this.onRewound(),
+    })
   }
 
   /** Names the store in this node's `dataDir`, if the other node wants to know. One that shares the folder has created it. */

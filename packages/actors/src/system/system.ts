@@ -47,6 +47,8 @@ import { DeadlockWatch } from './deadlock.ts'
 import { Gateways, gateways } from './gateways.ts'
 import { GroupHealth } from './group-health.ts'
 import { idHealth } from './id-health.ts'
+import { Clock } from '../runtime/threads/clock.ts'
+import { ClockWatch } from './clock-watch.ts'
 import type { NodeStore } from './node-store.ts'
 import type { ExitingSystem, SignalOptions } from './signals/exit-sequence.ts'
 import { SignalShutdown } from './signals/signals.ts'
@@ -187,6 +189,8 @@ class LocalSystem extends SystemScope implements Methods<System> {
   readonly #shutdown: Shutdown
   readonly #endListening: () => void
   readonly #deadlocks: DeadlockWatch
+  /** Undefined if there is no other clock to compare with. */
+  readonly #clockWatch: ClockWatch | undefined
 
   constructor(
     settings: SystemSettings,
@@ -216,7 +220,8 @@ class LocalSystem extends SystemScope implements Methods<System> {
     this.#settings = settings
     this.#makeCore = makeCore
     const emit = (event: string, data: unknown): void => this.#emit(event, data)
-    this.#store = Store && new Store(settings.store!, threads > 0 || node?.auto !== undefined, emit, node?.cluster)
+    this.#store =
+      Store && new Store(settings.store!, parts.origin, threads > 0 || node?.auto !== undefined, emit, node?.cluster)
     // Start the threads first, so that they load in parallel with the rest of the setup.
     this.#hosts = Hosts && this.#startHosts(Hosts, settings, parts)
     this.#platform = new NodePlatform(parts, 0, emit, openPaths)
@@ -229,6 +234,8 @@ class LocalSystem extends SystemScope implements Methods<System> {
     this.#platform.start(this.#core, this.#wakePorts)
     if (this.#hosts !== undefined) this.#watchHosts(this.#hosts, settings)
     this.#rollout = new Rollout(this.#core, this.#hosts ?? NO_LOGICAL_THREADS)
+    if (node !== undefined || settings.store?.description.kind === 'postgres')
+      this.#clockWatch = new ClockWatch(new Clock(parts.origin), emit)
     this.#deadlocks = new DeadlockWatch({
       core: this.#core,
       endpoint: this[probePort].endpoint,
@@ -321,6 +328,7 @@ class LocalSystem extends SystemScope implements Methods<System> {
       const tls = source && (await (await import('../runtime/hub/certificates.ts')).certificatesOf(source))
       const task = { parts: this.#deps, settings: { ...settings, tls }, store: settings.auto && store!.access() }
       const isMember = await this.#cluster.join(events => new Hub(task, events, source), within, remainingMs)
+      this.#clockWatch!.check()
       await (isMember ? this.#compareStores() : this.close())
       return isMember
     } catch (error) {
@@ -469,6 +477,7 @@ class LocalSystem extends SystemScope implements Methods<System> {
       },
       release: async () => {
         this.#deadlocks.close()
+        this.#clockWatch?.close()
         this[probePort].close()
         this.#platform.close()
         await new Promise(done => setImmediate(done)) // Node.js reports the most recent unhandled rejections only now.

@@ -12,6 +12,7 @@ import { postgres, type PostgresOptions, sqlite } from '../../src/store/descript
 import { copyStore } from '../../src/store/sql/copy.ts'
 import { openStore } from '../../src/store/sql/open.ts'
 import { serverAt } from '../../src/store/sql/postgres/server.ts'
+import { Clock } from '../../src/runtime/threads/clock.ts'
 import { NodeStore } from '../../src/system/node-store.ts'
 import { hasPostgres, PostgresServer, sql } from '../fixtures/postgres-server.ts'
 import { Writer } from './client.ts'
@@ -216,7 +217,7 @@ describe.runIf(hasPostgres)('connecting to PostgreSQL', () => {
     /** Returns a function that reads from the store, and gives `ok` or the error. */
     function reader(options: PostgresOptions): () => Promise<string> {
       const description = postgres(expand('//rotating@$DB'), options)
-      const store = new NodeStore({ description, isInDataDir: false }, threads > 0, () => {})
+      const store = new NodeStore({ description, isInDataDir: false }, new Clock().origin, threads > 0, () => {})
       onTestFinished(() => store.close())
       return () => store.call('peek', [KEY]).then(() => 'ok', String)
     }

@@ -70,6 +70,9 @@ export interface HeartbeatWire {
    * one.
    */
   readonly records?: readonly VoteRecord[] | undefined
+  /** The time of day by the sender's machine, and the one that it goes by (clock-vote.ts). The hub adds them. */
+  readonly machineTime?: number | undefined
+  readonly usedTime?: number | undefined
 }
 export type MembershipMessage =
   | HeartbeatWire
@@ -250,6 +253,8 @@ const beat = record<HeartbeatWire>({
   hasStore: optional(flag),
   isNameTaken: optional(flag),
   records: optional(voteRecords),
+  machineTime: optional(time),
+  usedTime: optional(time),
 })
 const expelled = record<{ kind: 'expelled'; by: NodeId; why: string }>({ kind: constant('expelled'), by: id, why })
 const refused = record<RefusalWire>({ kind: constant('refused'), by: id, why, isFinal: optional(flag) })

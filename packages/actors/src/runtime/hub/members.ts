@@ -19,7 +19,7 @@ import { forWire, membershipMessage } from '../../core/membership/messages.ts'
 import { type NodeId, nodeIdOf } from '../../core/membership/membership-view.ts'
 import type { VoteRecord } from '../../core/membership/vote-records.ts'
 import { nameOf } from '../../core/peers/thread-ids.ts'
-import { RELEASE } from '../../core/peers/release.ts'
+import { RELEASE, supports } from '../../core/peers/release.ts'
 import { AFTER_LAST_HANDOFF, type MemberNotification, type NodeInfo } from '../../core/peers/node-settings.ts'
 import { DECLARED_DOWN } from '../../core/membership/declarations.ts'
 import { assertNever } from '../../core/platform.ts'
@@ -29,6 +29,7 @@ import { CutDetector } from './cut-detector.ts'
 import { ForgottenJoiners } from './forgotten-joiners.ts'
 import type { MembersWire } from './inspection.ts'
 import type { KnownNodes } from './known-nodes.ts'
+import type { PeerClocks } from './peer-clocks.ts'
 import type { RegistryClient } from './registry-client.ts'
 import type { VoteFile } from './vote-file.ts'
 import type { Hub } from './hub.ts'
@@ -61,6 +62,7 @@ export interface HubMembersDeps {
   readonly links: Links
   readonly codec: Codec
   readonly lease: Lease
+  readonly clocks: PeerClocks
   /** The file that remembers the other nodes; undefined if this node keeps none. */
   readonly known: KnownNodes | undefined
   /** The file that keeps this node's votes on membership changes across restarts; undefined if it stores none. */
@@ -248,16 +250,18 @@ export class HubMembers {
     const nobody = { place: () => false, protocol: () => false }
     this.#scan.body(bytes, start, end, nobody)
     const message = membershipMessage(this.#deps.codec.decode(bytes, start, end, undefined))
+    if (message.kind === 'beat') this.#deps.clocks.receive(link.id, message)
     this.step({ kind: 'received', from: link.id as unknown as NodeId, message })
   }
 
   #execute(effect: MembershipEffect): void {
-    const { links, codec, news } = this.#deps
+    const { links, codec, clocks, news } = this.#deps
     switch (effect.kind) {
       case 'send': {
         const link = links.get(effect.to as never)
         if (link === undefined || !link.attached) return
-        const { bytes, start, end } = codec.packWire(forWire(effect.message))
+        const hasTimes = effect.message.kind === 'beat' && supports(link.peer.release, 'clockReadings')
+        const { bytes, start, end } = codec.packWire({ ...forWire(effect.message), ...(hasTimes && clocks.read()) })
         return link.beat(bytes.subarray(start, end))
       }
       case 'connect':
@@ -391,10 +395,11 @@ export class HubMembers {
   #releaseOf(id: NodeId): number {
     return this.#deps.links.get(id as never)?.peer.release ?? 0
   }
-  /** Sends the local threads what has changed about other nodes, and which node hosts the name registry. */
+  /** Sends the local threads the cluster's time, what has changed about other nodes, and who hosts the name registry. */
   #reportChanges(): void {
-    const { hub } = this.#deps
+    const { hub, clocks } = this.#deps
     const members = this.#membership.members()
+    clocks.vote(members, this.#membership.id)
     for (const member of members) {
       if (member.id === this.#membership.id || hasEnded(member.state)) continue
       const { about, state } = member

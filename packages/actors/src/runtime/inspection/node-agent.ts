@@ -6,6 +6,7 @@
 // - The agent does not read the questions for threads, their answers, or log lines.
 import { hostname } from 'node:os'
 import { threadId } from 'node:worker_threads'
+import { Clock } from '../threads/clock.ts'
 import type { SharedSystem } from '../threads/shared-system.ts'
 import { type Answer, Endpoint, failure, LOG_ENDPOINT, type Question } from './endpoint.ts'
 import { BLOCKED_AFTER_MS, type SurveyedThread, ThreadSurvey } from './thread-survey.ts'
@@ -29,6 +30,8 @@ export interface ProcessWire {
   readonly host: string
   readonly startedAt: number
   readonly rss: number
+  readonly clockSkew?: number
+  readonly databaseSkew?: number
 }
 export interface ThreadAnswerWire extends SurveyedThread {
   readonly answer: Answer
@@ -39,6 +42,7 @@ let agentsOfThread = 0
 export class NodeAgent {
   readonly #endpoint: Endpoint
   readonly #log: Endpoint
+  readonly #clock: Clock
   readonly #survey: ThreadSurvey | undefined
   #threads: { at: number; readonly ids: string | undefined; readonly all: Promise<SurveyedThread[]> } | undefined
   /** In a system without shared memory: the question to its only thread that is still open. */
@@ -49,13 +53,14 @@ export class NodeAgent {
   constructor(shared: SharedSystem) {
     this.#endpoint = new Endpoint(shared, `agent ${threadId}.${++agentsOfThread}`, () => undefined)
     this.#log = new Endpoint(shared, LOG_ENDPOINT, ({ args }) => this.#keep(args))
+    this.#clock = new Clock(shared.origin)
     this.#survey = shared.memory && new ThreadSurvey(shared)
   }
 
   async answer({ name, args }: Question): Promise<unknown> {
     switch (name) {
       case 'process':
-        return describeProcess()
+        return describeProcess(this.#clock)
       case 'threads':
         return await this.#askThreads(args as AgentQuestions['threads']['args'])
       case 'log': {
@@ -128,7 +133,9 @@ export class NodeAgent {
   }
 }
 
-function describeProcess(): ProcessWire {
-  const startedAt = Math.round(Date.now() - process.uptime() * 1_000)
-  return { pid: process.pid, host: hostname(), startedAt, rss: process.memoryUsage.rss() }
+function describeProcess(clock: Clock): ProcessWire {
+  const startedAt = Math.round(clock.wall() - process.uptime() * 1_000)
+  const [clockSkew, databaseSkew] = [clock.offsetOf('nodeSkew'), clock.offsetOf('databaseSkew')]
+  const skews = { ...(clockSkew && { clockSkew }), ...(databaseSkew && { databaseSkew }) }
+  return { pid: process.pid, host: hostname(), startedAt, rss: process.memoryUsage.rss(), ...skews }
 }

@@ -1,26 +1,33 @@
 // Creates the service of a real store, on the real clock. Its timers do not keep the process alive.
-import { performance } from 'node:perf_hooks'
 import { clearTimeout, setTimeout } from 'node:timers'
+import { MAX_READING_AGE_MS } from '../../core/membership/clock-vote.ts'
 import type { StoreDescription } from '../../store/description.ts'
 import type { StoreClock } from '../../store/health.ts'
 import type { ProcessIdentity } from '../../store/process-tables.ts'
 import { StoreService, type StoreServiceDeps } from '../../store/service.ts'
 import { openStore } from '../../store/sql/open.ts'
+import { Clock, type ClockOrigin } from '../threads/clock.ts'
 import { thisProcess } from './local-process.ts'
 
-const clock: StoreClock = {
-  now: () => performance.now(),
-  wall: () => Date.now(),
-  setTimer(ms, run) {
-    const timer = setTimeout(run, ms).unref()
-    return () => clearTimeout(timer)
-  },
+const setTimer: StoreClock['setTimer'] = (ms, run) => {
+  const timer = setTimeout(run, ms).unref()
+  return () => clearTimeout(timer)
 }
 
 export function realService(
   store: StoreDescription,
   identity: ProcessIdentity,
+  origin: ClockOrigin,
   deps: Omit<StoreServiceDeps, 'clock' | 'open' | 'process'>,
 ): StoreService {
-  return new StoreService({ ...deps, clock, process: { ...identity, ...thisProcess() }, open: () => openStore(store) })
+  const clock = new Clock(origin)
+  const onTime = (time: number, tookMs: number): void => {
+    if (tookMs <= MAX_READING_AGE_MS) clock.setOffset('database', time - clock.awake())
+  }
+  return new StoreService({
+    ...deps,
+    clock: { now: () => clock.now(), wall: () => clock.wall(), setTimer },
+    process: { ...identity, ...thisProcess() },
+    open: () => openStore(store, onTime),
+  })
 }

@@ -15,6 +15,7 @@ import { compileCache } from '../modules/compile-cache.ts'
 import { networkFlags, nodeFlags } from '../modules/node-flags.ts'
 import { archiveOptions } from '../modules/plug-and-play.ts'
 import { onWorkerMessage } from '../modules/worker-messages.ts'
+import type { ClockOrigin } from '../threads/clock.ts'
 import type { StoreNotice, StoreOrder, StoreTask } from './store-worker.ts'
 
 const RESTART_DELAY_MS = 100
@@ -36,6 +37,7 @@ export class StoreThread {
   readonly #description: StoreDescription
   /** A function cannot be sent to the store's thread, so that thread asks for its results. */
   readonly #password: PasswordFunction | undefined
+  readonly #origin: ClockOrigin
   readonly #events: StoreThreadEvents
   /** This thread's end of the channel on which each other thread receives its ports. */
   readonly #controls = new Set<MessagePort>()
@@ -44,9 +46,10 @@ export class StoreThread {
   #refresh: NodeJS.Timeout | undefined
   #isClosed = false
 
-  constructor(description: StoreDescription, events: StoreThreadEvents) {
+  constructor(description: StoreDescription, origin: ClockOrigin, events: StoreThreadEvents) {
     this.#description = description.kind === 'postgres' ? { ...description, password: undefined } : description
     this.#password = description.kind === 'postgres' ? description.password : undefined
+    this.#origin = origin
     this.#events = events
   }
 
@@ -84,6 +87,7 @@ export class StoreThread {
     const task: StoreTask = {
       description: this.#description,
       identity: this.#events.identity(),
+      origin: this.#origin,
       health: this.#events.starting(),
       hasPasswordFunction: this.#password !== undefined,
       ...(this.#description.kind === 'postgres' && currentTrust()),

@@ -11,12 +11,14 @@ import type { ProcessIdentity } from '../../store/process-tables.ts'
 import type { ServiceCall } from '../../store/service.ts'
 import { type NodeRegistry, openNodeRegistry } from '../../store/sql/node-registry.ts'
 import { adoptTrust, type Trust } from '../modules/authorities.ts'
+import type { ClockOrigin } from '../threads/clock.ts'
 import type { StoreReply, StoreRequest } from './port-connection.ts'
 import { realService } from './real-service.ts'
 
 export interface StoreTask extends Trust {
   readonly description: StoreDescription
   readonly identity: ProcessIdentity
+  readonly origin: ClockOrigin
   readonly health: StoreHealth
   readonly hasPasswordFunction: boolean
 }
@@ -31,14 +33,14 @@ export type StoreOrder =
 export type StoreNotice = { readonly kind: 'health'; readonly health: StoreHealth } | { readonly kind: 'needsPassword' }
 
 adoptTrust()
-const { description, identity, health, hasPasswordFunction } = workerData as StoreTask
+const { description, identity, origin, health, hasPasswordFunction } = workerData as StoreTask
 const main = parentPort!
 const ports = new Set<MessagePort>()
 /** The next answer of the password function. It serves all open requests, as some calls may never return. */
 let nextPassword: PromiseWithResolvers<string> | undefined
 let registry: NodeRegistry | undefined
 const store = { ...description, ...(hasPasswordFunction && { password: requestPassword }) }
-const service = realService(store, identity, {
+const service = realService(store, identity, origin, {
   health,
   onHealth: next => main.postMessage({ kind: 'health', health: next } satisfies StoreNotice),
   onRewound() {

@@ -6,10 +6,13 @@
 // but takes about 20 µs to read. So `awake()` reads it only when the cheap wall clock has jumped, and periodically,
 // because the wall clock can be set.
 //
-// Invariant: `now()` on two threads at one instant differs only by the calibration error, well under 10 µs.
+// Invariants:
+// - `now()` on two threads at one instant differs only by the calibration error, well under 10 µs.
+// - The cluster's time is kept as an offset from `now()`, so a step of this machine's clock does not move it.
 
 import { uptime } from 'node:os'
 import { performance } from 'node:perf_hooks'
+import { isSameTime } from '../../core/membership/clock-vote.ts'
 
 /** The zero point of a system's clock. Plain data, so that it can go into workerData. */
 export interface ClockOrigin {
@@ -17,7 +20,15 @@ export interface ClockOrigin {
   readonly at: readonly [seconds: number, nanoseconds: number]
   /** Two float64 values in ms: how long the machine has slept since the origin, and its uptime at the origin. */
   readonly slept: SharedArrayBuffer
+  /** A float64 value in ms for each of OFFSETS, or 0 if there is none. */
+  readonly offsets: SharedArrayBuffer
 }
+
+/**
+ * `cluster` and `database` are their times of day minus `now()`. A skew is how far a wrong clock is ahead of `wall()`.
+ * The hub writes the first, the store's service the second, and the main thread the skews.
+ */
+const OFFSETS = { cluster: 0, database: 1, nodeSkew: 2, databaseSkew: 3 } as const
 
 const CALIBRATION_ATTEMPTS = 16
 /** The resolution of `os.uptime()`. Only a larger gap between uptime and this clock counts as machine sleep. */
@@ -31,6 +42,7 @@ export class Clock {
   readonly origin: ClockOrigin
   readonly #offset: number
   readonly #slept: Float64Array
+  readonly #offsets: Float64Array
   /** The wall clock minus `performance.now()` at the last check for machine sleep. A jump in it hints at sleep. */
   #wallOffset: number
   #checkedAt: number
@@ -40,6 +52,7 @@ export class Clock {
     this.origin = origin
     this.#offset = calibrate(origin.at)
     this.#slept = new Float64Array(origin.slept)
+    this.#offsets = new Float64Array(origin.offsets)
     this.#checkedAt = performance.now()
     this.#wallOffset = Date.now() - this.#checkedAt
   }
@@ -76,9 +89,21 @@ export class Clock {
     this.#wallOffset = wallOffset
   }
 
-  /** Wall-clock time in ms since 1970. It may jump, so never use it to measure a duration. */
+  /**
+   * The time of day in ms since 1970: this machine's, unless that is far from the cluster's or, without other nodes, the
+   * database's. It may jump, so never use it to measure a duration.
+   */
   wall(): number {
-    return Date.now()
+    const machine = Date.now()
+    const offset = this.#offsets[OFFSETS.cluster]! || this.#offsets[OFFSETS.database]!
+    if (offset === 0 || isSameTime(machine, offset + this.now())) return machine
+    return Math.floor(offset + this.awake())
+  }
+  offsetOf(source: keyof typeof OFFSETS): number | undefined {
+    return this.#offsets[OFFSETS[source]] || undefined
+  }
+  setOffset(source: keyof typeof OFFSETS, offset: number | undefined): void {
+    this.#offsets[OFFSETS[source]] = offset ?? 0
   }
 }
 
@@ -95,7 +120,7 @@ function createOrigin(): ClockOrigin {
     const [seconds, nanoseconds] = process.hrtime(at)
     if (seconds * 1e3 + nanoseconds / 1e6 < 1) break
   }
-  return { at, slept }
+  return { at, slept, offsets: new SharedArrayBuffer(32) }
 }
 
 /** Returns the shared clock minus this thread's `performance.now()`, from the fastest of several readings. */

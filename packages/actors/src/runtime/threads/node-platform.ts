@@ -246,7 +246,7 @@ export class NodePlatform implements ThreadPlatform {
     return this.#clock.awake()
   }
   wall(): number {
-    return Date.now()
+    return this.#clock.wall()
   }
   random(): number {
     return Math.random()

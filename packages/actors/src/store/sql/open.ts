@@ -4,6 +4,7 @@
 import type { StateStore } from '../contract.ts'
 import type { StoreDescription } from '../description.ts'
 import { serverAt } from './postgres/server.ts'
+import type { TimeListener } from './postgres/session.ts'
 import { setUp } from './postgres/setup.ts'
 import { PostgresStore } from './postgres/postgres.ts'
 import { SqliteFile } from './sqlite/file.ts'
@@ -11,16 +12,17 @@ import { SqliteStore } from './sqlite/sqlite.ts'
 
 /**
  * Opens a store, and creates or migrates its tables if needed. It does not retry: it rejects with StoreUnavailable if
- * another attempt may work, and with StoreUnusable if an operator must act first.
+ * another attempt may work, and with StoreUnusable if an operator must act first. `onTime` gets the time of
+ * a database server, which is read now and every few seconds.
  */
-export async function openStore(description: StoreDescription): Promise<StateStore> {
+export async function openStore(description: StoreDescription, onTime?: TimeListener): Promise<StateStore> {
   switch (description.kind) {
     case 'sqlite':
       return new SqliteStore(await SqliteFile.open(description.path))
     case 'postgres': {
       const server = await serverAt(description)
       const store = new PostgresStore(server, description, await setUp(server, description))
-      await store.keepSession()
+      await store.keepSession(onTime)
       return store
     }
   }

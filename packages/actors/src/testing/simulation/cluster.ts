@@ -85,8 +85,19 @@ export class SimCluster {
       this.#assignRegistry()
       this.#announce(node)
     }
+    node.world.onClockJump = () => this.#compareClocks()
     this.nodes.push(node)
+    this.#compareClocks()
     return node
+  }
+  /** Lets each member choose the cluster's time, the oldest first. Readings take no time, so no seed changes. */
+  #compareClocks(): void {
+    const worlds = this.members.map(({ world }) => world)
+    for (const world of worlds) {
+      const others = worlds.filter(other => other !== world)
+      const clocks = others.map(({ jumped, clockVote }) => ({ machine: jumped, used: clockVote.time ?? jumped }))
+      world.clockVote.update(world.jumped, clocks, world === worlds[0])
+    }
   }
   #link(one: SimNode, two: SimNode): void {
     const [local, remote] = SimLink.pair(one.hub, two.hub, this.#options)

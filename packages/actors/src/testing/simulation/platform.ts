@@ -62,7 +62,7 @@ export abstract class SimPlatform {
     return this.world.now + this.ahead
   }
   wall(): number {
-    return EPOCH + Math.floor(this.world.now) + this.world.jumped
+    return EPOCH + Math.floor(this.world.now) + (this.world.clockVote.time ?? this.world.jumped)
   }
   random(): number {
     return this.world.random.unit()

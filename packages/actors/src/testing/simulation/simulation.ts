@@ -91,7 +91,7 @@ export interface Simulation extends System {
   hangThread(n: number): void
   /**
    * Shifts the wall clock, `ctx.now()`, by `ms`, as if the system time had been set. Timers and `ctx.elapsed()` are
-   * unaffected.
+   * unaffected. In a cluster, a node whose clock differs from most others goes by theirs.
    */
   jumpClock(ms: number): void
   /** The store of the persistent actors, which is in memory, and fails on request. */
@@ -355,6 +355,7 @@ export class SimulatedSystem extends SystemScope implements Methods<Simulation> 
     if (!Number.isSafeInteger(ms))
       throw new InvalidCall(`sim.jumpClock(${String(ms)}): it must be a whole number of ms`)
     this.#world.jumped += ms
+    this.#world.onClockJump()
     this.#world.store.clockJumped()
   }
   crash(): void {

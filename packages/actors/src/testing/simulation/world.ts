@@ -20,6 +20,7 @@ import { SimBehaviors, SimCore } from './core.ts'
 import type { SimHub } from './hub.ts'
 import { type SimLaneLimits, SimLane } from './lane.ts'
 import { SimLogicalThreads } from './logical-threads.ts'
+import { ClockVote } from '../../core/membership/clock-vote.ts'
 import { SimNodeStore } from './node-store.ts'
 import type { SimPipes } from './pipe.ts'
 import { SimDatabase } from './store.ts'
@@ -101,6 +102,9 @@ export class World {
   readonly emit: (event: string, data: unknown) => void
   /** The total by which tests have shifted the simulated wall clock with `jumpClock`, in ms. */
   jumped = 0
+  /** Chooses the shift that this node goes by, which is another node's if its own clock is outvoted. */
+  readonly clockVote: ClockVote = new ClockVote()
+  onClockJump = (): void => {}
   /** True while this node holds leases from a majority of the cluster, and so cannot have been declared down. */
   leased = true
   /**

@@ -23,7 +23,7 @@ import { Pool } from './pool.ts'
 import { postgresProcesses } from './processes.ts'
 import { quoted } from './schema.ts'
 import type { PostgresServer } from './server.ts'
-import { Session } from './session.ts'
+import { Session, type TimeListener } from './session.ts'
 import { locationOf } from './setup.ts'
 import { confirmed } from './standby.ts'
 import {
@@ -93,8 +93,8 @@ export class PostgresStore extends SqlQueries implements StateStore {
   }
 
   /** Marks the store as in use by this process, until `close`. */
-  keepSession(): Promise<void> {
-    return this.#session.keep()
+  keepSession(onTime?: TimeListener): Promise<void> {
+    return this.#session.keep(onTime)
   }
 
   exchange(batch: StoreBatch): Promise<BatchResult> {

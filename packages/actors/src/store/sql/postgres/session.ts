@@ -1,7 +1,7 @@
 // Keeps this process's row in `session` fresh, by which `copyStore` detects that a PostgreSQL store is in use.
 //
 // Invariants:
-// - Each refresh also reads what may change under a running node: the store's routines, and the server's standbys.
+// - Each refresh also reads what may change under a running node: the store's routines, the server's standbys and time.
 // - It waits for no standby, and ignores errors, because batches report an outage.
 import { randomUUID } from 'node:crypto'
 import type { Pool } from './pool.ts'
@@ -10,6 +10,10 @@ import { HAS_STANDBY } from './standby.ts'
 
 export const SESSION_REFRESH_MS = 5_000
 const WITHOUT_WAITING = `set_config('synchronous_commit', 'off', true)`
+const SERVER_TIME = '(1000 * extract(epoch from clock_timestamp()))::bigint'
+
+/** Gets the server's time in ms since 1970, and how long the query for it took. */
+export type TimeListener = (time: number, tookMs: number) => void
 
 export class Session {
   /** True while this role has only the routines of format 1, as it may not migrate the store. */
@@ -33,9 +37,9 @@ export class Session {
   }
 
   /** Refreshes the row until `end`. Resolves after the first attempt. */
-  async keep(): Promise<void> {
-    await (this.#refreshing = this.#refresh().catch(() => {}))
-    if (!this.#hasEnded) this.#timer = setTimeout(() => void this.keep(), SESSION_REFRESH_MS).unref()
+  async keep(onTime?: TimeListener): Promise<void> {
+    await (this.#refreshing = this.#refresh(onTime).catch(() => {}))
+    if (!this.#hasEnded) this.#timer = setTimeout(() => void this.keep(onTime), SESSION_REFRESH_MS).unref()
   }
 
   async end(): Promise<void> {
@@ -47,14 +51,16 @@ export class Session {
     await this.#pool.query({ text, values: [this.#id] }).catch(() => {})
   }
 
-  async #refresh(): Promise<void> {
+  async #refresh(onTime: TimeListener | undefined): Promise<void> {
     // the column `format` would not do: a logical replica gets its value, but not the routines
     const text = `insert into ${this.#schema}.session values ($1, now()) on conflict (id) do update set seen = now()
-      returning ${WITHOUT_WAITING}, ${HAS_STANDBY} as "hasStandby",
+      returning ${WITHOUT_WAITING}, ${HAS_STANDBY} as "hasStandby", ${SERVER_TIME} as time,
         has_function_privilege(to_regproc('${this.#schema}.exchange_2'), 'execute') is not true as "isFormat1",
         has_function_privilege(to_regproc('${this.#schema}.exchange_3'), 'execute') is true as "hasFormat3"`
-    type Found = Record<'hasStandby' | 'isFormat1' | 'hasFormat3', boolean>
+    type Found = Record<'hasStandby' | 'isFormat1' | 'hasFormat3', boolean> & { time: number }
+    const sentAt = performance.now()
     const [found] = await this.#pool.query<Found>({ text, values: [this.#id] })
+    onTime?.(found!.time, performance.now() - sentAt)
     if (found!.isFormat1 && !this.isFormat1) {
       const problem = 'has the older format 1, in which locked rows and backlogs delay other keys'
       process.emitWarning(`the store at ${this.#location} ${problem}; ${ADMINISTRATOR}`)

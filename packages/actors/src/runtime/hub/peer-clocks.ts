@@ -1,0 +1,49 @@
+// Exchanges the times of day with other nodes in heartbeats, and gives the cluster's time to this process's threads.
+//
+// Invariant: only a recent reading of a node that is in a cluster counts. So a node that joins outvotes nobody before
+// it has taken over the cluster's time.
+import { ClockVote, MAX_READING_AGE_MS, type NodeClock } from '../../core/membership/clock-vote.ts'
+import type { MemberStatus } from '../../core/membership/events.ts'
+import { hasEnded } from '../../core/membership/members.ts'
+import type { HeartbeatWire } from '../../core/membership/messages.ts'
+import type { Clock } from '../threads/clock.ts'
+
+/** A reading is dropped after this time. In a large cluster, most pairs of nodes exchange no regular heartbeats. */
+const READING_RETENTION_MS = 5_000
+
+export class PeerClocks {
+  readonly #clock: Clock
+  readonly #vote = new ClockVote()
+  readonly #readings = new Map<string, NodeClock & { readonly receivedAt: number }>()
+
+  constructor(clock: Clock) {
+    this.#clock = clock
+  }
+
+  /** Returns this node's times, for a heartbeat. */
+  read(): Pick<HeartbeatWire, 'machineTime' | 'usedTime'> {
+    return { machineTime: Math.max(0, Date.now()), usedTime: Math.max(0, this.#clock.wall()) }
+  }
+
+  receive(from: string, { cluster, heard, machineTime, usedTime }: HeartbeatWire): void {
+    const now = this.#clock.awake()
+    // The peer has read its clock after it got this node's heartbeat of the time `heard`.
+    const isFresh = heard >= 0 && now - heard <= MAX_READING_AGE_MS
+    if (isFresh && cluster !== '' && machineTime !== undefined && usedTime !== undefined)
+      this.#readings.set(from, { machine: machineTime - now, used: usedTime - now, receivedAt: now })
+  }
+
+  vote(members: readonly MemberStatus[], self: string): void {
+    const clock = this.#clock
+    const now = clock.awake()
+    const readings = this.#readings
+    for (const [id, { receivedAt }] of readings) if (now - receivedAt > READING_RETENTION_MS) readings.delete(id)
+    const byAge = members
+      .filter(({ id, state }) => id === self || (readings.has(id) && !hasEnded(state)))
+      .toSorted((a, b) => (a.seniority ?? members.length) - (b.seniority ?? members.length))
+    const others = byAge.flatMap(({ id }) => readings.get(id) ?? [])
+    const isOldest = byAge[0]?.id === self && byAge[0].seniority !== undefined
+    this.#vote.update(Date.now() - now, others, isOldest, clock.offsetOf('database'))
+    clock.setOffset('cluster', this.#vote.time)
+  }
+}
