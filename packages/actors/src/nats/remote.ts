@@ -3,7 +3,8 @@
 //
 // Invariants:
 // - A ref is plain data, and works on every thread and node of this cluster.
-// - A call is one request, which is never resent. Its error's `ran` tells whether it has run.
+// - An ask is one request, which is never resent. Its error's `ran` tells whether it has run.
+// - A tell waits for the limits of the other gateway (tell-queue.ts). One that may not have run is a dead letter.
 // - This node reports `ran: 'no'` only if the server found no responders, or the request was not sent.
 import type { NatsConnection } from '@nats-io/transport-node'
 import { type AnyBehavior, behavior, type Context } from '../api/behavior.ts'
@@ -14,6 +15,7 @@ import { fromJson } from '../client/value.ts'
 import { withoutCaller } from '../core/actors/call.ts'
 import type { ActorRef } from '../core/actors/ref.ts'
 import { handlerIn } from '../core/behaviors/built-in.ts'
+import type { Context as CoreContext } from '../core/context/context.ts'
 import {
   type ActorId,
   Expired,
@@ -24,6 +26,8 @@ import {
   unpackError,
   messageOf,
 } from '../core/errors.ts'
+import { addTraits } from '../core/behaviors/traits.ts'
+import { withTimeout } from '../core/timeout.ts'
 import { declareTraits } from '../hosting/declare-traits.ts'
 import { receiver, type Sends } from '../hosting/host.ts'
 import { keyed, remainingTime } from '../hosting/hosted.ts'
@@ -39,11 +43,16 @@ import {
 import type { NatsSettings } from './options.ts'
 import { connectTo, identityOf, watchServer } from './server.ts'
 import { token } from './subjects.ts'
+import { TellQueue } from './tell-queue.ts'
 
 /** The name of the virtual actor group whose keys stand for actors of other clusters. It prefixes their ids. */
 const GROUP = 'remote'
 /** The pseudo-method with which `lookup` checks that another cluster exposes a door (a named actor endpoint). */
 const CHECK_DOOR = '~isThere'
+/** The pseudo-method with which `ready` waits for the earlier tells. */
+const READY = '~ready'
+/** How long a proxy that stops waits for its tells. */
+const CLOSE_TIMEOUT_MS = 1_000
 /** The longest timeout of a call. No gateway lets one run for longer. */
 const MAX_CALL_TIMEOUT_MS = 30_000
 /** The timeout of a request that checks whether another cluster, or an endpoint that it exposes, exists. */
@@ -63,6 +72,8 @@ class RemoteClusterClient {
   #isConnected = true
   /** The reject functions of the requests in flight, to fail them when the NATS server is lost. */
   readonly #waiting = new Set<(lost: Error) => void>()
+  /** By the key of their actor: the queues that have tells. */
+  readonly tells = new Map<string, TellQueue>()
 
   constructor(ctx: Context) {
     this.#ctx = ctx
@@ -94,17 +105,46 @@ class RemoteClusterClient {
     return nc
   }
 
-  async call(cluster: string, door: string, path: string, args: readonly unknown[], wait: number): Promise<unknown> {
-    const [body, type] = sendable(args)
-    const head = { path, type, wait: wait / 1_000, ...receiver(this.#ctx).core.traceHeaders() }
-    return replyOf(
-      await this.#request(cluster, door, head, wait, body as string | Uint8Array),
-      `${cluster}/${door}`,
-      path,
-    )
+  async ask(actor: string, method: string, args: readonly unknown[], wait: number): Promise<unknown> {
+    const { cluster, door, path } = targetOf(actor, method)
+    if (method === CHECK_DOOR) return void (await this.#request(cluster, door, {}, LOOKUP_TIMEOUT_MS))
+    return replyOf(await this.#prepare(actor, method, args, wait)(), `${cluster}/${door}`, path)
   }
-  async checkDoor(cluster: string, door: string): Promise<void> {
-    await this.#request(cluster, door, {}, LOOKUP_TIMEOUT_MS)
+  tell(actor: string, method: string, args: readonly unknown[]): void {
+    const { core } = receiver(this.#ctx)
+    const lost = (error: unknown, reason: 'lost' | 'full' = 'lost'): void => {
+      const { message: detail, ran = 'no' } = error as { message: string; ran?: Ran }
+      if (ran !== 'yes') core.deadLetters.add(`${GROUP}/${actor}` as ActorId, method, reason, { detail, ran })
+    }
+    let request: () => Promise<RemoteResponse>
+    try {
+      request = this.#prepare(actor, method, args, MAX_CALL_TIMEOUT_MS)
+    } catch (error) {
+      return lost(error)
+    }
+    const send = async (): Promise<Problem | undefined> => {
+      const problem = problemOf(await request())
+      const isTransient = problem?.ran === 'no' && (problem.status === 429 || problem.status === 503)
+      if (problem === undefined || isTransient) return problem
+      const { cluster, door, path } = targetOf(actor, method)
+      throw errorOf(problem, `${cluster}/${door}`, path)
+    }
+    const deps = {
+      now: () => core.platform.now(),
+      later: core.later.bind(core),
+      onEmpty: () => this.tells.delete(actor),
+    }
+    const queue = this.tells.get(actor) ?? this.tells.set(actor, new TellQueue(deps)).get(actor)!
+    if (!queue.add({ send, lost }))
+      lost({ message: 'too many tells wait for the other cluster: await ref.ready()' }, 'full')
+  }
+  /** Encodes a call, and returns a function that sends it. Throws InvalidCall. */
+  #prepare(actor: string, method: string, args: readonly unknown[], wait: number): () => Promise<RemoteResponse> {
+    const { cluster, door, path } = targetOf(actor, method)
+    // a caller's identity has no meaning in the other cluster, so it is dropped
+    const [body, type] = sendable(withoutCaller(method, args))
+    const head = { path, type, wait: wait / 1_000, ...receiver(this.#ctx).core.traceHeaders() }
+    return () => this.#request(cluster, door, head, wait, body as string | Uint8Array)
   }
 
   async #request(
@@ -174,9 +214,19 @@ class RemoteClusterClient {
     }
   }
 
-  close(): void {
+  async close(): Promise<void> {
+    const { core } = receiver(this.#ctx)
+    await withTimeout(core, CLOSE_TIMEOUT_MS, Promise.all(this.tells.values().map(({ drained }) => drained)))
+    const why = 'this node or thread has ended before the other cluster took the tell: await ref.ready() first'
+    for (const queue of this.tells.values()) queue.abandon(isSent => unreachable(why, isSent ? 'unknown' : 'no'))
+    core.deadLetters.publish()
     this.#connection?.then(nc => nc.close()).catch(() => {}) // the connection was never opened
   }
+}
+
+function targetOf(actor: string, method: string): { cluster: string; door: string; path: string } {
+  const [cluster, door, ...key] = actor.split('/') as [string, string, ...string[]]
+  return { cluster, door, path: ['', ...key, encodeURIComponent(handlerIn(method))].join('/') }
 }
 
 /** Encodes the arguments. Throws InvalidCall for a value that works only in this cluster, such as a ref. */
@@ -193,11 +243,14 @@ function sendable(args: readonly unknown[]): CallBody {
 }
 
 /** Decodes the reply of the remote gateway. Throws if the response is a problem document. */
-function replyOf({ head: { status, type }, body }: RemoteResponse, door: string, path: string): unknown {
-  if (type === 'application/octet-stream') return body
-  const text = Buffer.from(body).toString()
-  if (type === 'application/problem+json') throw errorOf(fromJson(text) as Problem, door, path)
-  return status === 200 ? fromJson(text) : undefined
+function replyOf(response: RemoteResponse, door: string, path: string): unknown {
+  const [{ head, body }, problem] = [response, problemOf(response)]
+  if (problem !== undefined) throw errorOf(problem, door, path)
+  if (head.type === 'application/octet-stream') return body
+  return head.status === 200 ? fromJson(Buffer.from(body).toString()) : undefined
+}
+function problemOf({ head, body }: RemoteResponse): Problem | undefined {
+  return head.type === 'application/problem+json' ? (fromJson(Buffer.from(body).toString()) as Problem) : undefined
 }
 function errorOf({ code, detail, ran, refused, data }: Problem, door: string, path: string): unknown {
   if (refused) return new Refusal(code, data, { message: detail, ran })
@@ -213,24 +266,16 @@ const clusters = behavior(import.meta, {
   state: (_group: string) => ({ way: undefined as RemoteClusterClient | undefined }),
   handlers: {
     route(ctx, actor: string, method: string, ...args: unknown[]) {
-      const [cluster, door, ...key] = actor.split('/') as [string, string, ...string[]]
-      const reply = ctx.later<unknown>()
       const client = (ctx.state.way ??= new RemoteClusterClient(ctx as unknown as Context))
-      const wait = remainingTime(ctx)
-      const path = ['', ...key, encodeURIComponent(handlerIn(method))].join('/')
-      // a caller's identity has no meaning in the other cluster, so it is dropped
-      const callArgs = withoutCaller(method, args)
-      const asked =
-        method === CHECK_DOOR
-          ? client.checkDoor(cluster, door)
-          : client.call(cluster, door, path, callArgs, Math.min(wait, MAX_CALL_TIMEOUT_MS))
-      const { deadLetters } = receiver(ctx).core
-      asked.then(
+      if (!(ctx as unknown as CoreContext).asked) return client.tell(actor, method, args)
+      const reply = ctx.later<unknown>()
+      const answer =
+        method === READY
+          ? Promise.resolve(client.tells.get(actor)?.drained)
+          : client.ask(actor, method, args, Math.min(remainingTime(ctx), MAX_CALL_TIMEOUT_MS))
+      answer.then(
         value => reply.resolve(value),
-        (error: TroupeError) => {
-          reply.reject(error)
-          if (wait === Infinity && error.ran !== 'yes') deadLetters.add(`${GROUP}/${actor}` as ActorId, method, 'lost')
-        },
+        (error: TroupeError) => reply.reject(error),
       )
       return reply
     },
@@ -243,6 +288,7 @@ const clusters = behavior(import.meta, {
   stopping: ctx => ctx.state.way?.close(),
 })
 declareTraits(clusters, { label: 'remote cluster proxy', internal: true, userKey: () => undefined })
+addTraits({ name: clusters.name, traits: { readyMethod: READY } })
 
 /** Returns a ref to the actor that another cluster exposes under the name `door`. Rejects if it is not exposed now. */
 export async function lookup(by: Sends, cluster: string, b: AnyBehavior, door: string, key?: string): Promise<AnyRef> {

@@ -54,6 +54,8 @@ export interface KeyedGroup {
   outer(protocol: Protocol): KeyedGroup | undefined
 }
 
+const noop = (): void => {}
+
 /** A ref to the first hop (router or proxy) of a key's messages. It keeps the keyed ref for error messages. */
 class RouterRef extends ActorRef {
   readonly #via: RoutedRef
@@ -122,8 +124,12 @@ export class RoutedRef extends ActorRef {
     if (outer === undefined) return group.firstHop(key)
     return outer.firstHop((args[0] = group.name.slice(outer.name.length + 1)))
   }
-  /** Resolves when the router or proxy for this key has mailbox room. The key's own actor is not checked. */
+  /** Resolves when the router or proxy for this key has room. The key's own actor is not checked. */
   override ready(): Promise<void> {
+    const method = traitsOf(this.group.protocol)?.readyMethod
+    // Like `ready` of a mailbox, this also resolves if the actor has ended.
+    if (method !== undefined)
+      return this.#ask(ROUTE, 'ready', [this.key, method], { deadline: Infinity }).then(noop, noop)
     return new ActorRef(this.#firstHopOf([this.key]), this.owner, this.limits).ready()
   }
   override move(): Promise<void> {

@@ -37,8 +37,8 @@ export interface Traits {
   /** Of a user of `keyCheckpoints`: gives the values that a move saves on the new thread, if any. @default none */
   readonly savedKeys?: (state: never) => Iterable<readonly [key: string, value: unknown]> | undefined
 }
-/** `hostedAs` sets `isHost`, and `keepsSessions` sets `sessionMethod`. */
-export type AllTraits = Traits & { isHost?: boolean; sessionMethod?: string; inspection?: object }
+/** `hostedAs` sets `isHost`, and `keepsSessions` sets `sessionMethod`. A proxy answers its `readyMethod` for `ready`. */
+export type AllTraits = Traits & { isHost?: boolean; sessionMethod?: string; readyMethod?: string; inspection?: object }
 
 /** A wrapper, or the behavior inside all wrappers. `traits` is undefined if this thread has not loaded its module. */
 export interface NamedLayer {
