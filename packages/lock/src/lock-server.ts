@@ -8,7 +8,7 @@
 // - The timer is set for the earliest due time, or earlier.
 // - A restarted server has no requests. Its tokens start at the wall clock in ms × 65,536, above all earlier tokens,
 //   and it grants nothing until all earlier leases have ended.
-// - A server that was recovered from one disk behaves like a restarted one, as it may have lost grants.
+// - A server that was restored, or recovered from one disk, behaves like a restarted one, as it may have lost grants.
 //   So does the server of a key that starts soon after the loss of a node or thread.
 import { type AnyRef, behavior, type Context, type Ended, type Later, Refusal, type Timer } from '@troupe/actors'
 import { declareTraits, isPersistent, ownCodec, recoveredAt, sinceStateLoss } from '@troupe/actors/hosting'
@@ -271,7 +271,7 @@ function resumeStored(ctx: Server): void {
 }
 
 /**
- * Resets the table after a recovery from one disk, which may have lost grants and releases. Ends all requests, as a
+ * Resets the table after a restore or a recovery, which may have lost grants and releases. Ends all requests, as a
  * waiter's ticket could be below a granted token, and continues like a restarted server.
  */
 function resetIfRecovered(ctx: Server): void {

@@ -42,6 +42,11 @@ export const MAX_CLAIM_RECEIPTS = 64
 export const MAX_PAGE_BYTES: number = 4 * 2 ** 20
 /** How long a batch waits for the one before it. After that it takes another writer, and another connection. */
 export const OVERTAKE_AFTER_MS = 500
+/**
+ * A SQL store that is opened raises its counter of epochs and messages to the time in ms multiplied by this. So it gives
+ * out no number twice, even if it has been restored from a backup.
+ */
+export const NUMBERS_PER_MS = 1_000
 /** An epoch that no key has, so a commit with it changes nothing. */
 export const VOID_EPOCH = -1
 /** A timestamp that means "never", and that every store can hold. */

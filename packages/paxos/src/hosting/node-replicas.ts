@@ -221,7 +221,7 @@ export function stateOf(store: Store | undefined, folder = ''): RegistryState {
 async function finishRecovery(ctx: ReplicasContext, store: Store, dataDir: string): Promise<void> {
   const pending = pendingRecovery(dataDir, 'replicas')
   if (pending === undefined) return
-  const command = seal(ctx, ['recovered'] satisfies Command)
+  const command = seal(ctx, ['recovered', ctx.random()] satisfies Command)
   const deps = { node: localNode(ctx), at: pending.at, command, random: () => ctx.random() }
   const groups = await recoverReplicas(store, deps)
   ctx.log.warn(recoveryText(groups), groups)

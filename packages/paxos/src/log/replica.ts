@@ -101,7 +101,8 @@ export class Replica<Command, Reply> {
         member,
         voters: () => state.members.quorums.members,
         latest: () => this.#learner.latestTime(),
-        mayHoldLeases: () => machine.mayHoldLeases?.(log.decided === log.end) === true,
+        // a restored log has lost leases anyway, and must not continue from the time of its backup
+        mayHoldLeases: () => !this.isRestored && machine.mayHoldLeases?.(log.decided === log.end) === true,
       },
       options.storedAge,
       now,
@@ -163,6 +164,10 @@ export class Replica<Command, Reply> {
   /** The same as `status.isWhole`, but cheaper. */
   get isWhole(): boolean {
     return this.#learner.log.isWhole && this.#rollback.isSure
+  }
+  /** Whether all voters have started from copied disks, as after a restore, which may have lost decided entries. */
+  get isRestored(): boolean {
+    return this.#copied !== undefined && this.#rollback.areAllCopies
   }
   /** The latest snapshot that this replica has taken or received. */
   get lastSnapshot(): Snapshot | undefined {

@@ -28,6 +28,8 @@ export class RollbackCheck {
   readonly #answers = new Map<string, Alive>()
   /** The slot up to which a replica with a rolled-back disk must catch up before it makes promises again. */
   #upTo = 0
+  /** True if the check has found only copies, so that the whole log may have lost entries that were decided. */
+  areAllCopies = false
 
   constructor(isCopy: boolean) {
     this.#state = isCopy ? 'asks' : 'sure'
@@ -63,7 +65,8 @@ export class RollbackCheck {
     const latest = answers.reduce((last, answer) => laterBallot(last, answer.promised), promised)
     this.#upTo = Math.max(end, ...answers.map(({ last, decided }) => last ?? decided))
     const isSame = this.#upTo === end && compareBallots(latest, promised) === 0
-    this.#state = isSame || answers.every(({ isCopy }) => isCopy === true) ? 'sure' : 'lacks'
+    this.areAllCopies = answers.every(({ isCopy }) => isCopy === true)
+    this.#state = isSame || this.areAllCopies ? 'sure' : 'lacks'
     return latest
   }
 }

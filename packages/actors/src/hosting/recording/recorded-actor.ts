@@ -9,6 +9,7 @@
 import type { AnyBehavior } from '../../api/behavior.ts'
 import type { AnyRef } from '../../api/ref.ts'
 import { DeferredReply } from '../../core/actors/deferred-reply.ts'
+import { newGeneration } from '../../core/feeds/history.ts'
 import { RoutedRef } from '../../core/actors/keyed-ref.ts'
 import { mix, type StringHashes, ValueHasher } from '../../core/actors/value-hash.ts'
 import { handlerIn, hasCaller } from '../../core/behaviors/built-in.ts'
@@ -109,11 +110,22 @@ export class RecordedActor {
   set key(key: string) {
     this.#recording.key = key
   }
-  /**
-   * Sets the time, in ms since 1970, at which the group was recovered from one disk. Turns read it with `recoveredAt`.
-   */
+  /** When the group was last restored, or recovered from one disk, in ms since 1970. Turns read it with `recoveredAt`. */
+  get recoveredAt(): number | undefined {
+    return this.#recording.recoveredAt
+  }
   set recoveredAt(time: number) {
     this.#recording.recoveredAt = time
+  }
+  /**
+   * Gives the actor's events new ids, as it may have lost later ones that subscribers have seen. `random` is 0 to 1, and
+   * the same on all replicas.
+   */
+  renewEventIds(random: number): void {
+    const { core, cell } = this.#recording
+    // A feed that began later would get the ids of a lost one, if it began in the same slot.
+    const [, last = 0, kept = [], followers = []] = (cell.extra!.feed?.data() ?? []) as FeedData | []
+    core.feeds.take(cell, [[newGeneration(random), last, kept, followers], []], false)
   }
   /** Deserializes a value for this actor's turns. Refs in it record their messages as side effects. */
   unseal({ bytes }: Sealed): unknown {
@@ -364,8 +376,8 @@ export class RecordedActor {
 }
 
 /**
- * Returns the time, by `ctx.now()`, at which the calling actor's replicated group was last recovered from one disk. The
- * state may lack the last changes before that time. Returns undefined if there was no recovery, or the actor is not
+ * Returns the time, by `ctx.now()`, at which the calling actor's replicated group was last restored, or recovered from
+ * one disk. The state may lack the last changes before that time. Returns undefined if there was no recovery, or the actor is not
  * replicated.
  */
 export function recoveredAt(ctx: Sends): number | undefined {

@@ -23,6 +23,8 @@ export interface ReplicaPort {
   leads(isLeading: boolean): void
   /** Called when the replica learns of another leader or other voters. */
   changed(leader: string | undefined, voters: readonly string[]): void
+  /** Returns the command which tells the group that it has been restored. */
+  restoredCommand(): Sealed
   /** Registers the replica again with its node's replica registry. */
   register(): void
   /** Logs a line for the node's operator. */

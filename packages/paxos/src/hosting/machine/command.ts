@@ -37,8 +37,11 @@ export type Command =
       args: readonly unknown[],
       sender?: AnyRef | undefined,
     ]
-  /** The group was recovered from one disk, and may have lost entries before this one (recovery.ts). */
-  | readonly ['recovered']
+  /**
+   * The group was recovered from one disk (recovery.ts) or restored, and may have lost entries before this one. `random`
+   * gives its events new ids.
+   */
+  | readonly ['recovered', random?: number]
   /** Fires the timers that are due. */
   | readonly ['due']
   /** Reports that an actor watched by the group has stopped. */

@@ -2,8 +2,10 @@
 //
 // Invariants:
 // - Each refresh also reads what may change under a running node: the store's routines, the server's standbys and time.
+// - The first one raises the store's counter (`NUMBERS_PER_MS`).
 // - It waits for no standby, and ignores errors, because batches report an outage.
 import { randomUUID } from 'node:crypto'
+import { NEVER, NUMBERS_PER_MS } from '../../contract.ts'
 import type { Pool } from './pool.ts'
 import { ADMINISTRATOR } from './setup.ts'
 import { HAS_STANDBY } from './standby.ts'
@@ -11,6 +13,8 @@ import { HAS_STANDBY } from './standby.ts'
 export const SESSION_REFRESH_MS = 5_000
 const WITHOUT_WAITING = `set_config('synchronous_commit', 'off', true)`
 const SERVER_TIME = '(1000 * extract(epoch from clock_timestamp()))::bigint'
+/** The counter is raised only by this much or more, which other nodes cannot draw between its read and its write. */
+const MIN_COUNTER_STEP = 100_000
 
 /** Gets the server's time in ms since 1970, and how long the query for it took. */
 export type TimeListener = (time: number, tookMs: number) => void
@@ -29,6 +33,7 @@ export class Session {
   #timer: NodeJS.Timeout | undefined
   #refreshing: Promise<void> | undefined
   #hasEnded = false
+  #hasRaisedCounter = false
 
   constructor(schema: string, pool: Pool, location: string) {
     this.#schema = schema
@@ -68,5 +73,17 @@ export class Session {
     this.isFormat1 = found!.isFormat1
     this.hasFormat3 = found!.hasFormat3 && !found!.isFormat1
     this.mayHaveStandby = found!.hasStandby
+    if (!this.#hasRaisedCounter) await this.#raiseCounter(Math.min(found!.time * NUMBERS_PER_MS, NEVER))
+  }
+
+  async #raiseCounter(to: number): Promise<void> {
+    const counter = `${this.#schema}.counter`
+    // Of two nodes that start at once, the second must read what the first has set.
+    const text = `do $$ begin
+      perform ${WITHOUT_WAITING}, pg_advisory_xact_lock(hashtextextended('troupe ${counter}', 0));
+      perform setval('${counter}', ${to}) from ${counter} where last_value < ${to - MIN_COUNTER_STEP};
+    end $$`
+    await this.#pool.query({ text, values: [] })
+    this.#hasRaisedCounter = true
   }
 }

@@ -15,6 +15,8 @@ import {
   type Receipt,
   type StoredMessage,
   type StoredState,
+  NEVER,
+  NUMBERS_PER_MS,
   WAKE_GRACE_MS,
 } from '../../contract.ts'
 import { messageName, storedError } from '../../names.ts'
@@ -28,6 +30,8 @@ const NAMED = `${KEY} and name = ?`
 
 export class SqliteTables implements Tables {
   readonly #file: SqliteFile
+  /** A clock that is centuries ahead must leave the numbers safe integers. */
+  readonly #lowestNumber = Math.min(Date.now() * NUMBERS_PER_MS, NEVER)
 
   constructor(file: SqliteFile) {
     this.#file = file
@@ -207,7 +211,7 @@ export class SqliteTables implements Tables {
   }
 
   #nextNumber(): number {
-    this.#file.run('update store set counter = counter + 1')
+    this.#file.run('update store set counter = max(counter + 1, ?)', this.#lowestNumber)
     return this.#file.get<{ counter: number }>('select counter from store')!.counter
   }
 }
