@@ -1,4 +1,5 @@
 // Runs in a cluster whose nodes leave, join and are killed: all of them end, within their limit, and callers get results.
+// Meanwhile one node's clock is wrong, which shortens no sleep.
 //
 // SEEDS=500 searches for longer.
 import { simulateNodes } from '@troupe/actors/testing'
@@ -8,6 +9,7 @@ import { deployed, done, job, logsOf, part, reset } from './scripted.ts'
 
 const SEEDS = Math.ceil(Number(process.env['SEEDS'] ?? 24) / 12)
 const RUNS = 10
+const SKEWS_MS = [0, 40 * 86_400_000, -600_000, 600_000]
 
 test.each(Array.from({ length: SEEDS }, (_, seed) => seed + 1))('seed %i', seed =>
   simulateNodes(seed, async cluster => {
@@ -19,6 +21,8 @@ test.each(Array.from({ length: SEEDS }, (_, seed) => seed + 1))('seed %i', seed 
       await system.spawn(sharded(part, { shards: 6 }))
       return await system.spawn(sharded(job, { shards: 6 }))
     }
+    const skewMs = SKEWS_MS[seed % SKEWS_MS.length]!
+    cluster.system('c').jumpClock(skewMs)
     const [jobs] = await Promise.all(cluster.names.map(open))
     /** The attempts that hold a permit, by their keys. An attempt that repeats one of a killed node takes its place. */
     const working = new Set<string>()
@@ -31,9 +35,14 @@ test.each(Array.from({ length: SEEDS }, (_, seed) => seed + 1))('seed %i', seed 
       }
       await ctx.step('work', work, { limit: { concurrency: 2 } })
     }
+    const startedAt = home.now()
+    const early: number[] = []
     deployed.job = async (ctx, n: number) => {
       await Promise.all([ctx.child(part), ctx.sleep(300 * n)])
-      await ctx.step('note', () => done.push(ctx.key))
+      await ctx.step('note', () => {
+        if (home.now() < startedAt + 300 * n) early.push(n)
+        return done.push(ctx.key)
+      })
       return await ctx.receive('last')
     }
     const runs = Array.from({ length: RUNS }, (_, n) => jobs!.at(`k${n}`).with({ deadline: 120_000 }))
@@ -45,9 +54,10 @@ test.each(Array.from({ length: SEEDS }, (_, seed) => seed + 1))('seed %i', seed 
     await cluster.leave('b')
     await home.sleep(home.random() * 1_000)
     cluster.kill('c')
+    cluster.system('d').jumpClock(-skewMs)
     await home.sleep(20_000)
     for (const [n, run] of runs.entries()) await run.ask.signal('last', n)
     expect(await Promise.all(results)).toEqual(runs.map((_, n) => n))
-    expect([new Set(done).size, peak]).toEqual([RUNS, 2])
+    expect([new Set(done).size, peak, early]).toEqual([RUNS, 2, []])
   }),
 )

@@ -1,10 +1,16 @@
 // Calls from one cluster to another one on the same NATS server.
-import { createSystem } from '@troupe/actors'
+import { behavior, createSystem, type DeadLetter } from '@troupe/actors'
 import { anyone, door, gateway } from '@troupe/actors/http'
 import { expose, nats } from '@troupe/actors/nats'
-import { expect, test } from 'vitest'
+import { expect, onTestFinished, test } from 'vitest'
 import { shop, SoldOut } from '../fixtures/doors.ts'
 import { hasNats, NatsServer } from '../fixtures/nats-server.ts'
+
+const tally = behavior(import.meta, {
+  name: 'tally',
+  state: () => ({ count: 0 }),
+  handlers: { add: ctx => void ctx.state.count++, count: ctx => ctx.state.count },
+})
 
 test.skipIf(!hasNats)('an actor that another cluster exposes is called like any other', async () => {
   const server = await NatsServer.start()
@@ -30,4 +36,29 @@ test.skipIf(!hasNats)('an actor that another cluster exposes is called like any 
     await Promise.all([eu!.close(), us!.close()])
     await server.close()
   }
+})
+
+test.skipIf(!hasNats)('a tell waits for the rate limit of the other cluster, or is a dead letter', async () => {
+  const server = await NatsServer.start()
+  onTestFinished(() => server.close())
+  const over = nats({ servers: server.url })
+  await using eu = await createSystem({ threads: 0, node: { name: 'a', cluster: 'eu', over } })
+  await using us = await createSystem({ threads: 0, node: { name: 'a', cluster: 'us', over } })
+  const letters: DeadLetter[] = []
+  us.on('deadLetter', letter => letters.push(letter))
+  const counted = await eu.spawn(tally)
+  await expose(gateway(eu, { tally: door(counted, { calls: ['add'], allow: anyone }) }, { limits: { rate: 50 } }))
+  const remote = await us.remote('eu').lookup(tally, 'tally')
+  for (let n = 0; n < 200; n++) remote.tell.add()
+  await remote.ready()
+  expect([await counted.ask.count(), letters]).toEqual([200, []])
+
+  remote.tell.count() // the door does not name it
+  await expect.poll(() => letters).toMatchObject([{ ran: 'no', detail: expect.stringContaining("no handler 'count'") }])
+
+  for (let n = 0; n < 1_000; n++) remote.tell.add()
+  await expect.poll(() => counted.ask.count(), { timeout: 20_000 }).toBeGreaterThan(200)
+  await us.close()
+  const reported = letters.slice(1).reduce((sum, { count }) => sum + count, 0)
+  expect((await counted.ask.count()) + reported).toBeGreaterThanOrEqual(1_200)
 })

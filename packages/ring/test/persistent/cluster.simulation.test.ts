@@ -10,6 +10,8 @@ const FIRST_SEED = Number(process.env['FIRST_SEED'] ?? 1)
 const KEYS = ['a', 'b', 'c', 'd']
 const TRANSFERS = 40
 const TICK_MS = 1_000
+/** The last one exceeds the retention of receipts. */
+const SKEWS_MS = [0, 600_000, -600_000, 8 * 86_400_000]
 
 type Receiver = Ref<{ receive(from: string, number: number): void }>
 const account = behavior(import.meta, {
@@ -34,10 +36,12 @@ const account = behavior(import.meta, {
 })
 type Accounts = Keyed<typeof account>
 
-async function transfers(cluster: SimulatedNodes): Promise<void> {
+/** The clock of node c is `skewMs` ahead from each of its starts on, and is set again later. */
+async function transfers(cluster: SimulatedNodes, skewMs: number): Promise<void> {
   const groups = new Map<string, Accounts>()
   const open = async (name: string): Promise<void> => {
     const system = cluster.system(name)
+    if (name === 'c') system.jumpClock(skewMs)
     for (const event of ['log', 'deadLetter', 'storeChanged'] as const) system.on(event, () => {})
     groups.set(name, await system.spawn(sharded(persistent(account), { shards: 4, idle: 700 })))
   }
@@ -93,6 +97,7 @@ async function transfers(cluster: SimulatedNodes): Promise<void> {
     numbers.set(from + to, [...(numbers.get(from + to) ?? []), number])
   }
   await Promise.all([disturb(), ...Array.from({ length: TRANSFERS }, (_, id) => transfer(id))])
+  cluster.system('c').jumpClock(-2 * skewMs)
   await home.sleep(12_000)
 
   for (const to of KEYS) {
@@ -103,6 +108,7 @@ async function transfers(cluster: SimulatedNodes): Promise<void> {
       expect(received[from] ?? []).toEqual(answered)
     }
     expect(ticks.length).toBeGreaterThan(5)
+    expect(home.now() - ticks.at(-1)!).toSatisfy((ageMs: number) => ageMs >= 0 && ageMs < 10 * TICK_MS)
     expect(ticks).toEqual(ticks.map((_, n) => ticks[0]! + n * TICK_MS))
   }
 }
@@ -124,5 +130,5 @@ test('a thread that replaces a lost one knows which threads of other nodes were 
 
 test.each(Array.from({ length: SEEDS }, (_, n) => FIRST_SEED + n))(
   'no transfer and no tick is lost, doubled or out of order: seed %i',
-  seed => simulateNodes(seed, transfers),
+  seed => simulateNodes(seed, cluster => transfers(cluster, SKEWS_MS[seed % SKEWS_MS.length]!)),
 )

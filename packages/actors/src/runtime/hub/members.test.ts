@@ -32,6 +32,7 @@ test('a node whose name turns out to be taken loses its connection, and may come
     links: { get: () => link, giveUp: () => done.push('given up') },
     hub: { end: () => done.push('ended'), announceRegistry() {} },
     lease: { renew() {} },
+    clocks: { vote() {} },
     now: () => 0,
     news() {},
   }

@@ -115,6 +115,9 @@ export class GroupMachine implements Machine<Sealed, Sealed> {
   get key(): string {
     return this.#key
   }
+  get recoveredAt(): number | undefined {
+    return this.#actor.recoveredAt
+  }
   get missingHandlers(): string[] {
     return this.#actor.missingHandlers
   }

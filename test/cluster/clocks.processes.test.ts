@@ -1,0 +1,40 @@
+// A system whose clock is set goes by the time of its cluster or its database, and says so once.
+import { behavior, createSystem, type System } from '@troupe/actors'
+import { inspect } from '@troupe/actors/dashboard'
+import { postgres } from '@troupe/actors/persistent'
+import { expect, onTestFinished, test, vi } from 'vitest'
+import { hasPostgres, PostgresServer } from '../../packages/actors/test/fixtures/postgres-server.ts'
+
+const HOUR_MS = 3_600_000
+const patient = { timeout: 20_000 }
+const watch = behavior(import.meta, { name: 'watch', state: () => ({}), handlers: { now: ctx => ctx.now() } })
+
+async function expectToKeepTime(system: System, stepMs: number, warning: string): Promise<void> {
+  const log: string[] = []
+  system.on('log', ({ text }) => log.push(text))
+  const [actor, inspector] = [await system.spawn(watch), await inspect(system)]
+  const problems = async (): Promise<string[]> => (await inspector.view('problems')).problems.map(({ kind }) => kind)
+  const realNow = Date.now
+  const clock = vi.spyOn(Date, 'now').mockImplementation(() => realNow() + stepMs)
+  onTestFinished(() => clock.mockRestore())
+  await expect.poll(problems, patient).toContain('wrong-clock')
+  expect(Math.abs((await actor.ask.now()) - realNow())).toBeLessThan(HOUR_MS / 2)
+  clock.mockRestore()
+  await expect.poll(problems, patient).not.toContain('wrong-clock')
+  expect(log).toEqual([expect.stringMatching(warning)])
+}
+
+test('a node goes by the time of its cluster', async () => {
+  const cluster = `clocks-${process.pid}`
+  await using a = await createSystem({ threads: 0, node: { name: 'a', cluster } })
+  await using b = await createSystem({ threads: 0, node: { name: 'b', cluster } })
+  a.on('log', () => {})
+  await expectToKeepTime(b, HOUR_MS, String.raw`this node is 3\d+ s ahead of the cluster's time`)
+})
+
+test.skipIf(!hasPostgres)('a process goes by the time of PostgreSQL', async () => {
+  const server = await PostgresServer.start()
+  onTestFinished(() => server.close())
+  await using system = await createSystem({ threads: 1, store: postgres(server.url) })
+  await expectToKeepTime(system, -HOUR_MS, String.raw`this node is 3\d+ s behind the database's time`)
+})
