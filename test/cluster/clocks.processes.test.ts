@@ -27,7 +27,7 @@ async function expectToKeepTime(system: System, stepMs: number, warning: string)
 test('a node goes by the time of its cluster', async () => {
   const cluster = `clocks-${process.pid}`
   await using a = await createSystem({ threads: 0, node: { name: 'a', cluster } })
-  await using b = await createSystem({ threads: 0, node: { name: 'b', cluster } })
+  await using b = await createSystem({ threads: 0, node: { name: 'b', cluster, join: ['a'] } })
   a.on('log', () => {})
   await expectToKeepTime(b, HOUR_MS, String.raw`this node is 3\d+ s ahead of the cluster's time`)
 })
@@ -35,6 +35,6 @@ test('a node goes by the time of its cluster', async () => {
 test.skipIf(!hasPostgres)('a process goes by the time of PostgreSQL', async () => {
   const server = await PostgresServer.start()
   onTestFinished(() => server.close())
-  await using system = await createSystem({ threads: 1, store: postgres(server.url) })
+  await using system = await createSystem({ threads: 0, store: postgres(server.url) })
   await expectToKeepTime(system, -HOUR_MS, String.raw`this node is 3\d+ s behind the database's time`)
 })

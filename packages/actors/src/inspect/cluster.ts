@@ -12,6 +12,7 @@ import { RELEASE } from '../core/peers/release.ts'
 import type { HubQuestions, MembersWire, MemberWire } from '../runtime/hub/inspection.ts'
 import { type Answer, answerOf, Endpoint, type Failure, HUB_ENDPOINT } from '../runtime/inspection/endpoint.ts'
 import { NodeAgent, type ThreadAnswerWire } from '../runtime/inspection/node-agent.ts'
+import { Clock } from '../runtime/threads/clock.ts'
 import type { SharedSystem } from '../runtime/threads/shared-system.ts'
 import { describePlace, InspectError, type InspectErrorCode } from './api.ts'
 import type { ProbeQuestions } from './probe/probe.ts'
@@ -49,6 +50,7 @@ let clustersOfThread = 0
 
 export class Cluster {
   readonly shared: SharedSystem
+  readonly clock: Clock
   /** The name of this process's node. */
   readonly node: string
   readonly endpoint: Endpoint
@@ -62,6 +64,7 @@ export class Cluster {
     this.shared = shared
     this.node = shared.node === undefined ? LOCAL : nameOf(shared.node.id)
     this.endpoint = new Endpoint(shared, `inspector ${threadId}.${++clustersOfThread}`, () => undefined)
+    this.clock = new Clock(shared.origin)
     this.#agent = shared.node === undefined ? new NodeAgent(shared) : undefined
   }
 

@@ -136,7 +136,7 @@ export class ClusterInspector implements Inspector {
     if (this.#cluster.isClosed) throw new InspectError('unreachable', 'the system is closed')
     const make = async (): Promise<unknown> => ({
       ...(await this.#views[name](query ?? {})),
-      at: Date.now(),
+      at: this.#cluster.clock.wall(),
     })
     return (await this.#results.get(`${name} ${JSON.stringify(query ?? {})}`, make)) as ViewResult<N>
   }
@@ -182,7 +182,7 @@ export class ClusterInspector implements Inspector {
   #log(level: 'info' | 'warn', whole: string): void {
     const text = escapeControls(shownText(whole, MAX_LOGGED_CHARS))
     const line: LogLineWire = {
-      at: Date.now(),
+      at: this.#cluster.clock.wall(),
       kind: 'action',
       level,
       actor: null,

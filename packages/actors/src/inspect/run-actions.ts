@@ -36,7 +36,7 @@ export class RunActions {
         throw new InspectError('bad-request', 'name one run or a search, and not both')
       return { ...(await this.#callRun({ group, key }, change, [], `is ${done}`, whyNot)), count: 1, incomplete: null }
     }
-    const asked = { ...search, change, showsState: this.#showsState, now: Date.now() }
+    const asked = { ...search, change, showsState: this.#showsState, now: this.#cluster.clock.wall() }
     const { count, incomplete = null } = await changeAllPages(async page => {
       const ask = await this.#reader.asker(PAGE_TIMEOUT_MS)
       return await ask('changeRuns', { ...asked, ...page }, group)

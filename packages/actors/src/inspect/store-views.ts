@@ -84,7 +84,7 @@ export class StoreViews {
   /** A cursor keeps the time of its first page, so that `endedAt>-2h` means the same on all. */
   async #search(ask: Ask, query: Omit<KeysQuery, 'after'>, last: Position | undefined): Promise<FoundWire> {
     const { group, status, limit = DEFAULT_LIMIT } = query
-    const now = Number(last?.now ?? Date.now())
+    const now = Number(last?.now ?? this.#cluster.clock.wall())
     const search = { ...query, limit, now, after: last?.key || undefined, showsState: this.#maxChars > 0 }
     const found = await ask('searchKeys', search, group)
     return { ...found, next: found.next && JSON.stringify({ group, status, key: found.next, now: query.where && now }) }

@@ -27,6 +27,7 @@ import {
   messageOf,
 } from '../core/errors.ts'
 import { addTraits } from '../core/behaviors/traits.ts'
+import type { Core } from '../core/thread/core.ts'
 import { withTimeout } from '../core/timeout.ts'
 import { declareTraits } from '../hosting/declare-traits.ts'
 import { receiver, type Sends } from '../hosting/host.ts'
@@ -65,7 +66,7 @@ interface RemoteResponse {
 
 /** One thread's client for calls to other clusters, with its own NATS connection. */
 class RemoteClusterClient {
-  readonly #ctx: Context
+  readonly #core: Core
   readonly #from: string
   readonly #settings: NatsSettings
   #connection: Promise<NatsConnection> | undefined
@@ -76,8 +77,8 @@ class RemoteClusterClient {
   readonly tells = new Map<string, TellQueue>()
 
   constructor(ctx: Context) {
-    this.#ctx = ctx
-    const { node } = receiver(ctx).core.platform
+    this.#core = receiver(ctx).core
+    const { node } = this.#core.platform
     const { cluster, name } = identityOf(node!)
     this.#from = `${token(cluster)}.${token(name)}`
     this.#settings = node!.over!.options as NatsSettings
@@ -93,7 +94,7 @@ class RemoteClusterClient {
     const refuse = (why: string): never => {
       throw unreachable(why)
     }
-    const nc = await connectTo(this.#settings, identityOf(receiver(this.#ctx).core.platform.node!), refuse)
+    const nc = await connectTo(this.#settings, identityOf(this.#core.platform.node!), refuse)
     // The server's errors need no listener, as a denied request rejects by itself.
     watchServer(nc, {
       onDisconnect: () => {
@@ -111,7 +112,7 @@ class RemoteClusterClient {
     return replyOf(await this.#prepare(actor, method, args, wait)(), `${cluster}/${door}`, path)
   }
   tell(actor: string, method: string, args: readonly unknown[]): void {
-    const { core } = receiver(this.#ctx)
+    const core = this.#core
     const lost = (error: unknown, reason: 'lost' | 'full' = 'lost'): void => {
       const { message: detail, ran = 'no' } = error as { message: string; ran?: Ran }
       if (ran !== 'yes') core.deadLetters.add(`${GROUP}/${actor}` as ActorId, method, reason, { detail, ran })
@@ -143,7 +144,7 @@ class RemoteClusterClient {
     const { cluster, door, path } = targetOf(actor, method)
     // a caller's identity has no meaning in the other cluster, so it is dropped
     const [body, type] = sendable(withoutCaller(method, args))
-    const head = { path, type, wait: wait / 1_000, ...receiver(this.#ctx).core.traceHeaders() }
+    const head = { path, type, wait: wait / 1_000, ...this.#core.traceHeaders() }
     return () => this.#request(cluster, door, head, wait, body as string | Uint8Array)
   }
 
@@ -215,7 +216,7 @@ class RemoteClusterClient {
   }
 
   async close(): Promise<void> {
-    const { core } = receiver(this.#ctx)
+    const core = this.#core
     await withTimeout(core, CLOSE_TIMEOUT_MS, Promise.all(this.tells.values().map(({ drained }) => drained)))
     const why = 'this node or thread has ended before the other cluster took the tell: await ref.ready() first'
     for (const queue of this.tells.values()) queue.abandon(isSent => unreachable(why, isSent ? 'unknown' : 'no'))

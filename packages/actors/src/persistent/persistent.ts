@@ -79,7 +79,7 @@ export function forget(ctx: AnyContext): void {
 
 /**
  * In a handler of a persistent actor: returns a number that is greater than that of each earlier owner of its key.
- * Another service can use it to refuse an old owner. It is 0 until the key is first stored.
+ * Another service can use it to refuse an old owner. It needs 64 bits, and is 0 until the key is first stored.
  */
 export function fencingToken(ctx: AnyContext): number {
   return activationOf(ctx, 'fencingToken').ownership.epoch

@@ -1,5 +1,5 @@
 // Calls from one cluster to another one on the same NATS server.
-import { behavior, createSystem, type DeadLetter } from '@troupe/actors'
+import { behavior, createSystem } from '@troupe/actors'
 import { anyone, door, gateway } from '@troupe/actors/http'
 import { expose, nats } from '@troupe/actors/nats'
 import { expect, onTestFinished, test } from 'vitest'
@@ -44,7 +44,7 @@ test.skipIf(!hasNats)('a tell waits for the rate limit of the other cluster, or 
   const over = nats({ servers: server.url })
   await using eu = await createSystem({ threads: 0, node: { name: 'a', cluster: 'eu', over } })
   await using us = await createSystem({ threads: 0, node: { name: 'a', cluster: 'us', over } })
-  const letters: DeadLetter[] = []
+  const letters: { count: number }[] = []
   us.on('deadLetter', letter => letters.push(letter))
   const counted = await eu.spawn(tally)
   await expose(gateway(eu, { tally: door(counted, { calls: ['add'], allow: anyone }) }, { limits: { rate: 50 } }))

@@ -108,10 +108,14 @@ async function transfers(cluster: SimulatedNodes, skewMs: number): Promise<void>
       expect(received[from] ?? []).toEqual(answered)
     }
     expect(ticks.length).toBeGreaterThan(5)
-    expect(home.now() - ticks.at(-1)!).toSatisfy((ageMs: number) => ageMs >= 0 && ageMs < 10 * TICK_MS)
+    expect(Date.UTC(2001, 0) + home.now() - ticks.at(-1)!).toSatisfy(
+      (ageMs: number) => ageMs >= 0 && ageMs < 10 * TICK_MS,
+    )
     expect(ticks).toEqual(ticks.map((_, n) => ticks[0]! + n * TICK_MS))
   }
 }
+const transfersWithSkew = (seed: number) => (cluster: SimulatedNodes) =>
+  transfers(cluster, SKEWS_MS[seed % SKEWS_MS.length]!)
 
 test('a thread that replaces a lost one knows which threads of other nodes were lost before', () =>
   simulateNodes(1, async cluster => {
@@ -130,5 +134,5 @@ test('a thread that replaces a lost one knows which threads of other nodes were 
 
 test.each(Array.from({ length: SEEDS }, (_, n) => FIRST_SEED + n))(
   'no transfer and no tick is lost, doubled or out of order: seed %i',
-  seed => simulateNodes(seed, cluster => transfers(cluster, SKEWS_MS[seed % SKEWS_MS.length]!)),
+  seed => simulateNodes(seed, transfersWithSkew(seed)),
 )
