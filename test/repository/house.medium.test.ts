@@ -101,7 +101,7 @@ const cases: Record<string, Case> = {
     kept: {
       [`${a}/core/turns/cell.ts`]: `// Date.now()\nplatform.setTimeout('process')\nnew Date(0)\ninterface Q { process(): void; performance: number }\nplatform.now({ process: 1 })`,
       [`${a}/core/turns/cell.test.ts`]: `Date.now()`,
-      [`${a}/runtime/threads/clock.ts`]: `Date.now()`,
+      [`${a}/runtime/lanes/clock.ts`]: `Date.now()`,
     },
   },
   'imports make no cycle': {

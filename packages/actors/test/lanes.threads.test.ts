@@ -2,7 +2,7 @@
 // point. REPEATS in the environment says how often.
 import { Worker } from 'node:worker_threads'
 import { afterEach, describe, expect, test } from 'vitest'
-import { Clock } from '../src/runtime/threads/clock.ts'
+import { Clock } from '../src/runtime/lanes/clock.ts'
 import { EventLoop } from '../src/runtime/threads/event-loop.ts'
 import { HEAD, TAIL } from '../src/runtime/lanes/lane.ts'
 import { Lanes } from '../src/runtime/lanes/lanes.ts'

@@ -2,8 +2,8 @@
 // to close.
 
 import { parentPort, workerData } from 'node:worker_threads'
-import { Clock } from '../src/runtime/threads/clock.ts'
-import type { ClockOrigin } from '../src/runtime/threads/clock.ts'
+import { Clock } from '../src/runtime/lanes/clock.ts'
+import type { ClockOrigin } from '../src/runtime/lanes/clock.ts'
 import { EventLoop } from '../src/runtime/threads/event-loop.ts'
 import { Lanes } from '../src/runtime/lanes/lanes.ts'
 import { SharedMemory } from '../src/runtime/lanes/shared-memory.ts'

@@ -3,7 +3,7 @@
 // Invariant: a wrong clock is logged once, and again only after it has been right.
 import { clearInterval, setInterval } from 'node:timers'
 import { isSameTime } from '../core/membership/clock-vote.ts'
-import type { Clock } from '../runtime/threads/clock.ts'
+import type { Clock } from '../runtime/lanes/clock.ts'
 
 const CHECK_INTERVAL_MS = 1_000
 

@@ -12,7 +12,7 @@ import { postgres, type PostgresOptions, sqlite } from '../../src/store/descript
 import { copyStore } from '../../src/store/sql/copy.ts'
 import { openStore } from '../../src/store/sql/open.ts'
 import { serverAt } from '../../src/store/sql/postgres/server.ts'
-import { Clock } from '../../src/runtime/threads/clock.ts'
+import { Clock } from '../../src/runtime/lanes/clock.ts'
 import { NodeStore } from '../../src/system/node-store.ts'
 import { hasPostgres, PostgresServer, sql } from '../fixtures/postgres-server.ts'
 import { Writer } from './client.ts'

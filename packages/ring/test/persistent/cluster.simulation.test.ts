@@ -114,8 +114,6 @@ async function transfers(cluster: SimulatedNodes, skewMs: number): Promise<void>
     expect(ticks).toEqual(ticks.map((_, n) => ticks[0]! + n * TICK_MS))
   }
 }
-const transfersWithSkew = (seed: number) => (cluster: SimulatedNodes) =>
-  transfers(cluster, SKEWS_MS[seed % SKEWS_MS.length]!)
 
 test('a thread that replaces a lost one knows which threads of other nodes were lost before', () =>
   simulateNodes(1, async cluster => {
@@ -134,5 +132,8 @@ test('a thread that replaces a lost one knows which threads of other nodes were 
 
 test.each(Array.from({ length: SEEDS }, (_, n) => FIRST_SEED + n))(
   'no transfer and no tick is lost, doubled or out of order: seed %i',
-  seed => simulateNodes(seed, transfersWithSkew(seed)),
+  async seed => {
+    const skewMs = SKEWS_MS[seed % SKEWS_MS.length]!
+    await expect(simulateNodes(seed, cluster => transfers(cluster, skewMs))).resolves.toBeUndefined()
+  },
 )

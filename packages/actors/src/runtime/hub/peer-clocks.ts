@@ -6,7 +6,7 @@ import { ClockVote, MAX_READING_AGE_MS, type NodeClock } from '../../core/member
 import type { MemberStatus } from '../../core/membership/events.ts'
 import { hasEnded } from '../../core/membership/members.ts'
 import type { HeartbeatWire } from '../../core/membership/messages.ts'
-import type { Clock } from '../threads/clock.ts'
+import type { Clock } from '../lanes/clock.ts'
 
 /** A reading is dropped after this time. In a large cluster, most pairs of nodes exchange no regular heartbeats. */
 const READING_RETENTION_MS = 5_000

@@ -6,7 +6,7 @@
 // - The agent does not read the questions for threads, their answers, or log lines.
 import { hostname } from 'node:os'
 import { threadId } from 'node:worker_threads'
-import { Clock } from '../threads/clock.ts'
+import { Clock } from '../lanes/clock.ts'
 import type { SharedSystem } from '../threads/shared-system.ts'
 import { type Answer, Endpoint, failure, LOG_ENDPOINT, type Question } from './endpoint.ts'
 import { BLOCKED_AFTER_MS, type SurveyedThread, ThreadSurvey } from './thread-survey.ts'

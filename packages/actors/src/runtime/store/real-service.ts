@@ -6,7 +6,7 @@ import type { StoreClock } from '../../store/health.ts'
 import type { ProcessIdentity } from '../../store/process-tables.ts'
 import { StoreService, type StoreServiceDeps } from '../../store/service.ts'
 import { openStore } from '../../store/sql/open.ts'
-import { Clock, type ClockOrigin } from '../threads/clock.ts'
+import { Clock, type ClockOrigin } from '../lanes/clock.ts'
 import { thisProcess } from './local-process.ts'
 
 const setTimer: StoreClock['setTimer'] = (ms, run) => {

@@ -15,7 +15,7 @@ import { compileCache } from '../modules/compile-cache.ts'
 import { networkFlags, nodeFlags } from '../modules/node-flags.ts'
 import { archiveOptions } from '../modules/plug-and-play.ts'
 import { onWorkerMessage } from '../modules/worker-messages.ts'
-import type { ClockOrigin } from '../threads/clock.ts'
+import type { ClockOrigin } from '../lanes/clock.ts'
 import type { StoreNotice, StoreOrder, StoreTask } from './store-worker.ts'
 
 const RESTART_DELAY_MS = 100

@@ -11,7 +11,7 @@ import type { ProcessIdentity } from '../../store/process-tables.ts'
 import type { ServiceCall } from '../../store/service.ts'
 import { type NodeRegistry, openNodeRegistry } from '../../store/sql/node-registry.ts'
 import { adoptTrust, type Trust } from '../modules/authorities.ts'
-import type { ClockOrigin } from '../threads/clock.ts'
+import type { ClockOrigin } from '../lanes/clock.ts'
 import type { StoreReply, StoreRequest } from './port-connection.ts'
 import { realService } from './real-service.ts'
 

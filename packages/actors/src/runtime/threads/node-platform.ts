@@ -20,7 +20,7 @@ import {
   type VaultRecord,
 } from '../../core/platform.ts'
 import './bare-clock.ts'
-import { Clock } from './clock.ts'
+import { Clock } from '../lanes/clock.ts'
 import { Codec } from '../codec/codec.ts'
 import { asyncContext } from './async-context.ts'
 import { EventLoop } from './event-loop.ts'
