@@ -104,6 +104,14 @@ test('the report of a blocked thread names the line that blocks after an await',
   await expect.poll(() => ref.ask.spin(2_000).then(() => reports.at(-1)?.at)).toBe(SPINNING_LINE)
 })
 
+test('the report of a blocked thread names a loop that awaits', async () => {
+  await using system = await createSystem({ threads: 1, blockedAfter: 300 })
+  const reports: Events['threadBlocked'][] = []
+  system.on('threadBlocked', report => reports.push(report))
+  const ref = await system.spawn(desk)
+  await expect.poll(() => ref.ask.whirl(2_000).then(() => reports.at(-1)?.at)).toContain(FIXTURE)
+})
+
 test('a thread that is ended before it gives its line is reported as blocked, and then as lost', async () => {
   await using system = await createSystem({ threads: 1, blockedAfter: 200, endBlockedAfter: 230 })
   const events: string[] = []

@@ -26,12 +26,13 @@ export const customer = behavior(import.meta, {
     },
     'an error that wraps it': (_, busy: Busy): Promise<void> =>
       busy.ask.work().catch(cause => Promise.reject(new Error('no luck', { cause }))),
+    'Promise.any': (_, busy: Busy): Promise<void> => Promise.any([busy].map(one => one.ask.work())),
     served(_ctx, _result: void): void {},
   },
   supervision: { onFault: 'restart' },
 })
 
-test.for(['a told handler', 'a timer', 'a pipe', 'an error that wraps it'] as const)(
+test.for(['a told handler', 'a timer', 'a pipe', 'an error that wraps it', 'Promise.any'] as const)(
   'a refusal restarts no actor in %s, though an expiry does',
   way =>
     simulate(
@@ -39,8 +40,12 @@ test.for(['a told handler', 'a timer', 'a pipe', 'an error that wraps it'] as co
       async sim => {
         const faults = new Map<string, string>()
         sim.on('fault', ({ actor, error, decision }) => {
-          const { code, cause } = error as { code?: string; cause?: { code: string } }
-          faults.set(actor, `${code ?? cause!.code}: ${decision}`)
+          const { code, cause, errors } = error as {
+            code?: string
+            cause?: { code: string }
+            errors?: { code: string }[]
+          }
+          faults.set(actor, `${code ?? (cause ?? errors![0]!).code}: ${decision}`)
         })
         const busy = await sim.spawn(waiter)
         const customers = await Promise.all(Array.from({ length: RATE * 5_000 }, () => sim.spawn(customer)))

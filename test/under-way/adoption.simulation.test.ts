@@ -1,5 +1,15 @@
 // A goroutine of `started` goes on through its actor's moves. Where it must end, it finishes its job first, or is reported.
-import { behavior, type Channel, goroutine, node, type Receiver, type Ref, type Task, thread } from '@troupe/actors'
+import {
+  behavior,
+  type Channel,
+  goroutine,
+  node,
+  type Place,
+  type Receiver,
+  type Ref,
+  type Task,
+  thread,
+} from '@troupe/actors'
 import { persistent } from '@troupe/actors/persistent'
 import { type SimulatedNodes, simulateNodes, type Simulation } from '@troupe/actors/testing'
 import { type LockServer, lockServer, mutex } from '@troupe/lock'
@@ -21,6 +31,8 @@ interface Plan {
   readonly jobs: Channel<number>
   readonly locks: Ref<LockServer>
   readonly workers?: number
+  /** Starts the workers with `goAll`, on these places. */
+  readonly groupOn?: readonly Place[]
   readonly pipesResult?: boolean
   readonly extra?: unknown
 }
@@ -42,10 +54,15 @@ const work = goroutine(import.meta, 'work', async (ctx, jobs: Receiver<number>, 
     running--
   }
 })
+const crew = goroutine(import.meta, 'crew', async (ctx, plan: Plan) => {
+  const members = plan.groupOn!.map(() => work(plan.jobs.receiver, plan))
+  await ctx.goAll(members, { signal: ctx.signal, on: plan.groupOn! })
+})
 const worker = behavior(import.meta, {
   name: 'worker',
   state: (plan: Plan) => plan,
   started(ctx) {
+    if (ctx.state.groupOn) return void ctx.go(crew(ctx.state))
     for (let count = ctx.state.workers ?? 1; count > 0; count--)
       task = ctx.go(work(ctx.state.jobs.receiver, ctx.state)) as typeof task
     if (ctx.state.pipesResult) ctx.pipe(task.done, 'ended')
@@ -143,6 +160,22 @@ test.for(Object.entries(DISTURBANCES).flatMap(entry => [1, 3].map(workers => [wo
         await stage.a.sleep(JOBS * JOB_MS + 3_000)
         expect(done.toSorted((x, y) => x - y)).toEqual(allJobs)
         expect([starts, mostRunning, stage.reports]).toEqual([expectedStarts * workers, workers, []])
+      })
+  },
+)
+
+test.for(Object.entries(DISTURBANCES))(
+  'the members of a group with its signal lose no job in %s',
+  async ([, [expectedStarts, disturb]]) => {
+    for (const seed of [1, 2, 3])
+      await staged(seed, async stage => {
+        const groupOn = [thread(0), thread(1), node('a')]
+        const ref = await spawnWorker(stage, { style: 'heeds its signal', groupOn })
+        await stage.a.sleep(330)
+        await disturb(stage, ref)
+        await stage.a.sleep(JOBS * JOB_MS + 3_000)
+        expect(done.toSorted((x, y) => x - y)).toEqual(allJobs)
+        expect([starts, mostRunning, stage.reports]).toEqual([expectedStarts * 3, 3, []])
       })
   },
 )

@@ -94,6 +94,7 @@ const host = behavior(import.meta, {
   state: () => ({ ended: 0 }),
   handlers: {
     awaits: (ctx, jobs: Job[], options: GoAllOptions): Promise<void> => runGroup(ctx, jobs, options),
+    follows: (ctx, jobs: Job[], options: GoAllOptions): Promise<void> => runGroup(ctx, jobs, options),
     pipes(ctx, jobs: Job[], options: GoAllOptions): void {
       ctx.pipe(runGroup(ctx, jobs, options), 'ended')
     },
@@ -109,7 +110,7 @@ const host = behavior(import.meta, {
       throw new Error('crash')
     },
   },
-  options: { interleaves: { interleave: true } },
+  options: { interleaves: { interleave: true }, follows: { cancellable: true } },
 })
 
 /** Starts a group, and returns a function that stops its starter. */
@@ -252,6 +253,16 @@ describe("a handler's group", () => {
       )
       await ref.move(thread(1))
       expect(ledger.outcome).toBe('0,1,4,9,16,25,36; 0 running')
+    })
+  })
+
+  test('ends when the caller of a cancellable handler gives up', async () => {
+    await onSeeds(async sim => {
+      const ref = await sim.spawn(host, undefined, { on: thread(2) })
+      const jobs = jobsOf(sim, THREADS, () => ENDLESS_MS)
+      await expect(ref.with({ deadline: 200 }).ask.follows(jobs, { on: THREADS })).rejects.toThrow('no reply')
+      await sim.sleep(1_000)
+      expect(ledger.outcome).toBe('Aborted; 0 running')
     })
   })
 

@@ -6,7 +6,10 @@ import { join } from 'node:path'
 import { createInterface } from 'node:readline'
 import { setTimeout as sleep } from 'node:timers/promises'
 import { describe, expect, test } from 'vitest'
-import { program } from './fixtures/program.ts'
+import { flaggedProgram, program } from './fixtures/program.ts'
+
+/** Without V8's timers for garbage, a report takes some three seconds. So a false one would come before the wake-up. */
+const QUICK = '--no-memory-reducer'
 
 describe.concurrent('goroutines that block each other', () => {
   test.for([0, 2])('are listed with their channels, on %s threads', async threads => {
@@ -26,17 +29,20 @@ describe.concurrent('goroutines that block each other', () => {
     ['timer', 1],
     ['unrefTimer', 0],
     ['unrefTimer', 1],
+    ['waitAsync', 0],
+    ['waitAsync', 1],
     ['sleep', 1],
     ['run', 1],
     ['poolWork', 1],
     ['worker', 0],
   ] as const)('are not accused beside %s on thread %s', async ([source, on]) => {
-    expect(await program('standstill', 1, on, source)).toEqual({ code: 0, stdout: 'woken\n', stderr: '' })
+    const ran = await flaggedProgram([QUICK], 'standstill', 1, on, source)
+    expect(ran).toEqual({ code: 0, stdout: 'woken\n', stderr: '' })
   })
 
   test.for(['unrefSocket', 'signal'])('are not accused while a %s may wake them', async source => {
     const file = join(import.meta.dirname, 'fixtures/programs/standstill.ts')
-    const child = spawn(process.execPath, [file, '1', '0', source], { stdio: ['ignore', 'pipe', 'inherit'] })
+    const child = spawn(process.execPath, [QUICK, file, '1', '0', source], { stdio: ['ignore', 'pipe', 'inherit'] })
     try {
       const lines = createInterface(child.stdout)
       const [ready] = (await once(lines, 'line')) as [string]

@@ -151,11 +151,14 @@ export function describeWaiter({ behavior, handler }: WaitRow): string {
   return handler === null ? `goroutine ${behavior}` : `${behavior}.${handler}`
 }
 /** Says what a row of the view `waits` waits for, with the numbers of its channels. */
+/** A row names this many of the channels that its waiters wait for. */
+export const MAX_CHANNELS_OF_ROW = 8
 export function describeWaitsFor({ waitsFor, channels }: WaitRow): string {
   if (channels.length === 0) return waitsFor
-  if (channels.length === 1 && waitsFor.endsWith(' a channel'))
-    return waitsFor.replace(/a channel$/, `channel ${channels[0]}`)
-  return `${waitsFor} (${channels.length === 1 ? 'channel' : 'channels'} ${channels.join(', ')})`
+  if (channels.length === 1 && waitsFor.includes(' a channel'))
+    return waitsFor.replaceAll(' a channel', ` channel ${channels[0]}`)
+  const more = channels.length === MAX_CHANNELS_OF_ROW ? ', …' : ''
+  return `${waitsFor} (${channels.length === 1 ? 'channel' : 'channels'} ${channels.join(', ')}${more})`
 }
 export function describeChannel(row: Views['waits']['result']['channels'][number]): string {
   const { channel, capacity, length, senders, receivers } = row

@@ -3,9 +3,9 @@
 // Invariant: a channel's number holds within one view. Its waiters are counted on all threads that have answered.
 import type { SharedSystem } from '../runtime/threads/shared-system.ts'
 import { Cluster } from './cluster.ts'
-import { describeChannel, describeWaiter, describeWaitsFor, plural, threadName } from './format.ts'
+import { describeChannel, describeWaiter, describeWaitsFor, MAX_CHANNELS_OF_ROW, plural, threadName } from './format.ts'
 import { DEFAULT_LIMIT } from './inputs.ts'
-import { byWait, MAX_CHANNELS_OF_ROW } from './probe/waits.ts'
+import { byWait } from './probe/waits.ts'
 import type { ListQuery, Views } from './views.ts'
 
 type WaitsView = Omit<Views['waits']['result'], 'at'>

@@ -7,17 +7,21 @@
 // - The promise settles only after the anchor and all its children have ended.
 // - The first failure is the group's error. After it, nothing more is started.
 // - A group is one of its starter's waits. Whatever rejects those ends the group: a stop, a restart, a cut, a rollback.
+// - A signal that only asks its goroutine to end does the same to the members, so that each can finish its job.
+import type { Address } from '../actors/address.ts'
 import { checkOptionKeys } from '../behaviors/definition.ts'
 import { pendingStop } from '../channels/waiter.ts'
-import { Aborted, ActorStopped, describeValue, InvalidCall } from '../errors.ts'
+import { Aborted, ActorStopped, describeValue, InvalidCall, isCausedBy, WorkCut } from '../errors.ts'
 import { checkOption } from '../option-checks.ts'
 import type { ThreadLocation } from '../peers/thread-ids.ts'
+import { harmlessEnds } from '../supervision/cuts.ts'
 import { requestStop } from '../supervision/lifecycle.ts'
+import { cancellationOf } from '../turns/cancellable-ask.ts'
 import type { Cell } from '../turns/cell.ts'
 import type { WaitNode, Waits } from '../turns/waits.ts'
 import type { GoContext } from './go-context.ts'
 import { GoroutineCall, goroutineValue, notAGoroutine } from './goroutine.ts'
-import { go, newMailbox } from './task.ts'
+import { go, newMailbox, Task } from './task.ts'
 import { type ScopeOwner, threadOf } from './thread.ts'
 
 export interface GroupOptions {
@@ -43,8 +47,10 @@ interface Placement {
 /** Runs the goroutines as a group, and resolves with their results. Throws InvalidCall or SystemClosed. */
 export function goAll(by: ScopeOwner, calls: Iterable<unknown>, options: GroupOptions = {}): Promise<unknown[]> {
   checkArguments(calls, options)
-  if (options.signal?.aborted === true) return Promise.reject(abortedError(options.signal))
-  return pendingStop(by.cell) ?? new GoroutineGroup(by, calls[Symbol.iterator](), options).start()
+  const ofCaller = by.cell?.loaded?.hasCancellable === true ? cancellationOf(by.cell)?.workSignal : undefined
+  const signal = options.signal && ofCaller ? AbortSignal.any([options.signal, ofCaller]) : (options.signal ?? ofCaller)
+  if (signal?.aborted === true) return Promise.reject(abortedError(signal, 'no'))
+  return pendingStop(by.cell) ?? new GoroutineGroup(by, calls[Symbol.iterator](), { ...options, signal }).start()
 }
 
 export class GoroutineGroup implements WaitNode {
@@ -61,8 +67,10 @@ export class GoroutineGroup implements WaitNode {
   readonly #outcome = Promise.withResolvers<unknown[]>()
   /** The goroutines that have yet to start. Undefined once there are none, or the group has failed. */
   #calls: Iterator<unknown> | undefined
-  #running = 0
+  readonly #running = new Set<Address>()
   #hasAnchorEnded = false
+  /** Set once the members are asked to end: the group's error, unless one of them fails for another reason. */
+  #endRequest: Aborted | undefined = undefined
   #failure: { readonly error: unknown } | undefined = undefined
   /** The promise that the user holds. A simulation wraps that of `#outcome`. */
   #promise = this.#outcome.promise
@@ -94,20 +102,29 @@ export class GoroutineGroup implements WaitNode {
     if (this.#failure === undefined) this.#promise.catch(() => {})
     this.#fail(error)
   }
-  readonly #onAbort = (): void => this.#fail(abortedError(this.#signal!))
+  readonly #onAbort = (): void => {
+    const error = abortedError(this.#signal!, 'unknown')
+    const isRequest = this.#by.cell?.extra?.run !== undefined && isCausedBy(error, WorkCut)
+    if (!isRequest || this.#failure !== undefined) return this.#fail(error)
+    this.#endRequest = error
+    // A member that leaves a job unfinished reports that itself. Only those that never start would go unnoticed.
+    if (this.#calls === undefined) harmlessEnds.add(error)
+    this.#startNoMore()
+    for (const member of this.#running) void threadOf(this.#by).calls.adoptGoroutine(member, 'replace', [])
+  }
 
   /** Starts goroutines up to the limit. After the last one has ended, stops the anchor, and so what they left running. */
   #fill(): void {
     try {
-      while (this.#calls !== undefined && this.#running < this.#limit && !this.#anchor.extra!.stopping) {
+      while (this.#calls !== undefined && this.#running.size < this.#limit && !this.#anchor.extra!.stopping) {
         const next = this.#calls.next()
         if (next.done === true) this.#calls = undefined
-        else if (this.#failure === undefined) this.#launch(next.value) // a generator may have aborted the signal
+        else if (this.#calls !== undefined) this.#launch(next.value) // a generator may have aborted the signal
       }
     } catch (error) {
       this.#fail(error)
     }
-    if (this.#calls === undefined && this.#running === 0) requestStop(this.#anchor, false)
+    if (this.#calls === undefined && this.#running.size === 0) requestStop(this.#anchor, false)
   }
 
   #launch(call: unknown): void {
@@ -116,10 +133,11 @@ export class GoroutineGroup implements WaitNode {
     const { task } = go(this.#by, call, [{ on: placement.on }], this.#anchor.address)
     const index = this.#results.push(undefined) - 1
     placement.running++
-    this.#running++
+    const member = Task.addressOf(task)
+    this.#running.add(member)
     const onEnded = (): void => {
       placement.running--
-      this.#running--
+      this.#running.delete(member)
       this.#fill()
       this.#settle()
     }
@@ -131,7 +149,7 @@ export class GoroutineGroup implements WaitNode {
       (error: unknown) => {
         // If Troupe has stopped the group, as in a close, that is reported there.
         if (error instanceof ActorStopped && this.#isStoppedByTroupe) this.abandon(error)
-        else this.#fail(error)
+        else if (this.#endRequest === undefined || !isCausedBy(error, WorkCut)) this.#fail(error)
         onEnded()
       },
     )
@@ -144,9 +162,12 @@ export class GoroutineGroup implements WaitNode {
   #fail(error: unknown): void {
     if (this.#failure !== undefined) return
     this.#failure = { error }
+    this.#startNoMore()
+    requestStop(this.#anchor, false)
+  }
+  #startNoMore(): void {
     const calls = this.#calls
     this.#calls = undefined
-    requestStop(this.#anchor, false)
     try {
       calls?.return?.()
     } catch {
@@ -162,16 +183,17 @@ export class GoroutineGroup implements WaitNode {
   }
 
   #settle(): void {
-    if (!this.#hasAnchorEnded || this.#running > 0) return
+    if (!this.#hasAnchorEnded || this.#running.size > 0) return
     this.listed?.remove(this)
     this.#signal?.removeEventListener('abort', this.#onAbort)
-    if (this.#failure === undefined) this.#outcome.resolve(this.#results)
-    else this.#outcome.reject(this.#failure.error)
+    if (this.#failure !== undefined) this.#outcome.reject(this.#failure.error)
+    else if (this.#endRequest !== undefined) this.#outcome.reject(this.#endRequest)
+    else this.#outcome.resolve(this.#results)
   }
 }
 
-function abortedError({ reason }: AbortSignal): Aborted {
-  return new Aborted('goAll: its signal was aborted', { method: 'goAll', ran: 'unknown', cause: reason })
+function abortedError({ reason }: AbortSignal, ran: 'no' | 'unknown'): Aborted {
+  return new Aborted('goAll: its signal was aborted', { method: 'goAll', ran, cause: reason })
 }
 
 function checkArguments(calls: Iterable<unknown>, options: GroupOptions): void {

@@ -26,7 +26,7 @@ import {
   WorkCut,
 } from '../errors.ts'
 import { GoContext } from './go-context.ts'
-import { cutGoroutine } from '../supervision/cuts.ts'
+import { cutGoroutine, harmlessEnds } from '../supervision/cuts.ts'
 import { beginStopping } from '../supervision/lifecycle.ts'
 import type { Context } from './context.ts'
 import { go, Task } from './task.ts'
@@ -142,7 +142,7 @@ export class GoroutineRunner {
     scheduler.balancer?.goroutineEnded(cell)
     if (error !== undefined && this.#endRequest !== undefined && isCausedBy(error, WorkCut)) {
       // A wait that has had no effect leaves no job unfinished. Any other use of the signal may.
-      if (error instanceof Aborted && error.ran === 'no') this.cut(this.#endRequest)
+      if (error instanceof Aborted && (error.ran === 'no' || harmlessEnds.has(error))) this.cut(this.#endRequest)
       else cutGoroutine(cell, 'it has failed with its signal')
     }
     if (error === undefined) this.#outcome = this.#result(value)

@@ -39,6 +39,8 @@ import { holdPipedResults, queuePipedResult } from '../turns/end-notices.ts'
 import type { RoutedRef } from '../actors/keyed-ref.ts'
 import { failPipe, pipeOf } from '../turns/pipes.ts'
 import { waitForRoom, isAlive, requestStop, stopped } from '../supervision/lifecycle.ts'
+import { supports } from '../peers/release.ts'
+import { FIRST_REMOTE_THREAD } from '../platform.ts'
 import { stallCalls } from './stall-calls.ts'
 import { threadCalls } from './thread-calls.ts'
 import { Moment, numbersOf, ThreadNumber } from '../values/local-numbers.ts'
@@ -324,6 +326,8 @@ export class ActorCalls extends Calls<CallName, CalledThread> {
   async adoptGoroutine(address: Address, wish: AdoptionWish, channels: readonly string[]): Promise<AdoptionAnswer> {
     const { cell, gone } = this.#locate(address)
     if (cell !== undefined || gone) return await answerAdoption(cell, wish, channels, this.core.platform.thread)
+    const { home } = address
+    if (home >= FIRST_REMOTE_THREAD && !supports(this.core.nodes.releaseOf(home), 'adoptedGoroutines')) return 'ended'
     const retry = (): Promise<AdoptionAnswer> => this.adoptGoroutine(address, wish, channels)
     const answer = this.askActor(address, 'adoptGoroutine', [ref(address), wish, channels], false, retry)
     return (await answer.catch(() => 'ended')) as AdoptionAnswer

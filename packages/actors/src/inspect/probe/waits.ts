@@ -8,12 +8,11 @@ import type { Chan } from '../../core/channels/channel.ts'
 import type { Wait } from '../../core/channels/waiter.ts'
 import type { Core } from '../../core/thread/core.ts'
 import { describeWaits, listWaiting, type Waiting, waitsOutsideActors } from '../../core/thread/waiting.ts'
+import { MAX_CHANNELS_OF_ROW } from '../format.ts'
 import type { ActorLabel } from '../views.ts'
 import { isInternal, labelOf, mentions } from './labels.ts'
 import { oldestTurnOf } from './scan.ts'
 
-/** A row names this many of the channels that its waiters wait for. */
-export const MAX_CHANNELS_OF_ROW = 8
 /** A thread reports the length of this many channels for which other threads wait. */
 const MAX_SHARED_CHANNELS = 1_000
 

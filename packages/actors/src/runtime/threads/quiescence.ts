@@ -40,9 +40,8 @@ export async function isQuiescent(): Promise<boolean> {
     port2.postMessage(null)
     await woken
     const handles = handlesWithoutPorts()
-    // The first timer is that of `setTimeout`. The others are V8's, which collects garbage with them.
-    const timers = handles.find(({ type }) => type === 'timer')
-    return timers?.is_active === false && !handles.some(canWake)
+    // V8's timers count too. Those for garbage end after some seconds, and look like the timeout of `Atomics.waitAsync`.
+    return handles.some(({ type }) => type === 'timer') && !handles.some(canWake)
   } finally {
     port1.close()
   }
@@ -50,7 +49,7 @@ export async function isQuiescent(): Promise<boolean> {
 
 function canWake({ type, is_active: isActive, signal }: ReportedHandle): boolean {
   // Node.js itself follows the size of a terminal.
-  return isActive && type !== 'timer' && !LOOP_HANDLES.has(type) && signal !== 'SIGWINCH'
+  return isActive && !LOOP_HANDLES.has(type) && signal !== 'SIGWINCH'
 }
 
 /** Only the loop's own state shows work in libuv's pool, such as that of `scrypt` or of an addon. Ports would hide it. */

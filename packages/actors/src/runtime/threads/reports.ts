@@ -66,7 +66,11 @@ async function blockingLine(worker: number): Promise<string | undefined> {
     const { inspectThreads, runningFrame } = await import('./thread-inspector.ts')
     return await inspectThreads(LINE_TIMEOUT_MS, async threads => {
       const thread = threads.find(one => one.worker === worker)
-      return thread && (await runningFrame(thread))?.at
+      // A loop that awaits spends most of its time between microtasks, where no code of the user's is on the stack.
+      const until = performance.now() + LINE_TIMEOUT_MS / 2
+      let frame = thread && (await runningFrame(thread))
+      while (thread && frame === undefined && performance.now() < until) frame = await runningFrame(thread)
+      return frame?.at
     })
   } catch {
     return undefined

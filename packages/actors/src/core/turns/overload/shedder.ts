@@ -23,8 +23,11 @@ export type Shortage = 'actor' | 'thread' | 'offload' | 'lock' | 'replicas' | 's
 export const OVERLOAD = 'overload'
 export const isOverload = (error: unknown): error is TroupeError =>
   error instanceof TroupeError && error.cause === OVERLOAD
-/** True for a refusal, and for an error in which code has wrapped one. */
-export const isCausedByOverload = (error: unknown): boolean => hasCause(error, isOverload)
+/** True for a refusal, and for an error in which code has wrapped refusals, as `Promise.any` does. */
+export const isCausedByOverload = (error: unknown): boolean =>
+  hasCause(error, cause => isOverload(cause) || (cause instanceof AggregateError && hasOnlyRefusals(cause)))
+const hasOnlyRefusals = ({ errors }: AggregateError): boolean =>
+  errors.length > 0 && errors.every(error => hasCause(error, isOverload))
 
 /** How often the asks that wait for the thread are counted. That visits each actor that is ready. */
 const RECOUNT_MS = 100
