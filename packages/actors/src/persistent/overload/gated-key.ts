@@ -62,6 +62,9 @@ export class GatedKey implements Entrant {
     if (call?.handler !== JOIN) return isReady ? 1 : 2
     return ownership.epoch === 0 ? 2 * (call.args[0] as readonly string[]).length + 1 : 1
   }
+  get isTransaction(): boolean {
+    return this.#gatedCall?.handler === JOIN
+  }
   /** True if the next turn does not await, so that those behind it need no commit of their own. */
   get #sharesCommit(): boolean {
     const handler = this.#activation.handlerNamed(this.#gatedCall?.handler)

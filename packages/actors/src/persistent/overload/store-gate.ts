@@ -8,7 +8,7 @@
 // Invariants:
 // - The earliest deadline goes first. Work without a deadline, or else the oldest, gets a share, so that nothing starves.
 // - Once an ask has expired because of the gate, those with too little time left for their trips to the store go last.
-// - Only such an ask is refused, and only while others pass. So calls outwait an outage.
+// - An ask is refused only by the rule of all queues, and only while others pass. So calls outwait an outage.
 import type { Asker } from '../../core/actors/ask.ts'
 import { type ActorId, TroupeError } from '../../core/errors.ts'
 import { Congestion, type Waiter } from '../../core/turns/overload/congestion.ts'
@@ -26,12 +26,14 @@ const PASSES_PER_SHARE = 4
 /** Asks pass at most this much faster than the store seems to work, which leaves room to find that it is faster. */
 const PACE = 2
 /** In a flood, an ask should have time for so many more trips than it needs, as the store's delay varies. */
-const SPARE_TRIPS = 3
+const SPARE_TRIPS = 6
 
 /** What waits before its turn: a key with its mailbox, or a transaction. */
 export interface Entrant {
   /** How many operations its pass leads to, one after another. */
   readonly trips: number
+  /** True for a transaction, also at its first actor. */
+  readonly isTransaction: boolean
   /** Drops its oldest asks while they have ended or are too many. Returns the next one that needs a pass. */
   oldest(isTooMany: (waiter: Waiter) => boolean): Waiter | undefined
   /** Its wait is over. It has no pass if no ask is left that needs one. */
@@ -170,7 +172,9 @@ export class StoreGate implements QueueObserver {
 
   /** Returns false if the next in turn must wait. */
   #tryPass(now: number): boolean {
-    while (this.#asks.earliest !== undefined && !this.#keepsPlace(this.#asks.earliest, now));
+    // A late ask gets its place back as soon as the store is quick again.
+    for (const asks of [this.#lateAsks, this.#asks])
+      while (asks.earliest !== undefined && !this.#keepsPlace(asks.earliest, now));
     const next = this.#next
     if (next === undefined) return false
     const { isStopping } = this.#core.phase
@@ -187,8 +191,11 @@ export class StoreGate implements QueueObserver {
       if (!this.#keepsPlace(place, now)) return true
       const { trips } = place.value
       // Work of several trips meets the store's delay at each, so it starts only while that is a fraction of the usual.
-      const isTooSlow = (this.#store.queue.size + this.#starting) * trips > this.#limit.fitting()
+      // In an episode it must be shorter still, as asks then pass with little time left.
+      const room = this.#limit.fitting(this.#congestion.isOn(now) ? QUEUE_MS / 4 : QUEUE_MS)
+      const isTooSlow = (this.#store.queue.size + this.#starting) * trips > room
       if ((this.#credit <= 0 || isTooSlow) && !isStopping) return false
+      if (this.#lateAsks.size === 0 && !this.#keepsPlace(place, now, true)) return true
       this.#credit -= trips
       this.#starting++
       this.#served = (this.#served + 1) | 0
@@ -204,12 +211,14 @@ export class StoreGate implements QueueObserver {
   /** Drops the entrant's asks that have expired or are refused, and moves it to where its next ask belongs. */
   #keepsPlace(place: Place<Entrant>, now: number, mayRefuse = false): boolean {
     const entrant = place.value
-    const { trips } = entrant
+    const { trips, isTransaction } = entrant
+    // The common rule gains enough time for the delay that this thread adds, unless a transaction meets it many times.
+    const tripMs = isTransaction ? this.#limit.tripMs : this.#limit.roundTripMs
     const hasTimeFor = (count: number, { until }: Waiter): boolean =>
-      until - now >= Math.min(count * this.#limit.tripMs, this.#congestion.expiredTimeoutMs(now))
+      until - now >= Math.min(count * tripMs, this.#congestion.expiredTimeoutMs(now))
     const waiter = entrant.oldest(one => {
       if (one.startedAt <= this.#failedAt) return false // The outage has taken its time, not this queue.
-      if (one.until > now && !(mayRefuse && !hasTimeFor(trips, one))) return false
+      if (one.until > now && (!mayRefuse || (isTransaction && hasTimeFor(trips, one)))) return false
       const size = this.#asks.size + this.#lateAsks.size - 1
       return this.#congestion.refusesQueued(one, now, size, this.#served)
     })

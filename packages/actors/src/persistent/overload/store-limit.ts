@@ -18,7 +18,7 @@ const WEIGHT = 0.2
 export class StoreLimit {
   operations: number = FIRST_LIMIT
   /** The time of a batch without this thread's load. It includes the queue of other threads, unlike the shortest ever. */
-  #roundTripMs = Infinity
+  roundTripMs: number = Infinity
   #shortestMs = Infinity
   /** The averages of the load of recent batches, and of the time that it has added to their round trips. */
   #load = 0
@@ -36,7 +36,7 @@ export class StoreLimit {
   }
   /** How long an operation takes at present. */
   get tripMs(): number {
-    return this.#load === 0 ? 0 : this.#roundTripMs + Math.min(this.#addedMs, QUEUE_MS + this.#shortestMs)
+    return this.#load === 0 ? 0 : this.roundTripMs + Math.min(this.#addedMs, QUEUE_MS + this.#shortestMs)
   }
 
   /** `longestMs` is the age of the oldest batch in flight, so that quick reads which overtake it prove nothing. */
@@ -45,10 +45,10 @@ export class StoreLimit {
     this.#previous = { load, ms }
     // If twice the load takes no longer, the delay is distance.
     const isFlat = load >= 2 * previous.load && Math.abs(ms - previous.ms) <= WEIGHT * ms
-    if (ms < this.#roundTripMs || load <= LIGHT_LOAD || isFlat) this.#roundTripMs = ms
+    if (ms < this.roundTripMs || load <= LIGHT_LOAD || isFlat) this.roundTripMs = ms
     this.#shortestMs = Math.min(this.#shortestMs, ms)
     this.#load += WEIGHT * (load - this.#load)
-    this.#addedMs += WEIGHT * (longestMs - this.#roundTripMs - this.#addedMs)
+    this.#addedMs += WEIGHT * (longestMs - this.roundTripMs - this.#addedMs)
     const grown = Math.max(this.operations, 2 * size)
     this.operations = Math.max(LIGHT_LOAD, Math.min(grown, this.fitting()))
   }
