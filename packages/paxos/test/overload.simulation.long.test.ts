@@ -10,23 +10,30 @@ const slow = { latency: 150, steps: Infinity } as const
 const options = { durable: false, electionTimeout: 5_000 } as const
 const group = replicated(account, options)
 const TICK = 20
+const RECOVERY_MS = 5_000
+
+const hasExpired = (error: unknown): boolean => ['expired', 'no-quorum'].includes((error as TroupeError).code)
 
 interface Came {
   /** ms that each has taken. */
   readonly answers: number[]
-  readonly refusals: number[]
-  readonly errors: Set<string>
+  /** How many calls have surely not run, and how many have run out of time. */
+  refused: number
+  expired: number
+  readonly otherErrors: Set<string>
 }
 function counting(sim: Simulation, call: () => Promise<unknown>): [Came, () => Promise<void>] {
-  const came: Came = { answers: [], refusals: [], errors: new Set() }
+  const came: Came = { answers: [], refused: 0, expired: 0, otherErrors: new Set() }
   const counted = async (): Promise<void> => {
     const since = sim.now()
     try {
       await call()
       came.answers.push(sim.now() - since)
     } catch (error) {
-      came.refusals.push(sim.now() - since)
-      came.errors.add(`${(error as TroupeError).code}, ran: ${(error as TroupeError).ran}`)
+      const { code, ran } = error as TroupeError
+      if (ran === 'no' && (code === 'group-refused' || code === 'mailbox-full')) came.refused++
+      else if (hasExpired(error)) came.expired++
+      else came.otherErrors.add(`${code}, ran: ${ran}`)
     }
   }
   return [came, counted]
@@ -43,10 +50,9 @@ async function capacityOf(sim: Simulation, call: () => Promise<unknown>): Promis
 async function flood(sim: Simulation, ms: number, rate: number, call: () => unknown): Promise<void> {
   for (const end = sim.now() + ms; sim.now() < end; await sim.sleep(TICK)) for (let n = 0; n < rate * TICK; n++) call()
 }
-const median = (all: number[]): number => all.toSorted((a, b) => a - b)[all.length >> 1]!
 
 test.each(['deposit', 'balance'] as const)(
-  'at ten times its capacity it goes on, refuses the rest at once, and is as before a second later: %s',
+  'at ten times its capacity it answers 40 percent of that, and is as before 5 s later: %s',
   async method => {
     await simulate(
       1,
@@ -58,14 +64,16 @@ test.each(['deposit', 'balance'] as const)(
         const [came, counted] = counting(sim, call)
         let asked = 0
         await flood(sim, 6_000, 10 * capacity, () => (asked++, counted()))
+        const early = came.answers.length // These may have come before the queue was as long as their deadline.
+        await flood(sim, 4_000, 10 * capacity, () => (asked++, counted()))
         // simulated delays are so uneven that this differs by a half between seeds: it tells only of a collapse
-        expect(came.answers.length / (6_000 * capacity)).toBeGreaterThan(0.4)
-        expect(median(came.answers)).toBeLessThan(1_000)
-        await sim.sleep(1_000)
-        expect(came.answers.length + came.refusals.length).toBe(asked)
-        expect(median(came.refusals)).toBeLessThan(TICK)
-        expect(['group-refused, ran: no', 'mailbox-full, ran: no']).toEqual(expect.arrayContaining([...came.errors]))
-        expect(await ref.ask.balance()).toBe(before + (method === 'deposit' ? came.answers.length : 0))
+        expect(early / (6_000 * capacity)).toBeGreaterThan(0.4)
+        expect((came.answers.length - early) / (4_000 * capacity)).toBeGreaterThan(0.4)
+        await sim.sleep(RECOVERY_MS + TICK)
+        expect([came.answers.length + came.refused + came.expired, came.otherErrors]).toEqual([asked, new Set()])
+        const deposits = (await ref.ask.balance()) - before
+        expect(deposits).toBeGreaterThanOrEqual(method === 'deposit' ? came.answers.length : 0)
+        expect(deposits).toBeLessThanOrEqual(method === 'deposit' ? came.answers.length + came.expired : 0)
         await Promise.all(Array.from({ length: 1_000 * capacity }, call)) // a burst may wait again
       },
       slow,
@@ -87,26 +95,28 @@ test('a burst that takes seconds is answered whole, and so are clients that each
   )
 })
 
-test('what was let in before a flood was seen is refused too; the rest runs in order, and no tell is refused', async () => {
+test('in a flood no refused call runs, the rest runs in order, and no tell is refused', async () => {
   await simulate(
     1,
     async sim => {
       const ref = await sim.spawn(replicated(listener, options))
       const capacity = await capacityOf(sim, () => ref.ask.hear(-1))
       const taken: number[] = []
+      const expired = new Set<number>()
       const calls: Promise<unknown>[] = []
       let count = 0
-      await flood(sim, 6_000, 3 * capacity, () => {
+      await flood(sim, 10_000, 3 * capacity, () => {
         const n = count++
-        if (n % 100 !== 0) return calls.push(ref.ask.hear(n).then(() => taken.push(n), () => {})) // prettier-ignore
+        if (n % 100 !== 0) return calls.push(ref.ask.hear(n).then(() => taken.push(n), error => hasExpired(error) && expired.add(n))) // prettier-ignore
         taken.push(n)
         return ref.tell.hear(n)
       })
       const end = sim.now()
       await Promise.all(calls)
-      expect(sim.now() - end).toBeLessThan(1_000)
-      expect(taken.length).toBeLessThan(count * 0.6)
-      expect((await ref.ask.heard()).filter(n => n >= 0)).toEqual(taken.toSorted((a, b) => a - b))
+      expect(sim.now() - end).toBeLessThan(RECOVERY_MS + TICK)
+      expect(taken.length + expired.size).toBeLessThan(count * 0.8)
+      const heard = await ref.ask.heard()
+      expect(heard.filter(n => n >= 0 && !expired.has(n))).toEqual(taken.toSorted((a, b) => a - b))
     },
     slow,
   )

@@ -1,10 +1,11 @@
 // What a replicated actor does when it is asked for ten times what it can do, with handlers from none at all to slow.
 //
-//   clients that wait for their answers ─▶ a flood ─▶ a second of rest ─▶ one call ─▶ such clients again
+//   clients that wait for their answers ─▶ a flood ─▶ 5 s of rest ─▶ one call ─▶ such clients again
 //
 // Invariants: what the group can do is the mean of before and after, so a machine that changes its speed counts less. The
 // flood comes from this thread, which is one of the replicas': where it cannot ask so often, the load that it has reached is
-// said. Speeds are measured, not judged. A violation is a call that is neither answered nor surely refused.
+// said. Speeds are measured, not judged. A violation is a call that is neither answered, nor surely refused, nor
+// expired. The cell `replicated` judges the share of answers.
 import { setTimeout as sleep } from 'node:timers/promises'
 import { createSystem, type Ref, type TroupeError } from '@troupe/actors'
 import { replicated } from '@troupe/paxos'
@@ -22,7 +23,7 @@ const TIMES = 10
 /** ms between two bursts of a flood, and calls in one at most: a thread that only asks would read no answers. */
 const [PAUSE, BURST] = [5, 1_500]
 /** ms of a measurement with clients that wait, and of the rest after a flood. */
-const [MODERATE, REST] = [2_000, 1_000]
+const [MODERATE, REST] = [2_000, 5_000]
 
 const now = (): number => performance.now()
 
@@ -41,12 +42,12 @@ export async function floodReplicas({ seconds, signal }: Options): Promise<Outco
     const { asked, answered } = await flood.pour(TIMES * before, (seconds * 1_000) / HANDLERS.length, signal)
     await sleep(REST)
     const since = now()
-    await ref.ask.grind(0).catch((error: Error) => violations.push(`a second after a flood: ${error.message}`))
+    await ref.ask.grind(0).catch((error: Error) => violations.push(`5 s after a flood: ${error.message}`))
     const later = now() - since
     await flood.over()
     const ran = (await ref.ask.calls()) - calls - 1
-    if (ran !== flood.answered)
-      violations.push(`${ran} calls of ${steps} steps have run, ${flood.answered} were answered`)
+    if (ran < flood.answered || ran > flood.answered + flood.expired)
+      violations.push(`${ran} calls of ${steps} steps have run: ${flood.answered} answered, ${flood.expired} expired`)
     violations.push(...flood.failures)
     const capacity = (before + (await capacityOf(ref, steps, clients))) / 2
     counts[`${steps.toLocaleString('en')} steps a call`] = {
@@ -59,7 +60,7 @@ export async function floodReplicas({ seconds, signal }: Options): Promise<Outco
   }
   const notes = [
     'load, answers: in the flood, as a multiple of what it can do',
-    'refusal: the median; later: one call, a second after the flood',
+    'refusal: the median; later: one call, 5 s after the flood',
   ]
   return { counts, notes, violations }
 }
@@ -77,6 +78,8 @@ async function capacityOf(ref: Ref<typeof mill>, steps: number, clients: number)
 
 class Flood {
   answered = 0
+  /** The calls whose time has run out. They may have run. */
+  expired = 0
   /** ms that each has taken. */
   readonly refusals: number[] = []
   readonly failures = new Set<string>()
@@ -107,6 +110,7 @@ class Flood {
       ({ code, ran }: TroupeError) => {
         this.#open--
         if (ran === 'no') this.refusals.push(now() - since)
+        else if (code === 'expired' || code === 'no-quorum') this.expired++
         else this.failures.add(`a call has failed with ${code}, and may have run`)
       },
     )

@@ -160,3 +160,9 @@ test('an episode is on for one timeout after an ask has expired away from the he
   congestion.noteExpiry(ask(0), 5_000)
   expect([congestion.isOn(9_999), congestion.isOn(10_000)]).toEqual([true, false])
 })
+
+test.each([3, 10])('a slow handler answers every ask that comes 5 s after a flood at %d times its capacity', times => {
+  const later = steady(0.5, 20_000).map(({ startedAt }) => ask(30_000 + startedAt))
+  const { answered } = serve([...steady(times, 30_000), ...later], { serviceMs: () => 1_000, history: 1_000 })
+  expect(answered).toEqual(expect.arrayContaining(later.filter(({ startedAt }) => startedAt >= 35_000)))
+})
