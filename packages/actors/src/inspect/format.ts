@@ -150,9 +150,9 @@ export function describeWaiter({ behavior, handler }: WaitRow): string {
   if (behavior === null) return 'the program'
   return handler === null ? `goroutine ${behavior}` : `${behavior}.${handler}`
 }
-/** Says what a row of the view `waits` waits for, with the numbers of its channels. */
 /** A row names this many of the channels that its waiters wait for. */
 export const MAX_CHANNELS_OF_ROW = 8
+/** Says what a row of the view `waits` waits for, with the numbers of its channels. */
 export function describeWaitsFor({ waitsFor, channels }: WaitRow): string {
   if (channels.length === 0) return waitsFor
   if (channels.length === 1 && waitsFor.includes(' a channel'))
