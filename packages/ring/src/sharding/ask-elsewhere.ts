@@ -2,7 +2,7 @@
 //
 // Invariant: such a node never creates a group, so a script with other settings cannot decide them for the servers.
 import { InvalidCall, SystemClosed } from '@troupe/actors'
-import { type Opener, retry, sites } from '@troupe/actors/hosting'
+import { closing, type Opener, retry, sites } from '@troupe/actors/hosting'
 
 /** How long the other nodes get to spawn the group, as they may have started at the same time. */
 const FIND_TIMEOUT_MS = 10_000
@@ -18,6 +18,7 @@ export async function askElsewhere<R, T>(
   find: (node: string) => Promise<R | undefined>,
   ask: (actor: R) => Promise<T>,
 ): Promise<T> {
+  const isClosing = closing(system)
   let cause: unknown
   const found = await retry({ every: RETRY_DELAY_MS, within: FIND_TIMEOUT_MS }, async () => {
     for (const { id } of sites(system).filter(({ self, state }) => !self && state !== 'suspect')) {
@@ -25,10 +26,10 @@ export async function askElsewhere<R, T>(
         const actor = await find(id)
         if (actor !== undefined) return { answer: await ask(actor) }
       } catch (error) {
-        if (error instanceof SystemClosed) throw error
         cause = error // that node may just have gone
       }
     }
+    if (isClosing()) throw new SystemClosed(`${call}: the system is closed`)
     return undefined
   })
   if (found !== undefined) return found.answer

@@ -18,7 +18,6 @@ import {
   type Ref,
   select,
   settled,
-  SystemClosed,
   TurnEnded,
 } from '@troupe/actors'
 import {
@@ -248,7 +247,8 @@ async function nextTable(ctx: Ctx, last: ReceivedTable): Promise<ReceivedTable |
         return { by: coordinator.id, table: await Promise.race([asked, givenUp]) }
       }
     } catch (error) {
-      if (error instanceof SystemClosed || error instanceof TurnEnded || error instanceof Aborted) return 'closing'
+      // not SystemClosed, which the coordinator's node may send as it closes
+      if (error instanceof TurnEnded || error instanceof Aborted) return 'closing'
     }
     return isClosing() ? 'closing' : undefined
   })

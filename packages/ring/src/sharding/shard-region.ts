@@ -21,6 +21,7 @@ import {
   thread,
 } from '@troupe/actors'
 import {
+  closing,
   composed,
   declareTraits,
   findOrSpawn,
@@ -105,6 +106,7 @@ export const shardRegion = composed<GroupSettings, Behavior<[], State, Handlers>
       /** Joins the group's coordinator, and spawns it first if there is none. */
       async seek(ctx) {
         const group = groupOf(inner, settings)
+        const isClosing = closing(ctx)
         const [retries, task] = [retryLog(ctx), `reach the shard coordinator of '${group.name}'`]
         try {
           const coordinator = await findOrSpawn(
@@ -127,7 +129,7 @@ export const shardRegion = composed<GroupSettings, Behavior<[], State, Handlers>
           retries.succeeded(task)
         } catch (error) {
           // retry: the coordinator or the name registry may just have been lost
-          if (error instanceof SystemClosed) return
+          if (error instanceof SystemClosed && isClosing()) return
           retries.failed(task, error)
           ctx.after(RETRY_DELAY_MS, 'seek')
         }

@@ -15,7 +15,7 @@ import {
   SystemClosed,
   ThreadLost,
 } from '@troupe/actors'
-import { deadLetter, type NumberedTell, targetOf, TELL_BATCH, tellOnce } from '@troupe/actors/hosting'
+import { closing, deadLetter, type NumberedTell, targetOf, TELL_BATCH, tellOnce } from '@troupe/actors/hosting'
 
 /**
  * The kind of a tell's target: a plain actor (`direct`), an actor addressed by key that is not replicated (`keyed`), or
@@ -48,6 +48,8 @@ export class TellSender {
   readonly #ctx: Context
   readonly #signal: AbortSignal
   readonly #log: Context['log']
+  /** SystemClosed alone does not tell, as the receiver's node may send it. */
+  readonly #isClosing: () => boolean
   readonly #queues = new Map<string, Queue>()
   /** By target id: the last tell to a plain actor whose delivery is not confirmed yet. */
   readonly #unconfirmed = new Map<string, Addressed>()
@@ -61,6 +63,7 @@ export class TellSender {
     this.#ctx = ctx
     this.#signal = ctx.signal
     this.#log = ctx.log
+    this.#isClosing = closing(ctx)
   }
 
   send(to: AnyRef, tell: NumberedTell): void {
@@ -105,7 +108,7 @@ export class TellSender {
       if (failed.length === 0) return
       tells = failed.map(({ one: item }) => item)
       const [{ one: item, error }] = failed as [(typeof failed)[number]]
-      if (error instanceof SystemClosed || this.#signal.aborted) return this.stop()
+      if ((error instanceof SystemClosed && this.#isClosing()) || this.#signal.aborted) return this.stop()
       // the batch may be too large for the mailbox, so send it in halves
       if (error instanceof MailboxFull && tells.length > 1) {
         await this.#deliver({ route, tells: tells.slice(0, tells.length >> 1) })
