@@ -79,7 +79,7 @@ describe('definitions', () => {
     [
       'a rule that there is none of',
       () => any(behavior)(meta, { name: 'x', state: () => 0, handlers: only('a'), options: { a: { readOnly: true } } }),
-      "behavior 'x': options of 'a': there is no 'readOnly'; there are readonly, idempotent, deadline, interleave, presence",
+      "behavior 'x': options of 'a': there is no 'readOnly'; there are readonly, idempotent, deadline, interleave, cancellable, presence",
     ],
     [
       'a limit that there is none of',
