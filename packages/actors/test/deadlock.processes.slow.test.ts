@@ -6,14 +6,14 @@ import { join } from 'node:path'
 import { createInterface } from 'node:readline'
 import { setTimeout as sleep } from 'node:timers/promises'
 import { describe, expect, test } from 'vitest'
-import { flaggedProgram, program } from './fixtures/program.ts'
+import { flaggedProgram } from './fixtures/program.ts'
 
-/** Without V8's timers for garbage, a report takes some three seconds. So a false one would come before the wake-up. */
+/** Without V8's timer for garbage, each report takes some three seconds. So a false one would come before the wake-up. */
 const QUICK = '--no-memory-reducer'
 
 describe.concurrent('goroutines that block each other', () => {
   test.for([0, 2])('are listed with their channels, on %s threads', async threads => {
-    const { stdout, stderr } = await program('standstill', threads, 0, 'nothing')
+    const { stdout, stderr } = await flaggedProgram([QUICK], 'standstill', threads, 0, 'nothing')
     const [first, ...lines] = stdout.trim().split('\n')
     expect([first, stderr]).toEqual(['all goroutines are asleep, and nothing can wake them. These wait:', ''])
     expect(lines.map(line => line.trim().replace(/channel \d/, 'channel N')).toSorted()).toEqual([
@@ -23,6 +23,17 @@ describe.concurrent('goroutines that block each other', () => {
       `goroutine producer (${threads === 0 ? 'main' : 'thread 2'}) for room in channel N`,
       'goroutine waker (main) for a promise of its own',
     ])
+  })
+
+  test('are listed although V8 has a timer for garbage, if all waits are known', async () => {
+    const { stdout } = await flaggedProgram(
+      ['--gc-memory-reducer-start-delay-ms=120000'],
+      'standstill',
+      1,
+      1,
+      'channel',
+    )
+    expect(stdout).toContain('all goroutines are asleep')
   })
 
   test.for([

@@ -9,7 +9,7 @@
 import { clearTimeout, setImmediate, setTimeout } from 'node:timers'
 import { isMainThread } from 'node:worker_threads'
 import type { Core } from '../core/thread/core.ts'
-import { waitsForChannel } from '../core/thread/waiting.ts'
+import { awaitsOwnPromise, waitsForChannel } from '../core/thread/waiting.ts'
 import type { Endpoint } from '../runtime/inspection/endpoint.ts'
 import { isInspected } from '../runtime/threads/native.ts'
 import type { NodePlatform } from '../runtime/threads/node-platform.ts'
@@ -35,7 +35,7 @@ export async function restOf(core: Core, isExact: boolean): Promise<Rest | null>
   const since = loop.idleSince
   if (since === undefined || core.timers.size > 0 || !seemsQuiescent(1)) return null
   const rest = { since, waitsForChannel: waitsForChannel(core) }
-  if (isExact && !(await loop.withoutKeepAlive(isQuiescent))) return null
+  if (isExact && !(await loop.withoutKeepAlive(() => isQuiescent(awaitsOwnPromise(core))))) return null
   return loop.idleSince === since ? rest : null
 }
 

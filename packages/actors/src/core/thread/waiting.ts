@@ -57,6 +57,11 @@ export function waitsForChannel({ channels, directory }: Core): boolean {
   return lists.some(waits => [...waits].some(wait => operationsOf(wait).length > 0))
 }
 
+/** True if a goroutine or a turn on this thread awaits a promise that Troupe does not know. */
+export function awaitsOwnPromise(core: Core): boolean {
+  return listWaiting(core, ({ id }) => id).some(({ waitsFor }) => waitsFor.length === 0)
+}
+
 function waitsOf(
   waits: Waits | undefined,
   asks: readonly Ask[] = [],

@@ -29,8 +29,11 @@ export function seemsQuiescent(ownTimers: number): boolean {
 /**
  * The exact check, which takes some 10 ms. The caller has cleared its own timers. It must know all workers that this
  * thread has started, because a diagnostic report waits for each, even for one in a native call.
+ *
+ * V8 keeps one timer for garbage, for half a minute after a busy spell. It looks like the timeout of an
+ * `Atomics.waitAsync`, so it counts if some code `mayAwaitV8`.
  */
-export async function isQuiescent(): Promise<boolean> {
+export async function isQuiescent(mayAwaitV8: boolean): Promise<boolean> {
   const { port1, port2 } = new MessageChannel()
   try {
     const woken = once(port1, 'message')
@@ -40,8 +43,10 @@ export async function isQuiescent(): Promise<boolean> {
     port2.postMessage(null)
     await woken
     const handles = handlesWithoutPorts()
-    // V8's timers count too. Those for garbage end after some seconds, and look like the timeout of `Atomics.waitAsync`.
-    return handles.some(({ type }) => type === 'timer') && !handles.some(canWake)
+    // The first timer is that of `setTimeout`. The others are V8's.
+    const [timers, ...v8Timers] = handles.filter(({ type }) => type === 'timer')
+    const timeouts = v8Timers.filter(({ is_active: isActive }) => isActive).length
+    return timers?.is_active === false && timeouts <= (mayAwaitV8 ? 0 : 1) && !handles.some(canWake)
   } finally {
     port1.close()
   }
@@ -49,7 +54,7 @@ export async function isQuiescent(): Promise<boolean> {
 
 function canWake({ type, is_active: isActive, signal }: ReportedHandle): boolean {
   // Node.js itself follows the size of a terminal.
-  return isActive && !LOOP_HANDLES.has(type) && signal !== 'SIGWINCH'
+  return isActive && type !== 'timer' && !LOOP_HANDLES.has(type) && signal !== 'SIGWINCH'
 }
 
 /** Only the loop's own state shows work in libuv's pool, such as that of `scrypt` or of an addon. Ports would hide it. */
