@@ -13,7 +13,6 @@ import {
   type KeptWork,
   onArrival,
   onDeparture,
-  type PackingPurpose,
   purposeOfPacking,
   type WorkTransfer,
 } from '../core/turns/kept-work.ts'
@@ -152,7 +151,7 @@ export function trackLock(ref: AnyRef, kept?: KeptWork): (() => void) | undefine
 /** What a value in an actor's state can know and do while it is packed, copied or unpacked: the result of `stateOf`. */
 export interface KeepingState {
   /** Why the state is being packed. Undefined if it is not, so a value that is packed now is part of a message. */
-  readonly packing: PackingPurpose | undefined
+  readonly packing: 'move' | 'checkpoint' | undefined
   /** True if the receiver of a copy is the same actor. */
   belongsTo(receiver: unknown): boolean
   /** Registers work that passes to the copy of the state that is being packed for a move. */

@@ -24,7 +24,7 @@ export interface WorkTransfer {
   /** Ends the work here without undoing it. */
   commit(): void
 }
-export type PackingPurpose = 'move' | 'checkpoint'
+type PackingPurpose = 'move' | 'checkpoint'
 
 /** The actor whose state is being packed. Packing is synchronous, so this is never set between two tasks. */
 let packing: { readonly cell: Cell; readonly purpose: PackingPurpose } | undefined
