@@ -29,4 +29,4 @@ a: 3238, b: 2965, c: 3797, d: 0
 a: 2618, b: 2267, c: 2805, d: 2310
 2310 keys moved, all to d
 user-42 is on a and d; without a, on d
- */
+*/

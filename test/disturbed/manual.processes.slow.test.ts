@@ -20,6 +20,7 @@ const NOT_SIMULATED =
 /** What else a program needs, and where it is left out for that. */
 const LEFT_OUT: Readonly<Record<string, { readonly on: readonly Place[]; readonly needs: string }>> = {
   'docs/actors/resources.md 1': { on: PLACES, needs: 'one thread, as it counts how often a resource opens' },
+  'docs/actors/behaviors.md 2': { on: PLACES, needs: 'the real clock of AbortSignal.timeout' },
   'docs/actors/extending.md 3': { on: PLACES, needs: 'keys that stay, as it prints their threads' },
   'docs/operate/stores.md 1': { on: PLACES, needs: 'a real store' },
   'docs/examples/cached.ts 1': { on: ['threads'], needs: 'a probe, for which a simulation at rest does not wait' },
