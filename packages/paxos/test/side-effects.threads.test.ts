@@ -15,7 +15,7 @@ test('what it has told is kept until the other group has decided it', async () =
   const outgoing: Outgoing[] = []
   const machine = { logged: [], outgoing, deferredReplies: new Map(), watched: [], watchVersion: 0, due: Infinity }
   const said: Command[] = []
-  const ctx = { pipe: (work: Promise<number>) => void work.then(upTo => effects.arrived(upTo)) }
+  const ctx = Object.assign(system, { pipe: (work: Promise<number>) => void work.then(upTo => effects.arrived(upTo)) })
   const effects = new SideEffects(
     'g',
     undefined as never,
