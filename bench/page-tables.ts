@@ -1,8 +1,9 @@
 // Which works of `pnpm bench` each table of docs/reference/benchmarks.md shows, and the ratios at its top.
 //
-// A contender takes some three seconds for a work in each round. Keep the whole page within 35 minutes.
+// A contender takes some three seconds for a work in each round. Keep the whole page within 40 minutes.
 import type { Subject, Work } from './harness/runner.ts'
 import { balance } from './subjects/balance.ts'
+import { calls } from './subjects/calls.ts'
 import { channels } from './subjects/channels.ts'
 import { http } from './subjects/http.ts'
 import { jobs } from './subjects/jobs.ts'
@@ -44,6 +45,18 @@ export const TABLES: Readonly<Record<string, Table>> = {
     columns: { troupe, postMessage, piscina: 'Piscina' },
   },
   pools: { subject: channels, works: ['offload', 'offload-busy'], columns: { troupe, piscina: 'Piscina' } },
+  calls: {
+    subject: calls,
+    works: ['calls-empty', 'calls-brief'],
+    columns: {
+      troupe: '`run`',
+      'troupe, pool': '`pool`',
+      'troupe, ask': '`ask`',
+      piscina: 'Piscina',
+      'piscina, concurrent': 'Piscina, concurrent',
+      'bare ring': 'bare ring',
+    },
+  },
   channels: {
     subject: channels,
     works: ['channel', 'thread-channel'],
