@@ -7,7 +7,7 @@
 // - A node that was outvoted keeps the cluster's time when it is left alone, until its clock is set.
 
 /** Clocks that differ by no more than this count as showing the same time. */
-export const MAX_CLOCK_SKEW_MS = 3_000
+const MAX_CLOCK_SKEW_MS = 3_000
 /** A reading that may be older than this when it arrives is ignored, as its clock would seem to be behind. */
 export const MAX_READING_AGE_MS: number = MAX_CLOCK_SKEW_MS / 2
 /** Only the clocks of this many other nodes count, the oldest first. */

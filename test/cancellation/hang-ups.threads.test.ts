@@ -6,9 +6,9 @@ import { lockServer, mutex } from '@troupe/lock'
 import { sharded } from '@troupe/ring'
 import { afterAll, beforeAll, describe, expect, onTestFinished, test } from 'vitest'
 import { WebSocket } from 'ws'
-import { createTestSystem } from '../../../../test/harness/system.ts'
-import { type Moment, MOMENTS, worker } from '../fixtures/cancellable.ts'
-import { json } from './open.ts'
+import { createTestSystem } from '../harness/system.ts'
+import { type Moment, MOMENTS, worker } from './workers.ts'
+import { json } from '../../packages/actors/test/http/open.ts'
 
 type Worker = Ref<typeof worker>
 let system: System

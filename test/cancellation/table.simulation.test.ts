@@ -6,7 +6,7 @@ import { lockServer, mutex } from '@troupe/lock'
 import { replicated } from '@troupe/paxos'
 import { available, sharded, singleton } from '@troupe/ring'
 import { describe, expect, test } from 'vitest'
-import { LONG_MS, MOMENTS, reentrantWorker, stubbornWorker, worker } from './fixtures/cancellable.ts'
+import { LONG_MS, MOMENTS, reentrantWorker, stubbornWorker, worker } from './workers.ts'
 
 const SEEDS = Array.from({ length: Math.ceil(Number(process.env['SEEDS'] ?? 100) / 50) }, (_, seed) => seed)
 const GIVE_UP_MS = 500
