@@ -9,13 +9,7 @@ import { supports } from '../core/peers/release.ts'
 import { nameOf } from '../core/peers/thread-ids.ts'
 import type { SimulatedTime } from '../core/platform.ts'
 import type { AnyRef, Ref } from '../api/ref.ts'
-import {
-  type KeptWork,
-  onArrival,
-  onDeparture,
-  purposeOfPacking,
-  type WorkTransfer,
-} from '../core/turns/kept-work.ts'
+import { type KeptWork, onArrival, onDeparture, purposeOfPacking, type WorkTransfer } from '../core/turns/kept-work.ts'
 import { openTurns } from '../core/turns/turns.ts'
 import { beginWork, contextsOfCutTurns, endWork, type Work } from '../core/turns/under-way.ts'
 
