@@ -8,7 +8,6 @@ import { afterAll, beforeAll, describe, expect, onTestFinished, test } from 'vit
 import { WebSocket } from 'ws'
 import { createTestSystem } from '../harness/system.ts'
 import { type Moment, MOMENTS, worker } from './workers.ts'
-import { json } from '../../packages/actors/test/http/open.ts'
 
 type Worker = Ref<typeof worker>
 let system: System
@@ -32,7 +31,8 @@ async function urlOf(ref: Worker): Promise<string> {
 const CALLERS: Record<string, (url: string, moment: Moment) => () => void> = {
   fetch(url, moment) {
     const abort = new AbortController()
-    fetch(`${url}/worker/work`, { ...json([moment]), signal: abort.signal }).catch(() => {})
+    const request = { method: 'POST', headers: { 'content-type': 'application/json' }, body: JSON.stringify([moment]) }
+    fetch(`${url}/worker/work`, { ...request, signal: abort.signal }).catch(() => {})
     return () => abort.abort()
   },
   "Troupe's client"(url, moment) {
