@@ -169,6 +169,16 @@ test('a batch is published by itself, less is not until the flush', () => {
   expect(pair.received[USER]).toHaveLength(batch + 1)
 })
 
+test('a large frame waits for those behind it, as an error does for its event', () => {
+  const pair = new Pair()
+  pair.post(USER, 0, 1024)
+  pair.read()
+  expect(pair.received[USER]).toHaveLength(0)
+  pair.post(USER, 1, 32)
+  pair.read()
+  expect(pair.received[USER]).toHaveLength(2)
+})
+
 test.each([0x7fff_0000, -0x1_0000])('positions go past %i', start => {
   const pair = new Pair(start)
   const count = 3000

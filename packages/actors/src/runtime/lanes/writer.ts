@@ -24,6 +24,8 @@ export interface LaneLimits {
 const BATCH_BYTES = 8 * 1024
 /** Some 25 small asks. A smaller batch wakes a consumer on the same core so often that both become slower. */
 const FIRST_BATCH_BYTES = 1024
+/** Only such a frame ends a batch early. So an error stays with the `fault` event behind it, which listeners get first. */
+const SMALL_FRAME_BYTES = 256
 /**
  * While frames are backlogged, the ring buffer is checked for room only once in this many posts, because the check
  * contends for the consumer's cache line.
@@ -100,7 +102,8 @@ export class LaneWriter {
   post(words: Int32Array, bytes: Uint8Array, length: number, system: boolean, mustDeliver: boolean): boolean {
     const free = !this.stalled || (system && this.#system.messages === 0 && this.#ahead.length === 0)
     if (free && length <= this.#maxUnfragmented && this.#write(words, bytes, 0, length)) {
-      if (((this.#tail - this.#published) | 0) >= this.#batch) this.#publishBatch()
+      const batch = length <= SMALL_FRAME_BYTES ? this.#batch : this.#maxBatch
+      if (((this.#tail - this.#published) | 0) >= batch) this.#publishBatch()
       return true
     }
     return this.#queue(words, bytes, length, system, mustDeliver)
