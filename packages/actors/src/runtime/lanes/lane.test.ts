@@ -2,7 +2,7 @@
 // list.
 
 import fc from 'fast-check'
-import { expect, test } from 'vitest'
+import { expect, test, vi } from 'vitest'
 import { numbered, NumberedFrames } from '../../../test/numbered-frames.ts'
 import { HEAD, TAIL, TAKEN } from './lane.ts'
 import type { Receive } from './lane.ts'
@@ -167,6 +167,23 @@ test('a batch is published by itself, less is not until the flush', () => {
   pair.writer.flush()
   pair.read()
   expect(pair.received[USER]).toHaveLength(batch + 1)
+})
+
+test("a consumer that takes the producer's core is woken only for full batches, for a while", () => {
+  const pair = new Pair()
+  const signal = vi.spyOn(pair.memory.threadTable, 'signal').mockImplementation(() => pair.read())
+  const signalsOfBurst = (): number => {
+    signal.mockClear()
+    for (let i = 0; i < 100; i++) pair.post(USER, i, 32)
+    pair.writer.flush()
+    return signal.mock.calls.length
+  }
+  signalsOfBurst()
+  expect(signalsOfBurst()).toBe(1)
+
+  signal.mockImplementation(() => {})
+  const later = Array.from({ length: 100 }, () => (pair.read(), signalsOfBurst()))
+  expect(later.at(-1)).toBe(3)
 })
 
 test('a large frame waits for those behind it, as an error does for its event', () => {

@@ -7,6 +7,7 @@
 // - Frames that wait at a `barrier` leave before all later frames of either class.
 // - Written frames are published by `flush` at the latest, or once a batch has accumulated. The first batch after a
 //   flush is small, so that the consumer works while the producer goes on. Later ones double, up to BATCH_BYTES.
+//   While both ends share a core, all batches are full ones: each wake-up would only interrupt the producer.
 // - After `flush`, either no frame waits or WANT is set, so that the consumer signals when it has made room.
 
 import { Backlog, copyFrame, padded } from './backlog.ts'
@@ -22,8 +23,10 @@ export interface LaneLimits {
 }
 
 const BATCH_BYTES = 8 * 1024
-/** Some 25 small asks. A smaller batch wakes a consumer on the same core so often that both become slower. */
+/** Some 25 small asks. */
 const FIRST_BATCH_BYTES = 1024
+/** For so many flushes, a consumer that has run on the producer's core gets only full batches. */
+const FLUSHES_ON_ONE_CORE = 64
 /** Only such a frame ends a batch early. So an error stays with the `fault` event behind it, which listeners get first. */
 const SMALL_FRAME_BYTES = 256
 /**
@@ -51,6 +54,7 @@ export class LaneWriter {
   readonly #maxUnfragmented: number
   readonly #maxBatch: number
   #batch = FIRST_BATCH_BYTES
+  #flushesOnOneCore = 0
   #system = new Backlog()
   #user = new Backlog()
   /**
@@ -111,6 +115,8 @@ export class LaneWriter {
   #publishBatch(): void {
     this.#batch = Math.min(2 * this.#batch, this.#maxBatch)
     this.publish()
+    // A consumer that has read the batch before the wake-up returns has taken this core, so nothing can overlap.
+    if (Atomics.load(this.#header, HEAD) === this.#tail) this.#flushesOnOneCore = FLUSHES_ON_ONE_CORE
   }
 
   /** Makes all later frames, including system frames, leave after all frames posted so far. */
@@ -130,7 +136,8 @@ export class LaneWriter {
   }
 
   flush(): void {
-    this.#batch = FIRST_BATCH_BYTES
+    if (this.#flushesOnOneCore > 0) this.#flushesOnOneCore--
+    this.#batch = this.#flushesOnOneCore > 0 ? this.#maxBatch : FIRST_BATCH_BYTES
     if (this.stalled && !this.pump()) {
       Atomics.store(this.#header, WANT, 1)
       this.pump()
