@@ -37,7 +37,7 @@ function setup({ options, hooks }: Nitro): void {
   )
   ;(options.externals.traceInclude ??= []).push(...threadFiles)
   hooks.hook('rollup:before', (_, { plugins }) => {
-    shareToolSettings({ aliases: Object.entries(options.alias), env: {} })
+    shareToolSettings({ root: process.cwd(), aliases: Object.entries(options.alias) })
     plugins.unshift(options.dev ? pointingToSources() : separatingBehaviors(threadFiles))
   })
 }

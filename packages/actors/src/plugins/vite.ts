@@ -1,14 +1,11 @@
 // `@troupe/actors/vite`: the plugin for Vite and the frameworks on it. Rollup and Rolldown take it, too.
 //
-// Invariant: it changes no code, and nothing in a build for browsers.
+// Invariant: it changes no code of the application, and nothing in a build for browsers.
 import { isInstalled, SCRIPT, TROUPE_PACKAGES } from '../runtime/modules/application-files.ts'
-import { shareToolSettings } from '../runtime/modules/tool-settings.ts'
 import { seemsToDefine } from './defining-source.ts'
-import { type EnvConfig, serverEnv } from './vite-env.ts'
+import { announceServer, connectServer, type ViteConfig } from './vite-server.ts'
+import { sharingSetters } from './vite-sveltekit.ts'
 
-interface ResolvedConfig extends EnvConfig {
-  readonly resolve: { readonly alias: readonly { readonly find: string | RegExp; readonly replacement: string }[] }
-}
 interface PluginContext {
   /** Only Vite has environments. */
   readonly environment?: { readonly mode: string; readonly config: { readonly consumer: string } }
@@ -17,24 +14,24 @@ interface PluginContext {
 
 /**
  * The plugin for vite.config.ts: `plugins: [troupe()]`. It keeps Troupe out of the server's bundle, and gives each file
- * with behaviors a chunk of its own, so that threads load nothing else. In development and in Vitest, it gives threads
- * Vite's aliases and `import.meta.env`.
+ * with behaviors a chunk of its own, so that threads load nothing else. In development, threads get their modules from
+ * Vite, so its settings and plugins apply to them.
  */
 export function troupe(): { name: string } {
   const plugin = {
     name: 'troupe',
     config: (): object => ({ ssr: { external: [...TROUPE_PACKAGES] } }),
-    configResolved(config: ResolvedConfig): void {
-      const plain = config.resolve.alias.filter(({ find }) => typeof find === 'string')
-      shareToolSettings({
-        env: serverEnv(config),
-        aliases: plain.map(({ find, replacement }) => [String(find), replacement]),
-      })
+    configResolved(config: ViteConfig & { command: string }): void {
+      if (config.command === 'serve') announceServer(config)
     },
-    transform(this: PluginContext, code: string, id: string): void {
+    configureServer: connectServer,
+    transform(this: PluginContext, code: string, id: string): object | undefined {
       const { mode = 'build', config } = this.environment ?? {}
-      if (mode !== 'build' || config?.consumer === 'client' || !SCRIPT.test(id) || isInstalled(id)) return
-      if (seemsToDefine(code)) this.emitFile({ type: 'chunk', id, preserveSignature: 'allow-extension' })
+      if (mode !== 'build' || config?.consumer === 'client') return undefined
+      if (SCRIPT.test(id) && !isInstalled(id) && seemsToDefine(code))
+        this.emitFile({ type: 'chunk', id, preserveSignature: 'allow-extension' })
+      const changed = sharingSetters(code, id)
+      return changed === undefined ? undefined : { code: changed, map: null }
     },
   }
   return plugin

@@ -10,7 +10,7 @@ import { InvalidCall } from '../core/errors.ts'
 import { displayPath } from '../runtime/modules/application-files.ts'
 import { halt, isHostThread, isLoadingModule } from '../runtime/modules/host-mark.ts'
 import { findEditedFile } from '../runtime/modules/import-graph.ts'
-import { toolSettings } from '../runtime/modules/tool-settings.ts'
+import { allToolSettings } from '../runtime/modules/tool-settings.ts'
 import type { AutoNodeOptions } from './auto-options.ts'
 import { createSystem } from './create-system.ts'
 import type { NodeOptions } from './node-options.ts'
@@ -81,7 +81,7 @@ class Declaration {
   #closing: Promise<unknown> = Promise.resolve()
   #replacements = replacementCount()
   #currentAt = Date.now()
-  #settings = JSON.stringify(toolSettings())
+  #settings = JSON.stringify(allToolSettings())
 
   async use(): Promise<unknown> {
     if (this.#takeEdit()) this.close().catch(warnOfClose)
@@ -110,7 +110,7 @@ class Declaration {
     this.#replacements = replacementCount()
     const urls = definingModules().map(({ url }) => url)
     if (process.env['NODE_ENV'] === 'production') return false
-    const settings = JSON.stringify(toolSettings())
+    const settings = JSON.stringify(allToolSettings())
     if (settings === this.#settings && findEditedFile(urls, this.#currentAt) === undefined) return false
     this.#settings = settings
     this.#currentAt = Date.now()

@@ -109,12 +109,8 @@ test('a close that fails after an edit is a warning, and the next system starts'
   expect(stderr).toContain('TroupeWarning: sharedSystem: CloseIncomplete')
 })
 
-test.each([
-  ['other', 'a,,home\nb,,home'],
-  ['astro:env', 'a,key-a,home\nb,key-b,home'],
-])('threads follow the edits of .env, beside the plugin %s', async (name, stdout) => {
+test('threads follow the edits of .env', async () => {
   const folder = project({
-    'node_modules/astro/package.json': '{}',
     'cart.ts': `TROUPE\n${defining('cart', `['VITE_SHOP', 'KEY', 'SITE'].map(name => import.meta.env[name]).join()`)}
       export const actors = sharedSystem(import.meta, { threads: 1 }, system => system.spawn(cart))`,
     'main.js': `import { writeFileSync } from 'node:fs'
@@ -123,7 +119,7 @@ test.each([
       for (const shop of ['a', 'b']) {
         writeFileSync('.env', 'VITE_SHOP=' + shop + '\\nKEY=key-$VITE_SHOP')
         const vite = await createServer({
-          plugins: [troupe(), { name: '${name}' }],
+          plugins: [troupe()],
           define: { 'import.meta.env.SITE': '"home"', 'import.meta.env.NONE': 'undefined' },
           ssr: { resolve: { externalConditions: process.env.NODE_OPTIONS.match(/troupe-\\S+/g) ?? [] } },
           server: { middlewareMode: true, ws: false, watch: null },
@@ -132,7 +128,7 @@ test.each([
       }
       process.exit()`,
   })
-  expect(await runIn(folder, 'main.js')).toEqual({ stdout, stderr: '' })
+  expect(await runIn(folder, 'main.js')).toEqual({ stdout: 'a,,home\nb,,home', stderr: '' })
 })
 
 test('a system that outlives an edit warns of its old code', async () => {

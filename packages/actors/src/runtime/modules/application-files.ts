@@ -43,12 +43,19 @@ export function pathOf(url: string): string | undefined {
 
 export const isInstalled = (path: string): boolean => path.includes(`${sep}node_modules${sep}`)
 
+/** Returns the path of a script of the application or of an installed package, unless it is Troupe's. */
+export function scriptFile(url: string): string | undefined {
+  const path = pathOf(url)
+  return path === undefined || !SCRIPT.test(path) || isOfTroupe(dirname(path)) ? undefined : path
+}
+
 /** Returns the path of a script of the application. A package that ships TypeScript counts, as only tools load it. */
 export function applicationFile(url: string): string | undefined {
   const path = pathOf(url)
-  if (path === undefined || !SCRIPT.test(path) || (isInstalled(path) && !NEEDS_COMPILER.test(path))) return undefined
-  return isOfTroupe(dirname(path)) ? undefined : path
+  return path !== undefined && isInstalled(path) && !NEEDS_COMPILER.test(path) ? undefined : scriptFile(url)
 }
+
+export const isFileOfTroupe = (path: string): boolean => isOfTroupe(dirname(path))
 
 const verdicts = new Map<string, boolean>()
 function isOfTroupe(folder: string): boolean {

@@ -3,11 +3,12 @@
 // Invariant: that package is a native binary, which is loaded on first use. Troupe works without it.
 import { existsSync, readFileSync, statSync } from 'node:fs'
 import { createRequire, isBuiltin } from 'node:module'
+import { join } from 'node:path'
 import { fileURLToPath, pathToFileURL } from 'node:url'
 import type * as oxc from '@oxc-node/core'
-import { displayPath } from './application-files.ts'
+import { displayPath, pathOf } from './application-files.ts'
 import { nodeFlags } from './node-flags.ts'
-import { toolSettings } from './tool-settings.ts'
+import { allToolSettings, toolSettingsFor } from './tool-settings.ts'
 
 export const COMPILER_PACKAGE = '@oxc-node/core'
 export type ImportKind = 'import' | 'require'
@@ -33,12 +34,14 @@ export const isCompilerMissing = (): boolean => compiler === null
 
 export class Compiler {
   readonly #oxc: typeof oxc
-  readonly #aliases = toolSettings().aliases
+  readonly #settings = allToolSettings()
   readonly #conditions = nodeFlags(/(--conditions|(?<= )-C)[= ]\S+/g).map(flag => flag.split('=')[1]!)
 
   constructor(binding: typeof oxc) {
     this.#oxc = binding
-    if (existsSync('jsconfig.json') && !existsSync('tsconfig.json')) binding.setTsconfigPath('jsconfig.json')
+    const isJavaScript = existsSync('jsconfig.json') && !existsSync('tsconfig.json')
+    const tsconfig = toolSettingsFor(process.cwd())?.tsconfig ?? (isJavaScript ? 'jsconfig.json' : undefined)
+    if (tsconfig !== undefined) binding.setTsconfigPath(tsconfig)
   }
 
   /** Compiles a file for module-runner.ts. The code for a `require` does not await its imports. */
@@ -52,7 +55,7 @@ export class Compiler {
     if (specifier.startsWith('data:')) return specifier
     // Compiled code imports the compiler's helpers, which the application has not installed.
     const isHelper = specifier.startsWith(`${COMPILER_PACKAGE}/`)
-    const request = this.#withoutAlias(specifier)
+    const request = this.#withoutAlias(specifier, parent)
     const url = isHelper
       ? resolveByNode(specifier, import.meta.url)
       : (this.#find(request, parent, kind) ??
@@ -63,9 +66,13 @@ export class Compiler {
     throw Object.assign(error, { code: kind === 'import' ? 'ERR_MODULE_NOT_FOUND' : 'MODULE_NOT_FOUND' })
   }
 
-  #withoutAlias(specifier: string): string {
-    const alias = this.#aliases.find(([name]) => specifier === name || specifier.startsWith(`${name}/`))
-    return alias === undefined ? specifier : alias[1] + specifier.slice(alias[0].length)
+  #withoutAlias(specifier: string, parent: string): string {
+    const { root = '', aliases = [] } = toolSettingsFor(pathOf(parent) ?? '', this.#settings) ?? {}
+    const alias = aliases.find(([name]) => specifier === name || specifier.startsWith(`${name}/`))
+    if (alias === undefined) return specifier
+    const request = alias[1] + specifier.slice(alias[0].length)
+    // Vite looks for a path such as `/src/cart` in the project first.
+    return request.startsWith('/') && this.#find(join(root, request), parent, 'import') ? join(root, request) : request
   }
 
   #find(specifier: string, parentURL: string, kind: ImportKind): string | undefined {

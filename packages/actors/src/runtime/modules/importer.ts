@@ -7,24 +7,27 @@ import { createRequire } from 'node:module'
 import { fileURLToPath } from 'node:url'
 import { workerData } from 'node:worker_threads'
 import { type DefiningModule, evaluationHooks } from '../../core/behaviors/evaluations.ts'
-import { applicationFile, NEEDS_COMPILER, pathOf } from './application-files.ts'
+import { applicationFile, NEEDS_COMPILER, pathOf, scriptFile } from './application-files.ts'
 import { loadCompiler } from './compiler.ts'
 import { isHostThread } from './host-mark.ts'
 import { trackImport } from './loads.ts'
-import { ModuleRunner } from './module-runner.ts'
+import { isUnsupportedSource, ModuleRunner } from './module-runner.ts'
+import { assignConstants, toolSettingsFor } from './tool-settings.ts'
 
 /** Who has loaded the application: Node.js, a tool, or a tool that compiles to CommonJS. */
 const [BY_NODE, BY_TOOL, BY_COMMONJS_TOOL] = [0, 1, 2]
-/** Errors of Node.js for source that was written for a compiler. They come before the module runs. */
-const UNSUPPORTED_SOURCE = /^ERR_(MODULE_NOT_FOUND|UNSUPPORTED_|UNKNOWN_FILE_EXTENSION|IMPORT_ATTRIBUTE_MISSING)/
 
-/** A part of a worker's `workerData`. It is shared memory, because a tool may load a file after threads have started. */
+/** A part of a worker's `workerData`. */
 export interface LoadingMode {
+  /** Shared memory, because a tool may load a file after threads have started. */
   readonly loadedBy: Int32Array
+  /** The name of the server of Vitest's modules. */
+  testServer: string | undefined
 }
+const inherited: Partial<LoadingMode> = isHostThread() ? (workerData as Partial<LoadingMode>) : {}
 export const loadingMode: LoadingMode = {
-  loadedBy:
-    (isHostThread() && (workerData as Partial<LoadingMode>).loadedBy) || new Int32Array(new SharedArrayBuffer(4)),
+  loadedBy: inherited.loadedBy ?? new Int32Array(new SharedArrayBuffer(4)),
+  testServer: inherited.testServer,
 }
 
 /** Returns the `module` of a file that Node.js has loaded as CommonJS. */
@@ -57,24 +60,26 @@ export function importModule(url: string): Promise<unknown> {
 }
 
 async function importByNodeOrRunner(url: string): Promise<unknown> {
+  const path = scriptFile(url)
+  if (path === undefined) return import(url)
+  const settings = toolSettingsFor(path)
+  if (settings !== undefined && isHostThread()) assignConstants(settings)
   // Bun and Deno compile by themselves.
-  if (applicationFile(url) === undefined || 'bun' in process.versions || 'deno' in process.versions) return import(url)
-  const needsRunner = hasNodeFailed || (Atomics.load(loadingMode.loadedBy, 0) !== BY_NODE && !hasCompilerHook())
-  if (needsRunner && (runner ??= createRunner())) return runner.import(url)
-  hasUsedNode = true
+  if ('bun' in process.versions || 'deno' in process.versions) return import(url)
+  const hasTool = Atomics.load(loadingMode.loadedBy, 0) !== BY_NODE
+  const server = loadingMode.testServer ?? (settings?.server?.pid === process.pid ? settings.server.name : undefined)
+  if (hasTool && server !== undefined && (runner ??= createRunner())) return runner.import(url, server)
+  if ((hasNodeFailed || (hasTool && !hasCompilerHook())) && (runner ??= createRunner())) return runner.import(url)
+  const isOfApplication = applicationFile(url) !== undefined
+  hasUsedNode ||= isOfApplication
   try {
     return await import(url)
   } catch (error) {
-    hasNodeFailed = true
+    hasNodeFailed ||= isOfApplication
     // The program may have registered its compiler by a call, which only the main thread has made.
     if (isUnsupportedSource(error) && (runner ??= createRunner())) return runner.import(url)
     throw error
   }
-}
-
-function isUnsupportedSource(error: unknown): boolean {
-  const { code } = Object(error) as { code?: unknown }
-  return UNSUPPORTED_SOURCE.test(String(code)) || (error instanceof SyntaxError && !error.message.includes('JSON'))
 }
 
 function createRunner(): ModuleRunner | undefined {

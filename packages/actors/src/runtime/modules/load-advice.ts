@@ -39,7 +39,7 @@ function remedyFor(error: unknown, otherwise: string): string {
         message,
       )?.[1]
       if (name === undefined) break
-      return `If '${name}' is an alias, import the file by its relative path and extension, or add it to "paths" in tsconfig.json; the plugin of @troupe/actors/vite passes on those of Vite. If a framework generates that module, threads cannot have it: read process.env, or pass its values to the actor.`
+      return `If '${name}' is an alias, import the file by its relative path and extension, or add it to "paths" in tsconfig.json. With Vite, add the plugin of @troupe/actors/vite, which also passes on generated modules. If another tool generates that module, pass its values to the actor.`
     }
     case 'EADDRINUSE':
       return 'Each thread runs that file and its imports, so they must not start a server. Move the definition into a file of its own, which in a bundle needs a chunk of its own.'

@@ -5,11 +5,11 @@
 // - Nothing is checked while no thread runs that could load the module.
 // - Each warning is given once, and a check that throws costs only its warning.
 import { type DefiningModule, definingModules, evaluationHooks } from '../../core/behaviors/evaluations.ts'
-import { applicationFile, displayPath } from './application-files.ts'
+import { applicationFile, displayPath, scriptFile } from './application-files.ts'
 import { bundleWarning } from './bundles.ts'
 import { findEditedFile } from './import-graph.ts'
-import { shareLoaderOf } from './importer.ts'
-import { coverageWarning, mockWarning } from './test-runners.ts'
+import { loadingMode, shareLoaderOf } from './importer.ts'
+import { coverageWarning, mockWarning, serveVitestModules } from './test-runners.ts'
 
 /** What a thread loads: behaviors, or the functions of `run`. */
 export type ThreadKind = 'behavior' | 'offload'
@@ -33,6 +33,7 @@ export function watchModulesFor(kind: ThreadKind): () => void {
   const isFirst = ![...threads].some(other => other.kind === kind)
   const thread: RunningThread = { kind, startedAt: Date.now() }
   threads.add(thread)
+  loadingMode.testServer ??= serveVitestModules()
   evaluationHooks.onDefinition = check
   if (isFirst) for (const module of definingModules()) check(module, false)
   return () => void threads.delete(thread)
@@ -40,9 +41,10 @@ export function watchModulesFor(kind: ThreadKind): () => void {
 
 function check(module: DefiningModule, isReplacement: boolean): void {
   const oldest = oldestThreadFor(module)
-  const path = oldest && applicationFile(module.url)
-  if (oldest === undefined || path === undefined) return
+  if (oldest === undefined || scriptFile(module.url) === undefined) return
   shareLoaderOf(module)
+  const path = applicationFile(module.url)
+  if (path === undefined) return
   warn(() => bundleWarning(path))
   warn(() => mockWarning(path, TEST_REMEDIES[oldest.kind]))
   warn(() => coverageWarning(path, TEST_REMEDIES[oldest.kind]))

@@ -1,14 +1,30 @@
-// Finds the mocks and the coverage of a test runner, neither of which reaches other threads.
+// Serves Vitest's modules to threads, and finds a test runner's mocks and coverage, which do not reach them.
 //
-// Test runners have no public way to ask, so this reads their globals. If those change, only a warning is lost.
+// Test runners have no public way to ask, so this reads their globals. If those are missing, threads compile
+// by themselves, or a warning is lost.
 import { readFileSync } from 'node:fs'
 import { pathToFileURL } from 'node:url'
 import { displayPath } from './application-files.ts'
 import { importGraph, resolveImport } from './import-graph.ts'
+import { type FetchResult, serveModules } from './module-server.ts'
 import { nodeFlags } from './node-flags.ts'
 
+interface VitestWorker {
+  readonly config: {
+    readonly coverage: { readonly enabled: boolean }
+    readonly defines: object
+    readonly serializedDefines?: string
+  }
+  readonly metaDefines?: object
+  /** Since Vitest 4, which runs modules as Vite does. */
+  readonly evaluatedModules?: object
+  readonly rpc: { fetch(specifier: string, importer: string | undefined, environment: 'ssr'): Promise<VitestModule> }
+}
+/** The code is in the file `tmp`, if Vitest has cached it. */
+type VitestModule = { externalize: string } | { id: string; code?: string; tmp?: string; sourceMap?: string }
+
 interface RunnerGlobals {
-  readonly __vitest_worker__?: { config: { coverage: { enabled: boolean } } }
+  readonly __vitest_worker__?: VitestWorker
   readonly __vitest_mocker__?: { getMockerRegistry(): { keys(): Iterable<string> } }
   /** Istanbul's counters, by file. */
   readonly __coverage__?: object
@@ -18,6 +34,26 @@ const globals = globalThis as RunnerGlobals
 
 /** A mock of Jest or `node:test` in the source of a test. */
 const MOCK_CALL = /^[^/\n]*\b(?:jest\.(?:mock|doMock|unstable_mockModule)|mock\.module)\(\s*['"]([^'"]+)['"]/gm
+
+/** Returns the name of a new module server, if Vitest runs this thread. */
+export function serveVitestModules(): string | undefined {
+  return globals.__vitest_worker__?.evaluatedModules === undefined ? undefined : serveModules(fetchFromVitest)
+}
+
+async function fetchFromVitest(specifier: string, importer: string | undefined): Promise<FetchResult> {
+  const { rpc, config, metaDefines = {} } = globals.__vitest_worker__!
+  const result = await rpc.fetch(specifier, importer, 'ssr')
+  if ('externalize' in result) return result
+  const [code, map = result.sourceMap] = (result.code ?? readFileSync(result.tmp!, 'utf8')).split('\n//# vitestSourceMap=')
+  // Written as one word, the comment would count for this file.
+  const comment = map ? `\n//# source${'Mapping'}URL=data:application/json;base64,${Buffer.from(map).toString('base64')}` : ''
+  // Vitest does not inline `define`. It sets globals, and properties of `import.meta` and of `process.env`.
+  const setup = `Object.assign(globalThis, ${JSON.stringify(config.defines)}, { __vitest_worker__: {} })
+    try { ${config.serializedDefines ?? ''} } finally { delete globalThis.__vitest_worker__ }`
+  const head = `const { env: __env__ } = Object.assign(__vite_ssr_import_meta__, ${JSON.stringify(metaDefines)});`
+  const body = code!.replaceAll('globalThis.__vitest_worker__?.metaEnv', '__env__')
+  return { id: result.id, code: head + body + comment, setup }
+}
 
 /** Returns a warning if a test has mocked a module that this file imports, directly or not. */
 export function mockWarning(path: string, remedy: string): string | undefined {

@@ -1,27 +1,67 @@
 // Passes to threads what only a tool's own configuration says, and tsconfig.json does not. The environment carries it,
-// because it also reaches the processes in which a test runner runs tests.
+// because it also reaches the processes in which a tool runs the application.
+import { resolve, sep } from 'node:path'
 
 const VARIABLE = 'TROUPE_TOOL_SETTINGS'
 
 export interface ToolSettings {
-  readonly aliases: readonly (readonly [name: string, replacement: string])[]
-  /** Entries of `import.meta.env`. */
-  readonly env: object
+  /** The project's folder. One process may serve several projects. */
+  readonly root: string
+  readonly aliases?: readonly (readonly [name: string, replacement: string])[]
+  /** The JSON values that the tool inlines, by names such as `__VERSION__` or `process.env.RELEASE`. */
+  readonly constants?: Readonly<Record<string, unknown>>
+  /** The one tsconfig file for all sources. By default, each follows the nearest. */
+  readonly tsconfig?: string
+  /** Where threads fetch compiled modules (module-server.ts). Only threads of that process can. */
+  readonly server?: { readonly name: string; readonly pid: number }
+  /** A new value restarts a shared system, as any change of the settings does. */
+  readonly revision?: number
 }
 
+/** Replaces the settings of one project. */
 export function shareToolSettings(settings: ToolSettings): void {
-  process.env[VARIABLE] = JSON.stringify(settings)
+  const others = allToolSettings().filter(({ root }) => root !== settings.root)
+  process.env[VARIABLE] = JSON.stringify([...others, settings])
 }
 
-export function toolSettings(): ToolSettings {
+export function allToolSettings(): ToolSettings[] {
   const json = process.env[VARIABLE]
-  return json === undefined ? { aliases: [], env: {} } : (JSON.parse(json) as ToolSettings)
+  return json === undefined ? [] : (JSON.parse(json) as ToolSettings[])
 }
 
-/** Returns `import.meta.env` as Vite has it on a server. */
-export function importMetaEnv(): object {
+/** Returns the settings of the innermost project that contains a path, or else those that were shared last. */
+export function toolSettingsFor(path: string, all: ToolSettings[] = allToolSettings()): ToolSettings | undefined {
+  const containing = all.filter(({ root }) => (path + sep).startsWith(resolve(root) + sep))
+  return containing.sort((a, b) => resolve(a.root).length - resolve(b.root).length).at(-1) ?? all.at(-1)
+}
+
+const assignedRoots = new Set<string>()
+
+/** Gives this thread the constants of a project, once. They become globals, or variables of its own `process.env`. */
+export function assignConstants({ root, constants = {} }: ToolSettings): void {
+  if (assignedRoots.has(root)) return
+  assignedRoots.add(root)
+  for (const [name, value] of Object.entries(constants)) {
+    const keys = name.split('.')
+    let owner = globalThis as Record<string, unknown>
+    for (const key of keys.slice(0, -1)) owner = (owner[key] ??= {}) as typeof owner
+    owner[keys.at(-1)!] = value
+  }
+}
+
+/** Returns `import.meta.env` for a module whose tool has not inlined it. `isComplete`: the tool has no other entries. */
+export function importMetaEnv(isComplete: boolean): object {
   const mode = process.env['NODE_ENV'] ?? 'development'
   const isProduction = mode === 'production'
-  const flags = { DEV: !isProduction, PROD: isProduction, SSR: true }
-  return { MODE: mode, BASE_URL: '/', ...toolSettings().env, ...process.env, ...flags }
+  const env = { MODE: mode, BASE_URL: '/', ...process.env, DEV: !isProduction, PROD: isProduction, SSR: true }
+  return isComplete ? env : Object.setPrototypeOf(env, new Proxy({}, { get: warnOfMissingEntry }))
+}
+
+let hasWarned = false
+function warnOfMissingEntry(inherited: object, name: string | symbol): unknown {
+  if (hasWarned || typeof name !== 'string' || !/^[A-Z]/.test(name)) return Reflect.get(inherited, name)
+  hasWarned = true
+  const remedy = 'Add the plugin troupe() of @troupe/actors/vite, or set the variable in the environment'
+  process.emitWarning(`threads cannot ask your tool for import.meta.env.${name}. ${remedy}`, 'TroupeWarning')
+  return undefined
 }

@@ -1,0 +1,192 @@
+// A handler on a thread sees what the same function sees on the main thread, whatever the tool's settings do to it.
+import { expect, test } from 'vitest'
+import { defining, project, runIn } from './project.ts'
+
+const VITEST = ['node_modules/vitest/vitest.mjs', 'run']
+const CONDITIONS = `process.env.NODE_OPTIONS.match(/troupe-\\S+/g) ?? []`
+const SSR = `{ noExternal: ['kit'], resolve: { conditions: ${CONDITIONS}, externalConditions: ${CONDITIONS} } }`
+const DEPS = `{ deps: { inline: ['kit'], external: [/packages.(actors|ring)/] } }`
+/** What a tool without a module server passes for `import.meta`. */
+const OF_TOOL = '{ url: import.meta.url, env: {} }'
+
+const SETTINGS = `{
+  plugins: [{
+    name: 'generating',
+    resolveId: id => (id === '$secrets' ? '\\0secrets' : undefined),
+    load: id => (id === '\\0secrets' ? 'export const key = ["hush"]' : undefined),
+  }],
+  resolve: { alias: [{ find: '@', replacement: '/src' }, { find: /^~(.*)/, replacement: '/src/$1' }] },
+  define: { __RELEASE__: '"r42"', 'LIMITS.max': '1 + 1', 'import.meta.env.SITE': '"home"', 'import.meta.edition': '7' },
+  oxc: { jsx: { runtime: 'classic', pragma: 'h' } },
+  ssr: ${SSR},
+}`
+const APPLICATION = {
+  'tsconfig.json': '{ "compilerOptions": { "strict": true } }',
+  '.env': 'VITE_SHOP=corner\nSECRET=no',
+  'node_modules/kit/package.json': '{ "name": "kit", "type": "module", "exports": "./index.js" }',
+  'node_modules/kit/index.js': `export { shop } from './shop'`,
+  'node_modules/kit/shop.js': 'export const shop = import.meta.env.VITE_SHOP',
+  'src/price.ts': 'export const price = { tea: 3 }',
+  'src/note.txt': 'thanks',
+  'src/rules/tax.ts': 'export default 19',
+  'src/view.tsx': 'const h = tag => tag\nexport const view = <b />',
+  'src/look.ts': `TROUPE
+    import { key } from '$secrets'
+    import { shop } from 'kit'
+    import { price } from '@/price'
+    import { price as same } from '~price'
+    import note from './note.txt?raw'
+    import { view } from './view'
+    class Model { constructor(values: object) { Object.assign(this, values) } }
+    class Item extends Model { price!: number }
+    const env = import.meta.env
+    export const look = async (name = 'price') => ({
+      key, shop, note, view, field: new Item({ price: 3 }).price,
+      instances: new Set([price, same, (await import(/* @vite-ignore */ './' + name + '.ts')).price]).size,
+      rules: Object.values(import.meta.glob('./rules/*.ts', { eager: true, import: 'default' })),
+      defined: [__RELEASE__, LIMITS.max, import.meta.env.SITE, import.meta.edition],
+      env: [env.VITE_SHOP, env.SECRET, env.OF_TEST, env.MODE, env.DEV, env.SSR, env.BASE_URL],
+    })
+    interface Erased {
+      line: number
+    }
+    export const line = offload(import.meta, 'line', () => /look.ts:(\\d+)/.exec(new Error().stack)[1])
+    export const looking = offload(import.meta, 'looking', look)
+    ${defining('looker', 'look()')}`,
+  'src/compare.ts': `TROUPE
+    import { deepEqual } from 'node:assert/strict'
+    import { line, look, looker, looking } from './look'
+    export async function compare() {
+      const system = await createSystem({ threads: 1 })
+      deepEqual(await (await system.spawn(looker, undefined, { on: thread(1) })).ask.get(), await look())
+      deepEqual(await system.run(looking), await look())
+      deepEqual(await system.run(line), '21')
+      await system.close()
+      process.stdout.write(JSON.stringify(await look()) + '\\n')
+    }`,
+}
+const SEEN = '{"key":["hush"],"shop":"corner","note":"thanks","view":"b","field":3,"instances":1,"rules":[19]'
+
+test("a thread sees what a route sees in Vite's development server", async () => {
+  const main = `import { troupe } from '@troupe/actors/vite'
+    import { createServer } from 'vite'
+    const settings = ${SETTINGS}
+    settings.plugins.push(troupe())
+    const vite = await createServer({ ...settings, server: { middlewareMode: true, ws: false, watch: null } })
+    await (await vite.ssrLoadModule('/src/compare.ts')).compare()
+    console.log(JSON.stringify(process.env).match(/hush|corner|r42/))
+    await vite.close()`
+  const { stdout, stderr } = await runIn(project({ ...APPLICATION, 'main.js': main }), 'main.js')
+  expect(stdout).toContain(SEEN)
+  expect(stdout, 'no setting is in the environment, which child processes inherit').toMatch(/null$/)
+  expect(stderr).toBe('')
+})
+
+test.each(['forks', 'threads'])('a thread sees what a test sees in the %s of Vitest, without the plugin', async pool => {
+  const folder = project({
+    ...APPLICATION,
+    'vitest.config.js': `export default { ...${SETTINGS}, test: { pool: '${pool}', env: { OF_TEST: 'a' }, server: ${DEPS} } }`,
+    'look.test.ts': `import { test } from 'vitest'\nimport { compare } from '@/compare'\ntest('look', compare, 60_000)`,
+  })
+  const { stdout, stderr } = await runIn(folder, ...VITEST)
+  expect(stdout).toContain(SEEN)
+  expect(stderr).toBe('')
+})
+
+test('two projects of one workspace keep their own meaning of an alias, also in a package that they share', async () => {
+  const filesOf = (name: string): Record<string, string> => ({
+    [`${name}/vitest.config.js`]: `import { troupe } from '@troupe/actors/vite'
+      export default { plugins: [troupe()], resolve: { alias: { '@': '/src' } }, ssr: ${SSR}, test: { server: ${DEPS} } }`,
+    [`${name}/src/name.ts`]: `export default '${name}'`,
+    [`${name}/name.test.ts`]: `TROUPE\nimport { expect, test } from 'vitest'\nimport { named } from '../shared/named'
+      test('name', async () => {
+        const system = await createSystem({ threads: 1 })
+        expect(await (await system.spawn(named, undefined, { on: thread(1) })).ask.get()).toBe('${name}')
+        await system.close()
+      }, 60_000)`,
+  })
+  const folder = project({
+    'vitest.config.js': `export default { test: { projects: ['shop', 'blog'] } }`,
+    'shared/named.ts': `TROUPE\nimport name from '@/name'\n${defining('named', 'name')}`,
+    ...filesOf('shop'),
+    ...filesOf('blog'),
+  })
+  expect((await runIn(folder, ...VITEST)).stdout).toMatch(/Tests +2 passed/)
+})
+
+test('an edit of a file that only Vite can import restarts a shared system', async () => {
+  const folder = project({
+    'note.txt': 'old',
+    'cart.ts': `TROUPE\nconst notes = import.meta.glob('./*.txt', { eager: true, query: '?raw', import: 'default' })
+      ${defining('cart', `notes['./note.txt']`)}
+      export const actors = sharedSystem(import.meta, { threads: 1 }, system => system.spawn(cart))`,
+    'main.js': `import { writeFileSync } from 'node:fs'
+      import { troupe } from '@troupe/actors/vite'
+      import { createServer } from 'vite'
+      const vite = await createServer({ plugins: [troupe()], logLevel: 'warn', ssr: ${SSR}, server: { middlewareMode: true, ws: false, watch: null } })
+      const get = async () => (await (await vite.ssrLoadModule('/cart.ts')).actors()).ask.get()
+      console.log(await get())
+      writeFileSync('note.txt', 'new')
+      vite.watcher.emit('change', process.cwd() + '/note.txt')
+      vite.moduleGraph.invalidateAll()
+      console.log(await get())
+      process.exit()`,
+  })
+  expect(await runIn(folder, 'main.js')).toEqual({ stdout: 'old\nnew', stderr: '' })
+})
+
+/** The main thread has what a bundler would make of cart.js. */
+const bundled = (meta = OF_TOOL): string => `TROUPE
+  ${defining('cart', '0', meta.replace('import.meta.url', `new URL('cart.js', import.meta.url).href`))}
+  const system = await createSystem({ threads: 1 })
+  system.on('spawnFailed', () => {})
+  console.log(await system.spawn(cart, undefined, { on: thread(1) }).then(ref => ref.ask.get()).catch(String))
+  await system.close()`
+
+test('a thread loads packages that only a bundler can, and evaluates each file once', async () => {
+  const sources = {
+    extension: `export { one as default } from 'plain/one'`,
+    folder: `export { one as default } from './parts'`,
+    hidden: `export { hidden as default } from 'legacy'`,
+    json: `import data from './one.json'\nexport default data`,
+    marked: `import 'server-only'\nexport default 1`,
+    requiring: `export default require('legacy').hidden`,
+    outer: `export { default } from 'extension'`,
+  }
+  const names = Object.keys(sources)
+  const folder = project({
+    ...Object.fromEntries(names.map(name => [`node_modules/${name}/package.json`, '{ "type": "module", "main": "index.js" }'])),
+    ...Object.fromEntries(Object.entries(sources).map(([name, text]) => [`node_modules/${name}/index.js`, text])),
+    'node_modules/plain/package.json': '{ "type": "module" }',
+    'node_modules/plain/one.js': 'export const one = (globalThis.loads = (globalThis.loads ?? 0) + 1)',
+    'node_modules/folder/parts/index.js': `export * from 'plain/one.js'`,
+    'node_modules/json/one.json': '1',
+    'node_modules/legacy/package.json': '{}',
+    'node_modules/legacy/index.js': `module.exports = Object.fromEntries([['hidden', 1]])`,
+    'node_modules/server-only/index.js': `throw new Error('not in a client component')`,
+    'cart.js': `TROUPE\n${names.map(name => `import ${name} from '${name}'`).join('\n')}
+      ${defining('cart', `[${names.join()}, loads].join('')`)}`,
+    'main.js': bundled(),
+  })
+  expect(await runIn(folder, 'main.js')).toEqual({ stdout: '1'.repeat(names.length + 1), stderr: '' })
+})
+
+test('a package that fails for a reason of its own runs once', async () => {
+  const folder = project({
+    'node_modules/broken/index.js': `throw new Error('down ' + (globalThis.loads = (globalThis.loads ?? 0) + 1))`,
+    'cart.js': `TROUPE\nimport 'broken'\n${defining('cart', '1')}`,
+    'main.js': bundled(),
+  })
+  expect((await runIn(folder, 'main.js')).stdout).toContain('fails there: Error: down 1.')
+})
+
+test('without the plugin, a missing entry of import.meta.env is a warning', async () => {
+  const folder = project({
+    'cart.js': `TROUPE\n${defining('cart', '[import.meta.env.SSR, import.meta.env.VITE_SHOP].join()')}`,
+    'main.js': `delete process.env.VITEST\n${bundled()}`,
+  })
+  expect(await runIn(folder, 'main.js')).toEqual({
+    stdout: 'true,',
+    stderr: expect.stringMatching(/import\.meta\.env\.VITE_SHOP\. Add the plugin troupe\(\)/),
+  })
+})
