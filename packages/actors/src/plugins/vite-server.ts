@@ -12,14 +12,20 @@ export interface ViteConfig {
 export interface ViteServer {
   readonly config: ViteConfig
   readonly watcher: { on(event: 'change', listener: (file: string) => void): void }
-  /** Vite 5 has `ssrFetchModule` instead. */
+  /** Since Vite 6. */
   readonly environments?: Readonly<Record<string, Environment>>
-  ssrFetchModule(specifier: string, importer?: string): Promise<FetchResult>
 }
 interface Environment {
   readonly config: { readonly consumer: string }
-  readonly moduleGraph: { getModulesByFile(file: string): object | undefined }
-  fetchModule(specifier: string, importer?: string): Promise<FetchResult>
+  readonly moduleGraph: {
+    getModulesByFile(file: string): object | undefined
+    getModuleById(id: string): { readonly transformResult: { readonly map: object | null } | null } | undefined
+  }
+  fetchModule(
+    specifier: string,
+    importer: string | undefined,
+    options: { inlineSourceMap: false },
+  ): Promise<FetchResult>
 }
 interface Project {
   readonly name: string
@@ -59,11 +65,17 @@ async function fetchFrom({ server, files }: Project, specifier: string, importer
   const owner = [ssr, ...Object.values(others)].find(
     one => one?.config.consumer === 'server' && one.moduleGraph.getModulesByFile(withSlashes(file)),
   )
+  const environment = owner ?? ssr
   // Vite compiles any file that it is asked for by URL, even one of a package that it leaves to Node.js.
-  if (server === undefined || (importer === undefined && owner === undefined && isInstalled(file)))
+  if (environment === undefined || (importer === undefined && owner === undefined && isInstalled(file)))
     return { externalize: specifier }
-  const request = importer === undefined ? `/@fs/${withSlashes(file).replace(/^\//, '')}${new URL(specifier).search}` : specifier
-  const result = await ((owner ?? ssr)?.fetchModule(request, importer) ?? server.ssrFetchModule(request, importer))
-  if ('id' in result) files.add(result.id.replace(/\?.*/, ''))
-  return result
+  const request =
+    importer === undefined ? `/@fs/${withSlashes(file).replace(/^\//, '')}${new URL(specifier).search}` : specifier
+  const result = await environment.fetchModule(request, importer, { inlineSourceMap: false })
+  if ('externalize' in result) return result
+  const { id, code } = result
+  files.add(id.replace(/\?.*/, ''))
+  // A map that the code already has is shifted by the lines that Vite's own runner puts in front.
+  const map = environment.moduleGraph.getModuleById(id)?.transformResult?.map
+  return { id, code, map: map ? JSON.stringify(map) : undefined }
 }

@@ -82,16 +82,19 @@ test("a thread sees what a route sees in Vite's development server", async () =>
   expect(stderr).toBe('')
 })
 
-test.each(['forks', 'threads'])('a thread sees what a test sees in the %s of Vitest, without the plugin', async pool => {
-  const folder = project({
-    ...APPLICATION,
-    'vitest.config.js': `export default { ...${SETTINGS}, test: { pool: '${pool}', env: { OF_TEST: 'a' }, server: ${DEPS} } }`,
-    'look.test.ts': `import { test } from 'vitest'\nimport { compare } from '@/compare'\ntest('look', compare, 60_000)`,
-  })
-  const { stdout, stderr } = await runIn(folder, ...VITEST)
-  expect(stdout).toContain(SEEN)
-  expect(stderr).toBe('')
-})
+test.each(['forks', 'threads'])(
+  'a thread sees what a test sees in the %s of Vitest, without the plugin',
+  async pool => {
+    const folder = project({
+      ...APPLICATION,
+      'vitest.config.js': `export default { ...${SETTINGS}, test: { pool: '${pool}', env: { OF_TEST: 'a' }, server: ${DEPS} } }`,
+      'look.test.ts': `import { test } from 'vitest'\nimport { compare } from '@/compare'\ntest('look', compare, 60_000)`,
+    })
+    const { stdout, stderr } = await runIn(folder, ...VITEST)
+    expect(stdout).toContain(SEEN)
+    expect(stderr).toBe('')
+  },
+)
 
 test('two projects of one workspace keep their own meaning of an alias, also in a package that they share', async () => {
   const filesOf = (name: string): Record<string, string> => ({
@@ -155,7 +158,9 @@ test('a thread loads packages that only a bundler can, and evaluates each file o
   }
   const names = Object.keys(sources)
   const folder = project({
-    ...Object.fromEntries(names.map(name => [`node_modules/${name}/package.json`, '{ "type": "module", "main": "index.js" }'])),
+    ...Object.fromEntries(
+      names.map(name => [`node_modules/${name}/package.json`, '{ "type": "module", "main": "index.js" }']),
+    ),
     ...Object.fromEntries(Object.entries(sources).map(([name, text]) => [`node_modules/${name}/index.js`, text])),
     'node_modules/plain/package.json': '{ "type": "module" }',
     'node_modules/plain/one.js': 'export const one = (globalThis.loads = (globalThis.loads ?? 0) + 1)',

@@ -192,12 +192,14 @@ export class ModuleRunner {
   }
 
   #evaluateFetched(instance: Instance, code: string): unknown {
-    if (code.includes('__vite_ssr_export')) instance.module.exports = Object.create(null, { __esModule: { value: true } })
+    if (code.includes('__vite_ssr_export'))
+      instance.module.exports = Object.create(null, { __esModule: { value: true } })
     const scope = this.#scopeOf(instance, 'import')
     // Vite does not keep the lines of the source. Node.js follows the source map of `eval`, and not that of a script.
     if (nodeModule.getSourceMapsSupport?.().generatedCode === false)
       nodeModule.setSourceMapsSupport(true, { ...nodeModule.getSourceMapsSupport(), generatedCode: true })
     const script = `({ ${Object.keys(scope).join(', ')} }) => async function () { 'use strict';${code}\n}\n//# sourceURL=${instance.url}`
+    // oxlint-disable-next-line no-eval -- for the source map
     return (globalThis.eval(script) as (scope: object) => () => unknown)(scope)()
   }
 
@@ -210,7 +212,11 @@ export class ModuleRunner {
       if (specifier === SERVER_ONLY) return {}
       if (server === undefined || isBuiltin(specifier)) return await this.#import(resolve(specifier), instance)
       // Vite has resolved all relative imports but the computed ones.
-      return await this.#importFrom(server, specifier.startsWith('.') ? new URL(specifier, url).href : specifier, instance)
+      return await this.#importFrom(
+        server,
+        specifier.startsWith('.') ? new URL(specifier, url).href : specifier,
+        instance,
+      )
     }
     const loadNow = (specifier: string): unknown =>
       specifier === SERVER_ONLY ? {} : trackRequire(() => this.#require(resolve(specifier, 'require')))
@@ -226,7 +232,8 @@ export class ModuleRunner {
         Object.defineProperty(module.exports, name, { enumerable: true, configurable: true, get }),
       __vite_ssr_exportAll__: (from: Namespace): void => exportAll(from, module.exports as Namespace),
       __vite_ssr_import__: kind === 'import' ? load : (specifier: string) => namespaceOf(loadNow(specifier)),
-      __vite_ssr_dynamic_import__: (specifier: string | URL) => trackImport(String(specifier), () => load(String(specifier))),
+      __vite_ssr_dynamic_import__: (specifier: string | URL) =>
+        trackImport(String(specifier), () => load(String(specifier))),
       __vite_ssr_import_meta__: { url, filename: path, dirname: dirname(path), main: false, env, resolve },
     }
   }

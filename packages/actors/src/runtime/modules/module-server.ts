@@ -5,12 +5,13 @@
 import { randomUUID } from 'node:crypto'
 import { isAbsolute } from 'node:path'
 import { pathToFileURL } from 'node:url'
+import { runInThisContext } from 'node:vm'
 import { BroadcastChannel } from 'node:worker_threads'
 
-/** What Vite's `fetchModule` returns. `setup` is a script that a thread runs before its first module. */
+/** `map` is the source map, as JSON. `setup` is a script that a thread runs before its first module. */
 export type FetchResult =
   | { readonly externalize: string }
-  | { readonly id: string; readonly code: string; readonly setup?: string }
+  | { readonly id: string; readonly code: string; readonly map?: string | undefined; readonly setup?: string }
 type Fetch = (specifier: string, importer: string | undefined) => Promise<FetchResult>
 
 interface FetchedModule {
@@ -40,6 +41,8 @@ export function serveModules(fetch: Fetch): string {
   return name
 }
 
+/** Written in one piece, the comment would count for this file. */
+const MAP_COMMENT = ['\n//#', 'sourceMappingURL=data:application/json;base64,'].join(' ')
 let isSetUp = false
 
 /** `importer` is a path. Without one, the specifier is the URL of a file. */
@@ -52,9 +55,10 @@ export async function fetchModule(server: string, specifier: string, importer?: 
   if ('failure' in reply) throw Object.assign(new Error(reply.failure.message), { code: reply.failure.code })
   if ('externalize' in reply)
     return { url: isAbsolute(reply.externalize) ? urlOf(reply.externalize) : reply.externalize }
-  if (!isSetUp) new Function(reply.setup ?? '')()
+  if (!isSetUp) runInThisContext(reply.setup ?? '')
   isSetUp = true
-  return { url: urlOf(reply.id), code: reply.code }
+  const { id, code, map } = reply
+  return { url: urlOf(id), code: map ? code + MAP_COMMENT + Buffer.from(map).toString('base64') : code }
 }
 
 /** Vite's id of a module is a path with an optional query. That of a generated module starts with a null character. */

@@ -44,15 +44,15 @@ async function fetchFromVitest(specifier: string, importer: string | undefined):
   const { rpc, config, metaDefines = {} } = globals.__vitest_worker__!
   const result = await rpc.fetch(specifier, importer, 'ssr')
   if ('externalize' in result) return result
-  const [code, map = result.sourceMap] = (result.code ?? readFileSync(result.tmp!, 'utf8')).split('\n//# vitestSourceMap=')
-  // Written as one word, the comment would count for this file.
-  const comment = map ? `\n//# source${'Mapping'}URL=data:application/json;base64,${Buffer.from(map).toString('base64')}` : ''
+  const [code, map = result.sourceMap] = (result.code ?? readFileSync(result.tmp!, 'utf8')).split(
+    '\n//# vitestSourceMap=',
+  )
   // Vitest does not inline `define`. It sets globals, and properties of `import.meta` and of `process.env`.
   const setup = `Object.assign(globalThis, ${JSON.stringify(config.defines)}, { __vitest_worker__: {} })
     try { ${config.serializedDefines ?? ''} } finally { delete globalThis.__vitest_worker__ }`
   const head = `const { env: __env__ } = Object.assign(__vite_ssr_import_meta__, ${JSON.stringify(metaDefines)});`
   const body = code!.replaceAll('globalThis.__vitest_worker__?.metaEnv', '__env__')
-  return { id: result.id, code: head + body + comment, setup }
+  return { id: result.id, code: head + body, map, setup }
 }
 
 /** Returns a warning if a test has mocked a module that this file imports, directly or not. */
