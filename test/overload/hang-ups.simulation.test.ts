@@ -16,7 +16,10 @@ export const desk = behavior(import.meta, {
   options: { read: { readonly: true } },
 })
 
-test('a busy door drops the read of a caller that has hung up, and passes its write on', () =>
+test.each([
+  ['a busy door drops the read of a caller that has hung up, and passes its write on', 6, ['read', 'write']],
+  ['an idle door passes on all calls of a caller that has hung up', 0, ['read', 'read', 'write']],
+])('%s', (_, waiting, expected) =>
   simulate(
     1,
     async sim => {
@@ -31,14 +34,15 @@ test('a busy door drops the read of a caller that has hung up, and passes its wr
             headers: { 'content-type': 'application/json' },
           }),
         )
-      const calls = Array.from({ length: 6 }, () => call('POST', 'work'))
+      const calls = Array.from({ length: waiting }, () => call('POST', 'work'))
       await sim.sleep(200)
       const patience = new AbortController()
       calls.push(call('GET', 'read'), call('GET', 'read', patience.signal), call('POST', 'write', patience.signal))
       await sim.sleep(50)
       patience.abort()
       await Promise.all(calls)
-      expect(handled.toSorted()).toEqual(['read', 'write'])
+      expect(handled.splice(0).toSorted()).toEqual(expected)
     },
     { latency: 1 },
-  ))
+  ),
+)

@@ -177,6 +177,39 @@ test('a tell beyond the limit of parked ones is a dead letter, unless its sender
     1,
   ))
 
+describe('while the store is slow, and the heap has little room for parked messages', () => {
+  /** Returns how many tells are dead letters. */
+  async function lostOf(send: (group: Group) => unknown): Promise<number> {
+    let dead = 0
+    const body = async ({ sim, group, a }: World): Promise<void> => {
+      sim.on('deadLetter', ({ count }) => (dead += count))
+      await a.ask.collect(0.95)
+      sim.store.delay = 1_000
+      await send(group)
+      await sim.sleep(100)
+      sim.store.delay = 0
+      await sim.sleep(10_000)
+    }
+    await run(script({ collect, take: () => {} }), body, {}, 1)
+    return dead
+  }
+  const load = 'x'.repeat(50_000)
+
+  test('tells without arguments count for the limit, too', async () => {
+    const send = (group: Group): void => {
+      for (let n = 0; n < 6_000; n++) group.at(MANY[n % MANY.length]!).tell.take()
+    }
+    expect(await lostOf(send)).toBeGreaterThan(2_000)
+  })
+
+  test('ready() slows a sender down before the limit', async () => {
+    const send = async (group: Group): Promise<void> => {
+      for (const ref of KEYS.map(key => group.at(key))) await ref.ready().then(() => ref.tell.take(load))
+    }
+    expect(await lostOf(send)).toBe(0)
+  })
+})
+
 test('a close reports the tells that are still parked', () => {
   let handled = 0
   return run(

@@ -18,6 +18,12 @@ test.each([
   expect(evicted).toEqual([])
 })
 
+test('keys start to leave when the heap is over 60 percent full', () => {
+  const { awake, evicted } = filled(5_000)
+  awake.onCollected(0.61)
+  expect(evicted).not.toEqual([])
+})
+
 test('the least recently used keys without work leave, until the rest fits into half of the heap', () => {
   const { awake, keys, evicted } = filled(3_000, n => n !== 2)
   awake.touch(keys[0]!)
