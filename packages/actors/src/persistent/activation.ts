@@ -3,9 +3,10 @@
 //
 // Invariant: a cell has one activation at a time. A new one ends the one before it.
 import type { RoutedRef } from '../core/actors/keyed-ref.ts'
-import { isRetriedMethod } from '../core/behaviors/built-in.ts'
+import { FLUSH, isRetriedMethod, PASSIVATE_IF_IDLE } from '../core/behaviors/built-in.ts'
 import type { BehaviorValue, Handler, Started } from '../core/behaviors/definition.ts'
 import type { ActorId } from '../core/errors.ts'
+import { hasWork } from '../core/supervision/idle.ts'
 import type { Cell } from '../core/turns/cell.ts'
 import type { Mailbox } from '../core/turns/mailbox.ts'
 import type { ActorTransactions, RunningSteps } from '../core/turns/transactions.ts'
@@ -103,7 +104,7 @@ export class Activation implements ActorTransactions, CommitOwner {
     extra.transactions = this
     this.thread.register(extra.as!, false)
     this.lifecycle = new KeyLifecycle(this, previous?.isForgotten === true ? 'spawned' : why)
-    this.thread.overload.add(this)
+    this.thread.memory.awake.add(this)
   }
 
   get id(): ActorId {
@@ -130,8 +131,16 @@ export class Activation implements ActorTransactions, CommitOwner {
   follow(transaction: Transaction, run: () => unknown): unknown {
     return this.hooks.followsWork ? this.core.platform.asyncContext!.run(transaction.origin, run) : run()
   }
+  /**
+   * Asks the key's router to passivate it, for a heap that is filling up. A key leaves through its router, like an idle
+   * one, so that no message is lost. Returns false if the key must stay.
+   */
   evict(): boolean {
-    return this.thread.overload.evict(this)
+    const { thread, group } = this
+    if (this.core.phase.isStopping || !thread.memory.queueOf(group).isEvictable || hasWork(this.cell)) return false
+    const asked = thread.refs.group(group).at(this.key).askUnknown(FLUSH, [PASSIVATE_IF_IDLE])
+    asked.catch(() => {}) // The key then stays, and is asked again later.
+    return true
   }
   /** Ends the activation, and gives up the changes that are not stored. The next one claims the key again. */
   lose(why: string): void {

@@ -355,7 +355,7 @@ export class KeyLifecycle {
     if (this.#ownership.end() !== 'release') return
     this.#activation.inbox.close()
     this.#stopWatchingStore()
-    this.#activation.thread.overload.awake.remove(this.#activation)
+    this.#activation.thread.memory.awake.remove(this.#activation)
     this.#wakes.awake--
     this.#wakes.onLoaded(this)
     this.#abort?.abort(ENDED)

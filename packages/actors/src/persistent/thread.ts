@@ -20,7 +20,6 @@ import { NotStored } from './errors.ts'
 import type { GroupIndex } from './indexes/group-index.ts'
 import type { IndexCheck } from './indexes/index-check.ts'
 import type { Indexer } from './indexes/indexer.ts'
-import { OverloadGuard } from './overload.ts'
 import { StoreGate } from './overload/store-gate.ts'
 import { Sharing } from './sharing.ts'
 import { storeOf } from './store-of.ts'
@@ -46,7 +45,6 @@ export class PersistentThread {
   readonly store: StoreClient
   readonly sharing: Sharing
   readonly gate: StoreGate
-  readonly overload: OverloadGuard
   readonly refs: StoredRefs
   /** The hooks for values whose refs belong to no actor. */
   readonly detachedRefs: RefHooks
@@ -73,7 +71,6 @@ export class PersistentThread {
     this.store = storeOf(this.scope)
     this.sharing = new Sharing(core, this.store)
     this.gate = new StoreGate(core, this.store)
-    this.overload = new OverloadGuard(core)
     this.refs = new StoredRefs(core)
     this.detachedRefs = this.refs.hooks(undefined)
     this.#sweeper = new Sweeper(core, this.store, this.refs.groups)

@@ -111,7 +111,7 @@ class HandlerCall {
     this.#isMail = cell.extra!.last === MESSAGES
     this.#startedAt = turn.method.limit === undefined ? 0 : core.platform.now()
     if (this.#isMail) activation.admission.started()
-    activation.thread.overload.awake.touch(activation)
+    activation.thread.memory.awake.touch(activation)
     transactions.endImplicit()
     activation.lateChanges?.beforeTurn()
     if (turn.method.readonly && delivery === undefined) return
