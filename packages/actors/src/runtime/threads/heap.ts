@@ -15,11 +15,7 @@ export const heapLimit: HeapLimit = readHeapLimit()
 
 /** Returns the use and the limit of the old generation in bytes. Takes a few µs. */
 export function heapUse(): { used: number; limit: number } {
-  let used = 0
-  for (const { space_name: space, space_used_size: size } of getHeapSpaceStatistics()) {
-    if (!YOUNG.has(space)) used += size
-  }
-  return { used, limit: heapLimit.oldMb * MIB }
+  return { used: sumSpaces(1).old, limit: heapLimit.oldMb * MIB }
 }
 
 /** True if the process has filled its memory, or this thread its heap, up to the mark `full`. Takes some 20 µs. */
@@ -52,7 +48,7 @@ function usableBytes({ oldMb, youngMb }: HeapLimit): number {
 const gauge: HeapGauge = {
   bytes: usableBytes(heapLimit),
   use() {
-    const { old, young, pages } = shares()
+    const { old, young, pages } = sumSpaces(gauge.bytes)
     // V8's limit applies to whole pages. Objects of some 100 KiB leave a quarter of each empty.
     return { old: pages > HEAP_MARKS.ceiling ? pages : old, young }
   },
@@ -60,18 +56,18 @@ const gauge: HeapGauge = {
     collectGarbage ??= exposeGc()
     collectGarbage?.()
     // Only this slower kind of collection closes the gaps that can be closed.
-    const { old, pages } = shares()
+    const { old, pages } = sumSpaces(gauge.bytes)
     if (pages > HEAP_MARKS.ceiling && old <= HEAP_MARKS.full) collectGarbage?.({ type: 'major', flavor: 'last-resort' })
   },
   watch: watcher => collections.register({}, new WeakRef(watcher)),
 }
 
-/** Returns what the old and young objects take of the gauge, and the pages of the old ones. */
-function shares(): { old: number; young: number; pages: number } {
+/** Returns what the old and young objects take, and the pages of the old ones, in units of `unitBytes`. */
+function sumSpaces(unitBytes: number): { old: number; young: number; pages: number } {
   const sums = { old: 0, young: 0, pages: 0 }
   for (const { space_name: space, space_used_size: used, space_size: size } of getHeapSpaceStatistics()) {
-    sums[YOUNG.has(space) ? 'young' : 'old'] += used / gauge.bytes
-    if (!YOUNG.has(space)) sums.pages += size / gauge.bytes
+    sums[YOUNG.has(space) ? 'young' : 'old'] += used / unitBytes
+    if (!YOUNG.has(space)) sums.pages += size / unitBytes
   }
   return sums
 }
