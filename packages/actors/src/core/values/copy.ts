@@ -7,7 +7,8 @@
 //   properties of byte arrays, and lastIndex. An array hole becomes undefined.
 // - Getters and codecs may start another copy in the middle of one. A busy Copier delegates that to a new one.
 
-import { define, type IsBare, isLongAndNumeric } from './names.ts'
+import { setField } from './fields.ts'
+import { type IsBare, isLongAndNumeric } from './names.ts'
 import type { Native } from './natives.ts'
 import { describe, type Serializer } from './sendable.ts'
 import { Walk } from './walk.ts'
@@ -165,7 +166,7 @@ export class Copier extends Walk {
         this.step(depth, key)
         this.#leaf(value)
       }
-      if (key === '__proto__') define(to, key, value)
+      if (key === '__proto__') setField(to, key, value)
       else to[key] = value
     }
     this.#bytes += bytes
@@ -204,7 +205,7 @@ export class Copier extends Walk {
     for (let i = 0; i < fields.length; i += 2) {
       const key = fields[i] as string
       this.step(depth, key)
-      define(to, key, this.visit(fields[i + 1]))
+      setField(to, key, this.visit(fields[i + 1]))
       this.#bytes += SLOT_BYTES
     }
   }

@@ -35,7 +35,7 @@ export function missingFields(fields: Fields, state: unknown): FieldPath[] | und
 export const valueAt = (state: unknown, path: FieldPath): unknown =>
   path.reduce((part, name) => (isRecord(part) && Object.hasOwn(part, name) ? part[name] : undefined), state)
 
-/** Unlike an assignment, this reaches no setter if the name is `__proto__`. */
+/** Defines a data property. An assignment could trigger a setter, such as `__proto__`. */
 export function setField(holder: unknown, name: string, value: unknown): void {
   Object.defineProperty(holder, name, { value, enumerable: true, writable: true, configurable: true })
 }

@@ -95,8 +95,3 @@ export function nameOn(value: object): string | undefined {
   for (const key in value) if (Object.hasOwn(value, key)) return key
   return undefined
 }
-
-/** Defines a data property. An assignment could trigger a setter, such as `__proto__`. */
-export function define(target: object, key: string, value: unknown): void {
-  Object.defineProperty(target, key, { value, enumerable: true, writable: true, configurable: true })
-}

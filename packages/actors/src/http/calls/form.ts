@@ -5,6 +5,7 @@
 // - The file ends without an error only if the whole envelope is valid. So a truncated form never passes as complete.
 import { Readable } from 'node:stream'
 import { pipeline } from 'node:stream/promises'
+import { setField } from '../../core/values/fields.ts'
 import { withSizeLimit, withIdleTimeout } from './body.ts'
 import type { Incoming } from '../incoming.ts'
 import { Denied } from '../problem.ts'
@@ -27,8 +28,6 @@ export interface Form {
 export async function readForm(incoming: Incoming, maxFileBytes: number, maxOtherBytes: number): Promise<Form> {
   const parser = await createParser(incoming.header('content-type')!, maxOtherBytes)
   const fields: Record<string, string> = {}
-  const setField = (name: string, value: string): void =>
-    void Object.defineProperty(fields, name, { value, enumerable: true, writable: true, configurable: true })
   const first = Promise.withResolvers<Readable>()
   let file: Readable | undefined
   let fieldBytes = 0
@@ -37,14 +36,14 @@ export async function readForm(incoming: Incoming, maxFileBytes: number, maxOthe
     fieldBytes += value.length
     if (isValueCut || fieldBytes > maxOtherBytes)
       parser.destroy(new Denied(413, 'content-too-large', `the fields have more than ${maxOtherBytes} bytes`))
-    else setField(name, value)
+    else setField(fields, name, value)
   })
   parser.on('file', (name, stream, filename) => {
     stream.on('error', error => parser.destroy(error))
     // a browser sends a part with an empty file name for an input in which no file was chosen
     if (filename === '') return void stream.resume()
     if (file !== undefined) return fail('the form has more than one file')
-    setField(name, filename ?? '')
+    setField(fields, name, filename ?? '')
     first.resolve((file = stream))
   })
   parser.on('partsLimit', () => fail(`the form has more than ${MAX_PARTS} parts`))

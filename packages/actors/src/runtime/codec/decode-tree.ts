@@ -8,7 +8,8 @@
 // - The tree is trusted, because it comes from this process or was scanned (wire-scan.ts). An invalid mark is a bug.
 
 import { BehaviorUnavailable } from '../../core/errors.ts'
-import { define, isName } from '../../core/values/names.ts'
+import { setField } from '../../core/values/fields.ts'
+import { isName } from '../../core/values/names.ts'
 import { type Native, nativeTagged } from '../../core/values/natives.ts'
 import { sealedSerializer } from '../../core/values/sealed.ts'
 import { codecNamed, type Serializer } from '../../core/values/sendable.ts'
@@ -125,7 +126,7 @@ export class TreeDecoder {
     if (isNamedArray(node)) return this.#named(node)
     const object = {}
     this.#objects.push(object)
-    for (let i = 1; i < node.length; i += 2) define(object, this.value(node[i]) as string, this.value(node[i + 1]))
+    for (let i = 1; i < node.length; i += 2) setField(object, this.value(node[i]) as string, this.value(node[i + 1]))
     return object
   }
 
@@ -137,7 +138,7 @@ export class TreeDecoder {
       const key = this.value(node[i]) as string
       const value = this.value(node[i + 1])
       if (key === String(items.length)) items.push(value)
-      else if (isName(key)) define(items, key, value)
+      else if (isName(key)) setField(items, key, value)
     }
     return items
   }
