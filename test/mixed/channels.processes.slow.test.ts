@@ -35,13 +35,8 @@ test.for(CASES)('a channel outlives the leave, or its loss is reported: %j', asy
   const hasHeir = Object.values(nodes).slice(1).includes('new')
   if (nodes.a === 'new' && hasHeir) {
     expect(await b.do('offer', [3])).toEqual([sent(nodes.b)])
-    const kept = [
-      [sent(nodes[to as 'b']), 'full'],
-      [1, 2, 3, 4],
-    ]
-    // An old node gives up its end if it sees the old home go before the new one has confirmed the switch.
-    const reported = nodes[to as 'b'] === 'old' ? [[['node-lost', 'node-lost'], 'node-lost']] : []
-    expect([await b.do('offerByActor', [4, 5]), await b.do('readInbox')]).toBeOneOf([kept, ...reported])
+    expect(await b.do('offerByActor', [4, 5])).toEqual([sent(nodes[to as 'b']), 'full'])
+    expect(await b.do('readInbox')).toEqual([1, 2, 3, 4])
   } else {
     expect(await b.do('offer', [3])).toEqual(['node-lost'])
     expect(await b.do('offerByActor', [4])).toEqual(['node-lost'])

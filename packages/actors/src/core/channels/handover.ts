@@ -2,7 +2,8 @@
 // take each step together:
 //
 // 1. `ends`: each thread unregisters from the homes that it uses, and says what has become of its ends (loss.ts).
-// 2. `homes`: each home goes to another node, with its values, waiters and credit. No peer has to answer for that.
+// 2. `homes`: each home goes to another node, with its values, waiters and credit. Only peers of an older release have to
+//    answer for that.
 // 3. `frames`, after the other threads have disconnected: each thread waits until what it has forwarded has arrived.
 //
 // Invariants:
@@ -34,9 +35,21 @@ const VALUE_BYTES = 64
 export async function handOver(channels: Channels, step: HandoverStep, until: number): Promise<void> {
   const { core, entries, forwardedTo } = channels
   if (step === 'ends') return await giveUpEnds(channels, until)
-  if (step === 'homes') return void (await Promise.all(Array.from(entries, entry => sendHome(channels, entry))))
-  const reachable = [...forwardedTo].filter(thread => !core.stalls.isBlocked(thread))
+  if (step === 'frames') return await flush(core, forwardedTo)
+  const hasOlderPeers = [...entries].some(entry => olderPeersOf(entry).length > 0)
+  await Promise.all(Array.from(entries, entry => sendHome(channels, entry)))
+  if (hasOlderPeers) await Promise.allSettled(Array.from(forwardedTo, to => core.calls.ask(to, 'settleChannels', [])))
+}
+
+/** Resolves when the threads have handled the frames that this one has sent to them. */
+async function flush(core: ChannelThread, threads: Iterable<number>): Promise<void> {
+  const reachable = [...threads].filter(thread => !core.stalls.isBlocked(thread))
   await Promise.allSettled(reachable.map(thread => core.calls.ask(thread, 'openAsks', [[]])))
+}
+
+function olderPeersOf({ known }: ChannelEntry): number[] {
+  const threads = known?.home?.peers?.all.map(({ thread }) => thread) ?? []
+  return threads.filter(thread => !takesChannels(known!.core, thread))
 }
 
 async function giveUpEnds(channels: Channels, until: number): Promise<void> {
@@ -219,4 +232,21 @@ export function takeHome(channels: Channels, [keyWire, part, wire]: TakeCall, fr
   for (const value of part) values.push(unseal(value))
   if (wire === undefined) return void arrivingValues.set(key, values)
   channels.adopt({ ...convert(wire, ({ number }: ThreadNumber) => number, unseal), key, values }, from)
+}
+
+/**
+ * Resolves when the threads of older releases know that the homes here have all their frames. Until then they would give
+ * up their ends when `from`, the old home, ends.
+ */
+export async function settleOlderPeers({ core, entries }: Channels, from: number): Promise<void> {
+  const isUnsettled = (entry: ChannelEntry): boolean =>
+    olderPeersOf(entry).some(
+      thread => entry.known!.home!.peers!.placement.unsettled.has(thread) && !core.stalls.isBlocked(thread),
+    )
+  while ([...entries].some(isUnsettled) && !core.peers.hasLost(from) && !core.phase.isStoppingAll)
+    await core.sleep(POLL_INTERVAL_MS)
+  await flush(
+    core,
+    core.nodes.everywhere.filter(thread => !takesChannels(core, thread)),
+  )
 }

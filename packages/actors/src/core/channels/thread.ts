@@ -7,6 +7,8 @@ import type { ChannelState, ForwardingRecord } from './relocation.ts'
 import type { NodeInfo } from '../peers/node-settings.ts'
 import type { MessagingThread } from '../messaging/thread.ts'
 
+type HandoverCall = 'takeChannel' | 'settleChannels' | 'findChannel' | 'openAsks'
+
 export interface ChannelThread extends MessagingThread {
   readonly core: ChannelThread
   readonly channels: Channels
@@ -31,7 +33,7 @@ export interface ChannelThread extends MessagingThread {
   readonly retirements: MessagingThread['retirements'] & { has(thread: number): boolean }
   readonly stalls: MessagingThread['stalls'] & { isBlocked(thread: number): boolean }
   readonly calls: MessagingThread['calls'] & {
-    ask(thread: number, operation: 'takeChannel' | 'findChannel' | 'openAsks', args: unknown): Promise<unknown>
+    ask(thread: number, operation: HandoverCall, args: unknown): Promise<unknown>
     /** Sends a retiring thread's successor the current location of each channel that has moved away from here. */
     ask(thread: number, operation: 'formerly', all: readonly ForwardingRecord[]): Promise<unknown>
     /** Moves a channel to `thread` by sending it the channel's buffered values and waiters. */

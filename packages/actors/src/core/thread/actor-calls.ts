@@ -21,7 +21,7 @@ import {
   type CallSchema,
   list,
 } from './call-schemas.ts'
-import { handOver, type HandoverStep, type TakeCall, takeHome } from '../channels/handover.ts'
+import { handOver, type HandoverStep, settleOlderPeers, type TakeCall, takeHome } from '../channels/handover.ts'
 import { keyFromWire, type KeyWire, locationOf } from '../channels/lookup.ts'
 import { type AdoptionAnswer, type AdoptionWish, answerAdoption } from '../context/goroutine-adoption.ts'
 import { followGoroutine } from '../context/task-copy.ts'
@@ -202,6 +202,7 @@ const calls = {
   runOutcomes: byNode((core, batch: unknown[]) => core.offloads.sent().settle(batch)),
   leaveChannels: byNode((core, call: [HandoverStep, until: number]) => handOver(core.channels, ...call)),
   takeChannel: byAll(channelSchemas, (core, call: TakeCall, from) => takeHome(core.channels, call, from), 2),
+  settleChannels: byAll([], (core, _: [], from) => settleOlderPeers(core.channels, from)),
   findChannel: byAll(['thread', 'whole'], (core, key: KeyWire) => locationOf(core.channels, keyFromWire(key))),
   adoptGoroutine: endingCall(
     byAll(
