@@ -240,18 +240,21 @@ describe('the upgrade of another behavior', () => {
     }),
   )
 
-  test('does not let old threads pile up', () =>
-    onThreads(async sim => {
+  test.for([2, 4])('cuts the oldest work only if old threads outnumber the %i workers', threads => {
+    const run = async (sim: Simulation): Promise<void> => {
+      reportsOf(sim)
       const refs: Ref<typeof worker>[] = []
       for (let count = 0; count < 12; count++, await sim.sleep(1_000)) {
         const ref = await sim.spawn(worker, undefined, { on: thread(1) })
         await Promise.all([ref.ask.note(), ref.ask.hang(), ref.ask.receive(sim.channel())])
         refs.push(ref)
         const { cut } = await sim.upgrade(UNRELATED_MODULE, { deadline: 2_000 })
-        expect(cut?.[0]?.actor).toBe(refs[count - 2]?.id)
+        expect(cut?.[0]?.actor).toBe(refs[count - threads]?.id)
       }
       for (const ref of refs) expect(await ref.ask.done()).toBe(1)
-    }))
+    }
+    return simulate(1, run, { threads })
+  })
 })
 
 describe('an idle key', () => {

@@ -19,8 +19,6 @@ import { workLimitOf } from '../supervision/settling.ts'
 
 const DEFAULT_DEADLINE_MS = 60_000
 const DEFAULT_GOROUTINE_GRACE_MS = 5_000
-/** How many replaced threads of one logical thread may stay for their work. Each takes a place in shared memory. */
-const MAX_LINGERING_THREADS = 2
 /** How long a replaced thread may take to end and free its place, and how often that is checked. */
 const ROOM_TIMEOUT_MS = 5_000
 const ROOM_POLL_MS = 20
@@ -39,8 +37,10 @@ export interface LogicalThreads {
   adopt(logicalThread: number, thread: number): Promise<readonly number[]>
   /** Terminates a started thread that is not needed after all. */
   drop(thread: number): void
-  /** Undefined if another thread can start. Otherwise the replaced threads that still run, the oldest first. */
-  blocking?(): readonly number[] | undefined
+  /** The replaced threads that still run, the oldest first. */
+  readonly retiring: readonly number[]
+  /** False while threads that have ended still hold all free slots of the shared memory. */
+  readonly hasFreeSlot: boolean
 }
 
 /** The options of `system.upgrade`. */
@@ -136,14 +136,15 @@ async function makeRoom(
   threads: LogicalThreads,
   limits: () => EvacuationLimits,
 ): Promise<Evacuated[]> {
+  // The shared memory has two slots more than that: for the new thread, and for the replacement of a lost one.
+  const hasRoom = (): boolean => threads.retiring.length <= threads.lines.length && threads.hasFreeSlot
   const awaitRoom = async (ms: number): Promise<void> => {
     const until = core.platform.now() + ms
-    while (threads.blocking?.() !== undefined && core.platform.now() < until && !core.phase.isStoppingAll)
-      await core.sleep(ROOM_POLL_MS)
+    while (!hasRoom() && core.platform.now() < until && !core.phase.isStoppingAll) await core.sleep(ROOM_POLL_MS)
   }
   await awaitRoom(Math.min(ROOM_TIMEOUT_MS, limits().workMs))
-  const oldest = threads.blocking?.()?.[0]
-  if (oldest === undefined) return []
+  const [oldest] = threads.retiring
+  if (hasRoom() || oldest === undefined) return []
   const evacuated = await evacuateThread(core, oldest, { ...limits(), isForced: true })
   await awaitRoom(ROOM_TIMEOUT_MS)
   return [evacuated]
@@ -167,8 +168,7 @@ async function replaceThread(
     throw error
   }
   const old = await logicalThreads.adopt(logicalThread, thread)
-  const forced = old.slice(0, -MAX_LINGERING_THREADS)
-  return await Promise.all(old.map(one => evacuateThread(core, one, { ...limits(), isForced: forced.includes(one) })))
+  return await Promise.all(old.map(one => evacuateThread(core, one, limits())))
 }
 async function evacuateThread(core: UpgradeThread, thread: number, limits: EvacuationLimits): Promise<Evacuated> {
   try {

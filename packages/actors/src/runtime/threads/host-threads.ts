@@ -280,9 +280,11 @@ export class HostThreads implements LogicalThreads {
     return this.#logicalThreads.map((_, index) => index + 1)
   }
 
-  blocking(): readonly number[] | undefined {
-    if (this.#findSlot() !== undefined) return undefined
+  get retiring(): readonly number[] {
     return this.#logicalThreads.flatMap(({ retiring }) => [...retiring]).toSorted((a, b) => a - b)
+  }
+  get hasFreeSlot(): boolean {
+    return this.#findSlot() !== undefined
   }
 
   async start(number: number, upgrades: readonly Upgrade[]): Promise<number> {

@@ -89,7 +89,7 @@ export function createSharedSystem(
   node?: NodeDescription,
 ): SharedSystem {
   const hub = node !== undefined
-  const memory = threads === 1 && !hub ? undefined : SharedMemory.create(threads, { cores, spare: threads, hub })
+  const memory = threads === 1 && !hub ? undefined : SharedMemory.create(threads, { cores, spare: threads + 1, hub })
   const slots = memory?.slots ?? 1
   return {
     origin: new Clock().origin,

@@ -18,6 +18,7 @@ import type { World } from './world.ts'
 export class SimLogicalThreads implements LogicalThreads {
   /** The replacement that has taken over from each lost thread, or -1 if there will be none. */
   readonly replacements = new Map<number, number>()
+  readonly hasFreeSlot = true
   readonly #world: World
   readonly #rules: ThreadRules
   /** The replacement of each lost or retiring thread, including replacements that are still starting. */
@@ -115,6 +116,9 @@ export class SimLogicalThreads implements LogicalThreads {
 
   get lines(): readonly number[] {
     return Array.from({ length: this.#world.count - 1 }, (_, index) => index + 1)
+  }
+  get retiring(): readonly number[] {
+    return [...this.#successors.keys()].filter(thread => !this.#world.threads[thread]!.gone).toSorted((a, b) => a - b)
   }
   async start(logicalThread: number, upgrades: readonly Upgrade[]): Promise<number> {
     const world = this.#world
