@@ -178,7 +178,15 @@ export class Activation implements ActorTransactions, CommitOwner {
     this.core.checkEarlyReply ??= checkEarlyReply.bind(undefined, this.core.platform)
   }
   admits(queue: Mailbox): boolean {
-    return this.admission.admits(queue)
+    return !this.hasRunawayTurn && this.admission.admits(queue)
+  }
+  /** The handler may go on, and its tells would look like those of later turns. So this cell gets no other activation. */
+  takeBackEndedTurn(): void {
+    const { transactions } = this
+    transactions.endImplicit()
+    if (transactions.open?.turn?.ended !== true) return
+    this.hasRunawayTurn = true
+    transactions.abort(transactions.open, new Error('its turn was cut off'))
   }
   proceed(): void {
     turns.proceed(this.cell)

@@ -312,12 +312,14 @@ export class KeyLifecycle {
   /** Runs the hooks of a stop, a move or a restart, and waits for the last commit. */
   async stop(ctx: Context, why: Stopping): Promise<void> {
     const activation = this.#activation
-    const { core, behavior, hooks, data, transactions, commits } = activation
+    const { cell, core, behavior, hooks, data, transactions, commits } = activation
     const { stopping } = behavior
     const { hasStarted } = this.#ownership
     const reason = why === 'faulted' && activation.isForgotten ? 'stopped' : why
     activation.inbox.close()
-    this.#cutOffOpenTurn()
+    activation.takeBackEndedTurn()
+    // Unless the actor moves, it stops, and the key gets a new one.
+    if (activation.hasRunawayTurn && why !== 'moved') cell.extra!.stopping = cell.extra!.attention = true
     activation.lateChanges?.check()
     this.#ownership.stop()
     try {
@@ -329,17 +331,6 @@ export class KeyLifecycle {
       for (transactions.endImplicit(); commits.isBusy; transactions.endImplicit()) await data.stored().catch(() => {})
       this.end()
     }
-  }
-  /**
-   * Takes back a turn that the core has ended while its handler awaits. That handler may go on, and its tells would
-   * look like those of later turns. So the actor stops instead of restarting, and the key gets a new one.
-   */
-  #cutOffOpenTurn(): void {
-    const { transactions, cell } = this.#activation
-    transactions.endImplicit()
-    if (transactions.open?.turn?.ended !== true) return
-    this.#activation.hasRunawayTurn = cell.extra!.stopping = cell.extra!.attention = true
-    transactions.abort(transactions.open, new Error('its turn was cut off'))
   }
   /** Ends an activation whose memory is out of date. The next one claims the key again. */
   onLost(why: string): void {

@@ -137,6 +137,7 @@ function persistentValue(inner: BehaviorValue): BehaviorValue {
         )
       const current = cell.extra.transactions as Activation | undefined
       if (current?.isStarting === true) return current.lifecycle.runStarted(ctx as Context)
+      if (current?.hasRunawayTurn === true) return cell.requestStop() // its move has failed
       return void new Activation(cell, inner, hooksByState.get(inner.state) ?? USER_HOOKS, why)
     },
     stopping: (ctx, why) => (activationIn(ctx) as Activation | undefined)?.lifecycle.stop(ctx as Context, why),

@@ -50,16 +50,17 @@ export function cutContext(cell: Cell): void {
 
 /**
  * Ends the open turns of an actor that would otherwise stop with its node, so that it can move with its state as it is.
- * A persistent actor has its state in the store. One with checkpoints resumes as it does after a fault.
+ * A store or a checkpoint treats such a turn like one that has failed.
  */
 export function cutTurns(cell: Cell, why: string): void {
   const { transactions, run } = cell.ensureExtra()
-  if (cell.status !== 'running' || (transactions ?? run) !== undefined || managesOwnWork(cell)) return
+  if (cell.status !== 'running' || run !== undefined || managesOwnWork(cell)) return
   for (const { context } of openTurns(cell)) {
     context?.suspend()
     context?.cut()
   }
   endTurns(cell, () => cutError(cell, 'turn', why))
+  transactions?.takeBackEndedTurn()
   threadOf(cell).checkpoints.resumed(cell, undefined)
   cell.context?.suspend()
   cutContext(cell)

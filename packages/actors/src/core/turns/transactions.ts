@@ -26,6 +26,8 @@ export interface ActorTransactions extends TransactionGate {
   readonly lateChanges: { onUse(): void } | undefined
   /** True if the oldest message of the queue may start. Otherwise the actor is scheduled again when it may. */
   admits(queue: Mailbox): boolean
+  /** Takes back a turn that the core has ended while its handler awaits. The actor starts no other on this thread. */
+  takeBackEndedTurn(): void
   /** For a turn that handles a batch: keeps what it has done so far. The result takes back what it does from now on. */
   savepoint(): () => void
   /**
