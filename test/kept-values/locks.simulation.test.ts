@@ -199,6 +199,17 @@ test('a lock from a checkpoint is lost', async () => {
   })
 })
 
+test('an idle key keeps a state that has a released lock', async () => {
+  const problems = await scenario(async ({ cluster, locks }) => {
+    const key = (await cluster.system('a').spawn(sharded(saved, { shards: 1, idle: 500 }))).at('k')
+    await key.ask.take(locks)
+    await key.ask.release()
+    await cluster.system('a').sleep(2_000)
+    expect([await key.ask.remaining(), await key.ask.release()]).toEqual([0, false])
+  })
+  expect(problems).toEqual([])
+})
+
 test('a key keeps its lock when it follows its shard, and beyond its `idle`', async () => {
   const problems = await scenario(async ({ cluster, locks }) => {
     const key = (await cluster.system('a').spawn(sharded(holder, { idle: LEASE_MS }))).at('k')

@@ -171,17 +171,18 @@ export class HeldLock implements AsyncDisposable {
   static {
     // The result of a piped `acquire` is copied for its actor, and so is a state with checkpoints.
     const copy = (lock: HeldLock, to: unknown): HeldLock =>
-      stateOf(lock.#granted.locks)?.belongsTo(to) ? lock : refuseLock()
+      stateOf(lock.#granted.locks)?.belongsTo(to) ? lock : this.#unpack(lock.#pack())
     ownCodec('troupe held lock', (packed: PackedLock) => this.#unpack(packed), copy)(this, lock => [lock.#pack()])
   }
   #pack(): PackedLock {
     const { sent: _sent, platform: _platform, isScoped: _isScoped, holder, owner, ...granted } = this.#granted
     const state = stateOf(granted.locks)
-    if (state?.packing === undefined) refuseLock()
     const left = this.remaining()
+    // A lock that has ended may go anywhere, as the state of an idle key goes to its shard.
+    if (left > 0 && state?.packing === undefined) refuseLock()
     const remaining = left - Math.min(left / 2, granted.renews ? Infinity : MAX_TRANSIT_MS)
     // A checkpoint is read when the lock has ended with its actor. The copy could release it under running code.
-    const moves = state.packing === 'move' && left > 0 && !this.#isScoped && !holder!.mayStillRun()
+    const moves = state?.packing === 'move' && left > 0 && !this.#isScoped && !holder!.mayStillRun()
     const commit = (): void => {
       this.#releasing ??= Promise.resolve(false)
       this.#end('ended')
