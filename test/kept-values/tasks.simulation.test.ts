@@ -85,6 +85,21 @@ test.each(Object.keys(FATES))('a copy gets the outcome of a goroutine if %s', as
   }
 })
 
+test('the threads of a task and of its goroutine both close its mailbox, without a report', async () => {
+  for (const seed of SEEDS) {
+    const run = async (cluster: SimulatedNodes): Promise<string[]> => {
+      const problems: string[] = []
+      for (const name of cluster.names) problemsOf(cluster.system(name), problems)
+      const ref = await cluster.system('a').spawn(starter, undefined, { on: node('b', 1) })
+      await ref.ask.begin(node('c', 1))
+      await greet(await ref.ask.task())
+      await cluster.system('a').sleep(100)
+      return [...problems]
+    }
+    expect(await simulateNodes(seed, run)).toEqual([])
+  }
+})
+
 test.each([0, 1, 2])(
   'a task of `started` in the state is adopted, and its copy from after %i moves works',
   async before => {

@@ -254,13 +254,14 @@ export class Chan {
 
   // ── close ───────────────────────────────────────────────────────────────────────────────────────────────────
 
-  close(): void {
+  /** `mayBeClosed`: another thread may be closing it too, which is then no mistake. */
+  close(mayBeClosed = false): void {
     const { core, home, proxy } = this
     const lostWith = proxy?.closed === false ? proxy.entry.lostWith : -1
     // A leave has ended the channel, and told whoever still waited. A close could do no more.
     if (lostWith >= 0 && (mayHaveLeft(core, lostWith) || core.nodes.hasLeft(lostWith))) return proxy!.close()
     this.#checkOpen('close')
-    if (home === undefined) return this.proxy!.close()
+    if (home === undefined) return this.proxy!.close(mayBeClosed)
     if (home.peers?.hasOwnFramesInTransit !== true) return home.close()
     this.#closing = true
     home.peers.afterOwnFrames(() => home.close())

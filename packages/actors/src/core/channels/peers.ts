@@ -242,9 +242,9 @@ export class ChannelPeers {
       case frame.WITHDRAW:
         return this.waiters.withdraw(peer.thread, message.ticket)
       case frame.CLOSE:
-        this.#takeBackCredit(peer, message.ticket)
+        this.#takeBackCredit(peer, message.ticket < 0 ? ~message.ticket : message.ticket)
         if (home.state === 'open') home.close()
-        else channels.closedTwice(home.chan, peer.thread)
+        else if (message.ticket >= 0) channels.closedTwice(home.chan, peer.thread)
         return
       case frame.RETURN:
         // This sender has just returned unused buffer space. Reserving more for it at once would loop for ever.

@@ -203,9 +203,10 @@ export class Proxy extends TimerNode {
     this.#post(op, ticket)
   }
 
-  close(): void {
+  close(mayBeClosed = false): void {
     this.closed = true
-    this.#post(frame.CLOSE, this.#takeCredit())
+    const credit = this.#takeCredit()
+    this.#post(frame.CLOSE, mayBeClosed && takesChannels(this.core, this.entry.homeThread) ? ~credit : credit)
   }
 
   /** Handles a poll that has not sent or received. If later ones cannot succeed either, it warns. */

@@ -152,7 +152,7 @@ async function relay(from: Channel, runner: GoroutineRunner | undefined): Promis
   while (runner.mailbox === undefined && isAlive(runner.cell)) await threadOf(runner.cell).sleep(SETTLE_POLL_MS)
   try {
     for await (const value of from) await runner.mailbox?.send(value)
-    runner.mailbox?.close()
+    if (runner.mailbox !== undefined) closeMailbox(runner.mailbox)
   } catch {
     // The goroutine has ended, and its mailbox with it.
   }

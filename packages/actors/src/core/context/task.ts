@@ -182,7 +182,7 @@ export function reasonOf(core: ContextThread, { id, home }: Address, error: unkn
 export function closeMailbox(mailbox: Channel): void {
   try {
     // Not through the end, as this close is not the work of a persistent actor's turn.
-    if (!mailbox.closed) Channel.chanOf(mailbox).close()
+    if (!mailbox.closed) Channel.chanOf(mailbox).close(true)
   } catch (error) {
     if (!(error instanceof TroupeError)) throw error
   }

@@ -21,7 +21,7 @@
 //   SEND      a value; the sender waits for TAKEN
 //   RECEIVE   the sender waits for VALUE or ENDED
 //   WITHDRAW  cancels the operation with this ticket
-//   CLOSE     closes the channel. ticket: the unused credit
+//   CLOSE     closes the channel. ticket: the unused credit, inverted (`~`) if the channel may be closed already
 //   RETURN    ticket: the unused credit that the sender gives back
 //   WANT      the sender polls without waiting, and invites the home to move to its thread. With a ticket other
 //             than 0 it is a probe instead, which asks for READY. A home of release 9 does not answer probes.
