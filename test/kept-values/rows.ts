@@ -6,6 +6,7 @@ import {
   fenced,
   guard,
   type LockServer,
+  lockServer,
   LockTable,
   mutex,
   readWrite,
@@ -13,8 +14,8 @@ import {
   snapshotOf,
   tableOf,
 } from '@troupe/lock'
-import { emptyStore, quorumsOf, replicas, salvaged, stale, stored } from '@troupe/paxos'
-import { ownersOf, ring, session, stated } from '@troupe/ring'
+import { emptyStore, quorumsOf, replicas, replicated, salvaged, stale, stored } from '@troupe/paxos'
+import { available, ownersOf, ring, session, sharded, stated } from '@troupe/ring'
 import { counter, mergeable, register, set } from '@troupe/ring/mergeable'
 
 const query = new URL(import.meta.url).searchParams
@@ -57,6 +58,19 @@ export interface Props {
   /** A thread that no disturbance touches. */
   readonly safe: actors.Place
 }
+export async function spawnProps(system: actors.System, safe: actors.Place): Promise<Props> {
+  return {
+    locks: await system.spawn(lockServer),
+    echo: await system.spawn(echo),
+    fenced: await system.spawn(fencedEcho),
+    group: await system.spawn(sharded(echo)),
+    replicated: await system.spawn(replicated(echo, { replicas: 1, durable: false })),
+    available: await system.spawn(available(tally, { durable: false })),
+    jobs: await system.spawn(sharded(job)),
+    safe,
+  }
+}
+
 interface Row {
   make(ctx: Context, props: Props): unknown
   use(value: never, ctx: Context, props: Props): unknown
@@ -156,8 +170,8 @@ export const ROWS = {
     jump().plan(weighted()).of(KEYS),
   ),
   session: row(
-    async (_, { available }) => {
-      const own = session(available)
+    async (_, props) => {
+      const own = session(props.available)
       await own.ask.add()
       return { own, seen: own.seen }
     },
@@ -165,12 +179,12 @@ export const ROWS = {
     [true, 1],
   ),
   stated: row(
-    (_, { available }) => stated(available),
+    (_, props) => stated(props.available),
     async methods => (await methods.read()).copies,
     0,
   ),
   ownersOf: row(
-    (_, { available }) => ownersOf(available),
+    (_, props) => ownersOf(props.available),
     async owners => (await owners.inspect()).length > 0,
     true,
   ),
@@ -181,12 +195,12 @@ export const ROWS = {
   ),
 
   stale: row(
-    (_, { replicated }) => stale(replicated),
+    (_, props) => stale(props.replicated),
     async reads => (await reads.read()).value,
     'read',
   ),
   replicas: row(
-    (_, { replicated }) => replicas(replicated),
+    (_, props) => replicas(props.replicated),
     async group => 'leader' in (await group.inspect()),
     true,
   ),
@@ -274,13 +288,14 @@ export const keeper = behavior(import.meta, {
   name: `keeper ${copy}`,
   version: Number(query.get('version') ?? 1),
   ...(query.has('checkpoint') && { checkpoint: 'turn' as const }),
-  state: (props: Props) => ({ props, kept: undefined as unknown }),
-  upgrade: (_from, old: { props: Props; kept: unknown }) => old,
+  state: () => ({ kept: undefined as unknown }),
+  upgrade: (_from, old: { kept: unknown }) => old,
   handlers: {
-    async make(ctx, name: RowName) {
-      ctx.state.kept = await ROWS[name].make(ctx as never, ctx.state.props)
+    async make(ctx, name: RowName, props: Props) {
+      ctx.state.kept = await ROWS[name].make(ctx as never, props)
     },
-    use: (ctx, name: RowName) => ROWS[name].use(ctx.state.kept as never, ctx as never, ctx.state.props),
+    use: (ctx, name: RowName, props: Props) => ROWS[name].use(ctx.state.kept as never, ctx as never, props),
+    where: ctx => ctx.log.info('here'),
     version: () => Number(query.get('version') ?? 1),
     never() {},
   },

@@ -90,20 +90,11 @@ test.each(Object.keys(DISTURBANCES))('all values work after %s', async name => {
       system.on('log', ({ text, level }) => void (level === 'info' || reports.push(text)))
       system.on('fault', ({ error }) => void reports.push(String(error)))
     }
-    const props: Rows.Props = {
-      locks: await a.spawn(lock.lockServer),
-      echo: await a.spawn(rows.echo),
-      fenced: await a.spawn(rows.fencedEcho),
-      group: await a.spawn(ring.sharded(rows.echo)),
-      replicated: await a.spawn(paxos.replicated(rows.echo, { replicas: 1, durable: false })),
-      available: await a.spawn(ring.available(rows.tally, { durable: false })),
-      jobs: await a.spawn(ring.sharded(rows.job)),
-      safe: node('a', 1),
-    }
+    const props = await rows.spawnProps(a, node('a', 1))
     const keepers: Keeper[] = []
     for (const row of NAMES) {
-      keepers.push(await a.spawn(rows.keeper, props, { on: node('b', 1) }))
-      await keepers.at(-1)!.ask.make(row)
+      keepers.push(await a.spawn(rows.keeper, undefined, { on: node('b', 1) }))
+      await keepers.at(-1)!.ask.make(row, props)
     }
     const began = a.now()
     await DISTURBANCES[name]!(cluster, keepers, urlOf(2))
@@ -111,7 +102,7 @@ test.each(Object.keys(DISTURBANCES))('all values work after %s', async name => {
     await a.sleep(12_000) // longer than the leases
     for (const [at, row] of NAMES.entries())
       expect
-        .soft(await keepers[at]!.ask.use(row).catch(String), row)
+        .soft(await keepers[at]!.ask.use(row, props).catch(String), row)
         .toEqual((name === REVIVAL && LOST[row]) || ROWS[row].expected)
     expect(reports.filter(text => name !== REVIVAL || !text.startsWith('ThreadLost'))).toEqual([])
   }
