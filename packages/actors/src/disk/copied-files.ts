@@ -6,6 +6,7 @@
 import { existsSync } from 'node:fs'
 import { chmod, mkdtemp, open, readdir, readFile, rm } from 'node:fs/promises'
 import { dirname, join, resolve, sep } from 'node:path'
+import { dataPath } from './data-path.ts'
 import { InvalidCall } from '../core/errors.ts'
 import { makeDirectory, syncDirectory } from './node-disk.ts'
 import { renameWithRetry } from './rename.ts'
@@ -58,7 +59,7 @@ export async function writeFromDraft<T>(target: string, write: (draft: string) =
 
 /** Like `writeFromDraft`, for a new folder that only its owner can read. */
 export async function writeFolder<T>(path: string, write: (draft: string) => Promise<T>): Promise<T> {
-  const target = resolve(path)
+  const target = dataPath('backup:', path)
   if (existsSync(target)) throw new InvalidCall(`backup: ${target} exists already: name a new folder`)
   return await writeFromDraft(target, async draft => {
     const result = await write(draft)

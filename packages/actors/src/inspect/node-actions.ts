@@ -3,9 +3,9 @@
 // Invariant: `down` overrides the membership protocol only where that cannot decide: without a majority. A node that
 // answers expels itself, and a silent one is removed by the voters once its leases have run out.
 import { randomUUID } from 'node:crypto'
-import { resolve } from 'node:path'
 import { setTimeout as sleep } from 'node:timers/promises'
 import type { Left } from '../core/cluster/drain.ts'
+import { dataPath } from '../disk/data-path.ts'
 import { gapsOf } from '../hosting/backup.ts'
 import type { MembersWire } from '../runtime/hub/inspection.ts'
 import { Endpoint } from '../runtime/inspection/endpoint.ts'
@@ -122,5 +122,5 @@ export async function recover(cluster: Cluster, node: string): Promise<Done> {
 export async function backup(cluster: Cluster, folder: string): Promise<Done> {
   const saved = await cluster.askOne({ node: cluster.node, thread: 0 }, 'backup', { folder }, BACKUP_TIMEOUT_MS)
   const notes = gapsOf(saved).map(gap => `It ${gap}.`)
-  return { message: [`The backup is in ${resolve(folder)}, on node ${cluster.node}.`, ...notes].join(' ') }
+  return { message: [`The backup is in ${dataPath('backup:', folder)}, on node ${cluster.node}.`, ...notes].join(' ') }
 }

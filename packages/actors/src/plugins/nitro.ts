@@ -3,6 +3,7 @@ import { globSync } from 'node:fs'
 import { join } from 'node:path'
 import { pathToFileURL } from 'node:url'
 import { isInstalled, SCRIPT } from '../runtime/modules/application-files.ts'
+import { markBuild } from '../runtime/modules/build-mark.ts'
 import { shareToolSettings } from '../runtime/modules/tool-settings.ts'
 import { seemsToDefine } from './defining-source.ts'
 
@@ -28,6 +29,7 @@ export function troupe(): { name: string; setup(nitro: object): void } {
 }
 
 function setup({ options, hooks }: Nitro): void {
+  if (!options.dev) markBuild()
   // For Nitro's default target, esbuild would turn `import.meta` into an empty object.
   const compilerOptions = ((options.esbuild ??= {}).options ??= {})
   compilerOptions.supported = { ...compilerOptions.supported, 'import-meta': true }

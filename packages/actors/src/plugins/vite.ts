@@ -2,6 +2,7 @@
 //
 // Invariant: it changes no code of the application, and nothing in a build for browsers.
 import { isInstalled, SCRIPT, TROUPE_PACKAGES } from '../runtime/modules/application-files.ts'
+import { markBuild } from '../runtime/modules/build-mark.ts'
 import { seemsToDefine } from './defining-source.ts'
 import { announceServer, connectServer, type ViteConfig } from './vite-server.ts'
 import { sharingSetters } from './vite-sveltekit.ts'
@@ -23,6 +24,7 @@ export function troupe(): { name: string } {
     config: (): object => ({ ssr: { external: [...TROUPE_PACKAGES] } }),
     configResolved(config: ViteConfig & { command: string }): void {
       if (config.command === 'serve') announceServer(config)
+      else markBuild()
     },
     configureServer: connectServer,
     transform(this: PluginContext, code: string, id: string): object | undefined {

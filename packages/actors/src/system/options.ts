@@ -2,7 +2,8 @@
 //
 // Invariant: options that pass work on this machine, as far as that can be known before the system starts.
 import { availableParallelism } from 'node:os'
-import { join, resolve } from 'node:path'
+import { join } from 'node:path'
+import { dataPath } from '../disk/data-path.ts'
 import { warnOfOptions } from '../client/option-warnings.ts'
 import { checkOptionKeys } from '../core/behaviors/definition.ts'
 import { type BalanceOptions, balanceSettings } from '../core/balance/rounds.ts'
@@ -183,7 +184,8 @@ export interface SystemOptions<Node extends 'auto' | AutoNodeOptions | NodeOptio
   /**
    * The folder for data that outlives the process. Without `store`, it holds persistent actors in the file
    * `store.sqlite`, which is created on first need (docs/operate/stores.md). A node also keeps its replicated actors there, and
-   * the addresses of the other nodes (docs/cluster/replicated.md).
+   * the addresses of the other nodes (docs/cluster/replicated.md). A relative path starts at the working directory, or at
+   * the project if that directory is in the output of a build. A folder in such an output is refused.
    * @default nothing is kept on disk
    */
   dataDir?: string
@@ -289,14 +291,15 @@ function defaultThreads(isEager: boolean, memoryMb: number): number {
 function checkDataDir({ dataDir }: SystemOptions): string | undefined {
   if (dataDir === undefined) return undefined
   checkOption('createSystem', 'dataDir', dataDir, typeof dataDir === 'string' && dataDir !== '', 'the path of a folder')
-  return resolve(dataDir)
+  return dataPath('createSystem: dataDir', dataDir)
 }
 
 /** Validates the description again, as a program may have written it by hand. No error quotes it: it may be a URL. */
 function checkStore(store: StoreDescription | undefined, dataDir: string | undefined): StoreSettings | undefined {
   if (store === undefined)
     return dataDir === undefined ? undefined : { description: sqlite(join(dataDir, STORE_FILE)), isInDataDir: true }
-  if (store?.kind === 'sqlite') return { description: sqlite(resolve(sqlite(store.path).path)), isInDataDir: false }
+  if (store?.kind === 'sqlite')
+    return { description: sqlite(dataPath('createSystem: the store', sqlite(store.path).path)), isInDataDir: false }
   if (store?.kind !== 'postgres')
     throw new InvalidCall("createSystem: store must be postgres(url) or sqlite(path), from '@troupe/actors/persistent'")
   const { kind: _, url, ...rest } = store

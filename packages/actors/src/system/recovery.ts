@@ -14,6 +14,7 @@ import { checkOptionKeys } from '../core/behaviors/definition.ts'
 import { InvalidCall } from '../core/errors.ts'
 import { BLANK, NEVER_RECOVERED } from '../core/links/lineage.ts'
 import { isNodeName, type NodeSettings } from '../core/peers/node-settings.ts'
+import { dataPath } from '../disk/data-path.ts'
 import { tryLock } from '../disk/lock.ts'
 import { markStore } from '../disk/pending-recovery.ts'
 import { findStores } from '../disk/store-image.ts'
@@ -56,7 +57,7 @@ export async function prepareNode({ name, recover }: NodeOptions, dataDir: strin
 export async function markForRecovery({ dataDir, node }: { dataDir: string; node: string }): Promise<void> {
   if (typeof dataDir !== 'string' || dataDir === '' || typeof node !== 'string' || !isNodeName(node))
     throw new InvalidCall("markForRecovery: it takes { dataDir, node }: the node's folder, and its name")
-  await beginRecovery(dataDir, node, randomUUID(), 'recover')
+  await beginRecovery(dataPath('markForRecovery: dataDir', dataDir), node, randomUUID(), 'recover')
 }
 
 function checkRecover(recover: NonNullable<NodeOptions['recover']>): void {

@@ -4,10 +4,13 @@
 // - A declaration has at most one system at a time. The next one starts when the previous one has closed.
 // - A start that fails leaves nothing running, and the next call tries again.
 // - Only an edit restarts a system, and never in production.
+// - Once a server has closed, the system does not keep the process alive by itself.
 import { claimName, definingModules, replacementCount, withoutQuery } from '../core/behaviors/evaluations.ts'
 import { type Module, urlOfModule } from '../core/behaviors/module-url.ts'
 import { InvalidCall } from '../core/errors.ts'
-import { displayPath } from '../runtime/modules/application-files.ts'
+import { assertSameInDevelopment } from '../disk/data-path.ts'
+import { displayPath, pathOf } from '../runtime/modules/application-files.ts'
+import { isBuild } from '../runtime/modules/build-mark.ts'
 import { halt, isHostThread, isLoadingModule } from '../runtime/modules/host-mark.ts'
 import { findEditedFile } from '../runtime/modules/import-graph.ts'
 import { allToolSettings } from '../runtime/modules/tool-settings.ts'
@@ -15,17 +18,32 @@ import type { AutoNodeOptions } from './auto-options.ts'
 import { createSystem } from './create-system.ts'
 import type { NodeOptions } from './node-options.ts'
 import type { SystemOptions } from './options.ts'
+import type { SignalOptions } from './signals/exit-sequence.ts'
 import type { System } from './system.ts'
 
 /** What `sharedSystem` returns. Call it for each use, as an edit replaces the system and its refs. */
 export type SystemGetter<T> = (() => Promise<T>) & {
+  /**
+   * Starts the system now, except during a build. On SIGTERM or Ctrl-C, the process's HTTP servers finish their requests,
+   * the system closes, and the process exits. A framework's own `process.exit` waits for that. It takes the options of
+   * `leaveOnSignal`, and replaces that call.
+   */
+  start(options?: SignalOptions): Promise<void>
   /** Closes the system, if it runs. A later call starts a new one. */
   close(): Promise<void>
 }
 
 interface Started {
-  readonly system: System
+  readonly system: SharingSystem
   readonly value: unknown
+  /** Resolves when the system listens for signals. */
+  listening?: Promise<void>
+}
+
+/** What a real system has beyond `System`. */
+type SharingSystem = System & {
+  whenLeftAlone(end: () => void): void
+  leaveOnSignal(options: SignalOptions, isInFramework: boolean): Promise<void>
 }
 
 /** By module, and by position in it. A framework evaluates the application's modules again, but not this one. */
@@ -51,7 +69,9 @@ export function sharedSystem<T>(
   const declaration = declarations.get(key) ?? new Declaration()
   declarations.set(key, declaration)
   declaration.start = async () => {
-    const system = await createSystem(options)
+    checkPaths(options ?? {}, url)
+    const system = (await createSystem(options)) as SharingSystem
+    system.whenLeftAlone(() => void declaration.close('leave').catch(warnOfClose))
     try {
       return { system, value: await setUp(system) }
     } catch (error) {
@@ -60,7 +80,19 @@ export function sharedSystem<T>(
     }
   }
   const use = (): Promise<T> => (isHostThread() ? useOnHostThread(url) : (declaration.use() as Promise<T>))
-  return Object.assign(use, { close: () => declaration.close() })
+  const start = async (signalOptions: SignalOptions = {}): Promise<void> => {
+    if (isBuild()) return
+    declaration.signalOptions = signalOptions
+    await use()
+  }
+  return Object.assign(use, { start, close: () => declaration.close() })
+}
+
+function checkPaths({ dataDir, store }: Pick<SystemOptions, 'dataDir' | 'store'>, url: string): void {
+  const module = pathOf(url)
+  if (module === undefined) return
+  if (typeof dataDir === 'string') assertSameInDevelopment('sharedSystem: dataDir', dataDir, module)
+  if (store?.kind === 'sqlite') assertSameInDevelopment('sharedSystem: the store', store.path, module)
 }
 
 /** Reports a failed close that the application has not asked for, and so cannot catch. */
@@ -77,6 +109,8 @@ function useOnHostThread(url: string): Promise<never> {
 class Declaration {
   /** Comes from the module's last evaluation. */
   start!: () => Promise<Started>
+  /** Set by `start()`. Each system of this declaration then closes on a signal. */
+  signalOptions: SignalOptions | undefined
   #running: Promise<Started> | undefined
   #closing: Promise<unknown> = Promise.resolve()
   #replacements = replacementCount()
@@ -86,17 +120,18 @@ class Declaration {
   async use(): Promise<unknown> {
     if (this.#takeEdit()) this.close().catch(warnOfClose)
     const running = (this.#running ??= this.#closing.then(() => this.start()))
-    try {
-      return (await running).value
-    } catch (error) {
+    const started = await running.catch((error: unknown) => {
       if (this.#running === running) this.#running = undefined
       throw error
-    }
+    })
+    if (this.signalOptions !== undefined && this.#running === running)
+      await (started.listening ??= started.system.leaveOnSignal(this.signalOptions, true))
+    return started.value
   }
 
-  async close(): Promise<void> {
+  async close(how: 'close' | 'leave' = 'close'): Promise<void> {
     const closing = this.#running?.then(
-      ({ system }) => system.close(),
+      ({ system }): Promise<unknown> => system[how](),
       () => {}, // Its callers have been told why it did not start.
     )
     this.#running = undefined

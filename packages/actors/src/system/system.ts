@@ -53,6 +53,7 @@ import type { NodeStore } from './node-store.ts'
 import type { ExitingSystem, SignalOptions } from './signals/exit-sequence.ts'
 import { SignalShutdown } from './signals/signals.ts'
 import { type ClosingProcess, Shutdown } from './shutdown.ts'
+import { whenLeftAlone } from './left-alone.ts'
 import { ProbePort, probePort, RECORDED_EVENT } from './probe-port.ts'
 import { type RemoteCluster, remoteCluster } from './remote.ts'
 import { type SystemSettings, checkSystemOptions, type SystemOptions } from './options.ts'
@@ -186,6 +187,7 @@ class LocalSystem extends SystemScope implements Methods<System> {
   readonly #makeCore: MakeCore
   #cluster: Cluster | undefined
   #signals: SignalShutdown | undefined
+  #stopWatchingServers: (() => void) | undefined
   readonly #shutdown: Shutdown
   readonly #endListening: () => void
   readonly #deadlocks: DeadlockWatch
@@ -377,7 +379,8 @@ class LocalSystem extends SystemScope implements Methods<System> {
   leave(options?: CloseOptions): Promise<Drained> {
     return this.#shutdown.leave(options)
   }
-  async leaveOnSignal(options: SignalOptions = {}): Promise<void> {
+  /** `isInFramework` is for `sharedSystem`, and not part of `System`. */
+  async leaveOnSignal(options: SignalOptions = {}, isInFramework = false): Promise<void> {
     if (this.isClosing) throw new SystemClosed('leaveOnSignal: the system is closed')
     if (this.#signals !== undefined) throw new InvalidCall('leaveOnSignal: it has been called before')
     const system: ExitingSystem = {
@@ -386,7 +389,11 @@ class LocalSystem extends SystemScope implements Methods<System> {
       hasOtherNodes: () => this.nodes().some(({ self }) => !self),
       emit: (event, data) => this.#emit(event, data),
     }
-    await (this.#signals = new SignalShutdown(system, options)).listen(() => this.health())
+    await (this.#signals = new SignalShutdown(system, options, isInFramework)).listen(() => this.health())
+  }
+  /** For `sharedSystem`, and not part of `System`. */
+  whenLeftAlone(end: () => void): void {
+    this.#stopWatchingServers = whenLeftAlone(this.#core, end)
   }
   remote(cluster: string): RemoteCluster {
     const { node } = this.#settings
@@ -477,6 +484,7 @@ class LocalSystem extends SystemScope implements Methods<System> {
       },
       release: async () => {
         this.#deadlocks.close()
+        this.#stopWatchingServers?.()
         this.#clockWatch?.close()
         this[probePort].close()
         this.#platform.close()

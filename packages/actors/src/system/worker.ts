@@ -4,9 +4,10 @@
 // - An unhandled rejection never ends the thread. It is an event, and also a fault if only one actor can have caused
 //   it.
 // - The task ends when the main thread reports that the system is closed, or is lost.
-// - The task of a thread that has been replaced ends only with its worker.
+// - The task of a thread that has been replaced ends too. Its worker runs no other task.
 import { WakePorts } from '../runtime/lanes/wake-ports.ts'
 import { adoptTrust } from '../runtime/modules/authorities.ts'
+import { prepareThreadExit, watchLoggers } from '../runtime/offload/thread-exit.ts'
 import { PortConnection } from '../runtime/store/port-connection.ts'
 import { NodePlatform, loadPathOpener } from '../runtime/threads/node-platform.ts'
 import type { HostTask } from '../runtime/threads/workers.ts'
@@ -34,6 +35,7 @@ export async function host({
   store,
 }: HostTask): Promise<void> {
   adoptTrust()
+  watchLoggers()
   const makeCore = await coreMaker(coreFrom)
   const emit = (event: string, data: unknown): void =>
     core.calls.send(0, 'emit', port.record(event, data) ? [RECORDED_EVENT, [event, data]] : [event, data])
@@ -43,10 +45,10 @@ export async function host({
   const port = new ProbePort(parts, core)
   process.on('unhandledRejection', reason => reportUnhandledRejection(core, reason))
   setTimeout(saveCompileCache, SAVE_CACHE_AFTER_MS).unref()
-  const inOrder = await new Promise<boolean>(done => {
+  await new Promise<void>(done => {
     platform.onGone = (other, inOrder) => {
       core.lostThread(other, undefined, inOrder)
-      if (other === 0) done(false)
+      if (other === 0) done()
     }
     platform.onReplacement = (lost, replacement) => core.setReplacement(lost, replacement)
     core.onEnd = done
@@ -58,7 +60,5 @@ export async function host({
   await core.flushSpans()
   port.close()
   platform.close()
-  // After an orderly end, never return: the pool would reuse this worker, which may have loaded old code. The main
-  // thread terminates it.
-  if (inOrder) await new Promise<never>(() => {})
+  await prepareThreadExit()
 }

@@ -239,6 +239,10 @@ export class Offloads {
     ))
   }
 
+  /** The number of runs that callers on this thread wait for. */
+  get size(): number {
+    return this.#open.size
+  }
   /** The numbers of this process's runs that are on a pool thread, and that wait for one. */
   get counts(): RunQueue['counts'] {
     return this.#queue?.counts ?? { running: 0, waiting: 0 }

@@ -130,11 +130,8 @@ export class Core extends Messaging implements BalanceThread {
   readonly closeStages = new CloseStages(this)
   readonly work = new Set<Work>()
   cuts: Cut[] | undefined = undefined
-  /**
-   * Called when the thread may exit: after system shutdown, or with `inOrder` true after it has handed its actors to a
-   * replacement thread.
-   */
-  onEnd: (inOrder: boolean) => void = () => {}
+  /** Called when the thread may exit: the system has closed, or a replacement thread has its actors. */
+  onEnd: () => void = () => {}
   #closed: (() => void) | undefined = undefined
 
   constructor(platform: ThreadPlatform, limits: SystemLimits) {

@@ -122,7 +122,7 @@ export const threadCalls = {
   end: byNode(core => {
     rejectAsks(core)
     void core.offloads.close()
-    core.onEnd(false)
+    core.onEnd()
   }),
   node: byHub((core, [node]: [NodeInfo]) => core.nodes.update(node)),
   nodeDown: byHub((core, call: [id: string, why: string, hasLeft?: boolean]) => core.nodes.down(...call)),

@@ -51,6 +51,9 @@ export function waitsOutsideActors(core: Core, nameOf: NameOf): Omit<Waiting, 'c
   return { method: '', ...waitsOf(core.channels.waitsOutsideActors, asksBySender(core).get(undefined), nameOf) }
 }
 
+/** True if code that belongs to no actor waits for a reply. */
+export const asksOutsideActors = (core: Core): boolean => asksBySender(core).has(undefined)
+
 /** True if any code on this thread waits for a channel. */
 export function waitsForChannel({ channels, directory }: Core): boolean {
   const lists = [channels.waitsOutsideActors, ...Array.from(directory, ({ extra }) => extra?.waits ?? [])]

@@ -212,7 +212,7 @@ async function leave(core: UpgradeThread): Promise<void> {
   // The replacement's own actors would take those that have moved from here for stopped, until the others report.
   reportLocations(core, platform.current(platform.thread))
   rejectAsks(core)
-  core.onEnd(true)
+  core.onEnd()
 }
 
 function hasUsersWork({ work }: UpgradeThread): boolean {

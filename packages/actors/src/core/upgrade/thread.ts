@@ -6,11 +6,8 @@ import type { EvacuationLimits } from './evacuation.ts'
 
 export interface UpgradeThread extends ClusterThread {
   readonly core: UpgradeThread
-  /**
-   * Called when the thread may exit. `inOrder` is true if another thread has replaced it, and false if the system
-   * closed.
-   */
-  onEnd: (inOrder: boolean) => void
+  /** Called when the thread may exit. */
+  onEnd: () => void
   readonly calls: ClusterThread['calls'] & {
     /** Resolves when a new thread has loaded the code of all upgrades. */
     ask(thread: number, operation: 'upgraded', args: undefined): Promise<unknown>

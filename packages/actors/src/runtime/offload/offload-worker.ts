@@ -16,6 +16,7 @@ import { ModuleLoader } from '../modules/module-loader.ts'
 import { SharedTable } from '../codec/shared-table.ts'
 import { JobRunner } from './job-runner.ts'
 import type { OffloadRequest, OffloadTask } from './offload-protocol.ts'
+import { flushOutput, prepareThreadExit, watchLoggers } from './thread-exit.ts'
 import type { DeclaredClass } from '../../core/platform.ts'
 import { expectRefusals } from '../../core/values/declared-refusals.ts'
 
@@ -25,6 +26,7 @@ const EXCEPTION_GRACE_MS = 60_000
 const { stdout, stderr } = process
 
 adoptTrust()
+watchLoggers()
 expectRefusals((workerData as { refusals: DeclaredClass[] }).refusals)
 const codec = new Codec(new SharedTable((workerData as { shapes: SharedArrayBuffer }).shapes), [attachmentSerializer])
 const loader = new ModuleLoader(codec)
@@ -83,11 +85,6 @@ function handleException(runner: JobRunner, error: unknown): void {
 
 async function closeResources(runner: JobRunner, withinMs: number): Promise<void> {
   await resources.close(withinMs)
-  await flushOutput()
+  await prepareThreadExit()
   runner.post({ kind: 'closed', failures: closeFailures })
-}
-
-async function flushOutput(): Promise<void> {
-  for (const stream of [stdout, stderr])
-    if (stream.writableLength > 0) await new Promise(done => stream.write('', done))
 }

@@ -55,6 +55,8 @@ const MAX_BACKOFF_MS = 10_000
 const STABLE_LIFETIME_MS = 10_000
 /** The delay before starting a replacement thread is retried, if all shared-memory slots are still occupied. */
 const SLOT_RETRY_DELAY_MS = 50
+/** How long a thread that has ended in order may take to flush its loggers. */
+const EXIT_LISTENERS_TIMEOUT_MS = 3_000
 
 export class HostThreads implements LogicalThreads {
   readonly #deps: HostThreadsDeps
@@ -145,7 +147,10 @@ export class HostThreads implements LogicalThreads {
   /** Waits up to `ms` for all threads to exit, then terminates them. */
   async end(ms: number): Promise<void> {
     await this.#watchdog?.close()
-    const stuck = await this.#pool.end(ms)
+    this.#pool.expectEnd()
+    await this.#pool.waitForTasks(ms, () => true)
+    await this.#pool.waitForTasks(EXIT_LISTENERS_TIMEOUT_MS, thread => this.#hasEnded(thread))
+    const stuck = await this.#pool.end()
     for (const thread of this.living) if (stuck.includes(this.#workerOf(thread))) this.#deps.events.stuck(thread)
   }
 
@@ -224,10 +229,15 @@ export class HostThreads implements LogicalThreads {
 
   async #end(thread: number): Promise<void> {
     const worker = this.#workerOf(thread)
+    if (this.#hasEnded(thread)) await this.#pool.waitForTasks(EXIT_LISTENERS_TIMEOUT_MS, other => other === thread)
     this.#pool.stop(thread)
     if (!(await this.#pool.waitForExit(worker))) this.#deps.events.stuck(thread)
   }
 
+  /** True if the thread has ended in order. Its worker may still run the application's `exit` listeners. */
+  #hasEnded(thread: number): boolean {
+    return this.#deps.memory.threadTable.state(thread) === 'ended'
+  }
   #workerOf(thread: number): number {
     const { threadTable } = this.#deps.memory
     return new ThreadHeartbeat(threadTable, threadTable.slotOf(thread)).worker
@@ -348,13 +358,13 @@ export class HostThreads implements LogicalThreads {
   }
   /** Handles the end of a retiring thread. It needs no new replacement, because the upgraded thread has taken over. */
   #handleRetiringLoss(logicalThread: LogicalThread, thread: number, error: unknown): void {
-    if (this.#deps.memory.threadTable.state(thread) === 'ended') return void this.#end(thread)
+    if (this.#hasEnded(thread)) return void this.#end(thread)
     this.#reasons.set(thread, error)
     logicalThread.withVault.push(thread)
     this.#declareLost(thread, error)
   }
   #checkEnded(thread: number): void {
-    if (this.#deps.memory.threadTable.state(thread) === 'ended') this.#handleLoss(thread, undefined)
+    if (this.#hasEnded(thread)) this.#handleLoss(thread, undefined)
   }
 }
 

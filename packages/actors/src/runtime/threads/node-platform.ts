@@ -259,6 +259,11 @@ export class NodePlatform implements ThreadPlatform {
     return this.#loop!
   }
 
+  /** How many timers of the platform keep the process alive: that of the loop, and the one for the next due time. */
+  get timerCount(): number {
+    return this.#armedAt === Infinity ? 1 : 2
+  }
+
   wakeAt(at: number): void {
     if (at >= this.#armedAt) return
     clearTimeout(this.#timeout)

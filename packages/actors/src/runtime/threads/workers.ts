@@ -133,10 +133,15 @@ export class ThreadPool {
     this.#ending = true
   }
 
-  /** Waits up to `ms` for the threads to exit, then terminates them. Returns the `threadId`s of stuck workers. */
-  async end(ms: number): Promise<number[]> {
+  /** Waits up to `ms` for the tasks of those threads that `isAwaited` accepts. */
+  async waitForTasks(ms: number, isAwaited: (thread: number) => boolean): Promise<void> {
+    const tasks = [...this.#running].filter(([thread]) => isAwaited(thread)).map(([, { finished }]) => finished)
+    await within(ms, Promise.all(tasks))
+  }
+
+  /** Terminates all threads. Returns the `threadId`s of stuck workers. */
+  async end(): Promise<number[]> {
     this.#ending = true
-    await within(ms, Promise.all([...this.#running.values()].map(({ finished }) => finished)))
     for (const thread of this.#running.keys()) this.stop(thread)
     if (!(await this.#waitForExits([...this.#workers.values()].map(({ exit }) => exit))))
       for (const { worker } of this.#workers.values()) worker.unref()

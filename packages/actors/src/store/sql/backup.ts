@@ -5,7 +5,7 @@
 // - The file gets its name only when it is complete and synced, and never replaces another file.
 // - Writers never wait for the backup.
 import { lstat, open } from 'node:fs/promises'
-import { resolve } from 'node:path'
+import { dataPath } from '../../disk/data-path.ts'
 import { InvalidCall } from '../../core/errors.ts'
 import { writeFromDraft } from '../../disk/copied-files.ts'
 import type { StoreDescription } from '../description.ts'
@@ -22,10 +22,10 @@ export async function backupStore(store: StoreDescription, file: string): Promis
   if ((store as StoreDescription | undefined)?.kind !== 'sqlite' || !('path' in store)) {
     throw new InvalidCall('backupStore takes a store from sqlite(path); for PostgreSQL, use pg_dump')
   }
-  const path = resolve(file)
+  const path = dataPath('backupStore:', file)
   if (await lstat(path).catch(() => undefined))
     throw new InvalidCall(`backupStore: ${path} exists already; name a new file`)
-  const source = await SqliteFile.openExisting(store.path)
+  const source = await SqliteFile.openExisting(dataPath('backupStore:', store.path))
   try {
     await writeFromDraft(path, draft => writeSnapshot(source, draft))
   } catch (error) {

@@ -4,6 +4,7 @@
 // - `lock` starts the only transaction, and refuses a store that a node has open.
 // - Without `commit`, all writes are rolled back on `close`, or when the process ends.
 import { InvalidCall } from '../../core/errors.ts'
+import { dataPath } from '../../disk/data-path.ts'
 import type { PostgresDescription, StoreDescription } from '../description.ts'
 import { type DirectConnection, fileConnection, serverConnection } from './direct-connection.ts'
 import { allowPublication, POSTGRES_MIGRATIONS, quoted } from './postgres/schema.ts'
@@ -72,7 +73,7 @@ export async function openSide(
     case 'postgres':
       return await postgresSide(description, mustExist)
     case 'sqlite':
-      return sqliteSide(await SqliteFile[mustExist ? 'openExisting' : 'open'](description.path))
+      return sqliteSide(await SqliteFile[mustExist ? 'openExisting' : 'open'](dataPath('copyStore:', description.path)))
   }
 }
 

@@ -7,6 +7,7 @@
 // - The exit code is 0 only if no stage has failed or was cut off.
 // - An expulsion skips to the close, because no other node answers any more.
 import { once } from 'node:events'
+import type { Server } from 'node:net'
 import { setTimeout as sleep } from 'node:timers/promises'
 import { checkOptionKeys } from '../../core/behaviors/definition.ts'
 import { NO_OTHER_NODE } from '../../core/cluster/drain.ts'
@@ -49,6 +50,8 @@ export interface ExitingProcess {
   now(): number
   /** Returns a function that cancels the timer. */
   later(ms: number, run: () => void): () => void
+  /** Ends the requests of servers that the program has not listed. */
+  endRequests?(): Promise<void> | undefined
 }
 
 /** Below the 30 s that Kubernetes, ECS and Heroku allow. */
@@ -120,7 +123,9 @@ export class ExitSequence {
 
   async #endRequests(): Promise<void> {
     const { servers = [] } = this.#options
-    const ending = [this.#system.gateways.endRequests(), ...servers.map(closeServer)]
+    // Gateways go first, as they close their own servers more gently.
+    const gateways = this.#system.gateways.endRequests()
+    const ending = [gateways.then(() => this.#process.endRequests?.()), ...servers.map(closeServer)]
     await Promise.allSettled(ending)
     await Promise.all(ending)
   }
@@ -163,12 +168,16 @@ export class ExitSequence {
 /** How often a closing server of node:http drops the connections whose last request has been answered. */
 const IDLE_POLL_MS = 50
 
-async function closeServer(server: { close(): unknown; closeIdleConnections?(): void }): Promise<void> {
-  const closeIdle = (): void => server.closeIdleConnections?.()
+async function closeServer(server: { close(): unknown }): Promise<void> {
   if (!(server instanceof process.getBuiltinModule('node:net').Server)) return void (await server.close())
   const closed = once(server, 'close')
   server.close()
-  while ((await Promise.race([closed, sleep(IDLE_POLL_MS)])) === undefined) closeIdle()
+  await closeIdleUntil(server, closed)
+}
+
+export async function closeIdleUntil(server: Server, closed: Promise<object | true>): Promise<void> {
+  while ((await Promise.race([closed, sleep(IDLE_POLL_MS)])) === undefined)
+    if (!server.listening) (server as { closeIdleConnections?(): void }).closeIdleConnections?.()
 }
 
 function checkSignalOptions(options: SignalOptions): void {

@@ -11,6 +11,7 @@ import { ActorStopped, SystemClosed } from '../../core/errors.ts'
 import type { Health } from '../cluster.ts'
 import { serveChecks } from '../health-checks.ts'
 import { type ExitingProcess, type ExitingSystem, ExitSequence, type SignalOptions } from './exit-sequence.ts'
+import { exitNow, FrameworkExit } from './framework-exit.ts'
 
 /** A package manager passes Ctrl-C on, so one key press may come as two signals within this time. */
 const SAME_INTERRUPT_MS = 500
@@ -38,13 +39,17 @@ function isDeployedUnderNpm(env: NodeJS.ProcessEnv): boolean {
 export class SignalShutdown {
   readonly #sequence: ExitSequence
   readonly #options: SignalOptions
+  readonly #isInFramework: boolean
+  #framework: FrameworkExit | undefined
   #probes: { close(): unknown } | undefined
   #startedAt: number | undefined
   #hasLoggedError = false
 
   /** Throws InvalidCall. */
-  constructor(system: ExitingSystem, options: SignalOptions) {
-    this.#sequence = new ExitSequence(system, REAL_PROCESS, options)
+  constructor(system: ExitingSystem, options: SignalOptions, isInFramework: boolean) {
+    const endRequests = (): Promise<void> | undefined => this.#framework?.endRequests()
+    this.#sequence = new ExitSequence(system, { ...REAL_PROCESS, endRequests }, options)
+    this.#isInFramework = isInFramework
     this.#options = options
   }
 
@@ -76,9 +81,10 @@ export class SignalShutdown {
   }
 
   readonly #onSignal = (signal: string): void => {
+    if (this.#isInFramework) this.#framework ??= new FrameworkExit(signal)
     if (this.#startedAt === undefined) void this.#shutDown()
     else if (signal === 'SIGINT' && performance.now() - this.#startedAt > SAME_INTERRUPT_MS)
-      process.exit(INTERRUPTED_EXIT_CODE)
+      exitNow(INTERRUPTED_EXIT_CODE)
   }
 
   /** A module that still awaits a call at its top level fails when the system closes. That is no fault. */
@@ -95,9 +101,10 @@ export class SignalShutdown {
     shutdowns++
     if (process.listenerCount('uncaughtException') === 0) process.on('uncaughtException', this.#onUncaught)
     await this.#sequence.run()
+    await this.#framework?.finish(this.#sequence.remainingMs)
     // An exit would drop what waits for a full pipe.
     const flushed = [process.stdout, process.stderr].map(stream => new Promise(done => stream.write('', done)))
     await Promise.race([Promise.all(flushed), sleep(this.#sequence.remainingMs)])
-    if (--shutdowns === 0) process.exit()
+    if (--shutdowns === 0) exitNow()
   }
 }

@@ -1,0 +1,28 @@
+// Detects that the application's server has closed, and that only the system still keeps the process alive.
+//
+// Invariant: a program that goes on after its server, such as a test or a shutdown hook, keeps its system.
+import type { Core } from '../core/thread/core.ts'
+import { asksOutsideActors } from '../core/thread/waiting.ts'
+import type { NodePlatform } from '../runtime/threads/node-platform.ts'
+import { seemsQuiescent } from '../runtime/threads/quiescence.ts'
+import { onServerClosed } from './http-servers.ts'
+
+const CHECK_INTERVAL_MS = 250
+
+/** Calls `end` once that is so. Returns a function that stops the watch. */
+export function whenLeftAlone(core: Core, end: () => void): () => void {
+  let timer: NodeJS.Timeout | undefined
+  let wasAlone = false
+  const check = (): void => {
+    const isAlone =
+      seemsQuiescent((core.platform as NodePlatform).timerCount) && core.offloads.size === 0 && !asksOutsideActors(core)
+    // Node.js does not list all work, such as that of `scrypt`, so a single check may fall into a gap.
+    if (isAlone && wasAlone) end()
+    wasAlone = isAlone
+  }
+  const unsubscribe = onServerClosed(() => (timer ??= setInterval(check, CHECK_INTERVAL_MS).unref()))
+  return () => {
+    unsubscribe()
+    clearInterval(timer)
+  }
+}

@@ -1,0 +1,189 @@
+// A shared system inside a server: its start, its end, its data folder, and the loggers of its threads. The servers
+// here handle SIGTERM as the frameworks do. test/applications runs the frameworks themselves.
+import { existsSync, mkdirSync, readFileSync, symlinkSync } from 'node:fs'
+import { join } from 'node:path'
+import { describe, expect, test } from 'vitest'
+import { forkForTest, type ProcessOptions, type TestProcess } from '../../../../test/harness/processes.ts'
+import { root } from '../../../../test/harness/run.ts'
+import { defining, project, runIn } from './project.ts'
+
+const SHOP = {
+  'order.js': `import { appendFileSync } from 'node:fs'
+    import { setTimeout as sleep } from 'node:timers/promises'
+    import { workflow } from '@troupe/actors/persistent'
+    export const order = workflow(import.meta, {
+      name: 'order',
+      run: ctx => ctx.step('charge', async () => {
+        console.log('charging')
+        await sleep(1_000)
+        appendFileSync('charges', 'charged')
+      }),
+    })`,
+  'system.js': `TROUPE\nimport { order } from './order.js'\n${defining('cart', `'tea'`)}
+    export const actors = sharedSystem(import.meta, { threads: 1, dataDir: './data' }, async system => ({
+      orders: await system.spawn(sharded(order)),
+      cart: await system.spawn(cart),
+    }))`,
+}
+
+/** Its one request starts the workflow, and asks an actor only after the signal. */
+const server = (start: string, onSignal: string): string => `import { createServer } from 'node:http'
+  import { setTimeout as sleep } from 'node:timers/promises'
+  import { actors } from './system.js'
+  const server = createServer(async (_, response) => {
+    const { orders, cart } = await actors()
+    await orders.at('1').ask.start()
+    while (server.listening) await sleep(10)
+    await sleep(100)
+    response.end(await cart.ask.get())
+  })
+  ${start}
+  ${onSignal && `process.once('SIGTERM', ${onSignal})`}
+  server.listen(0, '127.0.0.1', () => console.log(server.address().port))`
+
+async function stopDuringStep(source: string): Promise<{ child: TestProcess; code: unknown }> {
+  const cwd = project({ ...SHOP, 'main.js': source })
+  const child = forkForTest(join(cwd, 'main.js'), [], { cwd })
+  const [port] = await child.printed()
+  const answer = fetch(`http://127.0.0.1:${port}`).then(response => response.text())
+  await child.printed(2)
+  child.signal('SIGTERM')
+  expect(await answer).toBe('tea')
+  const code = await child.ended
+  expect([readFileSync(join(cwd, 'charges'), 'utf8'), child.stderr]).toEqual(['charged', ''])
+  return { child, code }
+}
+
+describe('on SIGTERM, the request and the step finish, and the process ends', () => {
+  const START = 'await actors.start()'
+  const lateAsk = `await sleep(300); console.log(await (await actors()).cart.ask.get())`
+
+  test.each([
+    ['has no listener', START, '', 0, []],
+    ['has no listener, and a timer', `${START}; setInterval(() => {}, 1_000)`, '', 0, []],
+    ['closes, and runs out', START, `() => server.close(error => error && console.log(error))`, 0, []],
+    ['exits at once', START, '() => process.exit(0)', 0, []],
+    ['closes the system itself', START, '() => server.close(() => actors.close())', 0, []],
+    ['cleans up for long', START, `() => server.close(() => setTimeout(console.log, 2_000, 'clean'))`, 0, ['clean']],
+    [
+      'calls actors after its requests, and exits, as Next.js does',
+      `process.title = 'next-server'; ${START}`,
+      `() => server.close(async () => { await sleep(1_000); ${lateAsk}; process.exit(143) })`,
+      143,
+      ['tea'],
+    ],
+    ['closes, without start()', '', '() => server.close()', 0, []],
+    [
+      'closes and goes on, without start()',
+      '',
+      `() => server.close(async () => { ${`${lateAsk};`.repeat(3)} })`,
+      0,
+      ['tea', 'tea', 'tea'],
+    ],
+  ])('if the server %s', async (_, start, onSignal, exitCode, lines) => {
+    const { child, code } = await stopDuringStep(server(start, onSignal))
+    expect([code, child.lines.slice(2)]).toEqual([exitCode, lines])
+  })
+})
+
+test('start() does nothing in the build of a plugin', async () => {
+  const cwd = project({
+    'main.js': `TROUPE\nimport { troupe } from '@troupe/actors/vite'
+      import { resolveConfig } from 'vite'
+      await resolveConfig({ plugins: [troupe()] }, process.argv[2])
+      const actors = sharedSystem(import.meta, { threads: 0 }, () => console.log('started'))
+      await actors.start()
+      await actors.close()`,
+  })
+  expect((await runIn(cwd, 'main.js', 'build')).stdout).toBe('')
+  expect((await runIn(cwd, 'main.js', 'serve')).stdout).toBe('started')
+})
+
+test.each(['close', 'upgrade'])(
+  'the buffered logs of handlers and offloaded functions are written at a %s',
+  async end => {
+    const logging = `TROUPE\nimport { createWriteStream } from 'node:fs'\nimport { isMainThread } from 'node:worker_threads'\nimport pino from 'pino'
+    const logger = pino(pino.destination({ dest: 'pino.log', sync: false, minLength: 4096 }))
+    const stream = createWriteStream('stream.log', { flags: 'a' })
+    process.on('exit', () => { if (!isMainThread) throw new Error('broken') })
+    const log = text => void (logger.child({}).info(text), stream.write(text))
+    export const job = offload(import.meta, 'job', () => log('job'))
+    ${defining('cart', `log('handler')`)}`
+    const cwd = project({
+      'cart.js': logging,
+      'next.js': `TROUPE\n${defining('cart', '0').replace('state:', 'version: 2, upgrade: state => state, state:')}`,
+      'main.js': `TROUPE\nimport { cart, job } from './cart.js'
+      const system = await createSystem({ threads: 1 })
+      await system.run(job)
+      await (await system.spawn(cart)).ask.get()
+      if (${end === 'upgrade'}) await system.upgrade(new URL('next.js', import.meta.url))
+      await system.close()`,
+    })
+    symlinkSync(join(root, 'node_modules/pino'), join(cwd, 'node_modules/pino'))
+    const { stderr } = await runIn(cwd, 'main.js')
+    for (const file of ['pino.log', 'stream.log'])
+      expect(
+        readFileSync(join(cwd, file), 'utf8')
+          .match(/job|handler/g)
+          ?.toSorted(),
+      ).toEqual(['handler', 'job'])
+    expect(stderr).toContain(`a listener of 'exit' on a worker thread has failed: broken`)
+  },
+)
+
+describe('the data of a built server', () => {
+  const STORE = `import { sqlite } from '@troupe/actors/persistent'; const options = { store: sqlite('data/store.sqlite') }`
+  const program = (
+    options: string,
+  ): string => `TROUPE\nimport { persistent } from '@troupe/actors/persistent'\n${options}
+    ${defining('cart', '0')}
+    const actors = sharedSystem(import.meta, { threads: 0, ...options }, async system => {
+      await (await system.spawn(sharded(persistent(cart)))).at('ann').ask.get()
+      await system.backup('backup')
+    })
+    await actors().then(() => console.log('started'), error => console.log(error.message))
+    await actors.close()`
+  const inFolder = (dataDir: string): string => program(`const options = { dataDir: ${dataDir} }`)
+  async function serve(folder: string, main: string, cwd: string, options: ProcessOptions = {}): Promise<string> {
+    const child = forkForTest(join(folder, main), [], { cwd: join(folder, cwd), ...options })
+    await child.ended
+    return child.stdout.replaceAll(folder, '').trim()
+  }
+
+  test.each([
+    ['.next/standalone/apps/web/server.js', '.next/standalone/apps/web', inFolder(`'./data'`)],
+    ['out/standalone/server.js', 'out/standalone', inFolder(`'./data'`)],
+    ['.output/server/index.js', '.output', program(STORE)],
+    ['build/bin/server.js', 'build', inFolder(`'data'`)],
+    ['dist/main.js', '.', inFolder(`'data'`)],
+  ])('is in the project if %s runs in %s', async (main, cwd, source) => {
+    const folder = project({ [main]: source, 'out/BUILD_ID': '', 'build/package.json': '{ "type": "module" }' })
+    expect(await serve(folder, main, cwd, { env: { __NEXT_PRIVATE_STANDALONE_CONFIG: '{}' } })).toBe('started')
+    for (const file of ['data/store.sqlite', 'backup/store.sqlite']) expect(existsSync(join(folder, file))).toBe(true)
+  })
+
+  test.each([
+    [`'data'`, 'build', /'data' means \/data, but there is data in \/build\/data, .* Move it there/],
+    [`import.meta.dirname + '/new'`, '.', /\/build\/new is in \/build, which the next build deletes/],
+    [`'build/new'`, '.', /\/build\/new is in \/build, which the next build deletes/],
+    [`'data'`, 'elsewhere', /'data' means \/data in the project, but \/elsewhere\/data here/],
+  ])('is refused at %s, from %s', async (dataDir, cwd, message) => {
+    const folder = project({ 'build/main.js': inFolder(dataDir), 'build/data/store.sqlite': '', 'elsewhere/file': '' })
+    expect(await serve(folder, 'build/main.js', cwd)).toMatch(message)
+  })
+
+  test('stays where a link leads out of the output, and in a project below a folder called build', async () => {
+    const source = inFolder(`'data'`)
+    const folder = project({
+      'dist/main.js': source,
+      'build/shop/main.js': source,
+      'build/shop/package.json': '{ "type": "module" }',
+    })
+    mkdirSync(join(folder, 'volume'))
+    symlinkSync(join(folder, 'volume'), join(folder, 'dist/data'))
+    await serve(folder, 'dist/main.js', 'dist')
+    await serve(folder, 'build/shop/main.js', 'build/shop')
+    for (const place of ['volume', 'build/shop/data'])
+      expect(existsSync(join(folder, place, 'store.sqlite'))).toBe(true)
+  })
+})
