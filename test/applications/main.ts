@@ -1,4 +1,5 @@
-// Adds the packed packages to the applications of projects.ts, as docs/start/existing-application.md says, and runs them.
+// Adds the packed packages to the applications of projects/, as docs/start/existing-application.md says, and runs them.
+// Each has what its framework's generator writes, less what no check needs, and the code of the guide and of shop.ts.
 //
 //   node test/applications/main.ts                       all of them, in each mode
 //   node test/applications/main.ts express next/webpack  those projects or modes
@@ -11,9 +12,16 @@ import { parseArgs } from 'node:util'
 import { pack } from '../harness/packed.ts'
 import { pnpm, run } from '../harness/run.ts'
 import { check } from './check.ts'
-import { type Mode, type Project, projects } from './projects.ts'
+import type { Mode, Project } from './project.ts'
+import { adonis } from './projects/adonis.ts'
+import { express } from './projects/express.ts'
+import { nest11, nest12 } from './projects/nest.ts'
+import { next, workspace } from './projects/next.ts'
+import { nuxt, tanstack } from './projects/nitro.ts'
+import { reactRouter, sveltekit, sveltekit2 } from './projects/vite.ts'
 
 const INSTALL_TIMEOUT_MS = 600_000
+const projects = [express, nest11, nest12, adonis, next, workspace, sveltekit2, sveltekit, reactRouter, nuxt, tanstack]
 
 const { values: flags, positionals: names } = parseArgs({
   allowPositionals: true,
