@@ -1,75 +1,82 @@
-// `@troupe/actors/nitro`: the module for Nitro, the server of Nuxt. Nitro bundles with Rollup, also in development.
+// `@troupe/actors/nitro`: the module for Nitro, the server of Nuxt and TanStack Start. It serves versions 2 and 3.
+//
+// Invariant: threads load chunks of Nitro's own build, so handlers have its auto-imports, virtual modules and runtime
+// config. Only where Vite serves the modules in development is there no build.
 import { globSync } from 'node:fs'
 import { join } from 'node:path'
-import { pathToFileURL } from 'node:url'
-import { isInstalled, SCRIPT } from '../runtime/modules/application-files.ts'
+import { MONOREPO_NAME, TROUPE_PACKAGES } from '../runtime/modules/application-files.ts'
 import { markBuild } from '../runtime/modules/build-mark.ts'
 import { shareToolSettings } from '../runtime/modules/tool-settings.ts'
-import { seemsToDefine } from './defining-source.ts'
+import { behaviorChunks, type Chunk, refusingThreads } from './behavior-chunks.ts'
 
-interface Nitro {
-  readonly options: {
-    readonly dev: boolean
-    readonly alias: Record<string, string>
-    esbuild?: { options?: { supported?: object } }
-    readonly externals: { traceInclude?: string[] }
-  }
-  readonly hooks: { hook(name: 'rollup:before', listener: (nitro: Nitro, config: { plugins: object[] }) => void): void }
+interface NitroOptions {
+  readonly dev: boolean
+  readonly rootDir: string
+  readonly alias: Record<string, string>
+  inlineDynamicImports?: boolean
+  rollupConfig?: { plugins?: unknown; output?: { manualChunks?: unknown } }
+  /** Only version 2 has these two. */
+  readonly externals?: { traceInclude?: string[] }
+  esbuild?: { options?: { supported?: object } }
+  /** Only version 3 has these two. */
+  traceDeps?: (string | RegExp)[]
+  traceOpts?: { hooks?: { traceStart?: (files: string[]) => unknown } }
 }
-interface OutputOptions {
-  readonly manualChunks?: (id: string, meta: object) => string | undefined
-}
+
+/** The module that creates Nitro's application, and runs its plugins. */
+const NITRO_APP = /[\\/]nitro[^\\/]*[\\/]dist[\\/]runtime[\\/]internal[\\/]app\.mjs$/
+const IMPORTS_APP =
+  "it imports Nitro's application, whose plugins each thread would run again. In behaviors and their imports, do without useNitroApp, cached functions and imports from 'nitropack/runtime'; the auto-imported useRuntimeConfig works"
+/** Each entry chunk stores its URL in one of these globals, from which Nitro finds the public files. */
+const ENTRY_URL = /(?<=globalThis\.(?:_importMeta_|__nitro_main__) ?)=(?= ?(?:\{|import\.meta))/
 
 /**
- * The module for nuxt.config.ts: `nitro: { modules: [troupe()] }`. It gives the files with behaviors a chunk of their
- * own, and adds the files of Troupe's threads to the output. In development, threads load the sources.
+ * The module for nuxt.config.ts: `nitro: { modules: [troupe()] }`. It gives each file with behaviors a chunk of its
+ * own, and adds the files of Troupe's threads to the output. With Nitro's plugin for Vite, use `@troupe/actors/vite`.
  */
 export function troupe(): { name: string; setup(nitro: object): void } {
   return { name: 'troupe', setup }
 }
 
-function setup({ options, hooks }: Nitro): void {
+function setup({ options }: { options: NitroOptions }): void {
   if (!options.dev) markBuild()
-  // For Nitro's default target, esbuild would turn `import.meta` into an empty object.
-  const compilerOptions = ((options.esbuild ??= {}).options ??= {})
-  compilerOptions.supported = { ...compilerOptions.supported, 'import-meta': true }
   // Threads start from these files by computed names, which Nitro's tracing cannot follow.
   const threadFiles = globSync('{*worker,start-*}.js', { cwd: import.meta.dirname }).map(file =>
     join(import.meta.dirname, file),
   )
+  const config = (options.rollupConfig ??= {})
+  const plugin = { name: 'troupe:nitro', ...behaviorChunks(adaptThreadChunk) }
+  config.plugins = [plugin, config.plugins ?? []].flat()
+  options.inlineDynamicImports = false
+  if (options.externals === undefined) return traceInVersion3(options, threadFiles)
   ;(options.externals.traceInclude ??= []).push(...threadFiles)
-  hooks.hook('rollup:before', (_, { plugins }) => {
-    shareToolSettings({ root: process.cwd(), aliases: Object.entries(options.alias) })
-    plugins.unshift(options.dev ? pointingToSources() : separatingBehaviors(threadFiles))
+  Object.assign(plugin, {
+    resolveId: (id: string) => (threadFiles.includes(id) ? { id, external: true } : undefined),
+    // Nitro's index has only re-exports, so its chunk does not matter.
+    onLog: (_: string, { code, reexporter = '' }: { code?: string; reexporter?: string }) =>
+      code !== 'CYCLIC_CROSS_CHUNK_REEXPORT' || !reexporter.endsWith('dist/runtime/index.mjs'),
+    // In development, the pages of Nuxt import behaviors through Vite, and threads load the sources of those.
+    buildStart: () => shareToolSettings({ root: options.rootDir, aliases: Object.entries(options.alias) }),
   })
+  // By default all of Nitro's runtime is one chunk, so `useRuntimeConfig` would come with the server.
+  ;(config.output ??= {}).manualChunks ??= () => undefined
+  // For Nitro's default target, esbuild would turn `import.meta` into an empty object.
+  const compilerOptions = ((options.esbuild ??= {}).options ??= {})
+  compilerOptions.supported = { ...compilerOptions.supported, 'import-meta': true }
 }
 
-const defines = (code: string, id: string): boolean => SCRIPT.test(id) && !isInstalled(id) && seemsToDefine(code)
-
-/** The bundle for development is one file, which also starts the server. */
-function pointingToSources(): object {
-  return {
-    name: 'troupe',
-    transform(code: string, id: string): object | undefined {
-      if (!defines(code, id)) return undefined
-      const meta = JSON.stringify({ url: pathToFileURL(id).href, env: {} })
-      return { code: code.replaceAll(/(?<=\(\s*)import\.meta(?=\s*,)/g, () => meta), map: null }
-    },
+/** Version 3 bundles each package that is not listed. */
+function traceInVersion3(options: NitroOptions, threadFiles: readonly string[]): void {
+  ;(options.traceDeps ??= []).push(new RegExp([...TROUPE_PACKAGES, MONOREPO_NAME].join('|')))
+  const hooks = ((options.traceOpts ??= {}).hooks ??= {})
+  const { traceStart } = hooks
+  hooks.traceStart = files => {
+    files.push(...threadFiles)
+    return traceStart?.(files)
   }
 }
 
-/** An emitted chunk would count as an entry, from whose URL Nitro then looks for its assets. */
-function separatingBehaviors(externals: readonly string[]): object {
-  const ids = new Set<string>()
-  return {
-    name: 'troupe',
-    resolveId: (id: string): object | undefined => (externals.includes(id) ? { id, external: true } : undefined),
-    transform(code: string, id: string): void {
-      if (defines(code, id)) ids.add(id)
-    },
-    outputOptions: (given: OutputOptions): OutputOptions => ({
-      ...given,
-      manualChunks: (id, meta) => (ids.has(id) ? 'behaviors' : given.manualChunks?.(id, meta)),
-    }),
-  }
+function adaptThreadChunk(code: string, { moduleIds }: Chunk): string {
+  const adapted = code.replace(ENTRY_URL, '??=')
+  return moduleIds.some(id => NITRO_APP.test(id)) ? refusingThreads(adapted, IMPORTS_APP) : adapted
 }

@@ -1,44 +1,99 @@
-// Lists what threads load of an application, for a framework that deploys only the files that it knows of.
+// Lists what threads load of an application, for Next.js, which deploys only the files that it knows of.
 //
-// Invariant: the list errs on the side of too much. It has each imported package as a whole, with its dependencies.
-import { existsSync, globSync, readFileSync, realpathSync } from 'node:fs'
-import { basename, join, sep } from 'node:path'
+// Invariant: of an installed package, the list has the files that the tracer of Next.js finds. Troupe's own packages
+// load files by computed names, so it has those whole.
+import { existsSync, globSync, readFileSync, realpathSync, statSync } from 'node:fs'
+import { createRequire } from 'node:module'
+import { basename, join, parse, sep } from 'node:path'
 import { fileURLToPath, pathToFileURL } from 'node:url'
-import { foldersAbove, isInstalled, manifestIn, SCRIPT } from '../runtime/modules/application-files.ts'
+import {
+  applicationFile,
+  foldersAbove,
+  isInstalled,
+  manifestIn,
+  MONOREPO_NAME,
+  SCRIPT,
+  TROUPE_PACKAGES,
+} from '../runtime/modules/application-files.ts'
 import { importGraph, resolveImport } from '../runtime/modules/import-graph.ts'
+import { toolSettingsFor } from '../runtime/modules/tool-settings.ts'
+import { computedImports } from './computed-imports.ts'
 import { seemsToDefine } from './defining-source.ts'
 
-export interface ThreadFiles {
-  /** Sources, their configuration, and the symbolic links by which packages are found. */
-  readonly files: string[]
-  /** The folders of installed packages. */
-  readonly packages: string[]
-}
+type Tracer = (files: string[], options: object) => Promise<{ fileList: Set<string> }>
 
 const NOT_DEPLOYED = /^(node_modules|__tests__)$|\.(test|spec|config|d)\.\w+$/
+const NEVER_LOADED = /\.(map|md|d\.[cm]?ts)$/
 const PACKAGE_FOLDER = /^.*[\\/]node_modules[\\/](@[^\\/]+[\\/])?[^\\/]+/
 
-export function filesOfThreads(root: string): ThreadFiles {
+/** Returns the paths of the files that may define something for threads, and of all that the sources among them import. */
+export function importsOfThreads(root: string): string[] {
   const project = globSync('**/*.{ts,tsx,mts,js,jsx,mjs}', {
     cwd: root,
     exclude: path => NOT_DEPLOYED.test(basename(path)),
   })
   // The project's imports lead to the behaviors in other packages.
   const roots = project.filter(file => !NOT_DEPLOYED.test(basename(file))).map(file => join(root, file))
-  const loaded = withImports(withImports(roots).filter(mayDefine))
-  const sources = loaded.filter(path => !isInstalled(path))
-  const packages = new Set(loaded.flatMap(path => PACKAGE_FOLDER.exec(path)?.[0] ?? []))
-  for (const folder of packages) for (const link of dependenciesOf(folder)) packages.add(realpathSync(link))
-  const files = [...sources, ...configurationOf(sources)]
-  const manifests = new Set(files.flatMap(foldersAbove).filter(folder => manifestIn(folder) !== undefined))
-  const folders = new Set([...manifests, ...packages])
-  const links = [...folders]
-    .flatMap(dependenciesOf)
-    .filter(link => !folders.has(link) && folders.has(realpathSync(link)))
-  const all = [...files, ...Array.from(manifests, folder => join(folder, 'package.json')), ...links]
-  const top = workspaceOf(root) + sep
-  return { files: [...new Set(all)].filter(path => path.startsWith(top)), packages: [...packages] }
+  const loaded = new Set(withImports(withImports(roots).filter(mayDefine)))
+  for (const path of loaded) {
+    if (applicationFile(pathToFileURL(path).href) === undefined) continue
+    for (const found of withImports(computedImports(path, workspaceOf(root)))) loaded.add(found)
+  }
+  return [...loaded].filter(isFile)
 }
+
+/** Returns sources, their configuration, the files of packages, and the symbolic links by which packages are found. */
+export async function filesOfThreads(root: string): Promise<string[]> {
+  const loaded = importsOfThreads(root)
+  const files = [...loaded, ...configurationOf(root), ...(await filesOfPackages(loaded.filter(isInstalled), root))]
+  const above = new Set(files.flatMap(foldersAbove))
+  const folders = new Set([...above].filter(folder => existsSync(join(folder, 'package.json'))))
+  const links = [...folders]
+    .flatMap(folder => dependenciesOf(folder))
+    .filter(link => !folders.has(link) && folders.has(realpathSync(link)))
+  const all = [...files, ...Array.from(folders, folder => join(folder, 'package.json')), ...links]
+  const top = workspaceOf(root) + sep
+  return [...new Set(all)].filter(path => path.startsWith(top))
+}
+
+async function filesOfPackages(imported: readonly string[], root: string): Promise<string[]> {
+  const trace = tracerOf(root)
+  const packages = [...new Set(imported.map(path => PACKAGE_FOLDER.exec(path)![0]))]
+  const ofTroupe = packages.filter(folder =>
+    [...TROUPE_PACKAGES, MONOREPO_NAME].includes(manifestIn(folder)?.name ?? ''),
+  )
+  const whole = new Set(trace === undefined ? packages : ofTroupe)
+  for (const folder of whole) for (const link of dependenciesOf(folder, 'required')) whole.add(realpathSync(link))
+  // Troupe loads an optional peer, such as pg, when a feature needs it.
+  const peers = ofTroupe.flatMap(folder =>
+    Object.keys(manifestIn(folder)!.peerDependencies ?? {}).flatMap(
+      name => resolveImport(name, pathToFileURL(join(folder, 'package.json')).href) ?? [],
+    ),
+  )
+  const entries = [...imported, ...peers.map(url => fileURLToPath(url))]
+  const base = parse(root).root
+  const traced = await trace?.(
+    entries.filter(path => !whole.has(PACKAGE_FOLDER.exec(path)?.[0] ?? '')),
+    { base, processCwd: root, mixedModules: true },
+  )
+  return [
+    ...Array.from(traced?.fileList ?? [], path => join(base, path)).filter(isInstalled),
+    ...[...whole]
+      .flatMap(cwd => globSync('**/*', { cwd }).map(path => join(cwd, path)))
+      .filter(path => !NEVER_LOADED.test(path) && isFile(path)),
+  ]
+}
+
+/** Next.js does not document this copy of `@vercel/nft`. Without it, the list has whole packages. */
+function tracerOf(root: string): Tracer | undefined {
+  try {
+    return (createRequire(root + sep)('next/dist/compiled/@vercel/nft') as { nodeFileTrace?: Tracer }).nodeFileTrace
+  } catch {
+    return undefined
+  }
+}
+
+const isFile = (path: string): boolean => statSync(path, { throwIfNoEntry: false })?.isFile() === true
 
 function withImports(paths: readonly string[]): string[] {
   const urls = importGraph(paths.map(path => pathToFileURL(path).href))
@@ -53,24 +108,20 @@ function mayDefine(path: string): boolean {
 }
 
 /** Returns the paths at which a package finds those of its dependencies that are installed. */
-function dependenciesOf(folder: string): string[] {
-  const { dependencies, optionalDependencies, peerDependencies, devDependencies } = manifestIn(folder) ?? {}
-  const all = {
-    ...dependencies,
-    ...optionalDependencies,
-    ...peerDependencies,
-    ...(!isInstalled(folder) && devDependencies),
-  }
+function dependenciesOf(folder: string, which: 'all' | 'required' = 'all'): string[] {
+  const manifest = manifestIn(folder) ?? {}
+  const { dependencies, optionalDependencies, peerDependencies = {}, peerDependenciesMeta, devDependencies } = manifest
+  const names = [
+    ...Object.keys({ ...dependencies, ...optionalDependencies, ...(!isInstalled(folder) && devDependencies) }),
+    ...Object.keys(peerDependencies).filter(name => which === 'all' || !peerDependenciesMeta?.[name]?.optional),
+  ]
   const above = [folder, ...foldersAbove(folder)]
-  return Object.keys(all).flatMap(name => above.map(one => join(one, 'node_modules', name)).find(existsSync) ?? [])
+  return names.flatMap(name => above.map(one => join(one, 'node_modules', name)).find(existsSync) ?? [])
 }
 
-/** Returns the tsconfig files above the sources, and those that they extend or refer to. */
-function configurationOf(sources: readonly string[]): Set<string> {
-  const folders = [...new Set(sources.flatMap(foldersAbove))]
-  const files = new Set(
-    folders.flatMap(cwd => ['tsconfig.json', 'jsconfig.json'].map(name => join(cwd, name))).filter(existsSync),
-  )
+/** Returns the tsconfig file of the threads, and those that it extends or refers to. */
+function configurationOf(root: string): Set<string> {
+  const files = new Set([toolSettingsFor(root)?.tsconfig ?? []].flat())
   for (const file of files) {
     // These files may have comments, so they are not JSON.
     const values = readFileSync(file, 'utf8').matchAll(/"(?:extends|path)"\s*:\s*(\[[^\]]*\]|"[^"]*")/g)

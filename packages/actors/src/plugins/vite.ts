@@ -1,17 +1,12 @@
 // `@troupe/actors/vite`: the plugin for Vite and the frameworks on it. Rollup and Rolldown take it, too.
 //
 // Invariant: it changes no code of the application, and nothing in a build for browsers.
-import { isInstalled, SCRIPT, TROUPE_PACKAGES } from '../runtime/modules/application-files.ts'
+import { TROUPE_PACKAGES } from '../runtime/modules/application-files.ts'
 import { markBuild } from '../runtime/modules/build-mark.ts'
-import { seemsToDefine } from './defining-source.ts'
+import { behaviorChunks, isServerBuild, type PluginContext } from './behavior-chunks.ts'
+import { troupe as nitroModule } from './nitro.ts'
 import { announceServer, connectServer, type ViteConfig } from './vite-server.ts'
 import { sharingSetters } from './vite-sveltekit.ts'
-
-interface PluginContext {
-  /** Only Vite has environments. */
-  readonly environment?: { readonly mode: string; readonly config: { readonly consumer: string } }
-  emitFile(file: { type: 'chunk'; id: string; preserveSignature: 'allow-extension' }): string
-}
 
 /**
  * The plugin for vite.config.ts: `plugins: [troupe()]`. It keeps Troupe out of the server's bundle, and gives each file
@@ -19,8 +14,12 @@ interface PluginContext {
  * Vite, so its settings and plugins apply to them.
  */
 export function troupe(): { name: string } {
+  const chunks = behaviorChunks()
   const plugin = {
     name: 'troupe',
+    /** Nitro 3 installs this module, and then bundles Vite's output again. */
+    nitro: nitroModule(),
+    renderChunk: chunks.renderChunk,
     config: (): object => ({ ssr: { external: [...TROUPE_PACKAGES] } }),
     configResolved(config: ViteConfig & { command: string }): void {
       if (config.command === 'serve') announceServer(config)
@@ -28,10 +27,8 @@ export function troupe(): { name: string } {
     },
     configureServer: connectServer,
     transform(this: PluginContext, code: string, id: string): object | undefined {
-      const { mode = 'build', config } = this.environment ?? {}
-      if (mode !== 'build' || config?.consumer === 'client') return undefined
-      if (SCRIPT.test(id) && !isInstalled(id) && seemsToDefine(code))
-        this.emitFile({ type: 'chunk', id, preserveSignature: 'allow-extension' })
+      if (!isServerBuild(this)) return undefined
+      chunks.transform.call(this, code, id)
       const changed = sharingSetters(code, id)
       return changed === undefined ? undefined : { code: changed, map: null }
     },

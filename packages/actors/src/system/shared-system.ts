@@ -13,7 +13,7 @@ import { displayPath, pathOf } from '../runtime/modules/application-files.ts'
 import { isBuild } from '../runtime/modules/build-mark.ts'
 import { halt, isHostThread, isLoadingModule } from '../runtime/modules/host-mark.ts'
 import { findEditedFile } from '../runtime/modules/import-graph.ts'
-import { allToolSettings } from '../runtime/modules/tool-settings.ts'
+import { settingsVersion } from '../runtime/modules/tool-settings.ts'
 import type { AutoNodeOptions } from './auto-options.ts'
 import { createSystem } from './create-system.ts'
 import type { NodeOptions } from './node-options.ts'
@@ -115,7 +115,7 @@ class Declaration {
   #closing: Promise<unknown> = Promise.resolve()
   #replacements = replacementCount()
   #currentAt = Date.now()
-  #settings = JSON.stringify(allToolSettings())
+  #settings = settingsVersion()
 
   async use(): Promise<unknown> {
     if (this.#takeEdit()) this.close().catch(warnOfClose)
@@ -145,7 +145,7 @@ class Declaration {
     this.#replacements = replacementCount()
     const urls = definingModules().map(({ url }) => url)
     if (process.env['NODE_ENV'] === 'production') return false
-    const settings = JSON.stringify(allToolSettings())
+    const settings = settingsVersion()
     if (settings === this.#settings && findEditedFile(urls, this.#currentAt) === undefined) return false
     this.#settings = settings
     this.#currentAt = Date.now()

@@ -18,6 +18,7 @@ export interface Manifest {
   readonly devDependencies?: object
   readonly optionalDependencies?: object
   readonly peerDependencies?: object
+  readonly peerDependenciesMeta?: Readonly<Record<string, { readonly optional?: boolean }>>
 }
 
 export function manifestIn(folder: string): Manifest | undefined {

@@ -1,8 +1,9 @@
 // Passes to threads what only a tool's own configuration says, and tsconfig.json does not. The environment carries it,
 // because it also reaches the processes in which a tool runs the application.
+import { statSync } from 'node:fs'
 import { resolve, sep } from 'node:path'
 
-const VARIABLE = 'TROUPE_TOOL_SETTINGS'
+export const SETTINGS_VARIABLE = 'TROUPE_TOOL_SETTINGS'
 
 export interface ToolSettings {
   /** The project's folder. One process may serve several projects. */
@@ -14,6 +15,8 @@ export interface ToolSettings {
   readonly tsconfig?: string
   /** Where threads fetch compiled modules (module-server.ts). Only threads of that process can. */
   readonly server?: { readonly name: string; readonly pid: number }
+  /** The files from which the tool fills `process.env`. An edit of one counts as a change of the settings. */
+  readonly envFiles?: readonly string[]
   /** A new value restarts a shared system, as any change of the settings does. */
   readonly revision?: number
 }
@@ -21,12 +24,23 @@ export interface ToolSettings {
 /** Replaces the settings of one project. */
 export function shareToolSettings(settings: ToolSettings): void {
   const others = allToolSettings().filter(({ root }) => root !== settings.root)
-  process.env[VARIABLE] = JSON.stringify([...others, settings])
+  process.env[SETTINGS_VARIABLE] = JSON.stringify([...others, settings])
 }
 
 export function allToolSettings(): ToolSettings[] {
-  const json = process.env[VARIABLE]
-  return json === undefined ? [] : (JSON.parse(json) as ToolSettings[])
+  const json = process.env[SETTINGS_VARIABLE]
+  if (json !== undefined) return JSON.parse(json) as ToolSettings[]
+  // The standalone server of Next.js runs no plugin. Its configuration has the settings of the build.
+  const { env } = JSON.parse(process.env['__NEXT_PRIVATE_STANDALONE_CONFIG'] ?? '{}') as { env?: NodeJS.ProcessEnv }
+  const saved = env?.[SETTINGS_VARIABLE]
+  return saved === undefined ? [] : [{ ...(JSON.parse(saved) as object), root: process.cwd() }]
+}
+
+/** Returns a text that changes with the settings. */
+export function settingsVersion(): string {
+  const all = allToolSettings()
+  const files = all.flatMap(({ root, envFiles = [] }) => envFiles.map(file => resolve(root, file)))
+  return JSON.stringify([all, files.map(file => statSync(file, { throwIfNoEntry: false })?.ctimeMs)])
 }
 
 /** Returns the settings of the innermost project that contains a path, or else those that were shared last. */

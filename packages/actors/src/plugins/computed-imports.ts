@@ -1,0 +1,50 @@
+// Finds the files that a source names by a pattern, as in import(`./locales/${language}.json`), or by `new URL`.
+//
+// Invariant: like a bundler, this takes each file that fits the pattern. A name without a fixed folder gives nothing.
+import { globSync } from 'node:fs'
+import { basename, join } from 'node:path'
+import { fileURLToPath, pathToFileURL } from 'node:url'
+import { foldersAbove } from '../runtime/modules/application-files.ts'
+import { loadCompiler } from '../runtime/modules/compiler.ts'
+import { resolveImport } from '../runtime/modules/import-graph.ts'
+
+/** These match the compiler's output: a template or a sum that starts with a folder, and the text that it ends with. */
+const COMPUTED =
+  /\b(?:__vite_ssr_dynamic_import__|require)\(\s*(?:`([^`$]*\/)[^`]*?([^`}]*)`|"([^"]*\/)[^"]*" \+(?:.*?\+ "([^"]*)"\))?)/g
+const ASSET = /\bnew URL\("([^":]+)", __vite_ssr_import_meta__\.url\)/g
+
+/** Returns paths. An alias may lead to any file below the folder `workspace`. */
+export function computedImports(path: string, workspace: string): string[] {
+  const parent = pathToFileURL(path).href
+  const code = compiledCode(path)
+  const urls = [...code.matchAll(COMPUTED)].flatMap(match => {
+    const [folder, ending] = [match[1] ?? match[3]!, match[2] ?? match[4] ?? '']
+    const names = folder.startsWith('.') ? filesIn(join(path, '..', folder)) : possibleNames(folder, path, workspace)
+    // The pattern may leave out the extension.
+    const fitting = [...new Set(names.flatMap(name => [name, name.replace(/\.\w+$/, '')]))]
+    return fitting.filter(name => name.endsWith(ending)).flatMap(name => resolveImport(folder + name, parent) ?? [])
+  })
+  const assets = Array.from(code.matchAll(ASSET), ([, name]) => new URL(name!, parent))
+  return [...urls, ...assets].map(url => fileURLToPath(url))
+}
+
+/** The resolver knows only files. So for a package or an alias, it has to try each end of each path that may be meant. */
+function possibleNames(folder: string, importer: string, workspace: string): string[] {
+  const name = /^(@[^/]+\/)?[^/]+/.exec(folder)?.[0] ?? ''
+  const installed = foldersAbove(importer).flatMap(above => filesIn(join(above, 'node_modules', name)))
+  const paths = (installed.length > 0 ? installed : filesIn(workspace)).map(path => path.split('/'))
+  return paths.flatMap(parts => parts.map((_, start) => parts.slice(start).join('/')))
+}
+
+function filesIn(cwd: string): string[] {
+  const exclude = (path: string): boolean => basename(path) === 'node_modules'
+  return globSync('**/*.*', { cwd, exclude }).map(path => path.replaceAll('\\', '/'))
+}
+
+function compiledCode(path: string): string {
+  try {
+    return loadCompiler()?.compile(path, 'import').code ?? ''
+  } catch {
+    return '' // The framework's own build reports it.
+  }
+}

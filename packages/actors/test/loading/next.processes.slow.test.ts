@@ -1,0 +1,136 @@
+// What withTroupe ships and passes on, without Next.js itself. test/applications has the framework.
+import { expect, test } from 'vitest'
+import { defining, project, runIn } from './project.ts'
+
+const configOf = (options: string): string =>
+  `import { withTroupe } from '@troupe/actors/next'\nexport default withTroupe(${options})`
+const BUILD = `import { writeFileSync, mkdirSync } from 'node:fs'
+  process.env.NEXT_PUBLIC_SHOP = 'of the build'
+  process.env.TURBOPACK = '1'
+  const config = await (await import('./web/next.config.js')).default('phase-production-build')
+  await config.compiler.runAfterProductionCompile({ projectDir: import.meta.dirname + '/web' })
+  mkdirSync('web/.next')
+  writeFileSync('web/.next/required-server-files.json', JSON.stringify({ config }))
+  console.log(JSON.stringify(config.outputFileTracingIncludes['/**']))`
+
+test('a build from another folder ships what handlers import, by computed names too, and no optional peer', async () => {
+  const shipped = {
+    'web/tsconfig.json': '{ "compilerOptions": { "paths": { "@/*": ["./src/*"] } } }',
+    'web/src/mailer.ts': `TROUPE
+      import 'orm'
+      const all = (name: string) => [
+        import(\`./locales/\${name}.json\`), import('./themes/' + name + '.ts'), import(\`@/steps/\${name}\`),
+        import(\`dates/locale/\${name}.js\`), new URL('./logo.svg', import.meta.url),
+      ]
+      ${defining('mailer', `all('de')`)}`,
+    'web/src/locales/de.json': '{}',
+    'web/src/themes/dark.ts': `import '../colors'`,
+    'web/src/colors.ts': '',
+    'web/src/steps/first.ts': '',
+    'web/src/logo.svg': '',
+    'web/node_modules/dates/package.json': '{}',
+    'web/node_modules/dates/locale/de.js': '',
+    'web/node_modules/orm/package.json':
+      '{ "peerDependencies": { "cli": "1" }, "peerDependenciesMeta": { "cli": { "optional": true } } }',
+    'web/node_modules/orm/index.js': '',
+  }
+  const folder = project({
+    ...shipped,
+    'web/src/locales/notes.txt': '',
+    'web/src/page.ts': '',
+    'web/node_modules/orm/index.js.map': '',
+    'web/node_modules/cli/package.json': '{}',
+    'web/next.config.js': configOf('{}'),
+    'build.js': BUILD,
+  })
+  const globs = JSON.parse((await runIn(folder, 'build.js')).stdout) as string[]
+  expect(globs.map(glob => glob.replace('.', 'web')).toSorted()).toEqual(
+    [...Object.keys(shipped), 'web/node_modules/.cache/troupe/turbopack.json'].toSorted(),
+  )
+})
+
+test.each([
+  ['next dev', 'of the server', `await configure('phase-development-server')`],
+  ['next start', 'of the build', `await configure('phase-production-server')`],
+  [
+    'the standalone server',
+    'of the build',
+    `process.chdir('web')
+    const { config } = JSON.parse(readFileSync('.next/required-server-files.json'))
+    process.env.__NEXT_PRIVATE_STANDALONE_CONFIG = JSON.stringify(config)`,
+  ],
+])('under %s, a handler has the settings of next.config, and NEXT_PUBLIC_… %s', async (_, shop, start) => {
+  const reply = `[process.env.NEXT_PUBLIC_SHOP, process.env.RELEASE, globalThis.LIMIT, ...(await Promise.all([import('price'), import('#lib/tax')])).map(one => one.default)]`
+  const folder = project({
+    'web/next.config.js': configOf(`{
+      env: { RELEASE: 'r42' },
+      compiler: { defineServer: { LIMIT: 7 } },
+      typescript: { tsconfigPath: 'tsconfig.web.json' },
+      turbopack: { resolveAlias: { price: './lib/price.ts', 'node:fs': { browser: './empty.js' } } },
+    }`),
+    'web/tsconfig.web.json': '{ "compilerOptions": { "paths": { "#lib/*": ["./lib/*"] } } }',
+    'web/lib/price.ts': 'export default 3',
+    'web/lib/tax.ts': 'export default 1',
+    'web/about.js': `TROUPE\nimport 'node:fs'\n${defining('about', reply, '{ url: import.meta.url, env: {} }')}`,
+    'build.js': BUILD,
+    'serve.js': `TROUPE
+      import { readFileSync } from 'node:fs'
+      import configure from './web/next.config.js'
+      Object.assign(process.env, { NEXT_PUBLIC_SHOP: 'of the server', RELEASE: 'other', TURBOPACK: '1' })
+      ${start}
+      const system = await createSystem({ threads: 1 })
+      const ref = await system.spawn((await import('./web/about.js')).about, undefined, { on: thread(1) })
+      console.log(JSON.stringify(await ref.ask.get()))
+      await system.close()`,
+  })
+  await runIn(folder, 'build.js')
+  expect(await runIn(folder, 'serve.js')).toEqual({ stdout: JSON.stringify([shop, 'r42', 7, 3, 1]), stderr: '' })
+})
+
+test.each([
+  { bundler: 'Turbopack', options: '"target": "es2017"', id: 'undefined' },
+  { bundler: 'webpack', options: '"target": "es2022"', id: '1' },
+  { bundler: 'webpack', options: '"target": "es2017", "useDefineForClassFields": true', id: 'undefined' },
+])('threads compile class fields as $bundler does with $options', async ({ bundler, options, id }) => {
+  const folder = project({
+    'tsconfig.json': `{ "compilerOptions": { ${options} } }`,
+    'next.config.js': configOf('{}'),
+    'row.ts': 'class Base { constructor() { this.id = 1 } }\nexport class Row extends Base { id!: number }',
+    'main.js': `import configure from './next.config.js'
+      process.env.TURBOPACK = '${bundler === 'Turbopack' ? '1' : ''}'
+      await configure('phase-development-server')
+      await import('./serve.js')`,
+    'table.js': `TROUPE\n${defining('table', `new (await import('./row.ts')).Row().id`, '{ url: import.meta.url, env: {} }')}`,
+    'serve.js': `TROUPE
+      import { table } from './table.js'
+      const system = await createSystem({ threads: 1 })
+      console.log(String(await (await system.spawn(table, undefined, { on: thread(1) })).ask.get()))
+      await system.close()`,
+  })
+  expect((await runIn(folder, 'main.js')).stdout).toBe(id)
+})
+
+test('the build fails if withTroupe has taken another folder for the project', async () => {
+  const folder = project({
+    'shared.js': configOf('{}'),
+    'web/next.config.js': `export { default } from '../shared.js'`,
+    'build.js': BUILD,
+  })
+  await expect(runIn(folder, 'build.js')).rejects.toThrow(/Call it in the next\.config of \S+web/)
+})
+
+test.each([
+  ['underscore', /^[^\n]*threads load the package 'underscore'[^\n]*\n[^\n]*\n$/],
+  ['node:fs', /^$/],
+])(`webpack's alias for an installed package is a warning only if threads import that (%s)`, async (name, warning) => {
+  const folder = project({
+    'node_modules/underscore/index.js': '',
+    'about.js': `TROUPE\nimport '${name}'\n${defining('about', '1')}`,
+    'next.config.js': configOf(`{ webpack: config => ({ ...config, resolve: { alias: { underscore: 'lodash' } } }) }`),
+    'main.js': `import configure from './next.config.js'
+      class DefinePlugin { static runtimeValue() {} }
+      const { webpack } = await configure('phase-development-server')
+      webpack({ plugins: [] }, { nextRuntime: 'nodejs', webpack: { DefinePlugin } })`,
+  })
+  expect((await runIn(folder, 'main.js')).stderr).toMatch(warning)
+})
