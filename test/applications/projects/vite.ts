@@ -3,12 +3,13 @@ import { edited, fileOfGuide, fromGuide } from '../guide.ts'
 import { BASICS, below, BUNDLER_OPTIONS, type Files, LODASH, type Mode, type Project, REACT, VITE } from '../project.ts'
 import { SEND_INVOICES, settingsOf, shop } from '../shop.ts'
 
+/** The adapter bundles devDependencies, where `sv` puts the driver, and a bundle cannot load the driver's native addon. */
+const SVELTE_DEPENDENCIES = { ...BASICS, ...LODASH, '@libsql/client': '0.17.4' }
 const sveltePackages = (kit: string, adapter: string): object => ({
   type: 'module',
-  dependencies: { ...BASICS, ...LODASH },
+  dependencies: SVELTE_DEPENDENCIES,
   devDependencies: {
     ...VITE,
-    '@libsql/client': '0.17.4',
     '@sveltejs/adapter-node': adapter,
     '@sveltejs/kit': kit,
     '@sveltejs/vite-plugin-svelte': '7.4.0',
@@ -72,7 +73,7 @@ export const sveltekit: Project = {
     'package.json': {
       ...sveltePackages('3.7.0', '6.0.6'),
       imports: { '#lib/*': './src/lib/*' },
-      dependencies: { ...BASICS, ...LODASH, typescript: '6.0.3' },
+      dependencies: { ...SVELTE_DEPENDENCIES, typescript: '6.0.3' },
     },
     'tsconfig.json': { extends: '$app/tsconfig', include: ['src'] },
     ...SVELTE_SITE,
