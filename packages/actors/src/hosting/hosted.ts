@@ -15,6 +15,7 @@ import {
   source,
   type Wrap,
 } from '../core/behaviors/definition.ts'
+import { moduleUrl } from '../core/behaviors/evaluations.ts'
 import type { ActorRef } from '../core/actors/ref.ts'
 import type { Context as CoreContext } from '../core/context/context.ts'
 import { InvalidCall, describeValue } from '../core/errors.ts'
@@ -128,7 +129,7 @@ export function hostedAs<Options>(
     const value: HostedValue & BehaviorValue = {
       ...inner,
       name: `${name}(${inner.name})`,
-      [source]: { url: meta.url, name, options: [options], inner: inner[source] },
+      [source]: { url: moduleUrl(meta), name, options: [options], inner: inner[source] },
       [remake]: remaking(wrap, inner),
       [opening]: (system, init, spawned = {}) => {
         return open(system as unknown as Opener, inner as never, options as Options, init, spawned as HostOptions)
@@ -137,7 +138,7 @@ export function hostedAs<Options>(
     return Object.freeze(value)
   }
   define('wrapper', meta, name, wrap)
-  addTraits({ name, url: meta.url, traits: { isHost: true } })
+  addTraits({ name, url: moduleUrl(meta), traits: { isHost: true } })
   return wrap as never
 }
 /**
@@ -290,7 +291,7 @@ export function composed<Options, B extends AnyBehavior>(
     checkOptionKeys(`composed '${name}'`, definition, COMPOSED_KEYS)
     const fullName = `${name}(${inner.name})`
     checkDefinition('composed', meta, { ...definition, name: fullName })
-    const from = { url: meta.url, name, options: [options], inner: inner[source] }
+    const from = { url: moduleUrl(meta), name, options: [options], inner: inner[source] }
     return Object.freeze({
       ...definition,
       name: fullName,

@@ -7,7 +7,7 @@
 import { createRequire } from 'node:module'
 import { evaluationHooks } from '../core/behaviors/evaluations.ts'
 import { halt, isHostThread } from '../runtime/modules/host-mark.ts'
-import { findRequired } from '../runtime/modules/importer.ts'
+import { findRequired, withoutLoaderQuery } from '../runtime/modules/importer.ts'
 import type { AnyNodeOptions, AutoNodeOptions } from './auto-options.ts'
 import type { NodeOptions } from './node-options.ts'
 import type { SystemOptions } from './options.ts'
@@ -15,6 +15,7 @@ import type * as systemModule from './system.ts'
 
 // Set here, because a program loads this file before it defines anything.
 evaluationHooks.findRequired = findRequired
+evaluationHooks.withoutLoaderQuery = withoutLoaderQuery
 
 /**
  * Starts a system: the threads that host actors and, with `node`, this process's place in a cluster. Rejects with

@@ -195,3 +195,32 @@ test('a thread knows declared errors that a bundler has renamed, and warns where
   expect(stdout.split('\n')).toEqual(['Gone', 'Late', 'Full', 'undefined', 'undefined'])
   expect(stderr.match(/Warning.*/g)).toEqual([expect.stringMatching(/'Made' is the refusal 'Shut'. Import/)])
 })
+
+test.each(['works', 'fails'])(
+  'a loader for hot reloading, which %s on threads, changes no identity',
+  async onThreads => {
+    const files = {
+      'hot.js': `import { registerHooks } from 'node:module'
+      globalThis.version = ${ON_THREAD} ? 0 : 1
+      registerHooks({ resolve(name, context, next) {
+        const { url } = next(name, context)
+        if (!/(cart|till).js$/.test(url)) return { url }
+        if (${ON_THREAD} && ${onThreads === 'fails'}) throw new Error('not in the tree')
+        return { url: url + '?hot=' + version }
+      } })`,
+      'till.js': `TROUPE\nglobalThis.loads = (globalThis.loads ?? 0) + 1\n${defining('till', 'loads')}`,
+      'cart.js': `TROUPE\nimport { till } from './till.js'
+      export const hash = offload(import.meta, 'hash', () => 3)
+      export const cart = behavior(import.meta, { name: 'cart', state: () => 0, handlers: {
+        get: async ctx => (await ctx.spawn(till, undefined, { on: thread(0) })).ask.get(),
+      } })`,
+      'main.js': main(
+        `console.log(await get(cart), await get(till), await system.run(hash))
+      version++
+      console.log(await get((await import('./till.js')).till))`,
+        `import { cart, hash } from './cart.js'\nimport { till } from './till.js'`,
+      ),
+    }
+    expect(await linesOf(files, '--import=./hot.js')).toEqual(['1 1 3', '1'])
+  },
+)

@@ -7,7 +7,7 @@
 // - A source is plain data, so any thread can rebuild the behavior from it.
 // - The registry holds only definitions, never the state of a system.
 import { InvalidCall, describeValue } from '../errors.ts'
-import { claimName } from './evaluations.ts'
+import { claimName, moduleUrl } from './evaluations.ts'
 import type { Module } from './module-url.ts'
 
 export type Handler = (ctx: unknown, ...args: unknown[]) => unknown
@@ -226,7 +226,7 @@ function definitionsOf(url: string): Definitions {
 export function define(kind: 'behavior', meta: Module, name: string, value: BehaviorValue): void
 export function define(kind: 'wrapper', meta: Module, name: string, value: Wrap): void
 export function define(kind: 'behavior' | 'wrapper', meta: Module, name: string, value: BehaviorValue | Wrap): void {
-  const { behaviors, wrappers, clashes } = definitionsOf(String(meta.url))
+  const { behaviors, wrappers, clashes } = definitionsOf(moduleUrl(meta))
   const table = (kind === 'behavior' ? behaviors : wrappers) as Map<string, BehaviorValue | Wrap>
   if (!claimName(meta, kind, name)) clashes.add(name)
   else if (table.has(name)) {

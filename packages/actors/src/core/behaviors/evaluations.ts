@@ -21,6 +21,8 @@ interface ModuleRecord extends DefiningModule {
 
 /** What the runtime adds to this file's knowledge, and wants to know of it. */
 export const evaluationHooks: {
+  /** Removes from a URL's query what a loader of Node.js adds to each import of that file. */
+  withoutLoaderQuery?: (url: string) => string
   /** Returns the `module` of a CommonJS file that Node.js has loaded. */
   findRequired?: (url: string) => object | undefined
   /** Returns an identity of the current evaluation of a module that Troupe's own runner has loaded. */
@@ -36,10 +38,17 @@ export const definingModules = (): DefiningModule[] => [...modules.values()]
 /** How many definitions on this thread a later evaluation has replaced. */
 export const replacementCount = (): number => replacements
 
+/** Returns the URL by which all threads know a module, whichever loaders they have. */
+export function moduleUrl(meta: Module): string {
+  const url = String(meta.url)
+  return url.includes('?') ? (evaluationHooks.withoutLoaderQuery?.(url) ?? url) : url
+}
+
 /** Records a definition. Returns false if the same evaluation of its module has used that name already. */
 export function claimName(meta: Module, kind: DefinitionKind, name: string): boolean {
-  const url = String(meta.url)
-  const isImported = isImportedByNode(meta, url)
+  const url = moduleUrl(meta)
+  const loadedUrl = String(meta.url)
+  const isImported = isImportedByNode(meta, loadedUrl)
   const required = isImported ? undefined : evaluationHooks.findRequired?.(url)
   const isCommonJs = typeof meta.url !== 'string' || required !== undefined
   let module = modules.get(url)
@@ -48,7 +57,7 @@ export function claimName(meta: Module, kind: DefinitionKind, name: string): boo
     modules.set(url, (module = { url, loader, isCommonJs, kinds: new Set(), definers: new Map() }))
   }
   // A tool gives each evaluation a new `import.meta`. CommonJS code may write `{ url }` again for each definition.
-  const evaluation = evaluationHooks.findRun?.(url) ?? required ?? (isImported || isCommonJs ? url : meta)
+  const evaluation = evaluationHooks.findRun?.(url) ?? required ?? (isImported || isCommonJs ? loadedUrl : meta)
   const key = `${kind} ${name}`
   const previous = module.definers.get(key)
   if (previous === evaluation) return false

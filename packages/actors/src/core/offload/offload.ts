@@ -5,7 +5,7 @@
 // - The registry holds only definitions, never the state of a system.
 // - Two functions with the same name in one module are ambiguous, so neither can run.
 import { checkWaitOptions, type WaitOptions } from '../channels/wait-options.ts'
-import { claimName } from '../behaviors/evaluations.ts'
+import { claimName, moduleUrl } from '../behaviors/evaluations.ts'
 import type { Module } from '../behaviors/module-url.ts'
 import { InvalidCall, describeValue } from '../errors.ts'
 
@@ -41,7 +41,7 @@ const clashes = new Set<string>()
 const keyOf = (url: string, name: string): string => `${url} ${name}`
 
 export function defineOffload(meta: Module, name: string, work: Work): OffloadValue {
-  const url = String(meta.url)
+  const url = moduleUrl(meta)
   const key = keyOf(url, name)
   if (claimName(meta, 'offload', name)) clashes.delete(key)
   else clashes.add(key)

@@ -6,16 +6,19 @@
 import { createRequire } from 'node:module'
 import { fileURLToPath } from 'node:url'
 import { workerData } from 'node:worker_threads'
-import { type DefiningModule, evaluationHooks } from '../../core/behaviors/evaluations.ts'
+import { type DefiningModule, evaluationHooks, withoutQuery } from '../../core/behaviors/evaluations.ts'
 import { applicationFile, NEEDS_COMPILER, pathOf, scriptFile } from './application-files.ts'
 import { loadCompiler } from './compiler.ts'
 import { isHostThread } from './host-mark.ts'
 import { trackImport } from './loads.ts'
 import { isUnsupportedSource, ModuleRunner } from './module-runner.ts'
+import { nodeFlags } from './node-flags.ts'
 import { assignConstants, toolSettingsFor } from './tool-settings.ts'
 
 /** Who has loaded the application: Node.js, a tool, or a tool that compiles to CommonJS. */
 const [BY_NODE, BY_TOOL, BY_COMMONJS_TOOL] = [0, 1, 2]
+/** The flags by which a program gives Node.js a loader. */
+const PRELOADS = /(?<!\S)(--import|--(experimental-)?loader|--require|-r)[= ]/g
 
 /** A part of a worker's `workerData`. */
 export interface LoadingMode {
@@ -36,6 +39,18 @@ export function findRequired(url: string): object | undefined {
   const isSandbox = !(fileURLToPath instanceof Function)
   const path = pathOf(url)
   return path === undefined || isSandbox ? undefined : createRequire(path).cache[path]
+}
+
+/** A loader for hot reloading counts the versions of a file in its query, and each thread would count for itself. */
+export function withoutLoaderQuery(url: string): string {
+  try {
+    const added = new URL(import.meta.resolve(withoutQuery(url))).searchParams
+    const result = new URL(url)
+    for (const name of added.keys()) result.searchParams.delete(name)
+    return added.size === 0 ? url : result.href
+  } catch {
+    return url // The loader refuses the file on this thread, or a tool has loaded Troupe itself.
+  }
 }
 
 /** Lets threads know if a tool has loaded this file of the application. */
@@ -76,8 +91,10 @@ async function importByNodeOrRunner(url: string): Promise<unknown> {
     return await import(url)
   } catch (error) {
     hasNodeFailed ||= isOfApplication
-    // The program may have registered its compiler by a call, which only the main thread has made.
-    if (isUnsupportedSource(error) && (runner ??= createRunner())) return runner.import(url)
+    // The program may have registered its compiler by a call, which only the main thread has made. And a loader that
+    // this thread has inherited may work only there, as that of AdonisJS for hot reloading does.
+    const mayBeOfLoader = isHostThread() && isOfApplication && nodeFlags(PRELOADS).length > 0
+    if ((isUnsupportedSource(error) || mayBeOfLoader) && (runner ??= createRunner())) return runner.import(url)
     throw error
   }
 }
