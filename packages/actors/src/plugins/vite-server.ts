@@ -7,6 +7,7 @@ import { shareToolSettings } from '../runtime/modules/tool-settings.ts'
 
 export interface ViteConfig {
   readonly root: string
+  readonly plugins: readonly { readonly name: string }[]
   readonly resolve: { readonly alias: readonly { readonly find: string | RegExp; readonly replacement: string }[] }
 }
 export interface ViteServer {
@@ -54,6 +55,8 @@ export function announceServer({ root, resolve }: ViteConfig): Project {
 }
 
 export function connectServer(server: ViteServer): void {
+  // Vitest decides by itself what it leaves to Node.js, so threads ask its worker (test-runners.ts).
+  if (server.config.plugins.some(({ name }) => name.startsWith('vitest'))) return
   const project = announceServer(server.config)
   project.server = server
   server.watcher.on('change', file => project.files.has(withSlashes(file)) && announceServer(server.config))

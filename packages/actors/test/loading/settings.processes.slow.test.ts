@@ -1,4 +1,6 @@
 // A handler on a thread sees what the same function sees on the main thread, whatever the tool's settings do to it.
+import { troupe } from '@troupe/actors/vite'
+import { build } from 'rolldown'
 import { expect, test } from 'vitest'
 import { defining, project, runIn } from './project.ts'
 
@@ -194,4 +196,25 @@ test('without the plugin, a missing entry of import.meta.env is a warning', asyn
     stdout: 'true,',
     stderr: expect.stringMatching(/import\.meta\.env\.VITE_SHOP\. Add the plugin troupe\(\)/),
   })
+})
+
+test.each([
+  { steps: 'set(); await start()', stdout: 'hush,true', stderr: /^$/ },
+  { steps: 'await start(); set()', stdout: ',false', stderr: /started before SvelteKit has read its variables/ },
+])("threads of a build get the values of SvelteKit's setters, or warn: $steps", async ({ steps, stdout, stderr }) => {
+  const cwd = project({
+    'node_modules/@sveltejs/kit/index.js': `export let env = {}, building = false
+      export function set_private_env(given) { env = given }
+      export function set_building() { building = true }`,
+    'cart.js': `TROUPE\nimport { building, env } from '@sveltejs/kit'\n${defining('cart', '[env.KEY, building].join()')}`,
+    'app.js': `TROUPE\nimport { set_building, set_private_env } from '@sveltejs/kit'\nimport { cart } from './cart.js'
+      let system, ref
+      const set = () => (set_private_env({ KEY: 'hush' }), set_building())
+      const start = async () => (ref = await (system = await createSystem({ threads: 1 })).spawn(cart, undefined, { on: thread(1) }))
+      ${steps}
+      console.log(await ref.ask.get())
+      await system.close()`,
+  })
+  await build({ cwd, input: 'app.js', platform: 'node', external: /^@troupe\//, plugins: [troupe()] })
+  expect(await runIn(cwd, 'dist/app.js')).toEqual({ stdout, stderr: expect.stringMatching(stderr) })
 })
