@@ -156,6 +156,7 @@ test('a thread loads packages that only a bundler can, and evaluates each file o
     json: `import data from './one.json'\nexport default data`,
     marked: `import 'server-only'\nexport default 1`,
     requiring: `export default require('legacy').hidden`,
+    styled: `import './look.css'\nexport default 1`,
     outer: `export { default } from 'extension'`,
   }
   const names = Object.keys(sources)
@@ -168,6 +169,7 @@ test('a thread loads packages that only a bundler can, and evaluates each file o
     'node_modules/plain/one.js': 'export const one = (globalThis.loads = (globalThis.loads ?? 0) + 1)',
     'node_modules/folder/parts/index.js': `export * from 'plain/one.js'`,
     'node_modules/json/one.json': '1',
+    'node_modules/styled/look.css': 'b { color: red }',
     'node_modules/legacy/package.json': '{}',
     'node_modules/legacy/index.js': `module.exports = Object.fromEntries([['hidden', 1]])`,
     'node_modules/server-only/index.js': `throw new Error('not in a client component')`,

@@ -10,7 +10,7 @@ import nodeModule, { createRequire, isBuiltin } from 'node:module'
 import { dirname } from 'node:path'
 import { fileURLToPath } from 'node:url'
 import { runInThisContext } from 'node:vm'
-import { applicationFile, isFileOfTroupe, scriptFile } from './application-files.ts'
+import { applicationFile, isFileOfTroupe, isInstalled, scriptFile } from './application-files.ts'
 import type { Compiler, ImportKind } from './compiler.ts'
 import { trackImport, trackRequire } from './loads.ts'
 import { fetchModule } from './module-server.ts'
@@ -32,6 +32,8 @@ interface Instance {
 
 /** Frameworks supply this marker themselves, as an empty module. The package of that name throws. */
 const SERVER_ONLY = 'server-only'
+/** On a server, bundlers make an empty module of a package's styles. A CSS module has exports. */
+const STYLE_SHEET = /(?<!\.module)\.css$/
 /** Vite turns an import with such a query into something other than the file's exports. */
 const ASSET_QUERY = /\?(raw|url|inline|worker)\b/
 
@@ -208,8 +210,10 @@ export class ModuleRunner {
     const { url, path, module, server } = instance
     const resolve = (specifier: string, by: ImportKind = this.#kind): string =>
       this.#compiler.resolve(specifier, url, by)
+    const isEmpty = (specifier: string): boolean =>
+      specifier === SERVER_ONLY || (isInstalled(path) && STYLE_SHEET.test(specifier))
     const load = async (specifier: string): Promise<Namespace> => {
-      if (specifier === SERVER_ONLY) return {}
+      if (isEmpty(specifier)) return {}
       if (server === undefined || isBuiltin(specifier)) return await this.#import(resolve(specifier), instance)
       // Vite has resolved all relative imports but the computed ones.
       return await this.#importFrom(
@@ -219,7 +223,7 @@ export class ModuleRunner {
       )
     }
     const loadNow = (specifier: string): unknown =>
-      specifier === SERVER_ONLY ? {} : trackRequire(() => this.#require(resolve(specifier, 'require')))
+      isEmpty(specifier) ? {} : trackRequire(() => this.#require(resolve(specifier, 'require')))
     const env = (this.#env ??= importMetaEnv(server !== undefined || hasCompleteEnv(path)))
     return {
       module,

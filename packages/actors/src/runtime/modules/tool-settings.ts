@@ -68,12 +68,12 @@ export function importMetaEnv(isComplete: boolean): object {
   const mode = process.env['NODE_ENV'] ?? 'development'
   const isProduction = mode === 'production'
   const env = { MODE: mode, BASE_URL: '/', ...process.env, DEV: !isProduction, PROD: isProduction, SSR: true }
-  return isComplete ? env : Object.setPrototypeOf(env, new Proxy({}, { get: warnOfMissingEntry }))
+  return isComplete ? env : new Proxy(env, { get: warnOfMissingEntry })
 }
 
 let hasWarned = false
-function warnOfMissingEntry(inherited: object, name: string | symbol): unknown {
-  if (hasWarned || typeof name !== 'string' || !/^[A-Z]/.test(name)) return Reflect.get(inherited, name)
+function warnOfMissingEntry(env: object, name: string | symbol): unknown {
+  if (hasWarned || name in env || typeof name !== 'string' || !/^[A-Z]/.test(name)) return Reflect.get(env, name)
   hasWarned = true
   const remedy = 'Add the plugin troupe() of @troupe/actors/vite, or set the variable in the environment'
   process.emitWarning(`threads cannot ask your tool for import.meta.env.${name}. ${remedy}`, 'TroupeWarning')
