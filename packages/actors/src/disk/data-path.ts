@@ -1,62 +1,93 @@
 // Resolves the path of a `dataDir`, a store or a backup, so that no build deletes it.
 //
-// A relative path starts at the working directory. If that lies in a build's output, as the standalone server of
+// A relative path starts at the working directory. If that lies in a framework's output, as the standalone server of
 // Next.js arranges, the path starts at the project instead, as it does in development.
 //
 // Invariants:
-// - No returned path lies in a build's output, unless a link or a mounted volume leads out of it.
-// - Data that is in the output already is never passed over: the call fails, and says where to move it.
-import { existsSync, readdirSync, realpathSync, statSync } from 'node:fs'
+// - No returned path lies in an output that its build is known to delete, unless a link or a volume leads out of it.
+// - Data that is in such an output already is never passed over: the call fails, and says where to move it.
+// - In any other `build` or `dist`, such as that of `tsc`, a path keeps its meaning, and gets one warning.
+import { existsSync, readdirSync, readFileSync, realpathSync, statSync } from 'node:fs'
 import { basename, dirname, join, resolve, sep } from 'node:path'
 import { InvalidCall } from '../core/errors.ts'
 
+interface Output {
+  readonly folder: string
+  /** True if it is certain that the next build deletes the folder. */
+  readonly isDeleted: boolean
+}
+
 /** Folders that only a framework creates. */
 const FRAMEWORK_OUTPUTS = ['.next', '.nuxt', '.output', '.svelte-kit']
-/** Folders that count as an output only if the program runs from them. */
-const COMMON_OUTPUTS = ['build', 'dist']
+/** Folders that are an output if the program runs from them, and the file of the project that shows a deleting tool. */
+const COMMON_OUTPUTS = new Map<string, readonly [file: string, shows: RegExp]>([
+  ['build', ['package.json', /"(@adonisjs\/core|@react-router\/dev|@sveltejs\/adapter-node)"\s*:/]],
+  ['dist', ['nest-cli.json', /"deleteOutDir"\s*:\s*true/]],
+])
 
 /** Returns the absolute path. `what` names the option in an error. Throws InvalidCall. */
 export function dataPath(what: string, path: string): string {
   const literal = resolve(path)
-  const output = outputAround(literal) ?? (literal === path ? undefined : outputAround(process.cwd()))
-  if (output === undefined || (isWithin(output, literal) && leadsOutOf(output, literal))) return literal
-  const project = dirname(output)
-  const target = isWithin(output, process.cwd()) ? resolve(project, path) : literal
-  if (outputAround(target) !== undefined)
-    throw new InvalidCall(
-      `${what} ${target} is in ${output}, which the next build deletes. Name a path outside it, and move any data there`,
+  const output = outputAround(literal) ?? outputAround(process.cwd())
+  if (output === undefined) return literal
+  const { folder, isDeleted } = output
+  const isInside = isWithin(folder, literal)
+  if (isInside && leadsOutOf(folder, literal)) return literal
+  const target = isDeleted && isWithin(folder, process.cwd()) ? resolve(dirname(folder), path) : literal
+  if (isWithin(folder, target)) {
+    const verb = isDeleted ? 'deletes' : 'may delete'
+    report(
+      output,
+      `${what} ${target} is in ${folder}, which the next build ${verb}. Name a path outside it, and move any data there`,
     )
+  }
   if (target === literal || !hasData(literal)) return target
   // A path such as '../../data' leaves the output, and so was safe all along.
-  if (!isWithin(output, literal)) return literal
+  if (!isInside) return literal
   throw new InvalidCall(
     `${what} '${path}' means ${target}, but there is data in ${literal}, which the next build deletes. Move it there, or give an absolute path`,
   )
 }
 
-/** Throws InvalidCall if a built `module` was started outside its project, so that `path` would be a new, empty place. */
-export function assertSameInDevelopment(what: string, path: string, module: string): void {
+/** Throws or warns if a built `module` was started outside its project, so that `path` would be a new, empty place. */
+export function checkSameInDevelopment(what: string, path: string, module: string): void {
   const output = outputAround(module, module)
   if (output === undefined) return
-  const [actual, expected] = [dataPath(what, path), resolve(dirname(output), path)]
+  const project = dirname(output.folder)
+  const [actual, expected] = [dataPath(what, path), resolve(project, path)]
   if (actual === expected || existsSync(actual)) return
-  throw new InvalidCall(
-    `${what} '${path}' means ${expected} in the project, but ${actual} here. Start the server in ${dirname(output)}, or give an absolute path`,
+  report(
+    output,
+    `${what} '${path}' means ${expected} in the project, but ${actual} here. Start the server in ${project}, or give an absolute path`,
   )
 }
 
+/** The outputs that have had their warning. */
+const warned = new Set<string>()
+
+function report({ folder, isDeleted }: Output, text: string): void {
+  if (isDeleted) throw new InvalidCall(text)
+  if (!warned.has(folder)) process.emitWarning(text, 'TroupeWarning')
+  warned.add(folder)
+}
+
 /** Returns the outermost output of a build that contains the path. */
-function outputAround(path: string, program: string = resolve(process.argv[1] ?? '')): string | undefined {
+function outputAround(path: string, program: string = resolve(process.argv[1] ?? '')): Output | undefined {
+  const outputs = selfAndAbove(path).map(folder => asOutput(folder, program))
+  return outputs.findLast(output => output !== undefined)
+}
+
+function asOutput(folder: string, program: string): Output | undefined {
   // `next build` deletes the folder that holds `standalone`, whatever `distDir` calls it.
-  const isNextStandalone = process.env['__NEXT_PRIVATE_STANDALONE_CONFIG'] !== undefined
-  return selfAndAbove(path).findLast(folder => {
-    if (FRAMEWORK_OUTPUTS.includes(basename(folder))) return true
-    if (isNextStandalone && isWithin(join(folder, 'standalone'), program)) return existsSync(join(folder, 'BUILD_ID'))
-    if (!COMMON_OUTPUTS.includes(basename(folder)) || !isWithin(folder, program)) return false
-    // A project that is checked out below a folder called `build` has a package.json of its own.
-    const owner = selfAndAbove(program).find(above => above !== folder && existsSync(join(above, 'package.json')))
-    return owner === dirname(folder) && !owner.includes(`${sep}node_modules${sep}`)
-  })
+  const isOfNext = isWithin(join(folder, 'standalone'), program) && existsSync(join(folder, 'BUILD_ID'))
+  if (isOfNext || FRAMEWORK_OUTPUTS.includes(basename(folder))) return { folder, isDeleted: true }
+  const tool = COMMON_OUTPUTS.get(basename(folder))
+  if (tool === undefined || !isWithin(folder, program)) return undefined
+  // A project that is checked out below a folder called `build` has a package.json of its own.
+  const project = selfAndAbove(program).find(above => above !== folder && existsSync(join(above, 'package.json')))
+  if (project !== dirname(folder) || project.includes(`${sep}node_modules${sep}`)) return undefined
+  const file = join(project, tool[0])
+  return { folder, isDeleted: existsSync(file) && tool[1].test(readFileSync(file, 'utf8')) }
 }
 
 function leadsOutOf(output: string, path: string): boolean {

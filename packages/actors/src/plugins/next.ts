@@ -6,6 +6,7 @@ import { fileURLToPath, pathToFileURL } from 'node:url'
 import { getCallSites } from 'node:util'
 import { MONOREPO_NAME, pathOf, TROUPE_PACKAGES } from '../runtime/modules/application-files.ts'
 import { resolveImport } from '../runtime/modules/import-graph.ts'
+import { assertNoDataIn } from './next-data.ts'
 import { type NextSettings, shareNextSettings } from './next-settings.ts'
 import { filesOfThreads, importsOfThreads } from './thread-files.ts'
 
@@ -64,6 +65,7 @@ function folderOfConfig(): string | undefined {
 
 async function includingThreadFiles(given: NextConfig, root: string): Promise<NextConfig> {
   const { outputFileTracingIncludes: includes = {}, compiler } = given
+  assertNoDataIn(resolve(root, given.distDir ?? '.next'))
   // Routes have folders such as `[id]` and `(shop)`. A `?` matches those characters in each dialect of globs.
   const globs = (await filesOfThreads(root)).map(path =>
     relative(root, path)

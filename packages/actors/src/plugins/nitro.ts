@@ -8,6 +8,7 @@ import { MONOREPO_NAME, TROUPE_PACKAGES } from '../runtime/modules/application-f
 import { markBuild } from '../runtime/modules/build-mark.ts'
 import { shareToolSettings } from '../runtime/modules/tool-settings.ts'
 import { behaviorChunks, type Chunk, refusingThreads } from './behavior-chunks.ts'
+import { loadEntriesAtStart, type StartingNitro } from './nitro-start.ts'
 
 interface NitroOptions {
   readonly dev: boolean
@@ -38,7 +39,8 @@ export function troupe(): { name: string; setup(nitro: object): void } {
   return { name: 'troupe', setup }
 }
 
-function setup({ options }: { options: NitroOptions }): void {
+function setup(nitro: StartingNitro & { options: NitroOptions }): void {
+  const { options } = nitro
   if (!options.dev) markBuild()
   // Threads start from these files by computed names, which Nitro's tracing cannot follow.
   const threadFiles = globSync('{*worker,start-*}.js', { cwd: import.meta.dirname }).map(file =>
@@ -48,6 +50,7 @@ function setup({ options }: { options: NitroOptions }): void {
   const plugin = { name: 'troupe:nitro', ...behaviorChunks(adaptThreadChunk) }
   config.plugins = [plugin, config.plugins ?? []].flat()
   options.inlineDynamicImports = false
+  if (options.externals === undefined && !options.dev) loadEntriesAtStart(nitro)
   if (options.externals === undefined) return traceInVersion3(options, threadFiles)
   ;(options.externals.traceInclude ??= []).push(...threadFiles)
   Object.assign(plugin, {

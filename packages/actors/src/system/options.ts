@@ -185,7 +185,7 @@ export interface SystemOptions<Node extends 'auto' | AutoNodeOptions | NodeOptio
    * The folder for data that outlives the process. Without `store`, it holds persistent actors in the file
    * `store.sqlite`, which is created on first need (docs/operate/stores.md). A node also keeps its replicated actors there, and
    * the addresses of the other nodes (docs/cluster/replicated.md). A relative path starts at the working directory, or at
-   * the project if that directory is in the output of a build. A folder in such an output is refused.
+   * the project if that directory is in the output of a framework's build. A folder in there is refused.
    * @default nothing is kept on disk
    */
   dataDir?: string

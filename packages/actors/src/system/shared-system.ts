@@ -8,7 +8,7 @@
 import { claimName, definingModules, replacementCount, withoutQuery } from '../core/behaviors/evaluations.ts'
 import { type Module, urlOfModule } from '../core/behaviors/module-url.ts'
 import { InvalidCall } from '../core/errors.ts'
-import { assertSameInDevelopment } from '../disk/data-path.ts'
+import { checkSameInDevelopment } from '../disk/data-path.ts'
 import { displayPath, pathOf } from '../runtime/modules/application-files.ts'
 import { isBuild } from '../runtime/modules/build-mark.ts'
 import { halt, isHostThread, isLoadingModule } from '../runtime/modules/host-mark.ts'
@@ -91,8 +91,8 @@ export function sharedSystem<T>(
 function checkPaths({ dataDir, store }: Pick<SystemOptions, 'dataDir' | 'store'>, url: string): void {
   const module = pathOf(url)
   if (module === undefined) return
-  if (typeof dataDir === 'string') assertSameInDevelopment('sharedSystem: dataDir', dataDir, module)
-  if (store?.kind === 'sqlite') assertSameInDevelopment('sharedSystem: the store', store.path, module)
+  if (typeof dataDir === 'string') checkSameInDevelopment('sharedSystem: dataDir', dataDir, module)
+  if (store?.kind === 'sqlite') checkSameInDevelopment('sharedSystem: the store', store.path, module)
 }
 
 /** Reports a failed close that the application has not asked for, and so cannot catch. */

@@ -1,9 +1,9 @@
 // A shared system inside a server: its start, its end, its data folder, and the loggers of its threads. The servers
 // here handle SIGTERM as the frameworks do. test/applications runs the frameworks themselves.
-import { existsSync, mkdirSync, readFileSync, symlinkSync } from 'node:fs'
+import { existsSync, mkdirSync, readFileSync, symlinkSync, utimesSync } from 'node:fs'
 import { join } from 'node:path'
 import { describe, expect, test } from 'vitest'
-import { forkForTest, type ProcessOptions, type TestProcess } from '../../../../test/harness/processes.ts'
+import { forkForTest, type TestProcess } from '../../../../test/harness/processes.ts'
 import { root } from '../../../../test/harness/run.ts'
 import { defining, project, runIn } from './project.ts'
 
@@ -132,6 +132,10 @@ test.each(['close', 'upgrade'])(
 )
 
 describe('the data of a built server', () => {
+  const TOOLS = {
+    'package.json': '{ "type": "module", "dependencies": { "@adonisjs/core": "7" } }',
+    'nest-cli.json': '{ "compilerOptions": { "deleteOutDir": true } }',
+  }
   const STORE = `import { sqlite } from '@troupe/actors/persistent'; const options = { store: sqlite('data/store.sqlite') }`
   const program = (
     options: string,
@@ -144,10 +148,10 @@ describe('the data of a built server', () => {
     await actors().then(() => console.log('started'), error => console.log(error.message))
     await actors.close()`
   const inFolder = (dataDir: string): string => program(`const options = { dataDir: ${dataDir} }`)
-  async function serve(folder: string, main: string, cwd: string, options: ProcessOptions = {}): Promise<string> {
-    const child = forkForTest(join(folder, main), [], { cwd: join(folder, cwd), ...options })
+  async function serve(folder: string, main: string, cwd: string): Promise<string> {
+    const child = forkForTest(join(folder, main), [], { cwd: join(folder, cwd), quiet: true })
     await child.ended
-    return child.stdout.replaceAll(folder, '').trim()
+    return (child.stdout + child.stderr).replaceAll(folder, '').trim()
   }
 
   test.each([
@@ -155,10 +159,15 @@ describe('the data of a built server', () => {
     ['out/standalone/server.js', 'out/standalone', inFolder(`'./data'`)],
     ['.output/server/index.js', '.output', program(STORE)],
     ['build/bin/server.js', 'build', inFolder(`'data'`)],
-    ['dist/main.js', '.', inFolder(`'data'`)],
+    ['dist/main.js', 'dist', inFolder(`'data'`)],
   ])('is in the project if %s runs in %s', async (main, cwd, source) => {
-    const folder = project({ [main]: source, 'out/BUILD_ID': '', 'build/package.json': '{ "type": "module" }' })
-    expect(await serve(folder, main, cwd, { env: { __NEXT_PRIVATE_STANDALONE_CONFIG: '{}' } })).toBe('started')
+    const folder = project({
+      ...TOOLS,
+      [main]: source,
+      'out/BUILD_ID': '',
+      'build/package.json': '{ "type": "module" }',
+    })
+    expect(await serve(folder, main, cwd)).toBe('started')
     for (const file of ['data/store.sqlite', 'backup/store.sqlite']) expect(existsSync(join(folder, file))).toBe(true)
   })
 
@@ -168,13 +177,46 @@ describe('the data of a built server', () => {
     [`'build/new'`, '.', /\/build\/new is in \/build, which the next build deletes/],
     [`'data'`, 'elsewhere', /'data' means \/data in the project, but \/elsewhere\/data here/],
   ])('is refused at %s, from %s', async (dataDir, cwd, message) => {
-    const folder = project({ 'build/main.js': inFolder(dataDir), 'build/data/store.sqlite': '', 'elsewhere/file': '' })
+    const folder = project({
+      ...TOOLS,
+      'build/main.js': inFolder(dataDir),
+      'build/data/store.sqlite': '',
+      'elsewhere/file': '',
+    })
     expect(await serve(folder, 'build/main.js', cwd)).toMatch(message)
+  })
+
+  test.each([
+    [`'data'`, 'dist'],
+    [`import.meta.dirname + '/data'`, '.'],
+  ])('stays at %s in an output that no known tool deletes, with one warning', async (dataDir, cwd) => {
+    const folder = project({ 'dist/main.js': inFolder(dataDir) })
+    const output = await serve(folder, 'dist/main.js', cwd)
+    expect(output.match(/^started|Warning: .*? may delete/g)).toEqual([
+      'started',
+      expect.stringContaining('/dist/data is in'),
+    ])
+    expect(existsSync(join(folder, 'dist/data/store.sqlite'))).toBe(true)
+  })
+
+  test('stops a build of Next.js that would delete it, unless the build has copied it there', async () => {
+    const [server, store] = ['.next/standalone/server.js', '.next/standalone/data/store.sqlite']
+    const cwd = project({
+      [server]: '',
+      [store]: '',
+      'main.js': `import { withTroupe } from '@troupe/actors/next'
+        await withTroupe({})('phase-production-build').catch(error => console.log(error.message))`,
+    })
+    utimesSync(join(cwd, server), 2, 2)
+    expect((await runIn(cwd, 'main.js')).stdout).toContain('would delete the data in .next/standalone/data')
+    utimesSync(join(cwd, store), 1, 1)
+    expect((await runIn(cwd, 'main.js')).stdout).not.toContain('would delete')
   })
 
   test('stays where a link leads out of the output, and in a project below a folder called build', async () => {
     const source = inFolder(`'data'`)
     const folder = project({
+      ...TOOLS,
       'dist/main.js': source,
       'build/shop/main.js': source,
       'build/shop/package.json': '{ "type": "module" }',
