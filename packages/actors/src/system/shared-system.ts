@@ -13,7 +13,7 @@ import { displayPath, pathOf } from '../runtime/modules/application-files.ts'
 import { isBuild } from '../runtime/modules/build-mark.ts'
 import { halt, isHostThread, isLoadingModule } from '../runtime/modules/host-mark.ts'
 import { findEditedFile } from '../runtime/modules/import-graph.ts'
-import { settingsVersion } from '../runtime/modules/tool-settings.ts'
+import { allToolSettings, envVersion } from '../runtime/modules/tool-settings.ts'
 import type { AutoNodeOptions } from './auto-options.ts'
 import { createSystem } from './create-system.ts'
 import type { NodeOptions } from './node-options.ts'
@@ -115,7 +115,8 @@ class Declaration {
   #closing: Promise<unknown> = Promise.resolve()
   #replacements = replacementCount()
   #currentAt = Date.now()
-  #settings = settingsVersion()
+  #settings = JSON.stringify(allToolSettings())
+  #env = envVersion()
 
   async use(): Promise<unknown> {
     if (this.#takeEdit()) this.close().catch(warnOfClose)
@@ -139,15 +140,18 @@ class Declaration {
     await (closing ?? this.#closing)
   }
 
-  /** True once for each edit of code or settings, when a tool has evaluated the new code on this thread. */
+  /** True once for each edit of code or settings, when a tool has loaded it on this thread. */
   #takeEdit(): boolean {
-    if (this.#replacements === replacementCount()) return false
+    if (process.env['NODE_ENV'] === 'production') return false
+    const env = envVersion()
+    const isSameEnv = env === this.#env
+    if (isSameEnv && this.#replacements === replacementCount()) return false
     this.#replacements = replacementCount()
     const urls = definingModules().map(({ url }) => url)
-    if (process.env['NODE_ENV'] === 'production') return false
-    const settings = settingsVersion()
-    if (settings === this.#settings && findEditedFile(urls, this.#currentAt) === undefined) return false
+    const settings = JSON.stringify(allToolSettings())
+    if (isSameEnv && settings === this.#settings && findEditedFile(urls, this.#currentAt) === undefined) return false
     this.#settings = settings
+    this.#env = env
     this.#currentAt = Date.now()
     return true
   }

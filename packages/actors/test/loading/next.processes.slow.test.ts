@@ -110,6 +110,36 @@ test.each([
   expect((await runIn(folder, 'main.js')).stdout).toBe(id)
 })
 
+test('a shared system restarts when Next.js has loaded an edit of .env, and not before', async () => {
+  const folder = project({
+    '.env': 'SHOP=corner',
+    'next.config.js': configOf('{}'),
+    'about.js': `TROUPE\n${defining('about', `process.env.SHOP ?? 'none'`)}`,
+    'main.js': `TROUPE
+      import { writeFileSync } from 'node:fs'
+      import { about } from './about.js'
+      import configure from './next.config.js'
+      process.env.SHOP = 'corner'
+      await configure('phase-development-server')
+      let starts = 0
+      const actors = sharedSystem(import.meta, { threads: 1 }, system => (starts++, system.spawn(about, undefined, { on: thread(1) })))
+      const edits = [
+        () => {},
+        () => writeFileSync('.env', 'SHOP=mall'),
+        () => (process.env.SHOP = 'mall'),
+        () => writeFileSync('.env', ''),
+        () => delete process.env.SHOP,
+      ]
+      for (const edit of edits) {
+        edit()
+        console.log(await (await actors()).ask.get(), starts)
+      }
+      await actors.close()`,
+  })
+  const { stdout } = await runIn(folder, 'main.js')
+  expect(stdout.split('\n')).toEqual(['corner 1', 'corner 1', 'mall 2', 'mall 2', 'none 3'])
+})
+
 test('the build fails if withTroupe has taken another folder for the project', async () => {
   const folder = project({
     'shared.js': configOf('{}'),

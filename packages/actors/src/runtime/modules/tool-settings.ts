@@ -1,7 +1,8 @@
 // Passes to threads what only a tool's own configuration says, and tsconfig.json does not. The environment carries it,
 // because it also reaches the processes in which a tool runs the application.
-import { statSync } from 'node:fs'
+import { readFileSync, statSync } from 'node:fs'
 import { resolve, sep } from 'node:path'
+import { parseEnv } from 'node:util'
 
 export const SETTINGS_VARIABLE = 'TROUPE_TOOL_SETTINGS'
 
@@ -15,7 +16,7 @@ export interface ToolSettings {
   readonly tsconfig?: string
   /** Where threads fetch compiled modules (module-server.ts). Only threads of that process can. */
   readonly server?: { readonly name: string; readonly pid: number }
-  /** The files from which the tool fills `process.env`. An edit of one counts as a change of the settings. */
+  /** The files from which the tool fills `process.env`. A new value of their variables restarts a shared system. */
   readonly envFiles?: readonly string[]
   /** A new value restarts a shared system, as any change of the settings does. */
   readonly revision?: number
@@ -36,11 +37,16 @@ export function allToolSettings(): ToolSettings[] {
   return saved === undefined ? [] : [{ ...(JSON.parse(saved) as object), root: process.cwd() }]
 }
 
-/** Returns a text that changes with the settings. */
-export function settingsVersion(): string {
-  const all = allToolSettings()
-  const files = all.flatMap(({ root, envFiles = [] }) => envFiles.map(file => resolve(root, file)))
-  return JSON.stringify([all, files.map(file => statSync(file, { throwIfNoEntry: false })?.ctimeMs)])
+/** A name stays here when an edit removes it, because the tool deletes the variable only later. */
+const envNames = new Set<string>()
+
+/** Returns a text that changes when the tool has loaded an edited .env file into `process.env`. */
+export function envVersion(): string {
+  const files = allToolSettings().flatMap(({ root, envFiles = [] }) => envFiles.map(file => resolve(root, file)))
+  // A secret manager may have put a pipe there, whose reader would wait.
+  for (const file of files.filter(path => statSync(path, { throwIfNoEntry: false })?.isFile()))
+    for (const name of Object.keys(parseEnv(readFileSync(file, 'utf8')))) envNames.add(name)
+  return JSON.stringify(process.env, [...envNames])
 }
 
 /** Returns the settings of the innermost project that contains a path, or else those that were shared last. */
