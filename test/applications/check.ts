@@ -57,13 +57,15 @@ class Trial {
   threadsOf(who: 'handler' | 'system'): Set<string> {
     return new Set(readFileSync(this.#journal, 'utf8').match(new RegExp(`(?<=^${who} on ).*`, 'gm')))
   }
-  async run(command: string): Promise<void> {
+  /** Resolves with the command's standard output. */
+  async run(command: string): Promise<string> {
     const { stdout, stderr } = await run('sh', ['-c', command], {
       cwd: this.cwd,
       env: this.#env,
       timeout: RUN_TIMEOUT_MS,
     })
     this.#outputs.push({ output: `$ ${command}\n${stdout}${stderr}` })
+    return stdout
   }
   async serve(command: string, cwd = this.cwd): Promise<Server> {
     const server = new Server(command, cwd, this.#env, await freePort())
@@ -138,7 +140,8 @@ async function checkProduction(trial: Trial, mode: ProductionMode): Promise<void
 async function checkMoved(trial: Trial, mode: MovedMode): Promise<void> {
   const cwd = join(trial.elsewhere, 'app')
   built.delete(trial.project)
-  await trial.run(`mv ${mode.output} ${cwd}`)
+  const megabytes = Number.parseInt(await trial.run(`mv ${mode.output} ${cwd} && du -sm ${cwd}`))
+  assert.ok(megabytes <= mode.maxMegabytes, `the output has ${megabytes} MB, more than ${mode.maxMegabytes}`)
   await using first = await trial.serve(mode.serve, cwd)
   const total = await checkRequests(trial, first)
   await checkStop(trial, first)

@@ -45,7 +45,7 @@ async function setUp({ name, files, usesPnpm }: Project): Promise<string> {
   if (flags.installed) return cwd
   const options = { cwd, timeout: INSTALL_TIMEOUT_MS }
   if (usesPnpm) await pnpm(['install', '--no-frozen-lockfile'], options)
-  else await run('npm', ['install', '--no-audit', '--no-fund', '--prefer-offline'], options)
+  else await run('npm', ['install', '--no-audit', '--no-fund', '--prefer-offline', '--ignore-scripts'], options)
   return cwd
 }
 

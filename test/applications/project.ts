@@ -31,6 +31,8 @@ export interface ProductionMode extends Named {
 export interface MovedMode extends Named {
   readonly build: string
   readonly output: string
+  /** The bound on the size of `output`, as `du` counts it. */
+  readonly maxMegabytes: number
   /** Runs in the folder to which `output` has moved. */
   readonly serve: string
 }

@@ -15,6 +15,7 @@ import {
 import { prices, SEND_INVOICES, settingsOf, ORDERS, shop, SYSTEM } from '../shop.ts'
 
 const PACKAGES = { ...BASICS, ...REACT, next: '16.5.3' }
+const VARIABLES = 'process.env.GREETING, process.env.NEXT_PUBLIC_RELEASE, process.env.REGION'
 const SITE: Files = {
   'tsconfig.json': {
     compilerOptions: { ...BUNDLER_OPTIONS, ...ALIAS, lib: ['dom', 'esnext'], jsx: 'react-jsx' },
@@ -24,7 +25,7 @@ const SITE: Files = {
   'next.config.ts': edited(fileOfGuide('next.config.ts'), 'withTroupe({', `$& env: { REGION: 'north' },`),
   ...fromGuide('src/app/carts/[id]/route.ts'),
   ...below('src', {
-    ...settingsOf('process.env.GREETING, process.env.NEXT_PUBLIC_RELEASE, process.env.REGION'),
+    ...settingsOf(VARIABLES),
     'instrumentation.ts': edited(
       fileOfGuide('src/instrumentation.ts'),
       /register\(\).*\{/,
@@ -50,16 +51,30 @@ export const next: Project = {
   name: 'next',
   hasPage: true,
   files: {
-    'package.json': { dependencies: { ...PACKAGES, ...LODASH } },
+    'package.json': {
+      dependencies: { ...PACKAGES, ...LODASH, '@prisma/client': '7.10.1', 'next-auth': '5.0.0-beta.32' },
+      devDependencies: { prisma: '7.10.1' },
+    },
     ...SITE,
-    ...below('src', { ...shop(), ...prices(`import 'server-only'\nimport { sum } from 'lodash'`) }),
+    ...below('src', {
+      ...shop(),
+      ...prices(`import 'server-only'\nimport { sum } from 'lodash'`),
+      // A file with a computed name, a package that only bundlers can load, and one with hundreds of megabytes of peers.
+      ...settingsOf(
+        `${VARIABLES}, await greet('de'), typeof NextAuth, new Decimal(3).toFixed(2)`,
+        `import { Decimal } from '@prisma/client/runtime/client'
+        import NextAuth from 'next-auth'
+        const greet = async (language: string) => (await import(\`../locales/\${language}.json\`)).default.hello`,
+      ),
+      'locales/de.json': { hello: 'Hallo' },
+    }),
   },
   modes: [
     { name: 'development', develop: 'next dev', watchesEnv: true },
     { name: 'webpack', develop: 'next dev --webpack', watchesEnv: true },
     { name: 'production', build, serve: 'next start' },
     { name: 'standalone', build, serve: 'node .next/standalone/server.js' },
-    { name: 'moved', build, output: '.next/standalone', serve: 'node server.js' },
+    { name: 'moved', build, output: '.next/standalone', maxMegabytes: 70, serve: 'node server.js' },
   ],
 }
 
@@ -96,6 +111,6 @@ export const workspace: Project = {
     { name: 'development', develop: 'next dev', watchesEnv: true },
     { name: 'test', test: 'vitest run' },
     { name: 'standalone', build, serve: 'node .next/standalone/apps/web/server.js' },
-    { name: 'moved', build, output: '.next/standalone', serve: 'node apps/web/server.js' },
+    { name: 'moved', build, output: '.next/standalone', maxMegabytes: 70, serve: 'node apps/web/server.js' },
   ],
 }

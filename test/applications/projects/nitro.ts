@@ -1,11 +1,11 @@
 // The frameworks whose server is Nitro: Nuxt with Nitro 2, and TanStack Start with Nitro 3.
-import { fileOfGuide, fromGuide } from '../guide.ts'
+import { edited, fileOfGuide, fromGuide } from '../guide.ts'
 import { ALIAS, BASICS, below, BUNDLER_OPTIONS, LODASH, type Mode, type Project, REACT, VITE } from '../project.ts'
 import { SEND_INVOICES, settingsOf, shop } from '../shop.ts'
 
 const productionModes = (build: string, variables = ''): Mode[] => [
   { name: 'production', build, serve: `${variables} node .output/server/index.mjs` },
-  { name: 'moved', build, output: '.output', serve: `${variables} node server/index.mjs` },
+  { name: 'moved', build, output: '.output', maxMegabytes: 20, serve: `${variables} node server/index.mjs` },
 ]
 
 export const nuxt: Project = {
@@ -13,11 +13,16 @@ export const nuxt: Project = {
   files: {
     'package.json': { type: 'module', dependencies: { ...BASICS, ...LODASH, nuxt: '4.7.1' } },
     'tsconfig.json': { files: [], references: [{ path: './.nuxt/tsconfig.server.json' }] },
-    '.env': 'GREETING=hello',
-    ...fromGuide('nuxt.config.ts', 'server/plugins/troupe.ts'),
+    '.env': 'NUXT_GREETING=hello',
+    'nuxt.config.ts': edited(
+      fileOfGuide('nuxt.config.ts'),
+      'defineNuxtConfig({',
+      `$& runtimeConfig: { greeting: '' },`,
+    ),
+    ...fromGuide('server/plugins/troupe.ts'),
     ...below('server', {
       ...shop('~~/server/'),
-      ...settingsOf('process.env.GREETING'),
+      ...settingsOf('useRuntimeConfig().greeting'),
       'plugins/invoices.ts': `export default defineNitroPlugin(() => { ${SEND_INVOICES} })`,
       'routes/carts/[id].ts': `import { actors } from '../../system'
         export default defineEventHandler(async event => (await actors()).carts.at(event.context.params.id).ask.add('tea'))`,
@@ -29,7 +34,7 @@ export const nuxt: Project = {
   modes: [
     { name: 'development', develop: 'nuxt dev', watchesEnv: true },
     // Nuxt's output does not read `.env`.
-    ...productionModes('nuxt build', 'GREETING=hello'),
+    ...productionModes('nuxt build', 'NUXT_GREETING=hello'),
   ],
 }
 
