@@ -28,7 +28,7 @@ export const nuxt: Project = {
         export default defineEventHandler(async event => (await actors()).carts.at(event.context.params.id).ask.add('tea'))`,
       'routes/shop/[action].ts': `import { act } from '../../shop'
         import { actors } from '../../system'
-        export default defineEventHandler(event => act(event.context.params.action, actors))`,
+        export default defineEventHandler(async event => Response.json(await act(event.context.params.action, actors)))`,
     }),
   },
   modes: [
