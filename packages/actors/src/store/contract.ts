@@ -47,6 +47,11 @@ export const OVERTAKE_AFTER_MS = 500
  * out no number twice, even if it has been restored from a backup.
  */
 export const NUMBERS_PER_MS = 1_000
+/**
+ * A store that a release before 0.5.0 has used has a counter below this, and programs may keep its fencing tokens in 32
+ * bits. So it is raised only once the store is in another place than the one noted in `origin`, as after a restore.
+ */
+export const SMALL_COUNTER_LIMIT: number = 10 ** 15
 /** An epoch that no key has, so a commit with it changes nothing. */
 export const VOID_EPOCH = -1
 /** A timestamp that means "never", and that every store can hold. */

@@ -5,6 +5,7 @@
 // - The file gets its name only when it is complete and synced, and never replaces another file.
 // - Writers never wait for the backup.
 import { lstat, open } from 'node:fs/promises'
+import { toNamespacedPath } from 'node:path'
 import { dataPath } from '../../disk/data-path.ts'
 import { InvalidCall } from '../../core/errors.ts'
 import { writeFromDraft } from '../../disk/copied-files.ts'
@@ -36,13 +37,20 @@ export async function backupStore(store: StoreDescription, file: string): Promis
 }
 
 async function writeSnapshot(source: SqliteFile, path: string): Promise<void> {
-  const { backup } = await import('node:sqlite')
+  const { backup, DatabaseSync } = await import('node:sqlite')
   // SQLite would create a file that all users can read
   const handle = await open(path, 'wx', 0o600)
   try {
     // `backup` runs on another thread, but Node.js before 22.16 lacks it
     if (backup === undefined) source.run('vacuum into ?', path)
     else await backup(source.database, path, { rate: PAGES_PER_STEP })
+    // A backup that is copied over the original file has its inode, so only this shows the restore (`SMALL_COUNTER_LIMIT`).
+    const copy = new DatabaseSync(toNamespacedPath(path))
+    try {
+      copy.exec(`update store set origin = 'at a backup'`)
+    } finally {
+      copy.close()
+    }
     await handle.sync()
   } finally {
     await handle.close()

@@ -5,7 +5,7 @@
 // - The first one raises the store's counter (`NUMBERS_PER_MS`).
 // - It waits for no standby, and ignores errors, because batches report an outage.
 import { randomUUID } from 'node:crypto'
-import { NEVER, NUMBERS_PER_MS } from '../../contract.ts'
+import { NEVER, NUMBERS_PER_MS, SMALL_COUNTER_LIMIT } from '../../contract.ts'
 import type { Pool } from './pool.ts'
 import { ADMINISTRATOR } from './setup.ts'
 import { HAS_STANDBY } from './standby.ts'
@@ -77,10 +77,18 @@ export class Session {
   }
 
   async #raiseCounter(to: number): Promise<void> {
-    const counter = `${this.#schema}.counter`
+    const [counter, store] = [`${this.#schema}.counter`, `${this.#schema}.store`]
     // Of two nodes that start at once, the second must read what the first has set.
-    const text = `do $$ begin
+    const text = `do $$ declare place text; begin
       perform ${WITHOUT_WAITING}, pg_advisory_xact_lock(hashtextextended('troupe ${counter}', 0));
+      if (select is_called and last_value < ${SMALL_COUNTER_LIMIT} from ${counter}) then
+        -- a dump gets other object ids, and a recovery to a point in time or a failover begins another timeline
+        select concat_ws(' ', 'at', system_identifier, oid, '${counter}'::regclass::oid,
+          left(pg_walfile_name(pg_current_wal_lsn()), 8)) into place
+          from pg_control_system(), pg_database where datname = current_database();
+        update ${store} set origin = place where coalesce(origin, '') not like 'at %';
+        if (select origin from ${store}) = place then return; end if;
+      end if;
       perform setval('${counter}', ${to}) from ${counter} where last_value < ${to - MIN_COUNTER_STEP};
     end $$`
     await this.#pool.query({ text, values: [] })

@@ -4,6 +4,7 @@
 // - The caller holds a transaction.
 // - A commit writes nothing before its epoch has matched that of its key's row.
 // - A key has `expires` exactly when it has no state.
+import { statSync } from 'node:fs'
 import { FENCED, type Tables, type WriterRecord } from '../../batches.ts'
 import {
   type ActorKey,
@@ -17,6 +18,7 @@ import {
   type StoredState,
   NEVER,
   NUMBERS_PER_MS,
+  SMALL_COUNTER_LIMIT,
   WAKE_GRACE_MS,
 } from '../../contract.ts'
 import { messageName, storedError } from '../../names.ts'
@@ -27,14 +29,20 @@ import { EARLIEST_TIME, type WakeChange, type WakeEntry, type WakeRange } from '
 const KEY = 'grp = ? and key = ?'
 const OWNED = `${KEY} and epoch = ?`
 const NAMED = `${KEY} and name = ?`
+const DRAW_NUMBER = `update store set counter = max(counter + 1, iif(counter between 1 and ${SMALL_COUNTER_LIMIT}
+  and (coalesce(origin, '') not like 'at %' or origin = ?), 0, ?)), origin = ?`
 
 export class SqliteTables implements Tables {
   readonly #file: SqliteFile
   /** A clock that is centuries ahead must leave the numbers safe integers. */
   readonly #lowestNumber = Math.min(Date.now() * NUMBERS_PER_MS, NEVER)
+  /** Differs in a copy of the file. */
+  readonly #place: string
 
   constructor(file: SqliteFile) {
     this.#file = file
+    const { ino, birthtimeNs } = statSync(file.path, { bigint: true })
+    this.#place = `at ${ino} ${birthtimeNs}`
   }
 
   roleOf(node: string): string | undefined {
@@ -211,7 +219,7 @@ export class SqliteTables implements Tables {
   }
 
   #nextNumber(): number {
-    this.#file.run('update store set counter = max(counter + 1, ?)', this.#lowestNumber)
+    this.#file.run(DRAW_NUMBER, this.#place, this.#lowestNumber, this.#place)
     return this.#file.get<{ counter: number }>('select counter from store')!.counter
   }
 }
