@@ -1,15 +1,16 @@
 // A restore gives out no fencing token and no event id again.
-import { cpSync, mkdtempSync, rmSync } from 'node:fs'
+import { cpSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
+import { DatabaseSync } from 'node:sqlite'
 import { behavior, createSystem, event, type System } from '@troupe/actors'
 import { anyone, door, gateway } from '@troupe/actors/http'
-import { fencingToken, persistent, postgres } from '@troupe/actors/persistent'
+import { backupStore, fencingToken, persistent, postgres, sqlite } from '@troupe/actors/persistent'
 import { lockServer, mutex } from '@troupe/lock'
 import { replicated } from '@troupe/paxos'
 import { sharded } from '@troupe/ring'
-import { expect, onTestFinished, test } from 'vitest'
-import { hasPostgres, PostgresServer } from '../../packages/actors/test/fixtures/postgres-server.ts'
+import { expect, onTestFinished, test, vi } from 'vitest'
+import { hasPostgres, PostgresServer, sql } from '../../packages/actors/test/fixtures/postgres-server.ts'
 
 const said = event<number>('said')
 const room = behavior(import.meta, { name: 'room', state: () => ({}), handlers: { say: ctx => said.emit(ctx, 0) } })
@@ -37,13 +38,21 @@ async function idOfEvent(system: System, replicas: number): Promise<string> {
   }
   throw new Error(`no event has come: ${text}`)
 }
+async function tokenIn(store: ReturnType<typeof sqlite> | ReturnType<typeof postgres>): Promise<number> {
+  await using system = await createSystem({ threads: 0, store })
+  return await tokenOfOwner(system)
+}
+function temporaryFolder(): string {
+  const root = mkdtempSync(join(tmpdir(), 'restore-'))
+  onTestFinished(() => rmSync(root, { recursive: true }))
+  return root
+}
 function expectToGrow(tokens: readonly (number | bigint)[]): void {
   expect(tokens).toEqual([...new Set(tokens)].toSorted((a, b) => (a < b ? -1 : 1)))
 }
 
 test.each([[['a']], [['a', 'b', 'c']]])('of the nodes %j', { timeout: 120_000 }, async names => {
-  const root = mkdtempSync(join(tmpdir(), 'restore-'))
-  onTestFinished(() => rmSync(root, { recursive: true }))
+  const root = temporaryFolder()
   const [locked, owned, ids]: [bigint[], number[], string[]] = [[], [], []]
   const replicas = names.length
   const run = async (folder: string, backup?: string): Promise<void> => {
@@ -71,9 +80,7 @@ test.each([[['a']], [['a', 'b', 'c']]])('of the nodes %j', { timeout: 120_000 },
   await run('data')
   cpSync(join(root, 'backup'), join(root, 'again'), { recursive: true })
   for (const folder of ['backup', 'again', 'again']) await run(folder)
-  // Two restores in the first minute of a lock server skip to the same token, so each is compared with the original.
-  expectToGrow(locked.slice(0, 3))
-  expectToGrow(locked.toSpliced(2, 1))
+  expectToGrow(locked)
   expectToGrow(owned)
   // A restart keeps the prefix of the ids, and each restore has a new one.
   const prefixes = ids.map(id => id.slice(0, id.lastIndexOf('.')))
@@ -83,13 +90,77 @@ test.each([[['a']], [['a', 'b', 'c']]])('of the nodes %j', { timeout: 120_000 },
 test.skipIf(!hasPostgres)('of PostgreSQL', { timeout: 120_000 }, async () => {
   const server = await PostgresServer.start()
   onTestFinished(() => server.close())
-  const token = async (): Promise<number> => {
-    await using system = await createSystem({ threads: 0, store: postgres(server.url) })
-    return await tokenOfOwner(system)
-  }
+  const token = (): Promise<number> => tokenIn(postgres(server.url))
   const tokens = [await token()]
   const restore = await server.backup()
   tokens.push(await token(), await token())
   await restore()
   expectToGrow([...tokens, await token()])
 })
+
+test('a restored lock server does not start while the clock is behind its backup', { timeout: 60_000 }, async () => {
+  const root = temporaryFolder()
+  const token = async (folder: string, backup?: string): Promise<bigint> => {
+    const node = { name: 'a', cluster: `behind-${process.pid}` }
+    await using system = await createSystem({ threads: 0, dataDir: join(root, folder, 'a'), node })
+    system.on('log', () => {})
+    const locks = await system.spawn(replicated(lockServer, { replicas: 1 }), { longest: 200 })
+    if (backup !== undefined) await system.backup(join(root, backup))
+    return await mutex(locks, 'one').using(held => held.token, { lease: 200 })
+  }
+  const first = await token('data', 'backup')
+  const realNow = Date.now
+  const clock = vi.spyOn(Date, 'now').mockImplementation(() => realNow() - 3_600_000)
+  onTestFinished(() => clock.mockRestore())
+  await expect(token('backup')).rejects.toThrow(/its backup is 3\d+ s ahead of this node's clock.*set the clock/)
+  const afterRestart = await token('data')
+  clock.mockRestore()
+  expectToGrow([first, afterRestart, await token('backup')])
+})
+
+/** Makes a store look as if only a release before 0.5.0 had used it. */
+const AS_OF_OLD_RELEASE = (s: string): string => `update ${s}actor set epoch = 1; update ${s}store set origin = null`
+
+test.for(['backup', 'copy'])('an older SQLite store has small tokens until it is restored: %s', async kind => {
+  const root = temporaryFolder()
+  const [path, saved] = [join(root, 'store.sqlite'), join(root, 'saved.sqlite')]
+  const token = (): Promise<number> => tokenIn(sqlite(path))
+  await token()
+  const database = new DatabaseSync(path)
+  database.exec(`${AS_OF_OLD_RELEASE('')}, counter = 1`)
+  database.close()
+  const tokens = [await token()]
+  if (kind === 'backup') await backupStore(sqlite(path), saved)
+  else cpSync(path, saved)
+  tokens.push(await token(), await token())
+  expect(tokens.at(-1)).toBeLessThan(100)
+  for (let count = 0; count < 2; count++) {
+    if (kind === 'copy') rmSync(path)
+    writeFileSync(path, readFileSync(saved))
+    tokens.push(await token())
+  }
+  expectToGrow(tokens)
+})
+
+test.skipIf(!hasPostgres)(
+  'an older PostgreSQL store has small tokens until it is copied, or a standby takes over',
+  { timeout: 120_000 },
+  async () => {
+    const server = await PostgresServer.start()
+    onTestFinished(() => server.close())
+    const url = await server.createDatabase()
+    await tokenIn(postgres(url))
+    await sql(url, `${AS_OF_OLD_RELEASE('troupe.')}; select setval('troupe.counter', 1)`)
+    const tokens = [await tokenIn(postgres(url))]
+    const copy = await server.createDatabase(`template ${new URL(url).pathname.slice(1)}`)
+    await server.crash()
+    await server.restart()
+    const standby = await server.startStandby()
+    onTestFinished(() => standby.close())
+    tokens.push(await tokenIn(postgres(url)))
+    expect(tokens.at(-1)).toBeLessThan(100)
+    tokens.push(await tokenIn(postgres(copy)))
+    await standby.promote()
+    expectToGrow([...tokens, await tokenIn(postgres(url.replace(`:${server.port}`, `:${standby.port}`)))])
+  },
+)

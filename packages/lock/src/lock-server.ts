@@ -11,7 +11,7 @@
 // - A server that was restored, or recovered from one disk, behaves like a restarted one, as it may have lost grants.
 //   So does the server of a key that starts soon after the loss of a node or thread.
 import { type AnyRef, behavior, type Context, type Ended, type Later, Refusal, type Timer } from '@troupe/actors'
-import { declareTraits, isPersistent, ownCodec, recoveredAt, sinceStateLoss } from '@troupe/actors/hosting'
+import { declareTraits, isPersistent, ownCodec, recoveredAt, restoredAt, sinceStateLoss } from '@troupe/actors/hosting'
 import { lockInspection } from './inspection.ts'
 import {
   Busy,
@@ -241,6 +241,7 @@ function isSemaphore(lock: Lock | undefined): boolean {
 }
 
 const counterAt = (now: number): bigint => BigInt(Math.floor(now)) << 16n
+const timeOf = (counter: bigint): number => Number(counter >> 16n)
 
 /**
  * Continues with the stored table of a persistent server. Its clock, timer and watches have ended with the last actor,
@@ -284,8 +285,12 @@ function resetIfRecovered(ctx: Server): void {
   open.clear()
   const clients = new Set([...table.requests.values()].flatMap(({ client }) => client ?? []))
   const [skipped, byClock] = [table.counter + TOKENS_SKIPPED, counterAt(at)]
-  const quietUntil = Math.max(table.quietUntil, ctx.elapsed() - (ctx.now() - at) + longest)
-  state.table = new LockTable({ counter: skipped > byClock ? skipped : byClock, most: table.most, quietUntil })
+  // A backup can be restored again, which only the clock shows. So no token after a restore may be ahead of the clock.
+  const isRestore = restoredAt(ctx) === at
+  const counter = byClock > (isRestore ? table.counter : skipped) ? byClock : skipped
+  const quietMs = isRestore ? Math.max(longest, timeOf(counter) - at) : longest
+  const quietUntil = Math.max(table.quietUntil, ctx.elapsed() - (ctx.now() - at) + quietMs)
+  state.table = new LockTable({ counter, most: table.most, quietUntil })
   carryOut(
     ctx,
     [...clients].map(client => ({ do: 'unwatch', client })),

@@ -79,6 +79,7 @@ export {
   /** @deprecated Use `RecordedActor`. */
   RecordedActor as Enactment,
   recoveredAt,
+  restoredAt,
 } from './recording/recorded-actor.ts'
 export type { Call, Moment, Outcome } from './recording/recorded-actor.ts'
 export type { Answered, Wanted } from './recording/recording.ts'

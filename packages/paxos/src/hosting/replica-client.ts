@@ -18,6 +18,8 @@ import {
   remainingTime,
   seal,
   type Sealed,
+  sites,
+  supports,
   TELL_BATCH,
   unseal,
   writeCall,
@@ -44,6 +46,7 @@ import {
   askForLeader,
   isBetterLeader,
   isRuledOut,
+  knowsAllReplicas,
   updateContacts,
   ruleOut,
   searchReplicas,
@@ -68,6 +71,9 @@ export const BEGIN = 'begin'
  * The tag, passed in place of an entity key, that marks a message as a call to inspect or change the set of replicas.
  */
 export const MEMBERS = 'members'
+
+/** The built-in handler by which followers subscribe. With `true` as one more argument, its turn counts as no change. */
+const FOLLOW = '~follow'
 
 /** How often the proxy checks its waiting calls. */
 const TICK_INTERVAL_MS = 50
@@ -113,6 +119,7 @@ export const groupProxy = behavior(import.meta, {
       if (isIdle(state)) state.lastContactAt = clock(ctx)
       // log the entity key before the command that creates the state, as the initial state may depend on it
       if (key === BEGIN && args[1] !== undefined) enqueueOwn(ctx, ['key', args[1] as string])
+      if (method === FOLLOW && allReplicasFollowReadonly(ctx)) args.push(true)
       const call = ['call', method, args, ctx.sender, asked && once?.isTell !== true] as const
       const command: Command =
         key === BEGIN
@@ -277,6 +284,12 @@ declareTraits(groupProxy, {
   userKey: () => undefined,
   expendable: ['answers', 'settled'],
 })
+
+/** A replica of release 0.4 would report a change, and so diverge. One that is away may come back with that release. */
+function allReplicasFollowReadonly(ctx: ProxyContext): boolean {
+  if (ctx.state.size === 0 || !knowsAllReplicas(ctx)) return false
+  return sites(ctx).every(({ state, release }) => state !== 'leaving' && supports(release, 'readonlyFollow'))
+}
 
 /** A group has one table of keys for all its handlers. A gateway's key has the handler in it, and a ref's gets it here. */
 const keyInGroup = (key: CallKey, handler: string): CallKey =>

@@ -12,7 +12,7 @@ import { DeferredReply } from '../../core/actors/deferred-reply.ts'
 import { newGeneration } from '../../core/feeds/history.ts'
 import { RoutedRef } from '../../core/actors/keyed-ref.ts'
 import { mix, type StringHashes, ValueHasher } from '../../core/actors/value-hash.ts'
-import { handlerIn, hasCaller } from '../../core/behaviors/built-in.ts'
+import { FOLLOW, handlerIn, hasCaller } from '../../core/behaviors/built-in.ts'
 import { type BehaviorValue, plainOf, stateOf } from '../../core/behaviors/definition.ts'
 import { stateFrom } from '../../core/behaviors/registry.ts'
 import { grantsLeases } from '../../core/behaviors/traits.ts'
@@ -74,6 +74,7 @@ interface RecordedSnapshotWire {
    */
   readonly bare?: readonly object[]
   readonly recoveredAt?: number
+  readonly restoredAt?: number
 }
 
 /**
@@ -116,6 +117,10 @@ export class RecordedActor {
   }
   set recoveredAt(time: number) {
     this.#recording.recoveredAt = time
+  }
+  /** Sets what turns read with `restoredAt`. */
+  set restoredAt(time: number) {
+    this.#recording.restoredAt = time
   }
   /**
    * Gives the actor's events new ids, as it may have lost later ones that subscribers have seen. `random` is 0 to 1, and
@@ -239,7 +244,7 @@ export class RecordedActor {
     return bare.length === 0 ? plain : { ...plain, bare }
   }
   #plain(): RecordedSnapshotWire {
-    const { cell, behavior, timers, watches, made, origin, recoveredAt } = this.#recording
+    const { cell, behavior, timers, watches, made, origin, recoveredAt, restoredAt } = this.#recording
     const { feed } = cell.extra!
     const all = {
       state: plainOf(behavior, cell.state),
@@ -248,6 +253,7 @@ export class RecordedActor {
       made,
       origin,
       ...(recoveredAt !== undefined && { recoveredAt }),
+      ...(restoredAt !== undefined && { restoredAt }),
     }
     return feed === undefined ? all : { ...all, feed: feed.data() }
   }
@@ -260,7 +266,8 @@ export class RecordedActor {
    * goes through the `upgrade` hook, if the behavior has one. Throws for a newer version, and if a hook throws.
    */
   restore(snapshot: unknown, version: number = this.version): void {
-    const { state, timers, watches, made, origin, feed, bare = [], recoveredAt } = snapshot as RecordedSnapshotWire
+    const wire = snapshot as RecordedSnapshotWire
+    const { state, timers, watches, made, origin, feed, bare = [], recoveredAt, restoredAt } = wire
     const recording = this.#recording
     const { core, cell } = recording
     for (const object of bare) Object.setPrototypeOf(object, null)
@@ -270,7 +277,7 @@ export class RecordedActor {
     recording.watches.clear()
     for (const [number, timer] of timers) recording.timers.set(number, timer)
     for (const watch of watches) recording.watches.set(watch.ref.id, watch)
-    Object.assign(recording, { made, origin, recoveredAt })
+    Object.assign(recording, { made, origin, recoveredAt, restoredAt })
     cell.extra!.feed = undefined
     if (feed !== undefined) core.feeds.take(cell, [feed as never, []], false)
   }
@@ -351,7 +358,8 @@ export class RecordedActor {
       else if (!hasReturned && !(error instanceof Refusal))
         failure = { kind: 'fault', error: core.failures.portable(error) }
     }
-    this.#notifySubscribers(answer, this.isReadonly(method))
+    // Without its last argument, as in the logs of release 0.4, a follower's request counts as a change.
+    this.#notifySubscribers(answer, this.isReadonly(method) || (method === FOLLOW && call.args[3] === true))
     ctx.end()
     return { handler: method, answer, wanted: recording.effects, failure }
   }
@@ -383,4 +391,12 @@ export class RecordedActor {
 export function recoveredAt(ctx: Sends): number | undefined {
   const recorded = receiver(ctx).cell?.extra?.recorded
   return recorded instanceof Recording ? recorded.recoveredAt : undefined
+}
+/**
+ * Like `recoveredAt`, but counts only restores, and only those on nodes of 0.5.0 or later. For a behavior with the trait
+ * `grantsLeases`, the nodes have checked that their clocks are not behind the backup.
+ */
+export function restoredAt(ctx: Sends): number | undefined {
+  const recorded = receiver(ctx).cell?.extra?.recorded
+  return recorded instanceof Recording ? recorded.restoredAt : undefined
 }

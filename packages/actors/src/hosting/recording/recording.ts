@@ -57,6 +57,7 @@ export class Recording implements EffectRecorder {
   origin = 0
   /** When the actor's replicas were last recovered from one disk, in ms on the clock that all replicas share. */
   recoveredAt: number | undefined = undefined
+  restoredAt: number | undefined = undefined
   effects: Wanted[] = []
 
   /** `self`: the ref through which other actors address this one. */

@@ -129,13 +129,16 @@ export function updateContacts(ctx: ProxyContext, found: readonly RunningReplica
   state.contacts = [...refs, ...silent.slice(0, Math.max(0, state.size - refs.length))]
   return refs.filter(ref => !known.has(idOf(ref)))
 }
+export function knowsAllReplicas(ctx: ProxyContext): boolean {
+  const { contacts, size } = ctx.state
+  return contacts.length >= size && !contacts.some(contact => isPlaceGone(ctx, contact))
+}
 /**
  * Searches for missing replicas, with backoff. A restarted replica is a new actor, so the proxy must subscribe again.
  */
 export function searchMissingReplicas(ctx: ProxyContext, now: number): void {
   const { state } = ctx
-  const isComplete = state.contacts.length >= state.size && !state.contacts.some(contact => isPlaceGone(ctx, contact))
-  if (isComplete) state.searchDelayMs = FIRST_SEARCH_DELAY_MS
+  if (knowsAllReplicas(ctx)) state.searchDelayMs = FIRST_SEARCH_DELAY_MS
   else if (now - state.searchedAt > state.searchDelayMs) {
     state.searchDelayMs = Math.min(2 * state.searchDelayMs, MAX_SEARCH_DELAY_MS)
     searchReplicas(ctx)

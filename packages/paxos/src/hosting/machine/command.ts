@@ -41,7 +41,7 @@ export type Command =
    * The group was recovered from one disk (recovery.ts) or restored, and may have lost entries before this one. `random`
    * gives its events new ids.
    */
-  | readonly ['recovered', random?: number]
+  | readonly ['recovered', random?: number, isRestore?: true]
   /** Fires the timers that are due. */
   | readonly ['due']
   /** Reports that an actor watched by the group has stopped. */

@@ -229,6 +229,7 @@ export class GroupMachine implements Machine<Sealed, Sealed> {
       }
       case 'recovered':
         this.#actor.recoveredAt = at.time
+        if (command[2] === true) this.#actor.restoredAt = at.time
         if (command[1] !== undefined && this.#hasBegun) this.#actor.renewEventIds(command[1])
         // receivers may have seen numbers that this log has lost, and would drop the next tells as repeats
         this.#lastOutgoingNumber += TELLS_SKIPPED

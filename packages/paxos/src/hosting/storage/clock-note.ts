@@ -3,8 +3,9 @@
 // with each snapshot, so it costs a call nothing.
 //
 // Invariant: a note counts only on the node that wrote it, as snapshots also go to nodes with other clocks.
-import type { ClockReading, StampAge } from '../../log/messages.ts'
+import { type ClockReading, type StampAge, timeAfter } from '../../log/messages.ts'
 import type { Snapshot } from '../../log/state-machine.ts'
+import type { Stored } from '../../log/storage.ts'
 
 /** The time of day on one node. */
 export interface WallClock {
@@ -46,4 +47,11 @@ export class ClockNotes {
     const { storedAge } = this
     return storedAge?.time !== measured.time || Math.abs(storedAge.age - measured.age) > MAX_NOTE_ERROR_MS
   }
+}
+
+/** Returns the ms since a stored log's last entry by the time of day. It is negative if a clock is, or was, wrong. */
+export function ageOfLog({ snapshot, votes }: Stored<unknown>, wall: WallClock): number {
+  const latest = votes.reduce((time, { value }) => Math.max(time, timeAfter(value)), snapshot?.time ?? 0)
+  const { storedAge } = new ClockNotes(wall, snapshot)
+  return storedAge?.time === latest ? storedAge.age : wall.now() - latest
 }
