@@ -78,5 +78,5 @@ export function judgeRights(page: Page, { host, feedLifetime, sentAt, losses, re
   )
 }
 function forgets(host: string, loss: 'state' | 'contact'): boolean {
-  return host.startsWith('available') ? loss === 'contact' : /^(plain|singleton|sharded)$/.test(host)
+  return host.startsWith('available') ? loss === 'contact' : /^(plain|pool|singleton|sharded)$/.test(host)
 }

@@ -1,5 +1,5 @@
 // A room with members, under each host. All that it reveals says which command it follows, and who was banned then.
-import { type AnyBehavior, behavior, type Context, event, identity, type Ref, refusal } from '@troupe/actors'
+import { type AnyBehavior, behavior, type Context, event, identity, pool, type Ref, refusal } from '@troupe/actors'
 import { door } from '@troupe/actors/http'
 import { persistent } from '@troupe/actors/persistent'
 import { replicated } from '@troupe/paxos'
@@ -62,6 +62,8 @@ const keys = { shards: 1, idle: 1_000 }
 export const HOSTS = {
   plain: room,
   checkpoint: saved,
+  // Members share no state, so only a pool of one is a room.
+  pool: pool(room, { size: 1 }),
   singleton: singleton(room),
   sharded: sharded(room, keys),
   persistent: sharded(persistent(room), keys),

@@ -9,6 +9,7 @@ import { doorsTo, HOSTS, type Room, user } from './room.ts'
 import { Web } from './web.ts'
 
 const STEPS = 10
+const NEXT_ROOM = new URL('./room.ts?next', import.meta.url)
 /** In a calm cluster, a change must show within this time. */
 const PROMPT_MS = 1_500
 /** Covers a deadline, a renewal of the subscription, and a client's backoff. */
@@ -43,7 +44,13 @@ class Run {
     )
   }
   get #isGroup(): boolean {
-    return this.#host !== 'plain' && this.#host !== 'checkpoint'
+    return !/^(plain|checkpoint|pool)$/.test(this.#host)
+  }
+  get #canStop(): boolean {
+    return /^(singleton|sharded|persistent|available)$/.test(this.#host)
+  }
+  get #system(): Simulation {
+    return this.#nodes.get(this.#anyNode)!.system
   }
   get #anyNode(): string {
     return this.#web.pick([...this.#nodes.keys()])
@@ -132,10 +139,10 @@ class Run {
     () => this.#ban(),
     () => this.#web.pick([true, false, false]) && this.#endLogin(),
   ]
-  async #command(name: 'say' | 'set' | 'setAndThrow'): Promise<void> {
+  async #command(name: 'say' | 'set' | 'setAndThrow', room = this.#room): Promise<void> {
     const n = this.#facts.sentAt.push(this.#web.now) - 1
     this.#note(`${name} ${n}`)
-    const hasSucceeded = await this.#attempt(this.#room.ask[name](n))
+    const hasSucceeded = await this.#attempt(room.ask[name](n))
     if (hasSucceeded && name === 'say') this.#facts.said.push(n)
   }
   /** Resolves with true if the call succeeds. A call from a node that is killed never settles. */
@@ -178,14 +185,13 @@ class Run {
     'cut connections': () => this.#web.cut(() => this.#web.pick([true, false])),
     move: () => this.#isGroup || this.#room.move(this.#web.pick([node(this.#anyNode), thread(1)])).catch(() => {}),
     fault: () => this.#lose('state', () => this.#command('setAndThrow')),
-    stop: () =>
-      /^(sharded|persistent|available)$/.test(this.#host) &&
-      this.#lose('state', () => this.#room.stop().catch(() => {})),
-    'lost thread': () =>
-      this.#host !== 'plain' && this.#lose('contact', () => this.#nodes.get(this.#anyNode)!.system.loseThread(1)),
+    stop: () => this.#canStop && this.#lose('state', () => this.#attempt(this.#room.stop())),
+    'two stops': () => this.#canStop && this.#lose('state', () => this.#stopTwice()),
+    'lost thread': () => !/^(plain|pool)$/.test(this.#host) && this.#lose('contact', () => this.#system.loseThread(1)),
     kill: () => this.#isGroup && this.#lose('contact', () => this.#replace(name => this.#cluster.kill(name))),
     partition: () => this.#lose('contact', () => this.#partition()),
     leave: () => this.#lose('state', () => this.#replace(name => this.#cluster.leave(name))),
+    'hot upgrade': () => Promise.all(Array.from(this.#nodes.values(), ({ system }) => system.upgrade(NEXT_ROOM))),
     deployment: async () => {
       for (const old of [...this.#nodes.keys()])
         await this.#lose('state', () => this.#replace(name => this.#cluster.leave(name), old))
@@ -197,6 +203,13 @@ class Run {
     await run()
     await this.#web.sleep(1_000)
     loss.until = this.#web.now
+  }
+  /** The actor between the stops may end before any gateway has found it. */
+  async #stopTwice(): Promise<void> {
+    const room = this.#room
+    const stop = (): Promise<boolean> => this.#attempt(room.stop({ drain: true }))
+    await stop()
+    await Promise.all([this.#command('say', room), stop()])
   }
   async #replace(end: (name: string) => unknown, name = this.#anyNode): Promise<void> {
     this.#note(`node ${name} ends`)

@@ -6,6 +6,7 @@
 // - A kind is identified by its name alone, so it means the same on all threads and nodes.
 import type { Identity } from '../core/actors/caller.ts'
 import { scopeOwner } from '../core/context/scope.ts'
+import { threadOf } from '../core/feeds/thread.ts'
 import type { Context as CoreContext } from '../core/context/context.ts'
 import { InvalidCall, describeValue, Refusal } from '../core/errors.ts'
 import type { AnyRef } from './ref.ts'
@@ -82,22 +83,17 @@ export function identity<Who>(kind: string): IdentityKind<Who> {
     if (by?.['~identity'] === kind) return by.who as Who
     throw new Refusal('unauthorized', undefined, { message: `only a ${kind} can do this` })
   }
-  const feedOf = (ctx: Turn) => {
-    const context = ctx as unknown as CoreContext
-    return { own: context, feed: context[scopeOwner]().extra?.feed }
-  }
   return Object.assign((who: Who): Identity => ({ '~identity': kind, who }), {
     '~kind': kind,
     of: (ctx: Turn): Who => requireCaller((ctx as unknown as CoreContext).caller),
     maybe: (ctx: Turn): Who | undefined => whoOf((ctx as unknown as CoreContext).caller),
     here(ctx: Turn): Who[] {
-      const { own: context, feed } = feedOf(ctx)
-      const { core } = context[scopeOwner]()
-      return (feed?.subscribersOf(kind) ?? []).map(({ who }) => core.copyFor(who, context[scopeOwner]()) as Who)
+      const cell = (ctx as unknown as CoreContext)[scopeOwner]()
+      return (cell.extra?.feed?.subscribersOf(kind) ?? []).map(({ who }) => cell.core.copyFor(who, cell) as Who)
     },
     dismiss(ctx: Turn, test: (who: Who) => boolean): void {
-      const { own: context, feed } = feedOf(ctx)
-      feed?.dismiss(context.turn, by => by['~identity'] === kind && test(by.who as Who))
+      const context = ctx as unknown as CoreContext
+      threadOf(context[scopeOwner]()).feeds.dismiss(context, by => by['~identity'] === kind && test(by.who as Who))
     },
     if:
       (test: (who: Who, knock: Knock) => boolean): Rule =>

@@ -15,10 +15,12 @@ import type { Address } from '../core/actors/address.ts'
 import type { ActorRef } from '../core/actors/ref.ts'
 import type { BalanceThread } from '../core/balance/thread.ts'
 import { type BehaviorValue, checkOptionKeys, type Handler, type HandlerRules } from '../core/behaviors/definition.ts'
+import { FOLLOW } from '../core/behaviors/built-in.ts'
 import { dispatcher, shortcut } from '../core/behaviors/dispatcher.ts'
 import type { Method } from '../core/behaviors/protocol.ts'
 import { grantsLeases } from '../core/behaviors/traits.ts'
 import { ActorStopped, InvalidCall, MailboxFull, describeValue } from '../core/errors.ts'
+import { ROUTER_TOKEN } from '../core/feeds/feed.ts'
 import { withTimeout } from '../core/timeout.ts'
 import { checkChoice, checkOption } from '../core/option-checks.ts'
 import { slotOf } from '../core/groups/groups.ts'
@@ -85,6 +87,8 @@ interface Member {
   aliveAt?: number | undefined
   /** The number of messages that wait in the router for this slot. */
   held?: number
+  /** True once the member has been given a feed, by which it reports its changes for the pool's live answers. */
+  isFollowed?: boolean
 }
 interface RouterState {
   readonly init: unknown
@@ -244,6 +248,7 @@ function replaceMember(ctx: RouterContext, behavior: AnyBehavior, slot: number, 
       )
     }
   }
+  if (ended.why === 'lost') cell!.extra?.feed?.onChangedElsewhere(true) // its last events may be lost with it
   state.slots.delete(ended.actor)
   spawnMember(ctx, behavior, slot)
   void untilAlive(cell!, slot)
@@ -307,6 +312,7 @@ function route(
 /** Chooses a member for an ask, and counts the ask. Returns undefined if the router has to wait or to set its timer. */
 function chooseMember(cell: Cell, strategy: Strategy, waitsForRoom: boolean): Address | undefined {
   const state = cell.state as RouterState
+  if (cell.extra?.feed !== undefined) return undefined
   const slot = nextSlot(state, strategy)
   const member = state.members[slot]!
   if (!isOpen(cell, member) || (strategy === 'leastBusy' && !state.isRefreshDue)) return undefined
@@ -327,6 +333,10 @@ function forwardToSlot(
   const cell = receiver(ctx).cell!
   const { members } = ctx.state
   const member = members[slot]!
+  if (cell.extra?.feed !== undefined && member.isFollowed !== true) {
+    member.isFollowed = true
+    ;(member.ref as unknown as ActorRef).tellUnknown(FOLLOW, [ctx.self, ROUTER_TOKEN, {}])
+  }
   if (isOpen(cell, member)) return forwardTo(ctx, member, strategy, waitsForRoom, method, args)
   member.held = (member.held ?? 0) + 1
   // The other slots go on meanwhile, until so many messages wait that the member needs backpressure.

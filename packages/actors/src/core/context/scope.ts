@@ -7,7 +7,7 @@
 //   children, and runs end with it. What a system creates has no owner.
 // - A system's spawn resolves when the actor has started. A spawn in a turn returns the ref at once.
 import { ActorRef } from '../actors/ref.ts'
-import type { BehaviorValue } from '../behaviors/definition.ts'
+import { type BehaviorValue, source } from '../behaviors/definition.ts'
 import { cancellationOf } from '../turns/cancellable-ask.ts'
 import type { Cell } from '../turns/cell.ts'
 import { Channel } from '../channels/ends.ts'
@@ -62,7 +62,10 @@ abstract class Scope {
     const by = this[scopeOwner]()
     refuseGoroutine('lookup', behavior)
     const address = await threadOf(by).names.find(behavior, name)
-    return address && new ActorRef(address, by.cell)
+    if (address === undefined) return undefined
+    // A door needs the behavior of its ref, and a wrapped one cannot be found by its name.
+    if (source in behavior && 'inner' in behavior[source]) threadOf(by).behaviors.protocolOf(behavior)
+    return new ActorRef(address, by.cell)
   }
 }
 

@@ -5,14 +5,15 @@
 // - Events are numbered and sent, in order, when their turn has succeeded.
 // - A follower receives each event once, or detects the gap from the numbers.
 // - The feed is part of the actor: it moves with it, is in its checkpoints, and survives a restart.
+// - A pool's router follows each member that has a feed, and passes its events, changes and dismissals on.
 // - The feed sends through refs that the actor holds, so all replicas have the same feed, and only the leader sends.
-import type { ActorRef } from '../actors/ref.ts'
+import { ActorRef } from '../actors/ref.ts'
 import { RoutedRef } from '../actors/keyed-ref.ts'
 import type { Identity } from '../actors/caller.ts'
 import { GONE, HEARD, STORE } from '../behaviors/built-in.ts'
 import type { Cell } from '../turns/cell.ts'
 import type { Context } from '../context/context.ts'
-import { type ResumePoint, newGeneration, History, type FeedEvent } from './history.ts'
+import { type ResumePoint, newGeneration, History, type FeedEvent, parseEventId } from './history.ts'
 import type { ActorFeed } from '../turns/actor-feed.ts'
 import { announce } from './presence.ts'
 import { watch } from '../supervision/death-watch.ts'
@@ -111,6 +112,27 @@ export type FeedData = readonly [
   ])[],
 ]
 
+/** The token by which a pool's router follows its members. Those of subscriptions begin at 1. */
+export const ROUTER_TOKEN = 0
+export const isPoolMember = ({ loaded }: Cell): boolean => loaded?.mayEnd !== undefined
+/** A pool counts each read in handlers of its own, which must not cause the next read. */
+const isPoolsOwn = ({ loaded }: Cell, turn: Turn | undefined): boolean =>
+  (loaded?.shortcut ?? loaded?.mayEnd) !== undefined && turn?.method.name.startsWith('~') === true
+
+/**
+ * By the parent of keys: the last event id of each key that has stopped while it had listeners. The key's next feed
+ * continues from it, so an actor that has lived in between shows as a gap.
+ */
+const finalIds = new WeakMap<object, Map<string, string>>()
+
+function firstHistory(ctx: Context, { parent, extra }: Cell): History {
+  const ids = parent?.cell && finalIds.get(parent.cell)
+  const finalId = extra?.as && ids?.get(extra.as.id)
+  if (finalId === undefined) return new History(newGeneration(ctx.random()))
+  ids!.delete(extra!.as!.id)
+  return new History(...parseEventId(finalId))
+}
+
 const keyOf = (ref: ActorRef, token: number): string => `${token} ${ref.id}`
 
 export function checksumOf(here: ReadonlyMap<number, unknown>): string {
@@ -133,8 +155,12 @@ export class Feed implements ActorFeed {
   }
   /** Returns the actor's feed (its recent events and its subscribers), and creates it if there is none. */
   static of(ctx: Context, cell: Cell): Feed {
-    const more = cell.ensureExtra()
-    return (more.feed ??= new Feed(cell, new History(newGeneration(ctx.random())))) as Feed
+    const extra = cell.ensureExtra()
+    if (extra.feed !== undefined) return extra.feed as Feed
+    const feed = (extra.feed = new Feed(cell, firstHistory(ctx, cell)))
+    const router = isPoolMember(cell) && new ActorRef(cell.parent!, cell)
+    if (router) feed.#followers.set(keyOf(router, ROUTER_TOKEN), { ...newFollower(router, ROUTER_TOKEN), armed: true })
+    return feed
   }
   /**
    * Restores an actor's recent events and subscribers after a move or from a checkpoint. If the data may be outdated
@@ -153,6 +179,7 @@ export class Feed implements ActorFeed {
         here: new Map(here),
         dismissals,
         isNew: isOld,
+        missed: isOld && token === ROUTER_TOKEN,
       })
     return feed
   }
@@ -199,20 +226,29 @@ export class Feed implements ActorFeed {
     for (const { store, events, logTime } of all) store.bound(this.#cell).tellUnknown(STORE, [events, logTime])
     return undefined
   }
+  /** At the end of the turn, unsubscribes the pages whose identity passes `test`. */
   dismiss(turn: Turn | undefined, test: (who: Identity) => boolean): void {
     for (const of of this.#followers.values()) {
-      if (!isListener(of.ref)) continue
+      if (!isListener(of.ref) && of.token !== ROUTER_TOKEN) continue
       const numbers = [...of.here].flatMap(([number, who]) => (who !== undefined && test(who) ? [number] : []))
       const testedUpTo = of.here.keys().reduce((highest, number) => Math.max(highest, number), 0)
       this.#pending.push({ turn, out: { of, numbers, testedUpTo } })
     }
+  }
+  /** In a pool's router: passes a member's update on. Its `dismiss` knows no pages, so all must pass `enter` again. */
+  relay(turn: Turn | undefined, { events, missed, changed, testedUpTo }: FeedUpdateWire): void {
+    if (changed === true) this.#hasChanged = true
+    if (missed === true) this.onChangedElsewhere(true)
+    if (testedUpTo !== undefined)
+      for (const of of this.#followers.values()) this.#pending.push({ turn, out: { of, numbers: [], testedUpTo: 0 } })
+    for (const event of events) this.#pending.push({ turn, event })
   }
   discard(turn?: Turn, count = 0): void {
     let keptCount = 0
     this.#pending = this.#pending.filter(change => (turn !== undefined && change.turn !== turn) || keptCount++ < count)
   }
   commit(turn: Turn | undefined, isReadonly: boolean): void {
-    if (!isReadonly) this.#hasChanged = true
+    if (!isReadonly && !isPoolsOwn(this.#cell, turn)) this.#hasChanged = true
     if (this.#pending.length === 0) return
     const changes = this.#pending.filter(change => change.turn === turn)
     if (changes.length === 0) return
@@ -360,7 +396,7 @@ export class Feed implements ActorFeed {
         ...(missed && { missed }),
         ...(changed && { changed }),
       }
-      if (changed) follower.armed = false
+      if (changed && token !== ROUTER_TOKEN) follower.armed = false
       Object.assign(follower, { lastSent: last, isNew: false }, clearedFlags())
       sendUpdate(ref, token, update)
     }
@@ -369,6 +405,9 @@ export class Feed implements ActorFeed {
   }
   end(): void {
     const { id } = this.#history
+    const [parent, key] = [this.#cell.parent?.cell, this.#cell.extra!.as]
+    if (parent !== undefined && key !== undefined && this.hasListeners)
+      finalIds.set(parent, (finalIds.get(parent) ?? new Map<string, string>()).set(key.id, id))
     for (const { ref, token, lastSent } of this.#followers.values())
       sendUpdate(ref.bound(undefined), token, { at: id, events: this.#eventsAfter(lastSent), lost: true, ended: true })
     this.#followers.clear()

@@ -11,7 +11,16 @@ import { Cell } from '../turns/cell.ts'
 import type { Context } from '../context/context.ts'
 import { ActorStopped, InvalidCall, SystemClosed, UnknownMethod } from '../errors.ts'
 import { FOLLOW, GONE, HEARD, UNFOLLOW } from '../behaviors/built-in.ts'
-import { Feed, type FeedData, LISTENER, type FeedUpdateWire, type FollowRequestWire } from './feed.ts'
+import {
+  Feed,
+  type FeedData,
+  type FeedUpdateWire,
+  type FollowRequestWire,
+  isPoolMember,
+  LISTENER,
+  ROUTER_TOKEN,
+} from './feed.ts'
+import type { Identity } from '../actors/caller.ts'
 import { Following, type FeedUpdate } from './following.ts'
 import { follow, receiveUpdate, type SubscriptionData, renew, unsubscribeAll } from './actor-subscriptions.ts'
 import type { SubscriptionWire } from '../turns/actor-feed.ts'
@@ -46,7 +55,8 @@ const handlers: Record<string, Handler> = {
   },
   [HEARD](ctx, token, update) {
     const [context, cell] = contextAndCell(ctx)
-    threadOf(cell).feeds.heard(cell, token as number, update as FeedUpdateWire, context.sender)
+    if (token === ROUTER_TOKEN) Feed.of(context, cell).relay(context.turn, update as FeedUpdateWire)
+    else threadOf(cell).feeds.heard(cell, token as number, update as FeedUpdateWire, context.sender)
   },
 }
 const contextAndCell = (ctx: unknown): [Context, Cell] => [ctx as Context, (ctx as Context)[scopeOwner]()]
@@ -135,6 +145,10 @@ export class ThreadFeeds {
     // Code that runs after its turn has ended publishes at once.
     feed.commit(undefined, false)
     feed.publish()
+  }
+  dismiss(ctx: Context, test: (who: Identity) => boolean): void {
+    const cell = ctx[scopeOwner]()
+    if (cell.extra?.feed !== undefined || isPoolMember(cell)) Feed.of(ctx, cell).dismiss(ctx.turn, test)
   }
 
   // ── programs ──────────────────────────────────────────────────────────────────────────────────────────────────

@@ -49,8 +49,8 @@ export class Following {
   #hasBegun = false
   #isEnded = false
   /**
-   * True if the publishing actor has stopped and all its events have arrived. The subscription then continues with the
-   * first event of the next actor that is started for the same (sharding) key.
+   * True if the publishing actor has stopped and all its events have arrived. The subscription then asks the key's
+   * next actor for all its events, even if their ids do not continue.
    */
   #awaitsSuccessor = false
   /**
@@ -161,7 +161,7 @@ export class Following {
     const known = this.history
     // Detect gaps by event number: the actor's `missed` flag may count events that were in transit during a renewal.
     const continues = known?.born === generation && first <= known.last
-    const isComplete = known === undefined ? !missed : continues || (this.#awaitsSuccessor && first === 0)
+    const isComplete = known === undefined ? !missed : continues
     if (!continues) this.history = new History(generation, first)
     const history = this.history!
     const fresh = events.slice(history.last - first)

@@ -36,8 +36,6 @@ export interface ActorFeed {
   end(): void
   /** Returns the identities of the current subscribers of the given identity kind. */
   subscribersOf(kind: string): Identity[]
-  /** At the end of the turn, unsubscribes the subscribers whose identity passes `test`. */
-  dismiss(turn: Turn | undefined, test: (who: Identity) => boolean): void
   /** Returns the state of the actor's event publishing (its feed) as plain data, for a move or a checkpoint. */
   data(): unknown
 }
