@@ -240,7 +240,7 @@ export async function search(host: string, seed: number): Promise<{ faults: stri
     return { faults: await run.play(), story: run.story }
   }
   try {
-    return await simulateNodes(seed, play, { latency: host.includes('replicated') ? 30 : 10 })
+    return await simulateNodes(seed, play, { latency: 10 })
   } finally {
     web?.restoreGlobals()
   }

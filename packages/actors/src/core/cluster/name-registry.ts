@@ -14,6 +14,8 @@ import type { ClusterThread } from './thread.ts'
 
 /** How often the registry reminds the nodes that have not reported their names. */
 const REMINDER_INTERVAL_MS = 1_000
+/** A node ignores a reminder until it has the answer to its report. */
+const SECOND_REPORT_DELAY_MS = 20
 
 interface Entry {
   readonly name: string
@@ -32,6 +34,11 @@ export class NameRegistry {
   readonly #entries = new Map<string, Entry>()
   /** Main threads of other nodes that may have names which are not in the table yet. */
   readonly #unreported = new Set<number>()
+  /**
+   * The main threads whose names a reset has cleared. One that has missed a brief move of the registry may be in the
+   * middle of a report, so only its second report is certain to be whole.
+   */
+  readonly #cleared = new Set<number>()
   #cancelReminder: (() => void) | undefined
 
   constructor(core: ClusterThread) {
@@ -41,6 +48,7 @@ export class NameRegistry {
   /** Clears the table because the registry has moved. `isHere`: it has moved to this thread. */
   reset(isHere: boolean): void {
     const { nodes, threadIds, peers } = this.#core
+    for (const { claimer } of this.#entries.values()) this.#cleared.add(claimer)
     this.#entries.clear()
     this.#unreported.clear()
     this.#cancelReminder?.()
@@ -54,10 +62,11 @@ export class NameRegistry {
     this.#remindLater()
   }
   /** Keeps asking nodes to report their names. A node may have missed a brief move of the registry, or have stalled. */
-  #remindLater(): void {
+  #remindLater(ms = REMINDER_INTERVAL_MS): void {
     const core = this.#core
     if (this.#unreported.size === 0 || core.phase.isStoppingAll) return
-    this.#cancelReminder = core.later(REMINDER_INTERVAL_MS, () => {
+    this.#cancelReminder?.()
+    this.#cancelReminder = core.later(ms, () => {
       for (const thread of this.#unreported) {
         if (!core.peers.hasLost(thread)) core.calls.send(thread, 'reportNames', [])
       }
@@ -66,7 +75,8 @@ export class NameRegistry {
   }
   /** Records that the process of this main thread has registered all its actor names with this registry. */
   reported(thread: number): void {
-    this.#unreported.delete(thread)
+    if (this.#cleared.delete(thread)) this.#remindLater(SECOND_REPORT_DELAY_MS)
+    else this.#unreported.delete(thread)
   }
 
   /** Looks up an actor by name. Throws NodeRefused if there is no entry but some node has yet to report its names. */
