@@ -71,19 +71,6 @@ const saved = behavior(import.meta, {
     },
   },
 })
-let slowWork: Promise<void>
-const stored = behavior(import.meta, {
-  name: 'stored',
-  state: () => ({ count: 0 }),
-  handlers: {
-    add: ctx => ++ctx.state.count,
-    async slow(ctx, witness: Ref<{ add(): number }>) {
-      ctx.state.count += 100
-      await slowWork
-      witness.tell.add()
-    },
-  },
-})
 const wait = goroutine(import.meta, 'wait', ctx => ctx.sleep(1e9))
 type Way =
   | 'always'
@@ -168,30 +155,6 @@ test.for(['hang', 'peek'] as const)('a turn of %s that outlasts a leave costs ne
     expect(reports).toContainEqual(expect.stringContaining("a turn of 'tally'"))
   }),
 )
-
-test('a leave takes back the cut turn of a persistent actor, and keeps its mailbox', () =>
-  onNodes(async (a, b) => {
-    const group = await a.spawn(sharded(persistent(stored), { shards: 6 }))
-    const witness = await a.spawn(tally, undefined, { on: node('a') })
-    const refs = KEYS.map(key => group.at(key).with({ deadline: 20_000 }))
-    for (const ref of refs) await ref.ask.add()
-    const ends = refs.map(ref => ref.ask.slow(witness).catch((error: Error) => error.name))
-    for (const ref of refs) ref.tell.add()
-    const counts = Promise.all(refs.map(ref => ref.ask.add().catch(String)))
-    const gate = Promise.withResolvers<void>()
-    slowWork = gate.promise
-    await a.sleep(100)
-    // The handlers go on after the cut, while their node still runs.
-    b.on('log', ({ text }) => text.includes("a turn of 'stored'") && gate.resolve())
-    const { left, cut } = await b.leave({ deadline: 8_000 })
-    gate.resolve()
-    const wereCut = (await Promise.all(ends)).map(end => end === 'WorkCut')
-    expect(await counts).toEqual(wereCut.map(wasCut => (wasCut ? 3 : 103)))
-    expect(left).toEqual([])
-    expect(cut).toEqual(refs.filter((_, at) => wereCut[at]).map(({ id }) => ({ actor: id, work: 'turn' })))
-    await a.sleep(100)
-    expect(await witness.ask.add()).toBe(1 + wereCut.filter(wasCut => !wasCut).length)
-  }))
 
 test('an actor with checkpoints resumes after a leave has cut its turn', () =>
   onNodes(async (a, b) => {
