@@ -13,6 +13,7 @@ import {
 import { expect, onTestFinished, test } from 'vitest'
 import { forkForTest, ProcessCluster } from '../harness/processes.ts'
 import { UNRELATED_MODULE } from './columns.ts'
+import { lingerer } from './lingerer.ts'
 import { collectReports, judge, play, type Run } from './play.ts'
 import { ROW_NAMES, ROWS } from './rows.ts'
 import { undisturbed } from './simulated.ts'
@@ -65,4 +66,20 @@ test('a move waits for the work', async () => {
 test('the upgrade of another behavior goes unnoticed', async () => {
   await using system = await createSystem({ threads: 1 })
   expect(await playOn(system, thread(1), () => system.upgrade(UNRELATED_MODULE, { deadline: 4_000 }))).toEqual(expected)
+})
+
+test('old threads that stay for their work leave room to replace a lost thread', async () => {
+  await using system = await createSystem({ threads: 1 })
+  collectReports(system, [])
+  system.on('threadLost', () => {})
+  const cuts: unknown[] = []
+  for (let count = 0; count < 3; count++) {
+    await (await system.spawn(lingerer, undefined, { on: thread(1) })).ask.hang()
+    cuts.push((await system.upgrade(UNRELATED_MODULE, { deadline: 4_000 })).cut?.length)
+  }
+  expect(cuts).toEqual([undefined, undefined, 1])
+  const ref = await system.spawn(lingerer, undefined, { on: thread(1) })
+  await ref.ask.add()
+  await expect(ref.ask.exit()).rejects.toMatchObject({ code: 'thread-lost' })
+  expect(await ref.with({ deadline: 20_000 }).ask.add()).toBe(2)
 })

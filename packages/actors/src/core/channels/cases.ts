@@ -30,7 +30,8 @@ export class ChannelCase extends AnyCase {
 
   try(name: string, canWait = true): object | undefined {
     const { chan } = this
-    if (this.sends) return chan.sendNow(this.value, canWait ? 'send' : 'trySend') ? { case: name } : undefined
+    if (this.sends)
+      return chan.sendNow(this.value, canWait ? 'send' : 'trySend', this.owner) ? { case: name } : undefined
     if (chan.broken !== undefined && !chan.proxy?.readiness?.isDrained) throw chan.broken
     const got = chan.receiveNow(this.owner)
     return got && { case: name, value: got.value, done: got.done }

@@ -14,6 +14,7 @@ import type { Proxy } from './proxy.ts'
 import type { DeadReason } from '../actors/dead-letters.ts'
 import { closedError } from './errors.ts'
 import { mayHaveLeft } from './lookup.ts'
+import { noteSend } from './send-order.ts'
 import { isProducer, Stream } from './stream.ts'
 import { type HeldValue, hold, offer, takeOffered } from './value.ts'
 import { checkNotStopped, pendingStop, END, Wait } from './waiter.ts'
@@ -105,6 +106,8 @@ export class Chan {
       const { proxy, core } = this
       const readerLeft = this.stream?.sendError
       if (readerLeft !== undefined && isProducer(owner)) throw readerLeft
+      if (proxy !== undefined && owner !== undefined && owner.extra?.run === undefined)
+        noteSend(core.channels, owner, proxy.key)
       if (proxy?.put(value) !== true) {
         const held = hold(core, value)
         if (proxy !== undefined || !this.#place(held, 'send')) return this.#wait(held, owner, true)
@@ -119,9 +122,10 @@ export class Chan {
    * Sends if this thread knows that there is room, and returns whether it did. A 'send' can still wait for room, so it
    * takes only what is certain. Throws ChannelClosed, TroupeError and NotSendable.
    */
-  sendNow(value: unknown, call: 'send' | 'trySend'): boolean {
+  sendNow(value: unknown, call: 'send' | 'trySend', owner: Cell | undefined): boolean {
     this.#checkOpen(call)
-    const { home, proxy, core } = this
+    const { home, proxy, core, key } = this
+    if (key !== undefined && owner !== undefined && owner.extra?.run === undefined) noteSend(core.channels, owner, key)
     if (home === undefined) {
       if (call === 'send' ? proxy!.put(value) : proxy!.tryPut(value)) return true
       this.#checkOpen(call) // the gauge may have shown a close
@@ -158,7 +162,7 @@ export class Chan {
 
   trySend(value: unknown, owner: Cell | undefined): boolean {
     checkNotStopped(owner)
-    const sent = this.sendNow(value, 'trySend')
+    const sent = this.sendNow(value, 'trySend', owner)
     if (!sent) this.proxy?.missed(true)
     return sent
   }

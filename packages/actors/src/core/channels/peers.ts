@@ -260,7 +260,7 @@ export class ChannelPeers {
         this.placement.wanted(peer.thread)
         return this.#considerMove()
       case frame.SWITCHED:
-        this.placement.settled(peer.thread)
+        if (message.ticket >= 0) this.placement.settled(peer.thread)
         channels.sendToPeer(peer.thread, home.chan.key!, frame.SETTLED, message.ticket, 0, peer.incarnation)
         return this.#considerMove()
       case frame.HELD:

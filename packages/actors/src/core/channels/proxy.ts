@@ -27,6 +27,10 @@ import type { ChannelThread } from './thread.ts'
 const CREDIT_IDLE_MS = 1
 /** The minimum interval between two requests by a polling thread that a channel's buffer move to it. */
 const MOVE_REQUEST_INTERVAL_MS = 1
+/** A home that is silent for longer must not keep its senders on a node that leaves. */
+const FLUSH_TIMEOUT_MS = 2_000
+/** The ticket of a SWITCHED that only asks for its answer. */
+const FLUSH = -1
 const BLIND_POLL =
   'a try cannot reach a channel on another node, except to send into the buffer of Troupe 0.5 or later; use send or receive with a deadline, or select with after(1)'
 
@@ -57,6 +61,9 @@ export class Proxy extends TimerNode {
   #limit: number
   #limitEpoch = -1
   #isWatchingRoom = false
+  /** The value of `sent` after the latest flush, and the start of each flush that has no answer yet. */
+  #flushedTo = 0
+  readonly #flushes: { readonly at: number }[] = []
   /** True if the channel is broken for this thread. The proxy then sends no more frames. */
   #isBroken = false
 
@@ -258,6 +265,16 @@ export class Proxy extends TimerNode {
     this.#used = false
   }
 
+  /** Returns a function that is true once the home has applied all frames so far, or is not expected to. */
+  flush(): () => boolean {
+    const { platform } = this.core
+    const flushes = this.#flushes
+    if (this.sent !== this.#flushedTo && this.#post(frame.SWITCHED, FLUSH)) flushes.push({ at: platform.now() })
+    this.#flushedTo = this.sent
+    const latest = flushes.at(-1)!
+    return () => this.#isBroken || !flushes.includes(latest) || platform.now() > flushes[0]!.at + FLUSH_TIMEOUT_MS
+  }
+
   // ── the home moves ──────────────────────────────────────────────────────────────────────────────────────────
 
   moved(to: number, epoch: number): void {
@@ -276,6 +293,7 @@ export class Proxy extends TimerNode {
    * threads no longer breaks the channel.
    */
   settled(epoch: number): void {
+    if (epoch === FLUSH) this.#flushes.shift()
     if (epoch === this.entry.epoch) this.routes.length = 0
   }
 }

@@ -26,7 +26,7 @@
 //   WANT      the sender polls without waiting, and invites the home to move to its thread. With a ticket other
 //             than 0 it is a probe instead, which asks for READY. A home of release 9 does not answer probes.
 //             The ticket -1 asks for ROOM
-//   SWITCHED  the sender now writes to the home of epoch `ticket`
+//   SWITCHED  the sender now writes to the home of epoch `ticket`. The ticket -1 only asks for SETTLED
 //   BYE       the sender holds no more ends. ticket: 0, or the farewell of a leaving node (core/channels/loss.ts)
 //   DROP      like BYE, but out of sequence, because earlier frames may be lost
 //   HELD      the ticket's select is reserved for this home (core/channels/remote-waiter.ts)

@@ -52,6 +52,7 @@ import {
   workLimitOf,
 } from '../supervision/settling.ts'
 import { canTransferWork, transferWork } from '../turns/kept-work.ts'
+import { flushSends } from '../channels/send-order.ts'
 import { hasWorkUnderWay } from '../turns/under-way.ts'
 
 // ── one outgoing move ────────────────────────────────────────────────────────────────────────────────────────
@@ -176,6 +177,7 @@ export function isMovable({ pinned, extra }: Cell): boolean {
   return pinned !== true && extra?.run === undefined
 }
 
+const FLUSH_POLL_MS = 1
 const WORK_UNDER_WAY = 'its work has not ended'
 
 /** Describes why a requested move did not start before its deadline. */
@@ -370,7 +372,7 @@ export class Departures {
     const { behavior } = cell.loaded!
     const startedAt = this.#core.platform.now()
     cell.status = 'leaving'
-    if (behavior.stopping === undefined) return this.#offer(cell, startedAt)
+    if (behavior.stopping === undefined) return this.#offerAfterSends(cell, startedAt)
     const { phase } = this.#core
     turns.hook(
       cell,
@@ -380,7 +382,7 @@ export class Departures {
         if (cell.status !== 'leaving') return
         if (thrown === undefined) {
           this.#core.checkpoints.leaving(cell)
-          return this.#offer(cell, startedAt)
+          return this.#offerAfterSends(cell, startedAt)
         }
         cell.status = 'running'
         const failure = moveFailure(cell.address, 'fault', `stopping threw: ${messageOf(thrown)}`, thrown)
@@ -395,6 +397,11 @@ export class Departures {
     )
   }
 
+  #offerAfterSends(cell: Cell, startedAt: number, isFlushed = flushSends(this.#core.channels, cell)): void {
+    if (cell.status !== 'leaving') return
+    if (!cell.extra!.departing || isFlushed()) return this.#offer(cell, startedAt)
+    this.#core.later(FLUSH_POLL_MS, () => this.#offerAfterSends(cell, startedAt, isFlushed))
+  }
   #offer(cell: Cell, startedAt: number): void {
     const core = this.#core
     const { address, extra } = cell

@@ -1,0 +1,55 @@
+// The values of an actor that moves between its sends arrive in order, although no send waits for the channel's home.
+import { behavior, node, select, type Sender } from '@troupe/actors'
+import { simulateNodes } from '@troupe/actors/testing'
+import { expect, test } from 'vitest'
+
+const SENDS = {
+  trySend: (to: Sender<number>, n: number) => to.trySend(n),
+  send: (to: Sender<number>, n: number) => to.send(n),
+  select: (to: Sender<number>, n: number) => select({ sent: to.sending(n) }),
+}
+const producer = behavior(import.meta, {
+  name: 'producer',
+  state: () => ({}),
+  handlers: {
+    put: async (_ctx, how: keyof typeof SENDS, to: Sender<number>, n: number) => void (await SENDS[how](to, n)),
+  },
+})
+const holder = behavior(import.meta, {
+  name: 'holder',
+  state: (sender: Sender<number>) => sender,
+  handlers: { sender: ctx => ctx.state },
+})
+
+test.each(Object.keys(SENDS) as (keyof typeof SENDS)[])('a move waits for the value of %s', how =>
+  simulateNodes(1, async cluster => {
+    const [a, c] = [cluster.system('a'), cluster.system('c')]
+    const ref = await c.spawn(producer, undefined, { on: node('b', 1) })
+    const numbers = a.channel<number>({ capacity: 8, ...(how !== 'trySend' && { overflow: 'dropNewest' }) })
+    await a.spawn(holder, numbers.sender, { name: 'holder', on: node('c', 1) })
+    const to = await (await c.lookup(holder, 'holder'))!.ask.sender()
+    await ref.ask.put(how, to, 1)
+    await a.sleep(500)
+    cluster.cut('b', 'a')
+    await ref.ask.put(how, to, 2)
+    const sent = ref.move(node('c', 1)).then(() => ref.ask.put(how, to, 3))
+    await a.sleep(400)
+    cluster.mend('b', 'a')
+    await sent
+    for (const value of [1, 2, 3]) expect(await numbers.receive()).toMatchObject({ value })
+  }),
+)
+
+test('a silent home delays a move only briefly', () =>
+  simulateNodes(1, async cluster => {
+    const [a, b] = [cluster.system('a'), cluster.system('b')]
+    const numbers = a.channel<number>({ capacity: 8 })
+    await a.spawn(holder, numbers.sender, { name: 'holder', on: node('b', 1) })
+    const to = await (await b.lookup(holder, 'holder'))!.ask.sender()
+    const ref = await b.spawn(producer, undefined, { on: node('b', 1) })
+    const unblock = cluster.block('a', 0)
+    await ref.ask.put('trySend', to, 1)
+    await ref.move(node('b', 0))
+    unblock()
+    expect(await numbers.receive()).toMatchObject({ value: 1 })
+  }))
