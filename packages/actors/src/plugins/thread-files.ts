@@ -51,9 +51,19 @@ export async function filesOfThreads(root: string): Promise<string[]> {
   const links = [...folders]
     .flatMap(folder => dependenciesOf(folder))
     .filter(link => !folders.has(link) && folders.has(realpathSync(link)))
-  const all = [...files, ...Array.from(folders, folder => join(folder, 'package.json')), ...links]
+  // For a link itself, Turbopack would ship all that is below it, such as a workspace package's node_modules.
+  const named = shipsLinksToFiles(root) ? links.map(link => join(link, 'package.json')) : links
+  const all = [...files, ...Array.from(folders, folder => join(folder, 'package.json')), ...named]
   const top = workspaceOf(root) + sep
   return [...new Set(all)].filter(path => path.startsWith(top))
+}
+
+/** Whether Next.js ships the links that lead to a listed file. Turbopack does, at least since 16.5.3. */
+function shipsLinksToFiles(root: string): boolean {
+  const url = resolveImport('next/package.json', pathToFileURL(join(root, 'package.json')).href)
+  if (url === undefined || !process.env['TURBOPACK']) return false
+  const { version } = JSON.parse(readFileSync(new URL(url), 'utf8')) as { version: string }
+  return version.localeCompare('16.5.3', 'en', { numeric: true }) >= 0
 }
 
 async function filesOfPackages(imported: readonly string[], root: string): Promise<string[]> {
