@@ -269,7 +269,9 @@ export class Proxy extends TimerNode {
   flush(): () => boolean {
     const { platform } = this.core
     const flushes = this.#flushes
-    if (this.sent !== this.#flushedTo && this.#post(frame.SWITCHED, FLUSH)) flushes.push({ at: platform.now() })
+    // A home of an earlier release would take the frame for a real switch.
+    const isNeeded = this.sent !== this.#flushedTo && takesChannels(this.core, this.entry.homeThread)
+    if (isNeeded && this.#post(frame.SWITCHED, FLUSH)) flushes.push({ at: platform.now() })
     this.#flushedTo = this.sent
     const latest = flushes.at(-1)!
     return () => this.#isBroken || !flushes.includes(latest) || platform.now() > flushes[0]!.at + FLUSH_TIMEOUT_MS
