@@ -13,7 +13,7 @@ import { type MayEnd, mayEnd, type Shortcut, shortcut } from './dispatcher.ts'
 import { InvalidCall } from '../errors.ts'
 import { MANY_ARGUMENTS } from '../frames/message.ts'
 import type { BehaviorThread } from './thread.ts'
-import { traitsOf } from './traits.ts'
+import { grantsLeases, traitsOf } from './traits.ts'
 import type { MailboxSize } from '../transit.ts'
 
 export interface Method {
@@ -141,6 +141,7 @@ export class LoadedBehavior {
   readonly hasCancellable: boolean
   /** True for a router or proxy of a pool or group, whose mailbox is only a stage on the way to other mailboxes. */
   readonly isRouter: boolean
+  readonly grantsLeases: boolean
   readonly shortcut: Shortcut | undefined
   readonly mayEnd: MayEnd | undefined
   /** How many first states may still pass unchecked (core/groups/first-states.ts). */
@@ -161,6 +162,7 @@ export class LoadedBehavior {
     this.overflow = behavior.mailbox?.overflow ?? 'refuse'
     this.supervision = behavior.supervision ?? {}
     this.isRouter = traitsOf(protocol)?.router === true
+    this.grantsLeases = grantsLeases(protocol)
     this.shortcut = (behavior as { [shortcut]?: Shortcut })[shortcut]
     this.mayEnd = (behavior as { [mayEnd]?: MayEnd })[mayEnd]
     let interleaves = false

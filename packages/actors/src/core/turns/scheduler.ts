@@ -6,6 +6,7 @@
 // - The platform limits each time slice, so that timers, sockets and frames are served. The limit is checked between
 //   turns.
 // - A batch has at most MAX_BATCH_TURNS turns, which bounds how long a full mailbox delays the next actor.
+// - An actor that grants leases also gets a batch at the start of each slice, so no renewal waits behind a flood.
 // - While `sampling` is set, the next turn is measured, and the clock is read right after it.
 import type { Address } from '../actors/address.ts'
 import type { Balancer } from './balancer.ts'
@@ -54,6 +55,8 @@ export class Scheduler {
   readonly #platform: Platform
   readonly #queue = new RingQueue<Cell | SpawnTree>(64)
   #ready = 0
+  /** The actors that grant leases, and may be in the queue. */
+  readonly #leaseServers = new Set<Cell>()
   /**
    * The spawn tree (recursively spawned actors that share one run queue entry) whose actors are being started right
    * now. It is out of the run queue meanwhile.
@@ -119,6 +122,7 @@ export class Scheduler {
     if (cell.queued) return
     cell.queued = true
     this.#queue.push(cell)
+    if (cell.loaded?.grantsLeases === true) this.#leaseServers.add(cell)
     if (++this.#ready === 1 && !this.#running) this.#platform.wake()
   }
   /** Queues a newly spawned child for its start. In a large spawn tree, deeper actors start first. */
@@ -141,6 +145,7 @@ export class Scheduler {
     if (this.sampler === undefined) this.#untilRead = this.#turnsPerRead
     else this.#planClockRead(this.#span - this.#untilRead, this.sampler)
     try {
+      if (this.#leaseServers.size > 0) this.#serveLeaseServers()
       while (queue.count > 0) {
         const entry = queue.shift()
         // A shape check is faster than `instanceof`, which walks the prototype chain.
@@ -164,6 +169,18 @@ export class Scheduler {
     this.#published = NO_TURN
     if (this.balancer === undefined) cell.run()
     else this.balancer.run(cell)
+  }
+  /** If the last slice has left work, runs them ahead of it. They keep their places in the queue. */
+  #serveLeaseServers(): void {
+    for (const cell of this.#leaseServers) {
+      if (!cell.queued) this.#leaseServers.delete(cell)
+      else if (this.busySince < this.now && cell.status === 'running') {
+        this.#note(cell)
+        publishActor(this.#words, cell.address)
+        this.#published = NO_TURN
+        cell.run()
+      }
+    }
   }
   /** Starts a batch of a spawn tree's actors. The batch grows with the run queue, so busy actors cannot starve it. */
   #serveTree(tree: SpawnTree): void {
