@@ -1,10 +1,10 @@
 // What outlasts a flood: the state of an actor that meets a refusal, and a lock that is held.
-import { behavior, type Ref } from '@troupe/actors'
-import { simulate } from '@troupe/actors/testing'
+import { behavior, node, type Place, type Ref, thread } from '@troupe/actors'
+import { simulate, simulateNodes, type Simulation } from '@troupe/actors/testing'
 import { lockServer, mutex } from '@troupe/lock'
 import { sharded } from '@troupe/ring'
-import { expect, test } from 'vitest'
-import { computer, locker, waiter, WORK_MS } from './actors.ts'
+import { describe, expect, test } from 'vitest'
+import { computer, locker, relay, waiter, WORK_MS } from './actors.ts'
 import { offer } from './load.ts'
 import { OPTIONS } from './simulated.ts'
 
@@ -27,13 +27,14 @@ export const customer = behavior(import.meta, {
     'an error that wraps it': (_, busy: Busy): Promise<void> =>
       busy.ask.work().catch(cause => Promise.reject(new Error('no luck', { cause }))),
     'Promise.any': (_, busy: Busy): Promise<void> => Promise.any([busy].map(one => one.ask.work())),
+    impatient: (_, busy: Busy): Promise<void> => busy.with({ deadline: 1_000 }).ask.pause(2_000),
     served(_ctx, _result: void): void {},
   },
   supervision: { onFault: 'restart' },
 })
 
 test.for(['a told handler', 'a timer', 'a pipe', 'an error that wraps it', 'Promise.any'] as const)(
-  'a refusal restarts no actor in %s, though an expiry does',
+  'neither a refusal nor an expiry in a flood restarts an actor in %s',
   way =>
     simulate(
       1,
@@ -54,15 +55,75 @@ test.for(['a told handler', 'a timer', 'a pipe', 'an error that wraps it', 'Prom
         await sim.sleep(6_000)
         const fates = customers.map(async one => `${faults.get(one.id) ?? 'served'}, visit ${await one.ask.visit()}`)
         expect(new Set(await Promise.all(fates))).toEqual(
-          new Set(['served, visit 2', 'mailbox-full: resume, visit 2', 'expired: restart, visit 1']),
+          new Set(['served, visit 2', 'mailbox-full: resume, visit 2', 'expired: resume, visit 2']),
         )
       },
       OPTIONS,
     ),
 )
 
+const PLACES = ['its thread', 'another thread', 'another node'] as const
+/** Runs `body` with the system of the customers, and a function that spawns what they ask. */
+function apart(place: (typeof PLACES)[number], body: (sim: Simulation, spawn: Spawn) => Promise<void>): Promise<void> {
+  const options = { ...OPTIONS, threads: 2 }
+  const on =
+    (sim: Simulation, on: Place): Spawn =>
+    (what, init) =>
+      sim.spawn(what as typeof relay, init as Busy, { on }) as Promise<unknown> as Promise<Busy>
+  if (place !== 'another node')
+    return simulate(1, sim => body(sim, on(sim, thread(place === 'its thread' ? 1 : 2))), options)
+  return simulateNodes(1, cluster => body(cluster.system('a'), on(cluster.system('a'), node('b'))), options)
+}
+type Spawn = (what: unknown, init?: unknown) => Promise<Busy>
+
+describe.for(PLACES)('an actor that asks one on %s', place => {
+  test.for([
+    ['told', 'directly'],
+    ['asked', 'directly'],
+    ['told', 'through a relay'],
+  ] as const)('keeps its state in a flood, if it is %s and asks %s', ([how, route]) =>
+    apart(place, async (sim, spawn) => {
+      const codes = new Set<string>()
+      sim.on('fault', () => {}).on('deadLetter', () => {})
+      const busy = await spawn(waiter)
+      const count = RATE * 3_500
+      const customers = await Promise.all(
+        Array.from({ length: count }, () => sim.spawn(customer, undefined, { on: thread(1) })),
+      )
+      const targets = await Promise.all(
+        customers.map(async () => (route === 'directly' ? busy : await spawn(relay, busy))),
+      )
+      await Promise.all(customers.map(one => one.ask.visit()))
+      for (const [n, one] of customers.entries()) {
+        await sim.sleep(1 / RATE)
+        if (how === 'told') one.tell['a told handler'](targets[n]!)
+        else
+          one
+            .with({ deadline: 60_000 })
+            .ask['a told handler'](targets[n]!)
+            .catch(({ code }) => codes.add(code as string))
+      }
+      await sim.sleep(6_000)
+      expect(new Set(await Promise.all(customers.map(one => one.ask.visit())))).toEqual(new Set([2]))
+      if (how === 'asked') expect(codes).toEqual(new Set(['expired', 'mailbox-full']))
+    }),
+  )
+
+  test('restarts for the expiry of a slow handler, also after a flood', () =>
+    apart(place, async (sim, spawn) => {
+      sim.on('fault', () => {}).on('deadLetter', () => {})
+      const [busy, one] = [await spawn(waiter), await sim.spawn(customer, undefined, { on: thread(1) })]
+      await Promise.allSettled(await offer(sim, RATE, 3_500, () => busy.ask.work().catch(() => {})))
+      await sim.sleep(5_000)
+      await one.ask.visit()
+      await expect(one.ask.impatient(busy)).rejects.toMatchObject({ code: 'fault', cause: { code: 'expired' } })
+      expect(await one.ask.visit()).toBe(1)
+    }))
+})
+
 test.for([
   ['the default lease', 'its thread', {}],
+  ['a lease that is shorter than the wait of asks', 'its thread', { lease: 2_000 }],
   ['a lease that is shorter than the wait of asks', 'another lock of its server', { lease: 2_000 }],
 ] as const)('a lock with %s is renewed in a flood of %s', ([, target, options]) =>
   simulate(

@@ -23,6 +23,7 @@ export interface ActorThread extends BehaviorThread {
   readonly cell: undefined
   readonly asks: PendingAsks
   readonly failures: Failures
+  readonly shedder: { causeOfExpiry(wasQueued: boolean): string | undefined }
   readonly cancellations: {
     /** Cancels an ask at its handler, if that is cancellable. The result is true if the handler will never start. */
     withdraw(ask: Ask, followers: readonly number[], isExpired: boolean): boolean | Promise<boolean>
@@ -82,6 +83,6 @@ export interface ActorThread extends BehaviorThread {
     /** Builds the error for an operation that waited for a lost thread. `text` wraps the description of the loss. */
     lossOf(thread: number, text: (what: string) => string, about: ErrorAbout): TroupeError
     /** Finds a node that is known to lack the feature. */
-    lacking(feature: 'ownValues'): object | undefined
+    lacking(feature: 'ownValues' | 'waitedJoins'): object | undefined
   }
 }

@@ -130,7 +130,7 @@ export class Offloads {
   /** Ends the run at its deadline, or when its signal is aborted. */
   #limit(run: Run, { deadline = Infinity, signal }: WaitOptions): void {
     if (deadline !== Infinity)
-      run.onSettled(this.#core.later(deadline, () => this.#end(run, expiredError(run, deadline))))
+      run.onSettled(this.#core.later(deadline, () => this.#end(run, expiredError(this.#core, run, deadline))))
     if (signal === undefined) return
     const runs = this.#runsByCallerSignal.get(signal) ?? new Set<Run>()
     this.#runsByCallerSignal.set(signal, runs.add(run))
@@ -286,8 +286,11 @@ function withdraw({ queued }: Run): Ran {
   return queued !== undefined && !queued.isActive && queued.withdraw() ? 'no' : 'unknown'
 }
 
-const expiredError = (run: Run, ms: number): TroupeError =>
-  new Expired(`run '${run.name}': no result within ${ms} ms`, { method: run.name, ran: withdraw(run) })
+function expiredError({ shedder }: OffloadThread, run: Run, ms: number): TroupeError {
+  const ran = withdraw(run)
+  const cause = shedder.causeOfExpiry(ran === 'no')
+  return new Expired(`run '${run.name}': no result within ${ms} ms`, { method: run.name, ran, cause })
+}
 const abortedError = (name: string, ran: Ran, { reason }: AbortSignal): TroupeError =>
   new Aborted(`run '${name}': its signal was aborted`, { method: name, ran, cause: reason })
 const closedError = (name: string, ran: Ran): TroupeError =>

@@ -219,6 +219,7 @@ const calls = {
   followGoroutine: byAll(['ref', 'any'], (core, [ref, end]: [ActorRef, unknown]) =>
     followGoroutine(cellOf(core, ref), end),
   ),
+  backlog: byAll(['whole'], (core, [ms]: [number]) => core.shedder.backlog.extend(ms)),
 }
 export type CallName = keyof typeof calls
 export const callNames: readonly string[] = Object.keys(calls)

@@ -32,11 +32,12 @@ export interface TurnThread extends ActorThread {
   readonly cancellations: Cancellations
   readonly calls: ActorThread['calls'] & {
     ask(thread: number, operation: 'cancelAsk', args: [number, boolean], ordered: boolean): Promise<unknown>
-    send(thread: number, operation: 'followAsk' | 'cancelAsk', args: unknown): void
+    send(thread: number, operation: 'followAsk' | 'cancelAsk' | 'backlog', args: unknown): void
   }
   readonly nodes: ActorThread['nodes'] & {
     /** The protocol release of a remote thread's node, or 0 if it is not known. */
     releaseOf(thread: number): number
+    readonly everywhere: readonly number[]
   }
   readonly directory: Directory
   readonly lifecycle: Lifecycle

@@ -343,7 +343,7 @@ function handleThrow(cell: Cell, turn: Turn, thrown: unknown): void {
   // A frame rounds the outer deadline up to a whole ms.
   const timedOut = error instanceof Expired && asker !== undefined && asker.until - 1 < core.platform.now()
   // Nor must overload further down, which the asker is told of.
-  const isShed = asker !== undefined && isOverload(error)
+  const isShed = asker !== undefined && !timedOut && isOverload(error)
   // Nor must a caller that cancels, whatever is thrown then: a library may replace the signal's reason.
   if (timedOut) turn.context?.cancellation?.cancel(true)
   const cancelled = turn.context?.cancellation?.reason

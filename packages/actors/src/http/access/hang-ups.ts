@@ -69,8 +69,9 @@ export class HangUps {
       if (--caller.calls === 0) this.#callers.delete(id)
       if (!caller.awaited.delete(call)) return
       const now = platform.now()
-      if (isOverload(error)) caller.confirmedAt = now
-      else if (error instanceof Expired && deadlineMs < defaultMs) shedder.count('door')
+      if (error instanceof Expired) {
+        if (deadlineMs < defaultMs) shedder.count('door')
+      } else if (isOverload(error)) caller.confirmedAt = now
       if (error !== undefined) return
       caller.quickestReplyMs = Math.min(caller.quickestReplyMs, now - call.startedAt)
       caller.firstHangUpAt = Infinity

@@ -65,6 +65,9 @@ export class GatedKey implements Entrant {
   get isTransaction(): boolean {
     return this.#gatedCall?.handler === JOIN
   }
+  get hasWaited(): boolean {
+    return this.isTransaction && this.#gatedCall!.args[1] === true
+  }
   /** True if the next turn does not await, so that those behind it need no commit of their own. */
   get #sharesCommit(): boolean {
     const handler = this.#activation.handlerNamed(this.#gatedCall?.handler)

@@ -18,5 +18,5 @@ export function passGate(gate: StoreGate, { core, until, ids }: JoinTerms, outco
     if (isRefused) refuse()
     return isRefused ? undefined : waiter
   }
-  return new Promise(leave => gate.enter({ trips: 1, isTransaction: true, oldest, leave }, until))
+  return new Promise(leave => gate.enter({ trips: 1, isTransaction: true, hasWaited: false, oldest, leave }, until))
 }

@@ -7,12 +7,13 @@
 //
 // Invariants:
 // - The earliest deadline goes first. Work without a deadline, or else the oldest, gets a share, so that nothing starves.
-// - Once an ask has expired because of the gate, those with too little time left for their trips to the store go last.
-// - An ask is refused only by the rule of all queues, and only while others pass. So calls outwait an outage.
+// - Once asks keep expiring, younger ones overtake transactions with little time left. The lead of the common rule limits that.
+// - An ask is refused only by the rule of all queues, and never for the time of an outage.
 import type { Asker } from '../../core/actors/ask.ts'
 import { type ActorId, TroupeError } from '../../core/errors.ts'
-import { Congestion, type Waiter } from '../../core/turns/overload/congestion.ts'
+import { Congestion, hasWaitedLong, type Waiter } from '../../core/turns/overload/congestion.ts'
 import { OVERLOAD } from '../../core/turns/overload/shedder.ts'
+import { RingQueue } from '../../core/turns/ring-queue.ts'
 import { POLL_MS } from '../../hosting/overload/wake-queue.ts'
 import type { StoreClient } from '../../store/client.ts'
 import type { Commit, Committed, Fenced } from '../../store/contract.ts'
@@ -25,8 +26,8 @@ import { QUEUE_MS, StoreLimit } from './store-limit.ts'
 const PASSES_PER_SHARE = 4
 /** Asks pass at most this much faster than the store seems to work, which leaves room to find that it is faster. */
 const PACE = 2
-/** In a flood, an ask should have time for so many more trips than it needs, as the store's delay varies. */
-const SPARE_TRIPS = 6
+/** Overtakers should take this share of the lead's limit. The rest is for changes of the store's pace. */
+const HEAD_START_SHARE = 2 / 3
 
 /** What waits before its turn: a key with its mailbox, or a transaction. */
 export interface Entrant {
@@ -34,6 +35,8 @@ export interface Entrant {
   readonly trips: number
   /** True for a transaction, also at its first actor. */
   readonly isTransaction: boolean
+  /** True for the first actor of a transaction that has waited long at its caller's gate, and so counts there. */
+  readonly hasWaited: boolean
   /** Drops its oldest asks while they have ended or are too many. Returns the next one that needs a pass. */
   oldest(isTooMany: (waiter: Waiter) => boolean): Waiter | undefined
   /** Its wait is over. It has no pass if no ask is left that needs one. */
@@ -45,13 +48,19 @@ export type WaitingOperation = Place<() => void>
 export class StoreGate implements QueueObserver {
   /** While false, nothing waits. It is no getter, as each turn reads it. */
   isActive = false
+  /** The transactions that have waited long here, and do not hold their actors yet. The store's load does not show them. */
+  joining = 0
   readonly #core: StoringThread
   readonly #store: StoreClient
   readonly #limit = new StoreLimit()
   readonly #congestion: Congestion
   readonly #asks = new DeadlineQueue<Entrant>()
-  /** Ordered by the negated deadline, so that the one with the most time left goes first. */
+  /** The transactions that others may overtake, as they have little time left. */
   readonly #lateAsks = new DeadlineQueue<Entrant>()
+  /** The asks that have passed ahead of late ones, until their deadlines. They are the gate's lead. */
+  readonly #overtakers = new DeadlineQueue<undefined>()
+  /** When the recent asks have passed, without the late ones, which mostly end before their work is done. */
+  readonly #passedAt = new RingQueue<number>(1)
   readonly #operations = new DeadlineQueue<() => void>()
   /** The operations for which no caller waits. */
   readonly #background = new DeadlineQueue<() => void>()
@@ -132,18 +141,32 @@ export class StoreGate implements QueueObserver {
     this.#failedAt = this.#core.platform.now()
   }
 
+  /** How many entrants wait behind the first. */
+  get #size(): number {
+    return this.#asks.size + this.#lateAsks.size - 1
+  }
+  get #firstAsk(): Place<Entrant> | undefined {
+    const [ask, late] = [this.#asks.earliest, this.#lateAsks.earliest]
+    if (ask === undefined || !this.#overtakes(ask)) return ask ?? late
+    return this.#overtakers.size + 1 <= this.#congestion.maxLead(this.#releasedAt, this.#size) ? ask : late
+  }
+  #overtakes(place: Place<Entrant>): boolean {
+    const late = this.#lateAsks.earliest
+    return late !== undefined && late.until < place.until && place === this.#asks.earliest && !place.value.hasWaited
+  }
   get #mostUrgent(): Place<Entrant> | WaitingOperation | undefined {
-    const [ask, operation] = [this.#asks.earliest, this.#operations.earliest]
+    const [ask, operation] = [this.#firstAsk, this.#operations.earliest]
     if (ask === undefined || operation === undefined) return operation ?? ask
     // Work that has begun goes first, unless it is bulk work with an unusually long deadline.
     return operation.until <= Math.max(ask.until, this.#releasedAt + this.#core.limits.askDeadline) ? operation : ask
   }
   get #next(): Place<Entrant> | WaitingOperation | undefined {
     if (this.#passes % PASSES_PER_SHARE === 0) {
-      const share = this.#background.oldest ?? this.#operations.oldest ?? this.#asks.oldest
+      const { oldest, earliest } = this.#asks
+      const share = this.#background.oldest ?? this.#operations.oldest ?? (oldest === earliest ? undefined : oldest)
       if (share !== undefined) return share
     }
-    return this.#mostUrgent ?? this.#lateAsks.earliest ?? this.#background.oldest
+    return this.#mostUrgent ?? this.#background.oldest
   }
 
   #schedule(): void {
@@ -159,11 +182,12 @@ export class StoreGate implements QueueObserver {
     this.#cancelPoll?.()
     this.#cancelPoll = undefined
     this.#starting = 0
+    const [overtakers, passedAt] = [this.#overtakers, this.#passedAt]
+    while (overtakers.size > 0 && overtakers.earliest!.until <= now) overtakers.remove(overtakers.earliest!)
+    while (passedAt.count > 0 && passedAt.at(0) < now - this.#core.limits.askDeadline) passedAt.shift()
     if (this.#sent.size === 0) limit.noteIdle(elapsedMs)
     this.#credit = Math.min(limit.operations, this.#credit + (PACE * limit.rate * elapsedMs || 0))
-    const passes = this.#passes
     while (this.#tryPass(now));
-    this.#reviewLateAsks(now, this.#passes > passes)
     this.#isScheduled = false
     if (this.#starting > 0) this.#schedule()
     else if (this.#next !== undefined) this.#cancelPoll = this.#core.later(POLL_MS, () => this.#schedule())
@@ -172,8 +196,7 @@ export class StoreGate implements QueueObserver {
 
   /** Returns false if the next in turn must wait. */
   #tryPass(now: number): boolean {
-    // A late ask gets its place back as soon as the store is quick again.
-    for (const asks of [this.#lateAsks, this.#asks])
+    for (const asks of [this.#asks, this.#lateAsks])
       while (asks.earliest !== undefined && !this.#keepsPlace(asks.earliest, now));
     const next = this.#next
     if (next === undefined) return false
@@ -182,20 +205,23 @@ export class StoreGate implements QueueObserver {
     if (typeof next.value === 'function') {
       const { queue, value: submit } = next as WaitingOperation
       // Other threads cannot pass this one's bulk work. So if it is all that waits here, it adds only half the delay.
-      const isBulk = queue === this.#background && this.#mostUrgent === undefined && this.#lateAsks.size === 0
+      const isBulk = queue === this.#background && this.#mostUrgent === undefined
       if (isBulk && this.#store.queue.size > this.#limit.fitting(QUEUE_MS / 2) && !isStopping) return false
       queue.remove(next as WaitingOperation)
       submit()
     } else {
       const place = next as Place<Entrant>
       if (!this.#keepsPlace(place, now)) return true
-      const { trips } = place.value
+      const { trips, isTransaction, hasWaited } = place.value
       // Work of several trips meets the store's delay at each, so it starts only while that is a fraction of the usual.
       // In an episode it must be shorter still, as asks then pass with little time left.
-      const room = this.#limit.fitting(this.#congestion.isOn(now) ? QUEUE_MS / 4 : QUEUE_MS)
-      const isTooSlow = (this.#store.queue.size + this.#starting) * trips > room
+      const room = this.#limit.fitting(this.#congestion.isOn(now) ? QUEUE_MS / 4 / trips : QUEUE_MS)
+      const load = this.#store.queue.size + this.#starting + (isTransaction && !hasWaited ? this.joining : 0)
+      const isTooSlow = load * trips > room
       if ((this.#credit <= 0 || isTooSlow) && !isStopping) return false
-      if (this.#lateAsks.size === 0 && !this.#keepsPlace(place, now, true)) return true
+      if (this.#overtakes(place)) this.#overtakers.add(undefined, place.until)
+      else if (!this.#keepsPlace(place, now, true)) return true
+      if (place.queue === this.#asks && !hasWaited) this.#passedAt.push(now)
       this.#credit -= trips
       this.#starting++
       this.#served = (this.#served + 1) | 0
@@ -205,29 +231,31 @@ export class StoreGate implements QueueObserver {
     this.#passes++
     return true
   }
-  #reviewLateAsks(now: number, mayRefuse: boolean): void {
-    while (this.#lateAsks.oldest !== undefined && !this.#keepsPlace(this.#lateAsks.oldest, now, mayRefuse));
+  /** The time left with which all may pass as overtakers: what as many passes as the lead allows have taken lately. */
+  #headStartMs(now: number): number {
+    const { count } = this.#passedAt
+    const passes = HEAD_START_SHARE * this.#congestion.maxLead(now, this.#size)
+    return count === 0 ? 0 : ((now - this.#passedAt.at(0)) * passes) / count
   }
-  /** Drops the entrant's asks that have expired or are refused, and moves it to where its next ask belongs. */
-  #keepsPlace(place: Place<Entrant>, now: number, mayRefuse = false): boolean {
+  /**
+   * Drops the entrant's asks that have expired or are refused, and moves it to where its next ask belongs. Unless its turn
+   * has come, an ask is refused only at the last moment, since the store may yet become quick.
+   */
+  #keepsPlace(place: Place<Entrant>, now: number, isItsTurn = false): boolean {
     const entrant = place.value
-    const { trips, isTransaction } = entrant
-    // The common rule gains enough time for the delay that this thread adds, unless a transaction meets it many times.
-    const tripMs = isTransaction ? this.#limit.tripMs : this.#limit.roundTripMs
-    const hasTimeFor = (count: number, { until }: Waiter): boolean =>
-      until - now >= Math.min(count * tripMs, this.#congestion.expiredTimeoutMs(now))
     const waiter = entrant.oldest(one => {
       if (one.startedAt <= this.#failedAt) return false // The outage has taken its time, not this queue.
-      if (one.until > now && (!mayRefuse || (isTransaction && hasTimeFor(trips, one)))) return false
-      const size = this.#asks.size + this.#lateAsks.size - 1
-      return this.#congestion.refusesQueued(one, now, size, this.#served)
+      if (one.until > now + 2 * POLL_MS && !isItsTurn) return false
+      // It has overtaken the late asks, so its recent arrival does not show that the episode is over.
+      if (entrant.hasWaited && this.#lateAsks.size > 0) return false
+      return this.#congestion.refusesQueued(one, now, this.#size, this.#served, this.#overtakers.size)
     })
-    const isLate = waiter !== undefined && !hasTimeFor(trips + SPARE_TRIPS, waiter)
-    if (waiter !== undefined && place.until === (isLate ? -waiter.until : waiter.until)) return true
+    const mayBeLate = waiter !== undefined && entrant.isTransaction && hasWaitedLong(waiter, now)
+    const isLate = mayBeLate && waiter.until - now < this.#headStartMs(now)
+    if (waiter?.until === place.until && (!isLate || place.queue === this.#lateAsks)) return true
     place.queue.remove(place)
     if (waiter === undefined) entrant.leave(false)
-    else if (isLate) this.#lateAsks.add(entrant, -waiter.until)
-    else this.#asks.add(entrant, waiter.until)
+    else (isLate ? this.#lateAsks : this.#asks).add(entrant, waiter.until)
     return false
   }
 }

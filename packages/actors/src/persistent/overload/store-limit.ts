@@ -10,15 +10,13 @@ import type { SentBatch } from '../../store/group-commit.ts'
 export const QUEUE_MS = 200
 /** The limit before the store has been tried. A distant store gets one operation for each ms of its round trip. */
 const FIRST_LIMIT = 64
-/** A batch measures the round trip if the store has had no more operations than this. It is also the lowest limit. */
-const LIGHT_LOAD = 2
 /** The weight of the latest batch in an average. Times that differ by less than this share count as the same. */
 const WEIGHT = 0.2
 
 export class StoreLimit {
   operations: number = FIRST_LIMIT
   /** The time of a batch without this thread's load. It includes the queue of other threads, unlike the shortest ever. */
-  roundTripMs: number = Infinity
+  #roundTripMs = Infinity
   #shortestMs = Infinity
   /** The averages of the load of recent batches, and of the time that it has added to their round trips. */
   #load = 0
@@ -34,10 +32,6 @@ export class StoreLimit {
   fitting(ms: number = QUEUE_MS): number {
     return this.rate * (ms + this.#shortestMs)
   }
-  /** How long an operation takes at present. */
-  get tripMs(): number {
-    return this.#load === 0 ? 0 : this.roundTripMs + Math.min(this.#addedMs, QUEUE_MS + this.#shortestMs)
-  }
 
   /** `longestMs` is the age of the oldest batch in flight, so that quick reads which overtake it prove nothing. */
   measure({ load, size }: SentBatch, ms: number, longestMs: number): void {
@@ -45,12 +39,12 @@ export class StoreLimit {
     this.#previous = { load, ms }
     // If twice the load takes no longer, the delay is distance.
     const isFlat = load >= 2 * previous.load && Math.abs(ms - previous.ms) <= WEIGHT * ms
-    if (ms < this.roundTripMs || load <= LIGHT_LOAD || isFlat) this.roundTripMs = ms
+    if (ms < this.#roundTripMs || load === 1 || isFlat) this.#roundTripMs = ms
     this.#shortestMs = Math.min(this.#shortestMs, ms)
     this.#load += WEIGHT * (load - this.#load)
-    this.#addedMs += WEIGHT * (longestMs - this.roundTripMs - this.#addedMs)
+    this.#addedMs += WEIGHT * (longestMs - this.#roundTripMs - this.#addedMs)
     const grown = Math.max(this.operations, 2 * size)
-    this.operations = Math.max(LIGHT_LOAD, Math.min(grown, this.fitting()))
+    this.operations = Math.max(1, Math.min(grown, this.fitting()))
   }
   /** Work has waited for `ms` while the store had none, so it needs less of the store than was measured. */
   noteIdle(ms: number): void {

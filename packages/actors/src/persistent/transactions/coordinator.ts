@@ -10,6 +10,7 @@ import type { HeldActors } from '../../core/actors/held-actors.ts'
 import type { RoutedRef } from '../../core/actors/keyed-ref.ts'
 import { fromRefusal, toRefusal } from '../../core/values/declared-refusals.ts'
 import { Aborted, ActorFault, Expired, InvalidCall, SystemClosed, type TroupeError } from '../../core/errors.ts'
+import { hasWaitedLong } from '../../core/turns/overload/congestion.ts'
 import type { Commit } from '../../store/contract.ts'
 import type { Order, Report } from './dialogue.ts'
 import { isAnswer, NotStored, ranOf } from '../errors.ts'
@@ -114,9 +115,12 @@ export class Coordinator {
 
   /** Resolves with a function that returns or throws what the user's has, unless the gate has refused. Else rejects. */
   async #perform(work: () => unknown): Promise<(() => unknown) | undefined> {
-    const { core, ids, receipt } = this.#plan
+    const { core, ids, receipt, until } = this.#plan
+    const startedAt = core.platform.now()
     if (this.#gate.isActive && !(await passGate(this.#gate, this.#plan, this.#outcome))) return undefined
-    const earlier = await this.#holdAll()
+    const hasWaited = hasWaitedLong({ startedAt, until }, core.platform.now())
+    if (hasWaited) this.#gate.joining++
+    const earlier = await this.#holdAll(hasWaited).finally(() => hasWaited && this.#gate.joining--)
     if (earlier !== undefined) return earlier
     this.#enter('running')
     this.#origin.held = { core, ids }
@@ -140,14 +144,14 @@ export class Coordinator {
   }
 
   /** Resolves when all actors are held, or with the outcome of an earlier transaction under this key. */
-  async #holdAll(): Promise<(() => unknown) | undefined> {
+  async #holdAll(hasWaited: boolean): Promise<(() => unknown) | undefined> {
     const { core, refs } = this.#plan
     const key = this.#plan.receipt?.key ?? NO_KEY
     let timeoutMs = DEADLOCK_TIMEOUT_MS
     while (this.#held.length < refs.length) {
       this.#enter('joining')
       const at = this.#held.length
-      const actor = new HeldActor(this.#plan, refs[at]!, at === 0 ? key : NO_KEY)
+      const actor = new HeldActor(this.#plan, refs[at]!, at === 0 ? key : NO_KEY, hasWaited)
       this.#held.push(actor)
       this.#awaited = refs[at]!.id
       const startedAt = core.platform.now()

@@ -32,9 +32,11 @@ export class HeldActor {
   readonly #dialogue: Dialogue<Order, Report>
   #last: Promise<Report>
 
-  constructor(terms: JoinTerms, ref: RoutedRef, key: CallKey) {
+  /** `hasWaited`: the transaction has waited long at the store's gate of this thread. */
+  constructor(terms: JoinTerms, ref: RoutedRef, key: CallKey, hasWaited = false) {
     this.#dialogue = new Dialogue(terms.core, terms.cell, terms.until)
-    this.#last = this.joined = this.#join(terms, ref, key)
+    const args = hasWaited && terms.core.nodes.lacking('waitedJoins') === undefined ? [terms.ids, true] : [terms.ids]
+    this.#last = this.joined = this.#join(terms, ref, key, args)
   }
 
   order(order: Order): Promise<Report> {
@@ -47,11 +49,11 @@ export class HeldActor {
     this.#last.then(end, end)
   }
 
-  async #join({ core, cell, until, ids }: JoinTerms, ref: RoutedRef, key: CallKey): Promise<Report> {
+  async #join({ core, cell, until }: JoinTerms, ref: RoutedRef, key: CallKey, args: unknown[]): Promise<Report> {
     for (let losses = 0; ;) {
       try {
         const limits = { deadline: until - core.platform.now(), lasting: true }
-        const message = await ref.bound(cell, limits).askCall({ handler: JOIN, args: [ids], key })
+        const message = await ref.bound(cell, limits).askCall({ handler: JOIN, args, key })
         if (message !== undefined) return this.#dialogue.receive(message as Message<Report>)
       } catch (error) {
         if (error instanceof UnknownMethod)

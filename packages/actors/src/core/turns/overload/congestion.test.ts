@@ -3,6 +3,7 @@ import { describe, expect, test } from 'vitest'
 import { Congestion, type Waiter } from './congestion.ts'
 
 const TIMEOUT_MS = 5_000
+const shedder = { backlog: { note(): void {} } }
 
 interface Model {
   /** How long an ask takes that starts at `now`. */
@@ -34,7 +35,7 @@ function serve(
   shedding = true,
 ): Result {
   const asks = all.toSorted((a, b) => a.startedAt - b.startedAt)
-  const congestion = new Congestion({ limits: { shedding } })
+  const congestion = new Congestion({ limits: { shedding }, shedder })
   const result: Result = { answered: [], refused: [] }
   const busy = Array.from({ length: servers }, () => ({ until: 0 }))
   let [arrived, served] = [0, history]
@@ -147,7 +148,7 @@ test('asks of actors are served while other asks are refused', () => {
 })
 
 test('an ask that has hardly waited is not refused, though its queue falls behind', () => {
-  const congestion = new Congestion({ limits: {} })
+  const congestion = new Congestion({ limits: {}, shedder })
   const decide = (startedAt: number, timeoutMs?: number): boolean =>
     congestion.refusesQueued(ask(startedAt, timeoutMs), 5_000, 1_000, 0)
   for (const startedAt of [0, 10, 0]) decide(startedAt)
@@ -155,7 +156,7 @@ test('an ask that has hardly waited is not refused, though its queue falls behin
 })
 
 test('an episode is on for one timeout after an ask has expired away from the head', () => {
-  const congestion = new Congestion({ limits: {} })
+  const congestion = new Congestion({ limits: {}, shedder })
   expect(congestion.isOn(5_000)).toBe(false)
   congestion.noteExpiry(ask(0), 5_000)
   expect([congestion.isOn(9_999), congestion.isOn(10_000)]).toEqual([true, false])

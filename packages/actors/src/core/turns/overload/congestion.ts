@@ -32,6 +32,9 @@ const EARLIER_ASKS = 100
 /** The share of the lead's limit up to which an ask from an actor is refused. So new work is refused first. */
 const BEGUN_SHARE = 0.75
 
+export const hasWaitedLong = ({ startedAt, until }: Pick<Waiter, 'startedAt' | 'until'>, now: number): boolean =>
+  now - startedAt >= LONG_WAIT_SHARE * (until - startedAt)
+
 class Episode {
   /** The time of the latest expiry or refusal. */
   droppedAt = 0
@@ -60,24 +63,24 @@ class Episode {
   }
 }
 
+interface QueueThread {
+  readonly limits: { readonly shedding?: boolean }
+  readonly shedder: { readonly backlog: { note(waitedMs: number, now: number): void } }
+}
+
 export class Congestion {
-  readonly #thread: { readonly limits: { readonly shedding?: boolean } }
+  readonly #thread: QueueThread
   #episode: Episode | undefined = undefined
   /** The total of served asks at the end of the last episode with refusals. Those have paid for its lead. */
   #spent = 0
 
-  constructor(thread: { readonly limits: { readonly shedding?: boolean } }) {
+  constructor(thread: QueueThread) {
     this.#thread = thread
   }
 
   /** True if asks that have seen an expiry or a refusal in this queue may still be waiting in it. */
   isOn(now: number): boolean {
     return this.#episode !== undefined && now < this.#episode.droppedAt + this.#episode.timeoutMs
-  }
-
-  /** Returns the longest timeout that has expired in the episode, or 0 unless that is on. */
-  expiredTimeoutMs(now: number): number {
-    return this.isOn(now) ? this.#episode!.timeoutMs : 0
   }
 
   /** Records an ask that has expired while it waited. `refusesQueued` does that for the one at the head. */
@@ -92,11 +95,12 @@ export class Congestion {
 
   /**
    * Decides on the ask at the head of the queue, which may have expired. `size` is the number of entries behind it, and
-   * `served` is the queue's running total, in 32 bits.
+   * `served` is the queue's running total, in 32 bits. `overtakers` is the part of the lead that has left out of order.
    */
-  refusesQueued(waiter: Waiter, now: number, size: number, served: number): boolean {
+  refusesQueued(waiter: Waiter, now: number, size: number, served: number, overtakers = 0): boolean {
     const { startedAt, until, sender } = waiter
-    if (now - startedAt < LONG_WAIT_SHARE * (until - startedAt)) return false
+    if (!hasWaitedLong(waiter, now)) return false
+    if (size > 0) this.#thread.shedder.backlog.note(now - startedAt, now)
     this.#endBefore(startedAt)
     if (until <= now) this.noteExpiry(waiter, now)
     const episode = this.#episode
@@ -105,12 +109,19 @@ export class Congestion {
     if (until > now || episode.served > 0) episode.passedAt ??= now
     if (!episode.isFallingBehind || size === 0 || until - now > episode.timeoutMs) return false
     if (until <= now) return true
-    const servedEarlier = Math.min(size + EARLIER_ASKS, (episode.firstServed - this.#spent) >>> 0)
-    const maxLead = LEAD_SHARE * (size + servedEarlier + episode.served) * (sender === undefined ? 1 : BEGUN_SHARE)
-    if (episode.advance(until, now) + 1 > maxLead) return false
+    const maxLead = this.maxLead(now, size) * (sender === undefined ? 1 : BEGUN_SHARE)
+    if (episode.advance(until, now) + overtakers + 1 > maxLead) return false
     episode.refused++
     episode.droppedAt = now
     return true
+  }
+
+  /** Returns how many asks may leave the queue before their time. `size` is as for `refusesQueued`. */
+  maxLead(now: number, size: number): number {
+    const episode = this.#episode
+    if (episode?.isFallingBehind !== true || !this.isOn(now)) return 0
+    const servedEarlier = Math.min(size + EARLIER_ASKS, (episode.firstServed! - this.#spent) >>> 0)
+    return LEAD_SHARE * (size + servedEarlier + episode.served)
   }
 
   /** Ends the episode if nothing has expired or been refused since an ask has arrived. */

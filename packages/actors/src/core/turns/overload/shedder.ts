@@ -14,12 +14,13 @@ import { METHOD_SHIFT } from '../../frames/message.ts'
 import type { Cell } from '../cell.ts'
 import type { TurnThread } from '../thread.ts'
 import type { Turn } from '../turn.ts'
+import { Backlog } from './backlog.ts'
 import { Congestion, LONG_WAIT_SHARE, type Waiter } from './congestion.ts'
 
 /** What there was too little of: memory, or the time of one of the others. */
 export type Shortage = 'actor' | 'thread' | 'offload' | 'lock' | 'replicas' | 'store' | 'door' | 'memory'
 
-/** The `cause` of a refusal. Unlike a new error code, nodes of all releases pass it on, and answer with 503. */
+/** The `cause` of a refusal, and of an expiry in a queue. Unlike a new error code, nodes of all releases pass it on. */
 export const OVERLOAD = 'overload'
 export const isOverload = (error: unknown): error is TroupeError =>
   error instanceof TroupeError && error.cause === OVERLOAD
@@ -36,6 +37,7 @@ const REPORTED_MS = 10_000
 
 export class Shedder {
   readonly refusals: Partial<Record<Shortage, number>> = {}
+  readonly backlog: Backlog
   readonly #core: TurnThread
   readonly #threadCongestion: Congestion
   /** The asks to actors that wait for the thread, as last counted, less those taken since. */
@@ -47,6 +49,7 @@ export class Shedder {
 
   constructor(core: TurnThread) {
     this.#core = core
+    this.backlog = new Backlog(core)
     this.#threadCongestion = new Congestion(core)
   }
 
@@ -58,6 +61,10 @@ export class Shedder {
     this.refusals[shortage] = (this.refusals[shortage] ?? 0) + refusals
     this.#latest = shortage
     this.#latestAt = this.#core.platform.now()
+  }
+  /** Returns the `cause` of an expiry that happens now. `wasQueued`: its work has certainly never left a queue. */
+  causeOfExpiry(wasQueued: boolean): string | undefined {
+    return wasQueued || this.backlog.exists ? OVERLOAD : undefined
   }
   /** Fails an ask that is in no queue any more. */
   refuse(asker: Pick<Asker, 'fail'>, shortage: Shortage, makeError: () => TroupeError): void {
@@ -72,6 +79,7 @@ export class Shedder {
     if (traitsOf(cell.loaded!.protocol)?.internal === true) return false
     const now = platform.now()
     const size = cell.mailbox?.count ?? 0
+    if (size > 0) this.backlog.note(now - asker.startedAt, now)
     if (asker.until <= now && size > 0) cell.ensureExtra().congestion ??= new Congestion(this.#core)
     const isActorBehind =
       cell.extra?.congestion?.refusesQueued(waiterOf(cell, head, asker, argument), now, size, cell.turns) === true
