@@ -26,6 +26,8 @@ export class Admission {
    * deadlock, and each of them could hold up the ask that ends it for as long.
    */
   yielding = 0
+  /** How long each of the last two transactions has needed, from its first call. An estimate if it did not commit. */
+  transactionMs: readonly [number, number] | undefined = undefined
   /** The callers whose replies were deferred by turns that are not stored yet. */
   unstoredReplies: Set<Asker> | undefined = undefined
   /** The deadline of the latest ask that has come to the front of a queue. */

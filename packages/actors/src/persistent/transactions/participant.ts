@@ -12,7 +12,8 @@ import { JOIN } from '../../core/behaviors/built-in.ts'
 import { persistence } from '../../core/behaviors/definition.ts'
 import type { Context } from '../../core/context/context.ts'
 import { toRefusal } from '../../core/values/declared-refusals.ts'
-import { InvalidCall, NotSendable, type TroupeError } from '../../core/errors.ts'
+import { Expired, InvalidCall, NotSendable, type TroupeError } from '../../core/errors.ts'
+import { OVERLOAD } from '../../core/turns/overload/shedder.ts'
 import type { Turn } from '../../core/turns/turn.ts'
 import type { Activation } from '../activation.ts'
 import { Dialogue, type Order, type Report } from './dialogue.ts'
@@ -22,6 +23,9 @@ import { receiptName } from '../idempotency/receipts.ts'
 import type { Transaction } from '../transaction.ts'
 
 const ABORT: Order = { kind: 'abort' }
+/** A transaction may take this much longer than the quicker of the last two, as its commit may wait for a batch. */
+const TIME_MARGIN = 1.5
+const FIRST_ESTIMATE_MS = 50
 
 /** Handles `~join`. `ids` are those of all the transaction's actors. A reply of undefined tells it to queue again. */
 export function takePart(activation: Activation, ctx: Context, key: CallKey, ids: readonly string[]): unknown {
@@ -33,7 +37,32 @@ export function takePart(activation: Activation, ctx: Context, key: CallKey, ids
     return ctx.turn!.asker!.fail(new InvalidCall(text, { actor: id }))
   }
   const receipt = key.keepMs === 0 ? null : receipts.take(receiptName(key, JOIN))
+  if (isTooLate(activation, ctx.turn!.asker!)) {
+    cell.extra!.congestion!.noteExpiry(ctx.turn!.asker!, activation.core.platform.now())
+    activation.core.shedder.count('actor')
+    return ctx.turn!.asker!.fail(new Expired(`${id} is too busy to end the transaction in time`, { cause: OVERLOAD }))
+  }
   return mustYield ? undefined : new Participant(activation, ctx, ids).run({ receipt })
+}
+
+/**
+ * Once asks have expired in the mailbox, a transaction that has less time left than the last two have needed makes room
+ * for those behind it. The rule of all queues gains too little time for one that takes several trips to the store.
+ */
+function isTooLate({ admission, cell, core }: Activation, { until }: Asker): boolean {
+  const now = core.platform.now()
+  if (!cell.mailbox?.count || cell.extra?.congestion?.isOn(now) !== true) return false
+  return until - now < TIME_MARGIN * Math.min(...(admission.transactionMs ?? [0]))
+}
+
+/**
+ * A transaction that was cut off after `ms` needed at least that long. Otherwise a key that wakes behind a full queue
+ * would never finish one, and never learn which are too late. The estimate at most doubles, as a function may hang.
+ */
+function noteUnfinished({ admission }: Activation, ms: number): void {
+  const latestMs = admission.transactionMs?.[0] ?? 0
+  const limitMs = Math.max(2 * latestMs, FIRST_ESTIMATE_MS)
+  if (TIME_MARGIN * ms > latestMs) admission.transactionMs = [Math.min(ms, limitMs), latestMs]
 }
 
 /** True if a message waits for the actor, in this process or in another one. */
@@ -77,13 +106,16 @@ class Participant implements Asker {
   }
 
   async run(joined: Report): Promise<void> {
-    const { admission, cell } = this.#activation
+    const { admission, cell, core } = this.#activation
     try {
       let order = await this.#nextOrder(joined)
       while (order.kind === 'probe') order = await this.#nextOrder({ value: isWanted(this.#activation) })
+      const startedAt = core.platform.now()
       while (order.kind === 'call') order = await this.#nextOrder(await this.#call(order))
       if (order.kind === 'yield') admission.yielding = cell.mailbox?.count ?? 0
-      if (order.kind === 'prepare') await this.#commit(order)
+      if (order.kind !== 'prepare') return noteUnfinished(this.#activation, core.platform.now() - startedAt)
+      await this.#commit(order)
+      admission.transactionMs = [core.platform.now() - startedAt, admission.transactionMs?.[0] ?? 0]
     } finally {
       this.#origin.held = undefined
       this.#takeBack()

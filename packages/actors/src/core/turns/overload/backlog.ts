@@ -8,6 +8,9 @@ import { supports } from '../../peers/release.ts'
 import { FIRST_REMOTE_THREAD } from '../../platform.ts'
 import type { TurnThread } from '../thread.ts'
 
+/** The shortest time for which a backlog counts. It is announced again after half of its time, so at most 4 times a second. */
+const MIN_BACKLOG_MS = 500
+
 export class Backlog {
   readonly #core: TurnThread
   #until = -Infinity
@@ -25,13 +28,14 @@ export class Backlog {
 
   /** Records that an ask has waited long in a queue of this thread, with others behind it. */
   note(waitedMs: number, now: number): void {
-    if (now + waitedMs / 2 <= this.#announcedUntil) return
-    this.#announcedUntil = now + waitedMs
-    this.extend(waitedMs)
+    const ms = Math.ceil(Math.max(waitedMs, MIN_BACKLOG_MS))
+    if (now + ms / 2 <= this.#announcedUntil) return
+    this.#announcedUntil = now + ms
+    this.extend(ms)
     const { calls, nodes, peers } = this.#core
     for (const thread of nodes.everywhere)
       if (!peers.hasLost(thread) && (thread < FIRST_REMOTE_THREAD || supports(nodes.releaseOf(thread), 'backlogs')))
-        calls.send(thread, 'backlog', [Math.ceil(waitedMs)])
+        calls.send(thread, 'backlog', [ms])
   }
   extend(ms: number): void {
     this.#until = Math.max(this.#until, this.#core.platform.now() + ms)
