@@ -17,10 +17,14 @@ export interface StreamEvent {
 export function eventReader(): (chunk: Uint8Array) => StreamEvent[] {
   const decoder = new TextDecoder()
   let partialLine = ''
+  let trailingCr = ''
   let fields: Record<string, string> = {}
   return chunk => {
-    // a trailing CR may be the first half of a CRLF
-    const lines = (partialLine + decoder.decode(chunk, { stream: true })).split(/\r\n|\n|\r(?!$)/)
+    // Only new text is searched, so that a long line takes linear time. A trailing CR may be the first half of a CRLF.
+    const text = trailingCr + decoder.decode(chunk, { stream: true })
+    trailingCr = text.endsWith('\r') ? '\r' : ''
+    const lines = text.slice(0, text.length - trailingCr.length).split(/\r\n|\n|\r/)
+    lines[0] = partialLine + lines[0]
     partialLine = lines.pop()!
     const events: StreamEvent[] = []
     for (const line of lines) {

@@ -3,7 +3,7 @@
 // Invariants:
 // - A feed runs exactly while it has subscribers, and rendering never starts one.
 // - Each run starts with an empty snapshot, so past events are not duplicated.
-// - A refused feed drops its data.
+// - A refused feed drops its data. So does one with a gap after a login, as it may now follow the new user's actor.
 import type { CallOptions, FeedState, Stop } from '../client/door-types.ts'
 
 export interface Snapshot<Value> {
@@ -14,8 +14,12 @@ export interface Snapshot<Value> {
 }
 export const EMPTY: Snapshot<never> = { value: undefined, state: 'connecting', error: undefined }
 
-/** Starts the feed with these options. `update` replaces the value. */
-export type Follow<Value> = (options: CallOptions, update: (next: (value: Value | undefined) => Value) => void) => Stop
+/** Starts the feed with these options. `update` replaces the value. `onGap` is to be called after `missed`. */
+export type Follow<Value> = (
+  options: CallOptions,
+  update: (next: (value: Value | undefined) => Value) => void,
+  onGap: () => void,
+) => Stop
 
 /** A component, with the options of `remote.with(…)` in its latest render. */
 export interface Subscriber {
@@ -28,6 +32,7 @@ export class FeedStore<Value> {
   readonly #follow: Follow<Value>
   readonly #subscribers = new Set<Subscriber>()
   #stop: Stop | undefined
+  #hasNewCaller = false
 
   constructor(follow: Follow<Value>) {
     this.#follow = follow
@@ -50,8 +55,13 @@ export class FeedStore<Value> {
   retry(): void {
     if (this.snapshot.state === 'refused') this.#start()
   }
+  onLogin(): void {
+    this.#hasNewCaller = true
+    this.retry()
+  }
 
   #start(): void {
+    this.#hasNewCaller = false
     this.#set(EMPTY)
     const options: CallOptions = {
       state: (state, error) => {
@@ -62,7 +72,12 @@ export class FeedStore<Value> {
         for (const callback of this.#callbacks('problem')) queueMicrotask(() => callback?.(error))
       },
     }
-    this.#stop = this.#follow(options, next => this.#set({ ...this.snapshot, value: next(this.snapshot.value) }))
+    const onGap = (): void => {
+      if (!this.#hasNewCaller) return
+      this.#stop!()
+      this.#start()
+    }
+    this.#stop = this.#follow(options, next => this.#set({ ...this.snapshot, value: next(this.snapshot.value) }), onGap)
   }
   /** A function that several components share is called once. */
   #callbacks<Name extends 'state' | 'problem'>(name: Name): Set<CallOptions[Name] | undefined> {
