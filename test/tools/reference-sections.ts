@@ -20,17 +20,10 @@ const actors: Entry = {
   sections: [
     {
       title: 'createSystem',
-      whole: [
-        'createSystem',
-        'SystemOptions',
-        'NodeOptions',
-        'AutoNodeOptions',
-        'BalanceOptions',
-        'sharedSystem',
-        'SystemGetter',
-      ],
+      whole: ['createSystem', 'SystemOptions', 'NodeOptions', 'AutoNodeOptions', 'BalanceOptions'],
       rows: ['NodeTransport'],
     },
+    { title: 'sharedSystem', whole: ['sharedSystem', 'SystemGetter'] },
     {
       title: 'The system',
       whole: [

@@ -7,6 +7,7 @@
 import { type AnyBehavior, InvalidCall, type StateOf } from '@troupe/actors'
 import {
   type BehaviorNames,
+  dataPath,
   describeUnknownOption,
   environmentOf,
   isHosted,
@@ -14,7 +15,7 @@ import {
   type Sealed,
   type StoredActor,
 } from '@troupe/actors/hosting'
-import { isSameFolder, openStoppedStore } from './disk/stopped-store.ts'
+import { openStoppedStore } from './disk/stopped-store.ts'
 import type { Store } from './disk/store.ts'
 import { GroupRefused } from './hosting/group-errors.ts'
 import { replayStored } from './hosting/storage/offline-replay.ts'
@@ -64,9 +65,10 @@ export function readReplicated<B extends AnyBehavior>(
   const environment = environmentOf(system)
   // only a node can decode the format in which nodes store their values
   if (environment.node === undefined) throw invalid("the system must be a node: add node: { name: 'import' }")
-  if (environment.dataDir !== undefined && isSameFolder(environment.dataDir, dataDir))
+  const folder = dataPath('readReplicated: dataDir', dataDir)
+  if (environment.dataDir === folder)
     throw invalid('a system starts the groups in its own dataDir, so give this one another dataDir, or only a store')
-  const query: Query = { system, folder: dataDir, behavior, name: options.name }
+  const query: Query = { system, folder, behavior, name: options.name }
   return {
     [Symbol.asyncIterator]: () => read(query) as AsyncGenerator<StoredActor<StateOf<B>>>,
     remove: () => remove(query),

@@ -52,6 +52,8 @@ export interface Platform {
   readonly node?: LocalNode | undefined
   /** True if this node holds leases from a majority, so no other node can consider it down. Always true if absent. */
   readonly leased?: (() => boolean) | undefined
+  /** True in a framework's build, which must not run the stored messages and workflows of the server. */
+  readonly skipsStoredWork?: boolean
   /**
    * Counts the nodes that an operator has declared down while this one had no majority. They may have gone on without
    * it, so the lease that follows does not prove that its keys have had no other owner.

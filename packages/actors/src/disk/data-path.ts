@@ -8,7 +8,7 @@
 // - Data that is in such an output already is never passed over: the call fails, and says where to move it.
 // - In any other `build` or `dist`, such as that of `tsc`, a path keeps its meaning, and gets one warning.
 import { existsSync, readdirSync, readFileSync, realpathSync, statSync } from 'node:fs'
-import { basename, dirname, join, resolve, sep } from 'node:path'
+import { basename, dirname, isAbsolute, join, resolve, sep } from 'node:path'
 import { InvalidCall } from '../core/errors.ts'
 
 interface Output {
@@ -25,11 +25,14 @@ const COMMON_OUTPUTS = new Map<string, readonly [file: string, shows: RegExp]>([
   ['dist', ['nest-cli.json', /"deleteOutDir"\s*:\s*true/]],
 ])
 
-/** Returns the absolute path. `what` names the option in an error. Throws InvalidCall. */
+/** Resolves a path as `dataDir` does, so that no build deletes it. `what` names the option in an error. Throws InvalidCall. */
 export function dataPath(what: string, path: string): string {
   const literal = resolve(path)
   const output = outputAround(literal) ?? outputAround(process.cwd())
-  if (output === undefined) return literal
+  if (output === undefined) {
+    if (!isAbsolute(path)) warnIfInMovedOutput(what, literal)
+    return literal
+  }
   const { folder, isDeleted } = output
   const isInside = isWithin(folder, literal)
   if (isInside && leadsOutOf(folder, literal)) return literal
@@ -60,6 +63,15 @@ export function checkSameInDevelopment(what: string, path: string, module: strin
     output,
     `${what} '${path}' means ${expected} in the project, but ${actual} here. Start the server in ${project}, or give an absolute path`,
   )
+}
+
+/** The standalone server of Next.js always runs in its own folder, which a deployment may have renamed. */
+function warnIfInMovedOutput(what: string, path: string): void {
+  if (process.env['__NEXT_PRIVATE_STANDALONE_CONFIG'] === undefined) return
+  const folder = process.cwd()
+  if (!isWithin(folder, path) || leadsOutOf(folder, path)) return
+  const text = `${what} ${path} is in the build's output, so the next deployment starts without it. Give an absolute path that outlives it`
+  report({ folder, isDeleted: false }, text)
 }
 
 /** The outputs that have had their warning. */

@@ -135,6 +135,7 @@ export {
 } from './nodes/spawn-on-worker.ts'
 export { type NumberedTell, type Target, targetOf, TELL_BATCH } from './routing/targets.ts'
 export { packStored } from '../disk/batch.ts'
+export { dataPath } from '../disk/data-path.ts'
 export type { Disk, DiskFile } from '../disk/disk.ts'
 export { namedFolder } from '../disk/named-folder.ts'
 export { makeDirectory, syncDirectory } from '../disk/node-disk.ts'

@@ -1,11 +1,11 @@
 // The hooks for Rollup, Rolldown and Vite that give each file with behaviors a chunk of its own.
 //
 // Invariant: a thread runs no chunk of the application that behaviors do not import. If a second bundler merges such a
-// chunk with a behavior, the load fails before that chunk's code runs.
+// chunk with a behavior, a thread that runs it warns. It does not fail, as that code may have no side effects.
 import { posix, relative } from 'node:path'
 import { SCRIPT } from '../runtime/modules/application-files.ts'
-import { hostMark } from '../runtime/modules/host-mark.ts'
-import { seemsToDefine } from './defining-source.ts'
+import { MERGE_HOOK } from '../runtime/modules/host-mark.ts'
+import { seemsToDeclare, seemsToDefine } from './defining-source.ts'
 
 export interface Chunk {
   readonly fileName: string
@@ -29,13 +29,10 @@ type Chunks = Readonly<Record<string, Chunk>>
 const IN_PACKAGE = /[\\/]node_modules[\\/][^.]/
 /** In a path from a behavior: a folder such as .svelte-kit. A second bundler may put shared helpers beside its files. */
 const GENERATED = /[\\/]\.[^.]/
-const IS_THREAD = `globalThis.process?.getBuiltinModule?.('node:worker_threads').workerData?.['${Object.keys(hostMark)[0]}']`
-const MERGED =
-  'a second bundler has merged the behavior with other modules of the server, which each thread would run again. Give that bundler the plugin of @troupe/actors/vite too, or Nitro the module of @troupe/actors/nitro'
 
-/** Returns the code of a chunk that throws on Troupe's threads. Its lines stay where they are. */
-export const refusingThreads = (code: string, reason: string): string =>
-  code.replace(/^(#!.*\n)?/, `$&if (${IS_THREAD}) throw new Error(${JSON.stringify(reason)});`)
+/** Puts a statement in front of a chunk's code, but behind `'use strict'`. The lines stay where they are. */
+export const prepend = (statement: string, code: string): string =>
+  code.replace(/^(#!.*\n)?((\s|\/\/.*\n|\/\*([^*]|\*(?!\/))*\*\/)*['"]use strict['"];)?/, start => start + statement)
 
 const isOfApplication = (id: string): boolean => SCRIPT.test(id) && !id.startsWith('\0') && !IN_PACKAGE.test(id)
 export const isServerBuild = ({ environment }: PluginContext): boolean =>
@@ -51,7 +48,7 @@ export function behaviorChunks(onThreadChunk: (code: string, chunk: Chunk) => st
   return {
     transform(this: PluginContext, code: string, id: string): void {
       if (!isServerBuild(this) || !isOfApplication(id)) return
-      if (code.includes('sharedSystem(')) declaring.add(id)
+      if (seemsToDeclare(code)) declaring.add(id)
       if (!seemsToDefine(code)) return
       defining.add(id)
       this.emitFile({ type: 'chunk', id, preserveSignature: 'allow-extension' })
@@ -63,7 +60,7 @@ export function behaviorChunks(onThreadChunk: (code: string, chunk: Chunk) => st
         if (!isServerBuild(this) || roots.length === 0) return undefined
         if (withImports(roots, chunks).has(chunk.fileName)) return { code: onThreadChunk(code, chunk), map: null }
         const needsGuard = !seemsToDefine(code) && chunk.moduleIds.some(mustRunOnce)
-        const guarded = needsGuard ? refusingThreads(code, MERGED) : code
+        const guarded = needsGuard ? prepend(`globalThis.${MERGE_HOOK}?.();`, code) : code
         return { code: chunk.isEntry ? guarded + splitPoints(roots, chunk) : guarded, map: null }
       },
     },

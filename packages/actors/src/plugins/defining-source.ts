@@ -5,3 +5,6 @@ const PASSES_MODULE = /(?<!sharedSystem\(\s*)(\bimport\.meta\s*(?![\s.?])|\{\s*u
 
 /** True if the source seems to define a behavior, a workflow or an offloaded function. */
 export const seemsToDefine = (source: string): boolean => PASSES_MODULE.test(source)
+
+/** True if the source seems to declare a shared system. */
+export const seemsToDeclare = (source: string): boolean => source.includes('sharedSystem(')

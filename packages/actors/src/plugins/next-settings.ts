@@ -4,8 +4,10 @@
 // them in the `env` of its configuration, which Next.js keeps in its output.
 import { existsSync, mkdirSync, readFileSync, writeFileSync } from 'node:fs'
 import { createRequire } from 'node:module'
-import { join, relative, resolve } from 'node:path'
+import { dirname, join, relative, resolve } from 'node:path'
+import { markBuild } from '../runtime/modules/build-mark.ts'
 import { SETTINGS_VARIABLE, shareToolSettings, type ToolSettings } from '../runtime/modules/tool-settings.ts'
+import { warnOfEditedSources } from './next-sources.ts'
 
 export interface NextSettings {
   readonly distDir?: string
@@ -27,12 +29,14 @@ export function shareNextSettings(config: NextSettings, phase: string, root: str
   if (phase === 'phase-production-server') {
     const file = resolve(root, config.distDir ?? '.next', 'required-server-files.json')
     const built = existsSync(file) ? (JSON.parse(readFileSync(file, 'utf8')) as { config: NextSettings }).config : {}
+    warnOfEditedSources(root, dirname(file))
     tsconfigOf(config, root) // The deployment may have installed its packages again.
     share(JSON.parse(built.env?.[SETTINGS_VARIABLE] ?? '{}') as Settings, root)
   } else if (phase === 'phase-development-server') {
     share({ ...settingsOf(config, root, {}), envFiles: ENV_FILES }, root)
     keepAcrossEnvReloads(root)
   } else if (phase === 'phase-production-build') {
+    markBuild()
     const inlined = Object.entries(process.env).filter(([name]) => name.startsWith('NEXT_PUBLIC_'))
     const settings = settingsOf(config, root, Object.fromEntries(inlined))
     share(settings, root)

@@ -8,6 +8,7 @@ import { MONOREPO_NAME, pathOf, TROUPE_PACKAGES } from '../runtime/modules/appli
 import { resolveImport } from '../runtime/modules/import-graph.ts'
 import { assertNoDataIn } from './next-data.ts'
 import { type NextSettings, shareNextSettings } from './next-settings.ts'
+import { recordSources } from './next-sources.ts'
 import { filesOfThreads, importsOfThreads } from './thread-files.ts'
 
 interface NextConfig extends NextSettings {
@@ -65,9 +66,11 @@ function folderOfConfig(): string | undefined {
 
 async function includingThreadFiles(given: NextConfig, root: string): Promise<NextConfig> {
   const { outputFileTracingIncludes: includes = {}, compiler } = given
-  assertNoDataIn(resolve(root, given.distDir ?? '.next'))
+  const distDir = resolve(root, given.distDir ?? '.next')
+  assertNoDataIn(distDir)
+  const files = await filesOfThreads(root)
   // Routes have folders such as `[id]` and `(shop)`. A `?` matches those characters in each dialect of globs.
-  const globs = (await filesOfThreads(root)).map(path =>
+  const globs = files.map(path =>
     relative(root, path)
       .replaceAll(sep, '/')
       .replaceAll(/[[\](){}]/g, '?'),
@@ -76,6 +79,7 @@ async function includingThreadFiles(given: NextConfig, root: string): Promise<Ne
   const runAfterProductionCompile = async (build: { projectDir: string }): Promise<void> => {
     if (relative(root, build.projectDir) !== '')
       throw new Error(`withTroupe has taken ${root} for the project. Call it in the next.config of ${build.projectDir}`)
+    recordSources(root, distDir, files)
     await compiler?.runAfterProductionCompile?.(build)
   }
   return {

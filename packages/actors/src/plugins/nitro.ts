@@ -3,11 +3,12 @@
 // Invariant: threads load chunks of Nitro's own build, so handlers have its auto-imports, virtual modules and runtime
 // config. Only where Vite serves the modules in development is there no build.
 import { globSync } from 'node:fs'
-import { join } from 'node:path'
-import { MONOREPO_NAME, TROUPE_PACKAGES } from '../runtime/modules/application-files.ts'
+import { join, resolve } from 'node:path'
+import { foldersAbove, manifestIn, MONOREPO_NAME, TROUPE_PACKAGES } from '../runtime/modules/application-files.ts'
 import { markBuild } from '../runtime/modules/build-mark.ts'
+import { hostMark } from '../runtime/modules/host-mark.ts'
 import { shareToolSettings } from '../runtime/modules/tool-settings.ts'
-import { behaviorChunks, type Chunk, refusingThreads } from './behavior-chunks.ts'
+import { behaviorChunks, type Chunk, prepend } from './behavior-chunks.ts'
 import { loadEntriesAtStart, type StartingNitro } from './nitro-start.ts'
 
 interface NitroOptions {
@@ -28,6 +29,7 @@ interface NitroOptions {
 const NITRO_APP = /[\\/]nitro[^\\/]*[\\/]dist[\\/]runtime[\\/]internal[\\/]app\.mjs$/
 const IMPORTS_APP =
   "it imports Nitro's application, whose plugins each thread would run again. In behaviors and their imports, do without useNitroApp, cached functions and imports from 'nitropack/runtime'; the auto-imported useRuntimeConfig works"
+const IS_THREAD = `globalThis.process?.getBuiltinModule?.('node:worker_threads').workerData?.['${Object.keys(hostMark)[0]}']`
 /** Each entry chunk stores its URL in one of these globals, from which Nitro finds the public files. */
 const ENTRY_URL = /(?<=globalThis\.(?:_importMeta_|__nitro_main__) ?)=(?= ?(?:\{|import\.meta))/
 
@@ -50,7 +52,10 @@ function setup(nitro: StartingNitro & { options: NitroOptions }): void {
   const plugin = { name: 'troupe:nitro', ...behaviorChunks(adaptThreadChunk) }
   config.plugins = [plugin, config.plugins ?? []].flat()
   options.inlineDynamicImports = false
-  if (options.externals === undefined && !options.dev) loadEntriesAtStart(nitro)
+  if (options.externals === undefined && !options.dev) {
+    assertNitroIsSupported(options.rootDir)
+    loadEntriesAtStart(nitro)
+  }
   if (options.externals === undefined) return traceInVersion3(options, threadFiles)
   ;(options.externals.traceInclude ??= []).push(...threadFiles)
   Object.assign(plugin, {
@@ -68,6 +73,16 @@ function setup(nitro: StartingNitro & { options: NitroOptions }): void {
   compilerOptions.supported = { ...compilerOptions.supported, 'import-meta': true }
 }
 
+/** Throws for the first releases of Nitro 3. They bundle Troupe, and allow a framework no second entry chunk. */
+export function assertNitroIsSupported(root: string = '.'): void {
+  const installed = foldersAbove(resolve(root, 'package.json')).map(above =>
+    manifestIn(join(above, 'node_modules/nitro')),
+  )
+  const version = installed.find(manifest => manifest !== undefined)?.version ?? ''
+  if (/^3\.0\.(0|1-alpha\.0)\b/.test(version))
+    throw new Error(`Troupe cannot build with Nitro ${version}. Install nitro@3.0.261103-rc or a later version`)
+}
+
 /** Version 3 bundles each package that is not listed. */
 function traceInVersion3(options: NitroOptions, threadFiles: readonly string[]): void {
   ;(options.traceDeps ??= []).push(new RegExp([...TROUPE_PACKAGES, MONOREPO_NAME].join('|')))
@@ -81,5 +96,6 @@ function traceInVersion3(options: NitroOptions, threadFiles: readonly string[]):
 
 function adaptThreadChunk(code: string, { moduleIds }: Chunk): string {
   const adapted = code.replace(ENTRY_URL, '??=')
-  return moduleIds.some(id => NITRO_APP.test(id)) ? refusingThreads(adapted, IMPORTS_APP) : adapted
+  const refusal = `if (${IS_THREAD}) throw new Error(${JSON.stringify(IMPORTS_APP)});`
+  return moduleIds.some(id => NITRO_APP.test(id)) ? prepend(refusal, adapted) : adapted
 }

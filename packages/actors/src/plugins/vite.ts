@@ -4,9 +4,9 @@
 import { TROUPE_PACKAGES } from '../runtime/modules/application-files.ts'
 import { markBuild } from '../runtime/modules/build-mark.ts'
 import { behaviorChunks, isServerBuild, type PluginContext } from './behavior-chunks.ts'
-import { troupe as nitroModule } from './nitro.ts'
-import { announceServer, connectServer, type ViteConfig } from './vite-server.ts'
-import { sharingSetters } from './vite-sveltekit.ts'
+import { assertNitroIsSupported, troupe as nitroModule } from './nitro.ts'
+import { announceServer, connectServer, type ViteConfig, watchIfDefining } from './vite-server.ts'
+import { SvelteKitSetters } from './vite-sveltekit.ts'
 
 /**
  * The plugin for vite.config.ts: `plugins: [troupe()]`. It keeps Troupe out of the server's bundle, and gives each file
@@ -14,22 +14,30 @@ import { sharingSetters } from './vite-sveltekit.ts'
  * Vite, so its settings and plugins apply to them.
  */
 export function troupe(): { name: string } {
-  const chunks = behaviorChunks()
+  const setters = new SvelteKitSetters()
+  const chunks = behaviorChunks((code, { moduleIds }) => (setters.checkThreadModules(moduleIds), code))
+  /** Up to Vite 5, a hook has no environment that tells it. */
+  let mode = 'build'
   const plugin = {
     name: 'troupe',
     /** Nitro 3 installs this module, and then bundles Vite's output again. */
     nitro: nitroModule(),
     renderChunk: chunks.renderChunk,
     config: (): object => ({ ssr: { external: [...TROUPE_PACKAGES] } }),
-    configResolved(config: ViteConfig & { command: string }): void {
-      if (config.command === 'serve') announceServer(config)
-      else markBuild()
+    configResolved(config: ViteConfig & { command: string; build: { watch?: unknown } }): void {
+      mode = config.command === 'serve' ? 'dev' : 'build'
+      if (mode === 'dev') return void announceServer(config)
+      if (config.plugins.some(({ name }) => name === 'nitro:main')) assertNitroIsSupported(config.root)
+      // A watcher stays alive, and may start the server.
+      if (!config.build.watch) markBuild()
     },
     configureServer: connectServer,
     transform(this: PluginContext, code: string, id: string): object | undefined {
-      if (!isServerBuild(this)) return undefined
+      const isServed = (this.environment?.mode ?? mode) === 'dev'
+      if (isServed) watchIfDefining(code, id)
+      if (isServed || !isServerBuild(this)) return undefined
       chunks.transform.call(this, code, id)
-      const changed = sharingSetters(code, id)
+      const changed = setters.share(code, id)
       return changed === undefined ? undefined : { code: changed, map: null }
     },
   }

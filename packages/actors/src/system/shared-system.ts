@@ -22,7 +22,8 @@ import type { SignalOptions } from './signals/exit-sequence.ts'
 import type { System } from './system.ts'
 
 /** What `sharedSystem` returns. Call it for each use, as an edit replaces the system and its refs. */
-export type SystemGetter<T> = (() => Promise<T>) & {
+export interface SystemGetter<T> {
+  (): Promise<T>
   /**
    * Starts the system now, except during a build. On SIGTERM or Ctrl-C, the process's HTTP servers finish their requests,
    * the system closes, and the process exits. A framework's own `process.exit` waits for that. It takes the options of
@@ -70,7 +71,8 @@ export function sharedSystem<T>(
   declarations.set(key, declaration)
   declaration.start = async () => {
     checkPaths(options ?? {}, url)
-    const system = (await createSystem(options)) as SharingSystem
+    const used = isBuild() ? await (await import('./build-options.ts')).optionsForBuild(options ?? {}) : options
+    const system = (await createSystem(used)) as SharingSystem
     system.whenLeftAlone(() => void declaration.close('leave').catch(warnOfClose))
     try {
       return { system, value: await setUp(system) }

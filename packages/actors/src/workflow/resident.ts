@@ -51,7 +51,7 @@ export class Resident extends RunStore implements RunListener {
     deployedAt(this)
     if (limiter !== undefined) return this.limiter.activate()
     const isUnderWay = status === 'queued' || status === 'running'
-    if (isBusy) return this.#recover()
+    if (isBusy) return this.keyData.core.platform.skipsStoredWork ? undefined : this.#recover()
     if (isUnderWay && this.versionMismatch !== undefined) return this.goOn()
     // today's `keep` counts. A new time also takes back the reminder that has woken the key
     if (endedAt !== undefined) this.expireAfterKeep()

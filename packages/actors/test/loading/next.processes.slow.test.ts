@@ -9,7 +9,7 @@ const BUILD = `import { writeFileSync, mkdirSync } from 'node:fs'
   process.env.TURBOPACK = '1'
   const config = await (await import('./web/next.config.js')).default('phase-production-build')
   await config.compiler.runAfterProductionCompile({ projectDir: import.meta.dirname + '/web' })
-  mkdirSync('web/.next')
+  mkdirSync('web/.next', { recursive: true })
   writeFileSync('web/.next/required-server-files.json', JSON.stringify({ config }))
   console.log(JSON.stringify(config.outputFileTracingIncludes['/**']))`
 
@@ -138,6 +138,22 @@ test('a shared system restarts when Next.js has loaded an edit of .env, and not 
   })
   const { stdout } = await runIn(folder, 'main.js')
   expect(stdout.split('\n')).toEqual(['corner 1', 'corner 1', 'mall 2', 'mall 2', 'none 3'])
+})
+
+test('next start warns of a source that threads load and that has changed since the build', async () => {
+  const folder = project({
+    'web/next.config.js': configOf('{}'),
+    'web/cart.js': `TROUPE\nimport './price.js'\n${defining('cart', '1')}`,
+    'web/price.js': '',
+    'web/page.js': '',
+    'build.js': BUILD,
+    'serve.js': `import { writeFileSync } from 'node:fs'\nimport configure from './web/next.config.js'
+      writeFileSync(process.argv[2], 'edited')
+      await configure('phase-production-server')`,
+  })
+  await runIn(folder, 'build.js')
+  expect((await runIn(folder, 'serve.js', 'web/page.js')).stderr).toBe('')
+  expect((await runIn(folder, 'serve.js', 'web/price.js')).stderr).toContain('price.js has changed since the build')
 })
 
 test('the build fails if withTroupe has taken another folder for the project', async () => {

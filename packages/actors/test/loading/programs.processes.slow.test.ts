@@ -224,3 +224,13 @@ test.each(['works', 'fails'])(
     expect(await linesOf(files, '--import=./hot.js')).toEqual(['1 1 3', '1'])
   },
 )
+
+test('a module that throws on a thread runs once, also with a preloaded agent', async () => {
+  const files = {
+    'agent.js': '',
+    'prices.js': `if (${ON_THREAD}) throw new Error('down ' + (globalThis.loads = (globalThis.loads ?? 0) + 1))`,
+    'cart.js': `TROUPE\nimport './prices.js'\n${defining('cart', '1')}`,
+    'main.js': main('console.log(await get(cart))', `import { cart } from './cart.js'`),
+  }
+  expect(await linesOf(files, '--import=./agent.js')).toEqual([expect.stringContaining('Error: down 1.')])
+})

@@ -229,3 +229,70 @@ describe('the data of a built server', () => {
       expect(existsSync(join(folder, place, 'store.sqlite'))).toBe(true)
   })
 })
+
+test('a build reads the stored state, but changes nothing and runs no stored work', async () => {
+  const cwd = project({
+    'system.js': `TROUPE
+      import { persistent, remind, workflow } from '@troupe/actors/persistent'
+      const isBuilding = process.env.ROLE === 'build'
+      const room = behavior(import.meta, {
+        name: 'room',
+        ...(isBuilding && { version: 2, upgrade: (_, old) => old + 100 }),
+        state: () => 0,
+        handlers: { book: ctx => (remind(ctx, 'nudge', { in: 1_000 }), ++ctx.state), count: ctx => ctx.state, nudge: () => console.log('nudged') },
+      })
+      const order = workflow(import.meta, {
+        name: 'order',
+        run: ctx => ctx.step('charge', () => (isBuilding ? console.log('charged') : new Promise(() => {}))),
+      })
+      export const actors = sharedSystem(import.meta, { threads: 1, dataDir: './data' }, async system => ({
+        room: (await system.spawn(sharded(persistent(room)))).at('1'),
+        order: (await system.spawn(sharded(order))).at('1'),
+      }))`,
+    'serve.js': `const { room, order } = await (await import('./system.js')).actors()
+      await order.ask.start()
+      console.log(await room.ask.book())
+      process.exit()`,
+    'build.js': `import { troupe } from '@troupe/actors/nitro'
+      import { setTimeout as sleep } from 'node:timers/promises'
+      process.env.ROLE = 'build'
+      troupe().setup({ options: { externals: {} } })
+      await sleep(1_000)
+      const { room, order } = await (await import('./system.js')).actors()
+      console.log(await room.ask.count(), (await order.ask.status()).status)
+      await sleep(1_000)
+      process.stderr.write(process.env['troupe_build'.toUpperCase()], () => process.exit())`,
+  })
+  await runIn(cwd, 'serve.js')
+  const { stdout, stderr } = await runIn(cwd, 'build.js')
+  expect([stdout, stderr]).toEqual(['101 running', expect.stringContaining('works on a copy of the store')])
+  expect(existsSync(stderr.split('\n').at(-1)!), 'the copy').toBe(false)
+  expect((await runIn(cwd, 'serve.js')).stdout).toMatch(/^2$/m)
+})
+
+test.each([
+  [`'data'`, /data is in the build's output/],
+  [`'../data'`, /^$/],
+  [`process.cwd() + '/data'`, /^$/],
+])('a moved standalone server warns of a relative dataDir inside it: %s', async (dataDir, warning) => {
+  const folder = project({
+    'release/server.js': `TROUPE\nprocess.env.__NEXT_PRIVATE_STANDALONE_CONFIG = '{}'
+      await (await createSystem({ threads: 0, dataDir: ${dataDir} })).close()`,
+  })
+  expect((await runIn(join(folder, 'release'), 'server.js')).stderr).toMatch(warning)
+})
+
+test.each([
+  ['2', /^[^\n]*job.js has changed since this process loaded it[^\n]*\n[^\n]*\n$/],
+  ['1', /^$/],
+])('a thread that starts after a build in place warns if its code is new (%s)', async (version, warning) => {
+  const folder = project({
+    'job.js': `TROUPE\nexport const job = offload(import.meta, 'job', () => 1)`,
+    'main.js': `TROUPE\nimport { readFileSync, writeFileSync } from 'node:fs'\nimport { job } from './job.js'
+      const system = await createSystem({ threads: 1 })
+      writeFileSync('job.js', readFileSync('job.js', 'utf8').replace('=> 1', '=> ${version}'))
+      console.log(await system.run(job))
+      await system.close()`,
+  })
+  expect(await runIn(folder, 'main.js')).toEqual({ stdout: version, stderr: expect.stringMatching(warning) })
+})

@@ -119,26 +119,32 @@ test('two projects of one workspace keep their own meaning of an alias, also in 
   expect((await runIn(folder, ...VITEST)).stdout).toMatch(/Tests +2 passed/)
 })
 
-test('an edit of a file that only Vite can import restarts a shared system', async () => {
-  const folder = project({
-    'note.txt': 'old',
-    'cart.ts': `TROUPE\nconst notes = import.meta.glob('./*.txt', { eager: true, query: '?raw', import: 'default' })
+test.each([0, 1])(
+  'an edit of a file that only Vite can import restarts a shared system with %i threads',
+  async threads => {
+    const folder = project({
+      'note.txt': 'old',
+      'cart.ts': `TROUPE\nconst notes = import.meta.glob('./*.txt', { eager: true, query: '?raw', import: 'default' })
       ${defining('cart', `notes['./note.txt']`)}
-      export const actors = sharedSystem(import.meta, { threads: 1 }, system => system.spawn(cart))`,
-    'main.js': `import { writeFileSync } from 'node:fs'
+      export const actors = sharedSystem(import.meta, { threads: ${threads} }, system => (console.log('start'), system.spawn(cart)))`,
+      'route.ts': `export { actors } from './cart'`,
+      'main.js': `import { writeFileSync } from 'node:fs'
       import { troupe } from '@troupe/actors/vite'
       import { createServer } from 'vite'
       const vite = await createServer({ plugins: [troupe()], logLevel: 'warn', ssr: ${SSR}, server: { middlewareMode: true, ws: false, watch: null } })
-      const get = async () => (await (await vite.ssrLoadModule('/cart.ts')).actors()).ask.get()
+      const get = async () => (await (await vite.ssrLoadModule('/route.ts')).actors()).ask.get()
       console.log(await get())
-      writeFileSync('note.txt', 'new')
-      vite.watcher.emit('change', process.cwd() + '/note.txt')
-      vite.moduleGraph.invalidateAll()
-      console.log(await get())
+      for (const file of ['/route.ts', '/note.txt']) {
+        if (file === '/note.txt') writeFileSync('note.txt', 'new')
+        vite.watcher.emit('change', process.cwd() + file)
+        vite.moduleGraph.invalidateAll()
+        console.log(await get())
+      }
       process.exit()`,
-  })
-  expect(await runIn(folder, 'main.js')).toEqual({ stdout: 'old\nnew', stderr: '' })
-})
+    })
+    expect(await runIn(folder, 'main.js')).toEqual({ stdout: 'start\nold\nold\nstart\nnew', stderr: '' })
+  },
+)
 
 /** The main thread has what a bundler would make of cart.js. */
 const bundled = (meta = OF_TOOL): string => `TROUPE
@@ -219,4 +225,23 @@ test.each([
   })
   await build({ cwd, input: 'app.js', platform: 'node', external: /^@troupe\//, plugins: [troupe()] })
   expect(await runIn(cwd, 'dist/app.js')).toEqual({ stdout, stderr: expect.stringMatching(stderr) })
+})
+
+test.each([
+  { setter: 'set_private_env', reader: 'cart.js', stderr: /^$/ },
+  { setter: 'renamed', reader: 'app.js', stderr: /^$/ },
+  { setter: 'renamed', reader: 'cart.js', stderr: /dynamic.private is empty in handlers.* process.env in cart.js/ },
+])('a build warns if threads need a setter of SvelteKit that it has not found: $setter, $reader', async given => {
+  const reading = (file: string): string =>
+    file === given.reader ? `import { env } from '$env/dynamic/private'\nconsole.log(env)` : ''
+  const cwd = project({
+    'node_modules/@sveltejs/kit/index.js': `export let env\nexport function ${given.setter}(given) { env = given }`,
+    'cart.js': `TROUPE\n${reading('cart.js')}\n${defining('cart', '1')}`,
+    'app.js': `import './cart.js'\n${reading('app.js')}`,
+    'main.js': `import { troupe } from '@troupe/actors/vite'
+      import { build } from 'vite'
+      const alias = { '$env/dynamic/private': process.cwd() + '/node_modules/@sveltejs/kit/index.js' }
+      await build({ plugins: [troupe()], resolve: { alias }, build: { ssr: 'app.js' }, logLevel: 'error' })`,
+  })
+  expect((await runIn(cwd, 'main.js')).stderr).toMatch(given.stderr)
 })

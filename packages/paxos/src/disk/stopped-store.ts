@@ -1,7 +1,7 @@
 // Opens the store in the data folder of a node that is not running, for tools that read it.
 //
 // Invariant: no folder is created, so a wrong path fails instead of reading as empty.
-import { join, resolve } from 'node:path'
+import { join } from 'node:path'
 import { StoreError } from '@troupe/actors/hosting'
 import { hasStore, openStore } from './open-store.ts'
 import type { Store } from './store.ts'
@@ -16,8 +16,4 @@ export async function openStoppedStore(dataDir: string): Promise<Store | undefin
     if (!(error instanceof StoreError && error.code === 'in-use')) throw error
     throw new StoreError('in-use', `${dataDir} is in use: end the program that has it as its dataDir first`, error)
   }
-}
-
-export function isSameFolder(a: string, b: string): boolean {
-  return resolve(a) === resolve(b)
 }

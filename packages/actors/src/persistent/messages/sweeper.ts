@@ -82,6 +82,7 @@ export class Sweeper {
   async #takeDue(now: number): Promise<Page<ActorKey> | undefined> {
     const { platform, phase } = this.#core
     if (!phase.startsBackgroundWork || platform.leased?.() === false) return undefined
+    if (platform.skipsStoredWork) return { items: [], more: false }
     const groups = [...this.#groups.keys()].filter(group => (this.#openWakes.get(group) ?? 0) < MAX_OPEN_WAKES)
     if (groups.length === 0) return undefined
     try {

@@ -14,6 +14,7 @@ export const NEEDS_COMPILER: RegExp = /\.([cm]?ts|[jt]sx)$/
 
 export interface Manifest {
   readonly name?: string
+  readonly version?: string
   readonly dependencies?: object
   readonly devDependencies?: object
   readonly optionalDependencies?: object

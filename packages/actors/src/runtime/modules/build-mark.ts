@@ -1,11 +1,30 @@
 // Tells a build from a server. A build runs the server's start hooks when it prerenders pages, often in other processes.
+import { randomUUID } from 'node:crypto'
+import { rmSync } from 'node:fs'
+import { tmpdir } from 'node:os'
+import { join } from 'node:path'
+import { getEnvironmentData, setEnvironmentData } from 'node:worker_threads'
 
-const VARIABLE = 'TROUPE_BUILD'
+export const BUILD_VARIABLE = 'TROUPE_BUILD'
 
-/** A plugin calls this when its tool builds. */
-export function markBuild(): void {
-  process.env[VARIABLE] = '1'
+/** A plugin calls this when its tool builds. Returns the path for the build's temporary files, which end with it. */
+export function markBuild(): string {
+  const known = process.env[BUILD_VARIABLE]
+  if (known !== undefined) return known
+  const folder = join(tmpdir(), `troupe-build-${randomUUID()}`)
+  process.once('exit', () => {
+    try {
+      rmSync(folder, { recursive: true, force: true })
+    } catch {
+      // Windows keeps a file that is still open.
+    }
+  })
+  return (process.env[BUILD_VARIABLE] = folder)
 }
 
 export const isBuild = (): boolean =>
-  process.env[VARIABLE] !== undefined || process.env['NEXT_PHASE'] === 'phase-production-build'
+  process.env[BUILD_VARIABLE] !== undefined || process.env['NEXT_PHASE'] === 'phase-production-build'
+
+/** Makes the systems that this thread starts from now on leave stored work alone, on all their threads. */
+export const skipStoredWork = (): void => setEnvironmentData(BUILD_VARIABLE, true)
+export const skipsStoredWork = (): boolean => getEnvironmentData(BUILD_VARIABLE) === true

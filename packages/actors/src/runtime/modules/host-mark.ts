@@ -11,6 +11,9 @@ const MARK = 'troupe:host'
 /** The workerData entry that marks a worker as one of Troupe's threads. */
 export const hostMark: Readonly<Record<string, boolean>> = { [MARK]: true }
 
+/** A global function of those threads. The bundler's plugin puts a call of it into the chunks that they should not run. */
+export const MERGE_HOOK = '__troupe_merged__'
+
 export function isHostThread(): boolean {
   return typeof workerData === 'object' && workerData !== null && (workerData as Record<string, unknown>)[MARK] === true
 }

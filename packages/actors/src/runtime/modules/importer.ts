@@ -9,7 +9,7 @@ import { workerData } from 'node:worker_threads'
 import { type DefiningModule, evaluationHooks, withoutQuery } from '../../core/behaviors/evaluations.ts'
 import { applicationFile, NEEDS_COMPILER, pathOf, scriptFile } from './application-files.ts'
 import { loadCompiler } from './compiler.ts'
-import { isHostThread } from './host-mark.ts'
+import { isHostThread, MERGE_HOOK } from './host-mark.ts'
 import { trackImport } from './loads.ts'
 import { isUnsupportedSource, ModuleRunner } from './module-runner.ts'
 import { nodeFlags } from './node-flags.ts'
@@ -24,13 +24,24 @@ const PRELOADS = /(?<!\S)(--import|--(experimental-)?loader|--require|-r)[= ]/g
 export interface LoadingMode {
   /** Shared memory, because a tool may load a file after threads have started. */
   readonly loadedBy: Int32Array
+  /** 1 once any thread has warned of a merged bundle. */
+  readonly mergeWarned: Int32Array
   /** The name of the server of Vitest's modules. */
   testServer: string | undefined
 }
 const inherited: Partial<LoadingMode> = isHostThread() ? (workerData as Partial<LoadingMode>) : {}
 export const loadingMode: LoadingMode = {
   loadedBy: inherited.loadedBy ?? new Int32Array(new SharedArrayBuffer(4)),
+  mergeWarned: inherited.mergeWarned ?? new Int32Array(new SharedArrayBuffer(4)),
   testServer: inherited.testServer,
+}
+
+if (isHostThread()) Object.defineProperty(globalThis, MERGE_HOOK, { value: warnOfMerge, configurable: true })
+function warnOfMerge(): void {
+  if (Atomics.exchange(loadingMode.mergeWarned, 0, 1) === 1) return
+  const text =
+    'a second bundler has merged behaviors with other modules of the server, so each thread repeats their side effects. Give that bundler the plugin of @troupe/actors/vite too, or Nitro the module of @troupe/actors/nitro'
+  process.emitWarning(text, 'TroupeWarning')
 }
 
 /** Returns the `module` of a file that Node.js has loaded as CommonJS. */
@@ -94,9 +105,23 @@ async function importByNodeOrRunner(url: string): Promise<unknown> {
     // The program may have registered its compiler by a call, which only the main thread has made. And a loader that
     // this thread has inherited may work only there, as that of AdonisJS for hot reloading does.
     const mayBeOfLoader = isHostThread() && isOfApplication && nodeFlags(PRELOADS).length > 0
-    if ((isUnsupportedSource(error) || mayBeOfLoader) && (runner ??= createRunner())) return runner.import(url)
+    const needsRunner = isUnsupportedSource(error) || (mayBeOfLoader && !(await isLinked(url)))
+    if (needsRunner && (runner ??= createRunner())) return runner.import(url)
     throw error
   }
+}
+
+/** True if Node.js can load a module with all its imports, so that a failure came from their code. It runs none. */
+async function isLinked(url: string): Promise<boolean> {
+  // Node.js evaluates the first import only when it has linked all of them, and stops at its exception.
+  const probe = `import 'data:text/javascript,throw 0'; import ${JSON.stringify(url)}`
+  try {
+    import.meta.resolve(url) // A loader may treat the imports of a data URL differently.
+    await import(`data:text/javascript,${encodeURIComponent(probe)}`)
+  } catch (error) {
+    if (error === 0) return true
+  }
+  return false
 }
 
 function createRunner(): ModuleRunner | undefined {

@@ -4,7 +4,7 @@
 // Invariant: modules travel only within the process, since they may hold the secrets of a .env file.
 import { randomUUID } from 'node:crypto'
 import { isAbsolute } from 'node:path'
-import { pathToFileURL } from 'node:url'
+import { fileURLToPath, pathToFileURL } from 'node:url'
 import { runInThisContext } from 'node:vm'
 import { BroadcastChannel } from 'node:worker_threads'
 
@@ -59,6 +59,12 @@ export async function fetchModule(server: string, specifier: string, importer?: 
   isSetUp = true
   const { id, code, map } = reply
   return { url: urlOf(id), code: map ? code + MAP_COMMENT + Buffer.from(map).toString('base64') : code }
+}
+
+/** Returns what Vite's resolver takes for the URL of a file, or for a specifier in Vite's own output. */
+export function viteRequest(specifier: string): string {
+  if (!specifier.startsWith('file:')) return specifier.replace(/^\/@id\//, '').replace(/^__x00__/, '\0')
+  return `/@fs/${fileURLToPath(specifier).replaceAll('\\', '/').replace(/^\//, '')}${new URL(specifier).search}`
 }
 
 /** Vite's id of a module is a path with an optional query. That of a generated module starts with a null character. */

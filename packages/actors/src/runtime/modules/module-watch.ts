@@ -4,6 +4,8 @@
 // Invariants:
 // - Nothing is checked while no thread runs that could load the module.
 // - Each warning is given once, and a check that throws costs only its warning.
+import { hash } from 'node:crypto'
+import { readFileSync } from 'node:fs'
 import { type DefiningModule, definingModules, evaluationHooks } from '../../core/behaviors/evaluations.ts'
 import { applicationFile, displayPath, scriptFile } from './application-files.ts'
 import { bundleWarning } from './bundles.ts'
@@ -27,6 +29,8 @@ const TEST_REMEDIES: Record<ThreadKind, string> = {
 
 const threads = new Set<RunningThread>()
 const warnings = new Set<string>()
+/** By path: the hash of a file when this thread had loaded it. */
+const loadedHashes = new Map<string, string>()
 
 /** Call it before a thread starts. Returns the function to call when that thread has ended. */
 export function watchModulesFor(kind: ThreadKind): () => void {
@@ -34,7 +38,12 @@ export function watchModulesFor(kind: ThreadKind): () => void {
   const thread: RunningThread = { kind, startedAt: Date.now() }
   threads.add(thread)
   loadingMode.testServer ??= serveVitestModules()
-  evaluationHooks.onDefinition = check
+  evaluationHooks.onDefinition = (module, isReplacement) => {
+    loadedHashes.delete(applicationFile(module.url) ?? '')
+    warn(() => rebuildWarning(module))
+    check(module, isReplacement)
+  }
+  for (const module of definingModules()) warn(() => rebuildWarning(module))
   if (isFirst) for (const module of definingModules()) check(module, false)
   return () => void threads.delete(thread)
 }
@@ -54,6 +63,17 @@ function check(module: DefiningModule, isReplacement: boolean): void {
 
 function oldestThreadFor({ kinds }: DefiningModule): RunningThread | undefined {
   return [...threads].find(({ kind }) => kinds.has(kind) || (kind === 'behavior' && kinds.has('wrapper')))
+}
+
+/** Notes a file's content at the first call. Returns a warning if a later call finds another. */
+function rebuildWarning({ url, loader }: DefiningModule): string | undefined {
+  const path = applicationFile(url)
+  // A development server loads the edit too.
+  if (path === undefined || (loader === 'tool' && process.env['NODE_ENV'] !== 'production')) return undefined
+  const current = hash('sha1', readFileSync(path))
+  if (!loadedHashes.has(path)) loadedHashes.set(path, current)
+  if (loadedHashes.get(path) === current) return undefined
+  return `${path} has changed since this process loaded it, so new threads run other code than the rest. Restart the process, and build into another folder than the one that runs`
 }
 
 function editWarning(module: DefiningModule): string | undefined {

@@ -6,7 +6,7 @@ import { readFileSync } from 'node:fs'
 import { pathToFileURL } from 'node:url'
 import { displayPath } from './application-files.ts'
 import { importGraph, resolveImport } from './import-graph.ts'
-import { type FetchResult, serveModules } from './module-server.ts'
+import { type FetchResult, serveModules, viteRequest } from './module-server.ts'
 import { nodeFlags } from './node-flags.ts'
 
 interface VitestWorker {
@@ -18,7 +18,13 @@ interface VitestWorker {
   readonly metaDefines?: object
   /** Since Vitest 4, which runs modules as Vite does. */
   readonly evaluatedModules?: object
-  readonly rpc: { fetch(specifier: string, importer: string | undefined, environment: 'ssr'): Promise<VitestModule> }
+  /** Up to Vitest 3, which resolves and fetches in two steps. */
+  readonly moduleCache?: object
+  readonly rpc: {
+    fetch(specifier: string, importer: string | undefined, environment: 'ssr'): Promise<VitestModule>
+    fetch(id: string, environment: 'ssr'): Promise<{ externalize?: string; code?: string; id?: string }>
+    resolveId(specifier: string, importer: string | undefined, environment: 'ssr'): Promise<{ id: string } | null>
+  }
 }
 /** The code is in the file `tmp`, if Vitest has cached it. */
 type VitestModule = { externalize: string } | { id: string; code?: string; tmp?: string; sourceMap?: string }
@@ -37,12 +43,15 @@ const MOCK_CALL = /^[^/\n]*\b(?:jest\.(?:mock|doMock|unstable_mockModule)|mock\.
 
 /** Returns the name of a new module server, if Vitest runs this thread. */
 export function serveVitestModules(): string | undefined {
-  return globals.__vitest_worker__?.evaluatedModules === undefined ? undefined : serveModules(fetchFromVitest)
+  const { evaluatedModules, moduleCache } = globals.__vitest_worker__ ?? {}
+  return (evaluatedModules ?? moduleCache) === undefined ? undefined : serveModules(fetchFromVitest)
 }
 
 async function fetchFromVitest(specifier: string, importer: string | undefined): Promise<FetchResult> {
-  const { rpc, config, metaDefines = {} } = globals.__vitest_worker__!
-  const result = await rpc.fetch(specifier, importer, 'ssr')
+  const { rpc, config, metaDefines = {}, evaluatedModules } = globals.__vitest_worker__!
+  const result = await (evaluatedModules
+    ? rpc.fetch(specifier, importer, 'ssr')
+    : fetchFromVitest3(specifier, importer))
   if ('externalize' in result) return result
   const [code, map = result.sourceMap] = (result.code ?? readFileSync(result.tmp!, 'utf8')).split(
     '\n//# vitestSourceMap=',
@@ -53,6 +62,14 @@ async function fetchFromVitest(specifier: string, importer: string | undefined):
   const head = `const { env: __env__ } = Object.assign(__vite_ssr_import_meta__, ${JSON.stringify(metaDefines)});`
   const body = code!.replaceAll('globalThis.__vitest_worker__?.metaEnv', '__env__')
   return { id: result.id, code: head + body, map, setup }
+}
+
+async function fetchFromVitest3(specifier: string, importer: string | undefined): Promise<VitestModule> {
+  const { rpc } = globals.__vitest_worker__!
+  const request = viteRequest(specifier)
+  const id = (await rpc.resolveId(request, importer, 'ssr'))?.id ?? request
+  const { externalize, code, id: tmp } = await rpc.fetch(id, 'ssr')
+  return externalize ? { externalize } : { id, code: code ?? readFileSync(tmp!, 'utf8') }
 }
 
 /** Returns a warning if a test has mocked a module that this file imports, directly or not. */

@@ -30,6 +30,7 @@ import { heapGauge, heapUse, isMemoryShort } from './heap.ts'
 import type { Receive } from '../lanes/lane.ts'
 import { Lanes } from '../lanes/lanes.ts'
 import { leaseOf, overridesOf } from '../lanes/lease.ts'
+import { skipsStoredWork } from '../modules/build-mark.ts'
 import { watchLoads } from '../modules/loads.ts'
 import { ModuleLoader } from '../modules/module-loader.ts'
 import { isInspected, nativeId } from './native.ts'
@@ -66,6 +67,7 @@ export class NodePlatform implements ThreadPlatform {
   readonly protocols: SharedTable
   readonly transit: TransitLimit
   readonly claims: Int32Array
+  readonly skipsStoredWork: boolean = skipsStoredWork()
   readonly gauges: Int32Array
   readonly slot: number
   readonly node: LocalNode | undefined

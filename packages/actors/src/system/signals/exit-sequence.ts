@@ -115,7 +115,7 @@ export class ExitSequence {
       'ending the requests',
       this.#times.requestsMs,
       () => this.#whileMember(() => this.#endRequests()),
-      "raise the deadline, or end your own streams and WebSockets in a close() that you list in 'servers'",
+      "raise the deadline, or end your own streams and WebSockets in a close() that you list in 'servers' of leaveOnSignal or actors.start",
     )
     if (shutdown.cluster === undefined || wasClosing) return
     await this.#stage('leaving the cluster', this.#times.leaveLimitMs, () => this.#whileMember(() => this.#handOver()))
