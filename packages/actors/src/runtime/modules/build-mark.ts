@@ -1,5 +1,4 @@
 // Tells a build from a server. A build runs the server's start hooks when it prerenders pages, often in other processes.
-import { randomUUID } from 'node:crypto'
 import { rmSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
@@ -11,7 +10,7 @@ export const BUILD_VARIABLE = 'TROUPE_BUILD'
 export function markBuild(): string {
   const known = process.env[BUILD_VARIABLE]
   if (known !== undefined) return known
-  const folder = join(tmpdir(), `troupe-build-${randomUUID()}`)
+  const folder = join(tmpdir(), `troupe-build-${crypto.randomUUID()}`)
   process.once('exit', () => {
     try {
       rmSync(folder, { recursive: true, force: true })

@@ -2,7 +2,6 @@
 // with all that its settings and plugins do: aliases, `define`, generated modules, the treatment of class fields.
 //
 // Invariant: modules travel only within the process, since they may hold the secrets of a .env file.
-import { randomUUID } from 'node:crypto'
 import { isAbsolute } from 'node:path'
 import { fileURLToPath, pathToFileURL } from 'node:url'
 import { runInThisContext } from 'node:vm'
@@ -28,7 +27,7 @@ type Reply = FetchResult | { readonly failure: { readonly message: string; reado
 
 /** Answers the threads of this process for as long as this thread lives. Returns the server's name. */
 export function serveModules(fetch: Fetch): string {
-  const name = randomUUID()
+  const name = crypto.randomUUID()
   const answer = async ({ specifier, importer, replyTo }: Request): Promise<void> => {
     try {
       send(replyTo, await fetch(specifier, importer))
@@ -48,7 +47,7 @@ let isSetUp = false
 /** `importer` is a path. Without one, the specifier is the URL of a file. */
 export async function fetchModule(server: string, specifier: string, importer?: string): Promise<FetchedModule> {
   const { promise, resolve } = Promise.withResolvers<unknown>()
-  const replies = listen(randomUUID(), resolve)
+  const replies = listen(crypto.randomUUID(), resolve)
   send(server, { specifier, importer, replyTo: replies.name })
   const reply = (await promise) as Reply
   replies.close()

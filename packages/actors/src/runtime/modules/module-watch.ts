@@ -4,7 +4,6 @@
 // Invariants:
 // - Nothing is checked while no thread runs that could load the module.
 // - Each warning is given once, and a check that throws costs only its warning.
-import { hash } from 'node:crypto'
 import { readFileSync } from 'node:fs'
 import { type DefiningModule, definingModules, evaluationHooks } from '../../core/behaviors/evaluations.ts'
 import { applicationFile, displayPath, scriptFile } from './application-files.ts'
@@ -70,7 +69,7 @@ function rebuildWarning({ url, loader }: DefiningModule): string | undefined {
   const path = applicationFile(url)
   // A development server loads the edit too.
   if (path === undefined || (loader === 'tool' && process.env['NODE_ENV'] !== 'production')) return undefined
-  const current = hash('sha1', readFileSync(path))
+  const current = process.getBuiltinModule('node:crypto').hash('sha1', readFileSync(path))
   if (!loadedHashes.has(path)) loadedHashes.set(path, current)
   if (loadedHashes.get(path) === current) return undefined
   return `${path} has changed since this process loaded it, so new threads run other code than the rest. Restart the process, and build into another folder than the one that runs`
