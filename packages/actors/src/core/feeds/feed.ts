@@ -207,6 +207,8 @@ export class Feed implements ActorFeed {
   }
   store(turn: Turn | undefined): Promise<unknown> | undefined {
     if (this.#pending.length === 0) return undefined
+    const at = this.#pending.findIndex(change => change.turn === turn && change.out?.of.token === ROUTER_TOKEN)
+    if (at >= 0) return this.#dismissAtRouter(this.#pending.splice(at, 1)[0]!.out!.of)
     const stores = new Map<string, { store: ActorRef; events: Uint8Array[]; logTime: number | undefined }>()
     for (const change of this.#pending) {
       if (change.turn !== turn || change.to === undefined) continue
@@ -225,6 +227,14 @@ export class Feed implements ActorFeed {
     // A replicated actor cannot wait, so it sends a tell. Its leader resends that until the events are stored.
     for (const { store, events, logTime } of all) store.bound(this.#cell).tellUnknown(STORE, [events, logTime])
     return undefined
+  }
+  /** A pool's member waits for its router to have a dismissal, as its later replies do not pass the router. */
+  #dismissAtRouter({ ref }: Follower): Promise<unknown> {
+    const update: FeedUpdateWire = { at: this.#history.id, events: [], testedUpTo: 0 }
+    return ref
+      .bound(undefined)
+      .askUnknown(HEARD, [ROUTER_TOKEN, update])
+      .catch(() => {})
   }
   /** At the end of the turn, unsubscribes the pages whose identity passes `test`. */
   dismiss(turn: Turn | undefined, test: (who: Identity) => boolean): void {
