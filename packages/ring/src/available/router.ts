@@ -116,7 +116,9 @@ export class Router {
    * if that has now caught up.
    */
   heard(shard: number): void {
-    if (this.#pendingRoutes.has(shard)) this.#choose(shard)
+    if (!this.#pendingRoutes.has(shard)) return
+    this.#choose(shard)
+    if (!this.#pendingRoutes.has(shard)) this.reportServed() // its pages may have been dismissed here
   }
 
   /** Lets the goroutines that `started` has begun follow their keys, once another node serves those. */
