@@ -3,13 +3,14 @@
 // Invariant: threads load chunks of Nitro's own build, so handlers have its auto-imports, virtual modules and runtime
 // config. Only where Vite serves the modules in development is there no build.
 import { globSync } from 'node:fs'
-import { join, resolve } from 'node:path'
-import { foldersAbove, manifestIn, MONOREPO_NAME, TROUPE_PACKAGES } from '../runtime/modules/application-files.ts'
+import { join } from 'node:path'
+import { MONOREPO_NAME, TROUPE_PACKAGES } from '../runtime/modules/application-files.ts'
 import { markBuild } from '../runtime/modules/build-mark.ts'
 import { hostMark } from '../runtime/modules/host-mark.ts'
 import { shareToolSettings } from '../runtime/modules/tool-settings.ts'
 import { behaviorChunks, type Chunk, prepend } from './behavior-chunks.ts'
 import { loadEntriesAtStart, type StartingNitro } from './nitro-start.ts'
+import { assertNitroIsSupported } from './nitro-version.ts'
 
 interface NitroOptions {
   readonly dev: boolean
@@ -71,16 +72,6 @@ function setup(nitro: StartingNitro & { options: NitroOptions }): void {
   // For Nitro's default target, esbuild would turn `import.meta` into an empty object.
   const compilerOptions = ((options.esbuild ??= {}).options ??= {})
   compilerOptions.supported = { ...compilerOptions.supported, 'import-meta': true }
-}
-
-/** Throws for the first releases of Nitro 3. They bundle Troupe, and allow a framework no second entry chunk. */
-export function assertNitroIsSupported(root: string = '.'): void {
-  const installed = foldersAbove(resolve(root, 'package.json')).map(above =>
-    manifestIn(join(above, 'node_modules/nitro')),
-  )
-  const version = installed.find(manifest => manifest !== undefined)?.version ?? ''
-  if (/^3\.0\.(0|1-alpha\.0)\b/.test(version))
-    throw new Error(`Troupe cannot build with Nitro ${version}. Install nitro@3.0.261103-rc or a later version`)
 }
 
 /** Version 3 bundles each package that is not listed. */

@@ -4,7 +4,8 @@
 import { TROUPE_PACKAGES } from '../runtime/modules/application-files.ts'
 import { markBuild } from '../runtime/modules/build-mark.ts'
 import { behaviorChunks, isServerBuild, type PluginContext } from './behavior-chunks.ts'
-import { assertNitroIsSupported, troupe as nitroModule } from './nitro.ts'
+import { troupe as nitroModule } from './nitro.ts'
+import { assertNitroIsSupported } from './nitro-version.ts'
 import { announceServer, connectServer, type ViteConfig, watchIfDefining } from './vite-server.ts'
 import { SvelteKitSetters } from './vite-sveltekit.ts'
 
