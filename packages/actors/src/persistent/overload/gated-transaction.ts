@@ -18,5 +18,6 @@ export function passGate(gate: StoreGate, { core, until, ids }: JoinTerms, outco
     if (isRefused) refuse()
     return isRefused ? undefined : waiter
   }
-  return new Promise(leave => gate.enter({ trips: 1, isTransaction: true, hasWaited: false, oldest, leave }, until))
+  const traits = { trips: 1, isTransaction: true, isAtCaller: true, hasWaited: false }
+  return new Promise(leave => gate.enter({ ...traits, oldest, leave }, until))
 }

@@ -35,6 +35,8 @@ export interface Entrant {
   readonly trips: number
   /** True for a transaction, also at its first actor. */
   readonly isTransaction: boolean
+  /** True for a transaction at the gate of its caller's thread. */
+  readonly isAtCaller?: boolean
   /** True for the first actor of a transaction that has waited long at its caller's gate, and so counts there. */
   readonly hasWaited: boolean
   /** Drops its oldest asks while they have ended or are too many. Returns the next one that needs a pass. */
@@ -212,11 +214,11 @@ export class StoreGate implements QueueObserver {
     } else {
       const place = next as Place<Entrant>
       if (!this.#keepsPlace(place, now)) return true
-      const { trips, isTransaction, hasWaited } = place.value
+      const { trips, isAtCaller, hasWaited } = place.value
       // Work of several trips meets the store's delay at each, so it starts only while that is a fraction of the usual.
       // In an episode it must be shorter still, as asks then pass with little time left.
       const room = this.#limit.fitting(this.#congestion.isOn(now) ? QUEUE_MS / 4 / trips : QUEUE_MS)
-      const load = this.#store.queue.size + this.#starting + (isTransaction && !hasWaited ? this.joining : 0)
+      const load = this.#store.queue.size + this.#starting + (isAtCaller === true ? this.joining : 0)
       const isTooSlow = load * trips > room
       if ((this.#credit <= 0 || isTooSlow) && !isStopping) return false
       if (this.#overtakes(place)) this.#overtakers.add(undefined, place.until)
