@@ -50,7 +50,7 @@ export type WaitingOperation = Place<() => void>
 export class StoreGate implements QueueObserver {
   /** While false, nothing waits. It is no getter, as each turn reads it. */
   isActive = false
-  /** The transactions that have waited long here, and do not hold their actors yet. The store's load does not show them. */
+  /** The transactions of this thread that do not hold their actors yet. The store's load does not show them. */
   joining = 0
   readonly #core: StoringThread
   readonly #store: StoreClient

@@ -119,8 +119,8 @@ export class Coordinator {
     const startedAt = core.platform.now()
     if (this.#gate.isActive && !(await passGate(this.#gate, this.#plan, this.#outcome))) return undefined
     const hasWaited = hasWaitedLong({ startedAt, until }, core.platform.now())
-    if (hasWaited) this.#gate.joining++
-    const earlier = await this.#holdAll(hasWaited).finally(() => hasWaited && this.#gate.joining--)
+    this.#gate.joining++
+    const earlier = await this.#holdAll(hasWaited).finally(() => this.#gate.joining--)
     if (earlier !== undefined) return earlier
     this.#enter('running')
     this.#origin.held = { core, ids }
