@@ -54,7 +54,7 @@ export class Feeds {
   readonly #requests: Requests
   readonly #options: ClientOptions
   readonly #feeds = new Map<number, Feed>()
-  /** This client's id, sent as `troupe-line`, so that the gateway closes the event stream that a new one replaces. */
+  /** This client's id. By it, the gateway closes an event stream that a new one replaces, and counts one page for both. */
   readonly #connectionId = newId()
   #count = 0
   #connection: Connection | undefined
@@ -221,7 +221,8 @@ export class Feeds {
   #subscribe({ send }: Connection, feeds: readonly Feed[]): void {
     // uses the `send` captured now: a socket that opens later requests all feeds itself
     const ask = (headers: Record<string, string>): void => {
-      for (const feed of feeds) if (this.#feeds.has(feed.of)) send!(subscriptionOf(feed, headers))
+      for (const feed of feeds)
+        if (this.#feeds.has(feed.of)) send!({ ...subscriptionOf(feed, headers), line: this.#connectionId })
     }
     this.#requests.headers().then(ask, (error: CallError) => this.#interrupt(feeds, error))
   }

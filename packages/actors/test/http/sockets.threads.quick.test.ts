@@ -45,6 +45,25 @@ test('calls and feeds, each by its number', async () => {
   expect(heard.filter(({ of, data }) => of === 1 && data !== undefined)).toHaveLength(1)
 })
 
+test('a WebSocket that takes over from an open event stream is the same page', async () => {
+  const cyd = { authorization: 'cyd' }
+  const stream = await fetch(`${the().url}/all.feeds`, {
+    method: 'POST',
+    headers: { ...cyd, 'content-type': 'application/json', accept: 'text/event-stream', 'troupe-line': 'tab' },
+    body: JSON.stringify([{ of: 1, path: '/talk/said' }]),
+  })
+  onTestFinished(() => stream.body!.cancel())
+  const pagesOfCyd = async () => (await as(the().url, 'cyd').talk.ask.here()).filter(name => name === 'cyd').length
+  await expect.poll(pagesOfCyd).toBe(1)
+
+  const [sameTab, otherTab] = [await connect(), await connect()]
+  sameTab.say({ of: 1, path: '/talk/said', headers: cyd, line: 'tab' })
+  await sameTab.until({ of: 1, id: expect.any(String) })
+  expect(await pagesOfCyd()).toBe(1)
+  otherTab.say({ of: 1, path: '/talk/said', headers: cyd, line: 'other tab' })
+  await expect.poll(pagesOfCyd).toBe(2)
+})
+
 test.each([
   ['no JSON', '{'],
   ['no number', '{"path":"/shop/left"}'],

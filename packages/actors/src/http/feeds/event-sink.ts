@@ -38,6 +38,8 @@ export class EventSink implements AsyncIterable<string> {
   readonly #onDrain: (() => void)[] = []
   /** Called to close the connection of a client that is cut off. The code that writes to the connection sets it. */
   onCut: (() => void) | undefined
+  /** The id that the client gives all its connections. Two of them overlap when one replaces the other. */
+  line: string | undefined
   /** The text of a heartbeat on this connection. */
   readonly #heartbeatText: string
   #queue: string[] = []

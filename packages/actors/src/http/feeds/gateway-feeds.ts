@@ -81,6 +81,7 @@ export class GatewayFeeds {
    */
   addSink(sink: EventSink, connectionId?: string): void {
     this.#sinks.add(sink)
+    sink.line = connectionId
     sink.onEnd(() => this.#sinks.delete(sink))
     if (connectionId !== undefined) {
       this.#sinksById.get(connectionId)?.cut()
@@ -167,7 +168,7 @@ export class GatewayFeeds {
       const { dismissals } = actor
       const start = isStopped ? undefined : await this.#prepare(actor, request, incoming, args)
       if (!isStopped && who !== undefined) {
-        cleanups.push(actor.pages.add(sink, who, () => send({ event: 'again', data: '0' })))
+        cleanups.push(actor.pages.add(sink.line ?? sink, who, () => send({ event: 'again', data: '0' })))
         // the actor evicted subscribers while this one was not yet registered, so repeat its admission check (`enter`)
         if (actor.dismissals !== dismissals) await enter(actor, request)
       }

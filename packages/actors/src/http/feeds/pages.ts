@@ -15,7 +15,7 @@ interface Page {
   readonly number: number
   /** The caller's identity, as JSON. */
   readonly who: string
-  connection: object
+  connection: object | string
   /** The functions that end the subscriptions of this page (one caller on one connection). */
   readonly feeds: Set<() => void>
   /**
@@ -44,7 +44,7 @@ export class Pages {
    * Registers a subscription under its page (this caller on this connection), which is created if needed. `end` is
    * called if the actor evicts the page. Returns the function that unregisters the subscription.
    */
-  add(connection: object, identity: Identity, end: () => void): () => void {
+  add(connection: object | string, identity: Identity, end: () => void): () => void {
     const who = keyOf(identity)
     const callerPages = [...(this.#pages.get(who) ?? [])]
     const page =
@@ -59,7 +59,7 @@ export class Pages {
         page.grace = setTimeout(() => this.#remove(page), GRACE_MS).unref()
     }
   }
-  #create(who: string, identity: Identity, connection: object): Page {
+  #create(who: string, identity: Identity, connection: object | string): Page {
     const page: Page = { number: ++this.#lastNumber, who, connection, feeds: new Set(), grace: undefined }
     this.#pages.set(who, (this.#pages.get(who) ?? new Set<Page>()).add(page))
     this.#following.pageJoined(page.number, identity)

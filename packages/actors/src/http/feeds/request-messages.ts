@@ -12,6 +12,8 @@ export interface RequestMessageWire {
   readonly headers?: Readonly<Record<string, string>>
   /** The arguments of a call. Absent for a feed. */
   readonly args?: readonly unknown[]
+  /** On a WebSocket: what an event stream has as the header `troupe-line`. */
+  readonly line?: string
 }
 
 const HEADERS = new Set([
@@ -30,7 +32,7 @@ const MAX_FEEDS_PER_STREAM = 1_000
 export function parseRequestMessage(
   message: unknown,
 ): RequestMessageWire | { readonly of: number; readonly path?: undefined } {
-  const { of, path, headers = {}, args } = Object(message) as Partial<Record<keyof RequestMessageWire, unknown>>
+  const { of, path, headers = {}, args, line } = Object(message) as Partial<Record<keyof RequestMessageWire, unknown>>
   if (!Number.isSafeInteger(of)) throw badRequest('a message needs a number, `of`')
   if (path === undefined) return { of: of as number }
   if (typeof path !== 'string' || !path.startsWith('/')) throw badRequest('path must begin with a slash')
@@ -43,7 +45,8 @@ export function parseRequestMessage(
       throw badRequest(`the header '${name}' has a character that HTTP does not allow`)
   }
   if (args !== undefined && !Array.isArray(args)) throw badRequest('args must be a list')
-  return { of: of as number, path, headers: headers as Record<string, string>, ...(args !== undefined && { args }) }
+  const optional = { ...(args !== undefined && { args }), ...(typeof line === 'string' && { line }) }
+  return { of: of as number, path, headers: headers as Record<string, string>, ...optional }
 }
 /** Parses the list of feeds that a client requests on one event stream. Throws Denied. */
 export function parseSubscriptions(list: unknown): readonly RequestMessageWire[] {

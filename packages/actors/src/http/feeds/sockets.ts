@@ -81,6 +81,7 @@ export class Sockets {
       const data = this.#deps.problemJson(new Denied(429, 'too-many-requests', detail, { retryAfter: 1 }))
       return sink.push(numberedText(of, { event: 'problem', data }))
     }
+    sink.line ??= request.line
     const cancelled = new AbortController()
     open.set(of, () => cancelled.abort())
     const send = (feedMessage: FeedMessage): void => {
