@@ -219,8 +219,8 @@ export class StoreGate implements QueueObserver {
       // In an episode it must be shorter still, as asks then pass with little time left.
       const room = this.#limit.fitting(this.#congestion.isOn(now) ? QUEUE_MS / 4 / trips : QUEUE_MS)
       const { size } = this.#store.queue
-      // Joining transactions may be waiting for a key, so they must not keep the store idle.
-      const load = size + this.#starting + (isAtCaller === true ? Math.min(this.joining, size) : 0)
+      // Joining transactions may be waiting for a key, so they count only in proportion to what the store has.
+      const load = size + this.#starting + (isAtCaller === true ? Math.min(this.joining, 2 * size) : 0)
       const isTooSlow = load * trips > room
       if ((this.#credit <= 0 || isTooSlow) && !isStopping) return false
       if (this.#overtakes(place)) this.#overtakers.add(undefined, place.until)
