@@ -217,7 +217,8 @@ export class StoreGate implements QueueObserver {
       const { trips, isAtCaller, hasWaited } = place.value
       // Work of several trips meets the store's delay at each, so it starts only while that is a fraction of the usual.
       // In an episode it must be shorter still, as asks then pass with little time left.
-      const room = this.#limit.fitting(this.#congestion.isOn(now) ? QUEUE_MS / 4 / trips : QUEUE_MS)
+      const delayMs = this.#congestion.isOn(now) ? Math.min(QUEUE_MS, place.until - now) / 4 / trips : QUEUE_MS
+      const room = this.#limit.fitting(delayMs)
       const { size } = this.#store.queue
       // Joining transactions may be waiting for a key, so they count only in proportion to what the store has.
       const load = size + this.#starting + (isAtCaller === true ? Math.min(this.joining, 2 * size) : 0)
