@@ -215,8 +215,7 @@ export class Ask extends TimerNode implements Asker {
     const senderText = this.sender === undefined ? '' : ` to ${inMessage(this.sender.id)}`
     const hint = this.ran === 'no' ? 'its handler had not begun, and will not run' : 'the handler may still run'
     const text = `${inMessage(this.target.id, this.method)}: no reply${senderText} within ${waited} ms; ${hint}`
-    // Serial 0 stands for a thread, which has no mailbox.
-    const cause = this.core.shedder.causeOfExpiry(this.ran === 'no' && this.target.serial > 0)
+    const cause = this.core.shedder.causeOfExpiry()
     return new Expired(text + advice, { actor: this.target.id, method: this.method, ran: this.ran, cause })
   }
   /** Names the ask that the deadline comes from, unless the caller has set it on this very ask. */

@@ -170,7 +170,7 @@ export class Failures {
       case 'expired':
         return new Expired(
           `${inMessage(id, method)}: the deadline passed before its handler began; ask again, or set a longer deadline${advice}`,
-          { ...about, cause: this.#core.shedder.causeOfExpiry(true) },
+          { ...about, cause: this.#core.shedder.causeOfExpiry() },
         )
       case 'full': {
         const text = `${inMessage(id, method)}: ${MAILBOX_FULL}`

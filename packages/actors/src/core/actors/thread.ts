@@ -23,7 +23,7 @@ export interface ActorThread extends BehaviorThread {
   readonly cell: undefined
   readonly asks: PendingAsks
   readonly failures: Failures
-  readonly shedder: { causeOfExpiry(wasQueued: boolean): string | undefined }
+  readonly shedder: { causeOfExpiry(): string | undefined }
   readonly cancellations: {
     /** Cancels an ask at its handler, if that is cancellable. The result is true if the handler will never start. */
     withdraw(ask: Ask, followers: readonly number[], isExpired: boolean): boolean | Promise<boolean>

@@ -288,7 +288,7 @@ function withdraw({ queued }: Run): Ran {
 
 function expiredError({ shedder }: OffloadThread, run: Run, ms: number): TroupeError {
   const ran = withdraw(run)
-  const cause = shedder.causeOfExpiry(ran === 'no')
+  const cause = shedder.causeOfExpiry()
   return new Expired(`run '${run.name}': no result within ${ms} ms`, { method: run.name, ran, cause })
 }
 const abortedError = (name: string, ran: Ran, { reason }: AbortSignal): TroupeError =>

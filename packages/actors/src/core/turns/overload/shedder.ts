@@ -20,7 +20,7 @@ import { Congestion, LONG_WAIT_SHARE, type Waiter } from './congestion.ts'
 /** What there was too little of: memory, or the time of one of the others. */
 export type Shortage = 'actor' | 'thread' | 'offload' | 'lock' | 'replicas' | 'store' | 'door' | 'memory'
 
-/** The `cause` of a refusal, and of an expiry in a queue. Unlike a new error code, nodes of all releases pass it on. */
+/** The `cause` of a refusal, and of an expiry in a backlog. Unlike a new error code, nodes of all releases pass it on. */
 export const OVERLOAD = 'overload'
 export const isOverload = (error: unknown): error is TroupeError =>
   error instanceof TroupeError && error.cause === OVERLOAD
@@ -62,9 +62,9 @@ export class Shedder {
     this.#latest = shortage
     this.#latestAt = this.#core.platform.now()
   }
-  /** Returns the `cause` of an expiry that happens now. `wasQueued`: its work has certainly never left a queue. */
-  causeOfExpiry(wasQueued: boolean): string | undefined {
-    return wasQueued || this.backlog.exists ? OVERLOAD : undefined
+  /** Returns the `cause` of an expiry that happens now. Without a backlog it is a fault, as of a slow handler or a deadlock. */
+  causeOfExpiry(): string | undefined {
+    return this.backlog.exists ? OVERLOAD : undefined
   }
   /** Fails an ask that is in no queue any more. */
   refuse(asker: Pick<Asker, 'fail'>, shortage: Shortage, makeError: () => TroupeError): void {
