@@ -5,8 +5,8 @@ const PLUGIN = '#troupe/start'
 
 export interface StartingNitro {
   readonly options: {
-    readonly plugins: string[]
-    readonly virtual: Record<string, () => string>
+    plugins?: string[]
+    virtual?: Record<string, () => string>
     readonly services?: object
   }
   /** Nitro has no public way to load a service without a request, which would run the application's routes. */
@@ -14,7 +14,8 @@ export interface StartingNitro {
 }
 
 export function loadEntriesAtStart(nitro: StartingNitro): void {
-  const { plugins, virtual } = nitro.options
+  const plugins = (nitro.options.plugins ??= [])
+  const virtual = (nitro.options.virtual ??= {})
   plugins.push(PLUGIN)
   // Nitro calls this when Vite has built the services.
   virtual[PLUGIN] = () => {
