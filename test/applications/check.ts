@@ -10,6 +10,8 @@ import type { DevelopmentMode, Mode, MovedMode, ProductionMode, Project } from '
 import { Server } from './server.ts'
 
 const RUN_TIMEOUT_MS = 600_000
+/** The guide's `./data` has no project to lie in when the output has moved. */
+const IN_OUTPUT = /data is in the build's output/
 /** The projects that have been built. The next mode starts on that build. */
 const built = new Set<Project>()
 
@@ -89,7 +91,8 @@ export async function check(project: Project, mode: Mode, root: string): Promise
       handlers.size > 0 && systems.size > 0 && handlers.isDisjointFrom(systems),
       'handlers must run on other threads',
     )
-    assert.ok(mode.warns?.test(trial.output) ?? !trial.output.includes('TroupeWarning'), 'the warnings are wrong')
+    const warning = 'output' in mode ? IN_OUTPUT : mode.warns
+    assert.ok(warning?.test(trial.output) ?? !trial.output.includes('TroupeWarning'), 'the warnings are wrong')
   } catch (error) {
     throw new Error(`${String(error)}\n${trial.output}`, { cause: error })
   }

@@ -122,6 +122,18 @@ export const nest11: Project = {
     ...CONFIG,
     ...Object.fromEntries(Object.entries(SOURCES).map(([path, source]) => [path, asCommonJs(source)])),
     'src/mocked.spec.ts': `${asCommonJs(SOURCES['src/app.spec.ts']!)}\njest.mock('./taxes.service')`,
+    'src/row.ts': asCommonJs(`import { behavior } from '@troupe/actors'
+      export class Row { id?: number }
+      export const table = behavior(import.meta, { name: 'table', state: () => 0, handlers: { keys: () => Object.keys(new Row()) } })`),
+    'src/fields.spec.ts': `import { createSystem, thread } from '@troupe/actors'
+      import { expect, test } from '@jest/globals'
+      import { Row, table } from './row'
+      test('a thread has the same fields', async () => {
+        const system = await createSystem({ threads: 1 })
+        const keys = await (await system.spawn(table, undefined, { on: thread(1) })).ask.keys()
+        await system.close()
+        expect([[...keys], Object.keys(new Row())]).toEqual([[], []])
+      }, 60_000)`,
   },
   modes: [
     ...MODES,
@@ -130,6 +142,11 @@ export const nest11: Project = {
       name: 'mocks',
       test: `${blockWith('NODE_OPTIONS=')} mocked.spec --coverage`,
       warns: /uses the real \S+taxes\.service\.ts[^]*coverage leaves out/,
+    },
+    // The last mode, as it changes the project.
+    {
+      name: 'no-target',
+      test: `sed -i /target/d tsconfig.json && ${blockWith('NODE_OPTIONS=')} app.spec fields.spec`,
     },
   ],
 }

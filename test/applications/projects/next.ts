@@ -47,9 +47,6 @@ const SITE: Files = {
 }
 const build = 'NEXT_PUBLIC_RELEASE=r42 next build'
 
-/** The guide's `./data` has no project to lie in when the output has moved. */
-const IN_OUTPUT = /data is in the build's output/
-
 export const next: Project = {
   name: 'next',
   hasPage: true,
@@ -77,7 +74,7 @@ export const next: Project = {
     { name: 'webpack', develop: 'next dev --webpack', watchesEnv: true },
     { name: 'production', build, serve: 'next start' },
     { name: 'standalone', build, serve: 'node .next/standalone/server.js' },
-    { name: 'moved', warns: IN_OUTPUT, build, output: '.next/standalone', maxMegabytes: 70, serve: 'node server.js' },
+    { name: 'moved', build, output: '.next/standalone', maxMegabytes: 70, serve: 'node server.js' },
   ],
 }
 
@@ -116,7 +113,6 @@ export const workspace: Project = {
     { name: 'standalone', build, serve: 'node .next/standalone/apps/web/server.js' },
     {
       name: 'moved',
-      warns: IN_OUTPUT,
       build,
       output: '.next/standalone',
       maxMegabytes: 70,

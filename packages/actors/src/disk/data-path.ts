@@ -65,11 +65,16 @@ export function checkSameInDevelopment(what: string, path: string, module: strin
   )
 }
 
-/** The standalone server of Next.js always runs in its own folder, which a deployment may have renamed. */
+/** Returns the output that the program runs from, if it needs no project. A deployment may have given it any name. */
+function standaloneOutput(): string | undefined {
+  if (process.env['__NEXT_PRIVATE_STANDALONE_CONFIG'] !== undefined) return process.cwd() // its server changes to it
+  const aboveServer = resolve(process.argv[1] ?? '', '../..')
+  return existsSync(join(aboveServer, 'nitro.json')) ? aboveServer : undefined
+}
+
 function warnIfInMovedOutput(what: string, path: string): void {
-  if (process.env['__NEXT_PRIVATE_STANDALONE_CONFIG'] === undefined) return
-  const folder = process.cwd()
-  if (!isWithin(folder, path) || leadsOutOf(folder, path)) return
+  const folder = standaloneOutput()
+  if (folder === undefined || !isWithin(folder, path) || leadsOutOf(folder, path)) return
   const text = `${what} ${path} is in the build's output, so the next deployment starts without it. Give an absolute path that outlives it`
   report({ folder, isDeleted: false }, text)
 }

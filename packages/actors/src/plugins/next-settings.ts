@@ -2,10 +2,11 @@
 //
 // Invariant: in production, threads get the values of the build, whatever the server's environment has. The build saves
 // them in the `env` of its configuration, which Next.js keeps in its output.
-import { existsSync, mkdirSync, readFileSync, writeFileSync } from 'node:fs'
+import { existsSync, readFileSync } from 'node:fs'
 import { createRequire } from 'node:module'
-import { dirname, join, relative, resolve } from 'node:path'
+import { dirname, join, resolve } from 'node:path'
 import { markBuild } from '../runtime/modules/build-mark.ts'
+import { tsconfigThatDefines } from '../runtime/modules/class-fields.ts'
 import { SETTINGS_VARIABLE, shareToolSettings, type ToolSettings } from '../runtime/modules/tool-settings.ts'
 import { warnOfEditedSources } from './next-sources.ts'
 
@@ -21,7 +22,6 @@ export interface NextSettings {
 type Settings = Omit<ToolSettings, 'root'>
 type Alias = string | readonly string[] | { readonly default?: Alias }
 
-const GENERATED = 'node_modules/.cache/troupe'
 const ENV_FILES = ['.env', '.env.local', '.env.development', '.env.development.local']
 
 /** Shares the settings for this phase of Next.js. Returns what to add to the configuration. */
@@ -67,28 +67,13 @@ function settingsOf(config: NextSettings, root: string, inlined: object): Settin
   }
 }
 
-/**
- * Returns the tsconfig file for threads. Next.js ignores the target for class fields: Turbopack always defines them, and
- * webpack only with `useDefineForClassFields`. The threads' compiler takes options only from a file, so this writes one.
- */
+/** Returns the tsconfig file for threads. Next.js ignores its target for class fields. */
 function tsconfigOf({ typescript }: NextSettings, root: string): string | undefined {
   const own = [typescript?.tsconfigPath ?? 'tsconfig.json', 'jsconfig.json'].find(file =>
     existsSync(resolve(root, file)),
   )
   if (own === undefined) return undefined
-  const base = relative(join(root, GENERATED), resolve(root, own)).replaceAll('\\', '/')
-  const files = {
-    'turbopack.json': { extends: base, compilerOptions: { useDefineForClassFields: true } },
-    'defaults.json': { compilerOptions: { useDefineForClassFields: false } },
-    'webpack.json': { extends: ['./defaults.json', base] },
-  }
-  for (const [name, content] of Object.entries(files)) {
-    const [file, text] = [join(root, GENERATED, name), JSON.stringify(content)]
-    if (existsSync(file) && readFileSync(file, 'utf8') === text) continue // The server's disk may be read-only.
-    mkdirSync(join(root, GENERATED), { recursive: true })
-    writeFileSync(file, text)
-  }
-  return `${GENERATED}/${process.env['TURBOPACK'] ? 'turbopack' : 'webpack'}.json`
+  return tsconfigThatDefines(process.env['TURBOPACK'] ? 'always' : 'on-request', root, own)
 }
 
 const folderOf = (pattern: string): string => pattern.replace(/\/\*$/, '')

@@ -45,7 +45,7 @@ test('a build from another folder ships what handlers import, by computed names 
   })
   const globs = JSON.parse((await runIn(folder, 'build.js')).stdout) as string[]
   expect(globs.map(glob => glob.replace('.', 'web')).toSorted()).toEqual(
-    [...Object.keys(shipped), 'web/node_modules/.cache/troupe/turbopack.json'].toSorted(),
+    [...Object.keys(shipped), 'web/node_modules/.cache/troupe/always.json'].toSorted(),
   )
 })
 

@@ -110,6 +110,21 @@ test('TypeScript that is written for CommonJS runs on a thread', async () => {
   expect(await linesOf(COMMONJS)).toEqual(['true'])
 })
 
+test.each([
+  { tool: 'Jest', mark: `process.env.JEST_WORKER_ID = '1'`, options: '', id: '1' },
+  { tool: 'Jest', mark: `process.env.JEST_WORKER_ID = '1'`, options: '"target": "es2022"', id: 'undefined' },
+  { tool: 'ts-node', mark: `process[Symbol.for('ts-node.register.instance')] = {}`, options: '', id: '1' },
+  { tool: 'another tool', mark: '', options: '', id: 'undefined' },
+])('threads compile class fields as $tool does with { $options }', async ({ mark, options, id }) => {
+  const lines = await linesOf({
+    'tsconfig.json': `{ "compilerOptions": { ${options} } }`,
+    'row.ts': 'class Base { constructor() { this.id = 1 } }\nexport class Row extends Base { id!: number }',
+    'table.js': `TROUPE\n${defining('table', `new (await import('./row.ts')).Row().id`, OF_TOOL)}`,
+    'main.js': main('console.log(String(await get(table)))', `import { table } from './table.js'\n${mark}`),
+  })
+  expect(lines).toEqual([id])
+})
+
 test('without the binary, a file that needs the compiler says so', async () => {
   expect((await linesOf(COMMONJS, '--no-addons')).join()).toMatch(
     /app\/cart\.ts fails there.*@oxc-node\/core, which is missing/,

@@ -283,6 +283,28 @@ test.each([
 })
 
 test.each([
+  ['release', /data is in the build's output/],
+  ['.', /^$/],
+])('a moved output of Nitro that is started in %s warns only of data inside it', async (cwd, warning) => {
+  const folder = project({
+    'release/nitro.json': '{}',
+    'release/server/index.mjs': `TROUPE\nawait (await createSystem({ threads: 0, dataDir: 'data' })).close()`,
+  })
+  expect((await runIn(join(folder, cwd), join(folder, 'release/server/index.mjs'))).stderr).toMatch(warning)
+})
+
+test("a build warns that it uses a node's real data", async () => {
+  const folder = project({
+    'build.js': `TROUPE\nprocess.env.NEXT_PHASE = 'phase-production-build'
+      const node = { name: 'a', cluster: 'build-' + process.pid }
+      const actors = sharedSystem(import.meta, { threads: 0, dataDir: 'data', node }, () => {})
+      await actors()
+      await actors.close()`,
+  })
+  expect((await runIn(folder, 'build.js')).stderr).toMatch(/this build uses the real data.*a store of its own/)
+})
+
+test.each([
   ['2', /^[^\n]*job.js has changed since this process loaded it[^\n]*\n[^\n]*\n$/],
   ['1', /^$/],
 ])('a thread that starts after a build in place warns if its code is new (%s)', async (version, warning) => {

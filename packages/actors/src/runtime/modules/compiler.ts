@@ -7,6 +7,7 @@ import { join } from 'node:path'
 import { fileURLToPath, pathToFileURL } from 'node:url'
 import type * as oxc from '@oxc-node/core'
 import { displayPath, pathOf } from './application-files.ts'
+import { sharedTsconfig } from './class-fields.ts'
 import { nodeFlags } from './node-flags.ts'
 import { allToolSettings, toolSettingsFor } from './tool-settings.ts'
 
@@ -40,7 +41,7 @@ export class Compiler {
   constructor(binding: typeof oxc) {
     this.#oxc = binding
     const isJavaScript = existsSync('jsconfig.json') && !existsSync('tsconfig.json')
-    const tsconfig = toolSettingsFor(process.cwd())?.tsconfig ?? (isJavaScript ? 'jsconfig.json' : undefined)
+    const tsconfig = toolSettingsFor(process.cwd())?.tsconfig ?? (isJavaScript ? 'jsconfig.json' : sharedTsconfig())
     if (tsconfig !== undefined) binding.setTsconfigPath(tsconfig)
   }
 

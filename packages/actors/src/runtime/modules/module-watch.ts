@@ -8,6 +8,7 @@ import { readFileSync } from 'node:fs'
 import { type DefiningModule, definingModules, evaluationHooks } from '../../core/behaviors/evaluations.ts'
 import { applicationFile, displayPath, scriptFile } from './application-files.ts'
 import { bundleWarning } from './bundles.ts'
+import { shareDefaultTarget } from './class-fields.ts'
 import { findEditedFile } from './import-graph.ts'
 import { loadingMode, shareLoaderOf } from './importer.ts'
 import { coverageWarning, mockWarning, serveVitestModules } from './test-runners.ts'
@@ -37,6 +38,7 @@ export function watchModulesFor(kind: ThreadKind): () => void {
   const thread: RunningThread = { kind, startedAt: Date.now() }
   threads.add(thread)
   loadingMode.testServer ??= serveVitestModules()
+  shareDefaultTarget()
   evaluationHooks.onDefinition = (module, isReplacement) => {
     loadedHashes.delete(applicationFile(module.url) ?? '')
     warn(() => rebuildWarning(module))
