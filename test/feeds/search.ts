@@ -14,6 +14,8 @@ const NEXT_ROOM = new URL('./room.ts?next', import.meta.url)
 const PROMPT_MS = 1_500
 /** Covers a deadline, a renewal of the subscription, and a client's backoff. */
 const SETTLE_MS = 30_000
+/** Replicas have no disk here. If a second one is lost before the first is replaced, their group is lost. */
+const REPAIR_MS = 3_000
 
 interface Node {
   readonly system: Simulation
@@ -187,7 +189,7 @@ class Run {
     fault: () => this.#lose('state', () => this.#command('setAndThrow')),
     stop: () => this.#canStop && this.#lose('state', () => this.#attempt(this.#room.stop())),
     'two stops': () => this.#canStop && this.#lose('state', () => this.#stopTwice()),
-    'lost thread': () => !/^(plain|pool)$/.test(this.#host) && this.#lose('contact', () => this.#system.loseThread(1)),
+    'lost thread': () => !/^(plain|pool)$/.test(this.#host) && this.#lose('contact', () => this.#loseThread()),
     kill: () => this.#isGroup && this.#lose('contact', () => this.#replace(name => this.#cluster.kill(name))),
     partition: () => this.#lose('contact', () => this.#partition()),
     leave: () => this.#lose('state', () => this.#replace(name => this.#cluster.leave(name))),
@@ -217,7 +219,11 @@ class Run {
     await end(name)
     await this.#web.sleep(this.#web.pick([100, 2_000]))
     await this.#serve(name, await this.#cluster.join(name))
-    await this.#web.sleep(3_000) // replicas need this to be complete again
+    await this.#web.sleep(REPAIR_MS)
+  }
+  async #loseThread(): Promise<void> {
+    await this.#system.loseThread(1)
+    if (this.#host.endsWith('replicated')) await this.#web.sleep(REPAIR_MS)
   }
   async #partition(): Promise<void> {
     const alone = this.#anyNode
