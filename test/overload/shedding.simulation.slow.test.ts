@@ -1,5 +1,5 @@
 // What is refused under overload, and what never is. table.simulation.long.test.ts has all hosts.
-import { behavior, type Ref, type TroupeError } from '@troupe/actors'
+import { behavior, type Ref, thread, type TroupeError } from '@troupe/actors'
 import { declareTraits } from '@troupe/actors/hosting'
 import { anyone, door, gateway } from '@troupe/actors/http'
 import { persistent, transaction } from '@troupe/actors/persistent'
@@ -22,6 +22,14 @@ export const lessor = behavior(import.meta, {
   handlers: { work: ctx => block(ctx.self, WORK_MS), renew: () => {}, stall: (ctx, ms: number) => block(ctx.self, ms) },
 })
 declareTraits(lessor, { essential: ['renew'] })
+
+/** Leaves little time to the other actors of its thread. */
+export const hog = behavior(import.meta, {
+  name: 'hog',
+  state: () => ({}),
+  started: ctx => void ctx.every(1, 'stall'),
+  handlers: { stall: ctx => block(ctx.self, 40) },
+})
 
 export const till = behavior(import.meta, {
   name: 'till',
@@ -192,6 +200,23 @@ describe('in a flood', () => {
       await flooding
     }))
 
+  test('an ask that expires behind others does not report that its replicas are lost', () =>
+    run(async sim => {
+      const group = await sim.spawn(replicated(computer, { durable: false }))
+      const all = await outcomes(sim, 5 * CAPACITY, 10_000, () => group.ask.work())
+      expect(kinds(all)).toContain('expired, ran: no')
+      expect(kinds(all)).not.toContain('no-quorum, ran: no')
+    }, 4))
+
+  test('the proxy of a replicated actor refuses calls that wait for its busy thread', () =>
+    run(async sim => {
+      const group = await sim.spawn(replicated(tally, { durable: false }))
+      await sim.spawn(hog, undefined, { on: thread(0) })
+      const deadlines = Array.from({ length: 1_000 }, (_, n) => 50 + ((37 * n) % 500))
+      const calls = deadlines.map(deadline => outcome(group.with({ deadline }).ask.work()))
+      expect(await Promise.all(calls)).toContain(REFUSED)
+    }, 3))
+
   test('a hot key answers transactions, though it is not their first', () =>
     run(async sim => {
       const orders = await sim.spawn(sharded(persistent(tally)))
@@ -269,6 +294,17 @@ describe('in a flood', () => {
         transaction(sim, [orders.at(key), stock], (_, held) => held.ask.work()),
       )
       expect(all.filter(kind => kind === 'ok').length).toBeGreaterThan(0.8 * CAPACITY * 7_000)
+    }, 0))
+
+  test('a hot key learns the time of slow transactions, though none of its first ones can end', () =>
+    run(async sim => {
+      const orders = await sim.spawn(sharded(persistent(tally)))
+      const stock = (await sim.spawn(sharded(persistent(waiter)))).at('hot')
+      stock.tell.pause(6_000)
+      const all = await outcomes(sim, 10 / 1_000, 20_000, key =>
+        transaction(sim, [orders.at(key), stock], (_, held) => held.ask.pause(1_000)),
+      )
+      expect(all.filter(kind => kind === 'ok').length).toBeGreaterThanOrEqual(10)
     }, 0))
 
   test.each([

@@ -37,8 +37,16 @@ import {
   scheduleFlush,
   type WaitingCall,
 } from './client/calls.ts'
+import {
+  DEADLINE_MARGIN_MS,
+  expireCalls,
+  fail,
+  LEADER_TIMEOUT_MS,
+  TELL_TIMEOUT_MS,
+  TICK_INTERVAL_MS,
+} from './client/expiry.ts'
 import type { CallResult, Command } from './machine/command.ts'
-import { GroupRefused, NoQuorum } from './group-errors.ts'
+import { GroupRefused } from './group-errors.ts'
 import { findReplicas } from './group-status.ts'
 import {
   followLeader,
@@ -53,10 +61,10 @@ import {
   searchMissingReplicas,
   handleRedirect,
 } from './client/leader-search.ts'
-import { rejectCall, reportGivenUp, reportStopped } from './client/lost-tells.ts'
+import { rejectCall, reportStopped } from './client/lost-tells.ts'
 import type { RunningReplica } from './node-replicas.ts'
 import { enqueueNumbered, takeProbe } from './client/numbered-tells.ts'
-import { admit, noteExpiry, paceTells, tryShed } from './client/overload.ts'
+import { admit, paceTells, tryShed } from './client/overload.ts'
 import type { ReplicaEndpoint, NumberedKey, ReplicaResponse } from './replica-messages.ts'
 
 /** The tag, passed in place of an entity key, that marks a message to a replicated actor as an ordinary call. */
@@ -75,12 +83,8 @@ export const MEMBERS = 'members'
 /** The built-in handler by which followers subscribe. With `true` as one more argument, its turn counts as no change. */
 const FOLLOW = '~follow'
 
-/** How often the proxy checks its waiting calls. */
-const TICK_INTERVAL_MS = 50
 /** If the leader is silent for this long, the proxy asks all replicas who leads. */
 const LEADER_INQUIRY_MS = 2 * TICK_INTERVAL_MS
-/** If the leader is silent for this long, the proxy stops sending to it. */
-const LEADER_TIMEOUT_MS = 750
 /**
  * The timeout for a silent leader in a group of one replica. Longer than LEADER_TIMEOUT_MS, as no other replica can
  * answer, and a search adds to its load.
@@ -91,12 +95,6 @@ const SOLE_LEADER_TIMEOUT_MS = 3_000
  * directly again.
  */
 const DIRECT_RETRY_INTERVAL_MS = 5_000
-/**
- * An ask fails with NoQuorum this long before its deadline, so that the caller gets a reason and not a bare timeout.
- */
-const DEADLINE_MARGIN_MS = 2 * TICK_INTERVAL_MS
-/** How long the proxy retries a tell. Also caps the time for an ask that writes. */
-const TELL_TIMEOUT_MS = 30_000
 
 export const groupProxy = behavior(import.meta, {
   name: 'way to replicas',
@@ -491,7 +489,7 @@ export function handleResponse(ctx: ProxyContext, [what, number, outcome, sessio
       renewSession(ctx, number, call.open === 0)
       return false
     case 'done':
-      state.window.answered(state.lastContactAt - call.startedAt)
+      noteAnswer(state, call)
       deliverAnswer(ctx, call, outcome.reply)
       call.arrived?.resolve()
       state.isStallLogged = false
@@ -516,9 +514,13 @@ function handleReadResponse(ctx: ProxyContext, number: number, outcome: Outcome<
     scheduleFlush(ctx)
     return false
   }
-  if (!read.isStale) ctx.state.window.answered(ctx.state.lastContactAt - read.startedAt)
+  if (!read.isStale) noteAnswer(ctx.state, read)
   deliverAnswer(ctx, read, outcome.reply, read.isStale ? outcome.age : undefined)
   return false
+}
+function noteAnswer(state: ProxyState, { startedAt }: WaitingCall): void {
+  state.answeredAt = state.lastContactAt
+  state.window.answered(state.answeredAt - startedAt)
 }
 /** Passes an answer to its caller, or starts waiting for a deferred reply. `age` is set for stale reads. */
 function deliverAnswer(
@@ -558,59 +560,4 @@ function renewSession(ctx: ProxyContext, from: number, isSure: boolean): void {
 function rejectInDoubt(ctx: ProxyContext, call: PendingWrite): void {
   const message = `${ctx.state.group}: this call is a repeat, and it is not known whether the first one ran`
   rejectCall(ctx, call, new Refusal('in-doubt', undefined, { message, ran: 'unknown' }))
-}
-const NO_LEADER = 'none can win an election; if most have lost their data for good, see docs/operate/recovery.md'
-function fail(ctx: ProxyContext, call: WaitingCall & Partial<PendingWrite>): void {
-  const { reply, startedAt, until, open, arrived } = call
-  const { group, contacts, isCutOff } = ctx.state
-  const seen =
-    contacts.length === 0
-      ? 'none is known here'
-      : `${contacts.length} of them run, and ${isCutOff ? 'none that leads can be reached' : NO_LEADER}`
-  arrived?.resolve()
-  if (reply === undefined && call.command === undefined) return
-  const error = new NoQuorum(
-    { group, waited: until + DEADLINE_MARGIN_MS - startedAt, seen },
-    open === undefined ? 'no' : 'unknown',
-  )
-  if (reply === undefined) reportGivenUp(ctx, call, error)
-  else reply.reject(error)
-}
-function logStall({ state, log }: ProxyContext): void {
-  if (state.isStallLogged) return
-  state.isStallLogged = true
-  log.warn(`${state.group}: it has no majority, or no state yet; tells of other replicated actors wait until it has`)
-}
-/** Fails the calls whose deadline is near with NoQuorum, so that their callers get a reason and not a bare timeout. */
-function expireCalls(ctx: ProxyContext): void {
-  const { state } = ctx
-  const { pending, backlog, reading, deferred } = state
-  const now = clock(ctx)
-  for (const [number, { until }] of deferred) if (until + DEADLINE_MARGIN_MS < now) deferred.delete(number)
-  for (const call of backlog) {
-    if (call.until > now) continue
-    fail(ctx, call)
-    noteExpiry(ctx, 'writes', call)
-    backlog.delete(call)
-  }
-  for (const [number, call] of pending) {
-    if (call.isNumbered === true && call.startedAt + TELL_TIMEOUT_MS < now) logStall(ctx)
-    if (call.until > now || call.command === undefined) continue
-    fail(ctx, call)
-    pending.set(number, {
-      ...call,
-      reply: undefined,
-      arrived: undefined,
-      key: undefined,
-      command: undefined,
-      isSent: false,
-    })
-  }
-  for (const [number, read] of reading) {
-    if (read.isProbe && read.startedAt + TELL_TIMEOUT_MS < now) logStall(ctx)
-    if (read.until > now) continue
-    fail(ctx, read)
-    if (read.isQueued) noteExpiry(ctx, 'reads', read)
-    reading.delete(number)
-  }
 }

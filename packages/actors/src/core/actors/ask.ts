@@ -207,7 +207,7 @@ export class Ask extends TimerNode implements Asker {
 
   fire(): void {
     const advice = this.deadlineAdvice()
-    this.#giveUp(true, () => this.#expiredError(advice))
+    this.#giveUp(true, () => this.core.failures.makeThrottled(() => this.#expiredError(advice)))
   }
   #expiredError(advice: string): TroupeError {
     // A nested ask has no time at all if the outer one has expired.

@@ -64,7 +64,7 @@ export class DeferredReply {
     const isFromRouter = address !== undefined && traitsOf(address.protocol)?.router === true
     return isFromRouter && error instanceof Refusal && error.ran === 'no'
       ? failures.refusal(error, address, error.method)
-      : failures.toTroupeError(error)
+      : failures.makeThrottled(() => failures.toTroupeError(error))
   }
 
   /**

@@ -53,6 +53,13 @@ export function displayCall(id: string, method: string, key?: string): string {
  * user's own names, is readable as it is.
  */
 export function inMessage(id: string, method = ''): string {
+  if (id !== latest.id || method !== latest.method) latest = { id, method, text: nameInMessage(id, method) }
+  return latest.text
+}
+/** In a flood, each error names the same call, and a name costs more than the call would have. */
+let latest = { id: '', method: '', text: '' }
+
+function nameInMessage(id: string, method: string): string {
   const at = id.lastIndexOf('#')
   const name = id.slice(0, at)
   if (at >= 0 && (id.includes('~', at) || displayBehavior(name) !== name)) return displayCall(id, method)

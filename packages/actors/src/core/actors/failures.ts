@@ -167,11 +167,10 @@ export class Failures {
           `${inMessage(id, method)}: the actor has stopped; spawn another one, or look it up`,
           about,
         )
-      case 'expired':
-        return new Expired(
-          `${inMessage(id, method)}: the deadline passed before its handler began; ask again, or set a longer deadline${advice}`,
-          { ...about, cause: this.#core.shedder.causeOfExpiry() },
-        )
+      case 'expired': {
+        const text = `${inMessage(id, method)}: the deadline passed before its handler began; ask again, or set a longer deadline${advice}`
+        return this.makeThrottled(() => new Expired(text, { ...about, cause: this.#core.shedder.causeOfExpiry() }))
+      }
       case 'full': {
         const text = `${inMessage(id, method)}: ${MAILBOX_FULL}`
         return this.makeThrottled(() => new MailboxFull(text, about))

@@ -111,6 +111,8 @@ export interface ProxyState {
    * silent leader counts from here.
    */
   lastContactAt: number
+  /** When the leader last completed a call, in ms by `clock`. */
+  answeredAt: number
   /** When the proxy last asked all replicas who leads, in ms by `clock`. */
   inquiredAt: number
   isTickScheduled: boolean
@@ -174,6 +176,7 @@ export function initialProxyState(group: string): ProxyState {
     searchDelayMs: 0,
     size: 0,
     lastContactAt: 0,
+    answeredAt: -Infinity,
     inquiredAt: 0,
     isTickScheduled: false,
     readonly: new Set(),

@@ -5,6 +5,7 @@
 // - Only asks that were never sent are refused, so `ran` is 'no'.
 // - A call is refused only when the group could take it. While the group is silent, calls wait and fail with NoQuorum.
 // - Tells wait. Beyond a fixed limit they stay in the mailbox, as long as the group answers.
+import { Expired } from '@troupe/actors'
 import { clock, congestion, countRefusal, intake, isEssentialHandler } from '@troupe/actors/hosting'
 import { countWaiting, type ProxyContext, type WaitingCall } from './calls.ts'
 import { GroupRefused } from '../group-errors.ts'
@@ -31,6 +32,11 @@ export function paceTells(ctx: ProxyContext): void {
   const now = clock(ctx)
   state.fullSince = isFull ? (state.fullSince ?? now) : undefined
   intake(ctx).isPaused = state.fullSince !== undefined && now - state.fullSince < MAX_PAUSE_MS
+}
+
+export function expiredInQueue({ state }: ProxyContext): Expired {
+  const text = `${state.group}: the deadline passed while earlier calls waited for its replicas; ask for less, or set a longer deadline`
+  return new Expired(text, { cause: OVERLOAD })
 }
 
 /** Records a call that has expired before it was sent. */

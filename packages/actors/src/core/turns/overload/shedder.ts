@@ -4,8 +4,9 @@
 // - Only users' asks are refused, and before their turn. The sender of a tell could not try again.
 // - Nothing here runs until an ask has waited for LONG_WAIT_SHARE of its time.
 import type { Asker } from '../../actors/ask.ts'
-import { readCall, type RoutedCall } from '../../actors/call.ts'
+import { readCall, type RoutedCall, routedCall } from '../../actors/call.ts'
 import { inMessage } from '../../actors/display-names.ts'
+import { ROUTE } from '../../actors/keyed-ref.ts'
 import { JOIN } from '../../behaviors/built-in.ts'
 import type { Protocol } from '../../behaviors/protocol.ts'
 import { isEssential, traitsOf } from '../../behaviors/traits.ts'
@@ -76,7 +77,7 @@ export class Shedder {
   shedsQueued(cell: Cell, { head, from, argument }: Turn): boolean {
     const asker = from as Asker
     const { platform, scheduler } = this.#core
-    if (traitsOf(cell.loaded!.protocol)?.internal === true) return false
+    if (!takesUserCalls(cell)) return false
     const now = platform.now()
     const size = cell.mailbox?.count ?? 0
     if (size > 0) this.backlog.note(now - asker.startedAt, now)
@@ -121,7 +122,8 @@ export class Shedder {
 /** Returns the call in an actor's message, if it may be refused. */
 export function refusableCall(cell: Cell, head: number, asker: Asker, argument: unknown): RoutedCall | undefined {
   const call = callIn(cell, head, argument)
-  return call !== undefined && isRefusable(cell.loaded!.protocol, idOf(cell), call, asker) ? call : undefined
+  const protocol = cell.extra?.group?.refsProtocol ?? cell.loaded!.protocol
+  return call !== undefined && isRefusable(protocol, idOf(cell), call, asker) ? call : undefined
 }
 
 /** Returns the call of a transaction that holds another actor already. Only an actor with too many of those refuses it. */
@@ -139,10 +141,16 @@ const idOf = ({ extra, address }: Cell): string => extra?.as?.id ?? address.id
 const isFirstJoin = (id: string, [ids]: readonly unknown[]): boolean =>
   (ids as readonly string[] | undefined)?.[0] === id
 
-function callIn({ loaded }: Cell, head: number, argument: unknown): RoutedCall | undefined {
-  const method = loaded?.methods[head >> METHOD_SHIFT]
-  if (method === undefined || traitsOf(loaded!.protocol)?.internal === true) return undefined
-  return readCall(method.name, Array.isArray(argument) ? argument : [])
+/** Of Troupe's own actors, only a group's proxy does. Calls queue up there if its thread makes them faster than it can send them. */
+const takesUserCalls = ({ extra, loaded }: Cell): boolean =>
+  extra?.group !== undefined || traitsOf(loaded!.protocol)?.internal !== true
+
+function callIn(cell: Cell, head: number, argument: unknown): RoutedCall | undefined {
+  const method = cell.loaded?.methods[head >> METHOD_SHIFT]
+  if (method === undefined || !takesUserCalls(cell)) return undefined
+  const args = Array.isArray(argument) ? argument : []
+  if (cell.extra?.group === undefined) return readCall(method.name, args)
+  return method.name === ROUTE ? routedCall(args) : undefined
 }
 
 /** False for a call to the actor `id` that continues work of Troupe's, or keeps a lease. */

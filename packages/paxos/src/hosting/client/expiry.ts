@@ -1,0 +1,85 @@
+// Gives up the calls of a group proxy shortly before their deadlines, so that a caller gets a reason and not a bare timeout.
+//
+// Invariants:
+// - An ask that has only waited behind others, while the group answers those, fails with Expired. Any other gets NoQuorum.
+// - A write that has a number keeps it, and is sent without its command.
+import type { Expired } from '@troupe/actors'
+import { clock } from '@troupe/actors/hosting'
+import { NoQuorum } from '../group-errors.ts'
+import type { PendingWrite, ProxyContext, WaitingCall } from './calls.ts'
+import { reportGivenUp } from './lost-tells.ts'
+import { expiredInQueue, noteExpiry } from './overload.ts'
+
+/** How often the proxy checks its waiting calls. */
+export const TICK_INTERVAL_MS = 50
+/** If the leader is silent for this long, the proxy stops sending to it. */
+export const LEADER_TIMEOUT_MS = 750
+/** An ask fails this long before its deadline. */
+export const DEADLINE_MARGIN_MS = 2 * TICK_INTERVAL_MS
+/** How long the proxy retries a tell. Also caps the time for an ask that writes. */
+export const TELL_TIMEOUT_MS = 30_000
+const NO_LEADER = 'none can win an election; if most have lost their data for good, see docs/operate/recovery.md'
+
+/** Fails a call with NoQuorum. A tell becomes a dead letter. */
+export function fail(ctx: ProxyContext, call: WaitingCall & Partial<PendingWrite>): void {
+  const { reply, startedAt, until, open, arrived } = call
+  const { group, contacts, isCutOff } = ctx.state
+  const seen =
+    contacts.length === 0
+      ? 'none is known here'
+      : `${contacts.length} of them run, and ${isCutOff ? 'none that leads can be reached' : NO_LEADER}`
+  arrived?.resolve()
+  if (reply === undefined && call.command === undefined) return
+  const error = new NoQuorum(
+    { group, waited: until + DEADLINE_MARGIN_MS - startedAt, seen },
+    open === undefined ? 'no' : 'unknown',
+  )
+  if (reply === undefined) reportGivenUp(ctx, call, error)
+  else reply.reject(error)
+}
+function logStall({ state, log }: ProxyContext): void {
+  if (state.isStallLogged) return
+  state.isStallLogged = true
+  log.warn(`${state.group}: it has no majority, or no state yet; tells of other replicated actors wait until it has`)
+}
+
+/** Fails the calls whose deadline is near. */
+export function expireCalls(ctx: ProxyContext): void {
+  const { state } = ctx
+  const { pending, backlog, reading, deferred } = state
+  const now = clock(ctx)
+  for (const [number, { until }] of deferred) if (until + DEADLINE_MARGIN_MS < now) deferred.delete(number)
+  let expired: Expired | undefined // an error costs more than a call, so the calls of one tick get copies of one
+  const failQueued = (call: WaitingCall): void => {
+    if (call.reply === undefined || now - state.answeredAt > LEADER_TIMEOUT_MS) return fail(ctx, call)
+    call.reply.reject((expired ??= expiredInQueue(ctx)))
+  }
+  for (const call of backlog) {
+    if (call.until > now) continue
+    failQueued(call)
+    noteExpiry(ctx, 'writes', call)
+    backlog.delete(call)
+  }
+  for (const [number, call] of pending) {
+    if (call.isNumbered === true && call.startedAt + TELL_TIMEOUT_MS < now) logStall(ctx)
+    if (call.until > now || call.command === undefined) continue
+    fail(ctx, call)
+    pending.set(number, {
+      ...call,
+      reply: undefined,
+      arrived: undefined,
+      key: undefined,
+      command: undefined,
+      isSent: false,
+    })
+  }
+  for (const [number, read] of reading) {
+    if (read.isProbe && read.startedAt + TELL_TIMEOUT_MS < now) logStall(ctx)
+    if (read.until > now) continue
+    if (read.isQueued) {
+      failQueued(read)
+      noteExpiry(ctx, 'reads', read)
+    } else fail(ctx, read)
+    reading.delete(number)
+  }
+}
