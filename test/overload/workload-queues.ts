@@ -4,7 +4,7 @@
 // are reached by their properties: to block a simulated thread, and to slow down each write of the simulated store.
 import { type AnyRef, behavior, offload, pool, type Ref } from '@troupe/actors'
 import { anyone, door, gateway } from '@troupe/actors/http'
-import { persistent } from '@troupe/actors/persistent'
+import { persistent, transaction } from '@troupe/actors/persistent'
 import { simulate, type Simulation, type SimulationOptions } from '@troupe/actors/testing'
 import { lockServer, mutex } from '@troupe/lock'
 import { replicated } from '@troupe/paxos'
@@ -65,6 +65,14 @@ export const counting = behavior(import.meta, {
   state: () => ({ calls: 0 }),
   handlers: { work: (ctx, _weight: number) => void ctx.state.calls++ },
 })
+export const transacting = behavior(import.meta, {
+  name: 'transacting',
+  state: (hot: Ref<typeof waiting>) => ({ hot }),
+  handlers: {
+    work: (ctx, weight: number) =>
+      transaction(ctx, [ctx.state.hot], held => held.ask.work(weight), { deadline: 60_000 }),
+  },
+})
 export const forwarding = behavior(import.meta, {
   name: 'forwarding',
   state: () => ({}),
@@ -118,6 +126,13 @@ const QUEUES = {
   replicas: { width: 0.6, threads: 4, open: sim => one(sim.spawn(replicated(computing, { durable: false }))) },
   /** Its callers state no deadline, and hang up when that has passed. */
   door: { open: sim => one(sim.spawn(waiting)) },
+  transaction: {
+    width: 0.8,
+    async open(sim) {
+      const hot = (await sim.spawn(sharded(persistent(waiting)))).at('hot')
+      return await keyed(sim.spawn(sharded(transacting, { init: hot })))
+    },
+  },
 } satisfies Record<string, Queue>
 
 export type QueueName = keyof typeof QUEUES
