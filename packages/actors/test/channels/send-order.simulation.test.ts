@@ -1,5 +1,5 @@
 // The values of an actor that moves between its sends arrive in order, although no send waits for the channel's home.
-import { behavior, node, select, type Sender } from '@troupe/actors'
+import { behavior, goroutine, node, select, type Sender } from '@troupe/actors'
 import { simulateNodes } from '@troupe/actors/testing'
 import { expect, test } from 'vitest'
 
@@ -52,4 +52,52 @@ test('a silent home delays a move only briefly', () =>
     await ref.move(node('b', 0))
     unblock()
     expect(await numbers.receive()).toMatchObject({ value: 1 })
+  }))
+
+test('a silent home costs no actor its state in a short leave, however many have sent to it', () =>
+  simulateNodes(1, async cluster => {
+    const [a, b] = [cluster.system('a'), cluster.system('b')]
+    for (let n = 0; n < 400; n++) {
+      const numbers = a.channel<number>({ capacity: 8 })
+      await (await a.spawn(producer, undefined, { on: node('b', 1) })).ask.put('send', numbers.sender, n)
+    }
+    const unblock = cluster.block('a', 0)
+    const { left } = await b.leave({ deadline: 1_500 })
+    unblock()
+    expect(left).toEqual([])
+  }))
+
+let next = 0
+async function count(
+  ctx: { sleep(ms: number): Promise<void>; signal: AbortSignal },
+  to: Sender<number>,
+): Promise<void> {
+  while (!ctx.signal.aborted) {
+    await to.send(next++)
+    await ctx.sleep(1).catch(() => {})
+  }
+}
+const counting = goroutine(import.meta, 'counting', count)
+const counter = behavior(import.meta, {
+  name: 'counter',
+  state: (to: Sender<number>) => to,
+  started: ctx => void ctx.go(counting(ctx.state), { on: node('b', 1) }),
+  handlers: {},
+})
+
+test("a goroutine's successor does not overtake its values", () =>
+  simulateNodes(1, async cluster => {
+    const [a, b] = [cluster.system('a'), cluster.system('b')]
+    const numbers = a.channel<number>({ capacity: 10_000, overflow: 'dropNewest' })
+    const ref = await a.spawn(counter, numbers.sender, { on: node('b', 1) })
+    await ref.move(node('c', 1))
+    await a.sleep(50)
+    cluster.cut('b', 'a')
+    const left = b.leave()
+    await a.sleep(400)
+    cluster.mend('b', 'a')
+    await left
+    await ref.stop()
+    numbers.close()
+    expect(await Array.fromAsync(numbers)).toEqual(Array.from({ length: next }, (_, n) => n))
   }))

@@ -6,7 +6,7 @@
 // SEEDS and SEED in the environment run more, or others: SEEDS=1000000, or SEEDS=1 SEED=4711 for one.
 import { afterAll, beforeAll, describe, expect, test } from 'vitest'
 import { Arrivals } from '../../src/core/moving/arrivals.ts'
-import { Departure } from '../../src/core/moving/departures.ts'
+import { Departure } from '../../src/core/moving/departure.ts'
 import { UserTimer } from '../../src/core/turns/self-calls.ts'
 import * as life from '../../src/core/supervision/lifecycle.ts'
 import type { Mailbox, TakenMessage } from '../../src/core/turns/mailbox.ts'

@@ -1,6 +1,6 @@
 // Rules of moves between nodes, broken on purpose: the exploration and the random programs must both find out.
 import { Arrivals } from '../../src/core/moving/arrivals.ts'
-import { Departure } from '../../src/core/moving/departures.ts'
+import { Departure } from '../../src/core/moving/departure.ts'
 import * as say from '../../src/core/frames/move-frame.ts'
 import type { HandoffFrame } from '../../src/core/moving/moves.ts'
 import { Route } from '../../src/core/moving/route.ts'

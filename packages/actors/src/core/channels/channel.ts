@@ -106,8 +106,7 @@ export class Chan {
       const { proxy, core } = this
       const readerLeft = this.stream?.sendError
       if (readerLeft !== undefined && isProducer(owner)) throw readerLeft
-      if (proxy !== undefined && owner !== undefined && owner.extra?.run === undefined)
-        noteSend(core.channels, owner, proxy.key)
+      if (proxy !== undefined && owner !== undefined) noteSend(core.channels, owner, proxy.key)
       if (proxy?.put(value) !== true) {
         const held = hold(core, value)
         if (proxy !== undefined || !this.#place(held, 'send')) return this.#wait(held, owner, true)
@@ -125,7 +124,7 @@ export class Chan {
   sendNow(value: unknown, call: 'send' | 'trySend', owner: Cell | undefined): boolean {
     this.#checkOpen(call)
     const { home, proxy, core, key } = this
-    if (key !== undefined && owner !== undefined && owner.extra?.run === undefined) noteSend(core.channels, owner, key)
+    if (key !== undefined && owner !== undefined) noteSend(core.channels, owner, key)
     if (home === undefined) {
       if (call === 'send' ? proxy!.put(value) : proxy!.tryPut(value)) return true
       this.#checkOpen(call) // the gauge may have shown a close

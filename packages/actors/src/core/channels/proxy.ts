@@ -27,8 +27,6 @@ import type { ChannelThread } from './thread.ts'
 const CREDIT_IDLE_MS = 1
 /** The minimum interval between two requests by a polling thread that a channel's buffer move to it. */
 const MOVE_REQUEST_INTERVAL_MS = 1
-/** A home that is silent for longer must not keep its senders on a node that leaves. */
-const FLUSH_TIMEOUT_MS = 2_000
 /** The ticket of a SWITCHED that only asks for its answer. */
 const FLUSH = -1
 const BLIND_POLL =
@@ -265,7 +263,7 @@ export class Proxy extends TimerNode {
     this.#used = false
   }
 
-  /** Returns a function that is true once the home has applied all frames so far, or is not expected to. */
+  /** Returns a function that is true once the home has applied all frames so far, or never will. */
   flush(): () => boolean {
     const { platform } = this.core
     const flushes = this.#flushes
@@ -274,7 +272,11 @@ export class Proxy extends TimerNode {
     if (isNeeded && this.#post(frame.SWITCHED, FLUSH)) flushes.push({ at: platform.now() })
     this.#flushedTo = this.sent
     const latest = flushes.at(-1)!
-    return () => this.#isBroken || !flushes.includes(latest) || platform.now() > flushes[0]!.at + FLUSH_TIMEOUT_MS
+    return () => this.#isBroken || !flushes.includes(latest)
+  }
+  /** When the oldest flush without an answer was sent. */
+  get unansweredSince(): number | undefined {
+    return this.#isBroken ? undefined : this.#flushes[0]?.at
   }
 
   // ── the home moves ──────────────────────────────────────────────────────────────────────────────────────────

@@ -7,6 +7,7 @@
 // - An adopted goroutine whose thread or code must go is asked to end: its signal aborts, but its waits go on.
 import type { Address } from '../actors/address.ts'
 import type { Chan } from '../channels/channel.ts'
+import { FLUSH_POLL_MS, flushSends } from '../channels/send-order.ts'
 import { ActorStopped, type TroupeError } from '../errors.ts'
 import { supports } from '../peers/release.ts'
 import { FIRST_REMOTE_THREAD } from '../platform.ts'
@@ -99,9 +100,13 @@ export function answerAdoption(
   if (channels.length > 0 && channelIdsIn(cell, runner.args).join() !== channels.join()) return 'different'
   const { promise, resolve } = Promise.withResolvers<AdoptionAnswer>()
   const core = threadOf(cell)
+  const answerAfterSends = async (): Promise<void> => {
+    for (const isFlushed = flushSends(core.channels, cell); !isFlushed();) await core.sleep(FLUSH_POLL_MS)
+    resolve('ended')
+  }
   runner.ended.then(
-    value => resolve(runner.hasEndedByItself ? ['value', value] : 'ended'),
-    (error: TroupeError) => resolve(runner.hasEndedByItself ? ['error', error] : 'ended'),
+    value => (runner.hasEndedByItself ? resolve(['value', value]) : answerAfterSends()),
+    (error: TroupeError) => (runner.hasEndedByItself ? resolve(['error', error]) : answerAfterSends()),
   )
   if (wish === 'await') return promise
   // A call is repeated after the loss of any thread, and must not supersede itself.

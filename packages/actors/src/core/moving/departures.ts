@@ -8,8 +8,6 @@
 // - A move waits for work under way (core/supervision/settling.ts). Only its commit cuts what is left.
 // - A commit is undone only if the target is lost before it can have started the actor.
 // - A move to the actor's own thread upgrades it, if newer code is loaded (core/behaviors/registry.ts).
-import { ASKED } from '../frames/message.ts'
-import type { Asker } from '../actors/ask.ts'
 import { inMessage } from '../actors/display-names.ts'
 import { identify } from '../actors/keys.ts'
 import type { Cell } from '../turns/cell.ts'
@@ -24,14 +22,12 @@ import {
   messageOf,
 } from '../errors.ts'
 import type { MoveRequest } from '../turns/extra.ts'
-import type { UserTimer } from '../turns/self-calls.ts'
 import * as moveFrame from '../frames/move-frame.ts'
 import type { HeldFrame } from '../frames/frame.ts'
-import type { Mailbox, TakenMessage } from '../turns/mailbox.ts'
+import { Departure, forwardRequest } from './departure.ts'
 import { type LiveRoute, routeOf } from './live-route.ts'
 import { LoadableBehaviors } from './loadable-behaviors.ts'
-import { type MovingThread, threadOf } from './thread.ts'
-import { threadNumbers } from '../values/local-numbers.ts'
+import type { MovingThread } from './thread.ts'
 import type { Address } from '../actors/address.ts'
 import { pack, pauseTimers, moveFailure } from './snapshot.ts'
 import { body } from '../behaviors/definition.ts'
@@ -52,132 +48,19 @@ import {
   workLimitOf,
 } from '../supervision/settling.ts'
 import { canTransferWork, transferWork } from '../turns/kept-work.ts'
-import { flushSends } from '../channels/send-order.ts'
+import { FLUSH_POLL_MS } from '../channels/send-order.ts'
 import { hasWorkUnderWay } from '../turns/under-way.ts'
-
-// ── one outgoing move ────────────────────────────────────────────────────────────────────────────────────────
-//
-// Invariant: the source retains the mailbox that it sent until the actor is known to be live on the target.
-/** The state of one outgoing move. */
-export class Departure {
-  readonly cell: Cell
-  readonly request: MoveRequest
-  readonly ticket: number
-  /** The time at which the actor was suspended. */
-  readonly startedAt: number
-  readonly timers: readonly UserTimer[]
-  /** The mailbox frames that were sent, retained until the actor is known to be live on the target. */
-  readonly sent: HeldFrame[] = []
-  /** Calls for the actor that arrived during the move: frames from other threads, and callbacks from this thread. */
-  readonly waiting: (HeldFrame | (() => void))[] = []
-  constructor(cell: Cell, request: MoveRequest, ticket: number, startedAt: number, timers: readonly UserTimer[]) {
-    this.cell = cell
-    this.request = request
-    this.ticket = ticket
-    this.startedAt = startedAt
-    this.timers = timers
-  }
-
-  /** Sends the mailbox and then the COMMIT that makes the target's copy live. */
-  commit(route: LiveRoute): void {
-    const { cell, request, ticket, waiting } = this
-    const core = threadOf(cell)
-    const { address, extra } = cell
-    const { subscribers } = route
-    const { to } = request
-    if (to >= FIRST_REMOTE_THREAD) core.checkpoints.given(cell, to)
-    transferWork(cell)
-    cutContext(cell)
-    cell.status = 'moved'
-    core.left(cell)
-    extra?.parked?.putBackAll()
-    this.sendAhead(route, extra?.interleavedQueue)
-    this.sendAhead(route, cell.mailbox)
-    cell.mailbox = undefined
-    route.commit(to)
-    core.outbound.handoff(to, address, moveFrame.COMMIT, ticket, route.epoch, core.platform.thread, {
-      value: threadNumbers(subscribers),
-    })
-    // Queued move requests follow the actor, ahead of the calls that arrived since.
-    const rest = extra!.moves!.filter(pending => pending !== request)
-    extra!.moves = [request]
-    for (const pending of rest) void reportOutcome(forwardRequest(cell, pending), pending.done)
-    for (const pending of waiting) {
-      if (typeof pending === 'function') pending()
-      else core.routes.dispatch(address, pending)
-    }
-    for (const done of extra?.onRoom ?? []) void reportOutcome(core.calls.ready(address), done)
-    core.handoffs.senders.left(address, to)
-  }
-  /** After an aborted move, delivers the calls that arrived for the actor meanwhile. */
-  takeIn(): void {
-    const { cell, waiting } = this
-    for (const pending of waiting) {
-      if (typeof pending === 'function') pending()
-      else threadOf(cell).inbound.takeIn(pending, cell)
-    }
-  }
-  /** Undoes a commit that the target never acted on: the local copy continues with its mailbox and timers. */
-  undoCommit(route: LiveRoute): void {
-    const { cell, sent, timers } = this
-    const core = threadOf(cell)
-    route.returned()
-    core.arrived(cell)
-    core.checkpoints.returned(cell)
-    core.routes.settled(route)
-    for (const frame of sent) core.inbound.takeIn(frame, cell)
-    for (const timer of timers) core.timers.set(timer, timer.due)
-  }
-
-  /** Sends the messages in one of the actor's queues to the target, in order, stamped with the next epoch. */
-  sendAhead(route: LiveRoute, queue: Mailbox | undefined): void {
-    const message: TakenMessage = { head: 0, from: undefined, argument: undefined }
-    while (queue !== undefined && queue.count > 0) {
-      queue.take(message)
-      this.#sendOneAhead(route, message)
-    }
-  }
-  #sendOneAhead(route: LiveRoute, { head, from, argument }: TakenMessage): void {
-    const core = threadOf(this.cell)
-    // The asker has been told that its call will not run, and only this thread knows that.
-    if ((head & ASKED) !== 0 && (from as Asker).settled)
-      return core.undeliverable(route.address, head, from, 'expired', argument)
-    try {
-      const frame = core.outbound.mail(route.address, head, from, argument)
-      this.sent.push(frame)
-      core.routes.sendAhead(route, this.request.to, frame)
-    } catch {
-      // Only a user's codec that succeeded earlier and fails now can cause this.
-      core.undeliverable(route.address, head, from, 'unreadable')
-    }
-  }
-}
 
 /** How a move treats its actor's work under way. */
 export type MoveTerms = Pick<MoveRequest, 'isAutomatic' | 'cutAt' | 'isRetried' | 'isLastResort'>
 /** Balancing waits for a moment without work, and never cuts any. */
 const BALANCING: MoveTerms = { isAutomatic: true, cutAt: Infinity, isRetried: false }
 
-/** Forwards a move request to an actor that has left this thread. */
-function forwardRequest(cell: Cell, { to, until, isAutomatic }: Omit<MoveRequest, 'done'>): Promise<void> {
-  const { calls, handoffs } = threadOf(cell)
-  const moved = isAutomatic ? calls.shift(cell.address, to, until) : calls.move(cell.address, to, until)
-  handoffs.departures.forwarded++
-  return moved.finally(() => handoffs.departures.forwarded--)
-}
-
-/** Calls `done` when the promise settles, with the error if it rejects. */
-async function reportOutcome(end: Promise<unknown>, done: (error: TroupeError | undefined) => void): Promise<void> {
-  const [outcome] = await Promise.allSettled([end])
-  done(outcome.status === 'fulfilled' ? undefined : (outcome.reason as TroupeError))
-}
-
 /** True if the system may move the actor automatically. */
 export function isMovable({ pinned, extra }: Cell): boolean {
   return pinned !== true && extra?.run === undefined
 }
 
-const FLUSH_POLL_MS = 1
 const WORK_UNDER_WAY = 'its work has not ended'
 
 /** Describes why a requested move did not start before its deadline. */
@@ -189,8 +72,6 @@ function describeDelay(cell: Cell): string {
     return `${core.threadIds.describe(senderFence.from)}, where it was last, has not answered yet`
   return departing ? 'its handler has not ended' : 'it could not begin'
 }
-
-// ── all outgoing moves ───────────────────────────────────────────────────────────────────────────────────────
 
 export class Departures {
   readonly #core: MovingThread
@@ -372,7 +253,7 @@ export class Departures {
     const { behavior } = cell.loaded!
     const startedAt = this.#core.platform.now()
     cell.status = 'leaving'
-    if (behavior.stopping === undefined) return this.#offerAfterSends(cell, startedAt)
+    if (behavior.stopping === undefined) return this.#offer(cell, startedAt)
     const { phase } = this.#core
     turns.hook(
       cell,
@@ -382,7 +263,7 @@ export class Departures {
         if (cell.status !== 'leaving') return
         if (thrown === undefined) {
           this.#core.checkpoints.leaving(cell)
-          return this.#offerAfterSends(cell, startedAt)
+          return this.#offer(cell, startedAt)
         }
         cell.status = 'running'
         const failure = moveFailure(cell.address, 'fault', `stopping threw: ${messageOf(thrown)}`, thrown)
@@ -397,11 +278,6 @@ export class Departures {
     )
   }
 
-  #offerAfterSends(cell: Cell, startedAt: number, isFlushed = flushSends(this.#core.channels, cell)): void {
-    if (cell.status !== 'leaving') return
-    if (!cell.extra!.departing || isFlushed()) return this.#offer(cell, startedAt)
-    this.#core.later(FLUSH_POLL_MS, () => this.#offerAfterSends(cell, startedAt, isFlushed))
-  }
   #offer(cell: Cell, startedAt: number): void {
     const core = this.#core
     const { address, extra } = cell
@@ -515,11 +391,19 @@ export class Departures {
   }
 
   /** Handles the target's answer to an offer: READY or REFUSED. */
-  answered({ op, address, from, ticket, value }: HandoffFrame): void {
+  answered({
+    op,
+    address,
+    from,
+    ticket,
+    value,
+  }: Pick<HandoffFrame, 'op' | 'address' | 'from' | 'ticket' | 'value'>): void {
     const route = routeOf(address)
     const departure = route && this.#departures.get(route)
     if (departure?.ticket !== ticket || departure.request.to !== from || route!.phase !== 'leaving') return
     if (op === moveFrame.READY) {
+      if (!departure.isFlushed())
+        return void this.#core.later(FLUSH_POLL_MS, () => this.answered({ op, address, from, ticket, value }))
       const isClosed = this.#core.phase.isStoppingAll
       if (!isClosed && canTransferWork(departure.cell)) return departure.commit(route!)
       this.#core.outbound.handoff(from, address, moveFrame.CANCEL, ticket, 0, 0)
