@@ -48,6 +48,7 @@ const tally = behavior(import.meta, {
       ctx.state.count = -1
     },
     peek: (_ctx, on: Receiver<void>) => on.receive(),
+    wait: (_ctx, on: Receiver<void>) => void on.receive().catch(() => {}),
     stream(ctx) {
       const numbers = ctx.channel<number>({ capacity: 2 })
       ctx.go(count(numbers.sender))
@@ -155,6 +156,21 @@ test.for(['hang', 'peek'] as const)('a turn of %s that outlasts a leave costs ne
     expect(reports).toContainEqual(expect.stringContaining("a turn of 'tally'"))
   }),
 )
+
+test('a turn that begins late in a leave costs no state', () =>
+  onNodes(async (a, b) => {
+    const [stuck, late] = await Promise.all([0, 1].map(() => a.spawn(tally, undefined, { on: node('b', 1) })))
+    const never = a.channel<void>()
+    await late!.ask.add()
+    await late!.ask.wait(never)
+    stuck!.tell.peek(never)
+    await a.sleep(100)
+    const leaving = b.leave({ deadline: 4_000 })
+    await a.sleep(2_500)
+    late!.tell.peek(never)
+    expect((await leaving).left).toEqual([])
+    expect(await late!.ask.add()).toBe(2)
+  }))
 
 test('an actor with checkpoints resumes after a leave has cut its turn', () =>
   onNodes(async (a, b) => {

@@ -43,22 +43,14 @@ export class RemainingWork {
     this.advance()
   }
 
-  /**
-   * In a leave, cuts each turn of the `movable` actors that stays open from `cutAt` until the last call. Returns a
-   * function that cancels this.
-   */
+  /** In a leave, cuts the turns that keep `movable` actors here at the last call. Returns a function that cancels this. */
   limitTurns(movable: () => Cell[]): () => void {
-    const core = this.#core
-    const { until, cutAt, lastCall, stage } = this.#order
+    const { until, lastCall, stage } = this.#order
     if (stage !== 'leave' || until === Infinity) return () => {}
-    let cancel = core.later(cutAt - core.platform.now(), () => {
-      const earlier = new Map(movable().map(cell => [cell, new Set(openTurns(cell).map(({ serial }) => serial))]))
-      const isStuck = (cell: Cell): boolean => openTurns(cell).some(({ serial }) => earlier.get(cell)?.has(serial))
-      cancel = core.later(lastCall - core.platform.now(), () => {
-        if (this.#clusterGoesOn) for (const cell of movable().filter(isStuck)) cutTurns(cell, NODE_LEAVES)
-      })
+    return this.#core.later(lastCall - this.#core.platform.now(), () => {
+      if (!this.#clusterGoesOn) return
+      for (const cell of movable()) if (openTurns(cell).length > 0) cutTurns(cell, NODE_LEAVES)
     })
-    return () => cancel()
   }
 
   /** Lets each host take its next step, and asks the goroutines to end whose successors wait on other nodes. */
