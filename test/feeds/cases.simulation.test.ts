@@ -186,3 +186,29 @@ test('a pool reports a change when a member has finished it, and none for a read
     ])
   })
 })
+
+const doorkeeper = behavior(import.meta, {
+  name: 'doorkeeper',
+  state: () => ({}),
+  supervision: { onFault: 'restart' },
+  handlers: {
+    stop: ctx => ctx.stop(),
+    fail() {
+      throw new Error('on purpose')
+    },
+    dismiss: ctx => user.dismiss(ctx, () => true),
+  },
+})
+
+test.for(['stop', 'fail', 'dismiss'] as const)("a pool's pages enter again after %s in a member", async handler => {
+  await simulate(1, async sim => {
+    sim.on('fault', () => {}).on('log', () => {})
+    const keepers = await sim.spawn(pool(doorkeeper, { size: 1 }), undefined, { on: thread(0) })
+    const { heard } = gatewayTo(sim, keepers)
+    await sim.sleep(100)
+    expect(heard.filter(({ testedUpTo }) => testedUpTo === 0)).toEqual([])
+    await keepers.ask[handler]().catch(() => {})
+    await sim.sleep(1_000)
+    expect(heard.filter(({ testedUpTo }) => testedUpTo === 0)).toHaveLength(1)
+  })
+})

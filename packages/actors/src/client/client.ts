@@ -58,6 +58,8 @@ interface ClientDeps {
 
 /** Identifies an actor of one client. Each handle to it is a new object, so the React hooks compare this instead. */
 export type Target = readonly [client: Pick<Requests, 'onLogin'>, path: string, options: CallOptions]
+/** The React hooks pass `~restart`, which takes the place of a `missed` that a login has caused. */
+export type HookOptions = CallOptions & { readonly '~restart'?: () => void }
 
 /**
  * Creates the client's handle (a remote) to the actor or group at `path`. It has the members of both kinds; the door's
@@ -87,7 +89,7 @@ function remote(deps: ClientDeps, path: string, options: CallOptions): object {
       problem(error as Error)
     }
   }
-  const follow = (of: string, onData: (data: unknown) => void, missed: () => void): Stop =>
+  const follow = (of: string, onData: (data: unknown) => void, missed: (isAtLogin: boolean) => void): Stop =>
     feeds.follow(`${path}/${of}`, { onData, missed, problem, state }, options.signal)
   return {
     '~target': [requests, path, options] satisfies Target,
@@ -107,8 +109,9 @@ function remote(deps: ClientDeps, path: string, options: CallOptions): object {
       follow(args.length === 0 ? read : `${read}?${queryOf(args)}`, listener, () => {}),
     on(event: string, listener: (data: unknown) => void, following: FollowOptions = {}) {
       warnOfOptions('on', following, { past: 'number', missed: 'function' })
-      const missed = (): void => problem(failure('missed', `events of ${path}/${event} may be missing`))
-      return follow(`${event}?past=${following.past ?? 0}`, listener, following.missed ?? missed)
+      const { missed = () => problem(failure('missed', `events of ${path}/${event} may be missing`)) } = following
+      const { '~restart': restart = missed } = options as HookOptions
+      return follow(`${event}?past=${following.past ?? 0}`, listener, isAtLogin => (isAtLogin ? restart() : missed()))
     },
   }
 }

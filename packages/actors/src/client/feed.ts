@@ -12,7 +12,8 @@ export interface Feed {
   readonly of: number
   readonly path: string
   readonly onData: (data: unknown) => void
-  readonly missed: () => void
+  /** `isAtLogin`: it is the first message for a new caller, to whom the same path may mean another actor. */
+  readonly missed: (isAtLogin: boolean) => void
   readonly problem: (error: Error) => void
   readonly state?: CallOptions['state']
   /** When the first message after the last interruption arrived, by `performance.now()`. */
@@ -25,6 +26,8 @@ export interface Feed {
   from: number
   /** The number of retries since the feed was last stable. */
   retries: number
+  /** The client's count of logins at the latest message. */
+  logins?: number
   /** How many requests in a row have got a 401. */
   denials?: number
 }

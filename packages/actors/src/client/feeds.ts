@@ -244,6 +244,8 @@ export class Feeds {
     feed.liveSince ??= performance.now()
     if (this.#state !== 'refused' && this.#all(isOpen).length === this.#feeds.size) this.#reportState('open')
     feed.last = id ?? feed.last
+    const { logins = this.#requests.logins } = feed
+    feed.logins = this.#requests.logins
     if (event === 'end') {
       this.#feeds.delete(of)
       return this.#schedule()
@@ -251,7 +253,7 @@ export class Feeds {
     if (text === feed.lastText) return
     feed.lastText = text
     try {
-      if (event === 'missed') feed.missed()
+      if (event === 'missed') feed.missed(logins !== feed.logins)
       else if ('data' in message) feed.onData(data)
     } catch (error) {
       feed.problem(error as Error) // the listener has thrown; the feed continues

@@ -82,6 +82,8 @@ export class Requests {
   onCallerChange = (): void => {}
   /** Called when the caller's identity has changed and was not refused. The React hooks then retry refused feeds. */
   onLogin?: () => void
+  /** How often the caller has changed. */
+  logins = 0
 
   constructor(to: string | URL | LocalGateway, options: ClientOptions) {
     const local = typeof to === 'object' && 'fetch' in to ? to : undefined
@@ -124,6 +126,7 @@ export class Requests {
     this.#caller = headers.get('troupe-caller') ?? (status === 401 ? 'refused' : before)
     const isNewStream = path === ALL_FEEDS && init.body // a new stream already belongs to the new caller
     if (before && before !== this.#caller) {
+      this.logins++
       if (!isNewStream) this.onCallerChange()
       if (status !== 401) this.onLogin?.()
     }

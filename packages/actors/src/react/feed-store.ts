@@ -3,7 +3,8 @@
 // Invariants:
 // - A feed runs exactly while it has subscribers, and rendering never starts one.
 // - Each run starts with an empty snapshot, so past events are not duplicated.
-// - A refused feed drops its data. So does one with a gap after a login, as it may now follow the new user's actor.
+// - A refused feed drops its data. So does one with a gap at a login, as it may now follow the new user's actor.
+import type { HookOptions } from '../client/client.ts'
 import type { CallOptions, FeedState, Stop } from '../client/door-types.ts'
 
 export interface Snapshot<Value> {
@@ -14,12 +15,8 @@ export interface Snapshot<Value> {
 }
 export const EMPTY: Snapshot<never> = { value: undefined, state: 'connecting', error: undefined }
 
-/** Starts the feed with these options. `update` replaces the value. `onGap` is to be called after `missed`. */
-export type Follow<Value> = (
-  options: CallOptions,
-  update: (next: (value: Value | undefined) => Value) => void,
-  onGap: () => void,
-) => Stop
+/** Starts the feed with these options. `update` replaces the value. */
+export type Follow<Value> = (options: CallOptions, update: (next: (value: Value | undefined) => Value) => void) => Stop
 
 /** A component, with the options of `remote.with(…)` in its latest render. */
 export interface Subscriber {
@@ -32,7 +29,6 @@ export class FeedStore<Value> {
   readonly #follow: Follow<Value>
   readonly #subscribers = new Set<Subscriber>()
   #stop: Stop | undefined
-  #hasNewCaller = false
 
   constructor(follow: Follow<Value>) {
     this.#follow = follow
@@ -55,15 +51,10 @@ export class FeedStore<Value> {
   retry(): void {
     if (this.snapshot.state === 'refused') this.#start()
   }
-  onLogin(): void {
-    this.#hasNewCaller = true
-    this.retry()
-  }
 
   #start(): void {
-    this.#hasNewCaller = false
     this.#set(EMPTY)
-    const options: CallOptions = {
+    const options: HookOptions = {
       state: (state, error) => {
         this.#set({ value: state === 'refused' ? undefined : this.snapshot.value, state, error })
         for (const callback of this.#callbacks('state')) queueMicrotask(() => callback?.(state, error))
@@ -71,13 +62,12 @@ export class FeedStore<Value> {
       problem: error => {
         for (const callback of this.#callbacks('problem')) queueMicrotask(() => callback?.(error))
       },
+      '~restart': () => {
+        this.#stop!()
+        this.#start()
+      },
     }
-    const onGap = (): void => {
-      if (!this.#hasNewCaller) return
-      this.#stop!()
-      this.#start()
-    }
-    this.#stop = this.#follow(options, next => this.#set({ ...this.snapshot, value: next(this.snapshot.value) }), onGap)
+    this.#stop = this.#follow(options, next => this.#set({ ...this.snapshot, value: next(this.snapshot.value) }))
   }
   /** A function that several components share is called once. */
   #callbacks<Name extends 'state' | 'problem'>(name: Name): Set<CallOptions[Name] | undefined> {

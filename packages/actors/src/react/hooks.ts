@@ -80,7 +80,7 @@ export function useEvents<Calls, Reads extends keyof Calls, Events, N extends ke
     latest.current = options
   })
   const key = toJson([useId(), event, past])
-  const { value, ...feed } = useFeed<List>(remote, key, (callOptions, update, onGap) => {
+  const { value, ...feed } = useFeed<List>(remote, key, (callOptions, update) => {
     const change = (next: (list: List) => Partial<List>): void =>
       update((list = NO_EVENTS) => ({ ...list, ...next(list) }))
     const onData = (data: Events[N]): void => {
@@ -92,10 +92,7 @@ export function useEvents<Calls, Reads extends keyof Calls, Events, N extends ke
       callOptions.state!(next, error)
       if (next === 'open') change(() => ({}))
     }
-    const missed = (): void => {
-      change(() => ({ missed: true }))
-      onGap()
-    }
+    const missed = (): void => change(() => ({ missed: true }))
     return remote!.with({ ...callOptions, state }).on(event, onData, { past, missed })
   })
   return { ...feed, ...(value ?? NO_EVENTS), loading: isPending(feed.state) && value === undefined }
@@ -148,7 +145,7 @@ function subscribeTo(client: Target[0], key: string, follow: Follow<unknown>, su
   const clientStores = stores.get(client) ?? new Map<string, FeedStore<unknown>>()
   const store = clientStores.get(key) ?? new FeedStore(follow)
   stores.set(client, clientStores.set(key, store))
-  client.onLogin ??= () => clientStores.forEach(other => other.onLogin())
+  client.onLogin ??= () => clientStores.forEach(other => other.retry())
   const unsubscribe = store.subscribe(subscriber)
   return () => {
     unsubscribe()

@@ -232,7 +232,7 @@ export class Feed implements ActorFeed {
   #dismissAtRouter({ ref }: Follower): Promise<unknown> {
     const update: FeedUpdateWire = { at: this.#history.id, events: [], testedUpTo: 0 }
     return ref
-      .bound(undefined)
+      .bound(undefined, { deadline: Infinity })
       .askUnknown(HEARD, [ROUTER_TOKEN, update])
       .catch(() => {})
   }
@@ -245,11 +245,14 @@ export class Feed implements ActorFeed {
       this.#pending.push({ turn, out: { of, numbers, testedUpTo } })
     }
   }
-  /** In a pool's router: passes a member's update on. Its `dismiss` knows no pages, so all must pass `enter` again. */
-  relay(turn: Turn | undefined, { events, missed, changed, testedUpTo }: FeedUpdateWire): void {
-    if (changed === true) this.#hasChanged = true
+  /**
+   * In a pool's router: passes a member's update on. A member knows no pages, so after its `dismiss`, restart or end
+   * all must pass `enter` again.
+   */
+  relay(turn: Turn | undefined, { events, missed, changed, testedUpTo, ended }: FeedUpdateWire): void {
+    if (changed === true || ended === true) this.#hasChanged = true
     if (missed === true) this.onChangedElsewhere(true)
-    if (testedUpTo !== undefined)
+    if (testedUpTo !== undefined || ended === true)
       for (const of of this.#followers.values()) this.#pending.push({ turn, out: { of, numbers: [], testedUpTo: 0 } })
     for (const event of events) this.#pending.push({ turn, event })
   }
@@ -293,7 +296,10 @@ export class Feed implements ActorFeed {
    * gets a `join` call for each connected client. It may not admit them all, as its state is new.
    */
   lifeEnded(): void {
-    for (const follower of this.#followers.values()) follower.dismissals++
+    for (const follower of this.#followers.values()) {
+      follower.dismissals++
+      if (follower.token === ROUTER_TOKEN) follower.testedUpTo = 0
+    }
     this.#hasIncarnationEnded = true
   }
   onStarted(): void {
