@@ -5,7 +5,7 @@ import { join } from 'node:path'
 import { DatabaseSync } from 'node:sqlite'
 import { behavior, createSystem, event, type System } from '@troupe/actors'
 import { anyone, door, gateway } from '@troupe/actors/http'
-import { backupStore, fencingToken, persistent, postgres, sqlite } from '@troupe/actors/persistent'
+import { backupStore, copyStore, fencingToken, persistent, postgres, sqlite } from '@troupe/actors/persistent'
 import { lockServer, mutex } from '@troupe/lock'
 import { replicated } from '@troupe/paxos'
 import { sharded } from '@troupe/ring'
@@ -121,26 +121,30 @@ test('a restored lock server does not start while the clock is behind its backup
 /** Makes a store look as if only a release before 0.5.0 had used it. */
 const AS_OF_OLD_RELEASE = (s: string): string => `update ${s}actor set epoch = 1; update ${s}store set origin = null`
 
-test.for(['backup', 'copy'])('an older SQLite store has small tokens until it is restored: %s', async kind => {
-  const root = temporaryFolder()
-  const [path, saved] = [join(root, 'store.sqlite'), join(root, 'saved.sqlite')]
-  const token = (): Promise<number> => tokenIn(sqlite(path))
-  await token()
-  const database = new DatabaseSync(path)
-  database.exec(`${AS_OF_OLD_RELEASE('')}, counter = 1`)
-  database.close()
-  const tokens = [await token()]
-  if (kind === 'backup') await backupStore(sqlite(path), saved)
-  else cpSync(path, saved)
-  tokens.push(await token(), await token())
-  expect(tokens.at(-1)).toBeLessThan(100)
-  for (let count = 0; count < 2; count++) {
-    if (kind === 'copy') rmSync(path)
-    writeFileSync(path, readFileSync(saved))
-    tokens.push(await token())
-  }
-  expectToGrow(tokens)
-})
+test.for(['backup', 'copy', 'copyStore'])(
+  'an older SQLite store has small tokens until it is restored: %s',
+  async kind => {
+    const root = temporaryFolder()
+    const [path, saved] = [join(root, 'store.sqlite'), join(root, 'saved.sqlite')]
+    const token = (): Promise<number> => tokenIn(sqlite(path))
+    await token()
+    const database = new DatabaseSync(path)
+    database.exec(`${AS_OF_OLD_RELEASE('')}, counter = 1`)
+    database.close()
+    const tokens = [await token()]
+    if (kind === 'copy') cpSync(path, saved)
+    else await backupStore(sqlite(path), saved)
+    tokens.push(await token(), await token())
+    expect(tokens.at(-1)).toBeLessThan(100)
+    for (let count = 0; count < 2; count++) {
+      if (kind !== 'backup') rmSync(path)
+      if (kind === 'copyStore') await copyStore(sqlite(saved), sqlite(path))
+      else writeFileSync(path, readFileSync(saved))
+      tokens.push(await token())
+    }
+    expectToGrow(tokens)
+  },
+)
 
 test.skipIf(!hasPostgres)(
   'an older PostgreSQL store has small tokens until it is copied, or a standby takes over',

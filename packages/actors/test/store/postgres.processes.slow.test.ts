@@ -565,10 +565,12 @@ describe.skipIf(!hasPostgres)('the store in PostgreSQL', () => {
       const { commits, epoch, onRewound, step } = await counter(store)
       const restore = await server.backup()
       await step()
+      const lost = (await commits.send({ kind: 'claim', ...b })) as { epoch: number }
       await restore()
       expect(await commits.send(commitOf(a, epoch, { state: '2' }))).toMatchObject({ kind: 'failed', why: 'rewound' })
       expect(onRewound).toHaveBeenCalled()
-      expect(await commits.send({ kind: 'claim', ...a })).toMatchObject({ state: '0' })
+      const claimed = await commits.send({ kind: 'claim', ...a })
+      expect(claimed).toMatchObject({ state: '0', epoch: expect.toSatisfy((next: number) => next > lost.epoch) })
     })
   })
 })

@@ -63,8 +63,8 @@ async function copyBetween(source: CopySide, target: CopySide): Promise<CopyResu
     `select cast(coalesce(sum(batch), 0) as bigint) as sum from ${source.prefix}writer`,
   )
   // a fingerprint of the source that changes with each commit; the target stores it, so a rerun can detect a finished
-  // copy
-  const origin = `${source.id} ${counter} ${batches!.sum}`
+  // copy. As it names another place than the target's, that raises its counter: the source may be a backup
+  const origin = `at a copy of ${source.id} ${counter} ${batches!.sum}`
   if (!(await isFinishedCopy(target, origin))) {
     for (const { name } of TABLES) {
       if (await hasRows(target, name)) throw new InvalidCall(`copyStore: the store at ${target.location} is not empty`)

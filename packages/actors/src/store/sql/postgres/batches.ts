@@ -81,7 +81,7 @@ export class PostgresBatches {
     if (reason !== undefined) return { kind: 'rejected', reason }
     this.#checkRoomFor(batch)
     try {
-      if (batch.follows?.length && (await this.#lacksFollowed(batch))) return this.#rewound()
+      if (batch.follows?.length && (await this.#lacksFollowed(batch))) return await this.#rewound()
       // the procedures of format 1 do not wait for a standby after a read, and only those of format 3 check a node
       const isPlain =
         (session.isFormat1 && session.mayHaveStandby) || (batch.sender !== undefined && !session.hasFormat3)
@@ -90,7 +90,7 @@ export class PostgresBatches {
       return result
     } catch (error) {
       if (!(error instanceof PostgresFailure)) throw error
-      if (error.state === REWOUND_CODE) return this.#rewound()
+      if (error.state === REWOUND_CODE) return await this.#rewound()
       if (error.kind === 'bad-data') return { kind: 'rejected', reason: error.reason }
       if (error.kind === 'silent' || error.reason === STILL_RUNNING) {
         const timeouts = (this.#abandoned.get(batch.writer)?.timeouts ?? 0) + Number(error.kind === 'silent')
@@ -160,8 +160,9 @@ export class PostgresBatches {
     throw new StoreUnavailable('this server is a standby that lags behind')
   }
 
-  #rewound(): BatchResult {
+  async #rewound(): Promise<BatchResult> {
     this.#deps.cursors.clear()
+    await this.#deps.session.raiseCounterAgain()
     return { kind: 'rewound' }
   }
 

@@ -147,8 +147,9 @@ export class PostgresConnection {
         fail(new Error(`no answer within ${timeoutMs} ms`))
         this.close()
       }
-      const stop = (): void => void socket.setTimeout(0).off('timeout', onTimeout)
-      socket.setTimeout(timeoutMs, onTimeout)
+      // An idle connection does not keep the process alive.
+      const stop = (): void => void socket.setTimeout(0).off('timeout', onTimeout).unref()
+      socket.setTimeout(timeoutMs, onTimeout).ref()
       call().then(result => {
         stop()
         resolve(result)

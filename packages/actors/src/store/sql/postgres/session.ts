@@ -76,6 +76,12 @@ export class Session {
     if (!this.#hasRaisedCounter) await this.#raiseCounter(Math.min(found!.time * NUMBERS_PER_MS, NEVER))
   }
 
+  /** Call it when the database has lost commits, and with them numbers that it has given out. */
+  async raiseCounterAgain(): Promise<void> {
+    this.#hasRaisedCounter = false
+    await this.#refresh(undefined).catch(() => {}) // the next refresh tries again
+  }
+
   async #raiseCounter(to: number): Promise<void> {
     const [counter, store] = [`${this.#schema}.counter`, `${this.#schema}.store`]
     // Of two nodes that start at once, the second must read what the first has set.
