@@ -91,8 +91,10 @@ export async function check(project: Project, mode: Mode, root: string): Promise
       handlers.size > 0 && systems.size > 0 && handlers.isDisjointFrom(systems),
       'handlers must run on other threads',
     )
-    const warning = 'output' in mode ? IN_OUTPUT : mode.warns
-    assert.ok(warning?.test(trial.output) ?? !trial.output.includes('TroupeWarning'), 'the warnings are wrong')
+    const warnings = trial.output.match(/TroupeWarning.*/g) ?? []
+    const isExpected = (warning: string): boolean => 'output' in mode && IN_OUTPUT.test(warning)
+    const isComplete = !('output' in mode) || warnings.length > 0
+    assert.ok(mode.warns?.test(trial.output) ?? (isComplete && warnings.every(isExpected)), 'the warnings are wrong')
   } catch (error) {
     throw new Error(`${String(error)}\n${trial.output}`, { cause: error })
   }

@@ -5,8 +5,8 @@ import { once } from 'node:events'
 import { setTimeout as sleep } from 'node:timers/promises'
 
 const [TIMEOUT_MS, POLL_MS] = [60_000, 250]
-/** Kubernetes kills a container this long after SIGTERM. */
-const GRACE_MS = 30_000
+/** Docker kills a container this long after SIGTERM. A shutdown that runs into its own deadline takes longer. */
+const GRACE_MS = 10_000
 
 export class Server {
   output = ''

@@ -17,7 +17,7 @@ export const nuxt: Project = {
     'nuxt.config.ts': edited(
       fileOfGuide('nuxt.config.ts'),
       'defineNuxtConfig({',
-      `$& runtimeConfig: { greeting: '' },`,
+      `$& runtimeConfig: { greeting: '' }, routeRules: { [process.env.ROUTE ?? '/none']: { prerender: !!process.env.ROUTE } },`,
     ),
     ...fromGuide('server/plugins/troupe.ts'),
     ...below('server', {
@@ -35,6 +35,7 @@ export const nuxt: Project = {
     { name: 'development', develop: 'nuxt dev', watchesEnv: true },
     // Nuxt's output does not read `.env`.
     ...productionModes('nuxt build', 'NUXT_GREETING=hello'),
+    { name: 'prerender', test: 'ROUTE=/carts/ann nuxt build && grep 3 .output/public/carts/ann*', warns: /on a copy/ },
   ],
 }
 

@@ -37,13 +37,7 @@ export function dataPath(what: string, path: string): string {
   const isInside = isWithin(folder, literal)
   if (isInside && leadsOutOf(folder, literal)) return literal
   const target = isDeleted && isWithin(folder, process.cwd()) ? resolve(dirname(folder), path) : literal
-  if (isWithin(folder, target)) {
-    const verb = isDeleted ? 'deletes' : 'may delete'
-    report(
-      output,
-      `${what} ${target} is in ${folder}, which the next build ${verb}. Name a path outside it, and move any data there`,
-    )
-  }
+  if (isWithin(folder, target)) reportInside(output, what, target)
   if (target === literal || !hasData(literal)) return target
   // A path such as '../../data' leaves the output, and so was safe all along.
   if (!isInside) return literal
@@ -52,12 +46,16 @@ export function dataPath(what: string, path: string): string {
   )
 }
 
-/** Throws or warns if a built `module` was started outside its project, so that `path` would be a new, empty place. */
+/**
+ * Throws or warns if `path` is not where it is in development: it is in the output of the built `module`, or it is a new,
+ * empty place, as the server was started outside its project. The program itself may be the framework's command.
+ */
 export function checkSameInDevelopment(what: string, path: string, module: string): void {
   const output = outputAround(module, module)
   if (output === undefined) return
   const project = dirname(output.folder)
   const [actual, expected] = [dataPath(what, path), resolve(project, path)]
+  if (isWithin(output.folder, actual) && !leadsOutOf(output.folder, actual)) return reportInside(output, what, actual)
   if (actual === expected || existsSync(actual)) return
   report(
     output,
@@ -77,6 +75,11 @@ function warnIfInMovedOutput(what: string, path: string): void {
   if (folder === undefined || !isWithin(folder, path) || leadsOutOf(folder, path)) return
   const text = `${what} ${path} is in the build's output, so the next deployment starts without it. Give an absolute path that outlives it`
   report({ folder, isDeleted: false }, text)
+}
+
+function reportInside(output: Output, what: string, path: string): void {
+  const where = `${output.folder}, which the next build ${output.isDeleted ? 'deletes' : 'may delete'}`
+  report(output, `${what} ${path} is in ${where}. Name a path outside it, and move any data there`)
 }
 
 /** The outputs that have had their warning. */

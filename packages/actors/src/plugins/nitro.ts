@@ -5,7 +5,7 @@
 import { globSync } from 'node:fs'
 import { join } from 'node:path'
 import { MONOREPO_NAME, TROUPE_PACKAGES } from '../runtime/modules/application-files.ts'
-import { markBuild } from '../runtime/modules/build-mark.ts'
+import { endPrerendering, markBuild } from '../runtime/modules/build-mark.ts'
 import { hostMark } from '../runtime/modules/host-mark.ts'
 import { shareToolSettings } from '../runtime/modules/tool-settings.ts'
 import { behaviorChunks, type Chunk, prepend } from './behavior-chunks.ts'
@@ -26,6 +26,8 @@ interface NitroOptions {
   traceOpts?: { hooks?: { traceStart?: (files: string[]) => unknown } }
 }
 
+type Nitro = StartingNitro & { options: NitroOptions; hooks?: { hook(name: string, listener: () => void): void } }
+
 /** The module that creates Nitro's application, and runs its plugins. */
 const NITRO_APP = /[\\/]nitro[^\\/]*[\\/]dist[\\/]runtime[\\/]internal[\\/]app\.mjs$/
 const IMPORTS_APP =
@@ -42,15 +44,22 @@ export function troupe(): { name: string; setup(nitro: object): void } {
   return { name: 'troupe', setup }
 }
 
-function setup(nitro: StartingNitro & { options: NitroOptions }): void {
+function setup(nitro: Nitro): void {
   const { options } = nitro
-  if (!options.dev) markBuild()
+  nitro.hooks?.hook('prerender:done', endPrerendering)
   // Threads start from these files by computed names, which Nitro's tracing cannot follow.
   const threadFiles = globSync('{*worker,start-*}.js', { cwd: import.meta.dirname }).map(file =>
     join(import.meta.dirname, file),
   )
   const config = (options.rollupConfig ??= {})
-  const plugin = { name: 'troupe:nitro', ...behaviorChunks(adaptThreadChunk) }
+  const buildStart = (): void => {
+    // `nuxt preview` sets this module up too, and then starts the real server.
+    if (!options.dev) markBuild()
+    // In development, the pages of Nuxt import behaviors through Vite, and threads load the sources of those.
+    if (options.externals !== undefined)
+      shareToolSettings({ root: options.rootDir, aliases: Object.entries(options.alias) })
+  }
+  const plugin = { name: 'troupe:nitro', buildStart, ...behaviorChunks(adaptThreadChunk) }
   config.plugins = [plugin, config.plugins ?? []].flat()
   options.inlineDynamicImports = false
   if (options.externals === undefined && !options.dev) {
@@ -64,8 +73,6 @@ function setup(nitro: StartingNitro & { options: NitroOptions }): void {
     // Nitro's index has only re-exports, so its chunk does not matter.
     onLog: (_: string, { code, reexporter = '' }: { code?: string; reexporter?: string }) =>
       code !== 'CYCLIC_CROSS_CHUNK_REEXPORT' || !reexporter.endsWith('dist/runtime/index.mjs'),
-    // In development, the pages of Nuxt import behaviors through Vite, and threads load the sources of those.
-    buildStart: () => shareToolSettings({ root: options.rootDir, aliases: Object.entries(options.alias) }),
   })
   // By default all of Nitro's runtime is one chunk, so `useRuntimeConfig` would come with the server.
   ;(config.output ??= {}).manualChunks ??= () => undefined

@@ -9,13 +9,20 @@ import { onServerClosed } from './http-servers.ts'
 
 const CHECK_INTERVAL_MS = 250
 
+/** True if the program reads a terminal or a pipe, or listens on a Unix socket. `seemsQuiescent` does not count those. */
+function awaitsPipe(): boolean {
+  type Handle = { readonly listening?: boolean; readonly _handle?: { readonly reading?: boolean } }
+  const handles = (process as { _getActiveHandles?(): Handle[] })._getActiveHandles?.() ?? []
+  return handles.some(({ listening, _handle: native }) => listening ?? native?.reading)
+}
+
 /** Calls `end` once that is so. Returns a function that stops the watch. */
 export function whenLeftAlone(core: Core, end: () => void): () => void {
   let timer: NodeJS.Timeout | undefined
   let wasAlone = false
   const check = (): void => {
-    const isAlone =
-      seemsQuiescent((core.platform as NodePlatform).timerCount) && core.offloads.size === 0 && !asksOutsideActors(core)
+    const isIdle = seemsQuiescent((core.platform as NodePlatform).timerCount) && !awaitsPipe()
+    const isAlone = isIdle && core.offloads.size === 0 && !asksOutsideActors(core)
     // Node.js does not list all work, such as that of `scrypt`, so a single check may fall into a gap.
     if (isAlone && wasAlone) end()
     wasAlone = isAlone

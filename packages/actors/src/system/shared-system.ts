@@ -10,7 +10,7 @@ import { type Module, urlOfModule } from '../core/behaviors/module-url.ts'
 import { InvalidCall } from '../core/errors.ts'
 import { checkSameInDevelopment } from '../disk/data-path.ts'
 import { displayPath, pathOf } from '../runtime/modules/application-files.ts'
-import { isBuild } from '../runtime/modules/build-mark.ts'
+import { afterPrerendering, isBuild } from '../runtime/modules/build-mark.ts'
 import { halt, isHostThread, isLoadingModule } from '../runtime/modules/host-mark.ts'
 import { findEditedFile } from '../runtime/modules/import-graph.ts'
 import { allToolSettings, envVersion } from '../runtime/modules/tool-settings.ts'
@@ -70,7 +70,8 @@ export function sharedSystem<T>(
   const declaration = declarations.get(key) ?? new Declaration()
   declarations.set(key, declaration)
   declaration.start = async () => {
-    checkPaths(options ?? {}, url)
+    if (isBuild()) afterPrerendering(() => void declaration.close().catch(warnOfClose))
+    else checkPaths(options ?? {}, url)
     const used = isBuild() ? await (await import('./build-options.ts')).optionsForBuild(options ?? {}) : options
     const system = (await createSystem(used)) as SharingSystem
     system.whenLeftAlone(() => void declaration.close('leave').catch(warnOfClose))

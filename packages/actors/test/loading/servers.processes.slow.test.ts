@@ -1,10 +1,13 @@
 // A shared system inside a server: its start, its end, its data folder, and the loggers of its threads. The servers
 // here handle SIGTERM as the frameworks do. test/applications runs the frameworks themselves.
+import { spawn } from 'node:child_process'
 import { existsSync, mkdirSync, readFileSync, symlinkSync, utimesSync } from 'node:fs'
 import { join } from 'node:path'
-import { describe, expect, test } from 'vitest'
+import { text } from 'node:stream/consumers'
+import { describe, expect, onTestFinished, test } from 'vitest'
 import { forkForTest, type TestProcess } from '../../../../test/harness/processes.ts'
 import { root } from '../../../../test/harness/run.ts'
+import { hasPostgres, PostgresServer } from '../fixtures/postgres-server.ts'
 import { defining, project, runIn } from './project.ts'
 
 const SHOP = {
@@ -84,6 +87,36 @@ describe('on SIGTERM, the request and the step finish, and the process ends', ()
     const { child, code } = await stopDuringStep(server(start, onSignal))
     expect([code, child.lines.slice(2)]).toEqual([exitCode, lines])
   })
+})
+
+test.each([
+  ['reads its input', `process.stdin.resume()`, `process.stdin.destroy()`],
+  ['serves a Unix socket', `const other = createNetServer().listen('socket')`, `other.close()`],
+])('a system outlives a closed server while its program %s', async (_, start, end) => {
+  const cwd = project({
+    'main.js': `TROUPE\nimport { createServer } from 'node:http'\nimport { createServer as createNetServer } from 'node:net'
+      ${defining('cart', `'tea'`)}
+      const cartRef = await sharedSystem(import.meta, { threads: 0 }, system => system.spawn(cart))()
+      ${start}
+      const server = createServer().listen(0, '127.0.0.1', () => server.close())
+      setTimeout(async () => { console.log(await cartRef.ask.get()); ${end} }, 1_500).unref()`,
+  })
+  const child = spawn(process.execPath, ['main.js'], { cwd, stdio: ['pipe', 'pipe', 'inherit'] })
+  expect(await text(child.stdout)).toBe('tea\n')
+})
+
+test.skipIf(!hasPostgres)('a closed server ends although its system has connections to PostgreSQL', async () => {
+  const database = await PostgresServer.start()
+  onTestFinished(() => database.close())
+  const cwd = project({
+    'main.js': `TROUPE\nimport { createServer } from 'node:http'\nimport { persistent, postgres } from '@troupe/actors/persistent'
+      ${defining('cart', `'tea'`)}
+      const options = { threads: 0, store: postgres('${await database.createDatabase()}') }
+      const carts = await sharedSystem(import.meta, options, system => system.spawn(sharded(persistent(cart))))()
+      console.log(await carts.at('ann').ask.get())
+      const server = createServer().listen(0, '127.0.0.1', () => server.close())`,
+  })
+  expect(await runIn(cwd, 'main.js')).toEqual({ stdout: 'tea', stderr: '' })
 })
 
 test('start() does nothing in the build of a plugin', async () => {
@@ -186,6 +219,12 @@ describe('the data of a built server', () => {
     expect(await serve(folder, 'build/main.js', cwd)).toMatch(message)
   })
 
+  test("is refused in the output that a framework's own command serves", async () => {
+    const files = { 'build/server/index.js': inFolder(`import.meta.dirname + '/../data'`) }
+    const folder = project({ ...TOOLS, ...files, 'serve.js': `import './build/server/index.js'` })
+    expect(await serve(folder, 'serve.js', '.')).toMatch(/\/build\/data is in \/build, which the next build deletes/)
+  })
+
   test.each([
     [`'data'`, 'dist'],
     [`import.meta.dirname + '/data'`, '.'],
@@ -256,12 +295,16 @@ test('a build reads the stored state, but changes nothing and runs no stored wor
     'build.js': `import { troupe } from '@troupe/actors/nitro'
       import { setTimeout as sleep } from 'node:timers/promises'
       process.env.ROLE = 'build'
-      troupe().setup({ options: { externals: {} } })
+      const [options, hooks] = [{ externals: {}, alias: {}, rootDir: '.' }, {}]
+      troupe().setup({ options, hooks: { hook: (name, listener) => (hooks[name] = listener) } })
+      if (process.env.TROUPE_BUILD) throw new Error('a preview sets the module up too')
+      options.rollupConfig.plugins[0].buildStart()
       await sleep(1_000)
       const { room, order } = await (await import('./system.js')).actors()
       console.log(await room.ask.count(), (await order.ask.status()).status)
       await sleep(1_000)
-      process.stderr.write(process.env['troupe_build'.toUpperCase()], () => process.exit())`,
+      process.stderr.write(process.env.TROUPE_BUILD)
+      hooks['prerender:done']()`,
   })
   await runIn(cwd, 'serve.js')
   const { stdout, stderr } = await runIn(cwd, 'build.js')

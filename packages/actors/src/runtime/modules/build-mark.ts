@@ -24,6 +24,14 @@ export function markBuild(): string {
 export const isBuild = (): boolean =>
   process.env[BUILD_VARIABLE] !== undefined || process.env['NEXT_PHASE'] === 'phase-production-build'
 
+/** An event of the process, as the plugin and the prerendered code may have different copies of Troupe. */
+const PRERENDERED = Symbol.for('troupe.prerendered')
+const events: NodeJS.EventEmitter = process
+
+/** A plugin calls this if its tool prerenders in its own process, which an open system would keep alive. */
+export const endPrerendering = (): void => void events.emit(PRERENDERED)
+export const afterPrerendering = (listener: () => void): void => void events.once(PRERENDERED, listener)
+
 /** Makes the systems that this thread starts from now on leave stored work alone, on all their threads. */
 export const skipStoredWork = (): void => setEnvironmentData(BUILD_VARIABLE, true)
 export const skipsStoredWork = (): boolean => getEnvironmentData(BUILD_VARIABLE) === true

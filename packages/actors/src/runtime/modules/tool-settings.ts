@@ -29,12 +29,14 @@ export function shareToolSettings(settings: ToolSettings): void {
 }
 
 export function allToolSettings(): ToolSettings[] {
-  const json = process.env[SETTINGS_VARIABLE]
-  if (json !== undefined) return JSON.parse(json) as ToolSettings[]
-  // The standalone server of Next.js runs no plugin. Its configuration has the settings of the build.
-  const { env } = JSON.parse(process.env['__NEXT_PRIVATE_STANDALONE_CONFIG'] ?? '{}') as { env?: NodeJS.ProcessEnv }
-  const saved = env?.[SETTINGS_VARIABLE]
-  return saved === undefined ? [] : [{ ...(JSON.parse(saved) as object), root: process.cwd() }]
+  const json = process.env[SETTINGS_VARIABLE] ?? standaloneEnv()?.[SETTINGS_VARIABLE] ?? '[]'
+  const parsed = JSON.parse(json) as ToolSettings[] | Omit<ToolSettings, 'root'>
+  return Array.isArray(parsed) ? parsed : [{ ...parsed, root: process.cwd() }]
+}
+
+/** The standalone server of Next.js runs no plugin. It has the settings of the build here, and may copy them to `process.env`. */
+function standaloneEnv(): NodeJS.ProcessEnv | undefined {
+  return (JSON.parse(process.env['__NEXT_PRIVATE_STANDALONE_CONFIG'] ?? '{}') as { env?: NodeJS.ProcessEnv }).env
 }
 
 /** A name stays here when an edit removes it, because the tool deletes the variable only later. */
