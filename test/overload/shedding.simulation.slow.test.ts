@@ -1,5 +1,6 @@
 // What is refused under overload, and what never is. table.simulation.long.test.ts has all hosts.
-import { behavior, type Ref, thread, type TroupeError } from '@troupe/actors'
+import { once } from 'node:events'
+import { behavior, type Context, type Ref, thread, type TroupeError } from '@troupe/actors'
 import { declareTraits } from '@troupe/actors/hosting'
 import { anyone, door, gateway } from '@troupe/actors/http'
 import { persistent, transaction } from '@troupe/actors/persistent'
@@ -29,6 +30,18 @@ export const hog = behavior(import.meta, {
   state: () => ({}),
   started: ctx => void ctx.every(1, 'stall'),
   handlers: { stall: ctx => block(ctx.self, 40) },
+})
+
+const workUntilAborted = (ctx: Context): Promise<void> =>
+  Promise.race([
+    sleep(ctx.self, WORK_MS),
+    once(ctx.signal, 'abort').then(() => Promise.reject(ctx.signal.reason as Error)),
+  ])
+export const impatient = behavior(import.meta, {
+  name: 'impatient',
+  state: () => ({}),
+  handlers: { work: workUntilAborted, tryWork: ctx => workUntilAborted(ctx).catch(() => {}) },
+  options: { work: { cancellable: true }, tryWork: { cancellable: true } },
 })
 
 export const till = behavior(import.meta, {
@@ -295,6 +308,43 @@ describe('in a flood', () => {
       )
       expect(all.filter(kind => kind === 'ok').length).toBeGreaterThan(0.8 * CAPACITY * 7_000)
     }, 0))
+
+  test.each([1, 2])('a hot key runs quick transactions behind slow ones and %d expired asks', expiries =>
+    run(async sim => {
+      const stock = (await sim.spawn(sharded(persistent(waiter)))).at('hot')
+      const pause = (ms: number) => outcome(transaction(sim, [stock], held => held.ask.pause(ms)))
+      await pause(1)
+      const slow = [1_000, 2_500].slice(0, expiries).map(async deadline => {
+        void pause(1_500)
+        await sim.sleep(10)
+        await outcome(stock.with({ deadline }).ask.work())
+      })
+      if (expiries === 1) void pause(1_500)
+      await sim.sleep(100)
+      const quick = await Promise.all(Array.from({ length: 50 }, () => pause(1)))
+      await Promise.all(slow)
+      expect(quick.filter(kind => kind === 'ok').length).toBeGreaterThanOrEqual(45)
+    }, 0),
+  )
+
+  test('bulk writes to a replicated actor wait for as long as their deadline, and tells for as long as it answers', () =>
+    run(async sim => {
+      const lost: unknown[] = []
+      sim.on('deadLetter', letter => lost.push(letter))
+      const group = await sim.spawn(replicated(lessor, { durable: false }))
+      for (let n = 0; n < 10; n++) await group.ask.stall(20)
+      const asks = Array.from({ length: 1_800 }, () => outcome(group.with({ deadline: 120_000 }).ask.stall(20)))
+      for (let n = 0; n < 10; n++) group.tell.stall(20)
+      expect([kinds(await Promise.all(asks)), lost]).toEqual([['ok'], []])
+    }, 4))
+
+  test.each(['work', 'tryWork'] as const)('a handler that ends at its deadline keeps answering: %s', handler =>
+    run(async sim => {
+      const one = await sim.spawn(impatient)
+      const caller = () => (deadline: number) => one.with({ deadline }).ask[handler]()
+      expect(missedGoals(3, await flood(sim, caller, CAPACITY, 3))).toEqual([])
+    }),
+  )
 
   test('a hot key learns the time of slow transactions, though none of its first ones can end', () =>
     run(async sim => {

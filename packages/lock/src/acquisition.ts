@@ -229,8 +229,8 @@ export class Acquisition {
   }
   /** True if a round that `began` with `left` ms to wait has failed in a way that a repeat may mend. */
   #mayRetry(error: unknown, began: number, left: number): boolean {
-    // An ask that expired early was cut short by the caller's own deadline.
-    if (error instanceof Expired) return left + REPLY_MARGIN_MS > ROUND_MS && this.#platform.now() >= began + ROUND_MS
+    // An ask that expired early was cut short by the caller's own deadline. A proxy gives up only just before its time.
+    if (error instanceof Expired) return Math.min(left, this.#platform.now() - began) + REPLY_MARGIN_MS > ROUND_MS
     if (this.#remainingMs === 0 || error === this.#refusal) return false
     // A thread or node that was lost before the ask was sent will not come back.
     if (error instanceof NodeLost || error instanceof ThreadLost) return error.ran !== 'no'

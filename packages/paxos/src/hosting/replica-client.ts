@@ -37,14 +37,7 @@ import {
   scheduleFlush,
   type WaitingCall,
 } from './client/calls.ts'
-import {
-  DEADLINE_MARGIN_MS,
-  expireCalls,
-  fail,
-  LEADER_TIMEOUT_MS,
-  TELL_TIMEOUT_MS,
-  TICK_INTERVAL_MS,
-} from './client/expiry.ts'
+import { DEADLINE_MARGIN_MS, expireCalls, fail, LEADER_TIMEOUT_MS, TICK_INTERVAL_MS } from './client/expiry.ts'
 import type { CallResult, Command } from './machine/command.ts'
 import { GroupRefused } from './group-errors.ts'
 import { findReplicas } from './group-status.ts'
@@ -143,7 +136,7 @@ export const groupProxy = behavior(import.meta, {
           tries: 0,
         }
         state.reading.set(++state.reads, reading)
-      } else enqueue(ctx, sealed, asked ? reply : undefined, Math.min(ms, TELL_TIMEOUT_MS), once, handler)
+      } else enqueue(ctx, sealed, asked ? reply : undefined, ms, once, handler)
       state.hasTells ||= !asked
       paceTells(ctx)
       scheduleFlush(ctx)
@@ -338,7 +331,6 @@ function enqueue(
     startedAt,
     until,
     sender,
-
     command,
     position,
     isSent: false,
@@ -348,7 +340,7 @@ function enqueue(
 }
 /** Queues a command of the proxy itself, for which no caller waits. */
 function enqueueOwn(ctx: ProxyContext, command: Command): void {
-  enqueue(ctx, seal(ctx, command), undefined, TELL_TIMEOUT_MS)
+  enqueue(ctx, seal(ctx, command), undefined, Infinity)
 }
 
 // ── out ─────────────────────────────────────────────────────────────────────────────────────────────────────────
@@ -490,6 +482,7 @@ export function handleResponse(ctx: ProxyContext, [what, number, outcome, sessio
       return false
     case 'done':
       noteAnswer(state, call)
+      state.writtenAt = state.answeredAt
       deliverAnswer(ctx, call, outcome.reply)
       call.arrived?.resolve()
       state.isStallLogged = false

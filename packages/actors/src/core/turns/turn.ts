@@ -65,6 +65,8 @@ export class Turn extends TimerNode implements TakenMessage {
   nested: NestedAsk[] | undefined = undefined
   /** True once the turn has called `ctx.pipe`, so that not all of its code is awaited. */
   hasPiped = false
+  /** When its ask left the mailbox, if it had waited long there. */
+  queuedUntil: number | undefined = undefined
   #chain: Chain | undefined = undefined
 
   get asker(): Asker | undefined {
@@ -111,6 +113,7 @@ export class Turn extends TimerNode implements TakenMessage {
     this.context?.end()
     this.context = undefined
     this.hasPiped = false
+    this.queuedUntil = undefined
     this.#chain = undefined
     this.ended = true
   }

@@ -145,6 +145,7 @@ function begin(cell: Cell, turn: Turn): void {
     if (asker.settled || asker.until <= now) {
       return core.undeliverable(cell.address, head, asker, 'expired', turn.argument)
     }
+    if (hasWaitedLong) turn.queuedUntil = core.platform.now()
     asker.begin()
   }
   if ((head & (TIMED | PARCEL)) !== 0 && !unwrap(cell, turn)) return
@@ -415,6 +416,7 @@ function close(cell: Cell, turn: Turn): void {
   if (turn.slot >= 0) cell.core.timers.clear(turn)
   if (cell.turn === turn) cell.turn = undefined
   else cell.extra?.close(turn)
+  if (turn.queuedUntil !== undefined) cell.core.shedder.noteEnd(cell, turn)
   turn.ended = true
 }
 

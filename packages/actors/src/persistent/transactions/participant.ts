@@ -40,18 +40,23 @@ export function takePart(activation: Activation, ctx: Context, key: CallKey, ids
   if (isTooLate(activation, ctx.turn!.asker!)) {
     cell.extra!.congestion!.noteExpiry(ctx.turn!.asker!, activation.core.platform.now())
     activation.core.shedder.count('actor')
+    admission.refusedJoins++
     return ctx.turn!.asker!.fail(new Expired(`${id} is too busy to end the transaction in time`, { cause: OVERLOAD }))
   }
   return mustYield ? undefined : new Participant(activation, ctx, ids).run({ receipt })
 }
 
 /**
- * Once asks have expired in the mailbox, a transaction that has less time left than the last two have needed makes room
+ * While asks keep expiring in the mailbox, a transaction that has less time left than the last two have needed makes room
  * for those behind it. The rule of all queues gains too little time for one that takes several trips to the store.
+ *
+ * After as many refusals as the lead allows, the next one runs and tests the estimate. Only if it is cut off may more follow.
  */
 function isTooLate({ admission, cell, core }: Activation, { until }: Asker): boolean {
-  const now = core.platform.now()
-  if (!cell.mailbox?.count || cell.extra?.congestion?.isOn(now) !== true) return false
+  const [now, size] = [core.platform.now(), cell.mailbox?.count ?? 0]
+  const maxLead = size === 0 ? 0 : (cell.extra?.congestion?.maxLead(now, size) ?? 0)
+  if (maxLead === 0) admission.provenRefusals = 0
+  if (admission.refusedJoins >= maxLead + admission.provenRefusals) return false
   return until - now < TIME_MARGIN * Math.min(...(admission.transactionMs ?? [0]))
 }
 
@@ -60,6 +65,7 @@ function isTooLate({ admission, cell, core }: Activation, { until }: Asker): boo
  * would never finish one, and never learn which are too late. The estimate at most doubles, as a function may hang.
  */
 function noteUnfinished({ admission }: Activation, ms: number): void {
+  admission.provenRefusals += admission.refusedJoins
   const latestMs = admission.transactionMs?.[0] ?? 0
   const limitMs = Math.max(2 * latestMs, FIRST_ESTIMATE_MS)
   if (TIME_MARGIN * ms > latestMs) admission.transactionMs = [Math.min(ms, limitMs), latestMs]
@@ -117,6 +123,7 @@ class Participant implements Asker {
       await this.#commit(order)
       admission.transactionMs = [core.platform.now() - startedAt, admission.transactionMs?.[0] ?? 0]
     } finally {
+      admission.refusedJoins = 0
       this.#origin.held = undefined
       this.#takeBack()
     }

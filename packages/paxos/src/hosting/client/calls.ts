@@ -111,8 +111,9 @@ export interface ProxyState {
    * silent leader counts from here.
    */
   lastContactAt: number
-  /** When the leader last completed a call, in ms by `clock`. */
+  /** When the leader last completed any call, and a write, in ms by `clock`. */
   answeredAt: number
+  writtenAt: number
   /** When the proxy last asked all replicas who leads, in ms by `clock`. */
   inquiredAt: number
   isTickScheduled: boolean
@@ -177,6 +178,7 @@ export function initialProxyState(group: string): ProxyState {
     size: 0,
     lastContactAt: 0,
     answeredAt: -Infinity,
+    writtenAt: -Infinity,
     inquiredAt: 0,
     isTickScheduled: false,
     readonly: new Set(),

@@ -6,7 +6,7 @@
 import type { Expired } from '@troupe/actors'
 import { clock } from '@troupe/actors/hosting'
 import { NoQuorum } from '../group-errors.ts'
-import type { PendingWrite, ProxyContext, WaitingCall } from './calls.ts'
+import type { PendingWrite, ProxyContext, ProxyState, WaitingCall } from './calls.ts'
 import { reportGivenUp } from './lost-tells.ts'
 import { expiredInQueue, noteExpiry } from './overload.ts'
 
@@ -16,13 +16,22 @@ export const TICK_INTERVAL_MS = 50
 export const LEADER_TIMEOUT_MS = 750
 /** An ask fails this long before its deadline. */
 export const DEADLINE_MARGIN_MS = 2 * TICK_INTERVAL_MS
-/** How long the proxy retries a tell. Also caps the time for an ask that writes. */
-export const TELL_TIMEOUT_MS = 30_000
+/** The proxy gives up a write, whatever its deadline, once the group has completed none for this long. */
+const STALL_TIMEOUT_MS = 30_000
 const NO_LEADER = 'none can win an election; if most have lost their data for good, see docs/operate/recovery.md'
+
+function giveUpAt(
+  { writtenAt }: ProxyState,
+  { startedAt, until, isNumbered }: WaitingCall & Partial<PendingWrite>,
+): number {
+  if (isNumbered === true) return until
+  return Math.min(until, Math.max(startedAt, writtenAt) + STALL_TIMEOUT_MS - DEADLINE_MARGIN_MS)
+}
 
 /** Fails a call with NoQuorum. A tell becomes a dead letter. */
 export function fail(ctx: ProxyContext, call: WaitingCall & Partial<PendingWrite>): void {
-  const { reply, startedAt, until, open, arrived } = call
+  const { reply, startedAt, open, arrived } = call
+  const until = call.command === undefined ? call.until : giveUpAt(ctx.state, call)
   const { group, contacts, isCutOff } = ctx.state
   const seen =
     contacts.length === 0
@@ -31,7 +40,7 @@ export function fail(ctx: ProxyContext, call: WaitingCall & Partial<PendingWrite
   arrived?.resolve()
   if (reply === undefined && call.command === undefined) return
   const error = new NoQuorum(
-    { group, waited: until + DEADLINE_MARGIN_MS - startedAt, seen },
+    { group, waited: Math.min(until, clock(ctx)) + DEADLINE_MARGIN_MS - startedAt, seen },
     open === undefined ? 'no' : 'unknown',
   )
   if (reply === undefined) reportGivenUp(ctx, call, error)
@@ -55,14 +64,17 @@ export function expireCalls(ctx: ProxyContext): void {
     call.reply.reject((expired ??= expiredInQueue(ctx)))
   }
   for (const call of backlog) {
-    if (call.until > now) continue
-    failQueued(call)
-    noteExpiry(ctx, 'writes', call)
+    if (giveUpAt(state, call) > now) continue
+    if (call.until > now) fail(ctx, call)
+    else {
+      failQueued(call)
+      noteExpiry(ctx, 'writes', call)
+    }
     backlog.delete(call)
   }
   for (const [number, call] of pending) {
-    if (call.isNumbered === true && call.startedAt + TELL_TIMEOUT_MS < now) logStall(ctx)
-    if (call.until > now || call.command === undefined) continue
+    if (call.isNumbered === true && call.startedAt + STALL_TIMEOUT_MS < now) logStall(ctx)
+    if (giveUpAt(state, call) > now || call.command === undefined) continue
     fail(ctx, call)
     pending.set(number, {
       ...call,
@@ -74,7 +86,7 @@ export function expireCalls(ctx: ProxyContext): void {
     })
   }
   for (const [number, read] of reading) {
-    if (read.isProbe && read.startedAt + TELL_TIMEOUT_MS < now) logStall(ctx)
+    if (read.isProbe && read.startedAt + STALL_TIMEOUT_MS < now) logStall(ctx)
     if (read.until > now) continue
     if (read.isQueued) {
       failQueued(read)

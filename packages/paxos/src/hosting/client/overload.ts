@@ -28,10 +28,11 @@ export function admit(ctx: ProxyContext): void {
 export function paceTells(ctx: ProxyContext): void {
   const { state } = ctx
   const isFull = state.hasTells && countWaiting(state) >= MAX_WAITING_CALLS
+  const mailbox = intake(ctx) // from its first call on, the mailbox sheds load too
   if (!isFull && state.fullSince === undefined) return
   const now = clock(ctx)
   state.fullSince = isFull ? (state.fullSince ?? now) : undefined
-  intake(ctx).isPaused = state.fullSince !== undefined && now - state.fullSince < MAX_PAUSE_MS
+  mailbox.isPaused = state.fullSince !== undefined && now - state.fullSince < MAX_PAUSE_MS
 }
 
 export function expiredInQueue({ state }: ProxyContext): Expired {

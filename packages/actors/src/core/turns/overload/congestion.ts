@@ -83,14 +83,18 @@ export class Congestion {
     return this.#episode !== undefined && now < this.#episode.droppedAt + this.#episode.timeoutMs
   }
 
-  /** Records an ask that has expired while it waited. `refusesQueued` does that for the one at the head. */
-  noteExpiry({ startedAt, until }: Waiter, now: number): void {
+  /**
+   * Records an ask that has expired while it waited, or after it has left the queue at `leftAt`. `refusesQueued` does that
+   * for the one at the head.
+   */
+  noteExpiry({ startedAt, until }: Waiter, now: number, leftAt?: number): void {
     if (this.#thread.limits.shedding === false) return
     this.#endBefore(startedAt)
     const episode = (this.#episode ??= new Episode())
     episode.droppedAt = now
     episode.timeoutMs = Math.max(episode.timeoutMs, until - startedAt)
-    episode.isFallingBehind ||= until >= (episode.passedAt ?? Infinity)
+    const { passedAt = Infinity } = episode
+    episode.isFallingBehind ||= leftAt === undefined ? until >= passedAt : leftAt > passedAt
   }
 
   /**

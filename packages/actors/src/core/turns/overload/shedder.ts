@@ -97,6 +97,17 @@ export class Shedder {
     return false
   }
 
+  /**
+   * Counts an ask that has waited long, and expired during its turn. A handler that stops at its caller's deadline leaves
+   * the next ask a moment to start, so none would ever expire in the mailbox.
+   */
+  noteEnd(cell: Cell, { asker, queuedUntil }: Turn): void {
+    const now = this.#core.platform.now()
+    // A frame rounds a deadline up to a whole ms.
+    if (asker === undefined || asker.until - 1 >= now || !cell.mailbox?.count || !takesUserCalls(cell)) return
+    ;(cell.ensureExtra().congestion ??= new Congestion(this.#core)).noteExpiry(asker, now, queuedUntil)
+  }
+
   /** Returns how many other asks wait for the thread. They are spread over many mailboxes, so this counts seldom. */
   #takeReadyAsk(now: number): number {
     const { scheduler } = this.#core
@@ -141,9 +152,9 @@ const idOf = ({ extra, address }: Cell): string => extra?.as?.id ?? address.id
 const isFirstJoin = (id: string, [ids]: readonly unknown[]): boolean =>
   (ids as readonly string[] | undefined)?.[0] === id
 
-/** Of Troupe's own actors, only a group's proxy does. Calls queue up there if its thread makes them faster than it can send them. */
+/** Of Troupe's own actors, only a proxy with an `intake` does. Others pass a call on, to a queue that judges it. */
 const takesUserCalls = ({ extra, loaded }: Cell): boolean =>
-  extra?.group !== undefined || traitsOf(loaded!.protocol)?.internal !== true
+  (extra?.group !== undefined && extra.intake !== undefined) || traitsOf(loaded!.protocol)?.internal !== true
 
 function callIn(cell: Cell, head: number, argument: unknown): RoutedCall | undefined {
   const method = cell.loaded?.methods[head >> METHOD_SHIFT]
