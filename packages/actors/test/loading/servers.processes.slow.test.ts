@@ -297,13 +297,13 @@ test('a build reads the stored state, but changes nothing and runs no stored wor
       process.env.ROLE = 'build'
       const [options, hooks] = [{ externals: {}, alias: {}, rootDir: '.' }, {}]
       troupe().setup({ options, hooks: { hook: (name, listener) => (hooks[name] = listener) } })
-      if (process.env.TROUPE_BUILD) throw new Error('a preview sets the module up too')
+      if (process.env['troupe_build'.toUpperCase()]) throw new Error('a preview sets the module up too')
       options.rollupConfig.plugins[0].buildStart()
       await sleep(1_000)
       const { room, order } = await (await import('./system.js')).actors()
       console.log(await room.ask.count(), (await order.ask.status()).status)
       await sleep(1_000)
-      process.stderr.write(process.env.TROUPE_BUILD)
+      process.stderr.write(process.env['troupe_build'.toUpperCase()])
       hooks['prerender:done']()`,
   })
   await runIn(cwd, 'serve.js')
