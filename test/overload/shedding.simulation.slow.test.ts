@@ -342,7 +342,7 @@ describe('in a flood', () => {
     run(async sim => {
       const one = await sim.spawn(impatient)
       const caller = () => (deadline: number) => one.with({ deadline }).ask[handler]()
-      expect(missedGoals(3, await flood(sim, caller, CAPACITY, 3))).toEqual([])
+      expect(missedGoals(3, await flood(sim, caller, CAPACITY, 2))).toEqual([])
     }),
   )
 

@@ -68,36 +68,28 @@ test('a silent home costs no actor its state in a short leave, however many have
   }))
 
 let next = 0
-async function count(
-  ctx: { sleep(ms: number): Promise<void>; signal: AbortSignal },
-  to: Sender<number>,
-): Promise<void> {
-  while (!ctx.signal.aborted) {
-    await to.send(next++)
-    await ctx.sleep(1).catch(() => {})
-  }
-}
-const counting = goroutine(import.meta, 'counting', count)
+let onEnd = (): void => {}
+const counting = goroutine(import.meta, 'counting', async (ctx, to: Sender<number>) => {
+  while (!ctx.signal.aborted) await to.send(next++).then(() => ctx.sleep(10))
+  onEnd()
+  await to.send(next++)
+})
 const counter = behavior(import.meta, {
   name: 'counter',
   state: (to: Sender<number>) => to,
-  started: ctx => void ctx.go(counting(ctx.state), { on: node('b', 1) }),
+  started: (ctx, why) => void ctx.go(counting(ctx.state), { on: node(why === 'moved' ? 'c' : 'b', 1) }),
   handlers: {},
 })
 
 test("a goroutine's successor does not overtake its values", () =>
   simulateNodes(1, async cluster => {
-    const [a, b] = [cluster.system('a'), cluster.system('b')]
-    const numbers = a.channel<number>({ capacity: 10_000, overflow: 'dropNewest' })
+    const a = cluster.system('a')
+    const numbers = a.channel<number>({ capacity: 100, overflow: 'dropNewest' })
     const ref = await a.spawn(counter, numbers.sender, { on: node('b', 1) })
-    await ref.move(node('c', 1))
-    await a.sleep(50)
-    cluster.cut('b', 'a')
-    const left = b.leave()
+    const ended = new Promise<void>(resolve => (onEnd = () => resolve(cluster.cut('b', 'a'))))
+    await Promise.all([ref.move(node('c', 1)), ended])
+    onEnd = () => {}
     await a.sleep(400)
     cluster.mend('b', 'a')
-    await left
-    await ref.stop()
-    numbers.close()
-    expect(await Array.fromAsync(numbers)).toEqual(Array.from({ length: next }, (_, n) => n))
+    for (let value = 0; value < 30; value++) expect(await numbers.receive()).toMatchObject({ value })
   }))

@@ -565,7 +565,9 @@ describe.skipIf(!hasPostgres)('the store in PostgreSQL', () => {
       const { commits, epoch, onRewound, step } = await counter(store)
       const restore = await server.backup()
       await step()
-      const lost = (await commits.send({ kind: 'claim', ...b })) as { epoch: number }
+      // A sequence skips up to 32 numbers in a recovery.
+      for (let n = 0; n < 100; n++) await commits.send({ kind: 'claim', ...a })
+      const lost = (await commits.send({ kind: 'claim', ...a })) as { epoch: number }
       await restore()
       expect(await commits.send(commitOf(a, epoch, { state: '2' }))).toMatchObject({ kind: 'failed', why: 'rewound' })
       expect(onRewound).toHaveBeenCalled()
