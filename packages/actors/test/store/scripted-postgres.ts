@@ -20,6 +20,8 @@ class ScriptedSocket extends EventEmitter {
     if (ms > 0) this.#timer = setTimeout(() => this.emit('timeout'), ms)
     return this
   }
+  ref(): void {}
+  unref(): void {}
   destroy(): void {
     this.destroyed = true
   }

@@ -40,7 +40,7 @@ export function fail(ctx: ProxyContext, call: WaitingCall & Partial<PendingWrite
   arrived?.resolve()
   if (reply === undefined && call.command === undefined) return
   const error = new NoQuorum(
-    { group, waited: Math.min(until, clock(ctx)) + DEADLINE_MARGIN_MS - startedAt, seen },
+    { group, waited: until + DEADLINE_MARGIN_MS - startedAt, seen },
     open === undefined ? 'no' : 'unknown',
   )
   if (reply === undefined) reportGivenUp(ctx, call, error)
