@@ -5,6 +5,7 @@ import { declareTraits } from '@troupe/actors/hosting'
 import { anyone, door, gateway } from '@troupe/actors/http'
 import { persistent, transaction } from '@troupe/actors/persistent'
 import { simulate, type Simulation } from '@troupe/actors/testing'
+import { lockServer, mutex } from '@troupe/lock'
 import { replicated } from '@troupe/paxos'
 import { sharded } from '@troupe/ring'
 import { describe, expect, test } from 'vitest'
@@ -40,8 +41,12 @@ const workUntilAborted = (ctx: Context): Promise<void> =>
 export const impatient = behavior(import.meta, {
   name: 'impatient',
   state: () => ({}),
-  handlers: { work: workUntilAborted, tryWork: ctx => workUntilAborted(ctx).catch(() => {}) },
-  options: { work: { cancellable: true }, tryWork: { cancellable: true } },
+  handlers: {
+    work: workUntilAborted,
+    tryWork: ctx => workUntilAborted(ctx).catch(() => {}),
+    lock: (ctx, locks: Ref<typeof lockServer>) => mutex(locks, 'one').using(() => workUntilAborted(ctx)),
+  },
+  options: { work: { cancellable: true }, tryWork: { cancellable: true }, lock: { cancellable: true } },
 })
 
 export const till = behavior(import.meta, {
@@ -345,6 +350,15 @@ describe('in a flood', () => {
       expect(missedGoals(3, await flood(sim, caller, CAPACITY, 2))).toEqual([])
     }),
   )
+
+  test('handlers that end at their deadline keep getting a lock', () =>
+    run(async sim => {
+      const keys = await sim.spawn(sharded(impatient))
+      const locks = await sim.spawn(lockServer)
+      let next = 0
+      const caller = () => (deadline: number) => keys.at(`${next++}`).with({ deadline }).ask.lock(locks)
+      expect(missedGoals(3, await flood(sim, caller, await capacityOf(sim, caller), 2))).toEqual([])
+    }))
 
   test('a hot key learns the time of slow transactions, though none of its first ones can end', () =>
     run(async sim => {

@@ -187,7 +187,8 @@ test.for(['ignores its signal', 'passes its signal on'] as const)('a leave repor
     const { cut } = await stage.cluster.leave('b', { deadline: 4_000 })
     await stage.a.sleep(JOBS * JOB_MS + 3_000)
     expect(cut).toEqual([{ actor: ref.id, work: 'goroutine' }])
-    expect(stage.reports).toEqual([expect.stringContaining("a goroutine of 'worker'")])
+    const cause = style === 'ignores its signal' ? 'did not end in time' : 'was asked to end'
+    expect(stage.reports).toEqual([expect.stringContaining(`a goroutine of 'worker' ${cause}`)])
     expect([starts, mostRunning, done.at(-1)]).toEqual([2, 1, JOBS - 1])
   }),
 )

@@ -48,7 +48,7 @@ export interface ShardOptions {
    * @default the name of the behavior
    */
   name?: string
-  /** How many shards the group has, 1 to 4,096. It cannot be changed later. @default 64 */
+  /** How many shards the group has, 1 to 4,096. It cannot change while any node runs the group. @default 64 */
   shards?: number
   /**
    * After how many ms without a message an actor ends. Its state ends with it, unless the behavior is persistent or

@@ -46,6 +46,9 @@ export function checkStart(call: 'spawn' | 'go', behavior: BehaviorValue, init: 
     )
 }
 
+const ABORTED_JOB =
+  'was asked to end for a move, a leave or an upgrade, and its ctx.signal has cut a job; pass that signal only to the wait for the next job'
+
 type GoroutineOutcome = { readonly value: unknown } | { readonly error: TroupeError }
 
 export class GoroutineRunner {
@@ -143,7 +146,7 @@ export class GoroutineRunner {
     if (error !== undefined && this.#endRequest !== undefined && isCausedBy(error, WorkCut)) {
       // A wait that has had no effect leaves no job unfinished. Any other use of the signal may.
       if (error instanceof Aborted && (error.ran === 'no' || harmlessEnds.has(error))) this.cut(this.#endRequest)
-      else cutGoroutine(cell, 'it has failed with its signal')
+      else cutGoroutine(cell, 'it has failed with its signal', ABORTED_JOB)
     }
     if (error === undefined) this.#outcome = this.#result(value)
     else if (

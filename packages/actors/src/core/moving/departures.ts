@@ -70,6 +70,7 @@ function describeDelay(cell: Cell): string {
   const { senderFence, departing } = extra!
   if (senderFence !== undefined)
     return `${core.threadIds.describe(senderFence.from)}, where it was last, has not answered yet`
+  if (cell.status === 'leaving') return 'its stopping hook has not ended'
   return departing ? 'its handler has not ended' : 'it could not begin'
 }
 

@@ -92,9 +92,9 @@ export function askGoroutineToEnd(cell: Cell, why: string): void {
 export const harmlessEnds: WeakSet<object> = new WeakSet()
 
 /** Marks an actor's goroutine as cut, before it is stopped. Returns the cause. */
-export function cutGoroutine(cell: Cell, why: string): WorkCut {
+export function cutGoroutine(cell: Cell, why: string, warning?: string): WorkCut {
   const error = cutError(cell, 'goroutine', why)
-  if (cell.extra!.run!.cut(error)) reportCut(cell, 'goroutine')
+  if (cell.extra!.run!.cut(error)) reportCut(cell, 'goroutine', false, warning)
   return error
 }
 
@@ -107,15 +107,13 @@ export function ownerOf({ address, parent, extra }: Cell): Address {
   return extra?.run === undefined ? address : (extra.run.owner ?? parent ?? address)
 }
 
-export function reportCut(cell: Cell, work: WorkKind, isRenewed = false): void {
+export function reportCut(cell: Cell, work: WorkKind, isRenewed = false, warning?: string): void {
   if (managesOwnWork(cell)) return
   const { cuts, stateChecks } = threadOf(cell)
   const owner = ownerOf(cell)
   cuts?.push({ actor: cell.extra?.as?.id ?? owner.id, work })
   if (isRenewed) return
-  const what = `a ${work} of '${layersIn(owner.protocol).at(-1)!.name}' did not end in time for a move, a leave or an upgrade, and was cut`
-  stateChecks.warnOnce(
-    cell,
-    `${what}; give that a longer deadline, ${WORK_RULES[work].advice ?? 'or end the work first'}`,
-  )
+  const advice = WORK_RULES[work].advice ?? 'or end the work first'
+  warning ??= `did not end in time for a move, a leave or an upgrade, and was cut; give that a longer deadline, ${advice}`
+  stateChecks.warnOnce(cell, `a ${work} of '${layersIn(owner.protocol).at(-1)!.name}' ${warning}`)
 }

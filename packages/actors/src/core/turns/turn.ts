@@ -65,8 +65,11 @@ export class Turn extends TimerNode implements TakenMessage {
   nested: NestedAsk[] | undefined = undefined
   /** True once the turn has called `ctx.pipe`, so that not all of its code is awaited. */
   hasPiped = false
-  /** When its ask left the mailbox, if it had waited long there. */
-  queuedUntil: number | undefined = undefined
+  /**
+   * Set by a queue in which its ask has waited long. It is called if the turn ends at the deadline or later. A handler that
+   * stops at its deadline leaves the next ask a moment to start, so none would ever expire in the queue itself.
+   */
+  onLateEnd: ((now: number) => void) | undefined = undefined
   #chain: Chain | undefined = undefined
 
   get asker(): Asker | undefined {
@@ -113,7 +116,7 @@ export class Turn extends TimerNode implements TakenMessage {
     this.context?.end()
     this.context = undefined
     this.hasPiped = false
-    this.queuedUntil = undefined
+    this.onLateEnd = undefined
     this.#chain = undefined
     this.ended = true
   }

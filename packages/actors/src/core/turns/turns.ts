@@ -145,7 +145,7 @@ function begin(cell: Cell, turn: Turn): void {
     if (asker.settled || asker.until <= now) {
       return core.undeliverable(cell.address, head, asker, 'expired', turn.argument)
     }
-    if (hasWaitedLong) turn.queuedUntil = core.platform.now()
+    if (hasWaitedLong) core.shedder.watchEnd(cell, turn)
     asker.begin()
   }
   if ((head & (TIMED | PARCEL)) !== 0 && !unwrap(cell, turn)) return
@@ -341,8 +341,7 @@ function handleThrow(cell: Cell, turn: Turn, thrown: unknown): void {
   const { asker, after, method } = turn
   const { core, address, extra } = cell
   // A nested ask expires with the outer one. That is not a fault: an impatient asker must not restart this actor.
-  // A frame rounds the outer deadline up to a whole ms.
-  const timedOut = error instanceof Expired && asker !== undefined && asker.until - 1 < core.platform.now()
+  const timedOut = error instanceof Expired && isLate(cell, asker)
   // Nor must overload further down, which the asker is told of.
   const isShed = asker !== undefined && !timedOut && isOverload(error)
   // Nor must a caller that cancels, whatever is thrown then: a library may replace the signal's reason.
@@ -373,6 +372,9 @@ function handleThrow(cell: Cell, turn: Turn, thrown: unknown): void {
   }
   proceed(cell)
 }
+/** A frame rounds a deadline up to a whole ms. */
+const isLate = ({ core }: Cell, asker: Asker | undefined): boolean =>
+  asker !== undefined && asker.until - 1 < core.platform.now()
 /** True for the errors by which Troupe, Node.js and the web's APIs report an aborted signal. */
 const isAbort = (error: unknown): boolean =>
   isCancellation(error) || hasCause(error, cause => (cause as Error).name === 'AbortError')
@@ -416,7 +418,7 @@ function close(cell: Cell, turn: Turn): void {
   if (turn.slot >= 0) cell.core.timers.clear(turn)
   if (cell.turn === turn) cell.turn = undefined
   else cell.extra?.close(turn)
-  if (turn.queuedUntil !== undefined) cell.core.shedder.noteEnd(cell, turn)
+  if (turn.onLateEnd !== undefined && isLate(cell, turn.asker)) turn.onLateEnd(cell.core.platform.now())
   turn.ended = true
 }
 

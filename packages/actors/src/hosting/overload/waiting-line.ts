@@ -6,9 +6,11 @@ import type { AnyRef } from '../../api/ref.ts'
 import type { ActorRef } from '../../core/actors/ref.ts'
 import { MailboxFull } from '../../core/errors.ts'
 import type { Cell } from '../../core/turns/cell.ts'
-import { Congestion, type Waiter } from '../../core/turns/overload/congestion.ts'
+import { Congestion, hasWaitedLong, type Waiter } from '../../core/turns/overload/congestion.ts'
 import { OVERLOAD } from '../../core/turns/overload/shedder.ts'
 import type { TurnThread } from '../../core/turns/thread.ts'
+import type { Turn } from '../../core/turns/turn.ts'
+import { openTurns } from '../../core/turns/turns.ts'
 
 /** A handler's place in a line: the result of `joinLine`. */
 export interface PlaceInLine {
@@ -18,13 +20,15 @@ export interface PlaceInLine {
   leave(isServed: boolean): void
 }
 interface LineWaiter extends Waiter {
+  /** The turn of its handler, as long as that is open. */
+  turn(): Turn | undefined
   fail(error: Error): void
 }
 
 /** By thread, then by server and name. */
 const lines = new WeakMap<TurnThread, Map<string, Line>>()
-/** The result of `askerOf` until the actor's next turn starts, so that a burst of handlers is searched once. */
-const patientAskers = new WeakMap<Cell, { readonly turns: number; readonly asker: Waiter | undefined }>()
+/** The result of `turnOf` until the actor's next turn starts, so that a burst of handlers is searched once. */
+const patientTurns = new WeakMap<Cell, { readonly turns: number; readonly turn: Turn }>()
 
 /**
  * Notes that the running handler waits for the lock `name` at `server`, a ref of its actor. Under overload, `onRefused`
@@ -32,30 +36,36 @@ const patientAskers = new WeakMap<Cell, { readonly turns: number; readonly asker
  */
 export function joinLine(server: AnyRef, name: string, onRefused: (error: Error) => void): PlaceInLine | undefined {
   const { owner, limits } = server as unknown as Partial<ActorRef>
-  const asker = limits?.lasting === true || owner === undefined ? undefined : askerOf(owner as Cell)
+  const turn = limits?.lasting === true || owner === undefined ? undefined : turnOf(owner as Cell)
+  const asker = turn?.asker
   if (asker === undefined || asker.until === Infinity) return undefined
   const { core } = owner as Cell
   const ofThread = lines.get(core) ?? new Map<string, Line>()
   const id = `${server.id} ${name}`
   const line = ofThread.get(id) ?? new Line(core, name, () => ofThread.delete(id))
   lines.set(core, ofThread.set(id, line))
-  return line.join({ startedAt: core.platform.now(), until: asker.until, sender: asker.sender, fail: onRefused })
+  return line.join({
+    startedAt: core.platform.now(),
+    until: asker.until,
+    sender: asker.sender,
+    turn: () => (turn!.asker === asker ? turn : undefined),
+    fail: onRefused,
+  })
 }
 
 /**
- * Returns who waits for the running handler. Among several open turns that is unknown, so it is the most patient of their
- * askers, and nobody if one of them has none.
+ * Returns the turn of the running handler. Among several open turns that is unknown, so it is the one with the latest
+ * deadline. A told one has none.
  */
-function askerOf(cell: Cell): Waiter | undefined {
-  const { current, turn, turns } = cell
-  const concurrent = cell.extra?.concurrentTurns
-  if (current !== undefined || !concurrent?.size) return current?.asker
-  const known = patientAskers.get(cell)
-  if (known?.turns === turns) return known.asker
-  const askers = [...concurrent, ...(turn === undefined ? [] : [turn])].map(({ asker }) => asker)
-  const asker = askers.reduce((a, b) => a && b && (a.until > b.until ? a : b))
-  patientAskers.set(cell, { turns, asker })
-  return asker
+function turnOf(cell: Cell): Turn | undefined {
+  const { current, turns } = cell
+  if (current !== undefined || !cell.extra?.concurrentTurns?.size) return current
+  const known = patientTurns.get(cell)
+  if (known?.turns === turns && !known.turn.ended) return known.turn
+  const untilOf = (turn: Turn): number => turn.asker?.until ?? Infinity
+  const turn = openTurns(cell).reduce((a, b) => (untilOf(a) > untilOf(b) ? a : b))
+  patientTurns.set(cell, { turns, turn })
+  return turn
 }
 
 class Line {
@@ -87,6 +97,8 @@ class Line {
     if (waiter.until <= now) this.#congestion.noteExpiry(waiter, now)
     if (!isServed) return
     this.#served = (this.#served + 1) | 0
+    const turn = hasWaitedLong(waiter, now) ? waiter.turn() : undefined
+    if (turn !== undefined) turn.onLateEnd = endedAt => this.#congestion.noteExpiry(waiter, endedAt, now)
     for (const oldest of waiters) {
       if (!this.#congestion.refusesQueued(oldest, now, waiters.size - 1, this.#served)) return
       waiters.delete(oldest)

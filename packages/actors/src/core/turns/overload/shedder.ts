@@ -97,15 +97,14 @@ export class Shedder {
     return false
   }
 
-  /**
-   * Counts an ask that has waited long, and expired during its turn. A handler that stops at its caller's deadline leaves
-   * the next ask a moment to start, so none would ever expire in the mailbox.
-   */
-  noteEnd(cell: Cell, { asker, queuedUntil }: Turn): void {
-    const now = this.#core.platform.now()
-    // A frame rounds a deadline up to a whole ms.
-    if (asker === undefined || asker.until - 1 >= now || !cell.mailbox?.count || !takesUserCalls(cell)) return
-    ;(cell.ensureExtra().congestion ??= new Congestion(this.#core)).noteExpiry(asker, now, queuedUntil)
+  /** Makes an ask that has waited long count as expired in the mailbox, if it expires during the turn that now starts. */
+  watchEnd(cell: Cell, turn: Turn): void {
+    if (!takesUserCalls(cell)) return
+    const [asker, leftAt] = [turn.asker!, this.#core.platform.now()]
+    turn.onLateEnd = now => {
+      if (!cell.mailbox?.count) return
+      ;(cell.ensureExtra().congestion ??= new Congestion(this.#core)).noteExpiry(asker, now, leftAt)
+    }
   }
 
   /** Returns how many other asks wait for the thread. They are spread over many mailboxes, so this counts seldom. */
