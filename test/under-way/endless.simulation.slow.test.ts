@@ -1,5 +1,15 @@
 // What could hold up a leave: loops that `started` begins, turns that hang, and streams.
-import { behavior, goroutine, node, type Receiver, type Ref, type Sender, TurnEnded } from '@troupe/actors'
+import {
+  after,
+  behavior,
+  goroutine,
+  node,
+  type Receiver,
+  type Ref,
+  select,
+  type Sender,
+  TurnEnded,
+} from '@troupe/actors'
 import { persistent } from '@troupe/actors/persistent'
 import { type Simulation, simulateNodes } from '@troupe/actors/testing'
 import { available, sharded } from '@troupe/ring'
@@ -48,6 +58,7 @@ const tally = behavior(import.meta, {
       ctx.state.count = -1
     },
     peek: (_ctx, on: Receiver<void>) => on.receive(),
+    pause: (_ctx, ms: number) => select({ done: after(ms) }),
     wait: (_ctx, on: Receiver<void>) => void on.receive().catch(() => {}),
     stream(ctx) {
       const numbers = ctx.channel<number>({ capacity: 2 })
@@ -170,6 +181,19 @@ test('a turn that begins late in a leave costs no state', () =>
     late!.tell.peek(never)
     expect((await leaving).left).toEqual([])
     expect(await late!.ask.add()).toBe(2)
+  }))
+
+test('a stuck actor does not make a leave cut the short turns of another', () =>
+  onNodes(async (a, b) => {
+    const [stuck, busy] = await Promise.all([0, 1].map(() => a.spawn(tally, undefined, { on: node('b', 1) })))
+    const never = a.channel<void>()
+    await busy!.ask.wait(never)
+    stuck!.tell.peek(never)
+    await a.sleep(100)
+    const leaving = b.leave({ deadline: 4_000 })
+    await a.sleep(2_500)
+    await Promise.all(Array.from({ length: 100 }, () => busy!.ask.pause(20)))
+    expect((await leaving).cut?.filter(({ work }) => work === 'turn')).toEqual([{ actor: stuck!.id, work: 'turn' }])
   }))
 
 test('an actor with checkpoints resumes after a leave has cut its turn', () =>

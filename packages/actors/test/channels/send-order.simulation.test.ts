@@ -1,5 +1,5 @@
 // The values of an actor that moves between its sends arrive in order, although no send waits for the channel's home.
-import { behavior, goroutine, node, select, type Sender } from '@troupe/actors'
+import { after, behavior, goroutine, node, select, type Sender } from '@troupe/actors'
 import { simulateNodes } from '@troupe/actors/testing'
 import { expect, test } from 'vitest'
 
@@ -65,6 +65,34 @@ test('a silent home costs no actor its state in a short leave, however many have
     const { left } = await b.leave({ deadline: 1_500 })
     unblock()
     expect(left).toEqual([])
+  }))
+
+let onStopping = (): void => {}
+const lingerer = behavior(import.meta, {
+  name: 'lingerer',
+  state: (to: Sender<number>) => to,
+  started: (ctx, why) => void (why === 'moved' && ctx.state.send(2)),
+  async stopping(ctx, why) {
+    if (why !== 'moved') return
+    await select({ done: after(6_000) })
+    onStopping()
+    await ctx.state.send(1)
+  },
+  handlers: {},
+})
+
+test('a leave waits for the value of a slow stopping hook', () =>
+  simulateNodes(1, async cluster => {
+    const a = cluster.system('a')
+    const numbers = a.channel<number>({ capacity: 8, overflow: 'dropNewest' })
+    await a.spawn(lingerer, numbers.sender, { on: node('b', 1) })
+    await a.drain()
+    onStopping = () => {
+      cluster.cut('b', 'a')
+      void a.sleep(400).then(() => cluster.mend('b', 'a'))
+    }
+    await cluster.system('b').leave()
+    for (const value of [1, 2]) expect(await numbers.receive()).toMatchObject({ value })
   }))
 
 let next = 0

@@ -4,7 +4,7 @@
 // Invariants:
 // - Calls are applied in arrival order and at most once, because the group deduplicates by session and number.
 // - Numbers have no gaps. An abandoned call's number is sent without its command, so the call cannot run later.
-// - A call is answered, or fails with NoQuorum shortly before its deadline. A failed tell becomes a dead letter.
+// - A call is answered, or fails shortly before its deadline (client/expiry.ts). A failed tell becomes a dead letter.
 // - A call that times out has `ran: 'no'` only if it was never sent.
 import { type AnyRef, behavior, type Ended, type Later, type Ref, Refusal } from '@troupe/actors'
 import {
@@ -273,6 +273,7 @@ declareTraits(groupProxy, {
   idempotencyKeys: true,
   tellBatches: true,
   userKey: () => undefined,
+  essential: [BEGIN, MEMBERS],
   expendable: ['answers', 'settled'],
 })
 

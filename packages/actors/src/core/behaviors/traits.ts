@@ -17,7 +17,7 @@ export interface Traits {
   readonly resumesWork?: boolean
   /** The handlers whose messages the host repeats, so that an ended actor causes no dead letter. @default none */
   readonly expendable?: readonly string[]
-  /** The handlers whose asks are never refused under overload, as they keep or end a lease. @default none */
+  /** The handlers whose asks are never refused under overload, as they keep or end a lease. A proxy lists keys. @default none */
   readonly essential?: readonly string[]
   /**
    * Whether it grants leases by `ctx.elapsed()`, and has a timer while one lasts. That timer keeps its key awake. If it

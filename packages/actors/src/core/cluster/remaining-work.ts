@@ -43,14 +43,25 @@ export class RemainingWork {
     this.advance()
   }
 
-  /** In a leave, cuts the turns that keep `movable` actors here at the last call. Returns a function that cancels this. */
+  /**
+   * In a leave, cuts the turns that keep `movable` actors here, at the last call and once more. A turn that has begun
+   * since the check before is spared, as its actor may only be waiting for its move. Returns a function that cancels this.
+   */
   limitTurns(movable: () => Cell[]): () => void {
+    const core = this.#core
     const { until, lastCall, stage } = this.#order
     if (stage !== 'leave' || until === Infinity) return () => {}
-    return this.#core.later(lastCall - this.#core.platform.now(), () => {
-      if (!this.#clusterGoesOn) return
-      for (const cell of movable()) if (openTurns(cell).length > 0) cutTurns(cell, NODE_LEAVES)
-    })
+    let earlier = new Map<Cell, number>()
+    const check = (): void => {
+      const cells = this.#clusterGoesOn ? movable() : []
+      const isStuck = (cell: Cell): boolean =>
+        openTurns(cell).some(({ serial }) => serial <= (earlier.get(cell) ?? -Infinity))
+      for (const cell of cells.filter(isStuck)) cutTurns(cell, NODE_LEAVES)
+      earlier = new Map(cells.map(cell => [cell, cell.turns]))
+    }
+    const stepMs = (until - lastCall) / 2
+    const cancels = [-stepMs, 0, stepMs].map(ms => core.later(lastCall + ms - core.platform.now(), check))
+    return () => cancels.forEach(cancel => cancel())
   }
 
   /** Lets each host take its next step, and asks the goroutines to end whose successors wait on other nodes. */

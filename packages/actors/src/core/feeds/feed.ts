@@ -232,9 +232,9 @@ export class Feed implements ActorFeed {
   #dismissAtRouter({ ref }: Follower): Promise<unknown> {
     const update: FeedUpdateWire = { at: this.#history.id, events: [], testedUpTo: 0 }
     return ref
-      .bound(undefined, { deadline: Infinity })
+      .bound(undefined)
       .askUnknown(HEARD, [ROUTER_TOKEN, update])
-      .catch(() => {})
+      .catch(() => sendUpdate(ref, ROUTER_TOKEN, update)) // an ask that expires is dropped, and a tell is not
   }
   /** At the end of the turn, unsubscribes the pages whose identity passes `test`. */
   dismiss(turn: Turn | undefined, test: (who: Identity) => boolean): void {

@@ -39,7 +39,8 @@ export class Departure {
     this.ticket = ticket
     this.startedAt = startedAt
     this.timers = timers
-    this.isFlushed = flushSends(threadOf(cell).channels, cell, (request.until - cell.core.platform.now()) / 2)
+    const leftMs = (request.finalUntil ?? request.until) - cell.core.platform.now()
+    this.isFlushed = flushSends(threadOf(cell).channels, cell, leftMs / 2)
   }
 
   /** Sends the mailbox and then the COMMIT that makes the target's copy live. */

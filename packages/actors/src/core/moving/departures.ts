@@ -124,7 +124,7 @@ export class Departures {
         if (error === undefined) resolve()
         else reject(error)
       }
-      const request: MoveRequest = { to, until, ...terms, done }
+      const request: MoveRequest = { to, until, finalUntil: hookUntil, ...terms, done }
       let clear = this.#core.later(until - this.#core.platform.now(), () => {
         const isInHook = cell.status === 'leaving' && cell.turn !== undefined
         if (!isInHook || hookUntil <= until) return this.#onDeadline(cell, request)

@@ -54,6 +54,8 @@ export interface MoveRequest {
   readonly to: number
   /** The move's deadline, in ms of the shared clock. */
   readonly until: number
+  /** The deadline of the drain or upgrade, if this is one of its attempts. */
+  readonly finalUntil?: number
   /** True if rebalancing, not the program, requested the move. It must then not alter the state in any way. */
   readonly isAutomatic: boolean
   /** From then on, work under way does not keep the actor (core/supervision/settling.ts). */

@@ -65,7 +65,6 @@ function isTooLate({ admission, cell, core }: Activation, { until }: Asker): boo
  * would never finish one, and never learn which are too late. The estimate at most doubles, as a function may hang.
  */
 function noteUnfinished({ admission }: Activation, ms: number): void {
-  admission.provenRefusals += admission.refusedJoins
   const latestMs = admission.transactionMs?.[0] ?? 0
   const limitMs = Math.max(2 * latestMs, FIRST_ESTIMATE_MS)
   if (TIME_MARGIN * ms > latestMs) admission.transactionMs = [Math.min(ms, limitMs), latestMs]
@@ -119,6 +118,7 @@ class Participant implements Asker {
       const startedAt = core.platform.now()
       while (order.kind === 'call') order = await this.#nextOrder(await this.#call(order))
       if (order.kind === 'yield') admission.yielding = cell.mailbox?.count ?? 0
+      if (core.platform.now() > this.until - 1) admission.provenRefusals += admission.refusedJoins
       if (order.kind !== 'prepare') return noteUnfinished(this.#activation, core.platform.now() - startedAt)
       await this.#commit(order)
       admission.transactionMs = [core.platform.now() - startedAt, admission.transactionMs?.[0] ?? 0]

@@ -15,7 +15,7 @@ type Congestion = ReturnType<typeof congestion>
 
 export interface WaitingCall {
   readonly reply: Later<unknown> | undefined
-  /** When the proxy gives up on the call, in ms by `clock`. `startedAt` is when the call arrived. */
+  /** The latest time at which the proxy gives up on the call, in ms by `clock`. `startedAt` is when the call arrived. */
   readonly until: number
   readonly startedAt: number
   /** The actor that has called, and the handler that a user has called. */

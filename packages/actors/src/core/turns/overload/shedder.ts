@@ -160,7 +160,7 @@ function callIn(cell: Cell, head: number, argument: unknown): RoutedCall | undef
   if (method === undefined || !takesUserCalls(cell)) return undefined
   const args = Array.isArray(argument) ? argument : []
   if (cell.extra?.group === undefined) return readCall(method.name, args)
-  return method.name === ROUTE ? routedCall(args) : undefined
+  return method.name === ROUTE && !isEssential(cell.loaded!.protocol, args[0] as string) ? routedCall(args) : undefined
 }
 
 /** False for a call to the actor `id` that continues work of Troupe's, or keeps a lease. */
