@@ -28,7 +28,7 @@ export class Admission {
   yielding = 0
   /** How long each of the last two transactions has needed, from its first call. An estimate if it did not commit. */
   transactionMs: readonly [number, number] | undefined = undefined
-  /** How many transactions in a row were refused as too late, and how many such refusals have proved right. */
+  /** How many transactions in a row were refused as too late, and how many have proved to be so. */
   refusedJoins = 0
   provenRefusals = 0
   /** The callers whose replies were deferred by turns that are not stored yet. */

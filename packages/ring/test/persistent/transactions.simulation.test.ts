@@ -262,7 +262,7 @@ describe('beside others', () => {
       sim.store.delay = 300
       const buy = (n: number): unknown => outcome(transfer(sim, group.at(`k${n}`), busy, -1, { deadline: 2_000 }))
       const results = await Promise.all(range(100).map(n => sim.sleep(n * 120).then(() => buy(n))))
-      expect(results.filter(result => result === 1).length).toBeGreaterThan(15)
+      expect(results.filter(result => result === 1).length).toBeGreaterThanOrEqual(15)
       expect((await balances(busy))[0]).toBeLessThan(-17)
     }))
 

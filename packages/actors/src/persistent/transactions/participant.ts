@@ -50,7 +50,7 @@ export function takePart(activation: Activation, ctx: Context, key: CallKey, ids
  * While asks keep expiring in the mailbox, a transaction that has less time left than the last two have needed makes room
  * for those behind it. The rule of all queues gains too little time for one that takes several trips to the store.
  *
- * After as many refusals as the lead allows, the next one runs and tests the estimate. Only if it is cut off may more follow.
+ * After as many refusals as the lead allows, the next one runs and tests the estimate. Only if it ends too late may more follow.
  */
 function isTooLate({ admission, cell, core }: Activation, { until }: Asker): boolean {
   const [now, size] = [core.platform.now(), cell.mailbox?.count ?? 0]
@@ -118,11 +118,11 @@ class Participant implements Asker {
       const startedAt = core.platform.now()
       while (order.kind === 'call') order = await this.#nextOrder(await this.#call(order))
       if (order.kind === 'yield') admission.yielding = cell.mailbox?.count ?? 0
-      if (core.platform.now() > this.until - 1) admission.provenRefusals += admission.refusedJoins
       if (order.kind !== 'prepare') return noteUnfinished(this.#activation, core.platform.now() - startedAt)
       await this.#commit(order)
       admission.transactionMs = [core.platform.now() - startedAt, admission.transactionMs?.[0] ?? 0]
     } finally {
+      if (core.platform.now() > this.until - 1) admission.provenRefusals += admission.refusedJoins + 1
       admission.refusedJoins = 0
       this.#origin.held = undefined
       this.#takeBack()
