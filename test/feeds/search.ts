@@ -222,7 +222,7 @@ class Run {
     await this.#web.sleep(REPAIR_MS)
   }
   async #loseThread(): Promise<void> {
-    await this.#system.loseThread(1)
+    this.#system.loseThread(1)
     if (this.#host.endsWith('replicated')) await this.#web.sleep(REPAIR_MS)
   }
   async #partition(): Promise<void> {
