@@ -12,6 +12,10 @@ export const CHANGED_RULES: Readonly<Record<string, readonly ChangedRule[]>> = {
   [V0_4_0]: [
     { tests: /mistakes.* > createSystem \{"thread":2\}/, why: 'The error lists all options, and `shedding` is new.' },
     {
+      tests: /mistakes.* > definitions a rule that there is none of/,
+      why: 'The error lists all options, and `cancellable` is new.',
+    },
+    {
       tests: /simulation-api.* > what goes wrong (a deadlock says who|a simulation that goes round)/,
       why: 'A simulation that hangs describes its waits in other words.',
     },

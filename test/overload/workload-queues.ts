@@ -161,11 +161,12 @@ function byDoor(sim: Simulation, target: Target): Caller {
   }
 }
 
-/** `options` are those of the simulation, such as `{ shedding: false }`. */
+/** `options` are those of the simulation, such as `{ shedding: false }`, and so is `seed`. */
 export async function runWorkload(
   name: QueueName,
   workload: Workload,
   options: SimulationOptions = {},
+  seed = 1,
 ): Promise<Tally> {
   const { width = 1, threads = 1, open }: Queue = QUEUES[name]
   const { calls, spells, serviceMs } = workload
@@ -194,7 +195,7 @@ export async function runWorkload(
     await Promise.all(calls.map(make))
     world.msFor = () => 0
   }
-  await simulate(1, body, { threads, latency: 1, steps: Infinity, blockedAfter: 0, endBlockedAfter: 0, ...options })
+  await simulate(seed, body, { threads, latency: 1, steps: Infinity, blockedAfter: 0, endBlockedAfter: 0, ...options })
   return tally
 }
 
