@@ -247,8 +247,9 @@ export function direct(ctx: Sends, routers: readonly (AnyRef | undefined)[]): bo
 }
 
 /**
- * Lets a group's proxy shed load, in any of its turns. Its mailbox then follows the rule of all queues. After `limit(n)`, an ask of `route` fails with `MailboxFull` if
- * n messages are ahead of it in the mailbox. `refused` counts the messages that found no room. While `isPaused` is
+ * Lets a group's proxy shed load, in any of its turns. Its mailbox then follows the rule of all queues.
+ * After `limit(n)`, an ask of `route` fails with `MailboxFull` if n messages are ahead of it in the mailbox.
+ * `refused` counts the messages that found no room. While `isPaused` is
  * set, the mailbox waits, and only timers, pipes and interleaving handlers run.
  */
 export function intake(ctx: Sends): { limit(most: number): void; readonly refused: number; isPaused: boolean } {

@@ -54,7 +54,7 @@ export interface MoveRequest {
   readonly to: number
   /** The move's deadline, in ms of the shared clock. */
   readonly until: number
-  /** The deadline of the drain or upgrade, if this is one of its attempts. */
+  /** Later than `until` if this is only one attempt of a drain or an upgrade: the deadline of that. */
   readonly finalUntil?: number
   /** True if rebalancing, not the program, requested the move. It must then not alter the state in any way. */
   readonly isAutomatic: boolean
