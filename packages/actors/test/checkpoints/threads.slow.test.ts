@@ -1,10 +1,10 @@
 // What a real thread has left in its vault, whatever ended it.
 import { type AnyRef, createSystem, type Ref, thread } from '@troupe/actors'
-import { describe, expect, test } from 'vitest'
+import { describe, expect, onTestFinished, test } from 'vitest'
 import type { Core } from '../../src/core/thread/core.ts'
 import { scopeOwner } from '../../src/core/context/scope.ts'
 import { type SavedActor, savedActors } from '../../src/core/failover/checkpoint-reader.ts'
-import { account, ender, hourly, Money } from '../fixtures/checkpoints.ts'
+import { account, busyPayer, ender, hourly, Money } from '../fixtures/checkpoints.ts'
 
 const coreOf = (system: unknown): Core => (system as { [scopeOwner](): Core })[scopeOwner]()
 
@@ -88,6 +88,19 @@ describe.each(['exit', 'throws', 'fills'] as const)('a thread that ends (%s)', h
       await system.close()
     }
   })
+})
+
+test("a busy thread's first messages to a thread that has just crashed reach the revived actor", async () => {
+  await using system = await createSystem({ threads: 2 })
+  const ann = await system.spawn(account, 'ann', one)
+  const end = await system.spawn(ender, undefined, one)
+  const payer = await system.spawn(busyPayer, undefined, { on: thread(2) })
+  expect(await ann.ask.add(1)).toBe(1)
+  const gate = new BroadcastChannel('crash')
+  onTestFinished(() => gate.close())
+  gate.onmessage = () => end.tell.exit()
+  system.on('threadLost', () => gate.postMessage('lost'))
+  expect(await payer.ask.payTwice(ann, gate.name)).toBe(3)
 })
 
 test('a system of one thread keeps nothing, and asks for nothing', async () => {

@@ -6,6 +6,8 @@
 // - The front frame stays whole until `shift`, even while its fragments are being sent (`sent` counts their bytes).
 // - As in the ring, a frame starts 8-aligned and its first word is its length.
 
+import type { Receive } from './lane.ts'
+
 const CHUNK_BYTES = 64 * 1024
 /** Up to this many bytes, a loop over words is faster than creating a view for `set` (measured). */
 const LOOP_BYTES = 256
@@ -93,6 +95,14 @@ export class Backlog {
     chunk.next = undefined
     chunk.read = chunk.written = 0
     if (chunk.bytes.length === CHUNK_BYTES) this.#spare = chunk
+  }
+
+  /** Removes all frames, and passes each to `receive` as a frame of thread `from`. */
+  drain(receive: Receive, from: number): void {
+    while (this.messages > 0) {
+      receive(this.frontBytes, this.frontWords, this.frontAt, this.frontLength, from)
+      this.shift()
+    }
   }
 
   #grow(size: number): void {

@@ -160,6 +160,41 @@ describe('a thread that is gone', () => {
     }
   })
 
+  test.each(['post', 'send'] as const)('%s takes frames until the loss is reported, also on an unused lane', how => {
+    const { memory, all } = threads(2)
+    const [a] = all as [Thread]
+    const back: number[] = []
+    a.lanes.onGone = gone =>
+      a.lanes.reclaim(
+        gone,
+        numbered(({ number }) => back.push(number)),
+      )
+    memory.threadTable.declareLost(1)
+    const offer = (number: number): boolean => a.lanes[how](1, a.frames.write(0, number, BIG), BIG, false)
+    const taken = upTo(10).filter(offer)
+    expect(taken).toEqual(upTo(Math.floor(LIMITS.bytes / BIG)))
+    a.poll()
+    expect(back).toEqual(taken)
+    expect(offer(10)).toBe(false)
+  })
+
+  test("a new thread's frames to an earlier lost one come back, and do not reach the next user of its slot", () => {
+    const { memory, all } = threads(2, 1)
+    memory.threadTable.declareLost(1)
+    all[0]!.lanes.reclaim(1, () => {})
+    expect(memory.vacate(1)).toBe(true)
+    const [next, late] = [1, 2].map(slot => new Thread(memory, memory.threadTable.assignSlot(slot)!)) as [
+      Thread,
+      Thread,
+    ]
+    late.lanes.onGone = gone => late.lanes.reclaim(gone, late.take)
+    expect(late.post(1)).toBe(true)
+    late.lanes.flush()
+    next.poll()
+    late.poll()
+    expect([next.numbers(), late.numbers()]).toEqual([[], [0]])
+  })
+
   test('a large frame that was read in part, and has left its sender, is counted', () => {
     const { memory, all } = threads(2)
     const [a, b] = all as [Thread, Thread]

@@ -8,9 +8,11 @@
 // - No frame is delivered twice, or after its sender's end was reported.
 // - Frames that a dead (ended or lost) thread has not read stay in its lanes. Each survivor takes back its own
 //   (`reclaim`), and one survivor takes the rest (`salvage`).
+// - Until `reclaim`, frames to a dead thread are accepted: their senders would take a refusal for a full queue.
 
 import { HUB } from '../../core/peers/thread-ids.ts'
 import { TransitLimit } from '../../core/transit.ts'
+import { Backlog } from './backlog.ts'
 import type { Receive } from './lane.ts'
 import { clearLane, salvage } from './clearing.ts'
 import { LaneReader } from './reader.ts'
@@ -57,6 +59,9 @@ export class Lanes {
   #broken = 0
   readonly #reportedGone: boolean[] = []
   readonly #reportedReplacement: boolean[] = []
+  readonly #reclaimed: boolean[] = []
+  /** Frames for threads that died before a lane to them was opened. Such a lane may belong to another thread by now. */
+  readonly #unsent = new Map<number, Backlog>()
 
   constructor(memory: SharedMemory, self: number, limits: LaneLimits = new TransitLimit()) {
     this.memory = memory
@@ -75,12 +80,12 @@ export class Lanes {
 
   /**
    * Posts the first `length` bytes of a 4-aligned scratch buffer, whose first word is that length. Returns false if the
-   * frame is refused: the backlog for that thread is full, or the thread is dead.
+   * frame is refused: the backlog for that thread is full, or `reclaim` has been called for the thread.
    */
   post(to: number, frame: Uint8Array, length: number, system: boolean, mustDeliver = false): boolean {
     const writer = this.#writers[to] ?? this.#open(to)
-    if (writer === undefined) return false
     if (frame !== this.#scratch) this.#adopt(frame)
+    if (writer === undefined) return this.#holdUnsent(to, length, system || mustDeliver)
     if (!writer.touched) {
       writer.touched = true
       this.#touched.push(writer)
@@ -93,8 +98,8 @@ export class Lanes {
    */
   send(to: number, frame: Uint8Array, length: number, system: boolean): boolean {
     const writer = this.#writers[to] ?? this.#open(to)
-    if (writer === undefined) return false
     if (frame !== this.#scratch) this.#adopt(frame)
+    if (writer === undefined) return this.#holdUnsent(to, length, system)
     const posted = writer.post(this.#scratchWords, frame, length, system, false)
     writer.flush()
     return posted
@@ -191,12 +196,23 @@ export class Lanes {
 
   // --- Dead threads
 
+  /** Holds the frame in the scratch buffer for `reclaim`. Returns false if it is refused. */
+  #holdUnsent(to: number, length: number, mustDeliver: boolean): boolean {
+    if (this.#reclaimed[to] === true) return false
+    const unsent = this.#unsent.get(to) ?? new Backlog()
+    if (!mustDeliver && unsent.messages > 0 && unsent.bytes + length > this.#limits.bytes) return false
+    this.#unsent.set(to, unsent)
+    unsent.push(this.#scratchWords, this.#scratch, length)
+    return true
+  }
+
   /**
    * Takes back the frames that this thread sent and the dead thread did not read: first from their shared queue, then
    * from the backlog. Later posts to it are refused. Returns the number of partly read large frames.
    */
   reclaim(gone: number, report: Receive): number {
     this.#assertGone(gone)
+    this.#reclaimed[gone] = true
     const writer = this.#writers[gone]
     this.#writers[gone] = undefined
     writer?.publish()
@@ -204,6 +220,8 @@ export class Lanes {
       ? (clearLane(this.memory, this.self, this.self, gone, report)?.broken ?? 0)
       : 0
     writer?.abandon(report)
+    this.#unsent.get(gone)?.drain(report, this.self)
+    this.#unsent.delete(gone)
     return broken
   }
 

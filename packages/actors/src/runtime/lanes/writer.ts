@@ -167,12 +167,8 @@ export class LaneWriter {
 
   /** Removes all waiting frames and passes each, unfragmented, to `report`, in the order in which they would leave. */
   abandon(report: Receive): void {
-    for (const queue of [...this.#ahead.splice(0).map(entry => entry.queue), this.#system, this.#user]) {
-      while (queue.messages > 0) {
-        report(queue.frontBytes, queue.frontWords, queue.frontAt, queue.frontLength, this.from)
-        queue.shift()
-      }
-    }
+    for (const queue of [...this.#ahead.splice(0).map(entry => entry.queue), this.#system, this.#user])
+      queue.drain(report, this.from)
     this.stalled = false
   }
 
