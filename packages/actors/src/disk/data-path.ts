@@ -7,23 +7,10 @@
 // - No returned path lies in an output that its build is known to delete, unless a link or a volume leads out of it.
 // - Data that is in such an output already is never passed over: the call fails, and says where to move it.
 // - In any other `build` or `dist`, such as that of `tsc`, a path keeps its meaning, and gets one warning.
-import { existsSync, readdirSync, readFileSync, realpathSync, statSync } from 'node:fs'
-import { basename, dirname, isAbsolute, join, resolve, sep } from 'node:path'
+import { existsSync, readdirSync, realpathSync, statSync } from 'node:fs'
+import { dirname, isAbsolute, resolve } from 'node:path'
 import { InvalidCall } from '../core/errors.ts'
-
-interface Output {
-  readonly folder: string
-  /** True if it is certain that the next build deletes the folder. */
-  readonly isDeleted: boolean
-}
-
-/** Folders that only a framework creates. */
-const FRAMEWORK_OUTPUTS = ['.next', '.nuxt', '.output', '.svelte-kit']
-/** Folders that are an output if the program runs from them, and the file of the project that shows a deleting tool. */
-const COMMON_OUTPUTS = new Map<string, readonly [file: string, shows: RegExp]>([
-  ['build', ['package.json', /"(@adonisjs\/core|@react-router\/dev|@sveltejs\/adapter-node)"\s*:/]],
-  ['dist', ['nest-cli.json', /"deleteOutDir"\s*:\s*true/]],
-])
+import { isWithin, type Output, outputAround, selfAndAbove, standaloneOutput } from './build-outputs.ts'
 
 /** Resolves a path as `dataDir` does, so that no build deletes it. `what` names the option in an error. Throws InvalidCall. */
 export function dataPath(what: string, path: string): string {
@@ -33,10 +20,10 @@ export function dataPath(what: string, path: string): string {
     if (!isAbsolute(path)) warnIfInMovedOutput(what, literal)
     return literal
   }
-  const { folder, isDeleted } = output
+  const { folder, project, isDeleted } = output
   const isInside = isWithin(folder, literal)
   if (isInside && leadsOutOf(folder, literal)) return literal
-  const target = isDeleted && isWithin(folder, process.cwd()) ? resolve(dirname(folder), path) : literal
+  const target = isDeleted && isWithin(folder, process.cwd()) ? resolve(project, path) : literal
   if (isWithin(folder, target)) reportInside(output, what, target)
   if (target === literal || !hasData(literal)) return target
   // A path such as '../../data' leaves the output, and so was safe all along.
@@ -53,7 +40,7 @@ export function dataPath(what: string, path: string): string {
 export function checkSameInDevelopment(what: string, path: string, module: string): void {
   const output = outputAround(module, module)
   if (output === undefined) return
-  const project = dirname(output.folder)
+  const { project } = output
   const [actual, expected] = [dataPath(what, path), resolve(project, path)]
   if (isWithin(output.folder, actual) && !leadsOutOf(output.folder, actual)) return reportInside(output, what, actual)
   if (actual === expected || existsSync(actual)) return
@@ -61,13 +48,6 @@ export function checkSameInDevelopment(what: string, path: string, module: strin
     output,
     `${what} '${path}' means ${expected} in the project, but ${actual} here. Start the server in ${project}, or give an absolute path`,
   )
-}
-
-/** Returns the output that the program runs from, if it needs no project. A deployment may have given it any name. */
-function standaloneOutput(): string | undefined {
-  if (process.env['__NEXT_PRIVATE_STANDALONE_CONFIG'] !== undefined) return process.cwd() // its server changes to it
-  const aboveServer = resolve(process.argv[1] ?? '', '../..')
-  return existsSync(join(aboveServer, 'nitro.json')) ? aboveServer : undefined
 }
 
 function warnIfInMovedOutput(what: string, path: string): void {
@@ -85,29 +65,10 @@ function reportInside(output: Output, what: string, path: string): void {
 /** The outputs that have had their warning. */
 const warned = new Set<string>()
 
-function report({ folder, isDeleted }: Output, text: string): void {
+function report({ folder, isDeleted }: Omit<Output, 'project'>, text: string): void {
   if (isDeleted) throw new InvalidCall(text)
   if (!warned.has(folder)) process.emitWarning(text, 'TroupeWarning')
   warned.add(folder)
-}
-
-/** Returns the outermost output of a build that contains the path. */
-function outputAround(path: string, program: string = resolve(process.argv[1] ?? '')): Output | undefined {
-  const outputs = selfAndAbove(path).map(folder => asOutput(folder, program))
-  return outputs.findLast(output => output !== undefined)
-}
-
-function asOutput(folder: string, program: string): Output | undefined {
-  // `next build` deletes the folder that holds `standalone`, whatever `distDir` calls it.
-  const isOfNext = isWithin(join(folder, 'standalone'), program) && existsSync(join(folder, 'BUILD_ID'))
-  if (isOfNext || FRAMEWORK_OUTPUTS.includes(basename(folder))) return { folder, isDeleted: true }
-  const tool = COMMON_OUTPUTS.get(basename(folder))
-  if (tool === undefined || !isWithin(folder, program)) return undefined
-  // A project that is checked out below a folder called `build` has a package.json of its own.
-  const project = selfAndAbove(program).find(above => above !== folder && existsSync(join(above, 'package.json')))
-  if (project !== dirname(folder) || project.includes(`${sep}node_modules${sep}`)) return undefined
-  const file = join(project, tool[0])
-  return { folder, isDeleted: existsSync(file) && tool[1].test(readFileSync(file, 'utf8')) }
 }
 
 function leadsOutOf(output: string, path: string): boolean {
@@ -118,6 +79,3 @@ function leadsOutOf(output: string, path: string): boolean {
 }
 
 const hasData = (path: string): boolean => existsSync(path) && (statSync(path).isFile() || readdirSync(path).length > 0)
-const isWithin = (folder: string, path: string): boolean => selfAndAbove(path).includes(folder)
-const selfAndAbove = (path: string): string[] =>
-  dirname(path) === path ? [path] : [path, ...selfAndAbove(dirname(path))]
