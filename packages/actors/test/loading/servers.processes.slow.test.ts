@@ -90,6 +90,29 @@ describe('on SIGTERM, the request and the step finish, and the process ends', ()
 })
 
 test.each([
+  ['before', 'on'],
+  ['after', 'once'],
+])('during the delay, a server that listens for the signal %s the start goes on serving', async (when, method) => {
+  const start = `await sharedSystem(import.meta, { threads: 0 }, () => {}).start({ delay: 1_000 })`
+  const listen = `process.${method}('SIGTERM', signal => server.close(() => console.log(signal, requests > 2)))`
+  const cwd = project({
+    'main.js': `TROUPE\nimport { createServer } from 'node:http'
+      let requests = 0
+      const server = createServer((_, response) => response.end(String(++requests))).listen(0, '127.0.0.1')
+      const removed = () => console.log('removed')
+      process.on('SIGTERM', removed).once('SIGTERM', removed)
+      ${when === 'before' ? `${listen}; ${start}` : `${start}; ${listen}`}
+      const url = 'http://127.0.0.1:' + (await new Promise(done => setImmediate(() => done(server.address().port))))
+      const isServed = () => fetch(url).then(response => response.text(), () => false)
+      await isServed()
+      process.off('SIGTERM', removed).off('SIGTERM', removed)
+      process.kill(process.pid, 'SIGTERM')
+      while (await isServed());`,
+  })
+  expect(await runIn(cwd, 'main.js')).toEqual({ stdout: 'SIGTERM true', stderr: '' })
+})
+
+test.each([
   ['reads its input', `process.stdin.resume()`, `process.stdin.destroy()`],
   ['serves a Unix socket', `const other = createNetServer().listen('socket')`, `other.close()`],
 ])('a system outlives a closed server while its program %s', async (_, start, end) => {
@@ -202,6 +225,31 @@ describe('the data of a built server', () => {
     })
     expect(await serve(folder, main, cwd)).toBe('started')
     for (const file of ['data/store.sqlite', 'backup/store.sqlite']) expect(existsSync(join(folder, file))).toBe(true)
+  })
+
+  describe.each([
+    ['@sveltejs/adapter-node', 'out', ['handler.js', 'client/robots.txt', 'server/chunks/a.js']],
+    ['@react-router/dev', 'dist/web', ['client/assets/manifest-1f2e3d4c.js', 'server/index.js']],
+    ['@adonisjs/core', 'compiled', ['ace.js', 'adonisrc.js']],
+    ['nuxt', 'deploy/app', ['nitro.json']],
+  ])('if %s builds into %s', (tool, output, files) => {
+    const built = (dataDir: string, has: readonly string[] = files): string =>
+      project({
+        'package.json': `{ "type": "module", "devDependencies": { "${tool}": "*" } }`,
+        ...Object.fromEntries(has.map(file => [`${output}/${file}`, ''])),
+        [`${output}/main.js`]: inFolder(dataDir),
+      })
+
+    test('is in the project', async () => {
+      const folder = built(`'data'`)
+      expect(await serve(folder, `${output}/main.js`, output)).toBe('started')
+      expect(existsSync(join(folder, 'data/store.sqlite'))).toBe(true)
+    })
+    test('is refused in the output, but not in another folder of that name', async () => {
+      const dataDir = `'${output}/data'`
+      expect(await serve(built(dataDir), `${output}/main.js`, '.')).toContain('which the next build deletes')
+      expect(await serve(built(dataDir, []), `${output}/main.js`, '.')).toMatch(/^started/)
+    })
   })
 
   test.each([

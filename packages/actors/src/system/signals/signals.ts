@@ -10,6 +10,7 @@ import { inspect } from 'node:util'
 import { ActorStopped, SystemClosed } from '../../core/errors.ts'
 import type { Health } from '../cluster.ts'
 import { serveChecks } from '../health-checks.ts'
+import { delayListeners, exemptFromDelay, startDelay } from './delayed-listeners.ts'
 import { type ExitingProcess, type ExitingSystem, ExitSequence, type SignalOptions } from './exit-sequence.ts'
 import { exitNow, FrameworkExit } from './framework-exit.ts'
 
@@ -42,6 +43,7 @@ export class SignalShutdown {
   readonly #isInFramework: boolean
   #framework: FrameworkExit | undefined
   #probes: { close(): unknown } | undefined
+  #stopDelaying: (() => void) | undefined
   #startedAt: number | undefined
   #hasLoggedError = false
 
@@ -59,9 +61,11 @@ export class SignalShutdown {
 
   /** Listens for the signals at once, and resolves when the probes are served. */
   async listen(health: () => Health): Promise<void> {
-    const { probes } = this.#options
+    const { probes, delay = 0 } = this.#options
     // First, so that a close() in the program's own listener is known to have come after the signal.
     for (const signal of SIGNALS) process.prependListener(signal, this.#onSignal)
+    exemptFromDelay(this.#onSignal)
+    if (this.#isInFramework && delay > 0) this.#stopDelaying = delayListeners(SIGNALS)
     if (isDeployedUnderNpm(process.env)) {
       const problem = "under 'npm start', SIGTERM may not reach this process, which is then killed with its actors"
       this.#sequence.log('warn', `${problem}. Start it with node`)
@@ -77,11 +81,13 @@ export class SignalShutdown {
   onClosed(): void {
     if (this.hasStarted) return
     for (const signal of SIGNALS) process.off(signal, this.#onSignal)
+    this.#stopDelaying?.()
     this.#probes?.close()
   }
 
   readonly #onSignal = (signal: string): void => {
     if (this.#isInFramework) this.#framework ??= new FrameworkExit(signal)
+    if (this.#stopDelaying !== undefined) startDelay(this.#options.delay!)
     if (this.#startedAt === undefined) void this.#shutDown()
     else if (signal === 'SIGINT' && performance.now() - this.#startedAt > SAME_INTERRUPT_MS)
       exitNow(INTERRUPTED_EXIT_CODE)
