@@ -24,3 +24,21 @@ test('while the server is down, the pauses between probes grow', async () => {
   expect(urls.length).toBeGreaterThan(40)
   expect(urls.length).toBeLessThan(300)
 })
+
+test('the feeds of a gateway that closes come back in one request', async () => {
+  vi.useFakeTimers()
+  const headers = { 'troupe-offer': 'hash' }
+  const sizes: number[] = []
+  vi.stubGlobal('fetch', (_: string, { body }: RequestInit) => {
+    if (typeof body !== 'string') return Promise.resolve(new Response(null, { status: 204, headers }))
+    const wanted = JSON.parse(body) as { of: number }[]
+    const notices = wanted.map(({ of }) => `data: {"of":${of},"event":"again","data":2000}\n\n`)
+    const stream = sizes.push(wanted.length) === 1 ? notices.join('') : new ReadableStream()
+    return Promise.resolve(new Response(stream, { headers }))
+  })
+  const ignore = (): void => {}
+  const feeds = new Feeds(new Requests('/api', {}), {})
+  for (let n = 0; n < 10; n++) feeds.follow(`/likes/${n}/value`, { onData: ignore, missed: ignore, problem: ignore })
+  await vi.advanceTimersByTimeAsync(3_000)
+  expect(sizes).toEqual([10, 10])
+})

@@ -36,6 +36,8 @@ interface Connection {
   send?: ((message: object) => void) | undefined
   /** Ends the event stream; only set while one carries the feeds. */
   stream?: AbortController | undefined
+  /** When the feeds of a closing gateway are requested again. They share the time, so that they share a request. */
+  retryAt?: number
 }
 
 /**
@@ -233,7 +235,7 @@ export class Feeds {
     if (offer !== undefined) this.#requests.offered(offer)
     const feeds = this.#all(feed => of === undefined || feed.of === of)
     if (event === 'again') {
-      const from = performance.now() + Math.random() * Number(data)
+      const from = Number(data) && (this.#connection!.retryAt ??= performance.now() + Math.random() * Number(data))
       for (const feed of feeds) feed.from = Math.min(feed.from, from)
       return this.#schedule()
     }
