@@ -4,7 +4,7 @@
 // chunk with a behavior, a thread that runs it warns. It does not fail, as that code may have no side effects.
 import { posix, relative } from 'node:path'
 import { SCRIPT } from '../runtime/modules/application-files.ts'
-import { MERGE_HOOK } from '../runtime/modules/host-mark.ts'
+import { hostMark, MERGE_HOOK } from '../runtime/modules/host-mark.ts'
 import { seemsToDeclare, seemsToDefine } from './defining-source.ts'
 
 export interface Chunk {
@@ -33,6 +33,10 @@ const GENERATED = /[\\/]\.[^.]/
 /** Puts a statement in front of a chunk's code, but behind `'use strict'`. The lines stay where they are. */
 export const prepend = (statement: string, code: string): string =>
   code.replace(/^(#!.*\n)?((\s|\/\/.*\n|\/\*([^*]|\*(?!\/))*\*\/)*['"]use strict['"];)?/, start => start + statement)
+
+const IS_THREAD = `globalThis.process?.getBuiltinModule?.('node:worker_threads').workerData?.['${Object.keys(hostMark)[0]}']`
+/** Returns a statement that throws on Troupe's threads, and does nothing on the server's own. */
+export const throwOnThreads = (text: string): string => `if (${IS_THREAD}) throw new Error(${JSON.stringify(text)});`
 
 const isOfApplication = (id: string): boolean => SCRIPT.test(id) && !id.startsWith('\0') && !IN_PACKAGE.test(id)
 export const isServerBuild = ({ environment }: PluginContext): boolean =>

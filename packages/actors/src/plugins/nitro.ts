@@ -6,9 +6,8 @@ import { globSync } from 'node:fs'
 import { join } from 'node:path'
 import { MONOREPO_NAME, TROUPE_PACKAGES } from '../runtime/modules/application-files.ts'
 import { endPrerendering, markBuild } from '../runtime/modules/build-mark.ts'
-import { hostMark } from '../runtime/modules/host-mark.ts'
 import { shareToolSettings } from '../runtime/modules/tool-settings.ts'
-import { behaviorChunks, type Chunk, prepend } from './behavior-chunks.ts'
+import { behaviorChunks, type Chunk, prepend, throwOnThreads } from './behavior-chunks.ts'
 import { loadEntriesAtStart, type StartingNitro } from './nitro-start.ts'
 import { assertNitroIsSupported } from './nitro-version.ts'
 
@@ -32,7 +31,6 @@ type Nitro = StartingNitro & { options: NitroOptions; hooks?: { hook(name: strin
 const NITRO_APP = /[\\/]nitro[^\\/]*[\\/]dist[\\/]runtime[\\/]internal[\\/]app\.mjs$/
 const IMPORTS_APP =
   "it imports Nitro's application, whose plugins each thread would run again. In behaviors and their imports, do without useNitroApp, cached functions and imports from 'nitropack/runtime'; the auto-imported useRuntimeConfig works"
-const IS_THREAD = `globalThis.process?.getBuiltinModule?.('node:worker_threads').workerData?.['${Object.keys(hostMark)[0]}']`
 /** Each entry chunk stores its URL in one of these globals, from which Nitro finds the public files. */
 const ENTRY_URL = /(?<=globalThis\.(?:_importMeta_|__nitro_main__) ?)=(?= ?(?:\{|import\.meta))/
 
@@ -94,6 +92,5 @@ function traceInVersion3(options: NitroOptions, threadFiles: readonly string[]):
 
 function adaptThreadChunk(code: string, { moduleIds }: Chunk): string {
   const adapted = code.replace(ENTRY_URL, '??=')
-  const refusal = `if (${IS_THREAD}) throw new Error(${JSON.stringify(IMPORTS_APP)});`
-  return moduleIds.some(id => NITRO_APP.test(id)) ? prepend(refusal, adapted) : adapted
+  return moduleIds.some(id => NITRO_APP.test(id)) ? prepend(throwOnThreads(IMPORTS_APP), adapted) : adapted
 }

@@ -3,12 +3,23 @@
 // arguments for the threads that start later, and these repeat the call.
 //
 // Invariant: the output gains code, and no value.
+import { throwOnThreads } from './behavior-chunks.ts'
 
 const MODULE_OF_KIT = /@sveltejs\/kit\/|__sveltekit\/|\/env\/config\.js$/
 const SETTER = /(?<=^\s*export function )set_(private_env|public_env|env|building|prerendering|assets)(?=\()/gm
 const IMPORTS_ENV = /\b(?:from|import)[\s(]*['"](\$(?:app\/env|env\/dynamic)\/(?:private|public))['"]/
 const TOO_EARLY =
   "this thread has started before SvelteKit has read its variables, so handlers lack them. Start the system in the hook 'init' of hooks.server.ts, or later"
+
+/** The first statement of `read` in `$app/server`. Its setter takes a function of the adapter, which no thread can get. */
+const START_OF_READ = `__SVELTEKIT_TRACK__('$app/server:read')`
+const NO_READ = "read() of $app/server works only in routes. In a handler, import the file with '?raw' or '?inline'"
+
+/** Returns the new code of the module with `read`, whose own error on a thread would blame the adapter. */
+export function refuseReadOnThreads(code: string, id: string): string | undefined {
+  if (!MODULE_OF_KIT.test(id) || !code.includes(START_OF_READ)) return undefined
+  return code.replace(START_OF_READ, start => throwOnThreads(NO_READ) + start)
+}
 
 export class SvelteKitSetters {
   /** By id: the module with variables that a module imports. */

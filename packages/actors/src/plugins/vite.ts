@@ -7,7 +7,7 @@ import { behaviorChunks, isServerBuild, type PluginContext } from './behavior-ch
 import { troupe as nitroModule } from './nitro.ts'
 import { assertNitroIsSupported } from './nitro-version.ts'
 import { announceServer, connectServer, type ViteConfig, watchIfDefining } from './vite-server.ts'
-import { SvelteKitSetters } from './vite-sveltekit.ts'
+import { refuseReadOnThreads, SvelteKitSetters } from './vite-sveltekit.ts'
 
 /**
  * The plugin for vite.config.ts: `plugins: [troupe()]`. It keeps Troupe out of the server's bundle, and gives each file
@@ -36,6 +36,8 @@ export function troupe(): { name: string } {
     transform(this: PluginContext, code: string, id: string): object | undefined {
       const isServed = (this.environment?.mode ?? mode) === 'dev'
       if (isServed) watchIfDefining(code, id)
+      const guarded = refuseReadOnThreads(code, id)
+      if (guarded !== undefined) return { code: guarded, map: null }
       if (isServed || !isServerBuild(this)) return undefined
       chunks.transform.call(this, code, id)
       const changed = setters.share(code, id)

@@ -245,3 +245,17 @@ test.each([
   })
   expect((await runIn(cwd, 'main.js')).stderr).toMatch(given.stderr)
 })
+
+test("SvelteKit's read() works in a route, and names the way out in a handler", async () => {
+  const cwd = project({
+    'node_modules/@sveltejs/kit/index.js': `export function read() { __SVELTEKIT_TRACK__('$app/server:read'); return 'mail' }`,
+    'cart.js': `TROUPE\nimport { read } from '@sveltejs/kit'\n${defining('cart', 'read()')}`,
+    'app.js': `TROUPE\nimport { read } from '@sveltejs/kit'\nimport { cart } from './cart.js'
+      globalThis.__SVELTEKIT_TRACK__ = () => {}
+      const system = await createSystem({ threads: 1 })
+      console.log(read(), await (await system.spawn(cart, undefined, { on: thread(1) })).ask.get().catch(String))
+      await system.close()`,
+  })
+  await build({ cwd, input: 'app.js', platform: 'node', external: /^@troupe\//, plugins: [troupe()] })
+  expect((await runIn(cwd, 'dist/app.js')).stdout).toMatch(/^mail .*only in routes.*'\?raw'/)
+})

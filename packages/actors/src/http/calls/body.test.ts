@@ -18,3 +18,11 @@ test('only the silence of the sender counts, and not the pauses of the reader', 
   await vi.advanceTimersByTimeAsync(10_000)
   expect(await third).toMatchObject({ code: 'request-timeout' })
 })
+
+test.each([
+  [{ status: 413 }, 'content-too-large'],
+  [{ code: 'ECONNRESET' }, 'bad-request'],
+])('a body whose stream fails with %j is refused as %s', async (fields, code) => {
+  const body = new ReadableStream<Uint8Array>({ start: stream => stream.error(Object.assign(new Error(), fields)) })
+  await expect(withIdleTimeout(body).next()).rejects.toMatchObject({ code })
+})

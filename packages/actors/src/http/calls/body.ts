@@ -74,7 +74,10 @@ export async function* withIdleTimeout(body: AsyncIterable<Uint8Array> | undefin
       yield value
     }
   } catch (error) {
-    throw error instanceof Denied ? error : cutOffError()
+    if (error instanceof Denied) throw error
+    // A framework with a lower limit, such as SvelteKit's BODY_SIZE_LIMIT, fails the stream.
+    if ((Object(error) as { status?: unknown }).status !== 413) throw cutOffError()
+    throw new Denied(413, 'content-too-large', "the body exceeds the limit of the server's framework")
   } finally {
     chunks.return?.().catch(() => {}) // a stream that has failed rejects here again
   }
