@@ -1,4 +1,5 @@
 // Runs the rule on a model: one queue, whose servers each take one ask at a time.
+import fc from 'fast-check'
 import { describe, expect, test } from 'vitest'
 import { Congestion, type Waiter } from './congestion.ts'
 
@@ -7,7 +8,7 @@ const shedder = { backlog: { note(): void {} } }
 
 interface Model {
   /** How long an ask takes that starts at `now`. */
-  readonly serviceMs: (now: number) => number
+  readonly serviceMs: (now: number, index: number) => number
   readonly servers?: number
   /** The time that a reply needs to reach its caller. */
   readonly returnMs?: number
@@ -50,7 +51,7 @@ function serve(
       continue
     }
     served++
-    server.until = now + serviceMs(now)
+    server.until = now + serviceMs(now, index)
     if (server.until + returnMs < waiter.until) result.answered.push(waiter)
   }
   return result
@@ -133,6 +134,17 @@ describe('nine tenths are answered of what would be without shedding', () => {
       steady(10, 8_000).map(({ startedAt }) => ask(20_000 * n + startedAt)),
     )
     expect(gain(spells, { serviceMs: now => (now % 20_000 < 8_000 ? 1_500 : 0) })).toBeGreaterThanOrEqual(0.9)
+  })
+
+  // One run is a matter of luck, with or without shedding: a slow call that starts just in time costs many quick ones.
+  test.each([1_530, 3_170])('on average, if a fifth of the calls take %d ms and the others no time', slowMs => {
+    const asks = steady(5, 10_000)
+    const duration = fc.noBias(fc.constantFrom(slowMs, 0, 0, 0, 0))
+    const runs = fc.sample(fc.array(duration, { minLength: asks.length }), { seed: 1, numRuns: 300 })
+    const answers = (shedding: boolean): number =>
+      runs.flatMap(ms => serve(asks, { serviceMs: (_, index) => ms[index]! }, shedding).answered).length
+    expect(answers(false)).toBeLessThan(0.9 * runs.length * asks.length)
+    expect(answers(true) / answers(false)).toBeGreaterThanOrEqual(0.9)
   })
 
   test('if a quick burst starts just before its deadline, behind an ask that has expired', () => {
