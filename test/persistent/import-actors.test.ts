@@ -100,6 +100,7 @@ test('what could not run is refused with its key', async () => {
     expect(await refusalOf(actor('ann', 0, { timers: [{ id: 1, handler: 'gone', args: [], at: 0 }] }))).toMatch(
       "'gone'",
     )
+    expect(await refusalOf({ key: 'ann', state: 0, version: 1 } as StoredActor)).toMatch('add timers: []')
     expect(await refusalOf(actor('a\0', 0))).toMatch('without NUL')
     await expect(importActors(sim, note, [])).rejects.toThrow('must be persistent(behavior)')
   })

@@ -84,6 +84,7 @@ function firstCommit(group: string, behavior: AnyBehavior, actor: StoredActor, r
     checkName('a key', key)
     if (!Number.isInteger(version) || version > behavior.version)
       throw new InvalidCall(`its version is ${String(version)}, and the behavior has version ${behavior.version}`)
+    if (timers === undefined) throw new InvalidCall('it lacks a list of timers; add timers: []')
     const messages = timers.map(timer => reminderOf(behavior, timer, refs))
     const commit = { kind: 'commit', group, key, epoch: 0, state: encode(state, refs, 'state'), version } as const
     return messages.length === 0 ? commit : { ...commit, messages }

@@ -162,6 +162,16 @@ describe('losing the store', () => {
     expect(alarms(world)).toEqual([])
   })
 
+  test('a node that was paused does not blame the store', () => {
+    const { world, store, last } = cluster(1)
+    world.pause(last, 7_000)
+    world.run(10_000)
+    store.isDown = true
+    world.run(10_000)
+    const reasons = world.told.flatMap(({ effect }) => (effect.kind === 'unconfirmedByStore' ? effect.why : []))
+    expect(reasons).toEqual(['this process was paused', expect.not.stringContaining('paused')])
+  })
+
   test('a node that leaves meanwhile pauses nobody', () => {
     const { world, store, last, rest } = cluster(3)
     store.isDown = true

@@ -14,6 +14,7 @@ export class StoreContact {
   #answeredAt: number
   #isUrgent = false
   #isReported = false
+  #polledAt: number | undefined = undefined
   /** For how long this node has lacked the store while another member had it; and when that was last checked. */
   #leftOutMs = 0
   #checkedAt = 0
@@ -46,8 +47,11 @@ export class StoreContact {
   /** Reports when the store has been silent for long, and when it answers again. */
   *report(now: number): Generator<MembershipEffect> {
     const isSilent = now - this.#answeredAt >= REFEREE_TIMES.unconfirmed
+    const wasPaused = now - (this.#polledAt ?? now) >= REFEREE_TIMES.lease
+    const why = wasPaused ? 'this process was paused' : this.why
+    this.#polledAt = now
     if (isSilent !== this.#isReported)
-      yield isSilent ? { kind: 'unconfirmedByStore', why: this.why } : { kind: 'confirmedByStore' }
+      yield isSilent ? { kind: 'unconfirmedByStore', why } : { kind: 'confirmedByStore' }
     this.#isReported = isSilent
   }
   /** True if this node has lacked the store for too long while others had it. Its keys can be served elsewhere. */
