@@ -5,6 +5,7 @@ import {
   goroutine,
   node,
   type Place,
+  pool,
   type Receiver,
   type Ref,
   type Task,
@@ -13,7 +14,8 @@ import {
 import { persistent } from '@troupe/actors/persistent'
 import { type SimulatedNodes, simulateNodes, type Simulation } from '@troupe/actors/testing'
 import { type LockServer, lockServer, mutex } from '@troupe/lock'
-import { sharded } from '@troupe/ring'
+import { replicated } from '@troupe/paxos'
+import { ring, sharded } from '@troupe/ring'
 import { expect, test } from 'vitest'
 import { UNRELATED_MODULE } from './columns.ts'
 import type * as Versions from './versions.ts'
@@ -162,6 +164,46 @@ test.for(Object.entries(DISTURBANCES).flatMap(entry => [1, 3].map(workers => [wo
         expect([starts, mostRunning, stage.reports]).toEqual([expectedStarts * workers, workers, []])
       })
   },
+)
+
+const lender = behavior(import.meta, {
+  name: 'lender',
+  state: () => ({}),
+  handlers: {
+    async lend(ctx, to: Channel<unknown>) {
+      const reply = ctx.later<void>()
+      await to.send(reply)
+      return reply
+    },
+  },
+})
+const OWN_VALUES: Record<string, (system: Simulation) => unknown> = {
+  'a group': system => system.spawn(sharded(lender)),
+  'a key': async system => (await system.spawn(sharded(lender))).at('ann'),
+  'a pool': system => system.spawn(pool(lender, { size: 1 })),
+  'a replicated actor': system => system.spawn(replicated(lockServer, { durable: false })),
+  'a ring': () => ring(['a', 'b']),
+  'a mutex': async system => mutex(await system.spawn(lockServer), 'door'),
+  'a task': system => system.go(goroutineThatWaits(system.channel<void>())),
+  async 'a deferred reply'(system) {
+    const replies = system.channel<unknown>()
+    const ref = await system.spawn(lender)
+    ref
+      .with({ deadline: Infinity })
+      .ask.lend(replies)
+      .catch(() => {}) // nobody answers it
+    return (await replies.receive()).value
+  },
+}
+const goroutineThatWaits = goroutine(import.meta, 'waits', (_, quit: Receiver<void>) => quit.receive())
+
+test.for(Object.entries(OWN_VALUES))('a goroutine with %s among its arguments goes on after moves', ([, create]) =>
+  staged(1, async stage => {
+    const ref = await spawnWorker(stage, { style: 'heeds its signal', extra: await create(stage.a) })
+    await DISTURBANCES['moves']![1](stage, ref)
+    await stage.a.sleep(JOB_MS)
+    expect([starts, stage.reports]).toEqual([1, []])
+  }),
 )
 
 test.for(Object.entries(DISTURBANCES))(

@@ -85,6 +85,10 @@ export class DeferredReply {
   static packed(reply: DeferredReply): [number | string, number] {
     return [reply.#pin === undefined ? reply.#thread : reply.#core.threadIds.text(reply.#thread), reply.#number]
   }
+  /** Names the ask in the same way on all nodes. */
+  static idOf(reply: DeferredReply): string {
+    return reply.#thread < 0 ? 'none' : `${reply.#core.threadIds.text(reply.#thread)} ${reply.#number}`
+  }
   declare readonly [serializerKey]: Serializer<DeferredReply>
 }
 

@@ -1,8 +1,9 @@
 // Writes the arguments of a goroutine as text, so that two calls can be compared across threads and nodes.
 //
 // Invariant: arguments are equal if their texts and their channels are. A channel has no lasting name until it is
-// shared, so the text has only its position. Troupe's other values that are tied to a thread have no text.
-import { RoutedRef } from '../actors/keyed-ref.ts'
+// shared, so the text has only its position. Internal values that are tied to a thread have no text.
+import { DeferredReply } from '../actors/deferred-reply.ts'
+import { KeyedRefs, RoutedRef } from '../actors/keyed-ref.ts'
 import { ActorRef } from '../actors/ref.ts'
 import { ValueHasher } from '../actors/value-hash.ts'
 import type { Chan } from '../channels/channel.ts'
@@ -23,6 +24,8 @@ export function describeArguments(core: unknown, args: readonly unknown[]): { te
     if (typeof value === 'bigint') return `${value}n`
     if (typeof value !== 'object' || value === null) return String(value)
     if (value instanceof ActorRef || value instanceof RoutedRef) return `ref ${write(value.id)}`
+    if (value instanceof KeyedRefs) return `group ${write(value.group.name)}`
+    if (value instanceof DeferredReply) return `reply ${DeferredReply.idOf(value)}`
     if (value instanceof End) return `channel ${channels.push(End.chanOf(value))}`
     if (seen.has(value)) return `same ${seen.get(value)}`
     seen.set(value, seen.size)
