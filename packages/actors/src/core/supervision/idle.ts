@@ -113,12 +113,13 @@ function isInTurn({ turn, extra }: Cell): boolean {
 /** Stops the actor unless it has work, and resolves to true if it stops. An open timer turn finishes first. */
 export function stopIfIdle(cell: Cell | undefined): Promise<boolean> {
   if (cell === undefined || cell.status === 'stopping' || cell.extra?.stopping) return Promise.resolve(true)
-  if (cell.status !== 'running' || cell.extra?.idleStop !== undefined) return Promise.resolve(false)
-  return new Promise(resolve => {
-    cell.ensureExtra().idleStop = resolve
-    cell.ensureExtra().attention = true
-    cell.core.scheduler.enqueue(cell)
-  })
+  const extra = cell.ensureExtra()
+  if (extra.idleStop !== undefined) return extra.idleStop.promise
+  if (cell.status !== 'running') return Promise.resolve(false)
+  extra.idleStop = Promise.withResolvers()
+  extra.attention = true
+  cell.core.scheduler.enqueue(cell)
+  return extra.idleStop.promise
 }
 
 /**
@@ -131,7 +132,7 @@ export function decideIdleStop(cell: Cell): boolean {
   if (stops && isInTurn(cell)) return true
   if (stops && !extra.stopping) warnOfDropped(cell, WAS_IDLE)
   extra.stopping ||= stops
-  extra.idleStop!(extra.stopping)
+  extra.idleStop!.resolve(extra.stopping)
   extra.idleStop = undefined
   return false
 }

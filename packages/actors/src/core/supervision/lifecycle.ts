@@ -406,7 +406,7 @@ export function beginStopping(cell: Cell, why: 'stopped' | 'faulted', error: Tro
   checkpoints.gone(cell)
   const hasBegun = cell.status !== 'placed' && cell.status !== 'expected'
   cell.status = 'stopping'
-  cell.extra?.idleStop?.(true)
+  cell.extra?.idleStop?.resolve(true)
   returnMessages(cell, error)
   // The anchor of a group of goroutines has children before it begins.
   if (!hasBegun) return stopChildren(cell, finisher(cell, why, error))

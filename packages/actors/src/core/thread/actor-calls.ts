@@ -322,8 +322,18 @@ export class ActorCalls extends Calls<CallName, CalledThread> {
     if (fenceTo(by, address) !== undefined) return false
     if (cell !== undefined && !this.#isDirect(address)) return false
     if (cell !== undefined || gone) return stopIfIdle(cell)
-    const retry = (): Promise<boolean> => this.stopIfIdle(address, by)
-    return (await this.askActor(address, 'stopIfIdle', [ref(address)], true, retry).catch(() => false)) === true
+    return await this.#askToStopIfIdle(address)
+  }
+  /**
+   * A call that is repeated after the end of a thread may stop the actor although the first one has found it busy. So the
+   * repeat follows the first on its route, and only its answer shows that the actor goes on.
+   */
+  async #askToStopIfIdle(address: Address): Promise<boolean> {
+    let repeat: Promise<boolean> | undefined
+    const retry = (): Promise<boolean> =>
+      (repeat = this.#locate(address).gone ? Promise.resolve(true) : this.#askToStopIfIdle(address))
+    const stops = await this.askActor(address, 'stopIfIdle', [ref(address)], true, retry).catch(() => false)
+    return stops === true || (await repeat) === true
   }
   async adoptGoroutine(address: Address, wish: AdoptionWish, channels: readonly string[]): Promise<AdoptionAnswer> {
     const { cell, gone } = this.#locate(address)

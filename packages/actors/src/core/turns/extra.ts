@@ -151,8 +151,8 @@ class RareFields {
   moves: MoveRequest[] | undefined = undefined
   onStop: (() => void)[] | undefined = undefined
   onRoom: ((error: TroupeError | undefined) => void)[] | undefined = undefined
-  /** Set while a request to stop the actor if it is idle is pending. The callback receives whether it stops. */
-  idleStop: ((stops: boolean) => void) | undefined = undefined
+  /** Set while requests to stop the actor if it is idle are pending. They all get one answer: whether it stops. */
+  idleStop: PromiseWithResolvers<boolean> | undefined = undefined
   /** The ids of the children on other threads that had no work at the last idle check. */
   idleChildren: Set<string> | undefined = undefined
   /** By name: the origins of a key's timers, watches, subscriptions and children, and the goroutines of `started`. */
