@@ -5,6 +5,7 @@ import { persistent } from '@troupe/actors/persistent'
 import { simulate, simulateNodes, type Simulation, type SimulationOptions } from '@troupe/actors/testing'
 import { sharded } from '@troupe/ring'
 import { describe, expect, test } from 'vitest'
+import { problemsOf } from './play.ts'
 
 const SEEDS = Array.from({ length: 12 }, (_, seed) => seed)
 
@@ -33,6 +34,15 @@ const forgetful = behavior(import.meta, {
       throw new Error('no such thing')
     },
   },
+})
+const consume = goroutine(import.meta, 'consume', async (ctx, jobs: Receiver<number>) => {
+  for (;;) await jobs.receive({ signal: ctx.signal })
+})
+const consumer = behavior(import.meta, {
+  name: 'consumer',
+  state: (): { jobs?: Channel<number> } => ({}),
+  started: ctx => void ctx.go(consume((ctx.state.jobs ??= ctx.channel()))),
+  handlers: { jobs: ctx => ctx.state.jobs!.sender },
 })
 const link = behavior(import.meta, {
   name: 'link',
@@ -140,6 +150,25 @@ describe('leaves', () => {
     }
     expect(actors).toHaveLength(SEEDS.length)
     expect(actors).toContainEqual(expect.stringContaining('guest1'))
+  })
+
+  test('report nothing if the test ends while a guest leaves', async () => {
+    const problems: string[] = []
+    for (let seed = 0; seed < 60; seed++) {
+      await simulateNodes(
+        seed,
+        async cluster => {
+          const a = cluster.system('a')
+          problemsOf(a, problems)
+          const diaries = await a.spawn(sharded(diary, { shards: 2 }))
+          const jobs = await (await a.spawn(consumer)).ask.jobs()
+          for (let n = 0; n < 5; n++) await jobs.send(await diaries.at(`${n}`).ask.add())
+          await a.sleep(3 * seed)
+        },
+        { nodes: 1, disturb: true },
+      )
+    }
+    expect(problems).toEqual([])
   })
 })
 

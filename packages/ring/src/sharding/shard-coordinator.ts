@@ -205,7 +205,7 @@ export const shardCoordinator = behavior(import.meta, {
   supervision: { onFault: 'stop' },
 })
 // the expendable calls may be lost with the coordinator without harm: regions and proxies look up the next one
-declareTraits(shardCoordinator, { label: 'shard coordinator', internal: true, expendable: ['join', 'table'] })
+declareTraits(shardCoordinator, { label: 'shard coordinator', internal: true, expendable: ['join', 'table', 'tend'] })
 
 async function reconcile(ctx: CoordinatorContext): Promise<void> {
   const { state } = ctx

@@ -142,7 +142,7 @@ export const shardProxy = behavior(import.meta, {
   },
   supervision: { onFault: 'stop' },
 })
-declareTraits(shardProxy, { label: 'shard proxy', router: true, internal: true, census: true })
+declareTraits(shardProxy, { label: 'shard proxy', router: true, internal: true, census: true, expendable: ['learned'] })
 
 type ToShard = (router: ShardRouter) => void
 type ToHost = (proxy: HostProxy) => void

@@ -158,7 +158,7 @@ declareTraits(shardRegion, {
   label: 'shard region',
   internal: true,
   inspection: regionInspection,
-  expendable: ['write', 'make', 'invite', 'opened'],
+  expendable: ['write', 'make', 'invite', 'opened', 'seek'],
 })
 
 function opened(ctx: Ctx, group: GroupWire, wanted: GroupWire, by?: LocalCaller): ReturnType<Handlers['opened']> {

@@ -174,7 +174,7 @@ declareTraits(shard, {
   internal: true,
   inspection: shardInspection,
   savedKeys,
-  expendable: ['report', 'gathered', 'sweep'],
+  expendable: ['report', 'gather', 'gathered', 'sweep'],
 })
 
 const savesKeysOf = (inner: AnyBehavior): boolean => !isHosted(inner) && hasCheckpoint(inner)

@@ -150,8 +150,10 @@ export class Disturber {
     const cluster = this.#cluster!
     const joined = cluster.join(cluster.nodes[0]!.world.count, `guest${this.#guests.length + 1}`)
     const guest = cluster.nodes.at(-1)!
-    // The test cannot listen on a guest, and would miss the faults there.
-    guest.reportsTo = () => cluster.members.find(({ reportsTo }) => reportsTo === undefined) ?? guest
+    // The test cannot listen on a guest, and would miss the faults there. After its end, a guest that is leaving only
+    // reports that the other nodes have closed.
+    const firstOfTest = (): SimNode => cluster.members.find(({ reportsTo }) => reportsTo === undefined) ?? guest
+    guest.reportsTo = () => (this.#isOn || guest === this.#guest ? firstOfTest() : undefined)
     this.#guests.push(guest)
     await joined
     this.#guest = guest
