@@ -57,7 +57,7 @@ import {
 import { rejectCall, reportStopped } from './client/lost-tells.ts'
 import type { RunningReplica } from './node-replicas.ts'
 import { enqueueNumbered, takeProbe } from './client/numbered-tells.ts'
-import { admit, paceTells, tryShed } from './client/overload.ts'
+import { admit, maxInFlight, paceTells, tryShed } from './client/overload.ts'
 import type { ReplicaEndpoint, NumberedKey, ReplicaResponse } from './replica-messages.ts'
 
 /** The tag, passed in place of an entity key, that marks a message to a replicated actor as an ordinary call. */
@@ -368,9 +368,9 @@ function send(ctx: ProxyContext): void {
 /** Gives numbers to the writes of the backlog for which the window has room. */
 function numberWrites(ctx: ProxyContext): void {
   const { state } = ctx
-  const { backlog, pending, window } = state
+  const { backlog, pending } = state
   for (const call of backlog) {
-    if (pending.size >= window.writes) return
+    if (pending.size >= maxInFlight(ctx, 'writes')) return
     backlog.delete(call)
     if (!tryShed(ctx, 'writes', call, backlog.size)) pending.set(state.next++, call)
   }
@@ -380,11 +380,12 @@ function numberWrites(ctx: ProxyContext): void {
  * reads in flight is reached and more wait.
  */
 function sendReads(ctx: ProxyContext, leader: Ref<ReplicaEndpoint>, held: number): boolean {
-  const { reading, window } = ctx.state
+  const { reading } = ctx.state
+  const maxReads = maxInFlight(ctx, 'reads')
   let ahead = 0
   for (const [number, read] of reading) {
     if (read.position > held) return false
-    if (!read.isStale && ahead >= window.reads) return true
+    if (!read.isStale && ahead >= maxReads) return true
     if (read.isQueued && tryShed(ctx, 'reads', read, reading.size - ahead - 1)) {
       reading.delete(number)
       continue

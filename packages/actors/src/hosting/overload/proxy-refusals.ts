@@ -5,7 +5,7 @@ import { Congestion } from '../../core/turns/overload/congestion.ts'
 import { receiver, type Sends } from '../host.ts'
 
 /** What a host asks about the waiters of one queue. */
-export type SheddingRule = Pick<Congestion, 'refusesQueued' | 'noteExpiry'>
+export type SheddingRule = Pick<Congestion, 'refusesQueued' | 'noteExpiry' | 'isOn'>
 
 /**
  * Returns Troupe's rule against overload, for one queue of a host. Pass each ask at the head of that queue to

@@ -9,6 +9,7 @@ import { Expired } from '@troupe/actors'
 import { clock, congestion, countRefusal, intake, isEssentialHandler } from '@troupe/actors/hosting'
 import { countWaiting, type ProxyContext, type WaitingCall } from './calls.ts'
 import { GroupRefused } from '../group-errors.ts'
+import { MIN_WINDOW_CALLS } from './window.ts'
 
 type Kind = 'writes' | 'reads'
 
@@ -43,6 +44,15 @@ export function expiredInQueue({ state }: ProxyContext): Expired {
 /** Records a call that has expired before it was sent. */
 export function noteExpiry(ctx: ProxyContext, kind: Kind, call: WaitingCall): void {
   ;(ctx.state.congestion[kind] ??= congestion(ctx)).noteExpiry(call, clock(ctx))
+}
+
+/**
+ * Returns how many calls the leader may have. In an episode, a slow handler gets half of the narrowest window: a whole one
+ * would take all the time that refusals gain.
+ */
+export function maxInFlight(ctx: ProxyContext, kind: Kind): number {
+  const size = ctx.state.window[kind]
+  return size === MIN_WINDOW_CALLS && ctx.state.congestion[kind]?.isOn(clock(ctx)) === true ? size / 2 : size
 }
 
 /** Refuses a call that is about to be sent, if that lets the `behind` others end in time. Returns true if it has. */
