@@ -56,10 +56,20 @@ function outputByName(folder: string, program: string): Output | undefined {
   return { folder, project, isDeleted: matches(join(project, tool[0]), tool[1]) }
 }
 
-const hasAll = (folder: string, ...paths: string[]): boolean => paths.every(path => existsSync(join(folder, path)))
+const hasAll = (folder: string, ...paths: string[]): boolean =>
+  ifReadable(() => paths.every(path => existsSync(join(folder, path))))
 const hasRouteManifest = (folder: string): boolean =>
-  readdirSync(join(folder, 'client/assets')).some(name => /^manifest-[\da-f]{8}\.js$/.test(name))
-const matches = (file: string, pattern: RegExp): boolean => existsSync(file) && pattern.test(readFileSync(file, 'utf8'))
+  ifReadable(() => readdirSync(join(folder, 'client/assets')).some(name => /^manifest-[\da-f]{8}\.js$/.test(name)))
+const matches = (file: string, pattern: RegExp): boolean => ifReadable(() => pattern.test(readFileSync(file, 'utf8')))
+
+/** The folders above a program may be closed to it. Under `node --permission`, even `existsSync` throws there. */
+function ifReadable(check: () => boolean): boolean {
+  try {
+    return check()
+  } catch {
+    return false
+  }
+}
 
 export const isWithin = (folder: string, path: string): boolean => selfAndAbove(path).includes(folder)
 export const selfAndAbove = (path: string): string[] =>

@@ -252,6 +252,18 @@ describe('the data of a built server', () => {
     })
   })
 
+  test('is found although the program may not read the folders above it', async () => {
+    const folder = project({
+      'main.js': `import { createSystem } from '@troupe/actors'
+        await (await createSystem({ threads: 0, dataDir: 'data' })).close()
+        console.log('found')`,
+    })
+    const allowed = [`--allow-fs-read=${folder}`, `--allow-fs-read=${root}`, `--allow-fs-write=${folder}`]
+    expect(await runIn(folder, '--permission', '--allow-worker', ...allowed, 'main.js')).toMatchObject({
+      stdout: 'found',
+    })
+  })
+
   test.each([
     [`'data'`, 'build', /'data' means \/data, but there is data in \/build\/data, .* Move it there/],
     [`import.meta.dirname + '/new'`, '.', /\/build\/new is in \/build, which the next build deletes/],
