@@ -58,6 +58,7 @@ import { rejectCall, reportStopped } from './client/lost-tells.ts'
 import type { RunningReplica } from './node-replicas.ts'
 import { enqueueNumbered, takeProbe } from './client/numbered-tells.ts'
 import { admit, maxInFlight, paceTells, tryShed } from './client/overload.ts'
+import type { CallKind } from './client/window.ts'
 import type { ReplicaEndpoint, NumberedKey, ReplicaResponse } from './replica-messages.ts'
 
 /** The tag, passed in place of an entity key, that marks a message to a replicated actor as an ordinary call. */
@@ -483,7 +484,7 @@ export function handleResponse(ctx: ProxyContext, [what, number, outcome, sessio
       renewSession(ctx, number, call.open === 0)
       return false
     case 'done':
-      noteAnswer(state, call)
+      noteAnswer(state, 'writes', call)
       state.writtenAt = state.answeredAt
       deliverAnswer(ctx, call, outcome.reply)
       call.arrived?.resolve()
@@ -509,13 +510,13 @@ function handleReadResponse(ctx: ProxyContext, number: number, outcome: Outcome<
     scheduleFlush(ctx)
     return false
   }
-  if (!read.isStale) noteAnswer(ctx.state, read)
+  if (!read.isStale) noteAnswer(ctx.state, 'reads', read)
   deliverAnswer(ctx, read, outcome.reply, read.isStale ? outcome.age : undefined)
   return false
 }
-function noteAnswer(state: ProxyState, { startedAt }: WaitingCall): void {
+function noteAnswer(state: ProxyState, kind: CallKind, { startedAt }: WaitingCall): void {
   state.answeredAt = state.lastContactAt
-  state.window.answered(state.answeredAt - startedAt)
+  state.window.answered(kind, state.answeredAt - startedAt)
 }
 /** Passes an answer to its caller, or starts waiting for a deferred reply. `age` is set for stale reads. */
 function deliverAnswer(

@@ -9,9 +9,7 @@ import { Expired } from '@troupe/actors'
 import { clock, congestion, countRefusal, intake, isEssentialHandler } from '@troupe/actors/hosting'
 import { countWaiting, type ProxyContext, type WaitingCall } from './calls.ts'
 import { GroupRefused } from '../group-errors.ts'
-import { MIN_WINDOW_CALLS } from './window.ts'
-
-type Kind = 'writes' | 'reads'
+import type { CallKind } from './window.ts'
 
 const MAX_WAITING_CALLS = 65_536
 /** The longest pause of the mailbox without an answer. It outlasts an election, and then lets calls for repair through. */
@@ -42,7 +40,7 @@ export function expiredInQueue({ state }: ProxyContext): Expired {
 }
 
 /** Records a call that has expired before it was sent. */
-export function noteExpiry(ctx: ProxyContext, kind: Kind, call: WaitingCall): void {
+export function noteExpiry(ctx: ProxyContext, kind: CallKind, call: WaitingCall): void {
   ;(ctx.state.congestion[kind] ??= congestion(ctx)).noteExpiry(call, clock(ctx))
 }
 
@@ -50,13 +48,13 @@ export function noteExpiry(ctx: ProxyContext, kind: Kind, call: WaitingCall): vo
  * Returns how many calls the leader may have. In an episode, a slow handler gets half of the narrowest window: a whole one
  * would take all the time that refusals gain.
  */
-export function maxInFlight(ctx: ProxyContext, kind: Kind): number {
-  const size = ctx.state.window[kind]
-  return size === MIN_WINDOW_CALLS && ctx.state.congestion[kind]?.isOn(clock(ctx)) === true ? size / 2 : size
+export function maxInFlight(ctx: ProxyContext, kind: CallKind): number {
+  const { window, congestion: rules } = ctx.state
+  return rules[kind]?.isOn(clock(ctx)) === true && window.canHalve(kind) ? window[kind] / 2 : window[kind]
 }
 
 /** Refuses a call that is about to be sent, if that lets the `behind` others end in time. Returns true if it has. */
-export function tryShed(ctx: ProxyContext, kind: Kind, call: WaitingCall, behind: number): boolean {
+export function tryShed(ctx: ProxyContext, kind: CallKind, call: WaitingCall, behind: number): boolean {
   const { state } = ctx
   const rule = state.congestion[kind]
   const isRefusable = rule !== undefined && call.reply !== undefined && !isEssentialHandler(ctx, call.handler ?? '')

@@ -7,7 +7,7 @@ function group(trip = 1) {
   let now = 0
   const take = (ms: number): number => (now += ms)
   const machine = costs.watch({ apply: take, query: take, snapshot: () => now, restore() {} }, () => now)
-  for (const ms of [3 * trip, trip, 2 * trip]) window.answered(ms)
+  for (const ms of [3 * trip, trip, 2 * trip]) window.answered('writes', ms)
   return (writes: readonly number[], reads: readonly number[] = []): Window => {
     const since = now
     for (const ms of writes) machine.apply(ms, { slot: 1, time: 0 })
@@ -22,6 +22,11 @@ const many = (count: number, ms: number): number[] => new Array<number>(count).f
 test('a slow handler gets few calls at a time, and more of them where the replicas are far apart', () => {
   expect([1, 50, 5_000].map(trip => group(trip)(many(500, 2)).writes)).toEqual([25, 121, 221])
   expect(group()(many(4, 100)).writes).toBe(MIN_WINDOW_CALLS)
+})
+
+test('the narrowest window can be halved only where the leader would not idle for the network', () => {
+  expect([101, 140, 200].map(trip => group(trip)(many(500, 100)).canHalve('writes'))).toEqual([true, true, false])
+  expect(group()(many(500, 2)).canHalve('writes')).toBe(false)
 })
 
 test('a few quick calls between slow ones leave the window narrow', () => {

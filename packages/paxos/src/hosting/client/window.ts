@@ -29,6 +29,8 @@ const MAX_ROUND_TRIP_MS = 100
 /** The weight of a call in the moving average of handler time falls to about a third after this many further calls. */
 const DECAY_CALLS = 16
 
+export type CallKind = 'writes' | 'reads'
+
 class Cost {
   #ms = 0
 
@@ -93,20 +95,30 @@ export class Window {
   writes = MAX_WINDOW_CALLS
   reads = MAX_WINDOW_CALLS
   /** The ms of the quickest call so far, which estimates the round trip time. */
-  #roundTripMs = MAX_ROUND_TRIP_MS
+  readonly #quickestMs = { writes: Infinity, reads: Infinity }
+  readonly #costs = { writes: 0, reads: 0 }
 
   /** Records the latency of an answered call. Negative values are ignored. */
-  answered(ms: number): void {
-    if (ms >= 0 && ms < this.#roundTripMs) this.#roundTripMs = ms
+  answered(kind: CallKind, ms: number): void {
+    if (ms >= 0 && ms < this.#quickestMs[kind]) this.#quickestMs[kind] = ms
   }
   fit(writeCost: number | undefined, readCost: number | undefined): void {
+    this.#costs.writes = writeCost ?? 0
+    this.#costs.reads = readCost ?? 0
     this.writes = this.#sizeFor(writeCost)
     this.reads = this.#sizeFor(readCost)
+  }
+  /** True if the window is at its narrowest, and half of it would still outlast the round trips that a batch should. */
+  canHalve(kind: CallKind): boolean {
+    if (this[kind] !== MIN_WINDOW_CALLS) return false
+    const cost = this.#costs[kind]
+    return (MIN_WINDOW_CALLS / 2) * cost >= BATCH_ROUND_TRIPS * (this.#quickestMs[kind] - cost)
   }
   #sizeFor(cost: number | undefined): number {
     if (cost === undefined) return MAX_WINDOW_CALLS
     // Even the quickest call has included the handler's time.
-    const networkMs = Math.max(0, this.#roundTripMs - cost)
+    const { writes, reads } = this.#quickestMs
+    const networkMs = Math.max(0, Math.min(writes, reads, MAX_ROUND_TRIP_MS) - cost)
     const fits = Math.floor((BATCH_TARGET_MS + BATCH_ROUND_TRIPS * networkMs) / cost)
     return Math.max(MIN_WINDOW_CALLS, Math.min(MAX_WINDOW_CALLS, fits))
   }
