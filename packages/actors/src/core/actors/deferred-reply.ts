@@ -87,7 +87,7 @@ export class DeferredReply {
   }
   /** Names the ask in the same way on all nodes. */
   static idOf(reply: DeferredReply): string {
-    return reply.#thread < 0 ? 'none' : `${reply.#core.threadIds.text(reply.#thread)} ${reply.#number}`
+    return `${reply.#thread < 0 ? 'no thread' : reply.#core.threadIds.text(reply.#thread)} ${reply.#number}`
   }
   declare readonly [serializerKey]: Serializer<DeferredReply>
 }

@@ -328,11 +328,13 @@ export class ActorCalls extends Calls<CallName, CalledThread> {
    * A call that is repeated after the end of a thread may stop the actor although the first one has found it busy. So the
    * repeat follows the first on its route, and only its answer shows that the actor goes on.
    */
-  async #askToStopIfIdle(address: Address): Promise<boolean> {
+  async #askToStopIfIdle(address: Address, isRepeat = false): Promise<boolean> {
     let repeat: Promise<boolean> | undefined
     const retry = (): Promise<boolean> =>
-      (repeat = this.#locate(address).gone ? Promise.resolve(true) : this.#askToStopIfIdle(address))
-    const stops = await this.askActor(address, 'stopIfIdle', [ref(address)], true, retry).catch(() => false)
+      (repeat = this.#locate(address).gone ? Promise.resolve(true) : this.#askToStopIfIdle(address, true))
+    const stops = await this.askActor(address, 'stopIfIdle', [ref(address)], true, retry).catch(
+      (error: unknown) => isRepeat && error instanceof MailboxFull && this.core.sleep(1).then(retry),
+    )
     return stops === true || (await repeat) === true
   }
   async adoptGoroutine(address: Address, wish: AdoptionWish, channels: readonly string[]): Promise<AdoptionAnswer> {
