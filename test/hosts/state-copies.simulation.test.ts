@@ -95,3 +95,15 @@ test.for([
   })
   expect(warnings).toEqual(all)
 })
+
+test.for([
+  [{ deadline: 60_000 }, [expect.stringContaining('a ref in state loses the options of with()')]],
+  [{}, []],
+] as const)('a stored ref is reported if it has options: %o', async ([options, all]) => {
+  const keeper = behavior(import.meta, {
+    name: 'keeper',
+    state: () => ({ ref: undefined as unknown }),
+    handlers: { keep: ctx => void (ctx.state.ref = ctx.self.with(options)) },
+  })
+  expect(await warningsOf(async sim => (await sim.spawn(sharded(persistent(keeper)))).at('a').ask.keep())).toEqual(all)
+})

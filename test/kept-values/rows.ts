@@ -27,10 +27,16 @@ export const tally = behavior(import.meta, {
   handlers: { add: ctx => void ctx.state.count.add(1), read: ctx => ctx.state.count.value },
   options: { read: { readonly: true } },
 })
+const user = actors.identity<string>(`user ${copy}`)
 export const echo = behavior(import.meta, {
   name: `echo ${copy}`,
   state: () => ({}),
-  handlers: { say: (_ctx, word: string) => word, read: () => 'read' },
+  handlers: {
+    say: (_ctx, word: string) => word,
+    read: () => 'read',
+    caller: ctx => user.of(ctx),
+    never: ctx => ctx.later(),
+  },
   options: { read: { readonly: true } },
 })
 export const fencedEcho = fenced(echo)
@@ -103,6 +109,11 @@ export const ROWS = {
     (_, { group }) => ({ group, key: group.at('k') }),
     async ({ group, key }) => [await group.at('j').ask.say('x'), await key.ask.say('y')],
     ['x', 'y'],
+  ),
+  'spawn: refs with options': row(
+    (_, { echo: ref, group }) => [ref, group.at('k')].map(one => one.with({ caller: user('ann'), deadline: 500 })),
+    refs => Promise.all(refs.flatMap(({ ask }) => [ask.caller(), codeOf(ask.never())])),
+    ['ann', 'expired', 'ann', 'expired'],
   ),
   'after: a timer and a case': row(
     ctx => ({ timer: ctx.after(1e9, 'never'), late: after(1) }),

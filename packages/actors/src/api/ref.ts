@@ -90,7 +90,7 @@ export interface Ref<B> {
   readonly ask: Asks<ProtocolOf<B>>
   /**
    * Returns a copy of this ref with a deadline or an AbortSignal for its asks, or with a caller identity for its tells
-   * and asks.
+   * and asks. The options do not travel in a message. In an actor's state, all but the signal survive a move.
    */
   with(options: AskOptions): Ref<B>
   /**

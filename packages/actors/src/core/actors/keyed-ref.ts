@@ -18,6 +18,7 @@ import { Alarm } from '../timers.ts'
 import { serializerKey, type Serializer } from '../values/copy.ts'
 import { ASKED, MANY_ARGUMENTS, METHOD_SHIFT } from '../frames/message.ts'
 import { HOST_KEY, readCall, type RoutedCall, writeCall } from './call.ts'
+import { serializerProperty } from './ref-options.ts'
 import type { ActorThread } from './thread.ts'
 import { ValueHasher } from './value-hash.ts'
 
@@ -342,7 +343,7 @@ export const routedRefSerializer: Serializer<RoutedRef> = {
     return ref
   },
 }
-Object.defineProperty(RoutedRef.prototype, serializerKey, { value: routedRefSerializer })
+Object.defineProperty(RoutedRef.prototype, serializerKey, serializerProperty(routedRefSerializer))
 
 /** A handle to a whole group of keyed actors. `at(key)` returns the ref of one of them. */
 export class KeyedRefs {

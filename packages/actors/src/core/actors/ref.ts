@@ -18,6 +18,7 @@ import { afterEarlierMessages, refuseToWait, flush } from './gate.ts'
 import { isOnNode, type ThreadLocation, threadOf } from '../peers/thread-ids.ts'
 import { type RefCopier, serializerKey, type Serializer } from '../values/copy.ts'
 import { ASKED, MANY_ARGUMENTS, METHOD_SHIFT, ONE_ARGUMENT } from '../frames/message.ts'
+import { serializerProperty } from './ref-options.ts'
 import type { ActorThread } from './thread.ts'
 import { identify } from './keys.ts'
 import { FIRST_REMOTE_THREAD } from '../platform.ts'
@@ -313,7 +314,7 @@ export const refSerializer: Serializer<ActorRef> = {
     return new ActorRef(core.address(core.behaviors.protocol(protocol), homeId, birthId, serial), cell)
   },
 }
-Object.defineProperty(ActorRef.prototype, serializerKey, { value: refSerializer })
+Object.defineProperty(ActorRef.prototype, serializerKey, serializerProperty(refSerializer))
 
 export const refCopier: RefCopier = {
   type: ActorRef,

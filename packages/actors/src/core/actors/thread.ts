@@ -31,6 +31,8 @@ export interface ActorThread extends BehaviorThread {
   /** The one shared Address object, with its route, for each actor that is known to have moved between threads. */
   readonly routes: MovedAddresses
   readonly groups: { get(protocol: Protocol, name: string): KeyedGroup }
+  /** The actor whose state is being packed. Packing is synchronous, so this is never set between two tasks. */
+  packing: { readonly cell: LiveActor; readonly purpose: 'move' | 'checkpoint' } | undefined
   /** The reusable turn. Unless it has ended, a handler of its actor is running synchronously. */
   readonly spare: { readonly ended: boolean; readonly cell: LiveActor }
   /**

@@ -3,6 +3,8 @@
 // Invariants:
 // - A check only logs, and changes no state.
 // - The first copies of a behavior's states are checked, and later ones are sampled. So a copy costs a decrement.
+import { plainOptionsOf } from '../actors/ref-options.ts'
+import { ActorRef } from '../actors/ref.ts'
 import { persistence } from '../behaviors/definition.ts'
 import type { LoadedBehavior } from '../behaviors/protocol.ts'
 import { traitsOf } from '../behaviors/traits.ts'
@@ -38,7 +40,7 @@ export class StateCopies {
     if (behavior.snapshot !== undefined || behavior.restore !== undefined) return []
     const { parts } = partsOf(cell.state)
     for (const part of parts) {
-      const loss = lossOf(part)
+      const loss = lossOf(part) ?? (loaded.behavior[persistence] && lossInStoreOf(part))
       if (loss === undefined) continue
       this.#warn(cell, `${loss}, or give the behavior snapshot and restore`)
       break
@@ -93,6 +95,11 @@ function lossOf({ object, path }: StatePart): string | undefined {
     if (!isCopied && isMeant) return `${path} loses its hidden property ${String(key)} ${copy}. Use an ordinary one`
   }
   return undefined
+}
+
+function lossInStoreOf({ path, values }: StatePart): string | undefined {
+  if (!values.some(value => value instanceof ActorRef && plainOptionsOf(value) !== undefined)) return undefined
+  return `a ref in ${path} loses the options of with() when the state is saved. Call with() where you use the ref`
 }
 
 /** Returns the parts that can be reached by several paths. */

@@ -124,6 +124,7 @@ export class Core extends Messaging implements BalanceThread {
   readonly #large: Mailbox[] = []
   /** The reusable Turn object in which the next handler runs. */
   spare = new Turn()
+  packing: ActorThread['packing'] = undefined
   divertsTell: ActorThread['divertsTell'] = undefined
   turnTracker: ActorThread['turnTracker'] = undefined
   checkEarlyReply: ActorThread['checkEarlyReply'] = undefined

@@ -26,8 +26,6 @@ export interface WorkTransfer {
 }
 type PackingPurpose = 'move' | 'checkpoint'
 
-/** The actor whose state is being packed. Packing is synchronous, so this is never set between two tasks. */
-let packing: { readonly cell: Cell; readonly purpose: PackingPurpose } | undefined
 /** By actor: those of the state that it has last packed for a move. */
 const transfers = new WeakMap<Cell, WorkTransfer[]>()
 /** By arriving actor: the functions that wake its dormant copies. */
@@ -36,18 +34,19 @@ const nextSearches = new WeakMap<Cell, number>()
 
 /** Calls `pack`, in which values can ask `purposeOfPacking`. The outermost purpose counts. */
 export function whilePacking<T>(cell: Cell, purpose: PackingPurpose, pack: () => T): T {
-  if (packing?.cell === cell) return pack()
+  const { core } = cell
+  const outer = core.packing
+  if (outer?.cell === cell) return pack()
   if (purpose === 'move') transfers.delete(cell)
-  const outer = packing
-  packing = { cell, purpose }
+  core.packing = { cell, purpose }
   try {
     return pack()
   } finally {
-    packing = outer
+    core.packing = outer
   }
 }
 export const purposeOfPacking = (cell: Cell): PackingPurpose | undefined =>
-  packing?.cell === cell ? packing.purpose : undefined
+  cell.core.packing?.cell === cell ? cell.core.packing.purpose : undefined
 
 /** True if a move would have to cut some of the actor's work. */
 export function hasImmovableWork(cell: Cell): boolean {

@@ -92,6 +92,16 @@ export function codec<T>(Class: AnyClass<T>, how: CodecOptions<T>): void {
   Object.defineProperty(prototype, serializerKey, { value: kind, configurable: true })
 }
 
+/** Registers a serializer for values of Troupe's own packages, under its tag. */
+export function ownSerializer<T>(
+  how: Pick<Serializer<T>, 'tag' | 'pack' | 'copy'> & Pick<CodecOptions<T>, 'unpack'>,
+): Serializer<T> {
+  // It belongs to no class of a user, so `codec` refuses its name.
+  const kind = { Class: class Handle {}, isOwn: true as const, ...how }
+  codecs.set(how.tag, kind)
+  return kind
+}
+
 /** The key of the function that returns the arguments from which a copy of one of Troupe's own values is made. */
 const argumentsKey = Symbol('troupe.arguments')
 
@@ -106,15 +116,12 @@ export function ownCodec<Args extends unknown[]>(
   copy?: (value: never, to: unknown) => object,
 ): <T extends object>(target: T, argumentsOf: (value: T extends AnyClass<infer V> ? V : T) => Args) => T {
   class Handle {}
-  const kind: UserSerializer = {
-    Class: Handle,
+  const kind = ownSerializer<object>({
     tag: name,
-    isOwn: true,
     pack: (value: { [argumentsKey]: (value: unknown) => Args }) => value[argumentsKey](value),
-    unpack: args => make(...(args as Args)),
+    unpack: (args: Args) => make(...args),
     ...(copy && { copy }),
-  }
-  codecs.set(name, kind)
+  })
   return (target, argumentsOf) => {
     // The serializer of an object with the prototype of plain data would not be looked for.
     const marked: unknown =
