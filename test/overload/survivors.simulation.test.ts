@@ -1,5 +1,5 @@
 // What outlasts a flood: the state of an actor that meets a refusal, and a lock that is held.
-import { behavior, node, type Place, type Ref, thread } from '@troupe/actors'
+import { behavior, goroutine, node, type Place, type Ref, thread } from '@troupe/actors'
 import { simulate, simulateNodes, type Simulation } from '@troupe/actors/testing'
 import { lockServer, mutex } from '@troupe/lock'
 import { sharded } from '@troupe/ring'
@@ -33,34 +33,144 @@ export const customer = behavior(import.meta, {
   supervision: { onFault: 'restart' },
 })
 
-test.for(['a told handler', 'a timer', 'a pipe', 'an error that wraps it', 'Promise.any'] as const)(
-  'neither a refusal nor an expiry in a flood restarts an actor in %s',
-  way =>
+const WAYS = ['a told handler', 'a timer', 'a pipe', 'an error that wraps it', 'Promise.any'] as const
+
+test.for(WAYS)('neither a refusal nor an expiry in a flood restarts an actor in %s', way =>
+  simulate(
+    1,
+    async sim => {
+      const faults = new Map<string, string>()
+      sim.on('fault', ({ actor, error, decision }) => {
+        const { code, cause, errors } = error as {
+          code?: string
+          cause?: { code: string }
+          errors?: { code: string }[]
+        }
+        faults.set(actor, `${code ?? (cause ?? errors![0]!).code}: ${decision}`)
+      })
+      const busy = await sim.spawn(waiter)
+      const customers = await Promise.all(Array.from({ length: RATE * 5_000 }, () => sim.spawn(customer)))
+      await Promise.all(customers.map(one => one.ask.visit()))
+      for (const one of customers) await sim.sleep(1 / RATE).then(() => one.tell[way](busy))
+      await sim.sleep(6_000)
+      const fates = customers.map(async one => `${faults.get(one.id) ?? 'served'}, visit ${await one.ask.visit()}`)
+      expect(new Set(await Promise.all(fates))).toEqual(
+        new Set(['served, visit 2', 'mailbox-full: resume, visit 2', 'expired: resume, visit 2']),
+      )
+    },
+    OPTIONS,
+  ),
+)
+
+export const counter = behavior(import.meta, {
+  name: 'counter with room for one',
+  state: () => ({ calls: 0 }),
+  handlers: waiter.handlers,
+  mailbox: { capacity: 1 },
+})
+
+test.for(WAYS)('a full mailbox restarts no actor in %s', way =>
+  simulate(
+    1,
+    async sim => {
+      const decisions = new Set<string>()
+      sim.on('fault', ({ decision }) => decisions.add(decision)).on('deadLetter', () => {})
+      const busy = await sim.spawn(counter)
+      const customers = await Promise.all(Array.from({ length: 10 }, () => sim.spawn(customer)))
+      await Promise.all(customers.map(one => one.ask.visit()))
+      for (const one of customers) one.tell[way](busy)
+      await sim.sleep(1_000)
+      expect(decisions).toEqual(new Set(['resume']))
+      expect(new Set(await Promise.all(customers.map(one => one.ask.visit())))).toEqual(new Set([2]))
+    },
+    OPTIONS,
+  ),
+)
+
+describe('an actor whose started hook meets overload', () => {
+  const calls = { hooks: [] as string[], goroutines: 0, dismiss: (): void => {} }
+  const loop = goroutine(import.meta, 'loop', async ctx => {
+    calls.goroutines++
+    const quit = ctx.channel()
+    calls.dismiss = () => quit.close()
+    await quit.receive({ signal: ctx.signal }).catch(() => {})
+    calls.goroutines--
+  })
+  const regular = behavior(import.meta, {
+    name: 'regular',
+    state: (busy: Busy) => ({ busy, visits: 0 }),
+    async started(ctx, why) {
+      calls.hooks.push(`started: ${why}`)
+      ctx.go(loop(), { on: thread(0) })
+      await ctx.state.busy.ask.work()
+    },
+    stopping: (_, why) => void calls.hooks.push(`stopping: ${why}`),
+    handlers: {
+      visit: ctx => ++ctx.state.visits,
+      fail(): void {
+        throw new Error('a bug')
+      },
+    },
+    supervision: { max: 1 },
+    checkpoint: 'turn',
+  })
+  type Regular = Ref<typeof regular>
+  /** Calls `disturb` while the mailbox of the actor that the hook asks is full, which lasts for 4 s. */
+  const inFlood = (
+    disturb: (ref: Regular, sim: Simulation) => unknown,
+    check: (ref: Regular, sim: Simulation) => Promise<void>,
+  ) =>
     simulate(
       1,
       async sim => {
-        const faults = new Map<string, string>()
-        sim.on('fault', ({ actor, error, decision }) => {
-          const { code, cause, errors } = error as {
-            code?: string
-            cause?: { code: string }
-            errors?: { code: string }[]
-          }
-          faults.set(actor, `${code ?? (cause ?? errors![0]!).code}: ${decision}`)
-        })
-        const busy = await sim.spawn(waiter)
-        const customers = await Promise.all(Array.from({ length: RATE * 5_000 }, () => sim.spawn(customer)))
-        await Promise.all(customers.map(one => one.ask.visit()))
-        for (const one of customers) await sim.sleep(1 / RATE).then(() => one.tell[way](busy))
+        calls.goroutines = 0
+        sim.on('fault', () => {}).on('deadLetter', () => {})
+        const busy = await sim.spawn(counter, undefined, { on: thread(0) })
+        const ref = await sim.spawn(regular, busy, { on: thread(1) })
+        await ref.ask.visit()
+        busy.tell.pause(4_000)
+        await sim.sleep(10)
+        busy.tell.work()
+        calls.hooks = []
+        await disturb(ref, sim)
         await sim.sleep(6_000)
-        const fates = customers.map(async one => `${faults.get(one.id) ?? 'served'}, visit ${await one.ask.visit()}`)
-        expect(new Set(await Promise.all(fates))).toEqual(
-          new Set(['served, visit 2', 'mailbox-full: resume, visit 2', 'expired: resume, visit 2']),
-        )
+        await check(ref, sim)
       },
-      OPTIONS,
-    ),
-)
+      { ...OPTIONS, threads: 2 },
+    )
+
+  test('keeps its state through a move, and its hooks come in pairs', () =>
+    inFlood(
+      ref => ref.move(thread(2)),
+      async (ref, sim) => {
+        calls.dismiss() // only the goroutine of the latest hook may take its place
+        await sim.sleep(100)
+        expect(await ref.ask.visit()).toBe(2)
+        expect(calls.hooks.join()).toMatch(/^(stopping: moved,started: moved,?){3,6}$/)
+        expect(calls.goroutines).toBe(1)
+      },
+    ))
+  test('keeps the state of its checkpoint', () =>
+    inFlood(
+      (_, sim) => sim.loseThread(1),
+      async ref => expect(await ref.ask.visit()).toBe(2),
+    ))
+  test('does not use up its restarts', () =>
+    inFlood(
+      ref => ref.tell.fail(),
+      async ref => expect(await ref.ask.visit()).toBe(1),
+    ))
+  test('can be stopped meanwhile', () =>
+    inFlood(
+      async (ref, sim) => {
+        await ref.move(thread(2))
+        const since = sim.now()
+        await ref.stop()
+        expect(sim.now() - since).toBeLessThan(1_500)
+      },
+      async () => expect(calls.hooks).toEqual(['stopping: moved', 'started: moved', 'stopping: stopped']),
+    ))
+})
 
 const PLACES = ['its thread', 'another thread', 'another node'] as const
 /** Runs `body` with the system of the customers, and a function that spawns what they ask. */

@@ -27,6 +27,8 @@ export class ActorStopped extends coded('stopped') {}
 export class ActorFault extends coded('fault') {}
 /** The mailbox, or the queue towards it, is at its limit. Wait for `ref.ready()`, or send less. */
 export class MailboxFull extends coded('mailbox-full') {}
+/** The `cause` of a refusal, and of an expiry in a backlog. Unlike a new error code, nodes of all releases pass it on. */
+export const OVERLOAD = 'overload'
 /** The behavior has no handler of that name. */
 export class UnknownMethod extends coded('unknown-method') {}
 /** The ask would wait for itself. The message shows the cycle. */

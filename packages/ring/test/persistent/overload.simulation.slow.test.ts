@@ -20,13 +20,17 @@ function run(body: (sim: Simulation, group: Group) => Promise<void>): Promise<vo
     { threads: 1, askDeadline: 5_000, steps: 10_000_000 },
   )
 }
-/** Makes the database apply one operation after another, at a fixed rate. */
-function throttle(sim: Simulation): void {
+/** Makes the database apply one operation after another, at a fixed rate. Returns a list that gets the time of each batch. */
+function throttle(sim: Simulation): number[] {
   let queue = Promise.resolve()
+  const times: number[] = []
   vi.spyOn(SimDatabase.prototype, 'exchange').mockImplementation(async function (this: SimDatabase, batch) {
+    const since = sim.now()
     await (queue = queue.then(() => sim.sleep((batch.operations.length * 1_000) / OPERATIONS_PER_SECOND)))
+    times.push(sim.now() - since)
     return await MemoryStore.prototype.exchange.call(this, batch)
   })
+  return times
 }
 /** Makes calls at a steady rate, and returns their pending outcomes. */
 async function offer(sim: Simulation, perSecond: number, seconds: number, call: () => Promise<unknown>) {
@@ -164,6 +168,16 @@ describe('bulk work does not starve other callers, and comes to its end', () => 
     }),
   )
 })
+
+test('bulk work keeps the queue at the store short, as the callers of other threads cannot pass it', () =>
+  run(async (sim, group) => {
+    const times = throttle(sim)
+    for (let n = 0; n < 1_000; n++) group.at(`${n}`).tell.add(1)
+    await sim.sleep(5_000)
+    times.length = 0
+    await sim.sleep(5_000)
+    expect(times.reduce((sum, ms) => sum + ms) / times.length).toBeLessThan(120)
+  }))
 
 test('a patient ask gets its share in a flood', () =>
   run(async (sim, group) => {

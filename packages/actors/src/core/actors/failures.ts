@@ -18,15 +18,16 @@ import {
   type ErrorAbout,
   Expired,
   MailboxFull,
+  messageOf,
   MoveInDoubt,
   NotSendable,
+  OVERLOAD,
   type Ran,
   Refusal,
   SystemClosed,
   tracedRefusals,
   TroupeError,
   UnknownMethod,
-  messageOf,
   withRan,
 } from '../errors.ts'
 import { rejectWithCallers, withFramesOf } from './stacks.ts'
@@ -173,7 +174,7 @@ export class Failures {
       }
       case 'full': {
         const text = `${inMessage(id, method)}: ${MAILBOX_FULL}`
-        return this.makeThrottled(() => new MailboxFull(text, about))
+        return this.makeThrottled(() => new MailboxFull(text, { ...about, cause: OVERLOAD }))
       }
       case 'unknown':
         return this.unknownMethod(to, method)

@@ -15,6 +15,7 @@ import { describeArguments } from '../supervision/argument-text.ts'
 import { askGoroutineToEnd, cutGoroutine, reportCut } from '../supervision/cuts.ts'
 import { isAlive, requestStop } from '../supervision/lifecycle.ts'
 import { DEFAULT_WORK_LIMIT_MS, SETTLE_POLL_MS } from '../supervision/settling.ts'
+import { watchHookRun } from '../supervision/started-goroutines.ts'
 import type { Cell } from '../turns/cell.ts'
 import { movedOnError } from '../turns/waits.ts'
 import type { GoroutineRunner } from './goroutine-run.ts'
@@ -49,14 +50,15 @@ export async function adopt(cell: Cell, adoption: Adoption): Promise<unknown> {
   const { address } = earlier
   const context = cell.context!
   const channels = channelIdsIn(cell, args)
-  const isCurrent = (): boolean => cell.context === context && isAlive(cell) && !isStopped() && !core.phase.isStopping
+  const isLatest = watchHookRun(cell)
+  const isCurrent = (): boolean => isLatest() && isAlive(cell) && !isStopped() && !core.phase.isStopping
   let answer: AdoptionAnswer = 'superseded'
   if (address.home >= FIRST_REMOTE_THREAD && !supports(core.nodes.releaseOf(address.home), 'adoptedGoroutines')) {
     if (!core.peers.hasLost(address.home)) reportCut(cell, 'goroutine')
     answer = 'ended'
   }
-  while (answer === 'superseded' && (cell.context === context || isObserved())) {
-    const asked = core.calls.adoptGoroutine(address, cell.context === context ? wish : 'await', channels)
+  while (answer === 'superseded' && (isLatest() || isObserved())) {
+    const asked = core.calls.adoptGoroutine(address, isLatest() ? wish : 'await', channels)
     answer = await Promise.race([asked, mailboxTaken.then(() => 'different' as const)])
   }
   // A `stopping` hook or a listener of `ctx.signal` may have told the earlier one to return, to make way for this one.

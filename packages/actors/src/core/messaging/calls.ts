@@ -7,7 +7,7 @@
 // - An awaited call ends with its reply, or when its target thread is lost.
 import type { Address } from '../actors/address.ts'
 import { Ask } from '../actors/ask.ts'
-import { MailboxFull, SystemClosed } from '../errors.ts'
+import { MailboxFull, OVERLOAD, SystemClosed } from '../errors.ts'
 import { fenceTo } from '../actors/gate.ts'
 import type { LiveActor } from '../actors/live-actor.ts'
 import { HUB } from '../peers/thread-ids.ts'
@@ -107,7 +107,9 @@ export abstract class Calls<Name extends string, Thread extends MessagingThread>
     if (sent) return deadlineOrRetry === undefined ? reply : this.#awaited(ask, reply, deadlineOrRetry)
     // Only an ordered call is refused for lack of room. An unordered one fails only if the thread is lost.
     if (ordered)
-      throw new MailboxFull(`the way to ${core.threadIds.describe(thread)} is full; ${operation} was not sent`)
+      throw new MailboxFull(`the way to ${core.threadIds.describe(thread)} is full; ${operation} was not sent`, {
+        cause: OVERLOAD,
+      })
     throw core.nodes.lossOf(thread, what => `${operation}: ${what}`, {})
   }
 

@@ -4,7 +4,7 @@
 // - A run is never refused while the waiting arguments are below `stepBytes`, or while none wait.
 // - Beyond that, memory is measured whenever they have grown by `stepBytes`.
 // - Transferred bytes do not count, because they take no additional memory.
-import { MailboxFull } from '../errors.ts'
+import { MailboxFull, OVERLOAD } from '../errors.ts'
 import type { Job } from './job.ts'
 
 export class ArgumentBudget {
@@ -24,7 +24,7 @@ export class ArgumentBudget {
       if (this.#memory.isMemoryShort()) {
         const waiting = `${this.#bytes} bytes of arguments wait for a thread already`
         const text = `run '${name}': memory is short, and ${waiting}; start fewer runs at a time, or pass moved(bytes)`
-        throw new MailboxFull(text, { method: name })
+        throw new MailboxFull(text, { method: name, cause: OVERLOAD })
       }
       this.#grantedBytes = this.#bytes + bytes + this.#stepBytes
     }

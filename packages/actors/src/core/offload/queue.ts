@@ -8,12 +8,11 @@
 // - The queue is limited by count and by memory, but always accepts one run.
 // - Under overload, a run is refused instead of started, and only if somebody waits for it with a deadline. So a run that
 //   has waited long for such a caller, and all behind it, stay out of the pool until it is active.
-import { MailboxFull } from '../errors.ts'
+import { MailboxFull, OVERLOAD } from '../errors.ts'
 import type { FrameCodec } from '../platform.ts'
 import type { Resources } from '../resources.ts'
 import type { MailboxSize } from '../transit.ts'
 import { Congestion, type Waiter } from '../turns/overload/congestion.ts'
-import { OVERLOAD } from '../turns/overload/shedder.ts'
 import type { TurnThread } from '../turns/thread.ts'
 import { ArgumentBudget } from './argument-budget.ts'
 import type { SharedBytesPost } from './attachments.ts'
@@ -223,7 +222,7 @@ export class RunQueue {
     if (size > 0 && size >= this.#capacity) {
       const { name } = run.job
       const text = `run '${name}': ${size} runs wait for a thread already; start fewer at a time`
-      throw new MailboxFull(text, { method: name })
+      throw new MailboxFull(text, { method: name, cause: OVERLOAD })
     }
     this.#budget.add(run.job)
     this.#waiting.push(run)

@@ -29,6 +29,7 @@ import {
   TurnExpired,
 } from '../errors.ts'
 import { decideIdleStop } from './idle.ts'
+import { hasMetOverload, reportOverloadedStart, START_PAUSE_MS, undoStartedHook } from './overloaded-start.ts'
 import { offerEarlierGoroutines } from './started-goroutines.ts'
 import { endLost } from '../turns/pipes.ts'
 import { type SupervisionDecision, supervise, WORKER_SUPERVISION } from './strategy.ts'
@@ -152,8 +153,19 @@ function runStartedHook(cell: Cell, why: 'moved' | 'revived'): void {
     cell,
     'started',
     ctx => started(ctx, why),
-    error => (error === undefined ? hasStarted(cell, why) : startFailed(cell, why, error)),
+    error => {
+      if (error === undefined) return hasStarted(cell, why)
+      // The store has the state of a persistent actor, whose hook can run only once in an incarnation.
+      if (!hasMetOverload(cell, error) || cell.extra?.transactions !== undefined) return startFailed(cell, why, error)
+      cell.core.later(START_PAUSE_MS, () => repeatStartedHook(cell, why))
+      reportOverloadedStart(cell, error, 'resume')
+    },
   )
+}
+function repeatStartedHook(cell: Cell, why: 'moved' | 'revived'): void {
+  if (cell.status !== 'starting') return
+  if (cell.extra?.stopping === true) return beginStopping(cell, 'stopped', undefined)
+  undoStartedHook(cell, thrown => (thrown === undefined ? runStartedHook(cell, why) : startFailed(cell, why, thrown)))
 }
 
 function running(cell: Cell): void {
@@ -173,6 +185,10 @@ function startFailed(cell: Cell, why: Started, error: unknown): void {
   const core = threadOf(cell)
   // The actor has arrived or restarted during a close, which refuses what its hook begins, and stops it anyway.
   const isClosing = core.phase.isStoppingAll && error instanceof SystemClosed
+  if (why !== 'spawned' && hasMetOverload(cell, error)) {
+    reportOverloadedStart(cell, error, 'restart')
+    return restart(cell, error, START_PAUSE_MS, 0)
+  }
   if (why !== 'spawned')
     return isClosing ? beginStopping(cell, 'stopped', undefined) : decide(cell, error, 'started', true)
   const { address } = cell

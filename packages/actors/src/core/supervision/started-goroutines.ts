@@ -26,10 +26,14 @@ interface HookRun {
 const hookRuns = new WeakMap<object, HookRun>()
 
 function hookRunOf(cell: Cell): HookRun {
-  // Each run has a context of its own.
   const run = hookRuns.get(cell.context!) ?? { earlier: new Map(), counts: new Map() }
   hookRuns.set(cell.context!, run)
   return run
+}
+/** Returns a test of whether the present run of the hook is still the latest. A later run may get the same context. */
+export function watchHookRun(cell: Cell): () => boolean {
+  const [context, run] = [cell.context!, hookRunOf(cell)]
+  return () => cell.context === context && hookRuns.get(context) === run
 }
 const labelOf = ({ id }: Address): string => LABEL_PREFIX + id
 

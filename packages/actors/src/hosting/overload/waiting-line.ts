@@ -4,10 +4,9 @@
 // Invariant: a line has the waiters of one thread, and exists only while it has some.
 import type { AnyRef } from '../../api/ref.ts'
 import type { ActorRef } from '../../core/actors/ref.ts'
-import { MailboxFull } from '../../core/errors.ts'
+import { MailboxFull, OVERLOAD } from '../../core/errors.ts'
 import type { Cell } from '../../core/turns/cell.ts'
 import { Congestion, hasWaitedLong, type Waiter } from '../../core/turns/overload/congestion.ts'
-import { OVERLOAD } from '../../core/turns/overload/shedder.ts'
 import type { TurnThread } from '../../core/turns/thread.ts'
 import type { Turn } from '../../core/turns/turn.ts'
 import { openTurns } from '../../core/turns/turns.ts'

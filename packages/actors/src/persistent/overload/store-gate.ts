@@ -10,9 +10,8 @@
 // - Once asks keep expiring, younger ones overtake transactions with little time left. The lead of the common rule limits that.
 // - An ask is refused only by the rule of all queues, and never for the time of an outage.
 import type { Asker } from '../../core/actors/ask.ts'
-import { type ActorId, TroupeError } from '../../core/errors.ts'
+import { type ActorId, OVERLOAD, TroupeError } from '../../core/errors.ts'
 import { Congestion, hasWaitedLong, type Waiter } from '../../core/turns/overload/congestion.ts'
-import { OVERLOAD } from '../../core/turns/overload/shedder.ts'
 import { RingQueue } from '../../core/turns/ring-queue.ts'
 import { POLL_MS } from '../../hosting/overload/wake-queue.ts'
 import type { StoreClient } from '../../store/client.ts'
@@ -28,6 +27,14 @@ const PASSES_PER_SHARE = 4
 const PACE = 2
 /** Overtakers should take this share of the lead's limit. The rest is for changes of the store's pace. */
 const HEAD_START_SHARE = 2 / 3
+/** In an episode, the store's delay may take this share of an ask's time, or of the usual delay. Asks have little left then. */
+const EPISODE_DELAY_SHARE = 1 / 4
+/** The share of the usual delay that bulk work adds while nothing else waits. Other threads cannot pass it at this gate. */
+const BULK_DELAY_SHARE = 1 / 2
+/** Joining transactions may be waiting for a key. So for each operation at the store, at most so many count as load. */
+const JOINING_PER_OPERATION = 2
+/** An ask with this little time left may expire before the gate looks again, as a poll can be late. */
+const LAST_MOMENT_MS = 2 * POLL_MS
 
 /** What waits before its turn: a key with its mailbox, or a transaction. */
 export interface Entrant {
@@ -206,9 +213,9 @@ export class StoreGate implements QueueObserver {
     if (this.#store.queue.size + this.#starting >= this.#limit.operations && !isStopping) return false
     if (typeof next.value === 'function') {
       const { queue, value: submit } = next as WaitingOperation
-      // Other threads cannot pass this one's bulk work. So if it is all that waits here, it adds only half the delay.
       const isBulk = queue === this.#background && this.#mostUrgent === undefined
-      if (isBulk && this.#store.queue.size > this.#limit.fitting(QUEUE_MS / 2) && !isStopping) return false
+      if (isBulk && this.#store.queue.size > this.#limit.fitting(BULK_DELAY_SHARE * QUEUE_MS) && !isStopping)
+        return false
       queue.remove(next as WaitingOperation)
       submit()
     } else {
@@ -216,12 +223,13 @@ export class StoreGate implements QueueObserver {
       if (!this.#keepsPlace(place, now)) return true
       const { trips, isAtCaller, hasWaited } = place.value
       // Work of several trips meets the store's delay at each, so it starts only while that is a fraction of the usual.
-      // In an episode it must be shorter still, as asks then pass with little time left.
-      const delayMs = this.#congestion.isOn(now) ? Math.min(QUEUE_MS, place.until - now) / 4 / trips : QUEUE_MS
+      const delayMs = this.#congestion.isOn(now)
+        ? (EPISODE_DELAY_SHARE * Math.min(QUEUE_MS, place.until - now)) / trips
+        : QUEUE_MS
       const room = this.#limit.fitting(delayMs)
       const { size } = this.#store.queue
-      // Joining transactions may be waiting for a key, so they count only in proportion to what the store has.
-      const load = size + this.#starting + (isAtCaller === true ? Math.min(this.joining, 2 * size) : 0)
+      const load =
+        size + this.#starting + (isAtCaller === true ? Math.min(this.joining, JOINING_PER_OPERATION * size) : 0)
       const isTooSlow = load * trips > room
       if ((this.#credit <= 0 || isTooSlow) && !isStopping) return false
       if (this.#overtakes(place)) this.#overtakers.add(undefined, place.until)
@@ -250,7 +258,7 @@ export class StoreGate implements QueueObserver {
     const entrant = place.value
     const waiter = entrant.oldest(one => {
       if (one.startedAt <= this.#failedAt) return false // The outage has taken its time, not this queue.
-      if (one.until > now + 2 * POLL_MS && !isItsTurn) return false
+      if (one.until > now + LAST_MOMENT_MS && !isItsTurn) return false
       // It has overtaken the late asks, so its recent arrival does not show that the episode is over.
       if (entrant.hasWaited && this.#lateAsks.size > 0) return false
       return this.#congestion.refusesQueued(one, now, this.#size, this.#served, this.#overtakers.size)

@@ -10,7 +10,7 @@ import { ROUTE } from '../../actors/keyed-ref.ts'
 import { JOIN } from '../../behaviors/built-in.ts'
 import type { Protocol } from '../../behaviors/protocol.ts'
 import { isEssential, traitsOf } from '../../behaviors/traits.ts'
-import { hasCause, MailboxFull, TroupeError } from '../../errors.ts'
+import { hasCause, MailboxFull, OVERLOAD, TroupeError } from '../../errors.ts'
 import { METHOD_SHIFT } from '../../frames/message.ts'
 import type { Cell } from '../cell.ts'
 import type { TurnThread } from '../thread.ts'
@@ -21,8 +21,6 @@ import { Congestion, LONG_WAIT_SHARE, type Waiter } from './congestion.ts'
 /** What there was too little of: memory, or the time of one of the others. */
 export type Shortage = 'actor' | 'thread' | 'offload' | 'lock' | 'replicas' | 'store' | 'door' | 'memory'
 
-/** The `cause` of a refusal, and of an expiry in a backlog. Unlike a new error code, nodes of all releases pass it on. */
-export const OVERLOAD = 'overload'
 export const isOverload = (error: unknown): error is TroupeError =>
   error instanceof TroupeError && error.cause === OVERLOAD
 /** True for a refusal, and for an error in which code has wrapped refusals, as `Promise.any` does. */
