@@ -76,7 +76,7 @@ export interface TableOptions {
 
 /**
  * All locks of one server, without a clock or network. Each call takes the time, and returns effects for the host to
- * carry out. docs/reference/locks.md explains it.
+ * carry out.
  */
 export class LockTable {
   counter: bigint

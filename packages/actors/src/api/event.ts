@@ -31,8 +31,8 @@ export interface EventStore {
 /** The options of `event`. */
 export interface EventOptions {
   /**
-   * Stores each event until actors have read it: `jetstream`, from `@troupe/actors/nats`. The turn that emits it ends
-   * once it is stored.
+   * Stores each event until actors have read it: `jetstream`, from `@troupe/actors/nats`. Unless the actor is persistent
+   * or replicated, the turn that emits it ends once it is stored.
    * @default only the actor's followers receive it
    */
   durable?: EventStore
