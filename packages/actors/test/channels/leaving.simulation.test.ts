@@ -176,6 +176,21 @@ describe.each([0, 1, 2])('with %i threads', threads => {
   )
 
   test(
+    'an actor that has only sent so far can receive the values, after the program that has made the channel has left',
+    inCluster(async cluster => {
+      const b = cluster.system('b')
+      const channel = b.channel<Item>({ capacity: 8 })
+      const actor = await cluster.system('a').spawn(holder, undefined, { name: 'queue' })
+      await (await b.lookup(holder, 'queue'))!.ask.keep(channel, undefined as never)
+      for (const number of [0, 1, 2]) await actor.ask.send(item(number), 'wait', false)
+      await channel.receive()
+      await cluster.leave('b')
+      await actor.ask.send(item(3), 'wait', false)
+      for (const number of [1, 2, 3]) expect(await actor.ask.receive('wait')).toEqual(item(number))
+    }),
+  )
+
+  test(
     'the end of a thread that was blocked during the leave works afterwards',
     inCluster(async cluster => {
       const [a, c] = [cluster.system('a'), cluster.system('c')]

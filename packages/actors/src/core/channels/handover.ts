@@ -10,7 +10,7 @@
 // - The old home holds all frames until the new one has answered. So no frame gets there ahead of the home.
 // - A home is offered to another thread only if the last one has certainly not taken it.
 import { isLoss, messageOf, NodeRefused, SystemClosed } from '../errors.ts'
-import { type ChannelKey, MOVED, UNTRUSTED_CLAIM } from '../frames/channel-frame.ts'
+import { birthOf, type ChannelKey, MOVED, UNTRUSTED_CLAIM } from '../frames/channel-frame.ts'
 import { nameOf } from '../peers/thread-ids.ts'
 import { FIRST_REMOTE_THREAD } from '../platform.ts'
 import { ThreadNumber } from '../values/local-numbers.ts'
@@ -110,8 +110,9 @@ async function sendHome(channels: Channels, entry: ChannelEntry): Promise<void> 
   if (chan === undefined || home === undefined || chan.broken !== undefined) return
   const peers = home.peers!
   const lostSides = sidesLostWithHome(home, entry)
+  if (peers.all.length === 0 && peers.strayEnds === 0) return
   // Without a receiver the channel ends here, so that its senders fail instead of filling a buffer that nobody reads.
-  if ((peers.all.length === 0 && peers.strayEnds === 0) || (lostSides & RECEIVES) !== 0) return
+  if ((lostSides & RECEIVES) !== 0 && !mayGetReceiver(home, entry)) return
   const targets = targetsOf(home)
   const isOver = home.state === 'closed' && home.buffer.count === 0 && peers.hasSentEnd
   const isNeeded = !isOver && peers.all.some(({ thread }) => stays(core, thread))
@@ -143,6 +144,11 @@ async function sendHome(channels: Channels, entry: ChannelEntry): Promise<void> 
     if (!(error instanceof NodeRefused)) warnOfLoss(channels, entry, messageOf(error))
   }
   entry.releaseHeld()
+}
+
+/** An end that has only sent so far may receive later. Only the creating thread knows if there is such an end. */
+function mayGetReceiver({ core, buffer }: Home, { key, givenSides }: ChannelEntry): boolean {
+  return birthOf(key) === core.platform.thread ? (givenSides & RECEIVES) !== 0 : buffer.count > 0
 }
 
 /** Offers a home to each target in turn, and returns the one that has taken it. Throws NodeRefused if all of them leave. */
