@@ -15,3 +15,6 @@ export const HEAP_MARKS = {
   /** Not even parked messages, or the further keys of work that has begun, may fill the heap beyond this. */
   ceiling: 0.9,
 } as const
+
+/** The pause after a forced collection, as a multiple of its duration. */
+export const PAUSE_FACTOR = 9

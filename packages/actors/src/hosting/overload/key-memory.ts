@@ -5,7 +5,7 @@
 // - Forced collections take at most a tenth of the thread's time, and none happens in a heap that is evidently roomy.
 import type { HeapGauge } from '../../core/platform.ts'
 import type { GroupThread } from '../../core/groups/thread.ts'
-import { HEAP_MARKS } from '../../core/heap-marks.ts'
+import { HEAP_MARKS, PAUSE_FACTOR } from '../../core/heap-marks.ts'
 import { AwakeKeys, FEW_KEYS } from './awake-keys.ts'
 import { WakeQueue } from './wake-queue.ts'
 import { WriteBudget } from './write-budget.ts'
@@ -17,8 +17,6 @@ const WAKING_SHARE = 0.1
 /** What a key is assumed to take if nothing is known of its group, and at least. */
 const UNKNOWN_KEY_BYTES = 4 * 2 ** 20
 const MIN_KEY_BYTES = 32 * 1_024
-/** The pause after a forced collection, as a multiple of its duration. */
-const PAUSE_FACTOR = 9
 
 /** `tight`: there is no room now, but keys are leaving, or a collection may find some. */
 export type Pressure = 'none' | 'tight' | 'full'

@@ -46,5 +46,16 @@ test('a young generation that is too large for its heap makes the gauge smaller'
 test('a heap that is larger than its container leaves room for the process', () =>
   expect(usableMb(`process.constrainedMemory = () => 300 * 2 ** 20; ${PRINT}`, '--max-old-space-size=300')).toBe(172))
 
+test('garbage does not make memory short', () => {
+  const program = `import(${HEAP}).then(({ heapGauge, isMemoryShort }) => {
+    const held = []
+    while (heapGauge.use().old < 0.82) held.push(new Array(100_000).fill(0.5))
+    held.length = 0
+    console.log(isMemoryShort())
+  })`
+  const flags = ['--max-old-space-size=200', '--max-semi-space-size=2']
+  expect(execFileSync(process.execPath, [...flags, '--eval', program], { encoding: 'utf8' })).toBe('false\n')
+})
+
 test('the limit that Bun reports does not count', () =>
   expect(usableMb(`process.versions.bun = '1'; ${PRINT}`)).toBeNaN())

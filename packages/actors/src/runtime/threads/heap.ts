@@ -3,7 +3,7 @@
 // Invariant: buffers do not count, because they lie outside the heap and its limit.
 import { getHeapSpaceStatistics, setFlagsFromString } from 'node:v8'
 import { runInNewContext } from 'node:vm'
-import { HEAP_MARKS } from '../../core/heap-marks.ts'
+import { HEAP_MARKS, PAUSE_FACTOR } from '../../core/heap-marks.ts'
 import type { HeapGauge } from '../../core/platform.ts'
 import { type HeapLimit, memoryLimitMb, MIB, readHeapLimit, SEMI_SPACES } from './heap-limit.ts'
 
@@ -18,8 +18,19 @@ export function heapUse(): { used: number; limit: number } {
   return { used: sumSpaces(1).old, limit: heapLimit.oldMb * MIB }
 }
 
-/** True if the process has filled its memory, or this thread its heap, up to the mark `full`. Takes some 20 µs. */
+let nextCollectionAt = 0
+
+/** True if the process has filled its memory, or this thread its heap, up to the mark `full`, and not with garbage. */
 export function isMemoryShort(): boolean {
+  if (!isAboveFullMark()) return false
+  const startedAt = performance.now()
+  if (heapGauge === undefined || startedAt < nextCollectionAt) return true
+  heapGauge.collect()
+  nextCollectionAt = performance.now() + PAUSE_FACTOR * (performance.now() - startedAt)
+  return isAboveFullMark()
+}
+/** Takes some 20 µs. */
+function isAboveFullMark(): boolean {
   if (process.memoryUsage.rss() > HEAP_MARKS.full * memoryLimitMb() * MIB) return true
   return heapGauge !== undefined && heapGauge.use().old > HEAP_MARKS.full
 }
