@@ -20,6 +20,7 @@ import {
   type ActorId,
   Expired,
   InvalidCall,
+  OVERLOAD,
   type Ran,
   Refusal,
   TroupeError,
@@ -253,12 +254,15 @@ function replyOf(response: RemoteResponse, door: string, path: string): unknown 
 function problemOf({ head, body }: RemoteResponse): Problem | undefined {
   return head.type === 'application/problem+json' ? (fromJson(Buffer.from(body).toString()) as Problem) : undefined
 }
+/** The codes by which the other cluster sheds load. Like the refusals of this one, they restart no actor. */
+const REFUSAL_CODES = new Set(['mailbox-full', 'not-stored', 'group-refused', 'too-many-calls', 'too-many-requests'])
 function errorOf({ code, detail, ran, refused, data }: Problem, door: string, path: string): unknown {
   if (refused) return new Refusal(code, data, { message: detail, ran })
   const handler = path.slice(path.lastIndexOf('/') + 1)
   const missing = `it has no handler '${handler}', or no such key: name the handler in the reads or calls of the door`
   const message = `${door}: ${code === 'not-found' ? missing : detail}`
-  return unpackError({ kind: 'troupe', code, message, actor: '', method: '', ran })
+  const cause = REFUSAL_CODES.has(code) ? OVERLOAD : undefined
+  return unpackError({ kind: 'troupe', code, message, actor: '', method: '', ran, cause })
 }
 const unreachable = (why: string, ran: Ran = 'no'): TroupeError => new TroupeError('unreachable', why, { ran })
 

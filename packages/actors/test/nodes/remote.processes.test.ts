@@ -53,12 +53,16 @@ test.skipIf(!hasNats)('a tell waits for the rate limit of the other cluster, or 
   await remote.ready()
   expect([await counted.ask.count(), letters]).toEqual([200, []])
 
+  const asks = await Promise.allSettled(Array.from({ length: 200 }, () => remote.ask.add()))
+  expect(asks.find(({ status }) => status === 'rejected')).toMatchObject({ reason: { cause: 'overload' } })
+  const answered = asks.filter(({ status }) => status === 'fulfilled').length
+
   remote.tell.count() // the door does not name it
   await expect.poll(() => letters).toMatchObject([{ ran: 'no', detail: expect.stringContaining("no handler 'count'") }])
 
   for (let n = 0; n < 1_000; n++) remote.tell.add()
-  await expect.poll(() => counted.ask.count(), { timeout: 20_000 }).toBeGreaterThan(200)
+  await expect.poll(() => counted.ask.count(), { timeout: 20_000 }).toBeGreaterThan(200 + answered)
   await us.close()
   const reported = letters.slice(1).reduce((sum, { count }) => sum + count, 0)
-  expect((await counted.ask.count()) + reported).toBeGreaterThanOrEqual(1_200)
+  expect((await counted.ask.count()) + reported).toBeGreaterThanOrEqual(1_200 + answered)
 })
