@@ -3,6 +3,7 @@
 // dropped, and nobody else has to wait. When the session ends, it closes the channel, and the client's loop ends. Room
 // and session run on different threads. Each is typed by an interface, as they refer to each other.
 import { behavior, createSystem, type Ref, type Sender, thread } from '@troupe/actors'
+import { setTimeout } from 'node:timers/promises'
 
 export interface Room {
   join(nick: string, who: Ref<Session>): string[]
@@ -90,7 +91,7 @@ async function arrive(nick: string, capacity: number) {
   const lines = system.channel<string>({ capacity, overflow: 'dropOldest' })
   const who = await system.spawn(session, { nick, out: lines.sender }, { on: thread(2) })
   const past = await who.ask.enter(lobby)
-  return { who, lines: lines.receiver, past }
+  return { who, lines, past }
 }
 const ann = await arrive('ann', 100)
 async function annReads(count: number) {
@@ -99,7 +100,7 @@ async function annReads(count: number) {
 ann.who.tell.post('hello')
 await annReads(2)
 
-const bob = await arrive('bob', 3) // reads nothing until he has left the room
+const bob = await arrive('bob', 3) // reads nothing until his session has ended
 console.log('bob has missed', bob.past)
 bob.who.tell.post('hello ann')
 await annReads(2)
@@ -108,6 +109,7 @@ await annReads(4)
 
 bob.who.tell.leave()
 await annReads(1)
+while (!bob.lines.closed) await setTimeout(1)
 for await (const line of bob.lines) console.log('bob reads', line)
 console.log('present', await lobby.ask.present())
 await system.close()

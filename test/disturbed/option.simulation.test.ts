@@ -1,10 +1,12 @@
 // The option `disturb` finds code that cannot move, and leaves other code alone. A failure tells its story.
-import { behavior, type Channel, goroutine, node, type Receiver, type Sender } from '@troupe/actors'
+import { behavior, type Channel, goroutine, node, type Receiver, type Ref, type Sender } from '@troupe/actors'
 import { sites } from '@troupe/actors/hosting'
 import { persistent } from '@troupe/actors/persistent'
 import { simulate, simulateNodes, type Simulation, type SimulationOptions } from '@troupe/actors/testing'
 import { sharded } from '@troupe/ring'
 import { describe, expect, test } from 'vitest'
+import { tally } from '../../docs/examples/upgrade/tally-1.ts'
+import type { tally as newTally } from '../../docs/examples/upgrade/tally-2.ts'
 import { problemsOf } from './play.ts'
 
 const SEEDS = Array.from({ length: 12 }, (_, seed) => seed)
@@ -203,6 +205,17 @@ describe('a failure', () => {
     const message = await firstFailure(seed => simulateNodes(seed, all => stuck(all.system('a')), { disturb: true }))
     expect(message).toMatch(/nothing is left to happen[^]*goroutine square #1 for a value from a channel/)
   })
+})
+
+test('an upgrade reaches the actors that were on a guest', async () => {
+  const run = async (sim: Simulation): Promise<void> => {
+    const refs = await Promise.all(Array.from({ length: 8 }, () => sim.spawn(tally)))
+    await sim.upgrade(new URL('../../docs/examples/upgrade/tally-2.ts', import.meta.url))
+    for (const ref of refs)
+      expect(await (ref as unknown as Ref<typeof newTally>).ask.votes()).toEqual({ yes: 0, no: 0 })
+  }
+  const options = { nodes: 1, disturb: true }
+  expect(await firstFailure(seed => simulateNodes(seed, all => run(all.system('a')), options))).toBeUndefined()
 })
 
 test('`waiting` lists the goroutines that a passing test leaves behind', async () => {

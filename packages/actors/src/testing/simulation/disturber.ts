@@ -62,6 +62,9 @@ export class Disturber {
   readonly #guests: SimNode[] = []
   /** The guest that takes actors. Undefined while it leaves, and its successor joins. */
   #guest: SimNode | undefined
+  /** The latest change of guests. */
+  #change: Promise<void> = Promise.resolve()
+  #takesGuests = true
   readonly #spawnsOnGuest: Promise<unknown>[] = []
 
   constructor(scheduler: SimScheduler, kinds: Required<Disturbances>) {
@@ -92,7 +95,7 @@ export class Disturber {
     const guest = this.#guest
     const hasActors = guest?.world.threads.some(({ actors }) => actors > 0) === true
     if (hasActors && random.below(LEAVE_ONE_IN * 2 ** (this.#guests.length - 1)) === 0)
-      return void this.#replaceGuest(guest).catch((error: unknown) => this.#fail(error))
+      return void (this.#change = this.#replaceGuest(guest).catch((error: unknown) => this.#fail(error)))
     const cells = threads
       .flatMap(({ core, hangs }) => (hangs || core.phase.isStopping ? [] : [...core.directory]))
       .filter(cell => this.#canDisturb(cell))
@@ -162,7 +165,14 @@ export class Disturber {
     this.#guest = undefined
     await Promise.allSettled(this.#spawnsOnGuest.splice(0))
     if (this.#isOn && guest.status === 'runs') await this.#cluster!.leave(guest)
-    if (this.#isOn) await this.#addGuest()
+    if (this.#isOn && this.#takesGuests) await this.#addGuest()
+  }
+  /** Lets the guest leave for good. The test cannot upgrade a guest, so its actors would keep the old code. */
+  async dismissGuests(): Promise<void> {
+    this.#takesGuests = false
+    await this.#change
+    if (this.#guest !== undefined) this.#change = this.#replaceGuest(this.#guest)
+    await this.#change
   }
 
   /**
