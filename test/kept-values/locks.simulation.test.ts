@@ -1,5 +1,5 @@
 // A lock in the state of an actor, crossed with what else may happen during a move.
-import { behavior, node, type Ref } from '@troupe/actors'
+import { behavior, goroutine, node, type Ref } from '@troupe/actors'
 import { type SimulatedNodes, simulateNodes } from '@troupe/actors/testing'
 import { type HeldLock, type LockServer, lockServer, mutex } from '@troupe/lock'
 import { sharded } from '@troupe/ring'
@@ -183,6 +183,33 @@ test('a restart frees a lock that has moved', async () => {
     await ref.move(node('c'))
     await expect(ref.ask.crash()).rejects.toThrow('crash')
     await cluster.system('a').sleep(100)
+    expect(await isFree()).toBe(true)
+  })
+})
+
+let sleep: (ms: number) => Promise<void>
+const writing = goroutine(import.meta, 'writing', () => sleep(1_000))
+const cleaningUp = {
+  'its stopping hook': behavior(import.meta, { name: 'flusher', ...definition, stopping: () => sleep(1_000) }),
+  'its goroutine': behavior(import.meta, { name: 'writer', ...definition, started: ctx => void ctx.go(writing()) }),
+}
+
+test.for([
+  ['stop', 'its stopping hook'],
+  ['stop', 'its goroutine'],
+  ['restart', 'its stopping hook'],
+  ['restart', 'its goroutine'],
+] as const)('a %s frees the lock only when %s has ended', async ([end, code]) => {
+  await scenario(async ({ cluster, locks, isFree }) => {
+    const a = cluster.system('a')
+    sleep = ms => cluster.system('b').sleep(ms)
+    const ref = await a.spawn(cleaningUp[code], undefined, { on: node('b', 1) })
+    await ref.ask.take(locks)
+    if (end === 'stop') void ref.stop()
+    else ref.tell.take(undefined as never)
+    await a.sleep(500)
+    expect(await isFree()).toBe(false)
+    await a.sleep(700)
     expect(await isFree()).toBe(true)
   })
 })

@@ -1,5 +1,5 @@
 // What outlasts a flood: the state of an actor that meets a refusal, and a lock that is held.
-import { behavior, goroutine, node, type Place, type Ref, thread } from '@troupe/actors'
+import { behavior, goroutine, node, type Place, pool, type Ref, thread } from '@troupe/actors'
 import { simulate, simulateNodes, type Simulation } from '@troupe/actors/testing'
 import { lockServer, mutex } from '@troupe/lock'
 import { sharded } from '@troupe/ring'
@@ -88,7 +88,14 @@ test.for(WAYS)('a full mailbox restarts no actor in %s', way =>
 )
 
 describe('an actor whose started hook meets overload', () => {
-  const calls = { hooks: [] as string[], goroutines: 0, dismiss: (): void => {} }
+  const calls = {
+    hooks: [] as string[],
+    goroutines: 0,
+    helpers: 0,
+    ticks: 0,
+    asksWhenStopping: false,
+    dismiss: (): void => {},
+  }
   const loop = goroutine(import.meta, 'loop', async ctx => {
     calls.goroutines++
     const quit = ctx.channel()
@@ -96,16 +103,29 @@ describe('an actor whose started hook meets overload', () => {
     await quit.receive({ signal: ctx.signal }).catch(() => {})
     calls.goroutines--
   })
+  const helper = behavior(import.meta, {
+    name: 'helper',
+    state: () => ({}),
+    started: () => void calls.helpers++,
+    stopping: () => void calls.helpers--,
+    handlers: {},
+  })
   const regular = behavior(import.meta, {
     name: 'regular',
     state: (busy: Busy) => ({ busy, visits: 0 }),
     async started(ctx, why) {
       calls.hooks.push(`started: ${why}`)
       ctx.go(loop(), { on: thread(0) })
+      if (why === 'revived') ctx.every(1_000, 'tick')
+      if (why === 'revived') ctx.spawn(helper)
       await ctx.state.busy.ask.work()
     },
-    stopping: (_, why) => void calls.hooks.push(`stopping: ${why}`),
+    async stopping(ctx, why) {
+      if (calls.asksWhenStopping) await ctx.state.busy.ask.work()
+      calls.hooks.push(`stopping: ${why}`)
+    },
     handlers: {
+      tick: () => void calls.ticks++,
       visit: ctx => ++ctx.state.visits,
       fail(): void {
         throw new Error('a bug')
@@ -123,7 +143,7 @@ describe('an actor whose started hook meets overload', () => {
     simulate(
       1,
       async sim => {
-        calls.goroutines = 0
+        Object.assign(calls, { goroutines: 0, helpers: 0, asksWhenStopping: false })
         sim.on('fault', () => {}).on('deadLetter', () => {})
         const busy = await sim.spawn(counter, undefined, { on: thread(0) })
         const ref = await sim.spawn(regular, busy, { on: thread(1) })
@@ -150,11 +170,20 @@ describe('an actor whose started hook meets overload', () => {
         expect(calls.goroutines).toBe(1)
       },
     ))
-  test('keeps the state of its checkpoint', () =>
+  test.for([false, true])('keeps its checkpoint, and doubles no timer or child. stopping is refused: %s', isRefused =>
     inFlood(
-      (_, sim) => sim.loseThread(1),
-      async ref => expect(await ref.ask.visit()).toBe(2),
-    ))
+      (_, sim) => {
+        calls.asksWhenStopping = isRefused
+        sim.loseThread(1)
+      },
+      async (ref, sim) => {
+        expect(await ref.ask.visit()).toBe(2)
+        calls.ticks = 0
+        await sim.sleep(3_000)
+        expect(calls).toMatchObject({ ticks: 3, helpers: 1 })
+      },
+    ),
+  )
   test('does not use up its restarts', () =>
     inFlood(
       ref => ref.tell.fail(),
@@ -170,6 +199,48 @@ describe('an actor whose started hook meets overload', () => {
       },
       async () => expect(calls.hooks).toEqual(['stopping: moved', 'started: moved', 'stopping: stopped']),
     ))
+})
+
+describe('a started hook that meets overload', () => {
+  const shopper = behavior(import.meta, {
+    name: 'shopper',
+    state: (busy: Busy) => ({ busy, visits: 0 }),
+    started: ctx => ctx.state.busy.ask.calls().then(() => {}),
+    handlers: { visit: ctx => ++ctx.state.visits, quit: ctx => ctx.stop() },
+    checkpoint: 'turn',
+  })
+  const run = (body: (sim: Simulation, busy: Busy, flood: () => Promise<void>) => Promise<void>): Promise<void> =>
+    simulate(
+      1,
+      async sim => {
+        const busy = await sim
+          .on('fault', () => {})
+          .on('deadLetter', () => {})
+          .spawn(counter)
+        await body(sim, busy, async () => {
+          for (const ms of [3_000, 0]) await sim.sleep(10).then(() => busy.tell.pause(ms))
+          await sim.sleep(10)
+        })
+      },
+      OPTIONS,
+    )
+
+  test('does not cost the state of an idle key, and fails the call of a new one', () =>
+    run(async (sim, busy, flood) => {
+      const group = await sim.spawn(sharded(shopper, { init: busy, idle: 100 }))
+      await group.at('ann').ask.visit()
+      await sim.sleep(2_000)
+      await flood()
+      await expect(group.at('new').ask.visit()).rejects.toMatchObject({ code: 'stopped' })
+      expect(await group.at('ann').ask.visit()).toBe(2)
+    }))
+  test('does not stop a pool that replaces a member', () =>
+    run(async (sim, busy, flood) => {
+      const members = await sim.spawn(pool(shopper, { size: 1 }), busy)
+      await flood()
+      await members.ask.quit()
+      expect(await members.ask.visit()).toBe(1)
+    }))
 })
 
 const PLACES = ['its thread', 'another thread', 'another node'] as const

@@ -232,12 +232,13 @@ export class HeldLock implements AsyncDisposable {
       return false
     }
   }
-  /** Resolves with false if a run outlasts the lease, which then frees the lock. */
-  #releaseAfterRuns(namesRequest: boolean): Promise<boolean> {
+  /** Resolves with false if a run or the `cleanup` outlasts the lease, which then frees the lock. */
+  #releaseAfterRuns(namesRequest: boolean, cleanup?: Promise<void>): Promise<boolean> {
     const { locks, name, token, id, holder, platform } = this.#granted
     const release = (): Promise<boolean> =>
       namesRequest ? locks.ask.release(name, token, id) : locks.ask.release(name, token)
-    const runs = holder?.cancelledRuns()
+    const cancelled = holder?.cancelledRuns()
+    const runs = cleanup === undefined ? cancelled : [...cancelled!, cleanup]
     if (!runs?.length) return release()
     const { promise, resolve } = Promise.withResolvers<boolean>()
     const cancel = platform.after(Math.max(0, this.#trustedUntil - platform.now()), () => resolve(false))
@@ -250,7 +251,7 @@ export class HeldLock implements AsyncDisposable {
     this.#end('ended')
     if (this.#isScoped || delay > 0 || holder!.mayStillRun()) return
     // on failure, the lock is freed when its lease ends
-    this.#releaseAfterRuns(true).catch(() => {})
+    this.#releaseAfterRuns(true, holder!.cleanupEnd()).catch(() => {})
   }
   #end(why: LossReason): void {
     if (this.#lossReason !== undefined) return

@@ -25,6 +25,7 @@ const TRAITS = [
   'sessions',
   'census',
   'userKey',
+  'retriesStart',
   'savedKeys',
   'inspection',
 ]

@@ -7,6 +7,7 @@ import { cancellationOf } from '../core/turns/cancellable-ask.ts'
 import type { Cell } from '../core/turns/cell.ts'
 import { supports } from '../core/peers/release.ts'
 import { nameOf } from '../core/peers/thread-ids.ts'
+import { lifeEndOf } from '../core/supervision/life-end.ts'
 import type { SimulatedTime } from '../core/platform.ts'
 import type { AnyRef, Ref } from '../api/ref.ts'
 import { type KeptWork, onArrival, onDeparture, purposeOfPacking, type WorkTransfer } from '../core/turns/kept-work.ts'
@@ -64,6 +65,8 @@ export interface Holder {
   solePipe(): object | undefined
   /** When `endSignal` aborts: true if a handler or a piped promise of the actor may still be running. */
   mayStillRun(): boolean
+  /** When `endSignal` aborts: the end of its children and of its `stopping` hook, if these have yet to end. */
+  cleanupEnd(): Promise<void> | undefined
   /** Lists the ends of its runs, from the request on, that have been cancelled and may still compute. */
   cancelledRuns(): Promise<void>[]
   /** Runs background work so that it, and all that it starts, gets `value` as the `enclosing` of later holders. */
@@ -96,6 +99,7 @@ export function holderOf(ref: AnyRef): Holder | undefined {
     isBackground: () => !isOpen() || turn!.hasPiped,
     solePipe: () => (owner.extra?.pipes?.size === 1 && openTurns(owner).length === 0 ? pipe() : undefined),
     mayStillRun: () => contextsOfCutTurns.has(context) || pipe() !== undefined,
+    cleanupEnd: () => lifeEndOf(owner),
     cancelledRuns: (core as Core).offloads.watchCancelled(owner),
     enclose(value, work) {
       cancellation?.cover(value)

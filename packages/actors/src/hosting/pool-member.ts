@@ -58,7 +58,7 @@ export const poolMember = composed<{ reports: boolean }, AnyBehavior>(
     } as never
   },
 )
-declareTraits(poolMember, { label: 'pool member', expendable: [REPORT] })
+declareTraits(poolMember, { label: 'pool member', expendable: [REPORT], retriesStart: () => true })
 
 /**
  * Wraps a handler so that it reports the backlog when it ends. `isConcurrent`: the handler's own turn is counted among

@@ -81,4 +81,5 @@ export const passivatable = composed<undefined, Behavior<[PassivatableInit], unk
     } as never
   },
 )
-declareTraits(passivatable, { label: '' })
+// The shard has given its only copy of the state away.
+declareTraits(passivatable, { label: '', retriesStart: ({ kept }: PassivatableInit) => kept !== undefined })

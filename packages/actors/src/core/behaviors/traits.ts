@@ -34,6 +34,8 @@ export interface Traits {
   readonly census?: boolean
   /** Of a proxy that routes by keys of its own: gives the key that errors show instead. @default none */
   readonly userKey?: (group: string) => string | undefined
+  /** Whether a new actor with this init tries again if its `started` hook meets overload. @default it stops */
+  readonly retriesStart?: (init: never) => boolean
   /** Of a user of `keyCheckpoints`: gives the values that a move saves on the new thread, if any. @default none */
   readonly savedKeys?: (state: never) => Iterable<readonly [key: string, value: unknown]> | undefined
 }

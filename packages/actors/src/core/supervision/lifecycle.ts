@@ -29,7 +29,8 @@ import {
   TurnExpired,
 } from '../errors.ts'
 import { decideIdleStop } from './idle.ts'
-import { hasMetOverload, reportOverloadedStart, START_PAUSE_MS, undoStartedHook } from './overloaded-start.ts'
+import { noteLifeEnded } from './life-end.ts'
+import { markStandingWork, mayTryAgain, pauseStart, reportOverloadedStart, START_PAUSE_MS } from './overloaded-start.ts'
 import { offerEarlierGoroutines } from './started-goroutines.ts'
 import { endLost } from '../turns/pipes.ts'
 import { type SupervisionDecision, supervise, WORKER_SUPERVISION } from './strategy.ts'
@@ -149,6 +150,8 @@ function runStartedHook(cell: Cell, why: 'moved' | 'revived'): void {
   const { started } = cell.loaded!.behavior
   if (started === undefined) return hasStarted(cell, why)
   offerEarlierGoroutines(cell)
+  // After a move, a hook expects its timers and children to be there. After a revival it begins them.
+  const endStandingWork = why === 'revived' ? markStandingWork(cell) : undefined
   turns.hook(
     cell,
     'started',
@@ -156,16 +159,15 @@ function runStartedHook(cell: Cell, why: 'moved' | 'revived'): void {
     error => {
       if (error === undefined) return hasStarted(cell, why)
       // The store has the state of a persistent actor, whose hook can run only once in an incarnation.
-      if (!hasMetOverload(cell, error) || cell.extra?.transactions !== undefined) return startFailed(cell, why, error)
-      cell.core.later(START_PAUSE_MS, () => repeatStartedHook(cell, why))
-      reportOverloadedStart(cell, error, 'resume')
+      if (!mayTryAgain(cell, why, error) || cell.extra?.transactions !== undefined) return startFailed(cell, why, error)
+      endStandingWork?.()
+      pauseStart(cell, error, {
+        start: () => runStartedHook(cell, why),
+        stop: () => beginStopping(cell, 'stopped', undefined),
+        fail: thrown => startFailed(cell, why, thrown),
+      })
     },
   )
-}
-function repeatStartedHook(cell: Cell, why: 'moved' | 'revived'): void {
-  if (cell.status !== 'starting') return
-  if (cell.extra?.stopping === true) return beginStopping(cell, 'stopped', undefined)
-  undoStartedHook(cell, thrown => (thrown === undefined ? runStartedHook(cell, why) : startFailed(cell, why, thrown)))
 }
 
 function running(cell: Cell): void {
@@ -185,7 +187,7 @@ function startFailed(cell: Cell, why: Started, error: unknown): void {
   const core = threadOf(cell)
   // The actor has arrived or restarted during a close, which refuses what its hook begins, and stops it anyway.
   const isClosing = core.phase.isStoppingAll && error instanceof SystemClosed
-  if (why !== 'spawned' && hasMetOverload(cell, error)) {
+  if (mayTryAgain(cell, why, error)) {
     reportOverloadedStart(cell, error, 'restart')
     return restart(cell, error, START_PAUSE_MS, 0)
   }
@@ -291,6 +293,7 @@ function restart(cell: Cell, error: unknown, delay: number, times: number): void
   cell.extra!.pipes = cell.extra!.owedReplies = undefined
   endLife(cell, 'faulted', core.failures.fault(error, address, ''), () => {
     if (cell.status !== 'waiting') return
+    noteLifeEnded(cell)
     if (cell.state !== NO_STATE) cell.ensureExtra().previousState = cell.state
     cell.state = NO_STATE
     if (cell.extra!.stopping) return beginStopping(cell, 'stopped', undefined)
@@ -569,6 +572,7 @@ function finishStopping(cell: Cell, why: 'stopped' | 'faulted', error: TroupeErr
   deathWatch.notifyWatchers(cell, why, error)
   cell.onStart?.(error ?? stoppedError(cell, 'no'))
   if (extra === undefined || !extra.hasRareFields) return
+  noteLifeEnded(cell)
   extra.run?.finish(error)
   if (extra.onRoom !== undefined) for (const done of extra.onRoom) done(error ?? stoppedError(cell, 'no'))
   if (extra.onStop !== undefined) confirmStop(cell, extra.onStop, freed)

@@ -100,7 +100,8 @@ export function offerEarlierGoroutines(cell: Cell): void {
 }
 
 export function startedGoroutines(cell: Cell): Address[] {
-  const { extra } = cell
-  const children = [...extra!.children().map(({ address }) => address), ...(extra!.remoteChildren?.values() ?? [])]
-  return children.filter(child => isStartedGoroutine(cell, child))
+  return childrenOf(cell).filter(child => isStartedGoroutine(cell, child))
+}
+export function childrenOf({ extra }: Cell): Address[] {
+  return [...extra!.children().map(({ address }) => address), ...(extra!.remoteChildren?.values() ?? [])]
 }
