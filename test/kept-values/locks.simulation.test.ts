@@ -1,6 +1,6 @@
 // A lock in the state of an actor, crossed with what else may happen during a move.
 import { behavior, goroutine, node, type Ref } from '@troupe/actors'
-import { type SimulatedNodes, simulateNodes } from '@troupe/actors/testing'
+import { simulate, type SimulatedNodes, simulateNodes, type Simulation } from '@troupe/actors/testing'
 import { type HeldLock, type LockServer, lockServer, mutex } from '@troupe/lock'
 import { sharded } from '@troupe/ring'
 import { expect, test } from 'vitest'
@@ -212,6 +212,27 @@ test.for([
     await a.sleep(700)
     expect(await isFree()).toBe(true)
   })
+})
+
+test('a stopping hook can take the lock of its actor again, and it is free when the stop resolves', async () => {
+  let flushes = 0
+  const flusher = behavior(import.meta, {
+    name: 'flusher with a lock of its own',
+    state: (locks: Locks | undefined) => ({ ...definition.state(), locks }),
+    handlers: definition.handlers,
+    stopping: ({ state: { locks } }) => locks && mutex(locks, 'it').using(() => void flushes++),
+  })
+  const run = async (sim: Simulation): Promise<void> => {
+    const locks = await sim.spawn(lockServer)
+    for (const init of [locks, undefined]) {
+      const ref = await sim.spawn(flusher, init)
+      await ref.ask.take(locks)
+      await ref.stop()
+      expect(await (await mutex(locks, 'it').tryAcquire())?.release()).toBe(true)
+    }
+    expect(flushes).toBe(1)
+  }
+  await simulate(1, run, { threads: 0 })
 })
 
 test('a lock from a checkpoint is lost', async () => {

@@ -121,6 +121,7 @@ export class Acquisition {
     const holder = this.#holder
     const moved = isScoped || this.#origin === undefined ? undefined : takeMovedLock(holder!, this.#origin)
     if (moved !== undefined) return moved
+    holder?.reclaim(name)
     const untrack = trackLock(locks)
     const place = joinLine(locks, name, error => {
       // The handler's caller does not wait for a request that has been piped since.

@@ -232,13 +232,12 @@ export class HeldLock implements AsyncDisposable {
       return false
     }
   }
-  /** Resolves with false if a run or the `cleanup` outlasts the lease, which then frees the lock. */
-  #releaseAfterRuns(namesRequest: boolean, cleanup?: Promise<void>): Promise<boolean> {
+  /** Resolves with false if a run outlasts the lease, which then frees the lock. */
+  #releaseAfterRuns(namesRequest: boolean): Promise<boolean> {
     const { locks, name, token, id, holder, platform } = this.#granted
     const release = (): Promise<boolean> =>
       namesRequest ? locks.ask.release(name, token, id) : locks.ask.release(name, token)
-    const cancelled = holder?.cancelledRuns()
-    const runs = cleanup === undefined ? cancelled : [...cancelled!, cleanup]
+    const runs = holder?.cancelledRuns()
     if (!runs?.length) return release()
     const { promise, resolve } = Promise.withResolvers<boolean>()
     const cancel = platform.after(Math.max(0, this.#trustedUntil - platform.now()), () => resolve(false))
@@ -251,7 +250,8 @@ export class HeldLock implements AsyncDisposable {
     this.#end('ended')
     if (this.#isScoped || delay > 0 || holder!.mayStillRun()) return
     // on failure, the lock is freed when its lease ends
-    this.#releaseAfterRuns(true, holder!.cleanupEnd()).catch(() => {})
+    const release = (): void => void this.#releaseAfterRuns(true).catch(() => {})
+    if (!holder!.deferRelease(this.name, release)) release()
   }
   #end(why: LossReason): void {
     if (this.#lossReason !== undefined) return

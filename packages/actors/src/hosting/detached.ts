@@ -7,7 +7,7 @@ import { cancellationOf } from '../core/turns/cancellable-ask.ts'
 import type { Cell } from '../core/turns/cell.ts'
 import { supports } from '../core/peers/release.ts'
 import { nameOf } from '../core/peers/thread-ids.ts'
-import { lifeEndOf } from '../core/supervision/life-end.ts'
+import { deferRelease, releaseFor } from '../core/supervision/life-end.ts'
 import type { SimulatedTime } from '../core/platform.ts'
 import type { AnyRef, Ref } from '../api/ref.ts'
 import { type KeptWork, onArrival, onDeparture, purposeOfPacking, type WorkTransfer } from '../core/turns/kept-work.ts'
@@ -65,8 +65,10 @@ export interface Holder {
   solePipe(): object | undefined
   /** When `endSignal` aborts: true if a handler or a piped promise of the actor may still be running. */
   mayStillRun(): boolean
-  /** When `endSignal` aborts: the end of its children and of its `stopping` hook, if these have yet to end. */
-  cleanupEnd(): Promise<void> | undefined
+  /** When `endSignal` aborts: calls `release` after its children and its `stopping` hook. Returns false if it has none. */
+  deferRelease(resource: string, release: () => void): boolean
+  /** Runs the deferred releases of `resource` that wait for this code, which would otherwise wait for itself. */
+  reclaim(resource: string): void
   /** Lists the ends of its runs, from the request on, that have been cancelled and may still compute. */
   cancelledRuns(): Promise<void>[]
   /** Runs background work so that it, and all that it starts, gets `value` as the `enclosing` of later holders. */
@@ -99,7 +101,8 @@ export function holderOf(ref: AnyRef): Holder | undefined {
     isBackground: () => !isOpen() || turn!.hasPiped,
     solePipe: () => (owner.extra?.pipes?.size === 1 && openTurns(owner).length === 0 ? pipe() : undefined),
     mayStillRun: () => contextsOfCutTurns.has(context) || pipe() !== undefined,
-    cleanupEnd: () => lifeEndOf(owner),
+    deferRelease: (resource, release) => deferRelease(owner, resource, release),
+    reclaim: resource => releaseFor(owner, resource),
     cancelledRuns: (core as Core).offloads.watchCancelled(owner),
     enclose(value, work) {
       cancellation?.cover(value)

@@ -5,6 +5,7 @@
 // - A signal stays behind, since it belongs to its thread.
 import { ownSerializer, type Serializer } from '../values/sendable.ts'
 import type { ActorRef, AskLimits } from './ref.ts'
+import type { ActorThread } from './thread.ts'
 
 /** Returns the options of a ref that are plain data, or undefined if it has none. */
 export function plainOptionsOf({ limits = {} }: ActorRef): AskLimits | undefined {
@@ -23,7 +24,7 @@ export function serializerProperty<T extends ActorRef>(bare: Serializer<T>): Pro
   return {
     get(this: T): Serializer<T> | Serializer<ActorRef> {
       if (this.limits === undefined) return bare
-      const { packing, nodes } = this.address.core
+      const { packing, nodes } = this.address.protocol.core as ActorThread
       const isKept = packing !== undefined && plainOptionsOf(this) !== undefined && !nodes.lacking('ownValues')
       return isKept ? withOptions : bare
     },

@@ -147,7 +147,8 @@ async function sendHome(channels: Channels, entry: ChannelEntry): Promise<void> 
 }
 
 /** An end that has only sent so far may receive later. Only the creating thread knows if there is such an end. */
-function mayGetReceiver({ core, buffer }: Home, { key, givenSides }: ChannelEntry): boolean {
+function mayGetReceiver({ core, buffer, chan }: Home, { key, givenSides }: ChannelEntry): boolean {
+  if (chan.overflow !== 'wait') return false // Its senders never wait, and so would never learn that nobody reads.
   return birthOf(key) === core.platform.thread ? (givenSides & RECEIVES) !== 0 : buffer.count > 0
 }
 

@@ -29,7 +29,7 @@ import {
   TurnExpired,
 } from '../errors.ts'
 import { decideIdleStop } from './idle.ts'
-import { noteLifeEnded } from './life-end.ts'
+import { runReleases } from './life-end.ts'
 import { markStandingWork, mayTryAgain, pauseStart, reportOverloadedStart, START_PAUSE_MS } from './overloaded-start.ts'
 import { offerEarlierGoroutines } from './started-goroutines.ts'
 import { endLost } from '../turns/pipes.ts'
@@ -293,7 +293,7 @@ function restart(cell: Cell, error: unknown, delay: number, times: number): void
   cell.extra!.pipes = cell.extra!.owedReplies = undefined
   endLife(cell, 'faulted', core.failures.fault(error, address, ''), () => {
     if (cell.status !== 'waiting') return
-    noteLifeEnded(cell)
+    runReleases(cell)
     if (cell.state !== NO_STATE) cell.ensureExtra().previousState = cell.state
     cell.state = NO_STATE
     if (cell.extra!.stopping) return beginStopping(cell, 'stopped', undefined)
@@ -562,6 +562,7 @@ function returnQueue({ core, address }: Cell, queue: Mailbox, error: TroupeError
 function finishStopping(cell: Cell, why: 'stopped' | 'faulted', error: TroupeError | undefined): void {
   const core = threadOf(cell)
   const { address, extra } = cell
+  if (extra?.deferredReleases !== undefined) runReleases(cell)
   cell.status = 'stopped'
   failDroppedSenders(cell, cell.state === NO_STATE ? extra?.previousState : cell.state)
   turns.endContext(cell)
@@ -572,7 +573,6 @@ function finishStopping(cell: Cell, why: 'stopped' | 'faulted', error: TroupeErr
   deathWatch.notifyWatchers(cell, why, error)
   cell.onStart?.(error ?? stoppedError(cell, 'no'))
   if (extra === undefined || !extra.hasRareFields) return
-  noteLifeEnded(cell)
   extra.run?.finish(error)
   if (extra.onRoom !== undefined) for (const done of extra.onRoom) done(error ?? stoppedError(cell, 'no'))
   if (extra.onStop !== undefined) confirmStop(cell, extra.onStop, freed)

@@ -151,8 +151,8 @@ class RareFields {
   moves: MoveRequest[] | undefined = undefined
   onStop: (() => void)[] | undefined = undefined
   onRoom: ((error: TroupeError | undefined) => void)[] | undefined = undefined
-  /** Set while a lock waits for the last code of this incarnation (core/supervision/life-end.ts). */
-  lifeEnd: PromiseWithResolvers<void> | undefined = undefined
+  /** The releases that wait for the last code of this incarnation, with what they free (core/supervision/life-end.ts). */
+  deferredReleases: Map<() => void, string> | undefined = undefined
   /** Set while requests to stop the actor if it is idle are pending. They all get one answer: whether it stops. */
   idleStop: PromiseWithResolvers<boolean> | undefined = undefined
   /** The ids of the children on other threads that had no work at the last idle check. */
