@@ -5,8 +5,8 @@ import { persistent } from '@troupe/actors/persistent'
 import { simulate, simulateNodes, type Simulation, type SimulationOptions } from '@troupe/actors/testing'
 import { sharded } from '@troupe/ring'
 import { describe, expect, test } from 'vitest'
-import { tally } from '../../docs/examples/upgrade/tally-1.ts'
-import type { tally as newTally } from '../../docs/examples/upgrade/tally-2.ts'
+import { counter } from '../../packages/actors/test/fixtures/upgrade/counter-1.ts'
+import type { counter as newCounter } from '../../packages/actors/test/fixtures/upgrade/counter-2.ts'
 import { problemsOf } from './play.ts'
 
 const SEEDS = Array.from({ length: 12 }, (_, seed) => seed)
@@ -209,10 +209,9 @@ describe('a failure', () => {
 
 test('an upgrade reaches the actors that were on a guest', async () => {
   const run = async (sim: Simulation): Promise<void> => {
-    const refs = await Promise.all(Array.from({ length: 8 }, () => sim.spawn(tally)))
-    await sim.upgrade(new URL('../../docs/examples/upgrade/tally-2.ts', import.meta.url))
-    for (const ref of refs)
-      expect(await (ref as unknown as Ref<typeof newTally>).ask.votes()).toEqual({ yes: 0, no: 0 })
+    const refs = await Promise.all(Array.from({ length: 8 }, () => sim.spawn(counter, 0)))
+    await sim.upgrade(new URL('../../packages/actors/test/fixtures/upgrade/counter-2.ts', import.meta.url))
+    for (const ref of refs) expect(await (ref as unknown as Ref<typeof newCounter>).ask.adds()).toBe(0)
   }
   const options = { nodes: 1, disturb: true }
   expect(await firstFailure(seed => simulateNodes(seed, all => run(all.system('a')), options))).toBeUndefined()
