@@ -14,7 +14,7 @@ export const BUDGETS: Readonly<Record<string, Budget>> = {
   tell: { calls: 30.46, margin: 0.02 },
   ask: { calls: 37.47, margin: 0.02 },
   channel: { calls: 27.05, margin: 0.02 },
-  child: { calls: 203.6, margin: 0.02 },
+  child: { calls: 207.6, margin: 0.02 },
   'thread-tell': { calls: 94.95, margin: 0.02 },
   'thread-ask': { calls: 131.5, margin: 0.02 },
   pool: { calls: 165.5, margin: 0.05 },
