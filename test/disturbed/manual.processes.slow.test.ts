@@ -29,6 +29,9 @@ const LEFT_OUT: Readonly<Record<string, { readonly on: readonly Place[]; readonl
   'docs/operate/second-process.md 1': { on: ['threads'], needs: 'two processes' },
 }
 
+/** These need a key's `idle` time to pass before it ends, as a rate limiter does. An eviction skips that time. */
+const NOT_EVICTED = new Set(['docs/start/recipes.md 1'])
+
 const read = (file: string): string => readFileSync(join(root, file), 'utf8')
 const pages = globSync(['README.md', 'docs/{*,!(examples)/*}.md', 'packages/*/README.md'], { cwd: root })
 const programs = [
@@ -43,7 +46,7 @@ const programs = [
   .toSorted((a, b) => a.name.localeCompare(b.name))
 
 /** Puts all from the first `createSystem` on into `main`, except for declarations that threads must find. */
-function staged(file: string, code: string, prints: string): string {
+function staged(file: string, code: string, prints: string, evicts: boolean): string {
   const statements = code
     .replace(/(import \{[^}]*?)\bcreateSystem\b,?/, '$1')
     .replace("'node:timers/promises'", `'${STAGE.href}'`)
@@ -58,6 +61,7 @@ function staged(file: string, code: string, prints: string): string {
   return [
     `import { createSystem } from '${STAGE.href}'\n`,
     ...statements.filter(isDeclaration),
+    `export const EVICTS = ${evicts}\n`,
     `export const PRINTS = ${JSON.stringify(prints)}\nexport async function main() {\n`,
     // Each seed begins with the module's variables as they were.
     ...statements.slice(0, first).flatMap(statement => /^let (\w+ = .*\n)/.exec(statement)?.[1] ?? []),
@@ -78,7 +82,7 @@ describe.each(programs.filter(({ name }) => LEFT_OUT[name]?.on !== PLACES))('$na
   const places = PLACES.filter(place => LEFT_OUT[name]?.on.includes(place) !== true)
 
   test.each(places)('prints the same on %s that are disturbed', async place => {
-    writeFileSync(program, staged(file, code, prints!))
+    writeFileSync(program, staged(file, code, prints!, !NOT_EVICTED.has(name)))
     const nodes = place === 'threads' ? 0 : code.includes('replicated(') ? 3 : 1
     const child = forkForTest(STAGE, [program, nodes, threads, FIRST_SEED, SEEDS], {
       quiet: true,

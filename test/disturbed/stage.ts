@@ -9,6 +9,7 @@ import { format } from 'node:util'
 interface Program {
   readonly main: () => Promise<void>
   readonly PRINTS: string
+  readonly EVICTS: boolean
 }
 
 let latest: Simulation
@@ -35,7 +36,7 @@ async function perform({ main, PRINTS }: Program, first: Simulation, next: typeo
 async function search([file, ...numbers]: string[]): Promise<void> {
   const [nodes, threads, first, seeds] = numbers.map(Number) as [number, number, number, number]
   const program = (await import(pathToFileURL(file!).href)) as Program
-  const options = { threads, disturb: true }
+  const options = { threads, disturb: { evictions: program.EVICTS } }
   for (let seed = first; seed < first + seeds; seed++) {
     if (nodes === 0) await simulate(seed, sim => perform(program, sim, async () => latest.restart()), options)
     else {
