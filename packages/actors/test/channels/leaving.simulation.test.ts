@@ -191,6 +191,25 @@ describe.each([0, 1, 2])('with %i threads', threads => {
   )
 
   test(
+    'an end that lies in the buffer of another channel works, although no other thread has one left',
+    inCluster(async cluster => {
+      const a = cluster.system('a')
+      const maker = await a.spawn(holder, undefined, { on: node('b', threads) })
+      const ends = await a.spawn(shelf, undefined, { on: node('b', threads) })
+      await maker.ask.make(1)
+      await maker.ask.park(await ends.ask.open())
+      const other = await a.spawn(holder, undefined, { on: node('c', 0) })
+      await maker.ask.pass(other)
+      await Promise.all([maker.move(node('a', 0)), ends.move(node('a', 0))])
+      await cluster.leave('b')
+      await other.stop()
+      await cluster.leave('c')
+      await (await ends.ask.take()).send(item(0))
+      expect(await maker.ask.receive('wait')).toEqual(item(0))
+    }),
+  )
+
+  test(
     'the end of a thread that was blocked during the leave works afterwards',
     inCluster(async cluster => {
       const [a, c] = [cluster.system('a'), cluster.system('c')]

@@ -20,8 +20,9 @@ import type { ChannelEntry } from './entries.ts'
 import type { Home } from './home.ts'
 import { keyFromWire, keyToWire, type KeyWire, takesChannels } from './lookup.ts'
 import { farewellOf, RECEIVES, sidesLostWithHome } from './loss.ts'
-import { type ChannelState, pack, type PackedValue, ship } from './relocation.ts'
+import { type ChannelState, encoded, pack, type PackedValue, ship } from './relocation.ts'
 import type { ChannelThread } from './thread.ts'
+import { Carrier, type HeldValue } from './value.ts'
 
 export type HandoverStep = 'ends' | 'homes' | 'frames'
 
@@ -55,6 +56,7 @@ function olderPeersOf({ known }: ChannelEntry): number[] {
 async function giveUpEnds(channels: Channels, until: number): Promise<void> {
   const { core, entries } = channels
   channels.close()
+  encodeBufferedEnds(channels)
   channels.hasLeft = new SystemClosed('channel: this node has left the cluster')
   for (const entry of entries) {
     const { proxy, known, homeThread } = entry
@@ -70,6 +72,27 @@ async function giveUpEnds(channels: Channels, until: number): Promise<void> {
   const isPending = ({ pendingByes, homeThread }: ChannelEntry): boolean =>
     pendingByes > 0 && !core.stalls.isBlocked(homeThread)
   while ([...entries].some(isPending) && core.platform.now() < until) await core.sleep(POLL_INTERVAL_MS)
+}
+
+/** Encodes the buffered values that may hold ends. Their homes then count those ends, and stay findable for them. */
+function encodeBufferedEnds({ core, entries }: Channels): void {
+  const encode = (value: HeldValue): HeldValue => {
+    try {
+      return value instanceof Carrier ? encoded(core, value) : value
+    } catch {
+      entries.undo()
+      return value // `sendHome` reports it
+    }
+  }
+  const homesHere = (): Home[] => Array.from(entries).flatMap(({ known }) => known?.home ?? [])
+  const done = new Set<Home>()
+  // Encoding an end adds its channel to the entries, and that may hold ends too.
+  for (let homes = homesHere(); homes.length > 0; homes = homesHere().filter(home => !done.has(home))) {
+    for (const home of homes) {
+      done.add(home)
+      for (let left = home.buffer.count; left > 0; left--) home.buffer.push(encode(home.buffer.shift()))
+    }
+  }
 }
 
 // ── the old home ─────────────────────────────────────────────────────────────────────────────────────────────

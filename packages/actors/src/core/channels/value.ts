@@ -16,7 +16,7 @@ import type { ChannelThread } from './thread.ts'
 /**
  * Wraps a channel value that contains refs or channel ends, so that it is copied again to bind them to the receiver.
  */
-class Carrier {
+export class Carrier {
   readonly value: unknown
   constructor(value: unknown) {
     this.value = value
