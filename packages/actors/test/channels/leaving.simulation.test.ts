@@ -78,6 +78,7 @@ test.each(seeds)('a channel carries all values in order through leaves in a row,
       others.push(joiner)
     }
 
+    await a.sleep(1_000) // until node a has heard of the last joiner
     // This end still names node b, and the node that decodes it may never have known b.
     const late = await spawnHolder(others.at(-1))
     await late.ask.keep(await ends.ask.take(), receipts)
