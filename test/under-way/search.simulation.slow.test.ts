@@ -66,7 +66,7 @@ const ACTS: Record<string, Act> = {
 }
 
 const HOSTS: Host[] = ['plain', 'pool', 'singleton', 'sharded', 'persistent', 'persistent', 'replicated', 'available']
-/** What may end with the actor of a key, with a report: when it is idle, or when an available copy's node leaves. */
+/** What may end with the actor of a key, with a report: when it is idle, or when an available copy's node leaves or drains. */
 const STANDING_ROWS: RowName[] = [
   'every',
   'watch',
@@ -91,6 +91,14 @@ const plansOf = (actNames: string[]) =>
     idle: fc.constantFrom(500, 2_000, 3_600_000, 3_600_000),
   })
 
+test('after a drain, a follower hears the new copy of an available key, and a lost subscription is reported', async () => {
+  const rows: RowName[] = ['followed by an actor', 'subscription']
+  const act = ({ cluster, home }: SimulatedStage): Promise<unknown> => cluster.system(home).drain()
+  const { outcome, reports } = await playSimulated(rows, 'available', { hasNodes: true, act })
+  expect(outcome[rows[0]!]).toEqual((await undisturbed(rows, 'available')).outcome[rows[0]!])
+  expect(reports).toEqual([expect.stringContaining('has lost its subscription')])
+})
+
 test.for(Array.from({ length: SEEDS }, (_, at) => FIRST_SEED + at))('seed %i', async seed => {
   const host = HOSTS[seed % HOSTS.length]!
   const known = { ...ACTS, ...ACTS_OF_HOSTS[host] }
@@ -110,7 +118,8 @@ test.for(Array.from({ length: SEEDS }, (_, at) => FIRST_SEED + at))('seed %i', a
   const expected = await undisturbed(rows, host)
   const story = JSON.stringify({ host, ...plan, rows, reports: run.reports })
   const mayEnd =
-    (KEYED.includes(host) && idle < DUE_MS) || (host === 'available' && acts.some(({ name }) => name.endsWith('leave')))
+    (KEYED.includes(host) && idle < DUE_MS) ||
+    (host === 'available' && acts.some(({ name }) => /leave$|^drain$/.test(name)))
   const promised = ({ outcome }: Run): object =>
     Object.fromEntries(
       Object.entries(outcome).filter(([name]) => !mayEnd || !STANDING_ROWS.includes(name.split(':')[0] as RowName)),

@@ -36,18 +36,23 @@ export function stopIfIdle(ctx: Sends, ref: AnyRef): Promise<boolean> {
 
 /** The actors that `stopIfRenewable` is about to stop. */
 const displaced = new WeakSet<Cell>()
+const IS_DISPLACED = 'another node serves it now'
 
 /**
  * For a key that another node serves now: stops its actor on this thread, if only goroutines and pipes of `started`
  * keep it awake. Those goroutines are asked to end first. If this returns true, start the key on that node, where the
- * hook begins them again.
+ * hook begins them again. In any case, the actors that follow its events subscribe there.
  */
 export function stopIfRenewable(ctx: Sends, ref: AnyRef): boolean {
   const { core } = receiver(ctx)
   const cell = core.directory.at(core.routes.of((ref as unknown as ActorRef).address))
-  if (cell === undefined || displaced.has(cell) || !hasOnlyStartedWork(cell)) return false
+  if (cell === undefined || displaced.has(cell)) return false
+  // The key's events arise on the other node now, and those for its subscriptions arrive there.
+  if (cell.current === undefined) cell.extra?.feed?.redirectActors()
+  if (cell.extra?.subscriptions?.size) warnOfDropped(cell, IS_DISPLACED, 'subscription')
+  if (!hasOnlyStartedWork(cell)) return false
   displaced.add(cell)
-  warnOfDropped(cell, 'another node serves it now')
+  warnOfDropped(cell, IS_DISPLACED)
   // As after a move, a listener of `ctx.signal` may stop the goroutines.
   if (cell.context?.isSignalTaken === true) {
     cell.context.suspend()

@@ -428,6 +428,13 @@ export class Feed implements ActorFeed {
       sendUpdate(ref.bound(undefined), token, { at: id, events: this.#eventsAfter(lastSent), lost: true, ended: true })
     this.#followers.clear()
   }
+  redirectActors(): void {
+    for (const [key, { ref, token, lastSent }] of this.#followers) {
+      if (isListener(ref)) continue
+      this.#drop(key)
+      sendUpdate(ref.bound(undefined), token, { at: this.#history.id, events: this.#eventsAfter(lastSent), lost: true })
+    }
+  }
   #eventsAfter(number: number): FeedEvent[] {
     const isUpToDate = number === this.#history.last - this.#unsent.length
     return isUpToDate ? this.#unsent : this.#history.after(number)

@@ -48,14 +48,14 @@ export function awaitsTimer({ core, extra }: Cell): boolean {
   return extra?.timers?.values().some(({ isAwaited, due }) => isAwaited && due <= horizon) === true
 }
 
-/** Warns, once for each behavior and kind, of what ends with a keyed actor that its host stops. */
-export function warnOfDropped(cell: Cell, why: string): void {
+/** Warns, once for each behavior and kind, of what ends with a keyed actor that its host stops, or `only` of one kind. */
+export function warnOfDropped(cell: Cell, why: string, only?: 'subscription'): void {
   const extra = cell.ensureExtra()
   const { origins } = extra
   if (origins === undefined || managesOwnWork(cell)) return
   const { platform, stateChecks } = threadOf(cell)
   const check = (name: string, what: string, advice = ''): void => {
-    if (origins.get(name) !== 'message') return
+    if (origins.get(name) !== 'message' || what !== (only ?? what)) return
     const text = `a key of '${layersIn(cell.address.protocol).at(-1)!.name}' has lost its ${what}, as ${why}`
     stateChecks.warnOnce(cell, `${text}; note it in the state and set it up again in started()${advice}`)
   }

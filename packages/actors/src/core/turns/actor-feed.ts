@@ -9,6 +9,8 @@ import type { Address } from '../actors/address.ts'
 
 export interface ActorFeed {
   dropFollowers(isLost: (address: Address) => boolean): void
+  /** Makes the actors among the followers subscribe again, which takes them to the copy that serves the key now. */
+  redirectActors(): void
   /** True if the actor's feed has a subscriber, such as a browser page or another program. */
   readonly hasListeners: boolean
   /** Buffers an emitted event until its turn ends. For a durable event, `to` is the actor that stores it. */
