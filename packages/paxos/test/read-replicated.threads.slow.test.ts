@@ -94,9 +94,21 @@ test('it refuses a damaged folder', async () => {
 
 test('it refuses an actor whose tell may not have arrived', async () => {
   await using system = await start('sender', folder('sending'))
-  const [from, to] = [await system.spawn(replicated(tally, { replicas: 1 })), await system.spawn(tally)]
+  const gate = Promise.withResolvers<void>()
+  const busy = behavior(import.meta, {
+    name: 'busy',
+    state: () => 0,
+    handlers: { wait: () => gate.promise, add: ctx => ++ctx.state },
+    mailbox: { capacity: 2 },
+  })
+  const [from, to] = [await system.spawn(replicated(tally, { replicas: 1 })), await system.spawn(busy)]
+  // The tell fills its mailbox, and so cannot be confirmed before the folder is copied.
+  to.tell.wait()
+  await to.ready()
+  to.tell.add()
   await from.ask.notify(to)
   copyOf('sending', 'unconfirmed')
+  gate.resolve()
   await expect(read('unconfirmed')).rejects.toThrow('delivery is not confirmed')
 })
 
