@@ -47,13 +47,38 @@ function outputByName(folder: string, program: string): Output | undefined {
   const project = dirname(folder)
   // `next build` deletes the folder that holds `standalone`, whatever `distDir` calls it.
   const isOfNext = isWithin(join(folder, 'standalone'), program) && hasAll(folder, 'BUILD_ID')
-  if (isOfNext || FRAMEWORK_OUTPUTS.includes(basename(folder))) return { folder, project, isDeleted: true }
+  if (isOfNext) return { folder, project: projectOfNext(folder), isDeleted: true }
+  if (FRAMEWORK_OUTPUTS.includes(basename(folder))) return { folder, project, isDeleted: true }
   const tool = COMMON_OUTPUTS.get(basename(folder))
   if (tool === undefined || !isWithin(folder, program)) return undefined
   // A project that is checked out below a folder called `build` has a package.json of its own.
   const nearest = selfAndAbove(program).find(above => above !== folder && hasAll(above, 'package.json'))
   if (nearest !== project || project.includes(`${sep}node_modules${sep}`)) return undefined
   return { folder, project, isDeleted: matches(join(project, tool[0]), tool[1]) }
+}
+
+/** `distDir` may be a path of several folders. */
+function projectOfNext(output: string): string {
+  const { config } = readJson(join(output, 'required-server-files.json')) as { config?: { distDir?: string } }
+  const isProject = (above: string): boolean => join(above, config?.distDir ?? '') === output
+  return selfAndAbove(dirname(output)).find(isProject) ?? dirname(output)
+}
+
+/** True if the project of the working directory uses this one as a package, as in a workspace. */
+export function isDependency(project: string): boolean {
+  const user = selfAndAbove(process.cwd()).find(folder => hasAll(folder, 'package.json'))
+  if (user === undefined) return false
+  const { dependencies, devDependencies } = readJson(join(user, 'package.json')) as Record<string, object>
+  const { name = '' } = readJson(join(project, 'package.json')) as { name?: string }
+  return Object.hasOwn({ ...dependencies, ...devDependencies }, name)
+}
+
+function readJson(file: string): object {
+  try {
+    return JSON.parse(readFileSync(file, 'utf8').trim()) as object // `trim` removes a byte order mark
+  } catch {
+    return {}
+  }
 }
 
 const hasAll = (folder: string, ...paths: string[]): boolean =>

@@ -5,12 +5,12 @@
 //
 // Invariants:
 // - No returned path lies in an output that its build is known to delete, unless a link or a volume leads out of it.
-// - Data that is in such an output already is never passed over: the call fails, and says where to move it.
+// - Data that a server has written into such an output is never passed over: the call fails, and says where to move it.
 // - In any other `build` or `dist`, such as that of `tsc`, a path keeps its meaning, and gets one warning.
 import { existsSync, readdirSync, realpathSync, statSync } from 'node:fs'
-import { dirname, isAbsolute, resolve } from 'node:path'
+import { dirname, isAbsolute, join, resolve } from 'node:path'
 import { InvalidCall } from '../core/errors.ts'
-import { isWithin, type Output, outputAround, selfAndAbove, standaloneOutput } from './build-outputs.ts'
+import { isDependency, isWithin, type Output, outputAround, selfAndAbove, standaloneOutput } from './build-outputs.ts'
 
 /** Resolves a path as `dataDir` does, so that no build deletes it. `what` names the option in an error. Throws InvalidCall. */
 export function dataPath(what: string, path: string): string {
@@ -28,24 +28,31 @@ export function dataPath(what: string, path: string): string {
   if (target === literal || !hasData(literal)) return target
   // A path such as '../../data' leaves the output, and so was safe all along.
   if (!isInside) return literal
+  if (hasData(target) && isCopyOfBuild(literal)) return target
+  const remedy = hasData(target) ? `${target} has data too. Keep one of the two there` : 'Move it there'
   throw new InvalidCall(
-    `${what} '${path}' means ${target}, but there is data in ${literal}, which the next build deletes. Move it there, or give an absolute path`,
+    `${what} '${path}' means ${target}, but there is data in ${literal}, which the next build deletes. ${remedy}, or give an absolute path`,
   )
 }
 
 /**
  * Throws or warns if `path` is not where it is in development: it is in the output of the built `module`, or it is a new,
  * empty place, as the server was started outside its project. The program itself may be the framework's command.
+ * `root` is the project's folder, if a plugin has named it. Under `next start`, `module` is a source and in no output.
  */
-export function checkSameInDevelopment(what: string, path: string, module: string): void {
+export function checkSameInDevelopment(what: string, path: string, module: string, root: string | undefined): void {
   const output = outputAround(module, module)
-  if (output === undefined) return
-  const { project } = output
-  const [actual, expected] = [dataPath(what, path), resolve(project, path)]
-  if (isWithin(output.folder, actual) && !leadsOutOf(output.folder, actual)) return reportInside(output, what, actual)
-  if (actual === expected || existsSync(actual)) return
+  const actual = dataPath(what, path)
+  if (output !== undefined && isWithin(output.folder, actual) && !leadsOutOf(output.folder, actual))
+    return reportInside(output, what, actual)
+  const own = output !== undefined && !isDependency(output.project) ? output : undefined
+  const project = own?.project ?? root
+  if (project === undefined) return
+  const expected = resolve(project, path)
+  // An empty folder may be a new volume.
+  if (actual === expected || hasData(actual) || (existsSync(actual) && !hasData(expected))) return
   report(
-    output,
+    own ?? { folder: project, isDeleted: true },
     `${what} '${path}' means ${expected} in the project, but ${actual} here. Start the server in ${project}, or give an absolute path`,
   )
 }
@@ -78,4 +85,24 @@ function leadsOutOf(output: string, path: string): boolean {
   return !isWithin(realpathSync(output), real) || statSync(folder).dev !== statSync(output).dev
 }
 
-const hasData = (path: string): boolean => existsSync(path) && (statSync(path).isFile() || readdirSync(path).length > 0)
+/** In a `dataDir`: the store, and the lock of a node's votes. Replicas and copies have folders with a file `lock`. */
+const DATA_FILE = /^(store\.sqlite|votes-.+\.lock)$/
+
+/** True for a store's file, and for a folder with data of Troupe. The application may keep other files in that folder. */
+function hasData(path: string): boolean {
+  if (!existsSync(path)) return false
+  if (statSync(path).isFile()) return true
+  return readdirSync(path).some(name => DATA_FILE.test(name) || existsSync(join(path, name, 'lock')))
+}
+
+/** Next.js copies a folder that a route reads into its output, and writes the server's program after that. */
+function isCopyOfBuild(path: string): boolean {
+  const writtenAt = (file: string): number => statSync(file, { throwIfNoEntry: false })?.mtimeMs ?? 0
+  const files = statSync(path).isFile()
+    ? [path, `${path}-wal`]
+    : readdirSync(path, { recursive: true, withFileTypes: true })
+        .filter(entry => entry.isFile())
+        .map(({ parentPath, name }) => join(parentPath, name))
+  const builtAt = writtenAt(process.argv[1] ?? '')
+  return files.every(file => writtenAt(file) <= builtAt)
+}

@@ -1,33 +1,54 @@
 // Finds the HTTP servers of the process. Frameworks create theirs out of the application's reach.
-import { subscribe, unsubscribe } from 'node:diagnostics_channel'
+import { subscribe } from 'node:diagnostics_channel'
 import type { Server } from 'node:net'
 
-const LISTENING = 'tracing:net.server.listen:asyncEnd'
+// Servers belong to the process, so its systems share these.
+const watched = new Set<Server>()
+const closeListeners = new Set<() => void>()
+let isWatching = false
+let closedCount = 0
 
 /** Of Node's servers, those for HTTP, HTTPS and HTTP/2 have `setTimeout`. */
 const isHttpServer = (value: unknown): value is Server =>
   value instanceof process.getBuiltinModule('node:net').Server && 'setTimeout' in value
 
-/** Returns the HTTP servers that listen and keep the process alive. A worker of `node:cluster` has only their sockets. */
+/**
+ * Returns the HTTP servers that listen and keep the process alive. Node.js lists that of a worker of `node:cluster` only
+ * while it has a connection, so this adds the ones that `watchServers` has seen.
+ */
 export function listeningServers(): Server[] {
   const handles = (process as { _getActiveHandles?(): { server?: unknown }[] })._getActiveHandles?.() ?? []
-  const servers = new Set(handles.map(handle => handle.server ?? handle).filter(isHttpServer))
+  const seen = [...watched].filter(server => !(server as { _unref?: boolean })._unref)
+  const servers = new Set([...handles.map(handle => handle.server ?? handle).filter(isHttpServer), ...seen])
   return [...servers].filter(server => server.listening)
 }
 
-/** Calls `listener` whenever an HTTP server has closed, also one that listens later. Returns a function that ends this. */
-export function onServerClosed(listener: () => void): () => void {
-  const servers = new Set<Server>()
-  const watch = (server: unknown): void => {
-    if (!isHttpServer(server) || servers.has(server)) return
-    servers.add(server)
-    server.once('close', () => servers.delete(server) && listener())
+/** From the first call on, notes each server that listens or closes. Returns how many have closed so far. */
+export function watchServers(): number {
+  if (!isWatching) {
+    isWatching = true
+    listeningServers().forEach(watch)
+    subscribe('tracing:net.server.listen:asyncEnd', message => watch((message as { server: unknown }).server))
   }
-  const onListening = (message: unknown): void => watch((message as { server: unknown }).server)
-  listeningServers().forEach(watch)
-  subscribe(LISTENING, onListening)
-  return () => {
-    unsubscribe(LISTENING, onListening)
-    servers.clear()
-  }
+  return closedCount
+}
+
+function watch(server: unknown): void {
+  if (!isHttpServer(server) || watched.has(server)) return
+  watched.add(server)
+  server.once('close', () => {
+    watched.delete(server)
+    closedCount++
+    for (const listener of closeListeners) listener()
+  })
+}
+
+/**
+ * Calls `listener` whenever a server closes, and at once if one has closed since `watchServers` returned `since`.
+ * Returns a function that ends this.
+ */
+export function onServerClosed(since: number, listener: () => void): () => void {
+  if (watchServers() > since) listener()
+  closeListeners.add(listener)
+  return () => void closeListeners.delete(listener)
 }

@@ -1,4 +1,4 @@
-// Detects that the application's server has closed, and that only the system still keeps the process alive.
+// Detects that the application's server has closed, and that only shared systems still keep the process alive.
 //
 // Invariant: a program that goes on after its server, such as a test or a shutdown hook, keeps its system.
 import type { Core } from '../core/thread/core.ts'
@@ -16,19 +16,30 @@ function awaitsPipe(): boolean {
   return handles.some(({ listening, _handle: native }) => listening ?? native?.reading)
 }
 
-/** Calls `end` once that is so. Returns a function that stops the watch. */
-export function whenLeftAlone(core: Core, end: () => void): () => void {
+/** The shared systems of the process. Each would take the timers of another for work of the program. */
+const watching = new Set<Core>()
+
+function isProgramIdle(): boolean {
+  const cores = [...watching]
+  const timerCount = cores.reduce((sum, { platform }) => sum + (platform as NodePlatform).timerCount, 0)
+  const isAwaited = (core: Core): boolean => core.offloads.size > 0 || asksOutsideActors(core)
+  return seemsQuiescent(timerCount) && !awaitsPipe() && !cores.some(isAwaited)
+}
+
+/** Calls `end` once that is so. `since` is a result of `watchServers`. Returns a function that stops the watch. */
+export function whenLeftAlone(core: Core, since: number, end: () => void): () => void {
   let timer: NodeJS.Timeout | undefined
   let wasAlone = false
   const check = (): void => {
-    const isIdle = seemsQuiescent((core.platform as NodePlatform).timerCount) && !awaitsPipe()
-    const isAlone = isIdle && core.offloads.size === 0 && !asksOutsideActors(core)
+    const isAlone = isProgramIdle()
     // Node.js does not list all work, such as that of `scrypt`, so a single check may fall into a gap.
     if (isAlone && wasAlone) end()
     wasAlone = isAlone
   }
-  const unsubscribe = onServerClosed(() => (timer ??= setInterval(check, CHECK_INTERVAL_MS).unref()))
+  watching.add(core)
+  const unsubscribe = onServerClosed(since, () => (timer ??= setInterval(check, CHECK_INTERVAL_MS).unref()))
   return () => {
+    watching.delete(core)
     unsubscribe()
     clearInterval(timer)
   }

@@ -3,19 +3,20 @@
 // Invariants:
 // - A declaration has at most one system at a time. The next one starts when the previous one has closed.
 // - A start that fails leaves nothing running, and the next call tries again.
-// - Only an edit restarts a system, and never in production.
+// - Only an edit restarts a system, and never in production. None starts after a signal has closed the previous one.
 // - Once a server has closed, the system does not keep the process alive by itself.
 import { claimName, definingModules, replacementCount, withoutQuery } from '../core/behaviors/evaluations.ts'
 import { type Module, urlOfModule } from '../core/behaviors/module-url.ts'
-import { InvalidCall } from '../core/errors.ts'
+import { InvalidCall, SystemClosed } from '../core/errors.ts'
 import { checkSameInDevelopment } from '../disk/data-path.ts'
 import { displayPath, pathOf } from '../runtime/modules/application-files.ts'
 import { afterPrerendering, isBuild } from '../runtime/modules/build-mark.ts'
 import { halt, isHostThread, isLoadingModule } from '../runtime/modules/host-mark.ts'
 import { findEditedFile } from '../runtime/modules/import-graph.ts'
-import { allToolSettings, envVersion } from '../runtime/modules/tool-settings.ts'
+import { allToolSettings, envVersion, toolSettingsFor } from '../runtime/modules/tool-settings.ts'
 import type { AutoNodeOptions } from './auto-options.ts'
 import { createSystem } from './create-system.ts'
+import { watchServers } from './http-servers.ts'
 import type { NodeOptions } from './node-options.ts'
 import type { SystemOptions } from './options.ts'
 import type { SignalOptions } from './signals/exit-sequence.ts'
@@ -34,17 +35,26 @@ export interface SystemGetter<T> {
   close(): Promise<void>
 }
 
-interface Started {
-  readonly system: SharingSystem
-  readonly value: unknown
-  /** Resolves when the system listens for signals. */
+/** How a declaration makes its system. */
+interface Recipe {
+  create(): Promise<System>
+  setUp(system: System): unknown
+}
+
+/** One system of a declaration, from its creation on. */
+interface Running {
+  readonly system: Promise<SharingSystem>
+  /** What the set-up has returned. */
+  readonly value: Promise<unknown>
+  /** Resolves when the system listens for signals, and serves its probes. */
   listening?: Promise<void>
 }
 
 /** What a real system has beyond `System`. */
 type SharingSystem = System & {
-  whenLeftAlone(end: () => void): void
-  leaveOnSignal(options: SignalOptions, isInFramework: boolean): Promise<void>
+  readonly isExiting: boolean
+  whenLeftAlone(since: number, end: () => void): void
+  leaveOnSignal(options: SignalOptions, setUp: Promise<unknown>): Promise<void>
 }
 
 /** By module, and by position in it. A framework evaluates the application's modules again, but not this one. */
@@ -69,23 +79,19 @@ export function sharedSystem<T>(
   const key = `${withoutQuery(url)} ${position}`
   const declaration = declarations.get(key) ?? new Declaration()
   declarations.set(key, declaration)
-  declaration.start = async () => {
-    if (isBuild()) afterPrerendering(() => void declaration.close().catch(warnOfClose))
-    else checkPaths(options ?? {}, url)
-    const used = isBuild() ? await (await import('./build-options.ts')).optionsForBuild(options ?? {}) : options
-    const system = (await createSystem(used)) as SharingSystem
-    system.whenLeftAlone(() => void declaration.close('leave').catch(warnOfClose))
-    try {
-      return { system, value: await setUp(system) }
-    } catch (error) {
-      await system.close().catch(warnOfClose)
-      throw error
+  const create = async (): Promise<System> => {
+    if (!isBuild()) {
+      checkPaths(options ?? {}, url)
+      return await createSystem(options)
     }
+    afterPrerendering(() => void declaration.close().catch(warnOfClose))
+    return await createSystem(await (await import('./build-options.ts')).optionsForBuild(options ?? {}))
   }
+  declaration.recipe = { create, setUp }
   const use = (): Promise<T> => (isHostThread() ? useOnHostThread(url) : (declaration.use() as Promise<T>))
   const start = async (signalOptions: SignalOptions = {}): Promise<void> => {
     if (isBuild()) return
-    declaration.signalOptions = signalOptions
+    declaration.closeOnSignal(signalOptions)
     await use()
   }
   return Object.assign(use, { start, close: () => declaration.close() })
@@ -94,9 +100,12 @@ export function sharedSystem<T>(
 function checkPaths({ dataDir, store }: Pick<SystemOptions, 'dataDir' | 'store'>, url: string): void {
   const module = pathOf(url)
   if (module === undefined) return
-  if (typeof dataDir === 'string') checkSameInDevelopment('sharedSystem: dataDir', dataDir, module)
-  if (store?.kind === 'sqlite') checkSameInDevelopment('sharedSystem: the store', store.path, module)
+  const root = isProduction() ? toolSettingsFor(module)?.root : undefined
+  if (typeof dataDir === 'string') checkSameInDevelopment('sharedSystem: dataDir', dataDir, module, root)
+  if (store?.kind === 'sqlite') checkSameInDevelopment('sharedSystem: the store', store.path, module, root)
 }
+
+const isProduction = (): boolean => process.env['NODE_ENV'] === 'production'
 
 /** Reports a failed close that the application has not asked for, and so cannot catch. */
 function warnOfClose(error: unknown): void {
@@ -111,33 +120,61 @@ function useOnHostThread(url: string): Promise<never> {
 
 class Declaration {
   /** Comes from the module's last evaluation. */
-  start!: () => Promise<Started>
-  /** Set by `start()`. Each system of this declaration then closes on a signal. */
-  signalOptions: SignalOptions | undefined
-  #running: Promise<Started> | undefined
+  recipe!: Recipe
+  #signalOptions: SignalOptions | undefined
+  /** Servers that had closed by then do not end its systems. */
+  #closedServers = watchServers()
+  #running: Running | undefined
+  #latest: SharingSystem | undefined
   #closing: Promise<unknown> = Promise.resolve()
   #replacements = replacementCount()
   #currentAt = Date.now()
   #settings = JSON.stringify(allToolSettings())
   #env = envVersion()
 
+  /** From now on, each system of this declaration closes on a signal. */
+  closeOnSignal(options: SignalOptions): void {
+    this.#signalOptions = options
+    this.#closedServers = watchServers()
+  }
+
   async use(): Promise<unknown> {
     if (this.#takeEdit()) this.close().catch(warnOfClose)
-    const running = (this.#running ??= this.#closing.then(() => this.start()))
-    const started = await running.catch((error: unknown) => {
-      if (this.#running === running) this.#running = undefined
+    // A new system would miss the signal, and the exit would cut its steps.
+    if (this.#running === undefined && this.#latest?.isExiting)
+      throw new SystemClosed('sharedSystem: the system has closed, and the process is about to exit')
+    const running = (this.#running ??= this.#start())
+    const [{ system, value }, options] = [running, this.#signalOptions]
+    // The set-up may continue workflows, so the system listens while it runs.
+    if (options !== undefined) running.listening ??= system.then(created => created.leaveOnSignal(options, value))
+    try {
+      return (await Promise.all([value, running.listening]))[0]
+    } catch (error) {
+      // After a signal, a close would cut the leave short.
+      if (this.#running === running && !this.#latest?.isExiting) this.close().catch(warnOfClose)
+      await this.#closing
       throw error
+    }
+  }
+
+  #start(): Running {
+    const system = this.#closing.then(() => this.recipe.create() as Promise<SharingSystem>)
+    const value = system.then(created => {
+      this.#latest = created
+      created.whenLeftAlone(this.#closedServers, () => void this.close('leave').catch(warnOfClose))
+      return this.recipe.setUp(created)
     })
-    if (this.signalOptions !== undefined && this.#running === running)
-      await (started.listening ??= started.system.leaveOnSignal(this.signalOptions, true))
-    return started.value
+    return { system, value }
   }
 
   async close(how: 'close' | 'leave' = 'close'): Promise<void> {
-    const closing = this.#running?.then(
-      ({ system }): Promise<unknown> => system[how](),
-      () => {}, // Its callers have been told why it did not start.
-    )
+    const running = this.#running
+    // The callers of `use` have been told why a system did not start.
+    const closing =
+      running &&
+      Promise.allSettled([running.system, running.value, running.listening]).then(([created]): unknown =>
+        created.status === 'fulfilled' ? created.value[how]() : undefined,
+      )
     this.#running = undefined
     this.#closing = Promise.allSettled([this.#closing, closing])
     await (closing ?? this.#closing)
@@ -145,7 +182,7 @@ class Declaration {
 
   /** True once for each edit of code or settings, when a tool has loaded it on this thread. */
   #takeEdit(): boolean {
-    if (process.env['NODE_ENV'] === 'production') return false
+    if (isProduction()) return false
     const env = envVersion()
     const isSameEnv = env === this.#env
     if (isSameEnv && this.#replacements === replacementCount()) return false

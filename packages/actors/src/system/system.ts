@@ -379,8 +379,8 @@ class LocalSystem extends SystemScope implements Methods<System> {
   leave(options?: CloseOptions): Promise<Drained> {
     return this.#shutdown.leave(options)
   }
-  /** `isInFramework` is for `sharedSystem`, and not part of `System`. */
-  async leaveOnSignal(options: SignalOptions = {}, isInFramework = false): Promise<void> {
+  /** `setUp` is that of `sharedSystem`, and not part of `System`. */
+  async leaveOnSignal(options: SignalOptions = {}, setUp?: Promise<unknown>): Promise<void> {
     if (this.isClosing) throw new SystemClosed('leaveOnSignal: the system is closed')
     if (this.#signals !== undefined) throw new InvalidCall('leaveOnSignal: it has been called before')
     const system: ExitingSystem = {
@@ -389,11 +389,15 @@ class LocalSystem extends SystemScope implements Methods<System> {
       hasOtherNodes: () => this.nodes().some(({ self }) => !self),
       emit: (event, data) => this.#emit(event, data),
     }
-    await (this.#signals = new SignalShutdown(system, options, isInFramework)).listen(() => this.health())
+    await (this.#signals = new SignalShutdown(system, options, setUp)).listen(() => this.health())
+  }
+  /** True once a signal has begun the end of the process. For `sharedSystem`, and not part of `System`. */
+  get isExiting(): boolean {
+    return this.#signals?.hasStarted === true
   }
   /** For `sharedSystem`, and not part of `System`. */
-  whenLeftAlone(end: () => void): void {
-    this.#stopWatchingServers = whenLeftAlone(this.#core, end)
+  whenLeftAlone(since: number, end: () => void): void {
+    this.#stopWatchingServers = whenLeftAlone(this.#core, since, end)
   }
   remote(cluster: string): RemoteCluster {
     const { node } = this.#settings
@@ -403,7 +407,7 @@ class LocalSystem extends SystemScope implements Methods<System> {
     return this.#cluster?.nodes() ?? []
   }
   health(): Health {
-    const isClosing = this.isClosing || this.#signals?.hasStarted === true
+    const isClosing = this.isClosing || this.isExiting
     const health = this.#cluster?.health(isClosing) ?? standaloneHealth(this.#core, isClosing)
     const groupsWithoutMajority = isClosing ? [] : this.#groupHealth.withoutMajority(performance.now())
     const store = this.#store?.health

@@ -4,6 +4,7 @@ import { spawn } from 'node:child_process'
 import { existsSync, mkdirSync, readFileSync, symlinkSync, utimesSync } from 'node:fs'
 import { join } from 'node:path'
 import { text } from 'node:stream/consumers'
+import { setTimeout as sleep } from 'node:timers/promises'
 import { describe, expect, onTestFinished, test } from 'vitest'
 import { forkForTest, type TestProcess } from '../../../../test/harness/processes.ts'
 import { root } from '../../../../test/harness/run.ts'
@@ -52,13 +53,14 @@ async function stopDuringStep(source: string): Promise<{ child: TestProcess; cod
   await child.printed(2)
   child.signal('SIGTERM')
   expect(await answer).toBe('tea')
-  const code = await child.ended
+  const code = await Promise.race([child.ended, sleep(20_000, 'it waits for the deadline', { ref: false })])
   expect([readFileSync(join(cwd, 'charges'), 'utf8'), child.stderr]).toEqual(['charged', ''])
   return { child, code }
 }
 
 describe('on SIGTERM, the request and the step finish, and the process ends', () => {
   const START = 'await actors.start()'
+  const SECOND = `await (await import('@troupe/actors')).sharedSystem(import.meta, { threads: 0 }, () => {})`
   const lateAsk = `await sleep(300); console.log(await (await actors()).cart.ask.get())`
 
   test.each([
@@ -67,6 +69,17 @@ describe('on SIGTERM, the request and the step finish, and the process ends', ()
     ['closes, and runs out', START, `() => server.close(error => error && console.log(error))`, 0, []],
     ['exits at once', START, '() => process.exit(0)', 0, []],
     ['closes the system itself', START, '() => server.close(() => actors.close())', 0, []],
+    [
+      'closes the system itself, and a timer still asks for it',
+      `${START}; let count = 0; const systems = new Set()
+      const timer = setInterval(() => actors().then(one => systems.add(one), () => ++count > 20 && clearInterval(timer)), 10)
+      process.on('exit', () => console.log(systems.size))`,
+      '() => server.close(() => actors.close())',
+      0,
+      ['1'],
+    ],
+    ['has a second system, and a timer', `${START}; ${SECOND}.start(); setInterval(() => {}, 1_000)`, '', 0, []],
+    ['has a second system, without start()', `${SECOND}()`, '() => server.close()', 0, []],
     ['cleans up for long', START, `() => server.close(() => setTimeout(console.log, 2_000, 'clean'))`, 0, ['clean']],
     [
       'calls actors after its requests, and exits, as Next.js does',
@@ -87,6 +100,70 @@ describe('on SIGTERM, the request and the step finish, and the process ends', ()
     const { child, code } = await stopDuringStep(server(start, onSignal))
     expect([code, child.lines.slice(2)]).toEqual([exitCode, lines])
   })
+})
+
+test('a SIGTERM during the set-up lets the running step finish', async () => {
+  const cwd = project({
+    ...SHOP,
+    'main.js': `TROUPE\nimport { order } from './order.js'
+      await sharedSystem(import.meta, { threads: 1, dataDir: './data' }, async system => {
+        await (await system.spawn(sharded(order))).at('1').ask.start()
+        await new Promise(() => {})
+      }).start()`,
+  })
+  const child = forkForTest(join(cwd, 'main.js'), [], { cwd })
+  await child.printed()
+  child.signal('SIGTERM')
+  expect([await child.ended, child.stderr]).toEqual([0, ''])
+  expect(readFileSync(join(cwd, 'charges'), 'utf8')).toBe('charged')
+})
+
+test('a start whose probes fail leaves nothing running, and the next call tries again', async () => {
+  const cwd = project({
+    'main.js': `TROUPE\nimport { once } from 'node:events'\nimport { createServer } from 'node:net'
+      const taken = createServer().listen(0, '127.0.0.1')
+      await once(taken, 'listening')
+      const probes = { port: taken.address().port, host: '127.0.0.1' }
+      const isReady = () => fetch('http://127.0.0.1:' + probes.port + '/ready').then(({ ok }) => ok, () => false)
+      const systems = []
+      const actors = sharedSystem(import.meta, { threads: 0 }, async system => {
+        if (systems.push(system) > 1) console.log(await isReady())
+      })
+      await actors.start({ probes }).catch(error => console.log(error.code, systems[0].health().leaving))
+      await once(taken.close(), 'close')
+      await actors()
+      console.log(await isReady())
+      await actors.close()`,
+  })
+  expect(await runIn(cwd, 'main.js')).toEqual({ stdout: 'EADDRINUSE true\nfalse\ntrue', stderr: '' })
+})
+
+test.each([
+  ['its first use closes by itself', 'await actors()', ''],
+  ['start() keeps it running', 'await actors.start()', 'alive'],
+])('if the server has closed before the system starts, %s', async (_, start, stdout) => {
+  const cwd = project({
+    'main.js': `TROUPE\nimport { createServer } from 'node:http'
+      const actors = sharedSystem(import.meta, { threads: 0 }, () => {})
+      const server = createServer().listen(0, '127.0.0.1', () => server.close(async () => {
+        ${start}
+        setTimeout(() => (console.log('alive'), process.exit()), 3_000).unref()
+      }))`,
+  })
+  expect(await runIn(cwd, 'main.js')).toEqual({ stdout, stderr: '' })
+})
+
+test('a worker of node:cluster that has no connection closes its server before its system', async () => {
+  const cwd = project({
+    'main.js': `TROUPE\nimport cluster from 'node:cluster'\nimport { createServer } from 'node:http'
+      if (cluster.isPrimary) cluster.fork().on('listening', function () { this.process.kill('SIGTERM') })
+      else {
+        const server = createServer()
+        await sharedSystem(import.meta, { threads: 0 }, () => {}).start({ after: () => console.log(server.listening) })
+        server.listen(0, '127.0.0.1')
+      }`,
+  })
+  expect(await runIn(cwd, 'main.js')).toEqual({ stdout: 'false', stderr: '' })
 })
 
 test.each([
@@ -296,6 +373,61 @@ describe('the data of a built server', () => {
       expect.stringContaining('/dist/data is in'),
     ])
     expect(existsSync(join(folder, 'dist/data/store.sqlite'))).toBe(true)
+  })
+
+  test('is in the project if the output of Next.js is a nested folder', async () => {
+    const folder = project({
+      'build/next/standalone/server.js': inFolder(`'data'`),
+      'build/next/BUILD_ID': '',
+      'build/next/required-server-files.json': '{ "config": { "distDir": "build/next" } }',
+    })
+    expect(await serve(folder, 'build/next/standalone/server.js', 'build/next/standalone')).toBe('started')
+    expect(existsSync(join(folder, 'data/store.sqlite'))).toBe(true)
+  })
+
+  test.each([
+    ['other files', 'seed.json', 3, false, /^started$/],
+    ["the build's copy of the store", 'store.sqlite', 1, true, /^started$/],
+    ['a store that a server has written', 'store.sqlite', 3, true, /has data too\. Keep one of the two/],
+    ['the only store', 'store.sqlite', 1, false, /Move it there/],
+  ])('if the standalone output has %s in that folder', async (_, file, writtenAt, hasOwn, output) => {
+    const [server, copied] = ['.next/standalone/server.js', `.next/standalone/data/${file}`]
+    const folder = project({ [server]: inFolder(`'data'`), [copied]: '', ...(hasOwn && { 'data/store.sqlite': '' }) })
+    utimesSync(join(folder, server), 2, 2)
+    utimesSync(join(folder, copied), writtenAt, writtenAt)
+    expect(await serve(folder, server, '.next/standalone')).toMatch(output)
+  })
+
+  test.each([
+    ['is refused', { 'data/store.sqlite': '' }, /'data' means \/data in the project/],
+    ['is taken if the project has no data', {}, /^started$/],
+  ])('an existing folder without data, outside the project, %s', async (_, files, output) => {
+    const folder = project({ ...TOOLS, ...files, 'build/main.js': inFolder(`'data'`), 'home/data/notes.txt': '' })
+    expect(await serve(folder, 'build/main.js', 'home')).toMatch(output)
+  })
+
+  test.each([
+    ['.', /'data' means \/web\/data in the project, but \/data here/],
+    ['web', /^started$/],
+  ])('is in the project, or refused, if next start runs in %s', async (cwd, output) => {
+    const folder = project({
+      'web/next.config.js': `import { withTroupe } from '@troupe/actors/next'\nexport default withTroupe({})`,
+      'web/system.js': inFolder(`'data'`),
+      'next.js': `process.env.NODE_ENV = 'production'
+        await (await import('./web/next.config.js')).default('phase-production-server')
+        await import('./web/system.js')`,
+    })
+    expect(await serve(folder, 'next.js', cwd)).toMatch(output)
+  })
+
+  test('is in the application, without a warning, if a built package of its workspace declares the system', async () => {
+    const folder = project({
+      'core/package.json': '{ "name": "core", "type": "module" }',
+      'core/dist/system.js': inFolder(`'data'`),
+      'api/package.json': '{ "type": "module", "dependencies": { "core": "*" } }',
+      'api/main.js': `import '../core/dist/system.js'`,
+    })
+    expect(await serve(folder, 'api/main.js', 'api')).toBe('started')
   })
 
   test('stops a build of Next.js that would delete it, unless the build has copied it there', async () => {

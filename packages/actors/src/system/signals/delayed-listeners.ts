@@ -7,11 +7,14 @@ type Listener = ((...args: unknown[]) => void) & { readonly listener?: unknown }
 
 const events: NodeJS.EventEmitter = process
 // Signals belong to the process, so its systems share these.
-const exempt = new WeakSet<object>()
+const own = new WeakSet<object>()
 const wrappers = new WeakSet<object>()
 let delay: Promise<void> | undefined
 
-export const exemptFromDelay = (listener: object): void => void exempt.add(listener)
+export const markOwnListener = (listener: object): void => void own.add(listener)
+/** Returns the signal's listeners, except those of Troupe's systems. */
+export const otherListeners = (signal: string): Listener[] =>
+  (events.rawListeners(signal) as Listener[]).filter(listener => !own.has(listener))
 
 /** Call it in the first listener of the signal. */
 export const startDelay = (ms: number): void => void (delay ??= sleep(ms))
@@ -26,7 +29,7 @@ export function delayListeners(signals: readonly string[]): () => void {
 }
 
 function wrapListeners(signal: string): void {
-  const listeners = (events.rawListeners(signal) as Listener[]).filter(listener => !exempt.has(listener))
+  const listeners = otherListeners(signal)
   if (listeners.every(listener => wrappers.has(listener))) return
   // `off` removes the last match, which matters if a function listens twice.
   for (const listener of listeners.toReversed()) events.off(signal, listener)

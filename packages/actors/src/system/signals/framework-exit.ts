@@ -6,6 +6,7 @@
 import { once } from 'node:events'
 import { setTimeout as sleep } from 'node:timers/promises'
 import { listeningServers } from '../http-servers.ts'
+import { otherListeners } from './delayed-listeners.ts'
 import { closeIdleUntil } from './exit-sequence.ts'
 
 /** How long the other listeners of a signal get to close their servers. They may be there for something else. */
@@ -42,7 +43,7 @@ export class FrameworkExit {
   }))
 
   constructor(signal: string) {
-    this.#hasOtherListeners = process.listenerCount(signal) > 1
+    this.#hasOtherListeners = otherListeners(signal).length > 0
   }
 
   /** Resolves when the framework's requests have ended. */

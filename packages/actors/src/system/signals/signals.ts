@@ -10,7 +10,7 @@ import { inspect } from 'node:util'
 import { ActorStopped, SystemClosed } from '../../core/errors.ts'
 import type { Health } from '../cluster.ts'
 import { serveChecks } from '../health-checks.ts'
-import { delayListeners, exemptFromDelay, startDelay } from './delayed-listeners.ts'
+import { delayListeners, markOwnListener, startDelay } from './delayed-listeners.ts'
 import { type ExitingProcess, type ExitingSystem, ExitSequence, type SignalOptions } from './exit-sequence.ts'
 import { exitNow, FrameworkExit } from './framework-exit.ts'
 
@@ -40,7 +40,8 @@ function isDeployedUnderNpm(env: NodeJS.ProcessEnv): boolean {
 export class SignalShutdown {
   readonly #sequence: ExitSequence
   readonly #options: SignalOptions
-  readonly #isInFramework: boolean
+  /** Only a shared system has one. That system runs beside a framework, which may handle the signals too. */
+  readonly #setUp: Promise<unknown> | undefined
   #framework: FrameworkExit | undefined
   #probes: { close(): unknown } | undefined
   #stopDelaying: (() => void) | undefined
@@ -48,10 +49,10 @@ export class SignalShutdown {
   #hasLoggedError = false
 
   /** Throws InvalidCall. */
-  constructor(system: ExitingSystem, options: SignalOptions, isInFramework: boolean) {
+  constructor(system: ExitingSystem, options: SignalOptions, setUp: Promise<unknown> | undefined) {
     const endRequests = (): Promise<void> | undefined => this.#framework?.endRequests()
     this.#sequence = new ExitSequence(system, { ...REAL_PROCESS, endRequests }, options)
-    this.#isInFramework = isInFramework
+    this.#setUp = setUp
     this.#options = options
   }
 
@@ -59,17 +60,18 @@ export class SignalShutdown {
     return this.#startedAt !== undefined
   }
 
-  /** Listens for the signals at once, and resolves when the probes are served. */
+  /** Listens for the signals at once, and resolves when the probes are served. They wait for the set-up. */
   async listen(health: () => Health): Promise<void> {
     const { probes, delay = 0 } = this.#options
     // First, so that a close() in the program's own listener is known to have come after the signal.
     for (const signal of SIGNALS) process.prependListener(signal, this.#onSignal)
-    exemptFromDelay(this.#onSignal)
-    if (this.#isInFramework && delay > 0) this.#stopDelaying = delayListeners(SIGNALS)
+    markOwnListener(this.#onSignal)
+    if (this.#setUp !== undefined && delay > 0) this.#stopDelaying = delayListeners(SIGNALS)
     if (isDeployedUnderNpm(process.env)) {
       const problem = "under 'npm start', SIGTERM may not reach this process, which is then killed with its actors"
       this.#sequence.log('warn', `${problem}. Start it with node`)
     }
+    if (this.#setUp !== undefined) await this.#setUp
     if (probes !== undefined) await once((this.#probes = serveChecks(probes, health)), 'listening')
   }
 
@@ -86,7 +88,7 @@ export class SignalShutdown {
   }
 
   readonly #onSignal = (signal: string): void => {
-    if (this.#isInFramework) this.#framework ??= new FrameworkExit(signal)
+    if (this.#setUp !== undefined) this.#framework ??= new FrameworkExit(signal)
     if (this.#stopDelaying !== undefined) startDelay(this.#options.delay!)
     if (this.#startedAt === undefined) void this.#shutDown()
     else if (signal === 'SIGINT' && performance.now() - this.#startedAt > SAME_INTERRUPT_MS)
