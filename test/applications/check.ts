@@ -1,7 +1,17 @@
 // Runs one mode of an application. In each mode, handlers must run on other threads, and Troupe must not warn. A server
 // must also have its side effect once, and give handlers the settings of routes.
 import assert from 'node:assert/strict'
-import { appendFileSync, existsSync, mkdtempDisposableSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
+import {
+  appendFileSync,
+  existsSync,
+  globSync,
+  mkdtempDisposableSync,
+  readFileSync,
+  realpathSync,
+  rmSync,
+  writeFileSync,
+} from 'node:fs'
+import { createRequire } from 'node:module'
 import { tmpdir } from 'node:os'
 import { dirname, join } from 'node:path'
 import { freePort } from '../../packages/actors/test/fixtures/postgres-server.ts'
@@ -123,6 +133,13 @@ async function checkDevelopment(trial: Trial, mode: DevelopmentMode): Promise<vo
       return true
     })
   }
+  if ('src/locales/de.json' in trial.project.files) {
+    using _locale = edit(join(trial.cwd, 'src/locales/de.json'), 'Hallo', 'Servus')
+    await server.until('an edit of a file with a computed name', async () => {
+      const answer = await server.request('/shop/settings')
+      return answer?.match(/Servus/g)?.length === 2
+    })
+  }
   using _price = edit(join(trial.root, price), 'Tea = 3', 'Tea = 5')
   await server.until('the new price', async () => (await server.request(`/carts/${Date.now()}`)) === '5')
   checkSettings(await server.request('/shop/settings'), 'goodbye')
@@ -147,12 +164,19 @@ async function checkMoved(trial: Trial, mode: MovedMode): Promise<void> {
   built.delete(trial.project)
   const megabytes = Number.parseInt(await trial.run(`mv ${mode.output} ${cwd} && du -sm ${cwd}`))
   assert.ok(megabytes <= mode.maxMegabytes, `the output has ${megabytes} MB, more than ${mode.maxMegabytes}`)
+  if (JSON.stringify(trial.project.files).includes('usePeers')) checkPeersOfGateways(cwd)
   await using first = await trial.serve(mode.serve, cwd)
   const total = await checkRequests(trial, first)
   await checkStop(trial, first)
 
   await using second = await trial.serve(mode.serve, cwd)
   await checkRestart(trial, second, total)
+}
+
+/** A gateway does without these packages in silence, so this loads them as it does. */
+function checkPeersOfGateways(output: string): void {
+  const [entry] = globSync('**/node_modules/{,.pnpm/*/node_modules/}@troupe/actors/dist/http.js', { cwd: output })
+  for (const name of ['ws', '@valibot/to-json-schema']) createRequire(realpathSync(join(output, entry!)))(name)
 }
 
 /** Resolves with the total of Ann's cart. */

@@ -79,6 +79,12 @@ export const ORDERS: Record<string, string> = {
 export const SYSTEM: string = `import { openShop } from './shop'
 ${edited(fileOfGuide('src/system.ts'), /^ +carts: .*/m, '$&\n  shop: await openShop(system),')}`
 
+/** The optional peers that Troupe loads in ways that a tracer does not follow. */
+export const PEERS = { yjs: '13.6.33', ws: '8.23.4', valibot: '1.6.0', '@valibot/to-json-schema': '1.8.1' }
+export const USE_PEERS = `import { gateway } from '@troupe/actors/http'
+  import { text } from '@troupe/ring/mergeable'
+  const usePeers = () => text().value + typeof gateway`
+
 export const settingsOf = (list: string, imports = ''): Files => ({
   'lib/settings.ts': `${imports}\nexport const settings = async (): Promise<unknown[]> => [${list}]`,
 })

@@ -12,7 +12,7 @@ import {
   VITEST,
   VITEST_CONFIG,
 } from '../project.ts'
-import { prices, SEND_INVOICES, settingsOf, ORDERS, shop, SYSTEM } from '../shop.ts'
+import { PEERS, prices, SEND_INVOICES, settingsOf, ORDERS, shop, SYSTEM, USE_PEERS } from '../shop.ts'
 
 const PACKAGES = { ...BASICS, ...REACT, next: '16.5.3' }
 const VARIABLES = 'process.env.GREETING, process.env.NEXT_PUBLIC_RELEASE, process.env.REGION'
@@ -100,11 +100,16 @@ export const workspace: Project = {
       ...below('src', { ...prices(), 'cart.ts': edited(fileOfGuide('src/actors/cart.ts'), '@/', './') }),
     }),
     ...below('apps/web', {
-      'package.json': { name: 'web', dependencies: { ...PACKAGES, ...VITEST, '@shop/carts': 'workspace:*' } },
+      'package.json': { name: 'web', dependencies: { ...PACKAGES, ...PEERS, ...VITEST, '@shop/carts': 'workspace:*' } },
       ...SITE,
       ...VITEST_CONFIG,
       ...fromGuide('src/cart.test.ts'),
-      ...below('src', { ...ORDERS, 'system.ts': SYSTEM, 'actors/cart.ts': `export { cart } from '@shop/carts'` }),
+      ...below('src', {
+        ...ORDERS,
+        ...settingsOf(`${VARIABLES}, usePeers()`, USE_PEERS),
+        'system.ts': SYSTEM,
+        'actors/cart.ts': `export { cart } from '@shop/carts'`,
+      }),
     }),
   },
   modes: [

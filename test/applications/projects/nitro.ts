@@ -1,7 +1,7 @@
 // The frameworks whose server is Nitro: Nuxt with Nitro 2, and TanStack Start with Nitro 3.
 import { edited, fileOfGuide, fromGuide } from '../guide.ts'
 import { ALIAS, BASICS, below, BUNDLER_OPTIONS, LODASH, type Mode, type Project, REACT, VITE } from '../project.ts'
-import { SEND_INVOICES, settingsOf, shop } from '../shop.ts'
+import { PEERS, SEND_INVOICES, settingsOf, shop, USE_PEERS } from '../shop.ts'
 
 const productionModes = (build: string, variables = ''): Mode[] => [
   { name: 'production', build, serve: `${variables} node .output/server/index.mjs` },
@@ -11,7 +11,7 @@ const productionModes = (build: string, variables = ''): Mode[] => [
 export const nuxt: Project = {
   name: 'nuxt',
   files: {
-    'package.json': { type: 'module', dependencies: { ...BASICS, ...LODASH, nuxt: '4.7.1' } },
+    'package.json': { type: 'module', dependencies: { ...BASICS, ...LODASH, ...PEERS, nuxt: '4.7.1' } },
     'tsconfig.json': { files: [], references: [{ path: './.nuxt/tsconfig.server.json' }] },
     '.env': 'NUXT_GREETING=hello',
     'nuxt.config.ts': edited(
@@ -22,7 +22,7 @@ export const nuxt: Project = {
     ...fromGuide('server/plugins/troupe.ts'),
     ...below('server', {
       ...shop('~~/server/'),
-      ...settingsOf('useRuntimeConfig().greeting'),
+      ...settingsOf('useRuntimeConfig().greeting, usePeers()', USE_PEERS),
       'plugins/invoices.ts': `export default defineNitroPlugin(() => { ${SEND_INVOICES} })`,
       'routes/carts/[id].ts': `import { actors } from '../../system'
         export default defineEventHandler(async event => (await actors()).carts.at(event.context.params.id).ask.add('tea'))`,
@@ -48,6 +48,7 @@ export const tanstack: Project = {
       dependencies: {
         ...BASICS,
         ...LODASH,
+        ...PEERS,
         ...REACT,
         '@tanstack/react-router': '1.171.0',
         '@tanstack/react-start': '1.170.1',
@@ -66,7 +67,7 @@ export const tanstack: Project = {
       export default { resolve: { tsconfigPaths: true }, plugins: [nitro(), tanstackStart(), viteReact(), troupe()] }`,
     ...below('src', {
       ...shop('#/'),
-      ...settingsOf('import.meta.env.VITE_GREETING, import.meta.env.VITE_RELEASE'),
+      ...settingsOf('import.meta.env.VITE_GREETING, import.meta.env.VITE_RELEASE, usePeers()', USE_PEERS),
       'server.ts': `${fileOfGuide('src/server.ts')}\n${SEND_INVOICES}`,
       'router.tsx': `import { createRouter } from '@tanstack/react-router'
         import { routeTree } from './routeTree.gen'

@@ -4,7 +4,7 @@
 // them in the `env` of its configuration, which Next.js keeps in its output.
 import { existsSync, readFileSync } from 'node:fs'
 import { createRequire } from 'node:module'
-import { dirname, join, resolve } from 'node:path'
+import { basename, dirname, join, resolve } from 'node:path'
 import { markBuild } from '../runtime/modules/build-mark.ts'
 import { tsconfigThatDefines } from '../runtime/modules/class-fields.ts'
 import { SETTINGS_VARIABLE, shareToolSettings, type ToolSettings } from '../runtime/modules/tool-settings.ts'
@@ -30,8 +30,12 @@ export function shareNextSettings(config: NextSettings, phase: string, root: str
     const file = resolve(root, config.distDir ?? '.next', 'required-server-files.json')
     const built = existsSync(file) ? (JSON.parse(readFileSync(file, 'utf8')) as { config: NextSettings }).config : {}
     warnOfEditedSources(root, dirname(file))
-    tsconfigOf(config, root) // The deployment may have installed its packages again.
-    share(JSON.parse(built.env?.[SETTINGS_VARIABLE] ?? '{}') as Settings, root)
+    const settings = JSON.parse(built.env?.[SETTINGS_VARIABLE] ?? '{}') as Settings
+    const kept = settings.tsconfig && join(folderInOutput(config), basename(settings.tsconfig))
+    // Next.js before 15.4 has no hook in which the build could keep that file.
+    const isKept = kept && existsSync(resolve(root, kept))
+    if (!isKept) tsconfigOf(config, root)
+    share(isKept ? { ...settings, tsconfig: kept } : settings, root)
   } else if (phase === 'phase-development-server') {
     share({ ...settingsOf(config, root, {}), envFiles: ENV_FILES }, root)
     keepAcrossEnvReloads(root)
@@ -48,6 +52,12 @@ export function shareNextSettings(config: NextSettings, phase: string, root: str
   }
   return {}
 }
+
+/** Call it when the build has emptied its output. The packages of `next start` may be installed again, and read-only. */
+export function keepTsconfigInOutput(config: NextSettings, root: string): void {
+  tsconfigOf(config, root, folderInOutput(config))
+}
+const folderInOutput = ({ distDir = '.next' }: NextSettings): string => join(distDir, 'troupe')
 
 function share(settings: Settings, root: string): void {
   shareToolSettings({ ...settings, root, ...(settings.tsconfig && { tsconfig: resolve(root, settings.tsconfig) }) })
@@ -68,12 +78,12 @@ function settingsOf(config: NextSettings, root: string, inlined: object): Settin
 }
 
 /** Returns the tsconfig file for threads. Next.js ignores its target for class fields. */
-function tsconfigOf({ typescript }: NextSettings, root: string): string | undefined {
+function tsconfigOf({ typescript }: NextSettings, root: string, folder?: string): string | undefined {
   const own = [typescript?.tsconfigPath ?? 'tsconfig.json', 'jsconfig.json'].find(file =>
     existsSync(resolve(root, file)),
   )
   if (own === undefined) return undefined
-  return tsconfigThatDefines(process.env['TURBOPACK'] ? 'always' : 'on-request', root, own)
+  return tsconfigThatDefines(process.env['TURBOPACK'] ? 'always' : 'on-request', root, own, folder)
 }
 
 const folderOf = (pattern: string): string => pattern.replace(/\/\*$/, '')

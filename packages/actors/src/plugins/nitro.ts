@@ -8,6 +8,7 @@ import { MONOREPO_NAME, TROUPE_PACKAGES } from '../runtime/modules/application-f
 import { endPrerendering, markBuild } from '../runtime/modules/build-mark.ts'
 import { shareToolSettings } from '../runtime/modules/tool-settings.ts'
 import { behaviorChunks, type Chunk, prepend, throwOnThreads } from './behavior-chunks.ts'
+import { hiddenPeers } from './hidden-peers.ts'
 import { loadEntriesAtStart, type StartingNitro } from './nitro-start.ts'
 import { assertNitroIsSupported } from './nitro-version.ts'
 
@@ -46,9 +47,8 @@ function setup(nitro: Nitro): void {
   const { options } = nitro
   nitro.hooks?.hook('prerender:done', endPrerendering)
   // Threads start from these files by computed names, which Nitro's tracing cannot follow.
-  const threadFiles = globSync('{*worker,start-*}.js', { cwd: import.meta.dirname }).map(file =>
-    join(import.meta.dirname, file),
-  )
+  const entries = globSync('{*worker,start-*}.js', { cwd: import.meta.dirname })
+  const threadFiles = [...entries.map(file => join(import.meta.dirname, file)), ...hiddenPeers(options.rootDir)]
   const config = (options.rollupConfig ??= {})
   const buildStart = (): void => {
     // `nuxt preview` sets this module up too, and then starts the real server.

@@ -4,21 +4,25 @@
 // load files by computed names, so it has those whole.
 import { existsSync, globSync, readFileSync, realpathSync, statSync } from 'node:fs'
 import { createRequire } from 'node:module'
-import { basename, join, parse, sep } from 'node:path'
+import { basename, join, parse, resolve, sep } from 'node:path'
 import { fileURLToPath, pathToFileURL } from 'node:url'
 import {
   applicationFile,
   foldersAbove,
+  isFileOfTroupe,
   isInstalled,
   manifestIn,
   MONOREPO_NAME,
+  pathOf,
   SCRIPT,
   TROUPE_PACKAGES,
 } from '../runtime/modules/application-files.ts'
+import { assetsOf, withComputedImports } from '../runtime/modules/computed-imports.ts'
 import { importGraph, resolveImport } from '../runtime/modules/import-graph.ts'
 import { toolSettingsFor } from '../runtime/modules/tool-settings.ts'
-import { computedImports } from './computed-imports.ts'
+import { tsconfigFiles } from '../runtime/modules/tsconfig-files.ts'
 import { seemsToDefine } from './defining-source.ts'
+import { hiddenPeers } from './hidden-peers.ts'
 
 type Tracer = (files: string[], options: object) => Promise<{ fileList: Set<string> }>
 
@@ -26,26 +30,44 @@ const NOT_DEPLOYED = /^(node_modules|__tests__)$|\.(test|spec|config|d)\.\w+$/
 const NEVER_LOADED = /\.(map|md|d\.[cm]?ts)$/
 const PACKAGE_FOLDER = /^.*[\\/]node_modules[\\/](@[^\\/]+[\\/])?[^\\/]+/
 
+/** Absolute paths. */
+export interface Folders {
+  readonly root: string
+  /** The output of the previous build, which has copies of the sources. */
+  readonly distDir: string
+  /** What contains all that Next.js ships, if the configuration names it. */
+  readonly top?: string | undefined
+}
+
 /** Returns the paths of the files that may define something for threads, and of all that the sources among them import. */
-export function importsOfThreads(root: string): string[] {
+export function importsOfThreads({ root, distDir, top = workspaceOf(root) }: Folders): string[] {
   const project = globSync('**/*.{ts,tsx,mts,js,jsx,mjs}', {
     cwd: root,
-    exclude: path => NOT_DEPLOYED.test(basename(path)),
+    exclude: path => NOT_DEPLOYED.test(basename(path)) || resolve(root, path) === distDir,
   })
   // The project's imports lead to the behaviors in other packages.
   const roots = project.filter(file => !NOT_DEPLOYED.test(basename(file))).map(file => join(root, file))
-  const loaded = new Set(withImports(withImports(roots).filter(mayDefine)))
-  for (const path of loaded) {
-    if (applicationFile(pathToFileURL(path).href) === undefined) continue
-    for (const found of withImports(computedImports(path, workspaceOf(root)))) loaded.add(found)
+  const defining = pathsOf(importGraph(urlsOf(roots))).filter(mayDefine)
+  const loaded = withComputedImports(urlsOf(defining), top)
+  // An asset may be a script, such as that of a worker.
+  for (const url of loaded) {
+    const path = applicationFile(url)
+    const assets = path === undefined ? [] : assetsOf(path).filter(asset => !loaded.has(asset))
+    for (const found of withComputedImports(assets, top)) loaded.add(found)
   }
-  return [...loaded].filter(isFile)
+  return pathsOf(loaded)
 }
 
-/** Returns sources, their configuration, the files of packages, and the symbolic links by which packages are found. */
-export async function filesOfThreads(root: string): Promise<string[]> {
-  const loaded = importsOfThreads(root)
-  const files = [...loaded, ...configurationOf(root), ...(await filesOfPackages(loaded.filter(isInstalled), root))]
+/**
+ * Returns sources, their configuration, the files of packages, and the symbolic links by which packages are found.
+ * `outside` has the sources and their configuration that Next.js cannot ship.
+ */
+export async function filesOfThreads(project: Folders): Promise<{ files: string[]; outside: string[] }> {
+  const { root, top = workspaceOf(root) } = project
+  const loaded = importsOfThreads(project)
+  const tsconfig = toolSettingsFor(root)?.tsconfig
+  const sources = [...loaded, ...(tsconfig === undefined ? [] : tsconfigFiles(tsconfig).keys())]
+  const files = [...sources, ...(await filesOfPackages(loaded.filter(isInstalled), root))]
   const above = new Set(files.flatMap(foldersAbove))
   const folders = new Set([...above].filter(folder => existsSync(join(folder, 'package.json'))))
   const links = [...folders]
@@ -54,8 +76,9 @@ export async function filesOfThreads(root: string): Promise<string[]> {
   // For a link itself, Turbopack would ship all that is below it, such as a workspace package's node_modules.
   const named = shipsLinksToFiles(root) ? links.map(link => join(link, 'package.json')) : links
   const all = [...files, ...Array.from(folders, folder => join(folder, 'package.json')), ...named]
-  const top = workspaceOf(root) + sep
-  return [...new Set(all)].filter(path => path.startsWith(top))
+  const isShipped = (path: string): boolean => path.startsWith(join(top, sep))
+  const outside = sources.filter(path => !isShipped(path) && !isInstalled(path) && !isFileOfTroupe(path))
+  return { files: [...new Set(all)].filter(isShipped), outside }
 }
 
 /** Whether Next.js ships the links that lead to a listed file. Turbopack does, at least since 16.5.3. */
@@ -80,7 +103,7 @@ async function filesOfPackages(imported: readonly string[], root: string): Promi
       name => resolveImport(name, pathToFileURL(join(folder, 'package.json')).href) ?? [],
     ),
   )
-  const entries = [...imported, ...peers.map(url => fileURLToPath(url))]
+  const entries = [...imported, ...peers.map(url => fileURLToPath(url)), ...hiddenPeers(root)]
   const base = parse(root).root
   const traced = await trace?.(
     entries.filter(path => !whole.has(PACKAGE_FOLDER.exec(path)?.[0] ?? '')),
@@ -105,10 +128,8 @@ function tracerOf(root: string): Tracer | undefined {
 
 const isFile = (path: string): boolean => statSync(path, { throwIfNoEntry: false })?.isFile() === true
 
-function withImports(paths: readonly string[]): string[] {
-  const urls = importGraph(paths.map(path => pathToFileURL(path).href))
-  return [...urls].filter(url => url.startsWith('file:')).map(url => fileURLToPath(url))
-}
+const urlsOf = (paths: readonly string[]): string[] => paths.map(path => pathToFileURL(path).href)
+const pathsOf = (urls: Iterable<string>): string[] => [...urls].flatMap(url => pathOf(url) ?? []).filter(isFile)
 
 function mayDefine(path: string): boolean {
   const folder = PACKAGE_FOLDER.exec(path)?.[0]
@@ -129,24 +150,8 @@ function dependenciesOf(folder: string, which: 'all' | 'required' = 'all'): stri
   return names.flatMap(name => above.map(one => join(one, 'node_modules', name)).find(existsSync) ?? [])
 }
 
-/** Returns the tsconfig file of the threads, and those that it extends or refers to. */
-function configurationOf(root: string): Set<string> {
-  const files = new Set([toolSettingsFor(root)?.tsconfig ?? []].flat())
-  for (const file of files) {
-    // These files may have comments, so they are not JSON.
-    const values = readFileSync(file, 'utf8').matchAll(/"(?:extends|path)"\s*:\s*(\[[^\]]*\]|"[^"]*")/g)
-    for (const [, name] of [...values].flatMap(([, value]) => [...value!.matchAll(/"([^"]+)"/g)])) {
-      const found = [name!, `${name}.json`, `${name}/tsconfig.json`]
-        .map(candidate => resolveImport(candidate, pathToFileURL(file).href))
-        .find(url => url?.endsWith('.json'))
-      if (found !== undefined) files.add(fileURLToPath(found))
-    }
-  }
-  return files
-}
-
 /** Returns the folder of the nearest lock file. A package.json above it belongs to something else. */
 function workspaceOf(root: string): string {
-  const locks = ['package-lock.json', 'pnpm-lock.yaml', 'yarn.lock', 'bun.lock']
+  const locks = ['package-lock.json', 'pnpm-lock.yaml', 'yarn.lock', 'bun.lock', 'bun.lockb', 'npm-shrinkwrap.json']
   return [root, ...foldersAbove(root)].find(folder => locks.some(lock => existsSync(join(folder, lock)))) ?? root
 }

@@ -21,7 +21,7 @@ export interface ViteServer {
   readonly moduleGraph: ModuleGraph & { getModuleByUrl(url: string, isSsr: true): Promise<{ readonly id: string }> }
   transformRequest(url: string, options: { ssr: true }): Promise<{ readonly code: string; readonly map: object | null }>
 }
-interface ModuleNode {
+export interface ModuleNode {
   readonly file: string | null
   readonly importers: Iterable<ModuleNode>
   readonly transformResult: { readonly map: object | null } | null
@@ -70,6 +70,13 @@ export function connectServer(server: ViteServer): void {
   const project = announceServer(server.config)
   project.server = server
   server.watcher.on('change', file => reachesWatched(server, withSlashes(file)) && announceServer(server.config))
+}
+
+/** Call it with the modules that Vite reloads for a new or deleted file, such as those whose `import.meta.glob` fits it. */
+export function noteReloaded({ config }: ViteServer, modules: readonly ModuleNode[]): void {
+  const server = projects.get(config.root)?.server
+  if (server !== undefined && modules.some(({ file }) => reachesWatched(server, file ?? '')))
+    announceServer(server.config)
 }
 
 /** Call it for each module that the development server compiles. */

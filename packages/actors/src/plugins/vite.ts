@@ -6,7 +6,15 @@ import { markBuild } from '../runtime/modules/build-mark.ts'
 import { behaviorChunks, isServerBuild, type PluginContext } from './behavior-chunks.ts'
 import { troupe as nitroModule } from './nitro.ts'
 import { assertNitroIsSupported } from './nitro-version.ts'
-import { announceServer, connectServer, type ViteConfig, watchIfDefining } from './vite-server.ts'
+import {
+  announceServer,
+  connectServer,
+  type ModuleNode,
+  noteReloaded,
+  type ViteConfig,
+  type ViteServer,
+  watchIfDefining,
+} from './vite-server.ts'
 import { refuseReadOnThreads, SvelteKitSetters } from './vite-sveltekit.ts'
 
 /**
@@ -33,6 +41,12 @@ export function troupe(): { name: string } {
       if (!config.build.watch) markBuild()
     },
     configureServer: connectServer,
+    hotUpdate: {
+      order: 'post',
+      handler({ type, server, modules }: { type: string; server: ViteServer; modules: ModuleNode[] }): void {
+        if (type !== 'update') noteReloaded(server, modules)
+      },
+    },
     transform(this: PluginContext, code: string, id: string): object | undefined {
       const isServed = (this.environment?.mode ?? mode) === 'dev'
       if (isServed) watchIfDefining(code, id)

@@ -4,13 +4,15 @@ import { defining, project, runIn } from './project.ts'
 
 const configOf = (options: string): string =>
   `import { withTroupe } from '@troupe/actors/next'\nexport default withTroupe(${options})`
-const BUILD = `import { writeFileSync, mkdirSync } from 'node:fs'
+const BUILD = `import { mkdirSync, rmSync, writeFileSync } from 'node:fs'
   process.env.NEXT_PUBLIC_SHOP = 'of the build'
   process.env.TURBOPACK = '1'
   const config = await (await import('./web/next.config.js')).default('phase-production-build')
+  const distDir = 'web/' + (config.distDir ?? '.next')
+  rmSync(distDir, { recursive: true, force: true })
   await config.compiler.runAfterProductionCompile({ projectDir: import.meta.dirname + '/web' })
-  mkdirSync('web/.next', { recursive: true })
-  writeFileSync('web/.next/required-server-files.json', JSON.stringify({ config }))
+  mkdirSync(distDir, { recursive: true })
+  writeFileSync(distDir + '/required-server-files.json', JSON.stringify({ config }))
   console.log(JSON.stringify(config.outputFileTracingIncludes['/**']))`
 
 test('a build from another folder ships what handlers import, by computed names too, and no optional peer', async () => {
@@ -49,9 +51,56 @@ test('a build from another folder ships what handlers import, by computed names 
   )
 })
 
+test("a build passes over its previous output, and over folders that have a script's name", async () => {
+  const cart = `TROUPE\n${defining('cart', '1')}`
+  const folder = project({
+    'web/next.config.js': configOf(`{ distDir: 'out/next' }`),
+    'web/cart.js': cart,
+    'web/out/next/standalone/cart.js': cart,
+    'web/app/widget.js/route.js': '',
+    'build.js': BUILD,
+  })
+  expect((await runIn(folder, 'build.js')).stdout).toBe('["./cart.js"]')
+})
+
+test.each([
+  ['outputFileTracingRoot: top', /"..\/shared\/price.js"/],
+  ['turbopack: { root: top }', /"..\/shared\/price.js"/],
+])('a build ships the files above its lock file with %s', async (option, shipped) => {
+  const folder = project({
+    'web/package-lock.json': '{}',
+    'web/next.config.js': `const top = import.meta.dirname + '/..'\n${configOf(`{ output: 'standalone', ${option} }`)}`,
+    'web/cart.js': `TROUPE\nimport '../shared/price.js'\n${defining('cart', '1')}`,
+    'shared/price.js': '',
+    'build.js': BUILD,
+  })
+  expect(await runIn(folder, 'build.js')).toEqual({ stdout: expect.stringMatching(shipped), stderr: '' })
+})
+
+test.each([
+  [`{ output: 'standalone' }`, /lack shared\/price.js, which threads load.*outputFileTracingRoot/],
+  ['{}', /^$/],
+])('a build warns if its output cannot have a source that threads load: %s', async (options, warning) => {
+  const folder = project({
+    'web/package-lock.json': '{}',
+    'web/next.config.js': configOf(options),
+    'web/cart.js': `TROUPE\nimport '../shared/price.js'\n${defining('cart', '1')}`,
+    'shared/price.js': '',
+    'build.js': BUILD,
+  })
+  expect((await runIn(folder, 'build.js')).stderr).toMatch(warning)
+})
+
 test.each([
   ['next dev', 'of the server', `await configure('phase-development-server')`],
   ['next start', 'of the build', `await configure('phase-production-server')`],
+  [
+    'next start with new, read-only packages',
+    'of the build',
+    `rmSync('web/node_modules', { recursive: true })
+    writeFileSync('web/node_modules', '')
+    await configure('phase-production-server')`,
+  ],
   [
     'the standalone server',
     'of the build',
@@ -74,7 +123,7 @@ test.each([
     'web/about.js': `TROUPE\nimport 'node:fs'\n${defining('about', reply, '{ url: import.meta.url, env: {} }')}`,
     'build.js': BUILD,
     'serve.js': `TROUPE
-      import { readFileSync } from 'node:fs'
+      import { readFileSync, rmSync, writeFileSync } from 'node:fs'
       import configure from './web/next.config.js'
       Object.assign(process.env, { NEXT_PUBLIC_SHOP: 'of the server', RELEASE: 'other', TURBOPACK: '1' })
       ${start}
@@ -173,6 +222,26 @@ test.each([
     'node_modules/underscore/index.js': '',
     'about.js': `TROUPE\nimport '${name}'\n${defining('about', '1')}`,
     'next.config.js': configOf(`{ webpack: config => ({ ...config, resolve: { alias: { underscore: 'lodash' } } }) }`),
+    'main.js': `import configure from './next.config.js'
+      class DefinePlugin { static runtimeValue() {} }
+      const { webpack } = await configure('phase-development-server')
+      webpack({ plugins: [] }, { nextRuntime: 'nodejs', webpack: { DefinePlugin } })`,
+  })
+  expect((await runIn(folder, 'main.js')).stderr).toMatch(warning)
+})
+
+test.each([
+  [
+    'process.env.BUILD_ID',
+    /^[^\n]*handlers lack process.env.BUILD_ID[^\n]*about.js[^\n]*defineServer[^\n]*\n[^\n]*\n$/,
+  ],
+  ['process.env.REGION', /handlers lack process.env.REGION/],
+  ['process.env.BUILD_ID_OF_CI + process.env.PATH', /^$/],
+])(`a constant of a plugin for webpack is a warning only if threads use it (%s)`, async (reply, warning) => {
+  const plugins = `{ definitions: { 'process.env.BUILD_ID': '"b7"' } }, { keys: ['REGION', 'PATH'], defaultValues: { REGION: 'eu' } }`
+  const folder = project({
+    'about.js': `TROUPE\n${defining('about', reply)}`,
+    'next.config.js': configOf(`{ webpack: config => (config.plugins.push(${plugins}), config) }`),
     'main.js': `import configure from './next.config.js'
       class DefinePlugin { static runtimeValue() {} }
       const { webpack } = await configure('phase-development-server')

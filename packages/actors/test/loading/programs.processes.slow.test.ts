@@ -110,14 +110,18 @@ test('TypeScript that is written for CommonJS runs on a thread', async () => {
   expect(await linesOf(COMMONJS)).toEqual(['true'])
 })
 
-test.each([
-  { tool: 'Jest', mark: `process.env.JEST_WORKER_ID = '1'`, options: '', id: '1' },
-  { tool: 'Jest', mark: `process.env.JEST_WORKER_ID = '1'`, options: '"target": "es2022"', id: 'undefined' },
-  { tool: 'ts-node', mark: `process[Symbol.for('ts-node.register.instance')] = {}`, options: '', id: '1' },
-  { tool: 'another tool', mark: '', options: '', id: 'undefined' },
-])('threads compile class fields as $tool does with { $options }', async ({ mark, options, id }) => {
+test.each(
+  [
+    { tool: 'Jest', mark: `process.env.JEST_WORKER_ID = '1'`, options: '', id: '1' },
+    { tool: 'Jest', mark: `process.env.JEST_WORKER_ID = '1'`, options: '"target": "es2022"', id: 'undefined' },
+    { tool: 'ts-node', mark: `process[Symbol.for('ts-node.register.instance')] = {}`, options: '', id: '1' },
+    { tool: 'Jest', mark: `process.env.JEST_WORKER_ID = '1'`, options: '/* "target": "es2022" */', id: '1' },
+    { tool: 'another tool', mark: '', options: '', id: 'undefined' },
+  ].flatMap(row => ['tsconfig.json', 'base.json'].map(file => ({ ...row, file }))),
+)('threads compile class fields as $tool does with { $options } in $file', async ({ mark, options, id, file }) => {
   const lines = await linesOf({
-    'tsconfig.json': `{ "compilerOptions": { ${options} } }`,
+    'tsconfig.json': '\uFEFF{ "extends": "./base", /* for tests */ }',
+    [file]: `{ "compilerOptions": { ${options} } }`,
     'row.ts': 'class Base { constructor() { this.id = 1 } }\nexport class Row extends Base { id!: number }',
     'table.js': `TROUPE\n${defining('table', `new (await import('./row.ts')).Row().id`, OF_TOOL)}`,
     'main.js': main('console.log(String(await get(table)))', `import { table } from './table.js'\n${mark}`),

@@ -28,13 +28,15 @@ const APPLICATION = {
   'node_modules/kit/package.json': '{ "name": "kit", "type": "module", "exports": "./index.js" }',
   'node_modules/kit/index.js': `export { shop } from './shop'`,
   'node_modules/kit/shop.js': 'export const shop = import.meta.env.VITE_SHOP',
+  'node_modules/compiled/package.json': '{ "name": "compiled" }',
+  'node_modules/compiled/index.js': `exports.__esModule = true; exports.default = 'inner'; exports.named = 1`,
   'src/price.ts': 'export const price = { tea: 3 }',
   'src/note.txt': 'thanks',
   'src/rules/tax.ts': 'export default 19',
   'src/view.tsx': 'const h = tag => tag\nexport const view = <b />',
   'src/look.ts': `TROUPE
     import { key } from '$secrets'
-    import { shop } from 'kit'
+    import { shop } from 'kit'; import compiled from 'compiled'
     import { price } from '@/price'
     import { price as same } from '~price'
     import note from './note.txt?raw'
@@ -46,7 +48,7 @@ const APPLICATION = {
       key, shop, note, view, field: new Item({ price: 3 }).price,
       instances: new Set([price, same, (await import(/* @vite-ignore */ './' + name + '.ts')).price]).size,
       rules: Object.values(import.meta.glob('./rules/*.ts', { eager: true, import: 'default' })),
-      defined: [__RELEASE__, LIMITS.max, import.meta.env.SITE, import.meta.edition],
+      compiled: [typeof compiled, compiled.named], defined: [__RELEASE__, LIMITS.max, import.meta.env.SITE, import.meta.edition],
       env: [env.VITE_SHOP, env.SECRET, env.OF_TEST, env.MODE, env.DEV, env.SSR, env.BASE_URL],
     })
     interface Erased {
@@ -72,6 +74,7 @@ const SEEN = '{"key":["hush"],"shop":"corner","note":"thanks","view":"b","field"
 test("a thread sees what a route sees in Vite's development server", async () => {
   const main = `import { troupe } from '@troupe/actors/vite'
     import { createServer } from 'vite'
+    delete process.env.VITEST
     const settings = ${SETTINGS}
     settings.plugins.push(troupe())
     const vite = await createServer({ ...settings, server: { middlewareMode: true, ws: false, watch: null } })
@@ -145,6 +148,31 @@ test.each([0, 1])(
     expect(await runIn(folder, 'main.js')).toEqual({ stdout: 'start\nold\nold\nstart\nnew', stderr: '' })
   },
 )
+
+test('a file that is added to a glob, or deleted from it, restarts a shared system', async () => {
+  const folder = project({
+    'rules/tax.ts': '',
+    'cart.ts': `TROUPE\nconst rules = import.meta.glob('./rules/*.ts', { eager: true })
+      ${defining('cart', 'Object.keys(rules).length')}
+      export const actors = sharedSystem(import.meta, { threads: 1 }, system => system.spawn(cart, undefined, { on: thread(1) }))`,
+    'main.js': `import { rmSync, writeFileSync } from 'node:fs'
+      import { troupe } from '@troupe/actors/vite'
+      import { createServer } from 'vite'
+      let updated
+      const last = { name: 'last', hotUpdate: { order: 'post', handler() { if (this.environment.name === 'ssr') updated() } } }
+      const vite = await createServer({ plugins: [troupe(), last], logLevel: 'warn', ssr: ${SSR}, server: { middlewareMode: true, ws: false, watch: null } })
+      const get = async () => (await (await vite.ssrLoadModule('/cart.ts')).actors()).ask.get()
+      console.log(await get())
+      for (const [event, edit] of [['add', file => writeFileSync(file, '')], ['unlink', rmSync]]) {
+        edit('rules/fee.ts')
+        await new Promise(done => { updated = done; vite.watcher.emit(event, process.cwd() + '/rules/fee.ts') })
+        vite.moduleGraph.invalidateAll()
+        console.log(await get())
+      }
+      process.exit()`,
+  })
+  expect(await runIn(folder, 'main.js')).toEqual({ stdout: '1\n2\n1', stderr: '' })
+})
 
 /** The main thread has what a bundler would make of cart.js. */
 const bundled = (meta = OF_TOOL): string => `TROUPE

@@ -5,6 +5,7 @@
 import { existsSync, mkdirSync, readFileSync, renameSync, writeFileSync } from 'node:fs'
 import { dirname, join, relative, resolve } from 'node:path'
 import { getEnvironmentData, setEnvironmentData } from 'node:worker_threads'
+import { tsconfigFiles } from './tsconfig-files.ts'
 
 const FOLDER = 'node_modules/.cache/troupe'
 const SHARED_TSCONFIG = 'troupe.tsconfig'
@@ -13,15 +14,20 @@ const SHARED_TSCONFIG = 'troupe.tsconfig'
  * Returns the path from `root` of a tsconfig file like `base`, for a tool that ignores the target. That tool always defines
  * fields, or does so only on request, by `useDefineForClassFields`.
  */
-export function tsconfigThatDefines(when: 'always' | 'on-request', root: string, base: string): string {
-  const project = relative(join(root, FOLDER), resolve(root, base)).replaceAll('\\', '/')
+export function tsconfigThatDefines(
+  when: 'always' | 'on-request',
+  root: string,
+  base: string,
+  folder = FOLDER,
+): string {
+  const project = relative(join(root, folder), resolve(root, base)).replaceAll('\\', '/')
   const files = {
     'always.json': { extends: project, compilerOptions: { useDefineForClassFields: true } },
     'defaults.json': { compilerOptions: { useDefineForClassFields: false } },
     'on-request.json': { extends: ['./defaults.json', project] },
   }
-  for (const [name, content] of Object.entries(files)) writeIfChanged(join(root, FOLDER, name), JSON.stringify(content))
-  return `${FOLDER}/${when}.json`
+  for (const [name, content] of Object.entries(files)) writeIfChanged(join(root, folder, name), JSON.stringify(content))
+  return `${folder}/${when}.json`
 }
 
 /** The server's disk may be read-only, and another process of the tool may be reading the file. */
@@ -36,7 +42,9 @@ function writeIfChanged(file: string, text: string): void {
 export function shareDefaultTarget(): void {
   const hasOldDefault = 'JEST_WORKER_ID' in process.env || Symbol.for('ts-node.register.instance') in process
   if (!hasOldDefault || sharedTsconfig() !== undefined || !existsSync('tsconfig.json')) return
-  if (/"(target|extends|references)"\s*:/.test(readFileSync('tsconfig.json', 'utf8'))) return
+  const configs = [...tsconfigFiles('tsconfig.json').values()]
+  // The written file would not inherit references.
+  if (configs[0]!.references !== undefined || configs.some(({ compilerOptions }) => compilerOptions?.target)) return
   try {
     setEnvironmentData(SHARED_TSCONFIG, resolve(tsconfigThatDefines('on-request', process.cwd(), 'tsconfig.json')))
   } catch (error) {

@@ -1,7 +1,6 @@
 // Finds what the application's files import, without evaluating them.
 //
 // Invariant: this never throws. A file that does not compile or resolve is reported by whoever loads it.
-import { statSync } from 'node:fs'
 import { applicationFile } from './application-files.ts'
 import { loadCompiler } from './compiler.ts'
 
@@ -30,11 +29,6 @@ export function resolveImport(specifier: string, parent: string): string | undef
 export function hasTopLevelAwait(url: string): boolean {
   const path = applicationFile(url)
   return path !== undefined && attempt(() => loadCompiler()?.compile(path, 'import').topLevelAwait) === true
-}
-
-/** Returns one of the roots, or of their imports, that has changed after the given `Date.now()`. */
-export function findEditedFile(roots: Iterable<string>, since: number): string | undefined {
-  return [...importGraph(roots)].find(url => Math.floor(attempt(() => statSync(new URL(url)).ctimeMs) ?? 0) > since)
 }
 
 function attempt<T>(work: () => T): T | undefined {

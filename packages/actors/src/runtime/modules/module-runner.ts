@@ -92,7 +92,7 @@ export class ModuleRunner {
     let path = applicationFile(url)
     if (!this.#instances.has(url)) {
       try {
-        if (path === undefined) return await this.#importPackage(url)
+        if (path === undefined) return await this.#importPackage(url, importer)
         if (this.#prefersNode) return (await import(url)) as Namespace
       } catch (error) {
         path ??= fileForBundlers(url, error)
@@ -123,14 +123,15 @@ export class ModuleRunner {
     return namespaceOf(instance.module.exports)
   }
 
-  async #importPackage(url: string): Promise<Namespace> {
+  async #importPackage(url: string, importer: Instance | undefined): Promise<Namespace> {
     if (/^file:.*\.(json|node)$/.test(url)) return namespaceOf(this.#require(url))
     const namespace = await this.#track(import(url) as Promise<Namespace>)
     // Node.js finds only some of a CommonJS package's exports, and tools find all.
     const required = url.startsWith('file:') ? createRequire(url).cache[fileURLToPath(url)] : undefined
-    return required !== undefined && required.exports === namespace['default']
-      ? namespaceOf(required.exports)
-      : namespace
+    if (required === undefined || required.exports !== namespace['default']) return namespace
+    // For Node.js and Vite's development server, the default export is all of `exports`, even with `__esModule`.
+    const followsNode = importer?.server === undefined ? this.#prefersNode && this.#kind === 'import' : !isVitest()
+    return followsNode ? withDefault(required.exports) : namespaceOf(required.exports)
   }
 
   #track<T>(load: Promise<T>): Promise<T> {
@@ -246,8 +247,9 @@ export class ModuleRunner {
 /** True if a tool other than Vite has shared its settings, or Vitest has put its own into `process.env`. */
 function hasCompleteEnv(path: string): boolean {
   const settings = toolSettingsFor(path)
-  return 'VITEST' in process.env || (settings !== undefined && settings.server === undefined)
+  return isVitest() || (settings !== undefined && settings.server === undefined)
 }
+const isVitest = (): boolean => 'VITEST' in process.env
 
 function waitsFor(instance: Instance, other: Instance): boolean {
   return instance === other || [...instance.awaited].some(next => waitsFor(next, other))
@@ -257,7 +259,11 @@ function waitsFor(instance: Instance, other: Instance): boolean {
 function namespaceOf(exports: unknown): Namespace {
   const object = Object(exports) as Namespace
   const isModule = object['__esModule'] === true && ('default' in object || Object.getPrototypeOf(object) === null)
-  if (isModule) return object
+  return isModule ? object : withDefault(exports)
+}
+
+function withDefault(exports: unknown): Namespace {
+  const object = Object(exports) as Namespace
   return new Proxy(object, {
     get: (_, name) => (name === 'default' && !isFixed(object, name) ? exports : object[name]),
   })

@@ -1,31 +1,50 @@
 // Finds the files that a source names by a pattern, as in import(`./locales/${language}.json`), or by `new URL`.
 //
 // Invariant: like a bundler, this takes each file that fits the pattern. A name without a fixed folder gives nothing.
-import { globSync } from 'node:fs'
+import { globSync, statSync } from 'node:fs'
 import { basename, join } from 'node:path'
-import { fileURLToPath, pathToFileURL } from 'node:url'
-import { foldersAbove } from '../runtime/modules/application-files.ts'
-import { loadCompiler } from '../runtime/modules/compiler.ts'
-import { resolveImport } from '../runtime/modules/import-graph.ts'
+import { pathToFileURL } from 'node:url'
+import { applicationFile, foldersAbove } from './application-files.ts'
+import { loadCompiler } from './compiler.ts'
+import { importGraph, resolveImport } from './import-graph.ts'
 
 /** These match the compiler's output: a template or a sum that starts with a folder, and the text that it ends with. */
 const COMPUTED =
   /\b(?:__vite_ssr_dynamic_import__|require)\(\s*(?:`([^`$]*\/)[^`]*?([^`}]*)`|"([^"]*\/)[^"]*" \+(?:.*?\+ "([^"]*)"\))?)/g
 const ASSET = /\bnew URL\("([^":]+)", __vite_ssr_import_meta__\.url\)/g
 
-/** Returns paths. An alias may lead to any file below the folder `workspace`. */
-export function computedImports(path: string, workspace: string): string[] {
+/** Like `importGraph`, with the imports by patterns. An alias may lead to any file below the folder `workspace`. */
+export function withComputedImports(roots: Iterable<string>, workspace: string): Set<string> {
+  const urls = importGraph(roots)
+  for (const url of urls) {
+    const path = applicationFile(url)
+    const computed = path === undefined ? [] : computedImports(path, workspace).filter(one => !urls.has(one))
+    for (const found of importGraph(computed)) urls.add(found)
+  }
+  return urls
+}
+
+/** Returns one of the roots, or of their imports, that has changed after the given `Date.now()`. */
+export function findEditedFile(roots: Iterable<string>, since: number): string | undefined {
+  const changedAt = (url: string): number => statSync(new URL(url), { throwIfNoEntry: false })?.ctimeMs ?? 0
+  const files = [...withComputedImports(roots, process.cwd())].filter(url => url.startsWith('file:'))
+  return files.find(url => Math.floor(changedAt(url)) > since)
+}
+
+/** Returns the URLs of the files that a source names by `new URL`. */
+export function assetsOf(path: string): string[] {
+  return Array.from(compiledCode(path).matchAll(ASSET), ([, name]) => new URL(name!, pathToFileURL(path)).href)
+}
+
+function computedImports(path: string, workspace: string): string[] {
   const parent = pathToFileURL(path).href
-  const code = compiledCode(path)
-  const urls = [...code.matchAll(COMPUTED)].flatMap(match => {
+  return [...compiledCode(path).matchAll(COMPUTED)].flatMap(match => {
     const [folder, ending] = [match[1] ?? match[3]!, match[2] ?? match[4] ?? '']
     const names = folder.startsWith('.') ? filesIn(join(path, '..', folder)) : possibleNames(folder, path, workspace)
     // The pattern may leave out the extension.
     const fitting = [...new Set(names.flatMap(name => [name, name.replace(/\.\w+$/, '')]))]
     return fitting.filter(name => name.endsWith(ending)).flatMap(name => resolveImport(folder + name, parent) ?? [])
   })
-  const assets = Array.from(code.matchAll(ASSET), ([, name]) => new URL(name!, parent))
-  return [...urls, ...assets].map(url => fileURLToPath(url))
 }
 
 /** The resolver knows only files. So for a package or an alias, it has to try each end of each path that may be meant. */
