@@ -90,7 +90,9 @@ export class Application {
   async #run(group: Group, ctx: Ctx, { plan, part = 0 }: Input): Promise<void> {
     if (ctx.version > 1) await ctx.step(`added in version ${ctx.version}`, () => {})
     if (group === 'batch' && plan.length > 0) await ctx.child(this.workflows.batch, { plan: [] })
-    await this.#follow({ ctx, run: `${group}/${ctx.key}`, part, beganAt: ctx.now() }, plan)
+    const scope = { ctx, run: `${group}/${ctx.key}`, part, beganAt: ctx.now() }
+    await this.#follow(scope, plan)
+    this.#referee.finished.set(scope.run, ctx.now())
   }
 
   async #follow(scope: Scope, plan: Plan): Promise<void> {

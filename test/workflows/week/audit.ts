@@ -123,6 +123,8 @@ export class Audit {
     if (run.startsWith('order/') && why.includes('the service is down') && !isReported(/the service is down/))
       referee.fault('a failure is silent', run)
     if (status === 'failed' && this.started.has(run)) this.failed.push(listed)
+    // A shared child that was done, and deleted after its `keep`, starts anew. The effects of its first run stay.
+    if (!this.started.has(run) && (referee.finished.get(run) ?? Infinity) < info.startedAt!) return
     await (status === 'done' ? this.#checkDone(run) : this.#checkUndone(run, continued))
   }
 

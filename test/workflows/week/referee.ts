@@ -28,6 +28,8 @@ export class Referee {
   repairedUpTo = 0
   /** By run: the reasons of its `runProblem` events. */
   readonly problems = new Map<string, string[]>()
+  /** By run: when its plan was last carried out to the end. */
+  readonly finished = new Map<string, number>()
   /** By signal: the action that has received it. */
   readonly received = new Map<number, number>()
   /** By step: the attempt that has taken effect, and has not been undone. */
