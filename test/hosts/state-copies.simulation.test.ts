@@ -1,5 +1,5 @@
 // A state that would act differently after a move, a checkpoint or a commit is reported, and no other is.
-import { behavior, type System, thread } from '@troupe/actors'
+import { behavior, type Ref, type System, thread } from '@troupe/actors'
 import { persistent } from '@troupe/actors/persistent'
 import { simulate, type Simulation } from '@troupe/actors/testing'
 import { replicated } from '@troupe/paxos'
@@ -106,4 +106,23 @@ test.for([
     handlers: { keep: ctx => void (ctx.state.ref = ctx.self.with(options)) },
   })
   expect(await warningsOf(async sim => (await sim.spawn(sharded(persistent(keeper)))).at('a').ask.keep())).toEqual(all)
+})
+
+const SLOTS_PER_SNAPSHOT = 10_000
+
+test.for([
+  ['a ref with options', (self: Ref<unknown>) => ({ ref: self.with({ deadline: 1 }) }), /loses the options of with/],
+  ['a getter', withGetter, /the getter state.kept.size becomes a fixed value/],
+  ['a plain ref', (self: Ref<unknown>) => ({ ref: self }), /^$/],
+] as const)('the snapshot of a replica warns only of what it loses: %s', async ([, make, warning]) => {
+  const keeper = behavior(import.meta, {
+    name: 'keeper',
+    state: (): State => withDictionary(),
+    handlers: { keep: ctx => void (ctx.state['kept'] = make(ctx.self as Ref<unknown>)) },
+  })
+  const warnings = await warningsOf(async sim => {
+    const { ask } = await sim.spawn(replicated(keeper, { durable: false }))
+    for (let slot = 0; slot <= SLOTS_PER_SNAPSHOT; slot++) await ask.keep()
+  })
+  expect(warnings.join()).toMatch(warning)
 })

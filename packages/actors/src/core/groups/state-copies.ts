@@ -29,8 +29,11 @@ export class StateCopies {
     this.#core = core
   }
 
-  /** Checks a state that is being copied, and returns the parts that it has looked at. It sets `copiesUntilCheck`. */
-  check(cell: Cell): readonly StatePart[] {
+  /**
+   * Checks a state that is being copied, and returns the parts that it has looked at. It sets `copiesUntilCheck`.
+   * A replica's snapshot treats refs as the store does, but keeps an object without a prototype.
+   */
+  check(cell: Cell, isReplica = false): readonly StatePart[] {
     const loaded = cell.loaded!
     const checks = (this.#checks.get(loaded) ?? 0) + 1
     this.#checks.set(loaded, checks)
@@ -39,8 +42,9 @@ export class StateCopies {
     if (behavior === undefined || traitsOf(loaded.protocol)?.internal === true) return []
     if (behavior.snapshot !== undefined || behavior.restore !== undefined) return []
     const { parts } = partsOf(cell.state)
+    const isSaved = isReplica || loaded.behavior[persistence] !== undefined
     for (const part of parts) {
-      const loss = lossOf(part) ?? (loaded.behavior[persistence] && lossInStoreOf(part))
+      const loss = lossOf(part, isReplica) ?? (isSaved ? lossInStoreOf(part) : undefined)
       if (loss === undefined) continue
       this.#warn(cell, `${loss}, or give the behavior snapshot and restore`)
       break
@@ -80,12 +84,12 @@ export class StateCopies {
   }
 }
 
-function lossOf({ object, path }: StatePart): string | undefined {
+function lossOf({ object, path }: StatePart, keepsBare: boolean): string | undefined {
   if (!isRecord(object) || serializerOf(object) !== undefined) return undefined
   const copy = 'when the state is moved or saved'
   // Libraries return rows without a prototype, or with hidden properties. Only those of `state()` are surely meant.
   const isMeant = isFromFirstState(object)
-  if (isMeant && Object.getPrototypeOf(object) === null)
+  if (isMeant && !keepsBare && Object.getPrototypeOf(object) === null)
     return `${path} has no prototype, but gets one ${copy}, with names such as 'constructor'. Use a Map`
   for (const key of Reflect.ownKeys(object)) {
     const { writable, enumerable } = Object.getOwnPropertyDescriptor(object, key)!

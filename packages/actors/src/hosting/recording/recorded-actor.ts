@@ -239,6 +239,8 @@ export class RecordedActor {
    * deserialized value to `restore`.
    */
   snapshot(): unknown {
+    const { core, cell } = this.#recording
+    if (--cell.loaded!.copiesUntilCheck < 0) core.stateChecks.copies.check(cell, true)
     const plain = this.#plain()
     const bare = bareObjectsIn(plain.state)
     return bare.length === 0 ? plain : { ...plain, bare }
