@@ -1,5 +1,5 @@
 // Recognizes the output of a framework's build: by its name, or by files that only that build writes.
-import { existsSync, readdirSync, readFileSync } from 'node:fs'
+import { existsSync, readdirSync, readFileSync, realpathSync } from 'node:fs'
 import { basename, dirname, join, resolve, sep } from 'node:path'
 
 export interface Output {
@@ -64,8 +64,15 @@ function projectOfNext(output: string): string {
   return selfAndAbove(dirname(output)).find(isProject) ?? dirname(output)
 }
 
-/** True if the project of the working directory uses this one as a package, as in a workspace. */
-export function isDependency(project: string): boolean {
+/** True for the output of a package that a program elsewhere imports, as in a workspace. */
+export function isOfLibrary({ project, isDeleted }: Output): boolean {
+  const program = resolve(process.argv[1] ?? '')
+  if (isWithin(project, existsSync(program) ? realpathSync(program) : program)) return false
+  // A framework's own command, such as react-router-serve, is also outside the project.
+  return !isDeleted || isDependency(project)
+}
+
+function isDependency(project: string): boolean {
   const user = selfAndAbove(process.cwd()).find(folder => hasAll(folder, 'package.json'))
   if (user === undefined) return false
   const { dependencies, devDependencies } = readJson(join(user, 'package.json')) as Record<string, object>

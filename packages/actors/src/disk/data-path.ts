@@ -7,10 +7,10 @@
 // - No returned path lies in an output that its build is known to delete, unless a link or a volume leads out of it.
 // - Data that a server has written into such an output is never passed over: the call fails, and says where to move it.
 // - In any other `build` or `dist`, such as that of `tsc`, a path keeps its meaning, and gets one warning.
-import { existsSync, readdirSync, realpathSync, statSync } from 'node:fs'
+import { existsSync, globSync, readdirSync, realpathSync, statSync } from 'node:fs'
 import { dirname, isAbsolute, join, resolve } from 'node:path'
 import { InvalidCall } from '../core/errors.ts'
-import { isDependency, isWithin, type Output, outputAround, selfAndAbove, standaloneOutput } from './build-outputs.ts'
+import { isOfLibrary, isWithin, type Output, outputAround, selfAndAbove, standaloneOutput } from './build-outputs.ts'
 
 /** Resolves a path as `dataDir` does, so that no build deletes it. `what` names the option in an error. Throws InvalidCall. */
 export function dataPath(what: string, path: string): string {
@@ -28,7 +28,7 @@ export function dataPath(what: string, path: string): string {
   if (target === literal || !hasData(literal)) return target
   // A path such as '../../data' leaves the output, and so was safe all along.
   if (!isInside) return literal
-  if (hasData(target) && isCopyOfBuild(literal)) return target
+  if (hasData(target) && isCopyOfBuild(literal, folder)) return target
   const remedy = hasData(target) ? `${target} has data too. Keep one of the two there` : 'Move it there'
   throw new InvalidCall(
     `${what} '${path}' means ${target}, but there is data in ${literal}, which the next build deletes. ${remedy}, or give an absolute path`,
@@ -45,10 +45,12 @@ export function checkSameInDevelopment(what: string, path: string, module: strin
   const actual = dataPath(what, path)
   if (output !== undefined && isWithin(output.folder, actual) && !leadsOutOf(output.folder, actual))
     return reportInside(output, what, actual)
-  const own = output !== undefined && !isDependency(output.project) ? output : undefined
+  const own = output !== undefined && !isOfLibrary(output) ? output : undefined
   const project = own?.project ?? root
   if (project === undefined) return
   const expected = resolve(project, path)
+  // On Windows, the working directory keeps a junction or another case.
+  if (realpathSync.native('.') === realpathSync.native(project)) return
   // An empty folder may be a new volume.
   if (actual === expected || hasData(actual) || (existsSync(actual) && !hasData(expected))) return
   report(
@@ -85,24 +87,24 @@ function leadsOutOf(output: string, path: string): boolean {
   return !isWithin(realpathSync(output), real) || statSync(folder).dev !== statSync(output).dev
 }
 
-/** In a `dataDir`: the store, and the lock of a node's votes. Replicas and copies have folders with a file `lock`. */
-const DATA_FILE = /^(store\.sqlite|votes-.+\.lock)$/
+/** In a `dataDir`: the store, and the locks of a node's votes, its replicas and its available copies. */
+const DATA_FILES = ['store.sqlite', 'votes-*.lock', '*/lock', '*/*/lock']
 
 /** True for a store's file, and for a folder with data of Troupe. The application may keep other files in that folder. */
 function hasData(path: string): boolean {
   if (!existsSync(path)) return false
   if (statSync(path).isFile()) return true
-  return readdirSync(path).some(name => DATA_FILE.test(name) || existsSync(join(path, name, 'lock')))
+  return globSync(DATA_FILES, { cwd: path }).length > 0
 }
 
-/** Next.js copies a folder that a route reads into its output, and writes the server's program after that. */
-function isCopyOfBuild(path: string): boolean {
-  const writtenAt = (file: string): number => statSync(file, { throwIfNoEntry: false })?.mtimeMs ?? 0
+/** Next.js copies a folder that a route reads into its output: after it has written BUILD_ID, and before the server. */
+function isCopyOfBuild(path: string, output: string): boolean {
+  const writtenAt = (file: string): number => statSync(file, { throwIfNoEntry: false })?.mtimeMs ?? NaN
   const files = statSync(path).isFile()
-    ? [path, `${path}-wal`]
+    ? [path, `${path}-wal`].filter(existsSync)
     : readdirSync(path, { recursive: true, withFileTypes: true })
         .filter(entry => entry.isFile())
         .map(({ parentPath, name }) => join(parentPath, name))
-  const builtAt = writtenAt(process.argv[1] ?? '')
-  return files.every(file => writtenAt(file) <= builtAt)
+  const [from, to] = [writtenAt(join(output, 'BUILD_ID')), writtenAt(process.argv[1] ?? '')]
+  return files.map(writtenAt).every(time => from <= time && time <= to)
 }

@@ -4,26 +4,23 @@ import { basename, dirname, join, relative, sep } from 'node:path'
 import { fileURLToPath, pathToFileURL } from 'node:url'
 import { isInstalled, SCRIPT } from '../runtime/modules/application-files.ts'
 import { resolveImport } from '../runtime/modules/import-graph.ts'
+import { toolSettingsFor } from '../runtime/modules/tool-settings.ts'
 import { type Folders, importsOfThreads } from './thread-files.ts'
 
 export type WebpackHook = (config: WebpackConfig, context: WebpackContext) => WebpackConfig
 interface WebpackConfig {
-  readonly plugins: Plugin[]
+  readonly plugins: object[]
   readonly resolve?: { readonly alias?: Readonly<Record<string, unknown>> }
 }
 interface WebpackContext {
+  readonly dev: boolean
   readonly nextRuntime?: string
   readonly webpack: {
-    readonly DefinePlugin: (new (definitions: object) => object) & {
+    readonly DefinePlugin: (new (definitions: object) => { readonly definitions?: Record<string, unknown> }) & {
       runtimeValue(value: (context: { module: { resource: string } }) => string, dependencies: string[]): object
     }
+    readonly EnvironmentPlugin?: new () => { readonly keys: readonly string[] }
   }
-}
-
-/** The members of `DefinePlugin` and `EnvironmentPlugin`. */
-interface Plugin {
-  readonly definitions?: Readonly<Record<string, unknown>>
-  readonly defaultValues?: Readonly<Record<string, unknown>>
 }
 
 /** webpack turns a whole `import.meta` into an empty object. URLs start from the chunk, as the output may be moved. */
@@ -39,11 +36,15 @@ export function adaptWebpack(customize: WebpackHook | null | undefined, project:
     if (context.nextRuntime !== 'nodejs') return customize?.(config, context) ?? config
     const { DefinePlugin } = context.webpack
     config.plugins.push(new DefinePlugin({ 'import.meta': DefinePlugin.runtimeValue(metaOf, []) }))
-    const [aliases, constants] = [{ ...config.resolve?.alias }, constantsOf(config)]
+    const [aliases, constants] = [{ ...config.resolve?.alias }, constantsOf(config, context)]
     const customized = customize?.(config, context) ?? config
     for (const [alias, target] of Object.entries(customized.resolve?.alias ?? {}))
       if (target !== aliases[alias]) warnIfImported(alias.replace(/\$$/, ''), String(target), project)
-    warnIfUsed([...constantsOf(customized).difference(constants)], project)
+    const added = [...constantsOf(customized, context).difference(constants)]
+    warnIfUsed(
+      added.filter(name => !isKnownToThreads(name, context, project.root)),
+      project,
+    )
     return customized
   }
 }
@@ -57,16 +58,31 @@ function warnIfImported(alias: string, target: string, project: Folders): void {
   process.emitWarning(text, 'TroupeWarning')
 }
 
-/** Returns the names that plugins replace in the code. A variable that the environment has is there for threads too. */
-function constantsOf({ plugins }: WebpackConfig): Set<string> {
-  const namesOf = ({ definitions = {}, defaultValues = {} }: Plugin): string[] => [
-    ...Object.keys(definitions).filter(name => name !== 'process.env'),
-    ...[
-      ...Object.keys(definitions['process.env'] ?? {}),
-      ...Object.keys(defaultValues).filter(name => !(name in process.env)),
-    ].map(name => `process.env.${name}`),
-  ]
-  return new Set(plugins.filter(Boolean).flatMap(namesOf))
+/** Returns the names that plugins replace in the code, such as `process.env.RELEASE`. */
+function constantsOf({ plugins }: WebpackConfig, { webpack }: WebpackContext): Set<string> {
+  const variables = (names: readonly string[]): string[] => names.map(name => `process.env.${name}`)
+  const namesOf = (plugin: object): string[] => {
+    if (!(plugin instanceof webpack.DefinePlugin))
+      return webpack.EnvironmentPlugin && plugin instanceof webpack.EnvironmentPlugin ? variables(plugin.keys) : []
+    const { 'process.env': env = {}, ...others } = plugin.definitions ?? {}
+    return [...Object.keys(others), ...variables(keysOf(env))]
+  }
+  return new Set(plugins.flatMap(namesOf))
+}
+
+/** A definition is an object, or code, which is mostly JSON. */
+function keysOf(definition: unknown): string[] {
+  try {
+    return Object.keys((typeof definition === 'string' ? JSON.parse(definition) : definition) as object)
+  } catch {
+    return []
+  }
+}
+
+/** A development server has the same environment as its threads. That of a build may be another than the server's. */
+function isKnownToThreads(constant: string, { dev }: WebpackContext, root: string): boolean {
+  const isInEnvironment = constant.startsWith('process.env.') && constant.slice('process.env.'.length) in process.env
+  return (dev && isInEnvironment) || constant in (toolSettingsFor(root)?.constants ?? {})
 }
 
 function warnIfUsed(constants: readonly string[], project: Folders): void {
@@ -75,7 +91,7 @@ function warnIfUsed(constants: readonly string[], project: Folders): void {
     const names = readFileSync(path, 'utf8').match(/[\w$]+(\.[\w$]+)*/g) ?? []
     const used = constants.find(constant => names.some(name => `${name}.`.startsWith(`${constant}.`)))
     if (used === undefined) continue
-    const text = `handlers lack ${used}, which ${relative(project.root, path)} uses, as threads run no plugin of webpack. Set it in compiler.defineServer or env of next.config`
+    const text = `a plugin of webpack sets ${used}, which ${relative(project.root, path)} uses, but threads run no plugins. Set it in compiler.defineServer or env of next.config`
     return process.emitWarning(text, 'TroupeWarning')
   }
 }

@@ -4,7 +4,7 @@
 // load files by computed names, so it has those whole.
 import { existsSync, globSync, readFileSync, realpathSync, statSync } from 'node:fs'
 import { createRequire } from 'node:module'
-import { basename, join, parse, resolve, sep } from 'node:path'
+import { join, parse, resolve, sep } from 'node:path'
 import { fileURLToPath, pathToFileURL } from 'node:url'
 import {
   applicationFile,
@@ -43,17 +43,20 @@ export interface Folders {
 export function importsOfThreads({ root, distDir, top = workspaceOf(root) }: Folders): string[] {
   const project = globSync('**/*.{ts,tsx,mts,js,jsx,mjs}', {
     cwd: root,
-    exclude: path => NOT_DEPLOYED.test(basename(path)) || resolve(root, path) === distDir,
+    withFileTypes: true,
+    exclude: ({ parentPath, name }) => NOT_DEPLOYED.test(name) || resolve(root, parentPath, name) === distDir,
   })
   // The project's imports lead to the behaviors in other packages.
-  const roots = project.filter(file => !NOT_DEPLOYED.test(basename(file))).map(file => join(root, file))
+  const roots = project
+    .filter(({ name }) => !NOT_DEPLOYED.test(name))
+    .map(file => resolve(root, file.parentPath, file.name))
   const defining = pathsOf(importGraph(urlsOf(roots))).filter(mayDefine)
-  const loaded = withComputedImports(urlsOf(defining), top)
+  const loaded = withComputedImports(urlsOf(defining), { workspace: top })
   // An asset may be a script, such as that of a worker.
   for (const url of loaded) {
     const path = applicationFile(url)
     const assets = path === undefined ? [] : assetsOf(path).filter(asset => !loaded.has(asset))
-    for (const found of withComputedImports(assets, top)) loaded.add(found)
+    for (const found of withComputedImports(assets, { workspace: top })) loaded.add(found)
   }
   return pathsOf(loaded)
 }

@@ -12,13 +12,16 @@ let closedCount = 0
 const isHttpServer = (value: unknown): value is Server =>
   value instanceof process.getBuiltinModule('node:net').Server && 'setTimeout' in value
 
+/** False after `unref()`, as for the probes of a system. */
+const keepsAlive = (server: Server): boolean => !(server as { _unref?: boolean })._unref
+
 /**
  * Returns the HTTP servers that listen and keep the process alive. Node.js lists that of a worker of `node:cluster` only
  * while it has a connection, so this adds the ones that `watchServers` has seen.
  */
 export function listeningServers(): Server[] {
   const handles = (process as { _getActiveHandles?(): { server?: unknown }[] })._getActiveHandles?.() ?? []
-  const seen = [...watched].filter(server => !(server as { _unref?: boolean })._unref)
+  const seen = [...watched].filter(keepsAlive)
   const servers = new Set([...handles.map(handle => handle.server ?? handle).filter(isHttpServer), ...seen])
   return [...servers].filter(server => server.listening)
 }
@@ -38,17 +41,15 @@ function watch(server: unknown): void {
   watched.add(server)
   server.once('close', () => {
     watched.delete(server)
+    if (!keepsAlive(server)) return
     closedCount++
     for (const listener of closeListeners) listener()
   })
 }
 
-/**
- * Calls `listener` whenever a server closes, and at once if one has closed since `watchServers` returned `since`.
- * Returns a function that ends this.
- */
-export function onServerClosed(since: number, listener: () => void): () => void {
-  if (watchServers() > since) listener()
+/** Calls `listener` whenever a server closes, and at once if one has closed already. Returns a function that ends this. */
+export function onServerClosed(listener: () => void): () => void {
+  if (watchServers() > 0) listener()
   closeListeners.add(listener)
   return () => void closeListeners.delete(listener)
 }

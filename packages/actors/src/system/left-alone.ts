@@ -5,7 +5,7 @@ import type { Core } from '../core/thread/core.ts'
 import { asksOutsideActors } from '../core/thread/waiting.ts'
 import type { NodePlatform } from '../runtime/threads/node-platform.ts'
 import { seemsQuiescent } from '../runtime/threads/quiescence.ts'
-import { onServerClosed } from './http-servers.ts'
+import { onServerClosed, watchServers } from './http-servers.ts'
 
 const CHECK_INTERVAL_MS = 250
 
@@ -26,18 +26,18 @@ function isProgramIdle(): boolean {
   return seemsQuiescent(timerCount) && !awaitsPipe() && !cores.some(isAwaited)
 }
 
-/** Calls `end` once that is so. `since` is a result of `watchServers`. Returns a function that stops the watch. */
-export function whenLeftAlone(core: Core, since: number, end: () => void): () => void {
+/** Calls `end` once that is so. Only servers that have closed after `since()`, a result of `watchServers`, count. Returns a function that stops the watch. */
+export function whenLeftAlone(core: Core, since: () => number, end: () => void): () => void {
   let timer: NodeJS.Timeout | undefined
   let wasAlone = false
   const check = (): void => {
-    const isAlone = isProgramIdle()
+    const isAlone = watchServers() > since() && isProgramIdle()
     // Node.js does not list all work, such as that of `scrypt`, so a single check may fall into a gap.
     if (isAlone && wasAlone) end()
     wasAlone = isAlone
   }
   watching.add(core)
-  const unsubscribe = onServerClosed(since, () => (timer ??= setInterval(check, CHECK_INTERVAL_MS).unref()))
+  const unsubscribe = onServerClosed(() => (timer ??= setInterval(check, CHECK_INTERVAL_MS).unref()))
   return () => {
     watching.delete(core)
     unsubscribe()

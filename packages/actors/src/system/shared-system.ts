@@ -53,7 +53,7 @@ interface Running {
 /** What a real system has beyond `System`. */
 type SharingSystem = System & {
   readonly isExiting: boolean
-  whenLeftAlone(since: number, end: () => void): void
+  whenLeftAlone(since: () => number, end: () => void): void
   leaveOnSignal(options: SignalOptions, setUp: Promise<unknown>): Promise<void>
 }
 
@@ -93,6 +93,8 @@ export function sharedSystem<T>(
     if (isBuild()) return
     declaration.closeOnSignal(signalOptions)
     await use()
+    // Nothing would close a server that began to listen now.
+    declaration.assertNoSignal()
   }
   return Object.assign(use, { start, close: () => declaration.close() })
 }
@@ -138,11 +140,14 @@ class Declaration {
     this.#closedServers = watchServers()
   }
 
+  /** Throws SystemClosed if a signal has begun the end of the process. */
+  assertNoSignal(): void {
+    if (this.#latest?.isExiting)
+      throw new SystemClosed('sharedSystem: a signal has come, and the process is about to exit')
+  }
+
   async use(): Promise<unknown> {
     if (this.#takeEdit()) this.close().catch(warnOfClose)
-    // A new system would miss the signal, and the exit would cut its steps.
-    if (this.#running === undefined && this.#latest?.isExiting)
-      throw new SystemClosed('sharedSystem: the system has closed, and the process is about to exit')
     const running = (this.#running ??= this.#start())
     const [{ system, value }, options] = [running, this.#signalOptions]
     // The set-up may continue workflows, so the system listens while it runs.
@@ -158,11 +163,19 @@ class Declaration {
   }
 
   #start(): Running {
-    const system = this.#closing.then(() => this.recipe.create() as Promise<SharingSystem>)
-    const value = system.then(created => {
+    const system = this.#closing.then(() => {
+      // A new system would miss the signal, and the exit would cut its steps.
+      this.assertNoSignal()
+      return this.recipe.create() as Promise<SharingSystem>
+    })
+    const value = system.then(async created => {
       this.#latest = created
-      created.whenLeftAlone(this.#closedServers, () => void this.close('leave').catch(warnOfClose))
-      return this.recipe.setUp(created)
+      created.whenLeftAlone(
+        () => this.#closedServers,
+        () => void this.close('leave').catch(warnOfClose),
+      )
+      await Promise.resolve() // lets `use` listen for signals first
+      return await this.recipe.setUp(created)
     })
     return { system, value }
   }

@@ -396,7 +396,7 @@ class LocalSystem extends SystemScope implements Methods<System> {
     return this.#signals?.hasStarted === true
   }
   /** For `sharedSystem`, and not part of `System`. */
-  whenLeftAlone(since: number, end: () => void): void {
+  whenLeftAlone(since: () => number, end: () => void): void {
     this.#stopWatchingServers = whenLeftAlone(this.#core, since, end)
   }
   remote(cluster: string): RemoteCluster {

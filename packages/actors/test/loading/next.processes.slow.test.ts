@@ -54,13 +54,13 @@ test('a build from another folder ships what handlers import, by computed names 
 test("a build passes over its previous output, and over folders that have a script's name", async () => {
   const cart = `TROUPE\n${defining('cart', '1')}`
   const folder = project({
-    'web/next.config.js': configOf(`{ distDir: 'out/next' }`),
-    'web/cart.js': cart,
-    'web/out/next/standalone/cart.js': cart,
+    'web/next.config.js': configOf(`{ distDir: 'out' }`),
+    'web/app/out/cart.js': cart,
+    'web/out/standalone/cart.js': cart,
     'web/app/widget.js/route.js': '',
     'build.js': BUILD,
   })
-  expect((await runIn(folder, 'build.js')).stdout).toBe('["./cart.js"]')
+  expect((await runIn(folder, 'build.js')).stdout).toBe('["./app/out/cart.js"]')
 })
 
 test.each([
@@ -231,21 +231,26 @@ test.each([
 })
 
 test.each([
-  [
-    'process.env.BUILD_ID',
-    /^[^\n]*handlers lack process.env.BUILD_ID[^\n]*about.js[^\n]*defineServer[^\n]*\n[^\n]*\n$/,
-  ],
-  ['process.env.REGION', /handlers lack process.env.REGION/],
-  ['process.env.BUILD_ID_OF_CI + process.env.PATH', /^$/],
-])(`a constant of a plugin for webpack is a warning only if threads use it (%s)`, async (reply, warning) => {
-  const plugins = `{ definitions: { 'process.env.BUILD_ID': '"b7"' } }, { keys: ['REGION', 'PATH'], defaultValues: { REGION: 'eu' } }`
+  ['process.env.BUILD_ID', true, /^[^\n]*process.env.BUILD_ID[^\n]*about.js[^\n]*defineServer[^\n]*\n[^\n]*\n$/],
+  ['process.env.REGION', true, /process.env.REGION/],
+  ['process.env.SHOP', true, /process.env.SHOP/],
+  ['process.env.PATH', false, /process.env.PATH/],
+  ['process.env.PATH + process.env.BUILD_ID_OF_CI + process.env.RELEASE + Buffer.name', true, /^$/],
+])(`a constant of a plugin for webpack is a warning only if threads may lack it (%s)`, async (reply, dev, warning) => {
+  const plugins = `new webpack.DefinePlugin({ 'process.env.BUILD_ID': '"b7"', 'process.env.RELEASE': '"r1"' }),
+    new webpack.DefinePlugin({ 'process.env': '{ "SHOP": "corner" }' }),
+    new webpack.EnvironmentPlugin(['REGION', 'PATH']),
+    { definitions: { Buffer: ['buffer', 'Buffer'] } }`
   const folder = project({
     'about.js': `TROUPE\n${defining('about', reply)}`,
-    'next.config.js': configOf(`{ webpack: config => (config.plugins.push(${plugins}), config) }`),
+    'next.config.js': configOf(
+      `{ env: { RELEASE: 'r1' }, webpack: (config, { webpack }) => (config.plugins.push(${plugins}), config) }`,
+    ),
     'main.js': `import configure from './next.config.js'
-      class DefinePlugin { static runtimeValue() {} }
+      class DefinePlugin { constructor(definitions) { this.definitions = definitions } static runtimeValue() {} }
+      class EnvironmentPlugin { constructor(keys) { this.keys = keys } }
       const { webpack } = await configure('phase-development-server')
-      webpack({ plugins: [] }, { nextRuntime: 'nodejs', webpack: { DefinePlugin } })`,
+      webpack({ plugins: [] }, { dev: ${dev}, nextRuntime: 'nodejs', webpack: { DefinePlugin, EnvironmentPlugin } })`,
   })
   expect((await runIn(folder, 'main.js')).stderr).toMatch(warning)
 })

@@ -118,6 +118,25 @@ test('a SIGTERM during the set-up lets the running step finish', async () => {
   expect(readFileSync(join(cwd, 'charges'), 'utf8')).toBe('charged')
 })
 
+test.each([
+  ['a set-up that ends after it', `actors.start({ delay: 500 })`, 'signal(); await sleep(100)', ''],
+  [
+    'a call that waits for the previous close',
+    `actors.start().then(() => (void actors.close(), actors()))`,
+    `await system.spawn(slow); setTimeout(signal, 100)`,
+    `, after: () => sleep(1_000)`,
+  ],
+])('after a signal, %s fails, and no other system starts', async (_, start, setUp, after) => {
+  const cwd = project({
+    'main.js': `TROUPE\nimport { setTimeout as sleep } from 'node:timers/promises'
+      const signal = () => process.kill(process.pid, 'SIGTERM')
+      const slow = behavior(import.meta, { name: 'slow', state: () => 0, handlers: {}, stopping: () => sleep(1_000) })
+      const actors = sharedSystem(import.meta, { threads: 0 }, async system => { console.log('set-up'); ${setUp} })
+      await ${start.replace('start()', `start({ delay: 0${after} })`)}.catch(error => console.log(error.name))`,
+  })
+  expect(await runIn(cwd, 'main.js')).toEqual({ stdout: 'set-up\nSystemClosed', stderr: '' })
+})
+
 test('a start whose probes fail leaves nothing running, and the next call tries again', async () => {
   const cwd = project({
     'main.js': `TROUPE\nimport { once } from 'node:events'\nimport { createServer } from 'node:net'
@@ -141,6 +160,12 @@ test('a start whose probes fail leaves nothing running, and the next call tries 
 test.each([
   ['its first use closes by itself', 'await actors()', ''],
   ['start() keeps it running', 'await actors.start()', 'alive'],
+  ['start() keeps it running after a first use', 'await actors(); await actors.start()', 'alive'],
+  [
+    'the close of its own probes does not end the next system',
+    `await actors.start({ probes: { port: 0, host: '127.0.0.1' } }); await actors.close(); await actors()`,
+    'alive',
+  ],
 ])('if the server has closed before the system starts, %s', async (_, start, stdout) => {
   const cwd = project({
     'main.js': `TROUPE\nimport { createServer } from 'node:http'
@@ -386,14 +411,22 @@ describe('the data of a built server', () => {
   })
 
   test.each([
-    ['other files', 'seed.json', 3, false, /^started$/],
-    ["the build's copy of the store", 'store.sqlite', 1, true, /^started$/],
-    ['a store that a server has written', 'store.sqlite', 3, true, /has data too\. Keep one of the two/],
-    ['the only store', 'store.sqlite', 1, false, /Move it there/],
+    ['other files', 'seed.json', 5, false, /^started$/],
+    ["the build's copy of the store", 'store.sqlite', 3, true, /^started$/],
+    ['a store that a server has written', 'store.sqlite', 5, true, /has data too\. Keep one of the two/],
+    ['a store over which a new build was copied', 'store.sqlite', 1, true, /has data too/],
+    ['the only store', 'store.sqlite', 3, false, /Move it there/],
+    ['available copies', 'available/votes/lock', 5, false, /Move it there/],
   ])('if the standalone output has %s in that folder', async (_, file, writtenAt, hasOwn, output) => {
     const [server, copied] = ['.next/standalone/server.js', `.next/standalone/data/${file}`]
-    const folder = project({ [server]: inFolder(`'data'`), [copied]: '', ...(hasOwn && { 'data/store.sqlite': '' }) })
-    utimesSync(join(folder, server), 2, 2)
+    const folder = project({
+      [server]: inFolder(`'data'`),
+      [copied]: '',
+      '.next/BUILD_ID': '',
+      ...(hasOwn && { 'data/store.sqlite': '' }),
+    })
+    utimesSync(join(folder, '.next/BUILD_ID'), 2, 2)
+    utimesSync(join(folder, server), 4, 4)
     utimesSync(join(folder, copied), writtenAt, writtenAt)
     expect(await serve(folder, server, '.next/standalone')).toMatch(output)
   })
@@ -420,14 +453,19 @@ describe('the data of a built server', () => {
     expect(await serve(folder, 'next.js', cwd)).toMatch(output)
   })
 
-  test('is in the application, without a warning, if a built package of its workspace declares the system', async () => {
+  test.each([
+    ['a package that the application uses', 'core', true, 'api/main.js', /^started$/],
+    ['a package that another one uses', 'service', false, 'api/main.js', /^started$/],
+    ['an application that is started elsewhere', 'core', true, 'core/dist/system.js', /means \/core\/data in the/],
+  ])('is compared with the right project if the system is in %s', async (_, used, isOfNest, main, output) => {
     const folder = project({
       'core/package.json': '{ "name": "core", "type": "module" }',
+      ...(isOfNest && { 'core/nest-cli.json': TOOLS['nest-cli.json'] }),
       'core/dist/system.js': inFolder(`'data'`),
-      'api/package.json': '{ "type": "module", "dependencies": { "core": "*" } }',
+      'api/package.json': `{ "type": "module", "dependencies": { "${used}": "*" } }`,
       'api/main.js': `import '../core/dist/system.js'`,
     })
-    expect(await serve(folder, 'api/main.js', 'api')).toBe('started')
+    expect(await serve(folder, main, 'api')).toMatch(output)
   })
 
   test('stops a build of Next.js that would delete it, unless the build has copied it there', async () => {

@@ -159,3 +159,29 @@ test.each([
     stderr: expect.stringMatching(warning),
   })
 })
+
+test.each([
+  ['locales/de.js', 2],
+  ['texts/de.json', 2],
+  ['data/store.sqlite-wal', 1],
+])('after a reload, an edit of %s behind a computed import means %i starts', async (file, starts) => {
+  const folder = project({
+    'tsconfig.json': '{ "compilerOptions": { "paths": { "@/*": ["./*"] } } }',
+    'cart.js': `TROUPE\nexport const load = name => [import(\`@/locales/\${name}\`), import(\`./texts/\${name}.json\`), import(\`./data/\${name}\`)]
+      ${defining('cart', '1')}`,
+    [file]: '1',
+    'main.js': `TROUPE\nimport { writeFileSync } from 'node:fs'\nimport { setTimeout as sleep } from 'node:timers/promises'
+      const define = () => behavior({ url: new URL('cart.js', import.meta.url).href, env: {} }, { name: 'cart', state: () => 0, handlers: {} })
+      let starts = 0
+      define()
+      const actors = sharedSystem(import.meta, { threads: 0 }, () => starts++)
+      await actors()
+      await sleep(50)
+      writeFileSync('${file}', '2')
+      define()
+      await actors()
+      console.log(starts)
+      await actors.close()`,
+  })
+  expect(await runIn(folder, 'main.js')).toEqual({ stdout: String(starts), stderr: '' })
+})
