@@ -148,7 +148,7 @@ export const setups: readonly SetUp[] = [
     name: `node-22-${name}`,
     page,
     node: '22',
-    install: OPTIONAL,
+    install: [...OPTIONAL, 'pino@10.4.0'],
     run: 'node first.ts',
   })),
 
@@ -215,7 +215,7 @@ export const setups: readonly SetUp[] = [
     install: [VITEST],
     files: inVitest('aliased.js'),
     run: 'vitest run',
-    fails: /If '@\/step' is an alias, import the file by its relative path and extension/,
+    prints: /1 passed/,
   },
   {
     name: 'jest',

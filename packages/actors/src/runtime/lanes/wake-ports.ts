@@ -13,8 +13,8 @@ import { type MessagePort, receiveMessageOnPort } from 'node:worker_threads'
 import { ThreadLost } from '../../core/errors.ts'
 import type { SharedBytes, SharedBytesPost } from '../../core/offload/attachments.ts'
 
-/** Shared memory with its ticket, or undefined for a wake-up. */
-type PortMessage = [ticket: number, shared: readonly SharedBytes[]] | undefined
+/** Shared memory with its ticket, or null for a wake-up. Deno would deliver undefined as null. */
+type PortMessage = [ticket: number, shared: readonly SharedBytes[]] | null
 
 export class WakePorts implements SharedBytesPost {
   /** Called when another thread wakes this thread, which may already be awake. */
@@ -29,7 +29,7 @@ export class WakePorts implements SharedBytesPost {
   add(thread: number, port: MessagePort): this {
     this.#ports.set(thread, port)
     port.on('message', (message: PortMessage) => {
-      if (message === undefined) this.onWake()
+      if (message === null) this.onWake()
       else this.#arrived.set(`${thread} ${message[0]}`, message[1])
     })
     port.once('close', () => this.#ports.delete(thread))
@@ -40,7 +40,7 @@ export class WakePorts implements SharedBytesPost {
   /** Wakes a thread through its port. Returns false if there is no port to that thread. */
   wake(thread: number): boolean {
     const port = this.#ports.get(thread)
-    port?.postMessage(undefined)
+    port?.postMessage(null)
     return port !== undefined
   }
 
@@ -57,7 +57,7 @@ export class WakePorts implements SharedBytesPost {
       if (entry === undefined)
         throw new ThreadLost('run: the thread that passed shared memory has ended', { ran: 'unknown' })
       const message = entry.message as PortMessage
-      if (message === undefined) setImmediate(() => this.onWake())
+      if (message === null) setImmediate(() => this.onWake())
       else this.#arrived.set(`${from} ${message[0]}`, message[1])
     }
     const shared = this.#arrived.get(key)!

@@ -25,7 +25,9 @@ let compiler: Compiler | null | undefined
 /** Returns this thread's compiler, or undefined if its binary cannot be loaded. */
 export function loadCompiler(): Compiler | undefined {
   try {
-    if (compiler === undefined) compiler = new Compiler(createRequire(import.meta.url)(COMPILER_PACKAGE))
+    // Turbopack would follow the imported `createRequire` to the binary, and fail before Troupe can say that it is bundled.
+    if (compiler === undefined)
+      compiler = new Compiler(process.getBuiltinModule('node:module').createRequire(import.meta.url)(COMPILER_PACKAGE))
   } catch {
     compiler = null // The error of a file that needs the compiler says that it is missing.
   }
