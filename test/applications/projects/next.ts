@@ -67,6 +67,11 @@ export const next: Project = {
         const greet = async (language: string) => (await import(\`../locales/\${language}.json\`)).default.hello`,
       ),
       'locales/de.json': { hello: 'Hallo' },
+      // Next.js ships the whole folder that this reads, in which the store lies too.
+      'app/seeds/[name]/route.ts': `import { readFileSync } from 'node:fs'
+        import { join } from 'node:path'
+        export const GET = async (_: Request, { params }: { params: Promise<{ name: string }> }) =>
+          new Response(readFileSync(join(process.cwd(), 'data', (await params).name), 'utf8'))`,
     }),
   },
   modes: [

@@ -37,7 +37,7 @@ export function shareNextSettings(config: NextSettings, phase: string, root: str
     if (!isKept) tsconfigOf(config, root)
     share(isKept ? { ...settings, tsconfig: kept } : settings, root)
   } else if (phase === 'phase-development-server') {
-    share({ ...settingsOf(config, root, {}), envFiles: ENV_FILES }, root)
+    share({ ...settingsOf(config, root, {}), envFiles: ENV_FILES, reloadsLazyFilesAlone: true }, root)
     keepAcrossEnvReloads(root)
   } else if (phase === 'phase-production-build') {
     markBuild()

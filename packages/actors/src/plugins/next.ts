@@ -4,18 +4,21 @@
 import { basename, dirname, relative, resolve, sep } from 'node:path'
 import { getCallSites } from 'node:util'
 import { MONOREPO_NAME, pathOf, TROUPE_PACKAGES } from '../runtime/modules/application-files.ts'
-import { assertNoDataIn } from './next-data.ts'
+import { assertNoDataIn, filesOfStores } from './next-data.ts'
 import { keepTsconfigInOutput, type NextSettings, shareNextSettings } from './next-settings.ts'
 import { recordSources } from './next-sources.ts'
 import { adaptWebpack, type WebpackHook } from './next-webpack.ts'
 import { filesOfThreads, type Folders } from './thread-files.ts'
 
+/** By route. */
+type TracingGlobs = Readonly<Record<string, readonly string[]>>
 interface NextConfig extends NextSettings {
   readonly output?: string
   readonly outputFileTracingRoot?: string
   readonly turbopack?: NextSettings['turbopack'] & { readonly root?: string }
   readonly serverExternalPackages?: readonly string[]
-  readonly outputFileTracingIncludes?: Readonly<Record<string, readonly string[]>>
+  readonly outputFileTracingIncludes?: TracingGlobs
+  readonly outputFileTracingExcludes?: TracingGlobs
   readonly compiler?: NextSettings['compiler'] & {
     readonly runAfterProductionCompile?: (build: { projectDir: string }) => Promise<void>
   }
@@ -57,7 +60,7 @@ function folderOfConfig(): string | undefined {
 }
 
 async function includingThreadFiles(given: NextConfig, project: Folders): Promise<NextConfig> {
-  const { outputFileTracingIncludes: includes = {}, compiler } = given
+  const { compiler } = given
   const { root, distDir } = project
   assertNoDataIn(distDir)
   const { files, outside } = await filesOfThreads(project)
@@ -65,13 +68,6 @@ async function includingThreadFiles(given: NextConfig, project: Folders): Promis
     const text = `the standalone output will lack ${outside[0]}, which threads load. Set outputFileTracingRoot to a folder that contains it and the project`
     process.emitWarning(text, 'TroupeWarning')
   }
-  // Routes have folders such as `[id]` and `(shop)`. A `?` matches those characters in each dialect of globs.
-  const globs = files.map(path =>
-    relative(root, path)
-      .replaceAll(sep, '/')
-      .replaceAll(/[[\](){}]/g, '?'),
-  )
-  const anchored = globs.map(glob => (glob.startsWith('../') ? glob : `./${glob}`))
   const runAfterProductionCompile = async (build: { projectDir: string }): Promise<void> => {
     if (relative(root, build.projectDir) !== '')
       throw new Error(`withTroupe has taken ${root} for the project. Call it in the next.config of ${build.projectDir}`)
@@ -80,7 +76,20 @@ async function includingThreadFiles(given: NextConfig, project: Folders): Promis
     await compiler?.runAfterProductionCompile?.(build)
   }
   return {
-    outputFileTracingIncludes: { ...includes, [ALL_ROUTES]: [...(includes[ALL_ROUTES] ?? []), ...anchored] },
+    outputFileTracingIncludes: withPaths(given.outputFileTracingIncludes, root, files),
+    outputFileTracingExcludes: withPaths(given.outputFileTracingExcludes, root, filesOfStores(root)),
     compiler: { ...compiler, runAfterProductionCompile },
   }
+}
+
+/** Adds paths to what the configuration lists for all routes. */
+function withPaths(given: TracingGlobs = {}, root: string, paths: readonly string[]): TracingGlobs {
+  // Routes have folders such as `[id]` and `(shop)`. A `?` matches those characters in each dialect of globs.
+  const globs = paths.map(path =>
+    relative(root, path)
+      .replaceAll(sep, '/')
+      .replaceAll(/[[\](){}]/g, '?'),
+  )
+  const anchored = globs.map(glob => (glob.startsWith('../') ? glob : `./${glob}`))
+  return { ...given, [ALL_ROUTES]: [...(given[ALL_ROUTES] ?? []), ...anchored] }
 }

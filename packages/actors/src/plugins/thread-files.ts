@@ -51,12 +51,13 @@ export function importsOfThreads({ root, distDir, top = workspaceOf(root) }: Fol
     .filter(({ name }) => !NOT_DEPLOYED.test(name))
     .map(file => resolve(root, file.parentPath, file.name))
   const defining = pathsOf(importGraph(urlsOf(roots))).filter(mayDefine)
-  const loaded = withComputedImports(urlsOf(defining), { workspace: top })
+  const reach = { workspace: top, intoPackages: true }
+  const loaded = withComputedImports(urlsOf(defining), reach)
   // An asset may be a script, such as that of a worker.
   for (const url of loaded) {
     const path = applicationFile(url)
     const assets = path === undefined ? [] : assetsOf(path).filter(asset => !loaded.has(asset))
-    for (const found of withComputedImports(assets, { workspace: top })) loaded.add(found)
+    for (const found of withComputedImports(assets, reach)) loaded.add(found)
   }
   return pathsOf(loaded)
 }

@@ -24,7 +24,9 @@ export interface ViteServer {
 export interface ModuleNode {
   readonly file: string | null
   readonly importers: Iterable<ModuleNode>
-  readonly transformResult: { readonly map: object | null } | null
+  readonly lastInvalidationTimestamp: number
+  readonly lastHMRTimestamp: number
+  transformResult: { readonly map: object | null } | null
 }
 interface ModuleGraph {
   getModulesByFile(file: string): Iterable<ModuleNode> | undefined
@@ -37,7 +39,7 @@ interface Environment {
     specifier: string,
     importer: string | undefined,
     options: { inlineSourceMap: false },
-  ): Promise<FetchResult>
+  ): Promise<FetchResult & { readonly invalidate?: boolean }>
 }
 interface Project {
   readonly name: string
@@ -116,7 +118,11 @@ async function fetchFromEnvironment(server: ViteServer, specifier: string, impor
   if ('externalize' in result) return result
   const { id, code } = result
   // A map that the code already has is shifted by the lines that Vite's own runner puts in front.
-  const map = environment.moduleGraph.getModuleById(id)?.transformResult?.map
+  const module = environment.moduleGraph.getModuleById(id)
+  const map = module?.transformResult?.map
+  // Vite's own runner evaluates an edited module again only if it is the one that has it compiled again.
+  const isEdited = module !== undefined && module.lastInvalidationTimestamp + module.lastHMRTimestamp > 0
+  if (isEdited && result.invalidate) module.transformResult = null
   return { id, code, map: map ? JSON.stringify(map) : undefined }
 }
 

@@ -5,17 +5,17 @@
 // - A start that fails leaves nothing running, and the next call tries again.
 // - Only an edit restarts a system, and never in production. None starts after a signal has closed the previous one.
 // - Once a server has closed, the system does not keep the process alive by itself.
-import { claimName, definingModules, replacementCount, withoutQuery } from '../core/behaviors/evaluations.ts'
+import { claimName, withoutQuery } from '../core/behaviors/evaluations.ts'
 import { type Module, urlOfModule } from '../core/behaviors/module-url.ts'
 import { InvalidCall, SystemClosed } from '../core/errors.ts'
 import { checkSameInDevelopment } from '../disk/data-path.ts'
 import { displayPath, pathOf } from '../runtime/modules/application-files.ts'
 import { afterPrerendering, isBuild } from '../runtime/modules/build-mark.ts'
-import { findEditedFile } from '../runtime/modules/computed-imports.ts'
 import { halt, isHostThread, isLoadingModule } from '../runtime/modules/host-mark.ts'
-import { allToolSettings, envVersion, toolSettingsFor } from '../runtime/modules/tool-settings.ts'
+import { toolSettingsFor } from '../runtime/modules/tool-settings.ts'
 import type { AutoNodeOptions } from './auto-options.ts'
 import { createSystem } from './create-system.ts'
+import { EditWatch } from './edit-watch.ts'
 import { watchServers } from './http-servers.ts'
 import type { NodeOptions } from './node-options.ts'
 import type { SystemOptions } from './options.ts'
@@ -93,8 +93,6 @@ export function sharedSystem<T>(
     if (isBuild()) return
     declaration.closeOnSignal(signalOptions)
     await use()
-    // Nothing would close a server that began to listen now.
-    declaration.assertNoSignal()
   }
   return Object.assign(use, { start, close: () => declaration.close() })
 }
@@ -129,10 +127,7 @@ class Declaration {
   #running: Running | undefined
   #latest: SharingSystem | undefined
   #closing: Promise<unknown> = Promise.resolve()
-  #replacements = replacementCount()
-  #currentAt = Date.now()
-  #settings = JSON.stringify(allToolSettings())
-  #env = envVersion()
+  readonly #edits = new EditWatch()
 
   /** From now on, each system of this declaration closes on a signal. */
   closeOnSignal(options: SignalOptions): void {
@@ -140,14 +135,8 @@ class Declaration {
     this.#closedServers = watchServers()
   }
 
-  /** Throws SystemClosed if a signal has begun the end of the process. */
-  assertNoSignal(): void {
-    if (this.#latest?.isExiting)
-      throw new SystemClosed('sharedSystem: a signal has come, and the process is about to exit')
-  }
-
   async use(): Promise<unknown> {
-    if (this.#takeEdit()) this.close().catch(warnOfClose)
+    if (!isProduction() && this.#edits.take()) this.close().catch(warnOfClose)
     const running = (this.#running ??= this.#start())
     const [{ system, value }, options] = [running, this.#signalOptions]
     // The set-up may continue workflows, so the system listens while it runs.
@@ -165,7 +154,7 @@ class Declaration {
   #start(): Running {
     const system = this.#closing.then(() => {
       // A new system would miss the signal, and the exit would cut its steps.
-      this.assertNoSignal()
+      if (this.#latest?.isExiting) throw new SystemClosed('sharedSystem: the process is about to exit')
       return this.recipe.create() as Promise<SharingSystem>
     })
     const value = system.then(async created => {
@@ -191,21 +180,5 @@ class Declaration {
     this.#running = undefined
     this.#closing = Promise.allSettled([this.#closing, closing])
     await (closing ?? this.#closing)
-  }
-
-  /** True once for each edit of code or settings, when a tool has loaded it on this thread. */
-  #takeEdit(): boolean {
-    if (isProduction()) return false
-    const env = envVersion()
-    const isSameEnv = env === this.#env
-    if (isSameEnv && this.#replacements === replacementCount()) return false
-    this.#replacements = replacementCount()
-    const urls = definingModules().map(({ url }) => url)
-    const settings = JSON.stringify(allToolSettings())
-    if (isSameEnv && settings === this.#settings && findEditedFile(urls, this.#currentAt) === undefined) return false
-    this.#settings = settings
-    this.#env = env
-    this.#currentAt = Date.now()
-    return true
   }
 }

@@ -189,6 +189,47 @@ test('a shared system restarts when Next.js has loaded an edit of .env, and not 
   expect(stdout.split('\n')).toEqual(['corner 1', 'corner 1', 'mall 2', 'mall 2', 'none 3'])
 })
 
+test('a shared system restarts after an edit of a file behind import(), which Next.js reloads by itself', async () => {
+  const reply = `[await import('./lazy.js'), await import(\`@/locales/\${'de'.trim()}\`)].map(one => one.default).join()`
+  const folder = project({
+    'tsconfig.json': '{ "compilerOptions": { "paths": { "@/*": ["./src/*"] } } }',
+    'next.config.js': configOf('{}'),
+    'lazy.js': 'export default 1',
+    'src/locales/de.js': 'export default 1',
+    'about.js': `TROUPE\n${defining('about', reply, '{ url: import.meta.url, env: {} }')}`,
+    'main.js': `TROUPE
+      import { writeFileSync } from 'node:fs'
+      import { about } from './about.js'
+      import configure from './next.config.js'
+      await configure('phase-development-server')
+      let starts = 0
+      const actors = sharedSystem(import.meta, { threads: 1 }, system => (starts++, system.spawn(about, undefined, { on: thread(1) })))
+      for (const file of ['page.js', 'lazy.js', 'src/locales/de.js', 'src/other.js']) {
+        writeFileSync(file, 'export default 2')
+        console.log(await (await actors()).ask.get(), starts)
+      }
+      await actors.close()`,
+  })
+  expect((await runIn(folder, 'main.js')).stdout.split('\n')).toEqual(['1,1 1', '2,1 2', '2,2 3', '2,2 3'])
+})
+
+test("a build leaves Troupe's stores out of the output, open or closed, and no other database", async () => {
+  const folder = project({
+    'next.config.js': configOf('{}'),
+    'main.js': `TROUPE\nimport { DatabaseSync } from 'node:sqlite'\nimport { persistent, sqlite } from '@troupe/actors/persistent'
+      import configure from './next.config.js'
+      await (await createSystem({ threads: 0, store: sqlite('closed.db') })).close()
+      const system = await createSystem({ threads: 0, dataDir: 'data' })
+      ${defining('cart', '0')}
+      await (await system.spawn(sharded(persistent(cart)))).at('ann').ask.get()
+      new DatabaseSync('store.sqlite').exec('create table seed (name text)')
+      const { outputFileTracingExcludes } = await configure('phase-production-build')
+      console.log(outputFileTracingExcludes['/**'].filter(path => !/-(wal|shm)$/.test(path)).sort().join())
+      await system.close()`,
+  })
+  expect((await runIn(folder, 'main.js')).stdout).toBe('./closed.db,./data/store.sqlite')
+})
+
 test('next start warns of a source that threads load and that has changed since the build', async () => {
   const folder = project({
     'web/next.config.js': configOf('{}'),

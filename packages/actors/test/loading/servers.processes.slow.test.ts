@@ -102,37 +102,43 @@ describe('on SIGTERM, the request and the step finish, and the process ends', ()
   })
 })
 
-test('a SIGTERM during the set-up lets the running step finish', async () => {
+test.each([
+  ['ends', 'sleep(300)', 0, /^$/],
+  ['hangs', 'new Promise(() => {})', 1, /waiting for the set-up has failed: it took over/],
+])('a SIGTERM during a set-up that %s lets the running step finish', async (_, rest, code, stderr) => {
   const cwd = project({
     ...SHOP,
-    'main.js': `TROUPE\nimport { order } from './order.js'
+    'main.js': `TROUPE\nimport { createServer } from 'node:http'\nimport { setTimeout as sleep } from 'node:timers/promises'
+      import { order } from './order.js'
+      const server = createServer()
       await sharedSystem(import.meta, { threads: 1, dataDir: './data' }, async system => {
-        await (await system.spawn(sharded(order))).at('1').ask.start()
-        await new Promise(() => {})
-      }).start()`,
+        const orders = await system.spawn(sharded(order))
+        await Promise.all([new Promise(done => process.once('SIGTERM', done)), orders.at('1').ask.start()])
+        await ${rest}
+        await orders.at('1').ask.status()
+      }).start({ deadline: 10_000, after: () => console.log(server.listening) })
+      server.listen(0, '127.0.0.1')`,
   })
-  const child = forkForTest(join(cwd, 'main.js'), [], { cwd })
+  const child = forkForTest(join(cwd, 'main.js'), [], { cwd, quiet: true })
   await child.printed()
   child.signal('SIGTERM')
-  expect([await child.ended, child.stderr]).toEqual([0, ''])
+  expect([await child.ended, child.lines, child.stderr]).toEqual([
+    code,
+    ['charging', 'false'],
+    expect.stringMatching(stderr),
+  ])
   expect(readFileSync(join(cwd, 'charges'), 'utf8')).toBe('charged')
 })
 
-test.each([
-  ['a set-up that ends after it', `actors.start({ delay: 500 })`, 'signal(); await sleep(100)', ''],
-  [
-    'a call that waits for the previous close',
-    `actors.start().then(() => (void actors.close(), actors()))`,
-    `await system.spawn(slow); setTimeout(signal, 100)`,
-    `, after: () => sleep(1_000)`,
-  ],
-])('after a signal, %s fails, and no other system starts', async (_, start, setUp, after) => {
+test('a call that waits for the previous close starts no system after a signal', async () => {
   const cwd = project({
     'main.js': `TROUPE\nimport { setTimeout as sleep } from 'node:timers/promises'
-      const signal = () => process.kill(process.pid, 'SIGTERM')
-      const slow = behavior(import.meta, { name: 'slow', state: () => 0, handlers: {}, stopping: () => sleep(1_000) })
-      const actors = sharedSystem(import.meta, { threads: 0 }, async system => { console.log('set-up'); ${setUp} })
-      await ${start.replace('start()', `start({ delay: 0${after} })`)}.catch(error => console.log(error.name))`,
+      const stopping = () => (process.kill(process.pid, 'SIGTERM'), sleep(1_000))
+      const slow = behavior(import.meta, { name: 'slow', state: () => 0, handlers: {}, stopping })
+      const actors = sharedSystem(import.meta, { threads: 0 }, system => (console.log('set-up'), system.spawn(slow)))
+      await actors.start({ after: () => sleep(1_000) })
+      void actors.close()
+      await actors().catch(error => console.log(error.name))`,
   })
   expect(await runIn(cwd, 'main.js')).toEqual({ stdout: 'set-up\nSystemClosed', stderr: '' })
 })

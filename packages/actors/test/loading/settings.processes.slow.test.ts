@@ -149,6 +149,31 @@ test.each([0, 1])(
   },
 )
 
+test('a route gets an edited module although a thread has loaded it first', async () => {
+  const folder = project({
+    'label.ts': `export default 'old'`,
+    'cart.ts': `TROUPE\nexport const label = async () => (await import('./label')).default
+      ${defining('cart', 'label()')}
+      export const actors = sharedSystem(import.meta, { threads: 1 }, system => system.spawn(cart, undefined, { on: thread(1) }))`,
+    'main.js': `import { writeFileSync } from 'node:fs'
+      import { setTimeout as sleep } from 'node:timers/promises'
+      import { troupe } from '@troupe/actors/vite'
+      import { createServer } from 'vite'
+      const vite = await createServer({ plugins: [troupe()], logLevel: 'warn', ssr: ${SSR}, server: { middlewareMode: true, ws: false, watch: null } })
+      async function print() {
+        const { actors, label } = await vite.ssrLoadModule('/cart.ts')
+        console.log(await (await actors()).ask.get(), await label())
+      }
+      await print()
+      writeFileSync('label.ts', "export default 'new'")
+      vite.watcher.emit('change', process.cwd() + '/label.ts')
+      while (vite.moduleGraph.getModuleById(process.cwd() + '/cart.ts').ssrTransformResult) await sleep(10)
+      await print()
+      process.exit()`,
+  })
+  expect(await runIn(folder, 'main.js')).toEqual({ stdout: 'old old\nnew new', stderr: '' })
+})
+
 test('a file that is added to a glob, or deleted from it, restarts a shared system', async () => {
   const folder = project({
     'rules/tax.ts': '',

@@ -1,10 +1,10 @@
 // Finds the files that a source names by a pattern, as in import(`./locales/${language}.json`), or by `new URL`.
 //
 // Invariant: like a bundler, this takes each file that fits the pattern. A name without a fixed folder gives nothing.
-import { existsSync, globSync, statSync } from 'node:fs'
-import { basename, join } from 'node:path'
+import { existsSync, globSync } from 'node:fs'
+import { basename, extname, join } from 'node:path'
 import { pathToFileURL } from 'node:url'
-import { applicationFile, foldersAbove, pathOf, SCRIPT } from './application-files.ts'
+import { applicationFile, foldersAbove } from './application-files.ts'
 import { loadCompiler } from './compiler.ts'
 import { importGraph, resolveImport } from './import-graph.ts'
 
@@ -13,38 +13,22 @@ const COMPUTED =
   /\b(?:__vite_ssr_dynamic_import__|require)\(\s*(?:`([^`$]*\/)[^`]*?([^`}]*)`|"([^"]*\/)[^"]*" \+(?:.*?\+ "([^"]*)"\))?)/g
 const ASSET = /\bnew URL\("([^":]+)", __vite_ssr_import_meta__\.url\)/g
 
-/** The files to which an alias or the name of a package may lead. */
-interface Candidates {
+/** Where a pattern that starts with an alias or with the name of a package may lead. */
+interface Reach {
   /** The folder that has all targets of aliases. */
   readonly workspace: string
-  /** Narrows the search, in which the resolver tries several names for each path. */
-  readonly only?: (path: string) => boolean
+  readonly intoPackages: boolean
 }
 
 /** Like `importGraph`, with the imports by patterns. */
-export function withComputedImports(roots: Iterable<string>, candidates: Candidates): Set<string> {
+export function withComputedImports(roots: Iterable<string>, reach: Reach): Set<string> {
   const urls = importGraph(roots)
   for (const url of urls) {
     const path = applicationFile(url)
-    const computed = path === undefined ? [] : computedImports(path, candidates).filter(one => !urls.has(one))
+    const computed = path === undefined ? [] : computedImports(path, reach).filter(one => !urls.has(one))
     for (const found of importGraph(computed)) urls.add(found)
   }
   return urls
-}
-
-/** Returns one of the roots, or of their imports, that has changed after the given `Date.now()`. */
-export function findEditedFile(roots: Iterable<string>, since: number): string | undefined {
-  const hasChanged = (path: string | undefined): boolean =>
-    path !== undefined && Math.floor(statSync(path, { throwIfNoEntry: false })?.ctimeMs ?? 0) > since
-  // A pattern may also fit files that the application writes, such as its store.
-  const isEditedSource = (path = ''): boolean => (SCRIPT.test(path) || path.endsWith('.json')) && hasChanged(path)
-  const imported = [...importGraph(roots)]
-  return (
-    imported.find(url => hasChanged(pathOf(url))) ??
-    [...withComputedImports(imported, { workspace: process.cwd(), only: isEditedSource })].find(url =>
-      isEditedSource(pathOf(url)),
-    )
-  )
 }
 
 /** Returns the URLs of the files that a source names by `new URL`. */
@@ -52,27 +36,44 @@ export function assetsOf(path: string): string[] {
   return Array.from(compiledCode(path).matchAll(ASSET), ([, name]) => new URL(name!, pathToFileURL(path)).href)
 }
 
-function computedImports(path: string, candidates: Candidates): string[] {
+function computedImports(path: string, reach: Reach): string[] {
   const parent = pathToFileURL(path).href
   return [...compiledCode(path).matchAll(COMPUTED)].flatMap(match => {
     const [folder, ending] = [match[1] ?? match[3]!, match[2] ?? match[4] ?? '']
-    const names = folder.startsWith('.') ? filesIn(join(path, '..', folder)) : possibleNames(folder, path, candidates)
-    // The pattern may leave out the extension.
-    const fitting = [...new Set(names.flatMap(name => [name, name.replace(/\.\w+$/, '')]))]
+    const names = folder.startsWith('.') ? filesIn(join(path, '..', folder)) : possibleNames(folder, path, reach)
+    const fitting = [...new Set(names.flatMap(spellingsOf))]
     return fitting.filter(name => name.endsWith(ending)).flatMap(name => resolveImport(folder + name, parent) ?? [])
   })
 }
 
-/** The resolver knows only files. So for a package or an alias, it has to try each end of each path that may be meant. */
-function possibleNames(folder: string, importer: string, { workspace, only = () => true }: Candidates): string[] {
-  const name = /^(@[^/]+\/)?[^/]+/.exec(folder)?.[0] ?? ''
-  const installed = foldersAbove(importer)
-    .map(above => join(above, 'node_modules', name))
-    .filter(existsSync)
-  const paths = (installed.length > 0 ? installed : [workspace])
-    .flatMap(top => filesIn(top).filter(path => only(join(top, path))))
-    .map(path => path.split('/'))
-  return paths.flatMap(parts => parts.map((_, start) => parts.slice(start).join('/')))
+/** A pattern may leave out the extension. */
+const spellingsOf = (name: string): string[] => [name, name.replace(/\.\w+$/, '')]
+
+/** Returns each way to split a path into a folder and the rest. */
+function splitsOf(path: string): { base: string; name: string }[] {
+  const parts = path.split('/')
+  return parts.map((_, at) => ({ base: parts.slice(0, at).join('/'), name: parts.slice(at).join('/') }))
+}
+
+/** The resolver knows only files. So for a package or an alias, it has to try the ends of the paths that may be meant. */
+function possibleNames(folder: string, importer: string, { workspace, intoPackages }: Reach): string[] {
+  const first = /^(@[^/]+\/)?[^/]+/.exec(folder)?.[0] ?? ''
+  const installed = foldersAbove(importer).map(above => join(above, 'node_modules', first))
+  // A package may export each file under a rule of its own.
+  if (installed.some(existsSync))
+    return intoPackages
+      ? installed
+          .flatMap(filesIn)
+          .flatMap(splitsOf)
+          .map(({ name }) => name)
+      : []
+  // An alias means whole folders, so one file of each type shows whether it means a folder.
+  const parent = pathToFileURL(importer).href
+  const resolves = (name: string): boolean => resolveImport(folder + name, parent) !== undefined
+  const groups = Map.groupBy(filesIn(workspace).flatMap(splitsOf), ({ base, name }) => `${base} ${extname(name)}`)
+  return [...groups.values()]
+    .filter(([sample]) => spellingsOf(sample!.name).some(resolves))
+    .flatMap(group => group.map(({ name }) => name))
 }
 
 function filesIn(cwd: string): string[] {

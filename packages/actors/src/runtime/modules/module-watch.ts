@@ -9,7 +9,7 @@ import { type DefiningModule, definingModules, evaluationHooks } from '../../cor
 import { applicationFile, displayPath, scriptFile } from './application-files.ts'
 import { bundleWarning } from './bundles.ts'
 import { shareDefaultTarget } from './class-fields.ts'
-import { findEditedFile } from './computed-imports.ts'
+import { findEditedFile } from './edits.ts'
 import { loadingMode, shareLoaderOf } from './importer.ts'
 import { coverageWarning, mockWarning, serveVitestModules } from './test-runners.ts'
 

@@ -18,6 +18,8 @@ export interface ToolSettings {
   readonly server?: { readonly name: string; readonly pid: number }
   /** The files from which the tool fills `process.env`. A new value of their variables restarts a shared system. */
   readonly envFiles?: readonly string[]
+  /** True if the tool reloads a file behind `import()` without the modules that import it. */
+  readonly reloadsLazyFilesAlone?: boolean
   /** A new value restarts a shared system, as any change of the settings does. */
   readonly revision?: number
 }

@@ -1,6 +1,6 @@
 // The stages between a signal and the exit of a process, real or simulated.
 //
-//   not ready ─▶ delay ─▶ requests end ─▶ steps end, actors move ─▶ close ─▶ `after`
+//   not ready ─▶ delay ─▶ set-up and requests end ─▶ steps end, actors move ─▶ close ─▶ `after`
 //
 // Invariants:
 // - The sequence ends by the deadline. A stage that hangs or fails leaves time for the later ones.
@@ -50,6 +50,8 @@ export interface ExitingProcess {
   now(): number
   /** Returns a function that cancels the timer. */
   later(ms: number, run: () => void): () => void
+  /** Resolves when a shared system's set-up has ended. */
+  readonly setUp?: Promise<unknown> | undefined
   /** Ends the requests of servers that the program has not listed. */
   endRequests?(): Promise<void> | undefined
 }
@@ -111,6 +113,8 @@ export class ExitSequence {
     const { shutdown } = this.#system
     const wasClosing = shutdown.isClosing
     await this.#whileMember(() => new Promise(done => this.#process.later(delay, done)))
+    const { setUp } = this.#process
+    if (setUp !== undefined) await this.#stage('waiting for the set-up', this.#times.requestsMs, () => setUp)
     await this.#stage(
       'ending the requests',
       this.#times.requestsMs,

@@ -4,6 +4,7 @@
 // - From the signal on, `process.exit` only notes its code. Next.js and Nitro call it once their requests have ended.
 // - A server is closed once: by the framework, or else by the sequence.
 import { once } from 'node:events'
+import type { Server } from 'node:net'
 import { setTimeout as sleep } from 'node:timers/promises'
 import { listeningServers } from '../http-servers.ts'
 import { otherListeners } from './delayed-listeners.ts'
@@ -37,24 +38,29 @@ export class FrameworkExit {
   /** A development server holds its WebSockets and file watchers open, so nothing waits for it. */
   readonly #isAwaited = process.env['NODE_ENV'] !== 'development'
   readonly #hasOtherListeners: boolean
-  readonly #servers = listeningServers().map(server => ({
-    server,
-    closed: new Promise<true>(done => server.once('close', () => done(true))),
-  }))
+  /** For each server: resolves when it has closed. */
+  readonly #servers = new Map<Server, Promise<true>>()
 
   constructor(signal: string) {
     this.#hasOtherListeners = otherListeners(signal).length > 0
+    this.#addServers()
+  }
+
+  #addServers(): void {
+    for (const server of listeningServers())
+      this.#servers.set(server, new Promise(done => server.once('close', () => done(true))))
   }
 
   /** Resolves when the framework's requests have ended. */
   async endRequests(): Promise<void> {
     if (!this.#isAwaited) return
-    const closed = Promise.all(this.#servers.map(({ server, closed }) => closeIdleUntil(server, closed)))
+    this.#addServers() // A signal during the set-up comes before the server listens.
+    const closed = Promise.all(Array.from(this.#servers, ([server, isClosed]) => closeIdleUntil(server, isClosed)))
     // After its requests, Next.js runs the callbacks of `after()`, which may call actors. Then it always exits.
     if (process.title.startsWith('next-server') && !process.env['NEXT_MANUAL_SIG_HANDLE']) await this.#exitCalled
     else if (this.#hasOtherListeners)
       await Promise.race([closed, this.#exitCalled, sleep(OWN_CLOSE_TIMEOUT_MS, 0, { ref: false })])
-    for (const { server } of this.#servers) if (server.listening) server.close()
+    for (const server of this.#servers.keys()) if (server.listening) server.close()
     await closed
   }
 

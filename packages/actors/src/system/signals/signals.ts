@@ -51,7 +51,9 @@ export class SignalShutdown {
   /** Throws InvalidCall. */
   constructor(system: ExitingSystem, options: SignalOptions, setUp: Promise<unknown> | undefined) {
     const endRequests = (): Promise<void> | undefined => this.#framework?.endRequests()
-    this.#sequence = new ExitSequence(system, { ...REAL_PROCESS, endRequests }, options)
+    // The pause lets the program's server listen, so that it is closed too. `start` reports a failed set-up.
+    const afterSetUp = setUp && Promise.allSettled([setUp]).then(() => sleep(0))
+    this.#sequence = new ExitSequence(system, { ...REAL_PROCESS, setUp: afterSetUp, endRequests }, options)
     this.#setUp = setUp
     this.#options = options
   }
