@@ -27,11 +27,14 @@ export class EditWatch {
     return true
   }
 
-  /** No definition is evaluated again after such an edit, so only the file shows it. */
+  /** After such an edit, the tool may evaluate no definition before the next call, so only the file shows it. */
   #isLazyFileEdited(): boolean {
     if (!allToolSettings().some(({ reloadsLazyFilesAlone }) => reloadsLazyFilesAlone)) return false
     const urls = definingUrls()
-    if (this.#lazy?.of !== urls.join()) this.#lazy = { of: urls.join(), files: lazyImports(urls) }
+    if (this.#lazy?.of !== urls.join()) {
+      const declaring = definingModules().flatMap(({ url, kinds }) => (kinds.has('system') ? url : []))
+      this.#lazy = { of: urls.join(), files: lazyImports(urls, declaring) }
+    }
     return this.#lazy.files.some(url => isEdited(url, this.#currentAt))
   }
 }

@@ -195,6 +195,8 @@ test('a shared system restarts after an edit of a file behind import(), which Ne
     'tsconfig.json': '{ "compilerOptions": { "paths": { "@/*": ["./src/*"] } } }',
     'next.config.js': configOf('{}'),
     'lazy.js': 'export default 1',
+    'job.js': `TROUPE\nimport './src/limit.js'\nexport const job = offload(import.meta, 'job', () => 1)`,
+    'src/limit.js': '',
     'src/locales/de.js': 'export default 1',
     'about.js': `TROUPE\n${defining('about', reply, '{ url: import.meta.url, env: {} }')}`,
     'main.js': `TROUPE
@@ -204,13 +206,14 @@ test('a shared system restarts after an edit of a file behind import(), which Ne
       await configure('phase-development-server')
       let starts = 0
       const actors = sharedSystem(import.meta, { threads: 1 }, system => (starts++, system.spawn(about, undefined, { on: thread(1) })))
-      for (const file of ['page.js', 'lazy.js', 'src/locales/de.js', 'src/other.js']) {
+      await import('./job.js'.trim())
+      for (const file of ['page.js', 'lazy.js', 'src/locales/de.js', 'src/other.js', 'src/limit.js']) {
         writeFileSync(file, 'export default 2')
         console.log(await (await actors()).ask.get(), starts)
       }
       await actors.close()`,
   })
-  expect((await runIn(folder, 'main.js')).stdout.split('\n')).toEqual(['1,1 1', '2,1 2', '2,2 3', '2,2 3'])
+  expect((await runIn(folder, 'main.js')).stdout.split('\n')).toEqual(['1,1 1', '2,1 2', '2,2 3', '2,2 3', '2,2 4'])
 })
 
 test("a build leaves Troupe's stores out of the output, open or closed, and no other database", async () => {

@@ -16,10 +16,10 @@ export function findEditedFile(roots: readonly string[], since: number): string 
   return find(importGraph(roots)) ?? find(lazyImports(roots))
 }
 
-/** Returns the sources that the roots reach only through `import()` or `require`. */
-export function lazyImports(roots: readonly string[]): string[] {
+/** Returns the sources that the roots reach, except those that load together with the modules `eager`. */
+export function lazyImports(roots: readonly string[], eager: readonly string[] = roots): string[] {
   const all = withComputedImports(roots, { workspace: process.cwd(), intoPackages: false })
   // A pattern may also fit files that the application writes, such as its store.
   const isSource = (path = ''): boolean => (SCRIPT.test(path) || path.endsWith('.json')) && !isInstalled(path)
-  return [...all.difference(importGraph(roots, 'static'))].filter(url => isSource(pathOf(url)))
+  return [...all.difference(importGraph(eager, 'static'))].filter(url => isSource(pathOf(url)))
 }
