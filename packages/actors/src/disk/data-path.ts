@@ -106,5 +106,8 @@ function isCopyOfBuild(path: string, output: string): boolean {
         .filter(entry => entry.isFile())
         .map(({ parentPath, name }) => join(parentPath, name))
   const [from, to] = [writtenAt(join(output, 'BUILD_ID')), writtenAt(process.argv[1] ?? '')]
-  return files.map(writtenAt).every(time => from <= time && time <= to)
+  // A copy keeps the time at which its original was written.
+  return files
+    .map(file => statSync(file))
+    .every(one => from <= Math.max(one.ctimeMs, one.birthtimeMs) && one.mtimeMs <= to)
 }

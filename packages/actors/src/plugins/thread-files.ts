@@ -51,7 +51,7 @@ export function importsOfThreads({ root, distDir, top = workspaceOf(root) }: Fol
     .filter(({ name }) => !NOT_DEPLOYED.test(name))
     .map(file => resolve(root, file.parentPath, file.name))
   const defining = pathsOf(importGraph(urlsOf(roots))).filter(mayDefine)
-  const reach = { workspace: top, intoPackages: true }
+  const reach = { workspace: top, intoInstalled: true }
   const loaded = withComputedImports(urlsOf(defining), reach)
   // An asset may be a script, such as that of a worker.
   for (const url of loaded) {

@@ -49,6 +49,8 @@ interface Project {
 const projects = new Map<string, Project>()
 /** The files that define something, and those that threads have fetched. An edit of them or their imports is a revision. */
 const watched = new Set<string>()
+/** The latest source map of each module. Threads may fetch together, and the first can clear Vite's own. */
+const maps = new WeakMap<ModuleNode, object | null>()
 let revision = 0
 const withSlashes = (path: string): string => path.replaceAll('\\', '/')
 
@@ -119,7 +121,8 @@ async function fetchFromEnvironment(server: ViteServer, specifier: string, impor
   const { id, code } = result
   // A map that the code already has is shifted by the lines that Vite's own runner puts in front.
   const module = environment.moduleGraph.getModuleById(id)
-  const map = module?.transformResult?.map
+  if (module?.transformResult) maps.set(module, module.transformResult.map)
+  const map = module && maps.get(module)
   // Vite's own runner evaluates an edited module again only if it is the one that has it compiled again.
   const isEdited = module !== undefined && module.lastInvalidationTimestamp + module.lastHMRTimestamp > 0
   if (isEdited && result.invalidate) module.transformResult = null

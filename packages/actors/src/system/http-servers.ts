@@ -12,17 +12,13 @@ let closedCount = 0
 const isHttpServer = (value: unknown): value is Server =>
   value instanceof process.getBuiltinModule('node:net').Server && 'setTimeout' in value
 
-/** False after `unref()`, as for the probes of a system. */
-const keepsAlive = (server: Server): boolean => !(server as { _unref?: boolean })._unref
-
 /**
  * Returns the HTTP servers that listen and keep the process alive. Node.js lists that of a worker of `node:cluster` only
  * while it has a connection, so this adds the ones that `watchServers` has seen.
  */
 export function listeningServers(): Server[] {
   const handles = (process as { _getActiveHandles?(): { server?: unknown }[] })._getActiveHandles?.() ?? []
-  const seen = [...watched].filter(keepsAlive)
-  const servers = new Set([...handles.map(handle => handle.server ?? handle).filter(isHttpServer), ...seen])
+  const servers = new Set([...handles.map(handle => handle.server ?? handle).filter(isHttpServer), ...watched])
   return [...servers].filter(server => server.listening)
 }
 
@@ -31,17 +27,19 @@ export function watchServers(): number {
   if (!isWatching) {
     isWatching = true
     listeningServers().forEach(watch)
-    subscribe('tracing:net.server.listen:asyncEnd', message => watch((message as { server: unknown }).server))
+    subscribe('tracing:net.server.listen:asyncEnd', message =>
+      process.nextTick(watch, (message as { server: unknown }).server),
+    )
   }
   return closedCount
 }
 
+/** Passes over a server that calls `unref()` as it starts, such as that of a system's probes. */
 function watch(server: unknown): void {
-  if (!isHttpServer(server) || watched.has(server)) return
+  if (!isHttpServer(server) || watched.has(server) || (server as { _unref?: boolean })._unref) return
   watched.add(server)
   server.once('close', () => {
     watched.delete(server)
-    if (!keepsAlive(server)) return
     closedCount++
     for (const listener of closeListeners) listener()
   })

@@ -216,6 +216,31 @@ test('a shared system restarts after an edit of a file behind import(), which Ne
   expect((await runIn(folder, 'main.js')).stdout.split('\n')).toEqual(['1,1 1', '2,1 2', '2,2 3', '2,2 3', '2,2 4'])
 })
 
+test('an edit of the set-up restarts a shared system, although a lazy file has restarted it just before', async () => {
+  const folder = project({
+    'next.config.js': configOf('{}'),
+    'texts/package.json': '{}',
+    'texts/de.json': '1',
+    'system.js': `export const text = name => import(\`texts/\${name}.json\`)`,
+    'main.js': `TROUPE
+      import { symlinkSync, writeFileSync } from 'node:fs'\nimport { setTimeout as sleep } from 'node:timers/promises'
+      import configure from './next.config.js'
+      symlinkSync('../texts', 'node_modules/texts')
+      await configure('phase-development-server')
+      await sleep(50)
+      let starts = 0
+      const evaluate = version => sharedSystem({ url: new URL('system.js', import.meta.url).href, env: {} }, { threads: 0 }, () => version + ++starts)
+      const actors = evaluate('old')
+      console.log(await actors())
+      await sleep(50)
+      writeFileSync('texts/de.json', '2')
+      writeFileSync('system.js', '\\n', { flag: 'a' })
+      console.log(await actors(), await actors(), await evaluate('new')(), await evaluate('same')())
+      await actors.close()`,
+  })
+  expect((await runIn(folder, 'main.js')).stdout).toBe('old1\nold2 old2 new3 new3')
+})
+
 test("a build leaves Troupe's stores out of the output, open or closed, and no other database", async () => {
   const folder = project({
     'next.config.js': configOf('{}'),

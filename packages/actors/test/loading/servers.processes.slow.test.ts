@@ -89,6 +89,7 @@ describe('on SIGTERM, the request and the step finish, and the process ends', ()
       ['tea'],
     ],
     ['closes, without start()', '', '() => server.close()', 0, []],
+    ['closes and calls unref(), without start()', '', '() => server.close().unref()', 0, []],
     [
       'closes and goes on, without start()',
       '',
@@ -417,23 +418,22 @@ describe('the data of a built server', () => {
   })
 
   test.each([
-    ['other files', 'seed.json', 5, false, /^started$/],
-    ["the build's copy of the store", 'store.sqlite', 3, true, /^started$/],
-    ['a store that a server has written', 'store.sqlite', 5, true, /has data too\. Keep one of the two/],
-    ['a store over which a new build was copied', 'store.sqlite', 1, true, /has data too/],
-    ['the only store', 'store.sqlite', 3, false, /Move it there/],
-    ['available copies', 'available/votes/lock', 5, false, /Move it there/],
-  ])('if the standalone output has %s in that folder', async (_, file, writtenAt, hasOwn, output) => {
+    ['other files', 'seed.json', 'after', false, /^started$/],
+    ["the build's copy of the store", 'store.sqlite', 'during', true, /^started$/],
+    ['a store that a server has written', 'store.sqlite', 'after', true, /has data too\. Keep one of the two/],
+    ['a store over which a new build was copied', 'store.sqlite', 'before', true, /has data too/],
+    ['the only store', 'store.sqlite', 'during', false, /Move it there/],
+    ['available copies', 'available/votes/lock', 'after', false, /Move it there/],
+  ] as const)('if the standalone output has %s in that folder', async (_, file, when, hasOwn, output) => {
     const [server, copied] = ['.next/standalone/server.js', `.next/standalone/data/${file}`]
-    const folder = project({
-      [server]: inFolder(`'data'`),
-      [copied]: '',
-      '.next/BUILD_ID': '',
-      ...(hasOwn && { 'data/store.sqlite': '' }),
-    })
-    utimesSync(join(folder, '.next/BUILD_ID'), 2, 2)
-    utimesSync(join(folder, server), 4, 4)
-    utimesSync(join(folder, copied), writtenAt, writtenAt)
+    const own = hasOwn && { 'data/store.sqlite': '' }
+    const folder = project({ [server]: inFolder(`'data'`), [copied]: '', '.next/BUILD_ID': '', ...own })
+    const setTime = (path: string, minutes: number): void =>
+      utimesSync(join(folder, path), 0, Date.now() / 1_000 + minutes * 60)
+    const begin = { before: 10, during: -10, after: -30 }[when]
+    setTime('.next/BUILD_ID', begin)
+    setTime(server, begin + 20)
+    if (when === 'during') setTime(copied, -60) // A copy keeps the time of its original.
     expect(await serve(folder, server, '.next/standalone')).toMatch(output)
   })
 

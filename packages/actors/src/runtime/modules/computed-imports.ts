@@ -1,10 +1,10 @@
 // Finds the files that a source names by a pattern, as in import(`./locales/${language}.json`), or by `new URL`.
 //
 // Invariant: like a bundler, this takes each file that fits the pattern. A name without a fixed folder gives nothing.
-import { existsSync, globSync } from 'node:fs'
+import { existsSync, globSync, realpathSync } from 'node:fs'
 import { basename, extname, join } from 'node:path'
 import { pathToFileURL } from 'node:url'
-import { applicationFile, foldersAbove } from './application-files.ts'
+import { applicationFile, foldersAbove, isInstalled } from './application-files.ts'
 import { loadCompiler } from './compiler.ts'
 import { importGraph, resolveImport } from './import-graph.ts'
 
@@ -17,7 +17,8 @@ const ASSET = /\bnew URL\("([^":]+)", __vite_ssr_import_meta__\.url\)/g
 interface Reach {
   /** The folder that has all targets of aliases. */
   readonly workspace: string
-  readonly intoPackages: boolean
+  /** Without this, it leads only into the packages that are linked from the workspace. */
+  readonly intoInstalled: boolean
 }
 
 /** Like `importGraph`, with the imports by patterns. */
@@ -56,17 +57,14 @@ function splitsOf(path: string): { base: string; name: string }[] {
 }
 
 /** The resolver knows only files. So for a package or an alias, it has to try the ends of the paths that may be meant. */
-function possibleNames(folder: string, importer: string, { workspace, intoPackages }: Reach): string[] {
+function possibleNames(folder: string, importer: string, { workspace, intoInstalled }: Reach): string[] {
   const first = /^(@[^/]+\/)?[^/]+/.exec(folder)?.[0] ?? ''
-  const installed = foldersAbove(importer).map(above => join(above, 'node_modules', first))
+  const packages = foldersAbove(importer)
+    .map(above => join(above, 'node_modules', first))
+    .filter(existsSync)
+  const reached = packages.filter(one => intoInstalled || !isInstalled(realpathSync(one)))
   // A package may export each file under a rule of its own.
-  if (installed.some(existsSync))
-    return intoPackages
-      ? installed
-          .flatMap(filesIn)
-          .flatMap(splitsOf)
-          .map(({ name }) => name)
-      : []
+  if (packages.length > 0) return reached.flatMap(filesIn).flatMap(path => splitsOf(path).map(({ name }) => name))
   // An alias means whole folders, so one file of each type shows whether it means a folder.
   const parent = pathToFileURL(importer).href
   const resolves = (name: string): boolean => resolveImport(folder + name, parent) !== undefined

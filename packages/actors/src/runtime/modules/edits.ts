@@ -18,7 +18,7 @@ export function findEditedFile(roots: readonly string[], since: number): string 
 
 /** Returns the sources that the roots reach, except those that load together with the modules `eager`. */
 export function lazyImports(roots: readonly string[], eager: readonly string[] = roots): string[] {
-  const all = withComputedImports(roots, { workspace: process.cwd(), intoPackages: false })
+  const all = withComputedImports(roots, { workspace: process.cwd(), intoInstalled: false })
   // A pattern may also fit files that the application writes, such as its store.
   const isSource = (path = ''): boolean => (SCRIPT.test(path) || path.endsWith('.json')) && !isInstalled(path)
   return [...all.difference(importGraph(eager, 'static'))].filter(url => isSource(pathOf(url)))

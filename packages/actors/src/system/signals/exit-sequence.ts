@@ -112,9 +112,10 @@ export class ExitSequence {
     const { delay = 0 } = this.#options
     const { shutdown } = this.#system
     const wasClosing = shutdown.isClosing
-    await this.#whileMember(() => new Promise(done => this.#process.later(delay, done)))
+    await this.#whileMember(() => new Promise<void>(done => this.#process.later(delay, done)))
     const { setUp } = this.#process
-    if (setUp !== undefined) await this.#stage('waiting for the set-up', this.#times.requestsMs, () => setUp)
+    if (setUp !== undefined)
+      await this.#stage('waiting for the set-up', this.#times.requestsMs, () => this.#whileMember(() => setUp))
     await this.#stage(
       'ending the requests',
       this.#times.requestsMs,
@@ -151,7 +152,7 @@ export class ExitSequence {
     }
   }
 
-  async #whileMember(work: () => Promise<void>): Promise<void> {
+  async #whileMember(work: () => Promise<unknown>): Promise<void> {
     if (!this.#isExpelled) await Promise.race([work(), this.#expelled.promise])
   }
 
