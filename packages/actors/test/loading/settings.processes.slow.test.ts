@@ -101,6 +101,23 @@ test.each(['forks', 'threads'])(
   },
 )
 
+test('Vitest goes on after an upgrade of an actor on its own thread', async () => {
+  const folder = project({
+    'vitest.config.js': `export default { ssr: ${SSR}, test: { server: ${DEPS} } }`,
+    'cart.ts': `TROUPE\n${defining('cart', '1')}`,
+    'next.ts': `TROUPE\n${defining('cart', '2').replace('state:', 'version: 2, upgrade: state => state, state:')}`,
+    'cart.test.ts': `TROUPE\nimport { expect, test } from 'vitest'\nimport { cart } from './cart'
+      test('upgrade', async () => {
+        const system = await createSystem({ threads: 1 })
+        const ref = await system.spawn(cart, undefined, { on: thread(0) })
+        await system.upgrade(new URL('next.ts', import.meta.url))
+        expect(await ref.ask.get()).toBe(2)
+        await system.close()
+      }, 60_000)`,
+  })
+  expect((await runIn(folder, ...VITEST)).stdout).toMatch(/Tests +1 passed/)
+})
+
 test('two projects of one workspace keep their own meaning of an alias, also in a package that they share', async () => {
   const filesOf = (name: string): Record<string, string> => ({
     [`${name}/vitest.config.js`]: `import { troupe } from '@troupe/actors/vite'

@@ -57,8 +57,10 @@ async function fetchFromVitest(specifier: string, importer: string | undefined):
     '\n//# vitestSourceMap=',
   )
   // Vitest does not inline `define`. It sets globals, and properties of `import.meta` and of `process.env`.
-  const setup = `Object.assign(globalThis, ${JSON.stringify(config.defines)}, { __vitest_worker__: {} })
-    try { ${config.serializedDefines ?? ''} } finally { delete globalThis.__vitest_worker__ }`
+  // Its own thread, which fetches modules in an upgrade, has them already.
+  const setup = `if (globalThis.__vitest_worker__ === undefined) {
+    Object.assign(globalThis, ${JSON.stringify(config.defines)}, { __vitest_worker__: {} })
+    try { ${config.serializedDefines ?? ''} } finally { delete globalThis.__vitest_worker__ } }`
   const head = `const { env: __env__ } = Object.assign(__vite_ssr_import_meta__, ${JSON.stringify(metaDefines)});`
   const body = code!.replaceAll('globalThis.__vitest_worker__?.metaEnv', '__env__')
   return { id: result.id, code: head + body, map, setup }
