@@ -25,7 +25,8 @@ describe.each<[Deed, string | undefined]>([
     if (blockedIn !== undefined) {
       const blocked = await on.until('threadBlocked')
       const where = blockedIn === '' ? { actor: undefined, method: undefined } : { actor: ref.id, method: blockedIn }
-      expect(blocked).toEqual({ thread: 1, ms: expect.any(Number), ...where })
+      const at: unknown = expect.stringMatching(/losses\.ts:\d+$/)
+      expect(blocked).toEqual({ thread: 1, ms: expect.any(Number), at, ...where })
       expect(blocked.ms).toBeGreaterThanOrEqual(SOON.blockedAfter)
     }
     expect(await other.ask.fine()).toBe('fine')
