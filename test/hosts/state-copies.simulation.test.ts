@@ -108,6 +108,27 @@ test.for([
   expect(await warningsOf(async sim => (await sim.spawn(sharded(persistent(keeper)))).at('a').ask.keep())).toEqual(all)
 })
 
+test.for([
+  [{ deadline: 1 }, 100, [expect.stringContaining('loses the options of with()')]],
+  [{ deadline: 1 }, 1e7, []],
+  [{}, 100, []],
+] as const)(
+  'a ref with the options %o is reported only if its key is evicted: idle %i',
+  async ([options, idle, all]) => {
+    const keeper = behavior(import.meta, {
+      name: 'keeper',
+      checkpoint: 'turn',
+      state: () => ({ ref: undefined as unknown }),
+      handlers: { keep: ctx => void (ctx.state.ref = ctx.self.with(options)) },
+    })
+    const warnings = await warningsOf(async sim => {
+      await (await sim.spawn(sharded(keeper, { idle }))).at('a').ask.keep()
+      await sim.sleep(10_000)
+    })
+    expect(warnings).toEqual(all)
+  },
+)
+
 const SLOTS_PER_SNAPSHOT = 10_000
 
 test.for([

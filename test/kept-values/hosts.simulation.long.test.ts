@@ -101,6 +101,11 @@ describe.each(Object.keys(HOSTS))('%s', host => {
   )
   test.each(disturbances)('its values work after %s', async name => {
     const wanted = await expected()
-    expect(await play(host, name)).toEqual(wanted)
+    const losesOptions = name === EVICTION && host.endsWith('checkpoints')
+    const reported = {
+      'spawn: refs with options': expect.stringContaining('only a user'),
+      problems: [expect.stringContaining('loses the options of with()')],
+    }
+    expect(await play(host, name)).toEqual({ ...wanted, ...(losesOptions && reported) })
   })
 })

@@ -67,7 +67,9 @@ export function stopIfRenewable(ctx: Sends, ref: AnyRef): boolean {
 
 /** Like `ctx.stop()`, for an idle actor. It warns of the timers, watches and children that a message has asked for. */
 export function stopAsIdle(ctx: Sends): void {
-  warnOfDropped(receiver(ctx).cell!, WAS_IDLE)
+  const { core, cell } = receiver(ctx)
+  warnOfDropped(cell!, WAS_IDLE)
+  if (cell!.loaded!.behavior.checkpoint !== undefined) core.stateChecks.copies.checkEvicted(cell!)
   ;(ctx as unknown as Context).stop()
 }
 

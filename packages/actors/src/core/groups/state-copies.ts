@@ -23,6 +23,7 @@ const WATCHED_COMMITS = 16
 export class StateCopies {
   readonly #core: GroupThread
   readonly #checks = new WeakMap<LoadedBehavior, number>()
+  readonly #evictions = new WeakMap<LoadedBehavior, number>()
   readonly #reported = new WeakSet<LoadedBehavior>()
 
   constructor(core: GroupThread) {
@@ -72,6 +73,17 @@ export class StateCopies {
       )
       return false
     }
+  }
+
+  /** Checks the state of an idle key, which its shard gets in a message. Checkpoints have checked all else. */
+  checkEvicted(cell: Cell): void {
+    const loaded = cell.loaded!
+    const evictions = this.#evictions.get(loaded) ?? 0
+    this.#evictions.set(loaded, evictions + 1)
+    if (loaded.behavior.snapshot !== undefined || loaded.behavior.restore !== undefined) return
+    if (evictions >= UNSAMPLED_COPIES && evictions % COPIES_PER_SAMPLE !== 0) return
+    const loss = partsOf(cell.state).parts.map(lossInStoreOf).find(Boolean)
+    if (loss !== undefined) this.#warn(cell, `${loss}, or give the behavior snapshot and restore`)
   }
 
   /** Warns once for a behavior. A path may hold users' keys, so each text could be a new one. */
