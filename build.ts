@@ -55,7 +55,7 @@ const output: OutputOptions = {
       { name: 'core', test: /system[\\/]worker\.ts$/, priority: 3 },
       {
         name: 'api',
-        test: /src[\\/](api|hosting)[\\/](?!data-copy|backup)[\w\\/-]+\.ts$|(announcements|gateways|policy|store[\\/]description)\.ts$/,
+        test: /src[\\/](api|hosting)[\\/](?!data-copy|backup)[\w\\/-]+\.ts$|(announcements|gateways|policy|http-servers|data-path|modules[\\/]edits|store[\\/]description)\.ts$/,
         minShareCount: 2,
         priority: 2,
       },
