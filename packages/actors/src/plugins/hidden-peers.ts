@@ -8,7 +8,7 @@ import { resolveImport } from '../runtime/modules/import-graph.ts'
 const REQUIRED = ['ws', '@valibot/to-json-schema']
 
 /** Returns the entry files of those that are installed. */
-export function hiddenPeers(root: string): string[] {
+export function hiddenPeers(root: string = '.'): string[] {
   const yjs = resolveImport('yjs', pathToFileURL(join(root, 'package.json')).href)
   return [...REQUIRED.flatMap(name => requiredFile(name) ?? []), ...(yjs === undefined ? [] : [fileURLToPath(yjs)])]
 }
