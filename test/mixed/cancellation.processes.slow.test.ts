@@ -1,8 +1,8 @@
-// A caller on node a gives up on a handler of node b, beside the last release.
+// A caller on node a gives up on a handler of node b, beside 0.4.0.
 import { join } from 'node:path'
 import { expect, onTestFinished, test } from 'vitest'
 import { MixedCluster } from './cluster.ts'
-import { checkOut, missing, PREVIOUS, programs } from './releases.ts'
+import { checkOut, missing, programs, V0_4_0 } from './releases.ts'
 
 test.for([
   { a: 'new', b: 'new', afterAbortAndDeadline: ['cancelled', 'cancelled'] },
@@ -13,7 +13,7 @@ test.for([
   if (why !== undefined) skip(why)
   const cluster = new MixedCluster()
   onTestFinished(() => cluster.end())
-  const releases = { new: programs, old: await checkOut(join(cluster.folder, 'old'), PREVIOUS) }
+  const releases = { new: programs, old: await checkOut(join(cluster.folder, 'old'), V0_4_0) }
   for (const name of ['a', 'b'] as const)
     await (await cluster.start(name, releases[nodes[name]])).do('loadCancellation')
 

@@ -1,9 +1,9 @@
-// The node of an actor with a channel of its own leaves, beside the last release. Node a has made the channel, the program
+// The node of an actor with a channel of its own leaves, beside 0.4.0. Node a has made the channel, the program
 // of node b sends to it, and the actor goes to b or c.
 import { join } from 'node:path'
 import { expect, onTestFinished, test } from 'vitest'
 import { MixedCluster } from './cluster.ts'
-import { checkOut, missing, PREVIOUS, programs } from './releases.ts'
+import { checkOut, missing, programs, V0_4_0 } from './releases.ts'
 
 const CASES = [
   { a: 'new', b: 'new', to: 'b' },
@@ -18,7 +18,7 @@ test.for(CASES)('a channel outlives the leave, or its loss is reported: %j', asy
   if (why !== undefined) skip(why)
   const cluster = new MixedCluster()
   onTestFinished(() => cluster.end())
-  const releases = { new: programs, old: await checkOut(join(cluster.folder, 'old'), PREVIOUS) }
+  const releases = { new: programs, old: await checkOut(join(cluster.folder, 'old'), V0_4_0) }
   for (const [name, release] of Object.entries(nodes))
     await (await cluster.start(name, releases[release])).do('loadChannels')
   const [a, b] = [cluster.member('a'), cluster.member('b')]

@@ -7,8 +7,8 @@ import { MixedCluster } from './cluster.ts'
 import { ADMITTED, checkOut, missing, programs } from './releases.ts'
 
 test.for(ADMITTED)(
-  'a node of $version joins, answers an ask, is sent no ring, and hands its actor over as it leaves',
-  async ({ commit }, { skip }) => {
+  'a node of $version joins, answers an ask, is sent a ring only if it can read one, and hands its actor over as it leaves',
+  async ({ commit, version }, { skip }) => {
     const why = await missing()
     if (why !== undefined) skip(why)
     const folder = mkdtempSync(join(tmpdir(), 'troupe-previous-'))
@@ -24,7 +24,10 @@ test.for(ADMITTED)(
     await cluster.start('b', previous)
     await current.do('spawn', 'plain', 'b')
     expect(await current.do('ask', 'plain')).toBe(1)
-    expect(await current.do('moveRing', 'b')).toEqual([expect.stringContaining("node 'b' needs Troupe 0.5.0"), 'x'])
+    const readsRings = version.localeCompare('0.5.0', 'en', { numeric: true }) >= 0
+    const [refusal, owner] = await current.do('moveRing', 'b')
+    expect(refusal ?? 'moved').toContain(readsRings ? 'moved' : "node 'b' needs Troupe 0.5.0")
+    expect(owner).toBe('x')
     await cluster.stop('b', 'leave')
     expect(await current.do('ask', 'plain')).toBe(2)
   },
