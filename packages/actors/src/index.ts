@@ -2,6 +2,7 @@
 //
 // Invariant: no file inside the package imports this one, so each part can be read and loaded without the rest.
 import './node-version.ts'
+import './runtime/threads/bare-clock.ts'
 export { behavior } from './api/behavior.ts'
 export type {
   AnyBehavior,
@@ -37,7 +38,7 @@ export type {
   Talk,
   ThreadLoad,
 } from './core/balance/policy.ts'
-export type { BalanceOptions } from './core/balance/rounds.ts'
+export type { BalanceOptions } from './core/balance/options.ts'
 export type { Channel, ChannelOptions, Received, Receiver, Sender } from './api/channel.ts'
 export {
   Aborted,

@@ -14,12 +14,13 @@ import { Codec } from '../src/runtime/codec/codec.ts'
 import { SharedTable } from '../src/runtime/codec/shared-table.ts'
 import { WireScan } from '../src/runtime/codec/wire-scan.ts'
 import { build, difference, graph, objectsIn, Point, type ShapeName } from './value-graphs.ts'
+import { WireCodec } from '../src/runtime/codec/wire-codec.ts'
 
 const GRAPHS = Number(process.env['GRAPHS'] ?? 2_000)
 const copier = new Copier()
 const table = () => SharedTable.create({ entries: 256, units: 1 << 14 })
 const none = (): never => expect.unreachable('no value here has a name')
-const names = { place: none, thread: none, protocol: none, protocolNumber: none, now: none }
+const names = { place: none, thread: none, protocol: none, protocolNumber: none, now: none, Encoder: WireCodec }
 const frames = new Codec(table(), [], undefined, names)
 /** Another process, which shares no table with the first. */
 const other = new Codec(table(), [], undefined, names)

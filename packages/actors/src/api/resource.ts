@@ -4,7 +4,6 @@
 // Invariant: the declaration holds no value. So systems in one process share nothing, and a moved actor finds the value
 // of its new thread.
 import { checkOptionKeys } from '../core/behaviors/definition.ts'
-import { scopeOwner } from '../core/context/scope.ts'
 import { describeValue, InvalidCall } from '../core/errors.ts'
 import {
   type DeclaredResource,
@@ -17,7 +16,7 @@ import {
 } from '../core/resources.ts'
 import type { Cell } from '../core/turns/cell.ts'
 import type { Scope } from './scope.ts'
-import type { ContextThread } from '../core/context/thread.ts'
+import { type ContextThread, scopeOwner } from '../core/context/thread.ts'
 
 export type { ResourceDefinition, ResourceScope }
 

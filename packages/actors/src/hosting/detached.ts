@@ -11,7 +11,7 @@ import { deferRelease, releaseFor } from '../core/supervision/life-end.ts'
 import type { SimulatedTime } from '../core/platform.ts'
 import type { AnyRef, Ref } from '../api/ref.ts'
 import { type KeptWork, onArrival, onDeparture, purposeOfPacking, type WorkTransfer } from '../core/turns/kept-work.ts'
-import { openTurns } from '../core/turns/turns.ts'
+import { openTurns } from '../core/turns/turn.ts'
 import { beginWork, contextsOfCutTurns, endWork, type Work } from '../core/turns/under-way.ts'
 
 /**

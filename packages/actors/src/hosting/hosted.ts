@@ -25,7 +25,7 @@ import type { Protocol } from '../core/behaviors/protocol.ts'
 import { KeyedRefs, ROUTE, RoutedRef } from '../core/actors/keyed-ref.ts'
 import { HostKeyRef } from '../core/actors/host-key-ref.ts'
 import { Intake } from '../core/turns/intake.ts'
-import { groupOf } from '../core/groups/groups.ts'
+import { groupOf } from '../core/groups/thread.ts'
 import {
   type AnyBehavior,
   type Behavior,
@@ -259,7 +259,7 @@ export function intake(ctx: Sends): { limit(most: number): void; readonly refuse
 }
 
 /** Maps a key to one of a given number of slots. The result is the same on all threads and nodes. */
-export { slotOf } from '../core/groups/groups.ts'
+export { slotOf } from '../core/groups/key-slot.ts'
 
 /** Returns the ms until the deadline of the ask that this turn handles, or Infinity if no caller waits. */
 export function remainingTime(ctx: Sends): number {

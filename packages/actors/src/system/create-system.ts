@@ -7,7 +7,7 @@
 import { createRequire } from 'node:module'
 import { evaluationHooks } from '../core/behaviors/evaluations.ts'
 import { halt, isHostThread } from '../runtime/modules/host-mark.ts'
-import { findRequired, withoutLoaderQuery } from '../runtime/modules/importer.ts'
+import { findRequired, withoutLoaderQuery } from '../runtime/modules/module-identity.ts'
 import type { AnyNodeOptions, AutoNodeOptions } from './auto-options.ts'
 import type { NodeOptions } from './node-options.ts'
 import type { SystemOptions } from './options.ts'

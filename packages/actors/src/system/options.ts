@@ -6,9 +6,9 @@ import { join } from 'node:path'
 import { dataPath } from '../disk/data-path.ts'
 import { warnOfOptions } from '../client/option-warnings.ts'
 import { checkOptionKeys } from '../core/behaviors/definition.ts'
-import { type BalanceOptions, balanceSettings } from '../core/balance/rounds.ts'
+import { type BalanceOptions, balanceSettings } from '../core/balance/options.ts'
 import { declaredRefusals } from '../core/values/declared-refusals.ts'
-import { InvalidCall } from '../core/errors.ts'
+import { InvalidCall, describeValue } from '../core/errors.ts'
 import { defaultLimits, type SystemLimits } from '../core/platform.ts'
 import { socketsOf } from '../runtime/net/socket-path.ts'
 import type { ResourceLimits } from '../runtime/threads/workers.ts'
@@ -22,7 +22,7 @@ import { postgres, sqlite, STORE_FILE, type StoreDescription } from '../store/de
 import { type AutoNodeOptions, autoNodeSettings } from './auto-options.ts'
 import type { NodeOptions, UnresolvedNodeSettings } from './node-options.ts'
 import { checkFlag, checkOption, checkPositive } from '../core/option-checks.ts'
-import { checkedTracing, type Tracing } from './tracing.ts'
+import type { Tracing } from './tracing.ts'
 
 // ── limits ───────────────────────────────────────────────────────────────────────────────────────────────────
 // The limits of a system's actors: the duration of turns and asks, and the size of mailboxes and states.
@@ -304,4 +304,10 @@ function checkStore(store: StoreDescription | undefined, dataDir: string | undef
     throw new InvalidCall("createSystem: store must be postgres(url) or sqlite(path), from '@troupe/actors/persistent'")
   const { kind: _, url, ...rest } = store
   return { description: postgres(url, rest), isInDataDir: false }
+}
+
+/** Validates the `tracing` option. Throws InvalidCall. */
+function checkedTracing(call: string, tracing: Tracing | undefined): Tracing | undefined {
+  if (tracing === undefined || typeof tracing?.module === 'string') return tracing
+  throw new InvalidCall(`${call}: tracing is ${describeValue(tracing)}; pass tracing from '@troupe/actors/metrics'`)
 }

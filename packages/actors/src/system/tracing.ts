@@ -2,7 +2,6 @@
 // libraries are loaded only on request, so other systems pay nothing for them.
 //
 // Invariant: all threads of a system use the same kind of core, including replacement threads.
-import { InvalidCall, describeValue } from '../core/errors.ts'
 import type { SystemLimits } from '../core/platform.ts'
 import { Core } from '../core/thread/core.ts'
 import type { ThreadPlatform } from '../core/thread/platform.ts'
@@ -28,10 +27,4 @@ export async function coreMaker(module: string | undefined): Promise<MakeCore> {
   if (module === undefined) return plain
   const { makeCore } = (await import(module)) as { makeCore: MakeCore }
   return makeCore
-}
-
-/** Validates the `tracing` option. Throws InvalidCall. */
-export function checkedTracing(call: string, tracing: Tracing | undefined): Tracing | undefined {
-  if (tracing === undefined || typeof tracing?.module === 'string') return tracing
-  throw new InvalidCall(`${call}: tracing is ${describeValue(tracing)}; pass tracing from '@troupe/actors/metrics'`)
 }

@@ -8,7 +8,7 @@
 //   undone one by one, the last first.
 import type { Log } from '../api/behavior.ts'
 import { checkOptionKeys } from '../core/behaviors/definition.ts'
-import { scopeOwner } from '../core/context/scope.ts'
+import { scopeOwner } from '../core/context/thread.ts'
 import { fromRefusal, toRefusal } from '../core/values/declared-refusals.ts'
 import { InvalidCall, describeValue, Refusal } from '../core/errors.ts'
 import { mayGoUnhandled, RejectionScope } from '../core/harmless-rejections.ts'

@@ -7,89 +7,25 @@
 // - A policy that throws or an actor that cannot move causes an event, and the next round still runs.
 import type { ActorRef } from '../actors/ref.ts'
 import type { Address } from '../actors/address.ts'
-import {
-  type ActorLoad,
-  type BalanceMove,
-  type BalancePolicy,
-  balancePolicy,
-  type BalanceView,
-  type Talk,
-  type ThreadLoad,
-} from './policy.ts'
-import { checkOptionKeys } from '../behaviors/definition.ts'
+import type { ActorLoad, BalanceMove, BalanceView, Talk, ThreadLoad } from './policy.ts'
 import { type ActorId, ActorStopped, InvalidCall, describeValue, isLoss, MoveFailed, SystemClosed } from '../errors.ts'
 import { HEAP_MARKS } from '../heap-marks.ts'
-import { checkFlag, checkOption, checkPositive } from '../option-checks.ts'
 import { announce } from './eager.ts'
 import { sample, type Sample } from './sampling.ts'
 import type { BalanceThread } from './thread.ts'
-
-/** How a system balances itself: `createSystem({ balance })`. */
-export interface BalanceOptions {
-  /**
-   * The time between two rounds, in ms. An actor moves when three rounds in a row have called for it.
-   * @default 1,000
-   */
-  every?: number
-  /** The largest number of actors that are moved to other threads in one balancing round. @default 64 */
-  moves?: number
-  /** A function that decides which actors move. @default `balancePolicy()` */
-  policy?: BalancePolicy
-  /**
-   * Whether threads also move actors between rounds, within milliseconds: compute-heavy actors to idle threads, and
-   * communicating actors to each other (docs/actors/balance.md). The policy is not asked about these moves, and `moves` does
-   * not limit them.
-   * @default `true`, but `false` if you pass `policy` or `moves`
-   */
-  eager?: boolean
-}
-
-interface Settings {
-  readonly every: number
-  readonly moves: number
-  readonly policy: BalancePolicy
-  readonly eager: boolean
-}
-
-const DEFAULT_ROUND_MS = 1_000
-const DEFAULT_MAX_MOVES = 64
-/** The number of balancing rounds after an actor's first move in which it is not moved again. */
-const COOLDOWN_ROUNDS = 8
+import type { BalanceSettings } from './options.ts'
 
 /** The fraction of a balancing round for which the main thread waits for the threads' load samples. */
 const ANSWER_FRACTION = 0.25
 
-/** Validates the `balance` option of `createSystem`. Returns undefined if balancing is off. Throws InvalidCall. */
-export function balanceSettings(call: string, option: 'off' | 'on' | BalanceOptions = 'off'): Settings | undefined {
-  if (option === 'off') return undefined
-  if (option !== 'on' && (typeof option !== 'object' || option === null)) {
-    throw new InvalidCall(
-      `${call}: balance is ${describeValue(option)}; pass 'on', 'off', or { every, moves, policy, eager }`,
-    )
-  }
-  const options = option === 'on' ? {} : option
-  checkOptionKeys(`${call}: balance`, options, ['every', 'moves', 'policy', 'eager'])
-  const {
-    every = DEFAULT_ROUND_MS,
-    moves = DEFAULT_MAX_MOVES,
-    policy = balancePolicy({ moves, rest: every * COOLDOWN_ROUNDS }),
-  } = options
-  checkPositive(call, 'balance.every', every)
-  checkPositive(call, 'balance.moves', moves)
-  checkOption(call, 'balance.policy', policy, typeof policy === 'function', 'a function of (view, memory, now)')
-  const { eager = options.policy === undefined && options.moves === undefined } = options
-  checkFlag(call, 'balance.eager', eager)
-  return { every, moves, policy, eager }
-}
-
 /** Starts balancing on the system's main thread. Balancing ends when the system closes. */
-export function startBalancing(core: BalanceThread, settings: Settings): void {
+export function startBalancing(core: BalanceThread, settings: BalanceSettings): void {
   new Balancing(core, settings).begin()
 }
 
 class Balancing {
   readonly #core: BalanceThread
-  readonly #settings: Settings
+  readonly #settings: BalanceSettings
   /** Each thread's sample for the current round. */
   readonly #samples = new Map<number, Sample>()
   /** The threads that still owe the balancer a load report. They are not asked again until they answer. */
@@ -101,7 +37,7 @@ class Balancing {
   #moved = new Map<ActorId, number>()
   #memory: unknown = undefined
 
-  constructor(core: BalanceThread, settings: Settings) {
+  constructor(core: BalanceThread, settings: BalanceSettings) {
     this.#core = core
     this.#settings = settings
   }

@@ -9,7 +9,7 @@ import { askGoroutineToEnd, cutGoroutine, cutLeftWork, cutTurns, reportCut } fro
 import { warnOfDropped } from '../supervision/standing-work.ts'
 import { type RemainingKind, WORK_RULES } from '../supervision/work-rules.ts'
 import type { Cell } from '../turns/cell.ts'
-import { openTurns } from '../turns/turns.ts'
+import { openTurns } from '../turns/turn.ts'
 import { hasWorkUnderWay, managesOwnWork, type Work, type WorkKind, workOf } from '../turns/under-way.ts'
 import type { ClusterThread } from './thread.ts'
 

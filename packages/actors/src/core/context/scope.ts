@@ -19,18 +19,13 @@ import { type HostedValue, isHosted, opened, opening } from './opening.ts'
 import { RoutedRef } from '../actors/keyed-ref.ts'
 import type { RootSpawnOptions, SpawnOptions } from './spawn.ts'
 import { go, type Task } from './task.ts'
-import { type ScopeOwner, threadOf } from './thread.ts'
+import { type ScopeOwner, threadOf, scopeOwner } from './thread.ts'
 import type { ThreadLocation } from '../peers/thread-ids.ts'
 import { childLabel, noteOrigin } from '../supervision/standing-work.ts'
 import type { Turn } from '../turns/turn.ts'
 
 type LogLevel = 'info' | 'warn' | 'error'
 
-/**
- * The key of the method that returns on whose behalf a `ctx` or a system acts: an actor, or just a thread. The method
- * throws once that `ctx` is no longer valid.
- */
-export const scopeOwner: unique symbol = Symbol('host')
 /** The key of the method that returns the turn which uses a `ctx`, if any. */
 export const scopeTurn: unique symbol = Symbol('turn')
 

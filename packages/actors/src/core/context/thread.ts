@@ -81,3 +81,9 @@ export interface ScopeOwner {
 export function threadOf({ core }: ScopeOwner): ContextThread {
   return core as ContextThread
 }
+
+/**
+ * The key of the method that returns on whose behalf a `ctx` or a system acts: an actor, or just a thread. The method
+ * throws once that `ctx` is no longer valid.
+ */
+export const scopeOwner: unique symbol = Symbol('host')

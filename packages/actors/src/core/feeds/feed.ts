@@ -20,6 +20,7 @@ import { watch } from '../supervision/death-watch.ts'
 import type { Turn } from '../turns/turn.ts'
 import { sealedBy } from '../values/sealed.ts'
 import type { Address } from '../actors/address.ts'
+import { ROUTER_TOKEN } from './thread.ts'
 
 /**
  * A subscriber's request to an actor whose events it wants. Only the first has `begin`; later ones renew or change the
@@ -112,8 +113,6 @@ export type FeedData = readonly [
   ])[],
 ]
 
-/** The token by which a pool's router follows its members. Those of subscriptions begin at 1. */
-export const ROUTER_TOKEN = 0
 export const isPoolMember = ({ loaded }: Cell): boolean => loaded?.mayEnd !== undefined
 /** A pool counts each read in handlers of its own, which must not cause the next read. */
 const isPoolsOwn = ({ loaded }: Cell, turn: Turn | undefined): boolean =>

@@ -11,24 +11,16 @@ import { Cell } from '../turns/cell.ts'
 import type { Context } from '../context/context.ts'
 import { ActorStopped, InvalidCall, SystemClosed, UnknownMethod } from '../errors.ts'
 import { FOLLOW, GONE, HEARD, UNFOLLOW } from '../behaviors/built-in.ts'
-import {
-  Feed,
-  type FeedData,
-  type FeedUpdateWire,
-  type FollowRequestWire,
-  isPoolMember,
-  LISTENER,
-  ROUTER_TOKEN,
-} from './feed.ts'
+import { Feed, type FeedData, type FeedUpdateWire, type FollowRequestWire, isPoolMember, LISTENER } from './feed.ts'
 import type { Identity } from '../actors/caller.ts'
 import { Following, type FeedUpdate } from './following.ts'
 import { follow, receiveUpdate, type SubscriptionData, renew, unsubscribeAll } from './actor-subscriptions.ts'
 import type { SubscriptionWire } from '../turns/actor-feed.ts'
 import type { ResumePoint } from './history.ts'
-import { scopeOwner } from '../context/scope.ts'
+import { scopeOwner } from '../context/thread.ts'
 import type { Method } from '../behaviors/protocol.ts'
 import { addTraits } from '../behaviors/traits.ts'
-import { type FeedThread, threadOf } from './thread.ts'
+import { type FeedThread, threadOf, ROUTER_TOKEN } from './thread.ts'
 
 /**
  * The interval at which subscribers to an actor's events renew their subscriptions, to recover lost events and

@@ -14,3 +14,6 @@ export interface FeedThread extends OffloadThread {
 export function threadOf({ core }: { readonly core: object }): FeedThread {
   return core as FeedThread
 }
+
+/** The token by which a pool's router follows its members. Those of subscriptions begin at 1. */
+export const ROUTER_TOKEN = 0

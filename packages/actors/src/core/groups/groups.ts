@@ -20,6 +20,7 @@ import type { LiveRoute } from '../moving/live-route.ts'
 import { beginStopping, requestStop } from '../supervision/lifecycle.ts'
 import { SpawnedGroups } from './spawned-groups.ts'
 import type { GroupThread } from './thread.ts'
+import { slotOf } from './key-slot.ts'
 
 /**
  * The pause between two checks whether this thread's group proxies (actors that forward keyed messages) have stopped.
@@ -146,11 +147,6 @@ export class Group implements KeyedGroup {
     }
     return true
   }
-}
-
-/** Narrows the group of a ref to `Group`, the only implementation of `KeyedGroup`. */
-export function groupOf(group: KeyedGroup): Group {
-  return group as Group
 }
 
 export class Groups {
@@ -305,19 +301,4 @@ async function load(core: GroupThread, cell: Cell): Promise<void> {
     const failure = core.failures.make(SpawnFailed, text, error, address, 'started', 'no')
     beginStopping(cell, 'faulted', failure)
   }
-}
-
-/**
- * Maps a key to one of `slots`: FNV-1a of its UTF-16 units, with a final mix, because few slots use only the low bits.
- */
-export function slotOf(key: string, slots: number): number {
-  let hash = 0x811c9dc5
-  for (let at = 0; at < key.length; at++) {
-    const unit = key.charCodeAt(at)
-    hash = Math.imul(hash ^ (unit & 255), 0x01000193)
-    hash = Math.imul(hash ^ (unit >>> 8), 0x01000193)
-  }
-  hash = Math.imul(hash ^ (hash >>> 16), 0x85ebca6b)
-  hash = Math.imul(hash ^ (hash >>> 13), 0xc2b2ae35)
-  return ((hash ^ (hash >>> 16)) >>> 0) % slots
 }

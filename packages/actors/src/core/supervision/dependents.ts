@@ -4,7 +4,6 @@
 import type { ActorRef } from '../actors/ref.ts'
 import type { Address } from '../actors/address.ts'
 import type { Cell } from '../turns/cell.ts'
-import { requestStop } from './lifecycle.ts'
 import { type SupervisionThread, threadOf } from './thread.ts'
 
 export interface Dependents {
@@ -76,14 +75,14 @@ function askForChild(cell: Cell, child: Address): void {
 }
 function askForParent(cell: Cell, parent: Address): void {
   const core = threadOf(cell)
-  if (core.peers.hasNoReplacement(core.routes.threadIdOf(parent))) requestStop(cell, false)
+  if (core.peers.hasNoReplacement(core.routes.threadIdOf(parent))) core.lifecycle.requestStop(cell, false)
   else core.calls.orphaned(parent, cell)
 }
 
 /** Stops the local children of the given ended parents. Resolves when they have stopped. */
-export async function endChildren({ directory }: SupervisionThread, parents: readonly ActorRef[]): Promise<void> {
+export async function endChildren(core: SupervisionThread, parents: readonly ActorRef[]): Promise<void> {
   const isOrphan = ({ parent }: Cell): boolean =>
     parent !== undefined && parents.some(({ address }) => address.equals(parent))
-  const left = [...directory].filter(isOrphan)
-  await Promise.all(left.map(cell => new Promise<void>(done => requestStop(cell, false, done))))
+  const left = [...core.directory].filter(isOrphan)
+  await Promise.all(left.map(cell => new Promise<void>(done => core.lifecycle.requestStop(cell, false, done))))
 }

@@ -84,6 +84,7 @@ export class Core extends Messaging implements BalanceThread {
   readonly cancellations: Cancellations = new Cancellations(this)
   readonly directory: Directory
   readonly lifecycle = lifecycle
+  readonly contextClass = Context
   readonly inbound = new Inbound(this)
   readonly outbound = new Outbound(this)
   readonly calls = new ActorCalls(this)

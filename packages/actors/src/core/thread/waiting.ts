@@ -8,7 +8,7 @@ import { Selection } from '../channels/select.ts'
 import { Wait } from '../channels/waiter.ts'
 import { GoroutineGroup, isAnchor } from '../context/goroutine-group.ts'
 import type { Cell } from '../turns/cell.ts'
-import { openTurns } from '../turns/turns.ts'
+import { openTurns } from '../turns/turn.ts'
 import type { WaitNode, Waits } from '../turns/waits.ts'
 import type { Core } from './core.ts'
 

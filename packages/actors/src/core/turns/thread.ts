@@ -107,6 +107,6 @@ export interface Lifecycle {
   expire(cell: Cell, turn: Turn): void
   /** Handles pending control requests, such as a stop or a move. Returns true if no turn may start now. */
   attend(cell: Cell): boolean
-  /** Stops the actor after its current turn, or with `drain` after its mailbox is empty. */
-  requestStop(cell: Cell, drain: boolean): void
+  /** Stops the actor after its current turn, or with `drain` after its mailbox is empty. Then calls `done`. */
+  requestStop(cell: Cell, drain: boolean, done?: () => void): void
 }

@@ -125,3 +125,18 @@ export class Turn extends TimerNode implements TakenMessage {
     this.cell.expire(this)
   }
 }
+
+export function isPromise(value: unknown): value is PromiseLike<unknown> {
+  if (typeof value !== 'object' || value === null) return false
+  try {
+    return typeof (value as PromiseLike<unknown>).then === 'function'
+  } catch {
+    return false // A user's `then` getter threw. The error surfaces when the value is copied.
+  }
+}
+
+export function openTurns({ extra, turn }: Cell): Turn[] {
+  const turns = [...(extra?.concurrentTurns ?? [])]
+  if (turn !== undefined) turns.push(turn)
+  return turns
+}

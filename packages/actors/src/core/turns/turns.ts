@@ -33,7 +33,7 @@ import { isOverload } from './overload/shedder.ts'
 import type { SelfCall } from './self-calls.ts'
 import type { Method } from '../behaviors/protocol.ts'
 import { MAX_BATCH_TURNS, type Hook } from './scheduler.ts'
-import { Turn, type TurnContext } from './turn.ts'
+import { Turn, type TurnContext, isPromise, openTurns } from './turn.ts'
 import { abandon, INCARNATION_ENDED } from './waits.ts'
 import { ASKED, MANY_ARGUMENTS, METHOD_SHIFT, ONE_ARGUMENT, PARCEL, TIMED, UNBOUND } from '../frames/message.ts'
 import type { Parcel } from '../frames/frame.ts'
@@ -427,11 +427,6 @@ export function revoke(cell: Cell, error: () => TroupeError): void {
   endTurns(cell, error)
   endContext(cell)
 }
-export function openTurns({ extra, turn }: Cell): Turn[] {
-  const turns = [...(extra?.concurrentTurns ?? [])]
-  if (turn !== undefined) turns.push(turn)
-  return turns
-}
 /** Like `revoke`, but leaves the context that exclusive turns share to the caller. */
 export function endTurns(cell: Cell, error: () => TroupeError): void {
   for (const turn of openTurns(cell)) {
@@ -466,13 +461,4 @@ export function checkCallChain(cell: LiveActor, method: number, chain: Chain): '
     return open.method.readonly && target.readonly ? 'beside' : 'cycle'
   }
   return 'no'
-}
-
-export function isPromise(value: unknown): value is PromiseLike<unknown> {
-  if (typeof value !== 'object' || value === null) return false
-  try {
-    return typeof (value as PromiseLike<unknown>).then === 'function'
-  } catch {
-    return false // A user's `then` getter threw. The error surfaces when the value is copied.
-  }
 }

@@ -5,7 +5,7 @@
 import { ROUTE, type RoutedRef } from '../../core/actors/keyed-ref.ts'
 import { ActorRef } from '../../core/actors/ref.ts'
 import { traitsOf } from '../../core/behaviors/traits.ts'
-import { groupOf } from '../../core/groups/groups.ts'
+import { groupOf } from '../../core/groups/thread.ts'
 
 /**
  * The pseudo-method by which a group's proxy is asked, through `route`, how many actors the group has or whether a key

@@ -8,8 +8,7 @@ import { MailboxFull, OVERLOAD } from '../../core/errors.ts'
 import type { Cell } from '../../core/turns/cell.ts'
 import { Congestion, hasWaitedLong, type Waiter } from '../../core/turns/overload/congestion.ts'
 import type { TurnThread } from '../../core/turns/thread.ts'
-import type { Turn } from '../../core/turns/turn.ts'
-import { openTurns } from '../../core/turns/turns.ts'
+import { type Turn, openTurns } from '../../core/turns/turn.ts'
 
 /** A handler's place in a line: the result of `joinLine`. */
 export interface PlaceInLine {

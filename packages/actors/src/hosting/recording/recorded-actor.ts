@@ -21,13 +21,14 @@ import { type ActorId, InvalidCall, Refusal, type TroupeError, UnknownMethod } f
 import type { FeedData } from '../../core/feeds/feed.ts'
 import { Settled } from '../../core/groups/settled.ts'
 import { nextPeriod } from '../../core/turns/self-calls.ts'
-import { isPromise } from '../../core/turns/turns.ts'
+import { isPromise } from '../../core/turns/turn.ts'
 import { sealedBy, unsealed } from '../../core/values/sealed.ts'
 import { bareObjectsIn } from './bare-objects.ts'
 import { receiver, type Sends } from '../host.ts'
 import type { Sealed } from './recorded.ts'
 import { type Answered, NotDeterministic, Recording, type Timer, type Wanted, type Watch } from './recording.ts'
-import { RecordingContext } from './recording-context.ts'
+import { recordingContext } from './recording-context.ts'
+import type { Context } from '../../core/context/context.ts'
 
 /** The time and random seed of one turn, supplied by the replication layer so that all replicas see the same. */
 export interface Moment {
@@ -331,11 +332,11 @@ export class RecordedActor {
 
   // ── what a turn does ──────────────────────────────────────────────────────────────────────────────────────────
 
-  #turn(call: Call, at: Moment, run: (ctx: RecordingContext) => unknown): Outcome {
+  #turn(call: Call, at: Moment, run: (ctx: Context) => unknown): Outcome {
     const recording = this.#recording
     const { core } = recording
     recording.effects = []
-    const ctx = new RecordingContext(recording, call, at)
+    const ctx = recordingContext(recording, call, at)
     const method = handlerIn(call.method)
     let answer: Answered
     let failure: Outcome['failure']

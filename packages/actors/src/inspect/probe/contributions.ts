@@ -8,7 +8,7 @@ import { displayBehavior } from '../../core/actors/display-names.ts'
 import { ActorRef } from '../../core/actors/ref.ts'
 import { type BehaviorValue, type Source, source } from '../../core/behaviors/definition.ts'
 import { joinLayers, layersIn } from '../../core/behaviors/traits.ts'
-import { slotOf } from '../../core/groups/groups.ts'
+import { slotOf } from '../../core/groups/key-slot.ts'
 import { type Cell, NO_STATE } from '../../core/turns/cell.ts'
 import type { Sends } from '../../hosting/host.ts'
 import {

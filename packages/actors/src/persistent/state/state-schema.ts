@@ -4,7 +4,7 @@
 // has stored as soon as a deployment is rolled back. Only a field that the schema converts, as in a rename, is dropped.
 import { keysOfIssue, type Schema, type Validated } from '../../api/takes.ts'
 import { messageOf } from '../../core/errors.ts'
-import { isPromise } from '../../core/turns/turns.ts'
+import { isPromise } from '../../core/turns/turn.ts'
 import { formatPath, isRecord, setField } from '../../core/values/fields.ts'
 import type { JsonText } from '../../store/contract.ts'
 import { decode, encode, type RefHooks } from '../../store/values.ts'

@@ -7,7 +7,7 @@ import type { Schema, Validated } from '../../api/takes.ts'
 import { type BehaviorValue, INNER, OWN, plainOf, stateOf, wraps } from '../../core/behaviors/definition.ts'
 import { InvalidCall, messageOf } from '../../core/errors.ts'
 import type { Cell } from '../../core/turns/cell.ts'
-import { isPromise } from '../../core/turns/turns.ts'
+import { isPromise } from '../../core/turns/turn.ts'
 import {
   type FieldPath,
   type Fields,

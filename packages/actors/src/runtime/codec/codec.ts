@@ -21,8 +21,8 @@ import { RecordShapes } from './record-shapes.ts'
 import type { SharedTable } from './shared-table.ts'
 import { ShortLists } from './short-lists.ts'
 import { Encoder } from './tokens.ts'
-import { WireCodec } from './wire-codec.ts'
-import { WIRE } from './wire-scan.ts'
+import type { WireCodec, WireDialect } from './wire-codec.ts'
+import { WIRE } from './format.ts'
 
 const NEW_BUFFER_BYTES = 8192
 /** A scratch buffer that a large frame has grown beyond this many bytes is dropped after use. */
@@ -52,7 +52,7 @@ export class Codec {
    * `kinds`: the serializers of the system's classes. They are encoded by index, so all threads must pass the same
    * list. `names` enables the wire dialect, the encoding used between nodes.
    */
-  constructor(table: SharedTable, kinds: readonly Serializer<unknown>[], from?: unknown, names?: WireNames) {
+  constructor(table: SharedTable, kinds: readonly Serializer<unknown>[], from?: unknown, names?: WireDialect) {
     this.#kinds = kinds
     this.#short = new ShortLists(kinds, from)
     const shapes = new RecordShapes(table)
@@ -60,7 +60,7 @@ export class Codec {
     this.#treeEncoder = new TreeEncoder(kinds, from, { shapes })
     this.#decoder = new Decoder(shapes)
     this.#names = names
-    if (names !== undefined) this.#wire = new WireCodec(kinds, from, names)
+    this.#wire = names && new names.Encoder(kinds, from, names)
   }
 
   /** Encodes `value`. The bytes are valid until the next encode. Throws NotSendable with the offending path. */

@@ -65,3 +65,6 @@ export function uint16(bytes: Uint8Array, at: number): number {
 export function uint32(bytes: Uint8Array, at: number): number {
   return uint16(bytes, at) * 0x1_0000 + uint16(bytes, at + 2)
 }
+
+/** The first byte of a value encoded for another node (the wire dialect). msgpack itself never uses this byte. */
+export const WIRE = 0xc1

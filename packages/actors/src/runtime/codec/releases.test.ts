@@ -4,9 +4,10 @@ import { Unpackr } from 'msgpackr/pack'
 import { expect, test } from 'vitest'
 import { Codec } from './codec.ts'
 import { SharedTable } from './shared-table.ts'
+import { WireCodec } from './wire-codec.ts'
 
 const none = (): never => expect.unreachable('no value here has a name')
-const names = { place: none, thread: none, protocol: none, protocolNumber: none, now: none }
+const names = { place: none, thread: none, protocol: none, protocolNumber: none, now: none, Encoder: WireCodec }
 const codec = new Codec(SharedTable.create({ entries: 16, units: 1024 }), [], undefined, names)
 
 function decoded(body: Uint8Array): unknown {

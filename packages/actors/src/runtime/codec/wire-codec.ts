@@ -17,7 +17,8 @@ import { MAX_FLAT_MAP_BYTES, writeFlatMap } from './flat-maps.ts'
 import { isMark, KIND } from './marks.ts'
 import { hasMarks } from './decode-tree.ts'
 import { Encoder } from './tokens.ts'
-import { type WireAdmission, WIRE, WireScan } from './wire-scan.ts'
+import { type WireAdmission, WireScan } from './wire-scan.ts'
+import { WIRE } from './format.ts'
 
 /**
  * A sender checks only bodies above this size, or with `needsScan`, against the receiver's memory limit. Smaller ones
@@ -96,4 +97,9 @@ export class WireCodec {
     if (wire === undefined) for (const item of node) this.#translate(item)
     else node[2] = toWire(wire, node[2], this.#names)
   }
+}
+
+/** What a `Codec` needs to write for other nodes. It includes the encoder, so that only a node has to load this file. */
+export interface WireDialect extends WireNames {
+  readonly Encoder: typeof WireCodec
 }

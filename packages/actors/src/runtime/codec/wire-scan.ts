@@ -12,12 +12,9 @@ import { MAX_SEALED_DEPTH } from '../../core/values/sealed.ts'
 import type { Serializer } from '../../core/values/sendable.ts'
 import { MAX_DEPTH } from '../../core/values/walk.ts'
 import { isList, itemsOf, type WireField } from '../../core/values/wire-schema.ts'
-import { ARRAY_16, FIX_ARRAY, FIX_MAP, MAP_16 } from './format.ts'
+import { ARRAY_16, FIX_ARRAY, FIX_MAP, MAP_16, WIRE } from './format.ts'
 import { SLOT_BYTES } from './wire-bytes.ts'
 import { type BodyShape, WireMarks } from './wire-marks.ts'
-
-/** The first byte of a value encoded for another node (the wire dialect). msgpack itself never uses this byte. */
-export const WIRE = 0xc1
 
 /** The deepest nesting accepted from a peer: a value's limit, plus the arrays that type tags add at root and leaves. */
 const MAX_SCAN_DEPTH = MAX_DEPTH + 3

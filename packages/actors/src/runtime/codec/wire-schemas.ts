@@ -11,7 +11,8 @@ import { assertNever } from '../../core/platform.ts'
 import type { Serializer } from '../../core/values/sendable.ts'
 import { BadFrame } from './wire-bytes.ts'
 import { ESCAPED, isMark, KIND, MARKED, NATIVE, ODD_STRING } from './marks.ts'
-import { type WireAdmission, WIRE } from './wire-scan.ts'
+import type { WireAdmission } from './wire-scan.ts'
+import { WIRE } from './format.ts'
 
 const READ: object = { useRecords: false, mapsAsObjects: true, copyBuffers: true, moreTypes: false }
 /** The type tags of encoded errors (core/values/natives.ts). */

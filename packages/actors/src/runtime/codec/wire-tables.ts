@@ -15,8 +15,8 @@ import { parseProtocol } from '../../core/behaviors/protocol.ts'
 import { BadFrame } from './wire-bytes.ts'
 import type { WireAdmission } from './wire-scan.ts'
 import { eachThread } from '../../core/frames/threads-in.ts'
-import type { WireNames } from '../../core/values/wire-schema.ts'
 import { MAX_THREAD_NAME_LENGTH } from '../../core/remote-threads.ts'
+import { WireCodec, type WireDialect } from './wire-codec.ts'
 
 /** How many names of each kind a peer may register or be sent. For threads, that is a process's whole capacity. */
 export const MAX_NAMES = { places: MAX_REMOTE_THREADS, protocols: 16_384, methods: 16_384 } as const
@@ -238,8 +238,9 @@ const NONE: readonly Uint8Array[] = []
 // Converts between local thread and protocol ids and the strings that stand for them in the wire dialect.
 //
 // Invariant: every lookup succeeds, because names from another process have already been admitted (`PeerTables`).
-export function wireNames(places: ThreadIds, protocols: Symbols, now: () => number): WireNames {
+export function wireNames(places: ThreadIds, protocols: Symbols, now: () => number): WireDialect {
   return {
+    Encoder: WireCodec,
     place: thread => places.text(thread),
     thread: place => places.number(place),
     protocol: number => protocols.text(number),

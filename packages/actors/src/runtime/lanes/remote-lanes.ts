@@ -17,7 +17,7 @@ import { FIRST_REMOTE_THREAD, MAX_REMOTE_FRAME_BYTES, type Packed } from '../../
 import type { TransitLimit } from '../../core/transit.ts'
 import { Backlog, copyFrame } from './backlog.ts'
 import type { Codec } from '../codec/codec.ts'
-import { WIRE } from '../codec/wire-scan.ts'
+import { WIRE } from '../codec/format.ts'
 
 /**
  * Flags in the last word of a frame between nodes: a system frame, which is never refused; and a frame that comes back

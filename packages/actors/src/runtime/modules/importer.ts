@@ -4,10 +4,9 @@
 // - If a tool has loaded the application, threads use the runner from their first import on.
 // - Otherwise the runner takes only the files that Node.js has failed to load, as Node.js never tries those again.
 import { createRequire } from 'node:module'
-import { fileURLToPath } from 'node:url'
 import { workerData } from 'node:worker_threads'
-import { type DefiningModule, evaluationHooks, withoutQuery } from '../../core/behaviors/evaluations.ts'
-import { applicationFile, NEEDS_COMPILER, pathOf, scriptFile } from './application-files.ts'
+import { type DefiningModule, evaluationHooks } from '../../core/behaviors/evaluations.ts'
+import { applicationFile, NEEDS_COMPILER, scriptFile } from './application-files.ts'
 import { loadCompiler } from './compiler.ts'
 import { isHostThread, MERGE_HOOK } from './host-mark.ts'
 import { trackImport } from './loads.ts'
@@ -42,26 +41,6 @@ function warnOfMerge(): void {
   const text =
     'a second bundler has merged behaviors with other modules of the server, so each thread repeats their side effects. Give that bundler the plugin of @troupe/actors/vite too, or Nitro the module of @troupe/actors/nitro'
   process.emitWarning(text, 'TroupeWarning')
-}
-
-/** Returns the `module` of a file that Node.js has loaded as CommonJS. */
-export function findRequired(url: string): object | undefined {
-  // A sandbox such as Jest's has a `require` of its own, and is another realm than that of Node's modules.
-  const isSandbox = !(fileURLToPath instanceof Function)
-  const path = pathOf(url)
-  return path === undefined || isSandbox ? undefined : createRequire(path).cache[path]
-}
-
-/** A loader for hot reloading counts the versions of a file in its query, and each thread would count for itself. */
-export function withoutLoaderQuery(url: string): string {
-  try {
-    const added = new URL(import.meta.resolve(withoutQuery(url))).searchParams
-    const result = new URL(url)
-    for (const name of added.keys()) result.searchParams.delete(name)
-    return added.size === 0 ? url : result.href
-  } catch {
-    return url // The loader refuses the file on this thread, or a tool has loaded Troupe itself.
-  }
 }
 
 /** Lets threads know if a tool has loaded this file of the application. */

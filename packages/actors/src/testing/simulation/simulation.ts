@@ -6,12 +6,14 @@
 // - Every failure is thrown with the seed that reproduces it.
 // - The system is closed when the callback has finished, and closing is simulated too.
 import { EventEmitter } from 'eventemitter3'
-import { balanceSettings, startBalancing } from '../../core/balance/rounds.ts'
+import { startBalancing } from '../../core/balance/rounds.ts'
+import { balanceSettings } from '../../core/balance/options.ts'
 import { checkOptionKeys } from '../../core/behaviors/definition.ts'
 import type { Core } from '../../core/thread/core.ts'
 import type { CloseOptions } from '../../core/supervision/close.ts'
 import { InvalidCall, messageOf } from '../../core/errors.ts'
-import { scopeOwner, SystemScope } from '../../core/context/scope.ts'
+import { SystemScope } from '../../core/context/scope.ts'
+import { scopeOwner } from '../../core/context/thread.ts'
 import { Rollout, type Upgraded, type UpgradeOptions } from '../../core/upgrade/rollout.ts'
 import type { Events } from '../../api/events.ts'
 import {

@@ -7,7 +7,8 @@
 // - Offloaded calls are cancelled when the function throws or is aborted. It counts as running until they have stopped.
 import type { AskLimits } from '../../core/actors/ref.ts'
 import type { BehaviorValue } from '../../core/behaviors/definition.ts'
-import { scopeOwner, SystemScope } from '../../core/context/scope.ts'
+import { SystemScope } from '../../core/context/scope.ts'
+import { scopeOwner } from '../../core/context/thread.ts'
 import { Aborted, InvalidCall, TroupeError } from '../../core/errors.ts'
 import { defaultGroupName } from '../../core/groups/spawned-groups.ts'
 import type { TraceHeaders } from '../../core/trace.ts'
