@@ -182,7 +182,7 @@ export class NotSendable extends TroupeError {
   /** A description of the offending part, such as `a function`. */
   readonly what: string
   constructor(path: string, what: string, about: ErrorAbout & { root?: string; advice?: string | undefined } = {}) {
-    const { advice = 'send plain data, or register a codec for its class' } = about
+    const { advice = `${sendableForm(what)}, or register a codec for its class` } = about
     super(
       'not-sendable',
       `${about.root ?? 'value'}${path} is ${what}, which cannot travel in a message; ${advice}`,
@@ -191,6 +191,12 @@ export class NotSendable extends TroupeError {
     this.path = path
     this.what = what
   }
+}
+
+/** `plain` helps if the only fault of a value is that it has a class. */
+function sendableForm(what: string): string {
+  const isInstance = /^an (instance of (\S+|an unnamed class)|object with a prototype of its own)$/.test(what)
+  return isInstance ? 'wrap the value in plain(…) to send only its properties' : 'send plain data'
 }
 
 /** An error as plain data for msgpack. `data` and `cause` may be any sendable values. */

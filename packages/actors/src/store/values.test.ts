@@ -3,6 +3,7 @@ import fc from 'fast-check'
 import { expect, test } from 'vitest'
 import { fromJson } from '../client/value.ts'
 import { Refusal } from '../core/errors.ts'
+import { plain } from '../core/values/plain.ts'
 import { codec, serializerKey } from '../core/values/sendable.ts'
 import { decode, encode, MAX_VALUE_CHARS, type RefHooks } from './values.ts'
 
@@ -147,4 +148,13 @@ test('a hidden toJSON changes nothing, a huge sparse array is refused, and an un
   expect(encode(Object.defineProperty({ n: 1 }, 'toJSON', { value: () => 2 }))).toBe('{"n":1}')
   expect(() => encode(Object.assign([], { length: 2 ** 30 }))).toThrow('a sparse array')
   expect(() => decode('{"$native":["unheard"]}')).toThrow('needs a newer Troupe')
+})
+
+test('instances inside plain() are stored as plain objects, except those of built-in classes', () => {
+  class Point {
+    x = 1
+  }
+  expect(decode(encode({ points: plain([new Point()]) }))).toStrictEqual({ points: [{ x: 1 }] })
+  expect(() => encode([plain([]), new Point()])).toThrow('an instance of Point')
+  expect(() => encode(plain([new URL('a:b')]))).toThrow('an instance of URL')
 })

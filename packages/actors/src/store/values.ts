@@ -10,6 +10,7 @@ import { decoderOf, decodeTree, type TagDecoder, TAGS, typeOf } from '../client/
 import { InvalidCall } from '../core/errors.ts'
 import { nameOn, partsOf } from '../core/values/names.ts'
 import { localPrototypeOf, type Native, nativeOf, nativeTagged } from '../core/values/natives.ts'
+import { isMarkedPlain, ownProperties } from '../core/values/plain.ts'
 import { codecNamed, describe, serializerOf, formatKey } from '../core/values/sendable.ts'
 import { MAX_HOLES } from '../core/values/walk.ts'
 import type { JsonText } from './contract.ts'
@@ -149,6 +150,8 @@ class Encoder {
     const home = localPrototypeOf(prototype)
     if (home === Object.prototype) return this.#record(value as Record<string, unknown>)
     if (home === Array.prototype && Array.isArray(value)) return this.#array(value)
+    if ((isMarkedPlain(value) || this.#holders.some(isMarkedPlain)) && ownProperties(value, prototype) !== undefined)
+      return Array.isArray(value) ? this.#array(value) : this.#record(value as Record<string, unknown>)
     throw this.#refusal(`${describe(value)} without a codec`)
   }
 

@@ -141,14 +141,14 @@ export class Copier extends Walk {
     const known = this.resultOf(value)
     if (known !== undefined) return known
     const prototype = Object.getPrototypeOf(value) as object | null
-    if (prototype === Object.prototype || prototype === null) return this.plain(value as Record<string, unknown>)
+    if (prototype === Object.prototype || prototype === null) return this.plain(value, value as Record<string, unknown>)
     if (prototype === Array.prototype && Array.isArray(value)) return this.array(value)
     return this.special(value, prototype)
   }
 
-  protected override plain(from: Record<string, unknown>): object {
+  protected override plain(object: object, from: Record<string, unknown>): object {
     const to: Record<string, unknown> = {}
-    this.enter(from, to)
+    this.enter(object, to)
     const { depth } = this
     let bytes = OBJECT_BYTES
     // A for-in loop with a keyed store is faster than Object.keys, spread or Object.entries.

@@ -10,6 +10,7 @@
 import { NotSendable } from '../errors.ts'
 import { type DeepNative, localPrototypeOf, type Native, nativeOf } from './natives.ts'
 import { type ArrayParts, type IsBare, nameOn, partsOf } from './names.ts'
+import { isMarkedPlain, ownProperties } from './plain.ts'
 import { describe, serializerOf, type Serializer, formatKey } from './sendable.ts'
 
 /** Deeper values are refused, before any stack overflows: 1,000 levels take a quarter of the smallest default stack. */
@@ -22,6 +23,7 @@ export const MAX_HOLES = 65_536
 /** The placeholder for an object that is still being rebuilt, and so cannot be referenced yet. */
 const PENDING: unique symbol = Symbol('pending')
 const MAX_LISTED_OBJECTS = 16
+const NO_DEPTH = 2 * MAX_DEPTH
 /** The number of segments that a NotSendable error shows at each end of a long property path, such as `.a[0].b`. */
 const SHOWN_STEPS = 12
 
@@ -52,11 +54,14 @@ export abstract class Walk {
   readonly #from: unknown[] = new Array<unknown>(MAX_LISTED_OBJECTS).fill(undefined)
   readonly #into: unknown[] = new Array<unknown>(MAX_LISTED_OBJECTS).fill(undefined)
   #overflow: Map<unknown, unknown> | undefined = undefined
+  /** The depth of the outermost object on the current path that was passed to `plain`, or else NO_DEPTH. */
+  #plainDepth = NO_DEPTH
 
   /** Visits one value, and returns its copy or its encodable form. */
   protected abstract visit(value: unknown): unknown
 
-  protected abstract plain(value: Record<string, unknown>): unknown
+  /** `properties` is the value itself, unless that inherits enumerable properties from its class. */
+  protected abstract plain(value: object, properties: Record<string, unknown>): unknown
   protected abstract array(value: unknown[]): unknown
   protected abstract kind(value: object, kind: Serializer<unknown>): unknown
   protected abstract native(value: object, native: Native): unknown
@@ -68,6 +73,9 @@ export abstract class Walk {
   protected special(value: object, prototype: object): unknown {
     const kind = this.overriding?.matches!(value) === true ? this.overriding : serializerOf(value)
     if (kind !== undefined) return this.kind(value, kind)
+    const mayBePlain = this.depth > this.#plainDepth || isMarkedPlain(value)
+    const properties = mayBePlain ? ownProperties(value, prototype) : undefined
+    if (properties !== undefined) return Array.isArray(value) ? this.array(value) : this.plain(value, properties)
     const native = nativeOf(value, prototype)
     if (native !== undefined) {
       const name = native.whole ? undefined : nameOn(value)
@@ -76,9 +84,9 @@ export abstract class Walk {
       throw this.refusal(`a named property of a ${native.name}`)
     }
     const localPrototype = localPrototypeOf(prototype)
-    if (localPrototype === Object.prototype) return this.plain(value as Record<string, unknown>)
+    if (localPrototype === Object.prototype) return this.plain(value, value as Record<string, unknown>)
     if (localPrototype === Array.prototype && Array.isArray(value)) return this.array(value)
-    throw this.refusal(describe(value))
+    throw this.refusal(describe(value) + (mayBePlain ? ' (plain(…) cannot read a built-in class)' : ''))
   }
 
   /** Returns the earlier result for `value`, or undefined on its first visit. */
@@ -98,6 +106,7 @@ export abstract class Walk {
    */
   protected enter(value: object, into: unknown): void {
     if (this.depth > MAX_DEPTH) throw this.refusal(`nested more than ${MAX_DEPTH} levels deep`)
+    if (this.depth <= this.#plainDepth) this.#plainDepth = isMarkedPlain(value) ? this.depth : NO_DEPTH
     if (this.count < MAX_LISTED_OBJECTS) {
       this.#from[this.count] = value
       this.#into[this.count] = into

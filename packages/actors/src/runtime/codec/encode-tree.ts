@@ -67,7 +67,7 @@ export class TreeEncoder extends Walk {
     this.depth = 0
     try {
       if (fields === undefined) this.visit(value)
-      else this.plain(value as object, fields)
+      else this.plain(value as object, value as object, fields)
       return tokens
     } finally {
       this.forget(0)
@@ -119,15 +119,15 @@ export class TreeEncoder extends Walk {
     const known = this.resultOf(value)
     if (known !== undefined) return this.#mark(BACK_REFERENCE, known)
     const prototype = Object.getPrototypeOf(value) as object | null
-    if (prototype === Object.prototype || prototype === null) this.plain(value)
+    if (prototype === Object.prototype || prototype === null) this.plain(value, value)
     else if (prototype === Array.prototype && Array.isArray(value)) this.array(value)
     else this.special(value, prototype)
   }
 
-  protected override plain(from: object, knownFields?: Fields): void {
+  protected override plain(from: object, properties: object, knownFields?: Fields): void {
     this.enter(from, this.count)
     const { depth } = this
-    const fields = knownFields ?? fieldsOf(from)
+    const fields = knownFields ?? fieldsOf(properties)
     const tokens = this.#tokens
     const shape = this.#shapes?.assign(fields) ?? -1
     if (shape >= 0) tokens.record(shape)

@@ -1,0 +1,53 @@
+// `plain(value)` lets the class instances in a value be sent as plain objects.
+//
+// Invariants:
+// - The permission belongs to the object, and does not travel with it. A copy needs none, as it is plain data.
+// - An instance of a built-in class, or of a subclass, is never sent this way: its content is not in its properties.
+
+/** Undefined until the first call of `plain`, so that other programs pay for no lookups. */
+let marked: WeakSet<object> | undefined
+
+/**
+ * Lets a value be sent although it holds class instances, such as a parser's tree: `return plain(parse(text))`. As with
+ * `structuredClone`, each instance arrives as a plain object with its own enumerable properties, without its methods
+ * and private fields. Classes with a `codec` keep it. Returns the same value, unchanged.
+ */
+export function plain<T>(value: T): T {
+  if (typeof value === 'object' && value !== null) (marked ??= new WeakSet()).add(value)
+  return value
+}
+
+export const isMarkedPlain = (value: object): boolean => marked !== undefined && marked.has(value)
+
+/** What a walk needs to know about a class. With 'inherits', a for-in loop also finds properties of its prototypes. */
+type ClassKind = 'built-in' | 'inherits' | 'simple'
+
+const classKinds = new WeakMap<object, ClassKind>()
+
+/** Returns an object whose enumerable properties are the instance's own, or undefined if its class is built in. */
+export function ownProperties(instance: object, prototype: object): Record<string, unknown> | undefined {
+  let kind = classKinds.get(prototype)
+  if (kind === undefined) classKinds.set(prototype, (kind = classify(prototype)))
+  if (kind === 'built-in') return undefined
+  return (kind === 'simple' ? instance : { ...instance }) as Record<string, unknown>
+}
+
+function classify(prototype: object): ClassKind {
+  let kind: ClassKind = 'simple'
+  for (let level: object | null = prototype; level !== null; level = Object.getPrototypeOf(level) as object | null) {
+    if (isBuiltIn(level)) return 'built-in'
+    if (Object.keys(level).length > 0) kind = 'inherits'
+  }
+  return kind
+}
+
+/**
+ * The standards give each of their classes a read-only tag, except for the oldest ones, which have native constructors.
+ * Libraries that tag their classes use a getter or an assignment.
+ */
+function isBuiltIn(prototype: object): boolean {
+  if (Object.getOwnPropertyDescriptor(prototype, Symbol.toStringTag)?.writable === false) return true
+  const Class: unknown = Object.getOwnPropertyDescriptor(prototype, 'constructor')?.value
+  if (typeof Class !== 'function' || Class.name === 'Object' || Class.name === 'Array') return false
+  return /\[native code\]\s*\}$/.test(Function.prototype.toString.call(Class))
+}
