@@ -21,6 +21,7 @@ import { persistent } from './subjects/persistent.ts'
 import { processes } from './subjects/processes.ts'
 import { transferTime, valuesPerSecond, shares, together } from './workloads/channels.ts'
 import { runsPerSecond, writesPerSecond } from './workloads/stored.ts'
+import { programs } from './subjects/programs.ts'
 import { ring } from './subjects/ring.ts'
 import { savina } from './subjects/savina.ts'
 import { scale } from './subjects/scale.ts'
@@ -38,6 +39,7 @@ const run = promisify(execFile)
 
 describe.concurrent('each subject, with tiny counts', () => {
   test.for([
+    programs,
     threads,
     calls,
     local,
@@ -81,6 +83,7 @@ describe.concurrent('each subject, with tiny counts', () => {
 
 test('no two figures of a subject have one name, as they would stand in one block of the table', () => {
   for (const { name, works } of [
+    programs,
     threads,
     calls,
     local,

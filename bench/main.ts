@@ -21,6 +21,7 @@ import { moving } from './subjects/moving.ts'
 import { paxos } from './subjects/paxos.ts'
 import { persistent } from './subjects/persistent.ts'
 import { processes } from './subjects/processes.ts'
+import { programs } from './subjects/programs.ts'
 import { ring } from './subjects/ring.ts'
 import { savina } from './subjects/savina.ts'
 import { scale } from './subjects/scale.ts'
@@ -31,6 +32,7 @@ import { threads } from './subjects/threads.ts'
 import { workflows } from './subjects/workflows.ts'
 
 const subjects: Readonly<Record<string, Subject>> = {
+  programs,
   threads,
   calls,
   local,

@@ -13,6 +13,7 @@ import { moving } from './subjects/moving.ts'
 import { paxos } from './subjects/paxos.ts'
 import { persistent } from './subjects/persistent.ts'
 import { processes } from './subjects/processes.ts'
+import { programs } from './subjects/programs.ts'
 import { ring } from './subjects/ring.ts'
 import { savina } from './subjects/savina.ts'
 import { start } from './subjects/start.ts'
@@ -33,6 +34,11 @@ const troupe = 'Troupe'
 const postMessage = '`postMessage`'
 
 export const TABLES: Readonly<Record<string, Table>> = {
+  programs: {
+    subject: programs,
+    works: programs.means![0]!.of,
+    columns: { troupe, piscina: 'Piscina', 'one thread': 'one thread' },
+  },
   local: { subject: local, works: ['tell-object'], columns: { troupe, nact: 'nact' } },
   threads: {
     subject: threads,
@@ -134,6 +140,13 @@ export interface Headline {
 
 export const HEADLINES: readonly Headline[] = [
   {
+    label: 'seven whole programs, geometric mean',
+    table: 'programs',
+    row: 'geometric mean',
+    peer: 'piscina',
+    isInReadme: true,
+  },
+  {
     label: 'tells across threads',
     table: 'threads',
     row: 'tell across threads, a small object',
@@ -160,12 +173,25 @@ export const HEADLINES: readonly Headline[] = [
     isInReadme: true,
   },
   {
+    label: 'calls of 1 ms on a worker pool',
+    table: 'pools',
+    row: 'run, 1 ms of work on two threads',
+    peer: 'piscina',
+    isInReadme: true,
+  },
+  {
     label: 'eleven classic actor programs',
     table: 'savina',
     row: 'the eleven programs, geometric mean',
     peer: 'erlang',
   },
-  { label: 'fork-join of 40,000 actors', table: 'savina', row: 'fork-join', peer: 'erlang', isInReadme: true },
+  {
+    label: 'fork-join of 40,000 actors, spawned without waiting',
+    table: 'savina',
+    row: 'fork-join',
+    peer: 'erlang',
+    isInReadme: true,
+  },
   {
     label: 'writes to PostgreSQL, 64 callers',
     table: 'persistent',

@@ -131,7 +131,14 @@ const scaleContenders: typeof contenders = {
   'troupe, a tenth': async () => (await import('../peers/troupe-scale.ts')).trialsOf('tenth'),
 }
 
+const programContenders: typeof contenders = {
+  troupe: async () => (await import('../workloads/programs.ts')).programTrials('troupe'),
+  piscina: async () => (await import('../workloads/programs.ts')).programTrials('piscina'),
+  'one thread': async () => (await import('../workloads/programs.ts')).programTrials('single'),
+}
+
 function contendersOf(work: string): typeof contenders {
+  if (work.startsWith('programs-')) return programContenders
   if (work.startsWith('savina-')) return savinaContenders
   if (work.startsWith('jobs-')) return jobContenders
   if (work.startsWith('scale-')) return scaleContenders
