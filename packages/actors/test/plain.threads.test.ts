@@ -1,6 +1,6 @@
-// `plain(value)` in each way that a value can be sent, compared with `structuredClone`.
+// `asPlain(value)` in each way that a value can be sent, compared with `structuredClone`.
 import { statSync } from 'node:fs'
-import { plain, type System, thread } from '@troupe/actors'
+import { asPlain, type System, thread } from '@troupe/actors'
 import { afterAll, beforeAll, describe, expect, test } from 'vitest'
 import { createTestSystem } from '../../../test/harness/system.ts'
 import { Box, echo, mirror, Money, parseText, relay, treeOf } from './fixtures/plain.ts'
@@ -24,31 +24,31 @@ const SENDERS: Record<string, (value: unknown) => Promise<unknown>> = {
 }
 const SOURCE = "import { a } from 'b'; export const c = { a, d: /e/g, f: [1n, , `g`] }"
 
-describe.for(Object.entries(SENDERS))('plain in %s', ([, send]) => {
+describe.for(Object.entries(SENDERS))('asPlain in %s', ([, send]) => {
   test('sends instances as structuredClone does', async () => {
     const cycle = new Box(undefined)
     cycle.content = [cycle, cycle]
     const list = class List extends Array<unknown> {}.of(new Box(1))
     const inherits = Object.assign(Object.create({ inherited: 1 }) as object, { own: 2 })
     for (const value of [treeOf(SOURCE), statSync('.'), cycle, list, inherits, new Map([[new Box(1), new Date(5)]])])
-      expect(await send(plain(value))).toStrictEqual(structuredClone(value))
+      expect(await send(asPlain(value))).toStrictEqual(structuredClone(value))
   })
   test('keeps codecs and errors', async () => {
     const content = [new Money(5), new RangeError('far')]
-    expect(await send(plain(new Box(content)))).toStrictEqual({ content })
+    expect(await send(asPlain(new Box(content)))).toStrictEqual({ content })
   })
   test('covers only the value that it is given, and is named by NotSendable', async () => {
-    const value = [plain([[new Box(1)]]), [[new Box(2)]]]
-    await expect(send(value)).rejects.toThrow(/\[1]\[0]\[0] is an instance of Box.*wrap the value in plain\(…\)/)
+    const value = [asPlain([[new Box(1)]]), [[new Box(2)]]]
+    await expect(send(value)).rejects.toThrow(/\[1]\[0]\[0] is an instance of Box.*wrap the value in asPlain\(…\)/)
   })
   test('refuses what would arrive empty', async () => {
     const cache = new (class Cache extends Map {})()
     for (const content of [Promise.resolve(), new URL('a:b'), new WeakMap(), cache, [].values(), new Headers()])
-      await expect(send(plain(new Box(content)))).rejects.toThrow(/\.content is .*cannot read a built-in class/)
+      await expect(send(asPlain(new Box(content)))).rejects.toThrow(/\.content is .*cannot read a built-in class/)
   })
 })
 
-test('an offloaded function returns a syntax tree with plain', async () => {
+test('an offloaded function returns a syntax tree with asPlain', async () => {
   expect(await system.run(parseText, SOURCE)).toStrictEqual(structuredClone(treeOf(SOURCE)))
 })
 

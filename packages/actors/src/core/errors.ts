@@ -193,10 +193,10 @@ export class NotSendable extends TroupeError {
   }
 }
 
-/** `plain` helps if the only fault of a value is that it has a class. */
+/** `asPlain` helps if the only fault of a value is that it has a class. */
 function sendableForm(what: string): string {
   const isInstance = /^an (instance of (\S+|an unnamed class)|object with a prototype of its own)$/.test(what)
-  return isInstance ? 'wrap the value in plain(…) to send only its properties' : 'send plain data'
+  return isInstance ? 'wrap the value in asPlain(…) to send only its properties' : 'send plain data'
 }
 
 /** An error as plain data for msgpack. `data` and `cause` may be any sendable values. */

@@ -3,7 +3,7 @@ import fc from 'fast-check'
 import { expect, test } from 'vitest'
 import { fromJson } from '../client/value.ts'
 import { Refusal } from '../core/errors.ts'
-import { plain } from '../core/values/plain.ts'
+import { asPlain } from '../core/values/plain.ts'
 import { codec, serializerKey } from '../core/values/sendable.ts'
 import { decode, encode, MAX_VALUE_CHARS, type RefHooks } from './values.ts'
 
@@ -150,11 +150,11 @@ test('a hidden toJSON changes nothing, a huge sparse array is refused, and an un
   expect(() => decode('{"$native":["unheard"]}')).toThrow('needs a newer Troupe')
 })
 
-test('instances inside plain() are stored as plain objects, except those of built-in classes', () => {
+test('instances inside asPlain() are stored as plain objects, except those of built-in classes', () => {
   class Point {
     x = 1
   }
-  expect(decode(encode({ points: plain([new Point()]) }))).toStrictEqual({ points: [{ x: 1 }] })
-  expect(() => encode([plain([]), new Point()])).toThrow('an instance of Point')
-  expect(() => encode(plain([new URL('a:b')]))).toThrow('an instance of URL')
+  expect(decode(encode({ points: asPlain([new Point()]) }))).toStrictEqual({ points: [{ x: 1 }] })
+  expect(() => encode([asPlain([]), new Point()])).toThrow('an instance of Point')
+  expect(() => encode(asPlain([new URL('a:b')]))).toThrow('an instance of URL')
 })

@@ -1,18 +1,18 @@
-// `plain(value)` lets the class instances in a value be sent as plain objects.
+// `asPlain(value)` lets the class instances in a value be sent as plain objects.
 //
 // Invariants:
 // - The permission belongs to the object, and does not travel with it. A copy needs none, as it is plain data.
 // - An instance of a built-in class, or of a subclass, is never sent this way: its content is not in its properties.
 
-/** Undefined until the first call of `plain`, so that other programs pay for no lookups. */
+/** Undefined until the first call of `asPlain`, so that other programs pay for no lookups. */
 let marked: WeakSet<object> | undefined
 
 /**
- * Lets a value be sent although it holds class instances, such as a parser's tree: `return plain(parse(text))`. As with
+ * Lets a value be sent although it holds class instances, such as a parser's tree: `return asPlain(parse(text))`. As with
  * `structuredClone`, each instance arrives as a plain object with its own enumerable properties, without its methods
  * and private fields. Classes with a `codec` keep it. Returns the same value, unchanged.
  */
-export function plain<T>(value: T): T {
+export function asPlain<T>(value: T): T {
   if (typeof value === 'object' && value !== null) (marked ??= new WeakSet()).add(value)
   return value
 }

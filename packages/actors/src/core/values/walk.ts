@@ -54,7 +54,7 @@ export abstract class Walk {
   readonly #from: unknown[] = new Array<unknown>(MAX_LISTED_OBJECTS).fill(undefined)
   readonly #into: unknown[] = new Array<unknown>(MAX_LISTED_OBJECTS).fill(undefined)
   #overflow: Map<unknown, unknown> | undefined = undefined
-  /** The depth of the outermost object on the current path that was passed to `plain`, or else NO_DEPTH. */
+  /** The depth of the outermost object on the current path that was passed to `asPlain`, or else NO_DEPTH. */
   #plainDepth = NO_DEPTH
 
   /** Visits one value, and returns its copy or its encodable form. */
@@ -86,7 +86,7 @@ export abstract class Walk {
     const localPrototype = localPrototypeOf(prototype)
     if (localPrototype === Object.prototype) return this.plain(value, value as Record<string, unknown>)
     if (localPrototype === Array.prototype && Array.isArray(value)) return this.array(value)
-    throw this.refusal(describe(value) + (mayBePlain ? ' (plain(…) cannot read a built-in class)' : ''))
+    throw this.refusal(describe(value) + (mayBePlain ? ' (asPlain(…) cannot read a built-in class)' : ''))
   }
 
   /** Returns the earlier result for `value`, or undefined on its first visit. */
