@@ -12,6 +12,7 @@ import type { Cell } from '../turns/cell.ts'
 import { EndsParcel, Parcel } from '../frames/frame.ts'
 import { MovedBytes } from '../values/transfer.ts'
 import type { ChannelThread } from './thread.ts'
+import { free } from '../buffers.ts'
 
 /**
  * Wraps a channel value that contains refs or channel ends, so that it is copied again to bind them to the receiver.
@@ -59,7 +60,11 @@ export function takeOffered(value: HeldValue): HeldValue {
 /** Converts a value in a channel to the receiver's own. Throws if a user's codec fails or is not registered here. */
 export function release(core: ChannelThread, value: HeldValue, to: Cell | undefined): unknown {
   if (typeof value !== 'object' || value === null) return value
-  if (value instanceof Parcel) return core.platform.codec.decode(value.bytes, value.start, value.end, to ?? core)
+  if (value instanceof Parcel) {
+    const decoded = core.platform.codec.decode(value.bytes, value.start, value.end, to ?? core)
+    if (value.ownsBytes) free(value.bytes)
+    return decoded
+  }
   return value instanceof Carrier ? core.copyFor(value.value, to) : value
 }
 
@@ -80,11 +85,10 @@ export function sealed(core: ChannelThread, value: HeldValue): Uint8Array {
   return packed(core, packable(value))
 }
 
-/** Copies an encoded channel value out of its frame's buffer, which is reused after the call. */
+/** Takes an encoded channel value out of its frame's buffer, which is reused after the call. */
 export function retain(value: HeldValue): HeldValue {
   if (!(value instanceof Parcel)) return value
-  const bytes = value.bytes.slice(value.start, value.end)
-  return value instanceof EndsParcel ? new EndsParcel(bytes, 0, bytes.length) : new Parcel(bytes, 0, bytes.length)
+  return (value instanceof EndsParcel ? EndsParcel : Parcel).retained(value.bytes, value.start, value.end)
 }
 
 const TICK = Promise.resolve()

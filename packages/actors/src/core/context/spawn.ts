@@ -24,7 +24,7 @@ import {
 import { isDispatcher } from '../behaviors/dispatcher.ts'
 import { Cell } from '../turns/cell.ts'
 import { link } from '../turns/extra.ts'
-import { InvalidCall, describeValue, isLoss, NameTaken, TroupeError } from '../errors.ts'
+import { InvalidCall, describeValue, isLoss, NameTaken, TroupeError, NotSendable } from '../errors.ts'
 import { checkFlag } from '../option-checks.ts'
 import { type RemoteBehavior, toRemoteBehavior, findSourceToHost, protocolOf } from '../behaviors/by-name.ts'
 import { type GoroutineValue, refuseGoroutine } from './goroutine.ts'
@@ -40,6 +40,7 @@ import { PendingStarts } from './pending-starts.ts'
 import { type NumberedSource, SourceNumbers } from './source-numbers.ts'
 import type { ContextThread } from './thread.ts'
 import { identify } from '../actors/keys.ts'
+import { free } from '../buffers.ts'
 
 export interface SpawnOptions {
   /** The thread to run the actor on. By default, the parent's thread, or the least loaded one. */
@@ -57,6 +58,7 @@ export interface RootSpawnOptions extends SpawnOptions {
 }
 
 const OPTION_KEYS = ['on', 'name', 'pinned'] satisfies (keyof SpawnOptions)[]
+const LARGE_INIT_BYTES = 1024 * 1024
 const ROOT_OPTION_KEYS = [...OPTION_KEYS, 'wait'] satisfies (keyof RootSpawnOptions)[]
 
 type Call = 'spawn' | 'go'
@@ -284,11 +286,10 @@ export class Spawning {
     }
     const { protocol } = loaded
     this.checkDefined(behavior)
-    // The copy throws NotSendable before a serial is allocated.
-    if (init !== undefined) core.copyFor(init, core, rootOf(behavior))
+    // This throws NotSendable before a serial is allocated.
+    const sealedInit = init === undefined ? undefined : this.#seal(init, behavior, home)
     const address = core.directory.next(protocol, home)
     const parentRef = parent && new ActorRef(parent, undefined)
-    const sealedInit = typeof init === 'object' && init !== null ? sealedFor(core, init, home) : init
     const from = behavior[source]
     const found = this.#encodeSource(from, protocol, home)
     const args: SpawnCall = [found, protocol.number, address.serial, sealedInit]
@@ -301,11 +302,25 @@ export class Spawning {
     try {
       core.nodes.spawnedOn(home)
       const outcome = core.calls.begin(home, call, args, true, by?.address)
+      if (sealedInit instanceof Uint8Array) free(sealedInit)
       if (typeof found === 'object' && 'sourceNumber' in found) this.#sourceNumbers.confirm(from, home, outcome)
       return { address, outcome }
     } catch (error) {
       core.directory.takeBack(address)
       throw error
+    }
+  }
+
+  /** Encodes an init that is an object, as its classes may not be loaded yet on the thread `home`. Throws NotSendable. */
+  #seal(init: unknown, behavior: BehaviorValue, home: number): unknown {
+    const core = this.#core
+    if (typeof init !== 'object' || init === null) return core.copyFor(init, core, rootOf(behavior))
+    core.channels.entries.begin()
+    try {
+      return sealedFor(core, init, home)
+    } catch (error) {
+      core.channels.entries.undo()
+      throw error instanceof NotSendable ? new NotSendable(error.path, error.what, { root: rootOf(behavior) }) : error
     }
   }
 
@@ -369,7 +384,9 @@ export class Spawning {
     if (parent !== undefined && parent.address.home !== birth) core.calls.childAdopted(parent.address, cell)
     try {
       checkOpen(core, call, birth)
-      const loaded = this.#loadedFrom(from, protocol)
+      // A large init is decoded a moment later, when its frame has been freed.
+      const isLarge = init instanceof Uint8Array && init.length > LARGE_INIT_BYTES
+      const loaded = isLarge ? undefined : this.#loadedFrom(from, protocol)
       if (loaded === undefined) void this.#loadAndPlace(call, cell, from, init, protocol)
       else this.#placeReceived(call, cell, loaded, init)
     } catch (error) {
@@ -391,6 +408,7 @@ export class Spawning {
   #placeReceived(call: Call, cell: Cell, loaded: LoadedBehavior, init: unknown): void {
     cell.address.learn(loaded.protocol)
     cell.init = unsealedFrom(init, cell, cell.address.birth)
+    if (init instanceof Uint8Array) free(init)
     checkStart(call, loaded.behavior, cell.init)
     if (cell.status === 'expected') this.place(cell, loaded)
   }

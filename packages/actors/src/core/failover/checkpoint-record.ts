@@ -20,6 +20,7 @@ import type { Packed } from '../platform.ts'
 import type { LiveRoute } from '../moving/live-route.ts'
 import { threadOf } from '../moving/thread.ts'
 import type { FailoverThread } from './thread.ts'
+import { free, release } from '../buffers.ts'
 
 export const HEAD_BYTES = 16
 /** The flags of a spawn record. */
@@ -181,6 +182,7 @@ export class RecordWriter {
     // A loop is faster than `set` for a few bytes.
     if (length < 64) for (let i = 0; i < length; i++) this.bytes[at + i] = bytes[start + i]!
     else this.bytes.set(bytes.subarray(start, end), at)
+    if (length > MAX_RETAINED_BYTES) release(bytes)
     return at + length
   }
   #reserve(bytes: number): void {
@@ -191,6 +193,7 @@ export class RecordWriter {
     this.bytes = new Uint8Array(bytes)
     this.#words = new Int32Array(this.bytes.buffer)
     this.bytes.set(old.subarray(0, Math.min(old.length, bytes)))
+    if (old.length > MAX_RETAINED_BYTES) free(old)
   }
 }
 

@@ -6,6 +6,7 @@
 // - Words use the machine's byte order, and hold numbers that are local to this process.
 // - Frames from other nodes are translated before any core sees them (runtime/codec/wire-frame.ts).
 import type { ActorNumbers } from '../platform.ts'
+import { claim, copyBytes, sliceBytes } from '../buffers.ts'
 
 // The header:
 //   word 0  the frame's total length in bytes
@@ -209,10 +210,22 @@ export class Parcel {
   readonly bytes: Uint8Array
   readonly start: number
   readonly end: number
+  /** True if `bytes` belong to this parcel alone, so that its receiver frees them once they are decoded. */
+  ownsBytes = false
   constructor(bytes: Uint8Array, start: number, end: number) {
     this.bytes = bytes
     this.start = start
     this.end = end
+  }
+  /** Returns a parcel that outlasts its frame. It takes over the buffer of a large frame, and otherwise copies. */
+  static retained(bytes: Uint8Array, start: number, end: number): Parcel {
+    const length = end - start
+    if (length <= CHUNK_BYTES / 4) return new this(bytes.slice(start, end), 0, length)
+    const parcel = claim(bytes, length)
+      ? new this(bytes, start, end)
+      : new this(sliceBytes(bytes, start, end), 0, length)
+    parcel.ownsBytes = true
+    return parcel
   }
 }
 /**
@@ -231,7 +244,7 @@ export class Parcels {
 
   of(bytes: Uint8Array, start: number, end: number): Parcel {
     const length = end - start
-    if (length > CHUNK_BYTES / 4) return new Parcel(bytes.slice(start, end), 0, length)
+    if (length > CHUNK_BYTES / 4) return Parcel.retained(bytes, start, end)
     if (this.#used + length > CHUNK_BYTES) {
       this.#chunk = new Uint8Array(CHUNK_BYTES)
       this.#used = 0
@@ -239,7 +252,7 @@ export class Parcels {
     const at = this.#used
     const chunk = this.#chunk
     if (length < MAX_LOOP_COPY_BYTES) for (let i = 0; i < length; i++) chunk[at + i] = bytes[start + i]!
-    else chunk.set(bytes.subarray(start, end), at)
+    else copyBytes(bytes, start, end, chunk, at)
     this.#used += length
     return new Parcel(chunk, at, at + length)
   }

@@ -5,7 +5,7 @@
 // - If a user frame is refused, the method returns false, and the caller fails the ask or reports a dead letter.
 // - Getters and codecs may send messages themselves. So a frame's arguments are read before the rest of it is written,
 //   and such a send replaces the scratch buffer if a flat record is being written there.
-// - A buffer that grew for a large frame is not kept.
+// - A large frame is in a temporary buffer, which the platform may claim. It must not be read once it is posted.
 import type { Address } from '../actors/address.ts'
 import type { Ask, Asker, Chain, From } from '../actors/ask.ts'
 import {
@@ -29,6 +29,7 @@ import { failForwarded } from './remote-ask.ts'
 import { entriesOf, sectionWords } from './sections.ts'
 import type { MessagingThread } from './thread.ts'
 import { ASKED, MANY_ARGUMENTS, METHOD_SHIFT, ONE_ARGUMENT, PARCEL } from '../frames/message.ts'
+import { allocate, claim, release, temporary } from '../buffers.ts'
 
 /**
  * The size of the reused buffer in which outgoing messages are encoded: room for the longest chain of nested asks (sent
@@ -61,6 +62,8 @@ export class Outbound {
   protected isRemote = false
   /** True while the codec may write a flat record into the scratch buffer. */
   #isLent = false
+  /** True while the scratch buffer is the temporary buffer of a large frame. */
+  #isTemporary = false
   /** By thread id: 1 if a frame for an actor has been sent there since the last `takeAddressed`. */
   readonly #addressed = new Uint8Array(65_536)
   /**
@@ -268,8 +271,7 @@ export class Outbound {
   offer(thread: number, of: Address, ticket: number, epoch: number, { rest, sealed, state }: PackedActor): void {
     const size = state.end - state.start
     const at = HANDOFF_WORDS * 4
-    this.reserve(at + size + (sealed?.length ?? rest.length * MAX_PRIMITIVE_BYTES))
-    this.bytes.set(state.bytes.subarray(state.start, state.end), at)
+    this.#place(at, state, sealed?.length ?? rest.length * MAX_PRIMITIVE_BYTES)
     if (sealed === undefined) this.arguments(at + size, MANY_ARGUMENTS, rest)
     else this.parcel(at + size, new Parcel(sealed, 0, sealed.length), 2)
     this.#handoff(of, OFFER, ticket, epoch, this.core.platform.thread, size)
@@ -426,7 +428,7 @@ export class Outbound {
     return copy
   }
   protected shrink(): void {
-    if (this.bytes.length > MAX_KEPT_SCRATCH_BYTES) this.resize(SCRATCH_BYTES)
+    if (this.#isTemporary) this.#use(allocate(SCRATCH_BYTES))
   }
 
   /** Copies arguments that arrived serialized into the outgoing message as they are, without decoding them. */
@@ -516,16 +518,35 @@ export class Outbound {
   protected packed(at: number, value: unknown, count = 1): void {
     this.#copyIn(at, this.pack(value), count)
   }
-  #copyIn(at: number, { bytes, start, end }: Packed, count: number): void {
+  #copyIn(at: number, packed: Packed, count: number): void {
+    const { bytes, start, end } = packed
     const length = end - start
-    this.reserve(at + length)
-    const to = this.bytes
-    // A loop is faster for a short body.
-    if (length < 64) for (let i = 0; i < length; i++) to[at + i] = bytes[start + i]!
-    else to.set(bytes.subarray(start, end), at)
+    if (length < 64) {
+      // A loop is faster for a short body.
+      this.reserve(at + length)
+      const to = this.bytes
+      for (let i = 0; i < length; i++) to[at + i] = bytes[start + i]!
+    } else this.#place(at, packed, 0)
     this.at = at + length
     this.encoding = frame.PACKED
     this.count = count
+  }
+  /**
+   * Puts a frame's first value at byte `at`, with room for `extra` bytes behind it. If a large value's buffer has room
+   * around it, the frame is built there, which saves a copy.
+   */
+  #place(at: number, { bytes, start, end }: Packed, extra: number): void {
+    const size = at + end - start + extra
+    const isLarge = size > MAX_KEPT_SCRATCH_BYTES
+    if (isLarge && !this.#isLent) {
+      const offset = bytes.byteOffset + start - at
+      const padded = (size + 7) & ~3
+      if (offset >= 0 && offset % 4 === 0 && offset + padded <= bytes.buffer.byteLength && claim(bytes, size))
+        return this.#use(new Uint8Array(bytes.buffer as ArrayBuffer, offset, padded))
+    }
+    this.reserve(size)
+    this.bytes.set(bytes.subarray(start, end), at)
+    if (isLarge) release(bytes)
   }
 
   /** Encodes a value. If that fails, the channel ends in the value are not transferred. */
@@ -603,18 +624,24 @@ export class Outbound {
 
   /** Leaves the scratch buffer to the flat record whose getter is sending, and continues in a new one. */
   #leaveLent(): void {
-    this.#isLent = false
+    this.#isLent = this.#isTemporary = false
     this.resize(SCRATCH_BYTES)
   }
   protected reserve(bytes: number): void {
     if (this.#isLent) this.#leaveLent()
-    if (bytes + 4 > this.bytes.length) this.resize(2 ** Math.ceil(Math.log2(bytes + 4)))
+    if (bytes + 4 <= this.bytes.length) return
+    this.resize(bytes + 4 > MAX_KEPT_SCRATCH_BYTES ? (bytes + 7) & ~3 : 2 ** Math.ceil(Math.log2(bytes + 4)))
   }
   protected resize(bytes: number): void {
-    const old = this.bytes
-    this.bytes = new Uint8Array(bytes)
-    this.words = new Int32Array(this.bytes.buffer)
-    this.bytes.set(old.subarray(0, Math.min(old.length, bytes)))
+    const resized = allocate(bytes)
+    resized.set(this.bytes.subarray(0, bytes))
+    this.#use(resized)
+  }
+  #use(bytes: Uint8Array<ArrayBuffer>): void {
+    if (this.#isTemporary) release(this.bytes)
+    this.#isTemporary = bytes.length > MAX_KEPT_SCRATCH_BYTES
+    this.bytes = this.#isTemporary ? temporary(bytes) : bytes
+    this.words = new Int32Array(bytes.buffer, bytes.byteOffset, bytes.length >> 2)
   }
 }
 

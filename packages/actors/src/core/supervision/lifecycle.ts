@@ -16,7 +16,7 @@ import { type Cell, NO_STATE } from '../turns/cell.ts'
 import { ActorRef } from '../actors/ref.ts'
 import type { Asker } from '../actors/ask.ts'
 import { type Started, stateOf, type Stopping } from '../behaviors/definition.ts'
-import { isDispatcher } from '../behaviors/dispatcher.ts'
+import { isDispatcher, dispatcher } from '../behaviors/dispatcher.ts'
 import {
   ActorStopped,
   InvalidCall,
@@ -116,10 +116,14 @@ function begin(cell: Cell, why: Started): void {
 }
 /**
  * True if the spawn argument must be copied for each start, so that a restart sees it unchanged. A primitive, or a ref
- * that already belongs to this actor, needs no copy.
+ * that already belongs to this actor, needs no copy. Nor does the init of a pool's router, which only passes it on.
  */
 function needsCopy(init: unknown, cell: Cell): boolean {
-  return typeof init === 'object' && !(init instanceof ActorRef && init.owner === cell)
+  return (
+    typeof init === 'object' &&
+    !(init instanceof ActorRef && init.owner === cell) &&
+    !(dispatcher in cell.loaded!.behavior)
+  )
 }
 /** Takes the first checkpoint after the `started` hook, and then lets the actor run. */
 function hasStarted(cell: Cell, why: Started): void {

@@ -39,6 +39,7 @@ import { ASKED, MANY_ARGUMENTS, METHOD_SHIFT, ONE_ARGUMENT, PARCEL, TIMED, UNBOU
 import type { Parcel } from '../frames/frame.ts'
 import { identify } from '../actors/keys.ts'
 import { contextsOfCutTurns, forgetWork } from './under-way.ts'
+import { free } from '../buffers.ts'
 
 /** Runs turns until none can start, or the batch or the time slice is over. */
 export function run(cell: Cell): void {
@@ -210,9 +211,10 @@ function unwrap(cell: Cell, turn: Turn): boolean {
     if (timed) {
       turn.argument = (turn.argument as SelfCall).take()
     } else {
-      const { bytes, start, end } = turn.argument as Parcel
+      const { bytes, start, end, ownsBytes } = turn.argument as Parcel
       const { codec } = cell.core.platform
       turn.argument = codec.decode(bytes, start, end, cell)
+      if (ownsBytes) free(bytes)
       turn.bytes = codec.decoded.bytes
       if (codec.decoded.kinds === 0) turn.head |= UNBOUND
     }

@@ -8,6 +8,7 @@ import { FIRST_REMOTE_THREAD } from '../platform.ts'
 import { InvalidCall } from '../errors.ts'
 import { serializerKey, type Serializer } from './sendable.ts'
 import type { ValueReceiver, ValueThread } from './thread.ts'
+import { MIN_FREED_BYTES, release } from '../buffers.ts'
 
 /** The size of the pooled buffer from which the bytes of small `Sealed` (pre-encoded) values are allocated. */
 const BLOCK_BYTES = 16 * 1024
@@ -63,7 +64,9 @@ Object.defineProperty(Sealed.prototype, serializerKey, { value: sealedSerializer
 /** Encodes a value into its own buffer, for threads of this process. Throws NotSendable. */
 export function packed({ platform }: ValueThread, value: unknown): Uint8Array {
   const { bytes, start, end } = platform.codec.pack(value)
-  return new Uint8Array(bytes.subarray(start, end))
+  const copy = new Uint8Array(bytes.subarray(start, end))
+  if (copy.length >= MIN_FREED_BYTES) release(bytes)
+  return copy
 }
 /**
  * Encodes a value for `thread` to decode later: as bytes for a local thread, as a `Sealed` for a remote one. Throws

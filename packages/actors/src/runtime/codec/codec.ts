@@ -23,6 +23,7 @@ import { ShortLists } from './short-lists.ts'
 import { Encoder } from './tokens.ts'
 import type { WireCodec, WireDialect } from './wire-codec.ts'
 import { WIRE } from './format.ts'
+import { copyBytes } from '../../core/buffers.ts'
 
 const NEW_BUFFER_BYTES = 8192
 /** A scratch buffer that a large frame has grown beyond this many bytes is dropped after use. */
@@ -164,6 +165,9 @@ export class Codec {
   }
   #tree(decoder: Decoder, bytes: Uint8Array, start: number, end: number): unknown {
     const size = end - start
+    // No encoder reuses a buffer of this size, so it stays intact even if a user's codec sends a message meanwhile.
+    if (size > MAX_SCRATCH_BYTES && !(bytes.buffer instanceof SharedArrayBuffer))
+      return decoder.tree(Buffer.from(bytes.buffer, bytes.byteOffset + start, size), size)
     return decoder.tree(this.#copyToScratch(bytes, start, size), size)
   }
 
@@ -171,12 +175,12 @@ export class Codec {
   #copyToScratch(bytes: Uint8Array, start: number, size: number): Buffer {
     if (size > this.#scratch.length) {
       const larger = Buffer.allocUnsafeSlow(Math.max(size, NEW_BUFFER_BYTES))
-      larger.set(bytes.subarray(start, start + size))
+      copyBytes(bytes, start, start + size, larger, 0)
       if (size <= MAX_SCRATCH_BYTES) this.#scratch = larger
       return larger
     }
     const scratch = this.#scratch
-    if (size > MAX_LOOP_COPY_BYTES) scratch.set(bytes.subarray(start, start + size))
+    if (size > MAX_LOOP_COPY_BYTES) copyBytes(bytes, start, start + size, scratch, 0)
     else for (let i = 0; i < size; i++) scratch[i] = bytes[start + i]!
     return scratch
   }

@@ -210,6 +210,7 @@ export class TreeEncoder extends Walk {
     if (native.deep && native.empty === undefined) this.enterPending(value)
     else this.enter(value, ordinal)
     this.#tokens.mark(NATIVE + native.tag, parts.length)
+    if (!native.deep && native.whole) this.#tokens.binaryBytes += (parts[0] as Uint8Array).length
     if (!native.deep) return parts.forEach(part => this.#tokens.leaf(part))
     this.parts(parts, native)
     if (native.empty === undefined) this.settle(value, ordinal)

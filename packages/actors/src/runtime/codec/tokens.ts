@@ -12,6 +12,7 @@ import type { Packed } from '../../core/platform.ts'
 import { ARRAY_16, FIX_ARRAY, FIX_MAP, leafEnd, MAP_16, uint16, uint32 } from './format.ts'
 import { ONE_BYTE_RECORDS, RECORD, WIDE_RECORD } from './format.ts'
 import { MARKED } from './marks.ts'
+import { allocate, temporary } from '../../core/buffers.ts'
 
 const NEW_BUFFER_BYTES = 8192
 /** An encoder drops its buffer once a large value has made it larger than this. */
@@ -23,6 +24,10 @@ const MARKED_PREFIX = [FIX_ARRAY | 2, 0xa2, MARKED.charCodeAt(0), MARKED.charCod
  */
 const PREFIX_BYTES = MARKED_PREFIX.length + 1
 const MODE = REUSE_BUFFER_MODE | RESET_BUFFER_MODE | RESERVE_START_SPACE | PREFIX_BYTES
+/** The room before and behind a large value, so that a frame can be built around it. */
+const MARGIN_BYTES = 4096
+/** An estimate of a token's size. If it is too low, msgpackr grows the buffer. */
+const TOKEN_BYTES = 16
 
 export class Tokens {
   /** The values for msgpackr to encode in order, with a placeholder number for each array, map or record header. */
@@ -34,6 +39,8 @@ export class Tokens {
   readonly headers: number[] = []
   /** True if the tokens include a mark: a tagged array for a value that msgpack lacks, such as a Map (marks.ts). */
   isMarked = false
+  /** The total size of the binary data among the tokens. */
+  binaryBytes = 0
 
   leaf(value: unknown): void {
     this.list.push(value)
@@ -89,6 +96,7 @@ interface Msgpackr {
 
 /**
  * Encodes with msgpackr. A result is valid until any encoder of this thread runs again, and has a free byte in front.
+ * A large one is in a temporary buffer (core/buffers.ts).
  */
 export class Encoder {
   readonly #useRecords: boolean
@@ -104,7 +112,8 @@ export class Encoder {
     this.#useRecords = useRecords
   }
 
-  tokens({ list, headers, isMarked }: Tokens): Packed {
+  tokens({ list, headers, isMarked, binaryBytes }: Tokens): Packed {
+    if (binaryBytes > MAX_KEPT_BYTES) this.#reserve(binaryBytes, list.length)
     const packed = this.tree(list)
     const { bytes } = packed
     packed.start += headerBytes(list.length) // Skip the header of the list itself.
@@ -113,11 +122,22 @@ export class Encoder {
     return packed
   }
 
+  /** Gives msgpackr a buffer that just fits a large value, which will start on a word boundary. */
+  #reserve(binaryBytes: number, tokens: number): void {
+    const { buffer } = allocate(binaryBytes + tokens * TOKEN_BYTES + 2 * MARGIN_BYTES)
+    const skipped = PREFIX_BYTES + headerBytes(tokens) - MARKED_PREFIX.length
+    ;(this.#packr ??= createPackr(this.#useRecords)).useBuffer(Buffer.from(buffer, MARGIN_BYTES - skipped))
+  }
+
   /** Encodes a tree of plain data, such as a decoder returns. With `useRecords`, the tree must contain no objects. */
   tree(tree: unknown): Packed {
     const packr = (this.#packr ??= createPackr(this.#useRecords))
     const bytes = packr.pack(tree, MODE)
-    if (bytes.length > MAX_KEPT_BYTES) packr.useBuffer(Buffer.allocUnsafeSlow(NEW_BUFFER_BYTES))
+    if (bytes.length > MAX_KEPT_BYTES) {
+      packr.useBuffer(Buffer.allocUnsafeSlow(NEW_BUFFER_BYTES))
+      // Bytes before the start would belong to another user of msgpackr, whose encoders all share one buffer.
+      if (bytes.start === 0) temporary(bytes)
+    }
     const packed = this.#packed
     packed.bytes = bytes
     packed.start = bytes.start + PREFIX_BYTES

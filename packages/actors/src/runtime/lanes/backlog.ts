@@ -5,8 +5,10 @@
 // - `messages` and `bytes` count exactly the frames that were pushed and not yet shifted, at their padded size.
 // - The front frame stays whole until `shift`, even while its fragments are being sent (`sent` counts their bytes).
 // - As in the ring, a frame starts 8-aligned and its first word is its length.
+// - A frame above CHUNK_BYTES has a chunk of its own, which `shift` frees. A temporary buffer becomes that chunk.
 
 import type { Receive } from './lane.ts'
+import { allocate, claim, copyBytes, free } from '../../core/buffers.ts'
 
 const CHUNK_BYTES = 64 * 1024
 /** Up to this many bytes, a loop over words is faster than creating a view for `set` (measured). */
@@ -22,7 +24,7 @@ export function copyFrame(
   to: number,
   length: number,
 ): void {
-  if (length > LOOP_BYTES) return toBytes.set(fromBytes.subarray(from, from + length), to)
+  if (length > LOOP_BYTES) return copyBytes(fromBytes, from, from + length, toBytes, to)
   const count = (length + 3) >> 2
   const source = from >> 2
   const target = to >> 2
@@ -40,9 +42,9 @@ class Chunk {
   read = 0
   written = 0
   next: Chunk | undefined
-  constructor(size: number) {
-    this.bytes = new Uint8Array(size)
-    this.words = new Int32Array(this.bytes.buffer)
+  constructor(bytes: Uint8Array) {
+    this.bytes = bytes
+    this.words = new Int32Array(bytes.buffer, bytes.byteOffset, bytes.length >> 2)
   }
 }
 
@@ -58,9 +60,11 @@ export class Backlog {
 
   push(words: Int32Array, bytes: Uint8Array, length: number): void {
     const size = padded(length)
-    if (this.#last.written + size > this.#last.bytes.length) this.#grow(size)
+    const isClaimed = size > CHUNK_BYTES && claim(bytes, length)
+    if (isClaimed) this.#append(new Chunk(bytes.subarray(0, size)))
+    else if (this.#last.written + size > this.#last.bytes.length) this.#grow(size)
     const chunk = this.#last
-    copyFrame(words, bytes, 0, chunk.words, chunk.bytes, chunk.written, length)
+    if (!isClaimed) copyFrame(words, bytes, 0, chunk.words, chunk.bytes, chunk.written, length)
     chunk.words[chunk.written >> 2] = length
     chunk.written += size
     this.messages++
@@ -95,6 +99,7 @@ export class Backlog {
     chunk.next = undefined
     chunk.read = chunk.written = 0
     if (chunk.bytes.length === CHUNK_BYTES) this.#spare = chunk
+    else free(chunk.bytes)
   }
 
   /** Removes all frames, and passes each to `receive` as a frame of thread `from`. */
@@ -107,8 +112,11 @@ export class Backlog {
 
   #grow(size: number): void {
     const chunk =
-      size <= CHUNK_BYTES && this.#spare !== undefined ? this.#spare : new Chunk(Math.max(size, CHUNK_BYTES))
+      size <= CHUNK_BYTES && this.#spare !== undefined ? this.#spare : new Chunk(allocate(Math.max(size, CHUNK_BYTES)))
     if (chunk === this.#spare) this.#spare = undefined
+    this.#append(chunk)
+  }
+  #append(chunk: Chunk): void {
     if (this.messages === 0) this.#first = chunk
     else this.#last.next = chunk
     this.#last = chunk
@@ -116,4 +124,4 @@ export class Backlog {
 }
 
 /** The placeholder for no chunk, so that an unused backlog holds no memory. No frame fits into it. */
-const EMPTY = new Chunk(0)
+const EMPTY = new Chunk(new Uint8Array(0))

@@ -11,6 +11,7 @@ import { FIRST, FRAGMENT_HEADER, HEAD, LAST, SKIP, SYSTEM, TAIL, TAKEN, WANT } f
 import type { Receive } from './lane.ts'
 import type { SharedMemory } from './shared-memory.ts'
 import type { ThreadTable } from './thread-table.ts'
+import { allocate, copyBytes, release, temporary } from '../../core/buffers.ts'
 
 /** A large frame whose fragments have partly arrived. */
 interface PartialFrame {
@@ -111,12 +112,12 @@ export class LaneReader {
     let part = system ? this.#system : this.#user
     if ((flags & FIRST) !== 0) {
       if (part !== undefined) this.broken++
-      const words = new Int32Array((total + 3) >> 2)
-      part = { words, bytes: new Uint8Array(words.buffer), filled: 0 }
+      const bytes = temporary(allocate((total + 3) & ~3))
+      part = { words: new Int32Array(bytes.buffer), bytes, filled: 0 }
     }
     const last = (flags & LAST) !== 0
     if (part !== undefined) {
-      part.bytes.set(this.#bytes.subarray(at + FRAGMENT_HEADER, at + length), part.filled)
+      copyBytes(this.#bytes, at + FRAGMENT_HEADER, at + length, part.bytes, part.filled)
       part.filled += length - FRAGMENT_HEADER
     } else if (last) {
       this.broken++
@@ -129,6 +130,7 @@ export class LaneReader {
         `lane ${this.from}→${this.#threadTable.incarnationIn(this.#slot)}: ${part.filled} bytes of a frame of ${total}`,
       )
     receive(part.bytes, part.words, 0, total, this.from)
+    release(part.bytes)
     return true
   }
 }

@@ -15,6 +15,7 @@ import { FIRST, FRAGMENT_HEADER, HEAD, LAST, SKIP, SYSTEM, TAIL, WANT, maxUnfrag
 import type { Receive } from './lane.ts'
 import type { SharedMemory } from './shared-memory.ts'
 import type { ThreadTable } from './thread-table.ts'
+import { copyBytes } from '../../core/buffers.ts'
 
 /** The limits on the backlog of user frames for one thread. */
 export interface LaneLimits {
@@ -226,7 +227,7 @@ export class LaneWriter {
       this.#words[(at >> 2) + 1] = flags
       this.#words[(at >> 2) + 2] = length
       const from = queue.frontAt + queue.sent
-      this.#bytes.set(queue.frontBytes.subarray(from, from + part), at + FRAGMENT_HEADER)
+      copyBytes(queue.frontBytes, from, from + part, this.#bytes, at + FRAGMENT_HEADER)
       queue.sent += part
     }
     return true
