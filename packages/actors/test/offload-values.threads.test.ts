@@ -5,7 +5,7 @@ import fc from 'fast-check'
 import { describe, expect, test } from 'vitest'
 import { NotSendable, Refusal } from '../src/core/errors.ts'
 import { attachmentSerializer } from '../src/core/offload/attachments.ts'
-import { buffersOf, type Job, jobOf, type JobOutcome, perform, resultOf } from '../src/core/offload/job.ts'
+import { transferListOf, type Job, jobOf, type JobOutcome, perform, resultOf } from '../src/core/offload/job.ts'
 import { OffloadValue, type Work } from '../src/core/offload/offload.ts'
 import { MovedBytes } from '../src/core/values/transfer.ts'
 import { Copier } from '../src/core/values/copy.ts'
@@ -20,7 +20,7 @@ const there = new Codec(new SharedTable(shapes.memory), [attachmentSerializer])
 const copier = new Copier()
 
 /** Across, as Piscina does it. */
-const posted = <T extends Job | JobOutcome>(given: T): T => structuredClone(given, { transfer: buffersOf(given) })
+const posted = <T extends Job | JobOutcome>(given: T): T => structuredClone(given, { transfer: transferListOf(given) })
 
 async function run(work: Work, ...args: unknown[]): Promise<unknown> {
   const value = new OffloadValue('file:///work.ts', 'work', work)
@@ -158,7 +158,8 @@ describe('bytes', () => {
     const bytesOf = (...args: unknown[]): number =>
       jobOf(new OffloadValue('file:///work.ts', 'work', () => 0), args, here).bytes
     expect(bytesOf(1, null, 'text', undefined)).toBe(4)
-    expect(bytesOf(new Uint8Array(10_000), 1)).toBe(10_000)
+    expect(bytesOf(new Uint8Array(20_000), 1)).toBe(20_000)
+    expect(bytesOf({ image: new Uint8Array(1_000_000) })).toBe(1_000_000)
     expect(bytesOf(new MovedBytes(new Uint8Array(1_000)), 1)).toBe(0)
     expect(bytesOf([new Uint8Array(1_000)])).toBeGreaterThan(1_000)
   })

@@ -346,9 +346,13 @@ export interface SystemLimits {
   bytes: number
   /**
    * The limits for senders that can wait or see a refusal: `ready()`, the number of asks, a goroutine's mailbox, and
-   * offloaded runs. Only tells need room for a burst, so these may be below the mailbox's limits, which apply otherwise.
+   * the bytes of offloaded runs. Only tells need room for a burst, so these may be below the mailbox's limits, which apply
+   * otherwise.
    */
-  paced?: MailboxSize
+  paced?: MailboxSize & {
+    /** The maximum number of runs that wait for a thread. By default only memory limits them. */
+    readonly runs?: number | undefined
+  }
   /** The maximum bytes of an actor's packed state, in a move or a checkpoint. */
   snapshot: number
   /** The bytes of shared memory in which each thread keeps its actors' spawn records and checkpoints for failover. */

@@ -92,7 +92,11 @@ export function checkLimits(
     turnLimit: limit('turnLimit'),
     capacity: limit('capacity', Math.floor(capacity * scale)),
     bytes: limit('bytes', Math.floor(bytes * scale)),
-    paced: { capacity: limit('capacity', DEFAULT_PACED.capacity), bytes: limit('bytes', DEFAULT_PACED.bytes) },
+    paced: {
+      capacity: limit('capacity', DEFAULT_PACED.capacity),
+      bytes: limit('bytes', DEFAULT_PACED.bytes),
+      runs: mailbox.capacity,
+    },
     snapshot: limit('snapshot'),
     vault: limit('vault'),
     shedding,

@@ -35,9 +35,9 @@ test('small and large calls start in order', async () => {
 })
 
 describe.each([0, 1])('from thread %i', n => {
-  test('values arrive unchanged, on either side of the size of a slot', async () => {
+  test('values arrive unchanged, on either side of the sizes of a slot and a block', async () => {
     const { system } = await opened(1, n)
-    const sizes = [0, 1, 65, 3_999, 4_000, ...range(40).map(extra => 4_110 + extra)]
+    const sizes = [0, 1, 40, 41, 67, 68, 16_383, 16_384, 65_651, 65_652, 140_000]
     const texts = ['ü', '\ud800', `${'a'.repeat(70)}\ud800`, `\ufeff${'a'.repeat(300)}`, '€'.repeat(2_000)]
     const values = [
       ...[

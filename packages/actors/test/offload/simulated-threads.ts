@@ -21,6 +21,10 @@ export class SimulatedThread {
   isEndReported = false
   isOnStack = false
   onEnd: () => void = () => {}
+
+  unwindIfEnded(): void {
+    if (this.state === 'ended') throw THREAD_END
+  }
 }
 
 class Port {
@@ -113,11 +117,12 @@ export class World {
   interrupt(): void {
     const { current, options } = this
     if (current === undefined) return
+    current.unwindIfEnded() // the thread's code may have caught the first attempt
     while (options.random.unit() < options.preemption && this.#runSomeThread());
     if (current === this.first) return
     if (current.state === 'terminating' && options.random.below(8) === 0) this.end(current)
     else if (this.crashes && options.random.unit() < options.crash) this.end(current)
-    if (current.state === 'ended') throw THREAD_END
+    current.unwindIfEnded()
   }
   end(thread: SimulatedThread): void {
     if (thread.state === 'ended') return
@@ -228,6 +233,9 @@ export function interruptedAtomics(real: Atomics, isBroken: boolean): object {
   }
   return {
     load: interrupted(real.load),
+    add: interrupted(real.add),
+    sub: interrupted(real.sub),
+    notify: () => 0,
     store: interrupted(real.store),
     exchange: interrupted(real.exchange),
     compareExchange: interrupted(isBroken ? brokenSwap : real.compareExchange),

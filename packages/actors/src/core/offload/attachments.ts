@@ -1,28 +1,38 @@
-// The parts of a run's values that are not copied: `moved` bytes, shared memory and `progress` listeners. They may be
-// anywhere in a value. The codec writes an index in their place, and they travel beside the encoded bytes.
+// The parts of a run's values that the codec does not encode: large and `moved` bytes, shared memory, platform objects and
+// `progress` listeners. They may be anywhere in a value. The codec writes an index in their place, and they are sent
+// beside the encoded bytes.
 //
 // Invariants:
 // - Only the codec of offloaded functions knows attachments, because only their values never leave the process.
 // - No bytes are taken from their owner until the whole value has been encoded.
 import { InvalidCall, NotSendable } from '../errors.ts'
-import { type Serializer, serializerKey } from '../values/sendable.ts'
-import { type BareBytes, MovedBytes, restoreView } from '../values/transfer.ts'
+import { type Serializer, serializerKey, serializerOf } from '../values/sendable.ts'
+import { type BareBytes, copiedBytes, MovedBytes, nativeOfBytes, restoreView } from '../values/transfer.ts'
+import { MovedObject, passingOf } from './platform-objects.ts'
 
-/** A SharedArrayBuffer, or a view of one. */
-export type SharedBytes = SharedArrayBuffer | ArrayBufferView<SharedArrayBuffer>
+/** Fewer bytes are cheaper to copy, with the codec or through a port, than to transfer. */
+export const MIN_TRANSFER_BYTES: number = 16 * 1024
 
-/** What travels beside an encoded value. */
+/** What is sent beside an encoded value. */
 export interface Attached {
-  readonly moved?: readonly BareBytes[]
-  /** In a frame, which can hold only bytes, this is a ticket of SharedBytesPost. */
-  readonly shared?: readonly SharedBytes[] | number
+  /** Bytes that nobody else has: they were moved, or are a copy. */
+  readonly buffers?: readonly BareBytes[] | undefined
+  readonly clones?: Clones | undefined
+  /** Objects that only one thread can have, such as ports. Their owner keeps them until they are posted. */
+  readonly transfers?: readonly object[] | undefined
+}
+/** Objects that a port clones without copying their content, such as shared memory. */
+export interface Clones {
+  readonly objects: readonly object[]
+  /** Two lists from one thread have the same key if they hold the same objects. */
+  readonly key: string
 }
 
-/** Carries shared memory between thread 0 and the other threads that host actors. */
-export interface SharedBytesPost {
-  /** Returns the ticket with which the thread `to` can take the memory, once, as soon as this call has returned. */
-  send(to: number, shared: readonly SharedBytes[]): number
-  take(from: number, ticket: number): readonly SharedBytes[]
+/** Carries what a frame cannot hold between thread 0 and the other threads that host actors. */
+export interface ThreadPost {
+  /** Returns the ticket with which the thread `to` can take the message, once, as soon as this call has returned. */
+  send(to: number, message: unknown, transfer: readonly object[]): number
+  take(from: number, ticket: number): unknown
 }
 
 /** The result of `progress(listener)`. The listener stays on the caller's thread. */
@@ -39,17 +49,36 @@ Object.defineProperty(ProgressListener.prototype, serializerKey, {
   value: { tag: '', copy: refuseListener, pack: refuseListener, unpack: refuseListener } satisfies Serializer<never>,
 })
 
-export function isShared(value: unknown): value is SharedBytes {
+function isShared(value: object): boolean {
   const buffer = ArrayBuffer.isView(value) ? value.buffer : value
   return Object.prototype.toString.call(buffer) === '[object SharedArrayBuffer]'
+}
+
+function isLargeBytes(value: object): boolean {
+  try {
+    return nativeOfBytes(value) !== undefined && (value as ArrayBuffer).byteLength >= MIN_TRANSFER_BYTES
+  } catch {
+    return false // it only has the prototype of bytes, and the codec refuses it
+  }
+}
+
+/** The number of each object that this thread has sent as a clone. */
+const cloneIds = new WeakMap<object, number>()
+let lastCloneId = 0
+function cloneIdOf(object: object): number {
+  if (!cloneIds.has(object)) cloneIds.set(object, ++lastCloneId)
+  return cloneIds.get(object)!
 }
 
 /** The collector of the value that is being encoded. */
 let collecting: AttachmentCollector | undefined
 
 export class AttachmentCollector {
-  readonly moved: MovedBytes[] = []
-  readonly shared: SharedBytes[] = []
+  readonly buffers: (MovedBytes | BareBytes)[] = []
+  readonly clones: object[] = []
+  readonly transfers: object[] = []
+  /** The size of the buffers that are copies. */
+  copiedBytes = 0
   /** Undefined if the value may hold no listeners. */
   readonly listeners: ProgressListener[] | undefined
 
@@ -57,20 +86,22 @@ export class AttachmentCollector {
     this.listeners = listeners
   }
 
-  /** Takes the moved bytes from their owner. Throws InvalidCall first if they, or the `others`, cannot all be taken. */
-  take(name: string, others: readonly MovedBytes[] = []): Attached {
-    const { moved, shared } = this
-    if (moved.length + shared.length + others.length === 0) return {}
-    const buffers = new Set<ArrayBuffer>()
-    for (const bytes of [...moved, ...others]) {
+  /** Takes the moved bytes from their owner. Throws InvalidCall first if they cannot all be taken. */
+  take(name: string): Attached {
+    const { buffers, clones, transfers } = this
+    if (buffers.length + clones.length + transfers.length === 0) return {}
+    const taken = new Set<ArrayBuffer>()
+    for (const bytes of buffers) {
+      if (!(bytes instanceof MovedBytes)) continue
       bytes.check()
       const { buffer, fillsBuffer } = bytes
-      if (buffers.has(buffer)) throw new InvalidCall(`${name}: two of its values hand over the same buffer`)
-      if (fillsBuffer) buffers.add(buffer)
+      if (taken.has(buffer)) throw new InvalidCall(`${name}: two of its values hand over the same buffer`)
+      if (fillsBuffer) taken.add(buffer)
     }
     return {
-      ...(moved.length > 0 && { moved: moved.map(bytes => bytes.takeBare()) }),
-      ...(shared.length > 0 && { shared }),
+      buffers: buffers.length > 0 ? buffers.map(one => (one instanceof MovedBytes ? one.takeBare() : one)) : undefined,
+      clones: clones.length > 0 ? { objects: clones, key: clones.map(cloneIdOf).join() } : undefined,
+      transfers: transfers.length > 0 ? transfers : undefined,
     }
   }
 }
@@ -92,27 +123,54 @@ export interface AttachmentSource {
   readonly report?: ((listener: number, value: unknown) => void) | undefined
 }
 
-/** A port turns a Buffer into a Uint8Array, so a shared Buffer has its own kind. */
-type Placeholder = [kind: 'moved' | 'shared' | 'sharedBuffer' | 'listener', index: number]
+/** A view of shared memory is sent as its buffer, so that jobs with different parts of one buffer have the same clones. */
+type View = [tag: string, byteOffset: number, length: number]
+type Placeholder = [kind: 'buffer' | 'clone' | 'transfer' | 'listener', index: number, ...view: View | []]
+
+function isAttachment(value: object): boolean {
+  if (value instanceof MovedBytes || value instanceof MovedObject || value instanceof ProgressListener) return true
+  if (isShared(value) || cloneIds.has(value)) return true
+  if (isLargeBytes(value)) return serializerOf(value) === undefined
+  const passing = passingOf(value)
+  if (passing === 'clone') cloneIdOf(value)
+  return passing === 'clone' || passing === 'transfer'
+}
+
+function placeholderOf(value: object, collector: AttachmentCollector): Placeholder {
+  const { buffers, clones, transfers, listeners } = collector
+  if (value instanceof MovedBytes) return ['buffer', buffers.push(value) - 1]
+  if (value instanceof ProgressListener) return ['listener', (listeners ?? refuseListener()).push(value) - 1]
+  if (isShared(value) || cloneIds.has(value)) {
+    const { buffer, byteOffset, length, byteLength } = value as Uint8Array<SharedArrayBuffer>
+    const tag = nativeOfBytes(value)?.tag
+    // Only a port knows whether a view follows the length of a growable buffer. But it turns a Buffer into a Uint8Array.
+    if (tag === undefined || (buffer.growable && !Buffer.isBuffer(value))) return ['clone', clones.push(value) - 1]
+    return ['clone', clones.push(buffer) - 1, tag, byteOffset, length ?? byteLength]
+  }
+  const copy = copiedBytes(value)
+  if (copy === undefined) return ['transfer', transfers.push(value instanceof MovedObject ? value.object : value) - 1]
+  collector.copiedBytes += copy.buffer.byteLength
+  return ['buffer', buffers.push(copy) - 1]
+}
+
+const NO_BYTES = new ArrayBuffer(0)
+function viewOf(buffer: SharedArrayBuffer, [tag, byteOffset, length]: View): ArrayBufferView {
+  const empty = restoreView({ tag, buffer: NO_BYTES })
+  if (Buffer.isBuffer(empty)) return Buffer.from(buffer, byteOffset, length)
+  return new (empty.constructor as Uint8ArrayConstructor)(buffer, byteOffset, length)
+}
 
 export const attachmentSerializer: Serializer<unknown> = {
   tag: 'attachment',
-  matches: value =>
-    collecting !== undefined && (value instanceof MovedBytes || value instanceof ProgressListener || isShared(value)),
-  pack(value): Placeholder {
-    const { moved, shared, listeners } = collecting!
-    if (value instanceof MovedBytes) return ['moved', moved.push(value) - 1]
-    if (value instanceof ProgressListener) return ['listener', (listeners ?? refuseListener()).push(value) - 1]
-    return [Buffer.isBuffer(value) ? 'sharedBuffer' : 'shared', shared.push(value as SharedBytes) - 1]
-  },
+  matches: value => collecting !== undefined && isAttachment(value),
+  pack: value => placeholderOf(value as object, collecting!),
   unpack(plain, to) {
-    const [kind, index] = plain as Placeholder
+    const [kind, index, ...view] = plain as Placeholder
     const { attached, report } = to as AttachmentSource
-    if (kind === 'moved') return restoreView(attached.moved![index]!)
+    if (kind === 'buffer') return restoreView(attached.buffers![index]!)
+    if (kind === 'transfer') return attached.transfers![index]
     if (kind === 'listener') return (value: unknown): void => report!(index, value)
-    const shared = (attached.shared as readonly SharedBytes[])[index]!
-    if (kind === 'shared') return shared
-    const { buffer, byteOffset, byteLength } = shared as Uint8Array
-    return Buffer.from(buffer, byteOffset, byteLength)
+    const clone = attached.clones!.objects[index]
+    return view.length === 0 ? clone : viewOf(clone as SharedArrayBuffer, view)
   },
 }

@@ -3,8 +3,6 @@
 // Invariants:
 // - Objects are packed at their source and unpacked at their destination, by a codec without refs. Threads in between
 //   never decode them. Primitives are sent as they are.
-// - Byte arguments travel in separate buffers if they are transferred, or are large and share nothing with another
-//   argument.
 // - `perform` never throws: an error from the user's function becomes an outcome.
 // - Once the function has been called, no error says `ran: 'no'`.
 import {
@@ -17,25 +15,24 @@ import {
   withRan,
   tracedRefusals,
 } from '../errors.ts'
-import { type BareBytes, copiedBytes, restoreView, MovedBytes } from '../values/transfer.ts'
 import {
   type Attached,
   AttachmentCollector,
   type AttachmentSource,
   collect,
-  isShared,
+  MIN_TRANSFER_BYTES,
   type ProgressListener,
 } from './attachments.ts'
 import type { OffloadValue, Work } from './offload.ts'
 import { assertNever, type FrameCodec } from '../platform.ts'
 import { toRefusal } from '../values/declared-refusals.ts'
 
-const MIN_TRANSFER_BYTES = 16 * 1024
-/** Fewer bytes are packed like any other value, so that they fit into the memory that the pool's threads share. */
-const MIN_BESIDE_BYTES = 4000
 /** Up to this many bytes, a loop copies faster than a typed array's methods. */
-export const MAX_LOOP_COPY_BYTES = 64
-export const NO_BYTES: readonly ByteArgument[] = []
+const MAX_LOOP_COPY_BYTES = 64
+/** So few encoded bytes, such as a placeholder, are part of what each run takes. The number of runs limits them. */
+const MAX_UNCOUNTED_BYTES = 64
+/** A port transfers buffers without a copy. Below this size, its message costs more than a copy through shared memory. */
+export const MIN_POSTED_BYTES: number = 128 * 1024
 /** The way out for the unsendable arguments that `run` takes in another form. */
 const ARGUMENT_ADVICE: ReadonlyMap<string, string> = new Map([
   ['a function', 'wrap a callback in progress(…)'],
@@ -44,32 +41,24 @@ const ARGUMENT_ADVICE: ReadonlyMap<string, string> = new Map([
 
 export type PackedBytes = Uint8Array<ArrayBuffer>
 
-/** A byte argument that travels in its own buffer, with its index in the argument list. */
-type ByteArgument = BareBytes & { readonly at: number }
-type TransferredArgument = { readonly at: number; readonly bytes: MovedBytes }
-
 export interface Job extends Attached {
   readonly url: string
   readonly name: string
-  /**
-   * The offloaded call's arguments: a plain list if all are primitives, otherwise serialized. Byte arguments that are
-   * sent separately in `beside` appear here as undefined.
-   */
+  /** The offloaded call's arguments: a plain list if all are primitives, otherwise serialized. */
   readonly args: readonly unknown[] | PackedBytes
   /** True if the serialized `args` hold the call's only argument itself, rather than a list of arguments. */
   readonly single: boolean
-  readonly beside: readonly ByteArgument[]
   /** The number of bytes copied for the job's arguments, which counts against the limit of the pool's queue. */
   readonly bytes: number
-  /** True if the arguments hold a `progress` listener. */
-  readonly hasListeners: boolean
+  /** The time on the system's clock from which the function must not be called, or Infinity. */
+  readonly expiresAt: number
 }
 
+/** `expired`: the job's deadline had passed, so its function was not called. */
 export type JobOutcome = Attached &
   (
-    | { readonly kind: 'value'; readonly value: unknown }
+    | { readonly kind: 'value' | 'expired'; readonly value: unknown }
     | { readonly kind: 'packed' | 'error'; readonly packed: PackedBytes }
-    | { readonly kind: 'bytes'; readonly bytes: BareBytes }
   )
 
 /** Receives a value for the job's `progress` listener with this index. A promise delays later values, if they are many. */
@@ -82,63 +71,22 @@ export type OnProgress = (listener: number, value: JobOutcome) => Promise<unknow
  */
 export function jobOf(
   { url, name }: Pick<OffloadValue, 'url' | 'name'>,
-  callerArgs: readonly unknown[],
+  args: readonly unknown[],
   codec: FrameCodec,
   listeners: ProgressListener[] = [],
+  expiresAt: number = Infinity,
 ): Job {
-  const single = callerArgs.length === 1
-  if (callerArgs.every(isPrimitive)) {
-    const bytes = textLengthOf(callerArgs)
-    return { url, name, args: callerArgs, single, beside: NO_BYTES, bytes, hasListeners: false }
-  }
-  const args = [...callerArgs]
-  const moved = extractMoved(args)
-  const beside = extractSoleBytes(args)
+  const single = args.length === 1
+  if (args.every(isPrimitive)) return { url, name, args, single, bytes: textLengthOf(args), expiresAt }
   const collector = new AttachmentCollector(listeners)
-  const root = `${name}: ${single ? 'argument' : 'arguments'}`
-  const packed = args.every(isPrimitive) ? undefined : pack(codec, single ? args[0] : args, root, collector)
-  const bytes = (packed?.length ?? textLengthOf(args)) + (beside[0]?.buffer.byteLength ?? 0)
-  const attached = collector.take(
-    name,
-    moved.map(argument => argument.bytes),
-  )
-  for (const { at, bytes: transferred } of moved) beside.push({ at, ...transferred.takeBare() })
-  return { url, name, args: packed ?? args, single, beside, bytes, hasListeners: listeners.length > 0, ...attached }
+  const packed = pack(codec, single ? args[0] : args, `${name}: ${single ? 'argument' : 'arguments'}`, collector)
+  const bytes = collector.copiedBytes + (packed.length > MAX_UNCOUNTED_BYTES ? packed.length : 0)
+  return { url, name, args: packed, single, bytes, expiresAt, ...collector.take(name) }
 }
 function textLengthOf(args: readonly unknown[]): number {
   let length = 0
   for (const argument of args) if (typeof argument === 'string') length += argument.length
   return length
-}
-
-/**
- * Returns the arguments that the caller marked with `moved()` for zero-copy transfer, with their indices, and sets them
- * to undefined in `args`.
- */
-function extractMoved(args: unknown[]): TransferredArgument[] {
-  const found: TransferredArgument[] = []
-  for (let at = 0; at < args.length; at++) {
-    const argument = args[at]
-    if (!(argument instanceof MovedBytes)) continue
-    found.push({ at, bytes: argument })
-    args[at] = undefined
-  }
-  return found
-}
-
-/** Copies a byte argument into its own buffer, bypassing the codec, if no other argument could share its memory. */
-function extractSoleBytes(args: unknown[]): ByteArgument[] {
-  const at = args.findIndex(argument => !isPrimitive(argument))
-  if (at < 0 || !args.every((argument, other) => other === at || isPrimitive(argument))) return []
-  const bytes = copiedIfLarge(args[at])
-  if (bytes === undefined) return []
-  args[at] = undefined
-  return [{ at, ...bytes }]
-}
-
-function copiedIfLarge(value: unknown): BareBytes | undefined {
-  const isSmall = ArrayBuffer.isView(value) && value.byteLength < MIN_BESIDE_BYTES
-  return isSmall || isShared(value) ? undefined : copiedBytes(value)
 }
 
 /** True if the value can be sent to any thread without the codec. */
@@ -196,9 +144,6 @@ const isThenable = (value: unknown): boolean =>
 
 function outcomeOf(value: unknown, name: string, what: string, codec: FrameCodec): JobOutcome {
   if (isPrimitive(value)) return { kind: 'value', value }
-  if (value instanceof MovedBytes) return { kind: 'bytes', bytes: value.takeBare() }
-  const bytes = copiedIfLarge(value)
-  if (bytes !== undefined) return { kind: 'bytes', bytes }
   const collector = new AttachmentCollector()
   return { kind: 'packed', packed: pack(codec, value, `${name}: ${what}`, collector), ...collector.take(name) }
 }
@@ -221,11 +166,10 @@ export function packedError(error: unknown, codec: FrameCodec): PackedBytes {
 export function resultOf(outcome: JobOutcome, name: string, codec: FrameCodec): unknown {
   switch (outcome.kind) {
     case 'value':
+    case 'expired':
       return outcome.value
     case 'packed':
       return unpack(codec, outcome.packed, `${name}: the result`, { attached: outcome }, 'yes')
-    case 'bytes':
-      return restoreView(outcome.bytes)
     case 'error':
       throw unpack(codec, outcome.packed, `${name}: what it threw`, undefined, 'yes')
     default:
@@ -233,26 +177,32 @@ export function resultOf(outcome: JobOutcome, name: string, codec: FrameCodec): 
   }
 }
 
-/** Returns the transfer list for posting a message to or from a pool thread. Small buffers are cheaper to copy. */
-export function buffersOf(message: Job | JobOutcome): ArrayBuffer[] {
-  const parts: { readonly buffer: ArrayBuffer }[] = [...(message.moved ?? [])]
-  if ('args' in message) parts.push(...message.beside, ...(message.args instanceof Uint8Array ? [message.args] : []))
-  else if (message.kind !== 'value') parts.push(message.kind === 'bytes' ? message.bytes : message.packed)
-  return parts.map(({ buffer }) => buffer).filter(({ byteLength }) => byteLength >= MIN_TRANSFER_BYTES)
+function packedOf(message: Job | JobOutcome): PackedBytes | undefined {
+  if ('args' in message) return message.args instanceof Uint8Array ? message.args : undefined
+  return 'packed' in message ? message.packed : undefined
+}
+/** Returns the number of bytes that a port could transfer instead of copying them. */
+export function transferableBytesOf(message: Job | JobOutcome): number {
+  const bytes = packedOf(message)?.length ?? 0
+  return message.buffers?.reduce((sum, { buffer }) => sum + buffer.byteLength, bytes) ?? bytes
+}
+/** Returns the transfer list for posting a job or an outcome through a port. */
+export function transferListOf(message: Job | JobOutcome): ArrayBuffer[] {
+  const list = [...(message.transfers ?? [])] as ArrayBuffer[]
+  for (const part of [packedOf(message), ...(message.buffers ?? [])])
+    if (part !== undefined && part.buffer.byteLength >= MIN_TRANSFER_BYTES) list.push(part.buffer)
+  return list
+}
+/** Wraps the error of a port that has refused a value, such as a locked stream. */
+export function notTransferable(root: string, cause: unknown, ran: Ran): NotSendable {
+  const advice = 'a port, stream or handle must be open and not in use, and can be passed only once'
+  return new NotSendable('', `not transferable (${messageOf(cause)})`, { root, advice, cause, ran })
 }
 
-function argumentsOf(
-  { name, args, single, beside }: Job,
-  codec: FrameCodec,
-  source: AttachmentSource,
-): readonly unknown[] {
-  if (!(args instanceof Uint8Array) && beside.length === 0) return args
-  let list: unknown[]
-  if (!(args instanceof Uint8Array)) list = [...args]
-  else if (single) list = [unpack(codec, args, `${name}: argument`, source, 'no')]
-  else list = unpack(codec, args, `${name}: arguments`, source, 'no') as unknown[]
-  for (const bytes of beside) list[bytes.at] = restoreView(bytes)
-  return list
+function argumentsOf({ name, args, single }: Job, codec: FrameCodec, source: AttachmentSource): readonly unknown[] {
+  if (!(args instanceof Uint8Array)) return args
+  if (single) return [unpack(codec, args, `${name}: argument`, source, 'no')]
+  return unpack(codec, args, `${name}: arguments`, source, 'no') as unknown[]
 }
 
 function pack(codec: FrameCodec, value: unknown, root: string, collector?: AttachmentCollector): PackedBytes {

@@ -11,9 +11,8 @@ const job = (name: string, bytes = 0): Job => ({
   name,
   args: [],
   single: false,
-  beside: [],
   bytes,
-  hasListeners: false,
+  expiresAt: Infinity,
 })
 
 function pool(width: number, limits = defaultLimits, lookahead = 0) {
@@ -143,6 +142,15 @@ describe('at the limit', () => {
     expect(memory.checks).toBe(10)
     memory.isShort = true
     expect(() => add('more', 101)).toThrow(MailboxFull)
+  })
+
+  test('runs beyond 65,536 wait as long as memory lasts', () => {
+    const { add, memory } = pool(1)
+    for (let n = 0; n <= 65_536; n++) add('small')
+    expect(() => add('more')).toThrow('memory is short, and 65536 runs wait')
+    Object.assign(memory, { isShort: false, checks: 0 })
+    for (let n = 0; n < 10_000; n++) add('small')
+    expect(memory.checks).toBe(3)
   })
 
   test('one alone may always wait, and what was ended counts no longer', async () => {

@@ -5,7 +5,7 @@
 // - The pool also gets the next `lookahead` runs, so that a thread that becomes free need not wait for this thread. Such a
 //   run counts as waiting until an active one ends.
 // - A run that is withdrawn never starts, and retains nothing.
-// - The queue is limited by count and by memory, but always accepts one run.
+// - The queue is limited by memory, and by count if the user has set a capacity. It always accepts one run.
 // - Under overload, a run is refused instead of started, and only if somebody waits for it with a deadline. So a run that
 //   has waited long for such a caller, and all behind it, stay out of the pool until it is active.
 import { MailboxFull, OVERLOAD } from '../errors.ts'
@@ -15,7 +15,7 @@ import type { MailboxSize } from '../transit.ts'
 import { Congestion, type Waiter } from '../turns/overload/congestion.ts'
 import type { TurnThread } from '../turns/thread.ts'
 import { ArgumentBudget } from './argument-budget.ts'
-import type { SharedBytesPost } from './attachments.ts'
+import type { ThreadPost } from './attachments.ts'
 import type { Job, JobOutcome, OnProgress } from './job.ts'
 import { type Linked, LinkedList } from './linked-list.ts'
 import type { Patience } from './patience.ts'
@@ -24,7 +24,7 @@ import type { Patience } from './patience.ts'
 export interface Offloading {
   /** The codec for arguments and results. Pool threads have no actor system, so it rejects refs and channel ends. */
   readonly codec: FrameCodec
-  readonly sharedBytes: SharedBytesPost
+  readonly post: ThreadPost
   /** The maximum number of offloaded calls that run at the same time. */
   readonly width: number
   /** How many more jobs may be submitted. The pool starts them in order. */
@@ -82,7 +82,7 @@ export class QueuedRun implements JobClient, Linked<QueuedRun> {
     return this.client.progress(listener, value)
   }
   resolve(outcome: JobOutcome): void {
-    this.#queue.release(this)
+    this.#queue.release(this, outcome.kind === 'expired')
     this.client.resolve(outcome)
   }
   reject(error: unknown): void {
@@ -159,10 +159,11 @@ export class RunQueue {
   }
 
   /** Makes room after a run's outcome. */
-  release(run: QueuedRun): void {
+  release(run: QueuedRun, hasExpired = false): void {
     if (run.isEnded) return
     run.isEnded = true
-    this.#completed = (this.#completed + 1) | 0
+    if (hasExpired) this.#noteExpiry(run)
+    else this.#completed = (this.#completed + 1) | 0
     if (run.isActive) this.#activateNext()
     else this.#dequeue(run)
     this.#submitAhead()
@@ -172,7 +173,7 @@ export class RunQueue {
     run.isEnded = true
     // An expired run frees its thread, so in a queue that is too long each run starts just in time to expire. Such a run
     // has a waiter too, and counts like one that has expired in the queue.
-    if (hasExpired && run.waiter !== undefined) this.#congestion.noteExpiry(run.waiter, this.#core.platform.now())
+    if (hasExpired) this.#noteExpiry(run)
     if (!run.isActive) this.#dequeue(run)
     // A terminated thread may be stuck in native code, so the next run does not wait for its exit. The microtask lets
     // the owner cancel its other runs first.
@@ -202,6 +203,9 @@ export class RunQueue {
       this.#ahead--
       last.isAhead = false
     }
+  }
+  #noteExpiry({ waiter }: QueuedRun): void {
+    if (waiter !== undefined) this.#congestion.noteExpiry(waiter, this.#core.platform.now())
   }
   #tryShed(run: QueuedRun): boolean {
     const { waiter, job, client } = run

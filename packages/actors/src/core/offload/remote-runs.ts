@@ -7,17 +7,18 @@
 // - Each run that is sent gets one outcome or failure, also after a cancel, unless one of the two threads ends.
 import { Aborted, type TroupeError } from '../errors.ts'
 import { ArgumentBudget } from './argument-budget.ts'
-import type { Attached } from './attachments.ts'
-import { isPrimitive, type Job, jobOf, type JobOutcome } from './job.ts'
+import { isPrimitive, type Job, jobOf, type JobOutcome, notTransferable, transferListOf } from './job.ts'
 import type { Patience } from './patience.ts'
 import type { JobClient, QueuedRun, RunQueue } from './queue.ts'
 import type { Run } from './run.ts'
-import type { OffloadThread, RunBatch, OutcomeBatch } from './thread.ts'
+import type { Framed, OffloadThread, RunBatch, OutcomeBatch } from './thread.ts'
 
 /** A full batch leaves at once, so that the other thread works on it while this one fills the next. */
 const MAX_BATCH_ENTRIES = 32
 /** A larger value gets a frame of its own. */
 const MAX_BATCHED_BYTES = 4096
+/** A larger value goes through a port, which copies it less often. */
+const MAX_FRAMED_BYTES = 64 * 1024
 
 /** Collects values, and sends them as one list at the end of the microtask. */
 class Batch {
@@ -68,19 +69,19 @@ export class SentRuns {
 
   /** Throws MailboxFull if memory is short. */
   send(run: Run, job: Job): void {
-    const { url, name, args, beside, bytes } = job
+    const { url, name, args, bytes } = job
     this.#budget.add(job)
     this.#open.set(run.number, { run, bytes })
     if (url !== this.#url || name !== this.#name) this.#batch.flush()
     this.#url = url
     this.#name = name
-    const isList = !(args instanceof Uint8Array) && beside.length === 0
-    const isLarge = bytes > MAX_BATCHED_BYTES || beside.length > 0 || job.moved !== undefined
+    const isList = !(args instanceof Uint8Array) && job.expiresAt === Infinity && bytes <= MAX_FRAMED_BYTES
     try {
-      this.#batch.add(run.number, isList ? args : toFrame(this.#core, 0, { ...job, url: '', name: '' }), isLarge)
+      const sent = isList ? args : toFrame(this.#core, 0, { ...job, url: '', name: '' })
+      this.#batch.add(run.number, sent, bytes > MAX_BATCHED_BYTES)
     } catch (error) {
       this.#take(run.number)
-      throw error
+      throw job.transfers === undefined ? error : notTransferable(`${name}: an argument`, error, 'no')
     }
   }
   cancel({ number }: Run, hasExpired: boolean): void {
@@ -92,15 +93,15 @@ export class SentRuns {
     if (this.#open.has(number)) this.#core.calls.send(0, 'runPatience', [number, patience])
   }
 
-  progress(number: number, listener: number, value: JobOutcome): Promise<void> | undefined {
+  progress(number: number, listener: number, value: Framed<JobOutcome>): Promise<void> | undefined {
     const received = fromFrame(this.#core, 0, value)
     return this.#open.get(number)?.run.progress(listener, received)
   }
   settle(batch: OutcomeBatch): void {
     for (let at = 0; at < batch.length; at += 2) {
       const [run, value] = [this.#take(batch[at] as number), batch[at + 1]]
-      const sent = (isPrimitive(value) ? { kind: 'value', value } : value) as JobOutcome | Failure
-      if (sent.kind === 'failure') run?.reject(sent.error)
+      const sent = (isPrimitive(value) ? { kind: 'value', value } : value) as Framed<JobOutcome> | Failure
+      if ('error' in sent) run?.reject(sent.error)
       else {
         const outcome = fromFrame(this.#core, 0, sent)
         run?.resolve(outcome)
@@ -117,7 +118,6 @@ export class SentRuns {
 }
 
 interface Failure {
-  readonly kind: 'failure'
   readonly error: TroupeError
 }
 
@@ -142,17 +142,22 @@ export class ReceivedRuns {
     const core = this.#core
     const work = { url, name }
     for (let at = 0; at < batch.length; at += 2) {
-      const [number, sent] = [batch[at] as number, batch[at + 1] as Job | unknown[]]
+      const [number, sent] = [batch[at] as number, batch[at + 1] as Framed<Job> | unknown[]]
       try {
         const job = Array.isArray(sent)
           ? jobOf(work, sent, core.platform.offloading.codec)
-          : fromFrame(core, this.#from, { ...sent, url, name })
+          : this.#jobFrom(sent, url, name)
         if (refusal !== undefined) throw refusal
         this.#open.set(number, this.#queue.add(job, new RemoteClient(this, number)))
       } catch (error) {
         this.reject(number, error)
       }
     }
+  }
+  #jobFrom(sent: Framed<Job>, url: string, name: string): Job {
+    const job = fromFrame(this.#core, this.#from, sent)
+    // Each thread numbers its cloned objects from 1.
+    return { ...job, url, name, clones: job.clones && { ...job.clones, key: `${this.#from}:${job.clones.key}` } }
   }
   setPatience(number: number, patience: Patience): void {
     const run = this.#open.get(number)
@@ -173,15 +178,20 @@ export class ReceivedRuns {
   resolve(number: number, outcome: JobOutcome): void {
     this.#open.delete(number)
     try {
-      const sent = outcome.kind === 'value' ? outcome.value : toFrame(this.#core, this.#from, outcome)
-      this.#batch.add(number, sent, isLargeOutcome(outcome))
+      const size = sizeOf(outcome)
+      const isBare = outcome.kind === 'value' && size <= MAX_FRAMED_BYTES
+      this.#batch.add(
+        number,
+        isBare ? outcome.value : toFrame(this.#core, this.#from, outcome),
+        size > MAX_BATCHED_BYTES,
+      )
     } catch (error) {
       this.reject(number, error)
     }
   }
   reject(number: number, error: unknown): void {
     this.#open.delete(number)
-    const failure: Failure = { kind: 'failure', error: this.#core.failures.toTroupeError(error) }
+    const failure: Failure = { error: this.#core.failures.toTroupeError(error) }
     this.#batch.add(number, failure, false)
   }
 }
@@ -205,21 +215,20 @@ class RemoteClient implements JobClient {
   }
 }
 
-function isLargeOutcome(outcome: JobOutcome): boolean {
-  if (outcome.kind === 'value') return typeof outcome.value === 'string' && outcome.value.length > MAX_BATCHED_BYTES
-  return outcome.kind === 'bytes' || outcome.moved !== undefined || outcome.packed.length > MAX_BATCHED_BYTES
+function sizeOf(message: Job | JobOutcome): number {
+  if ('args' in message) return message.bytes
+  if ('packed' in message) return message.packed.length
+  return typeof message.value === 'string' ? message.value.length : 0
 }
 
-/** Sends a message's shared memory ahead, and puts its ticket in its place. */
-function toFrame<T extends Attached>({ platform }: OffloadThread, to: number, message: T): T {
-  const { shared } = message
-  if (typeof shared !== 'object') return message
-  return { ...message, shared: platform.offloading.sharedBytes.send(to, shared) }
+/** Sends a message ahead through a port if it is large or has attachments, and returns what the frame holds. */
+function toFrame<T extends Job | JobOutcome>({ platform }: OffloadThread, to: number, message: T): Framed<T> {
+  const hasAttachments = (message.buffers ?? message.clones ?? message.transfers) !== undefined
+  if (!hasAttachments && sizeOf(message) <= MAX_FRAMED_BYTES) return message
+  return { ticket: platform.offloading.post.send(to, message, transferListOf(message)) }
 }
-function fromFrame<T extends Attached>({ platform }: OffloadThread, from: number, message: T): T {
-  const { shared } = message
-  if (typeof shared !== 'number') return message
-  return { ...message, shared: platform.offloading.sharedBytes.take(from, shared) }
+function fromFrame<T extends Job | JobOutcome>({ platform }: OffloadThread, from: number, sent: Framed<T>): T {
+  return 'ticket' in sent ? (platform.offloading.post.take(from, sent.ticket) as T) : sent
 }
 
 export const cancelledError = (): TroupeError =>

@@ -34,6 +34,8 @@ export class Run implements JobClient, Linked<Run> {
   /** False once the pool has reported that the function does not run. A cancelled run settles before that. */
   mayCompute = true
   onStopped: (() => void) | undefined = undefined
+  /** Set if the run has a deadline. Called if a pool thread finds that it has passed, before the run's timer does. */
+  onExpired: (() => void) | undefined = undefined
   readonly #deps: RunDeps
   /** The sets of the calling actor's and the signal's pending calls, from which this one is removed when it settles. */
   readonly #sets: readonly Set<Run>[]
@@ -97,6 +99,7 @@ export class Run implements JobClient, Linked<Run> {
 
   resolve(outcome: JobOutcome): void {
     this.#noteStopped()
+    if (outcome.kind === 'expired') return this.onExpired!()
     if (this.#delivered === undefined) return this.#settle(outcome)
     // A result would hide that the abort has dropped progress.
     void this.#delivered.then(() => (this.#signal?.aborted ? this.fail(this.#signal.reason) : this.#settle(outcome)))

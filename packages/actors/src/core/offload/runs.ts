@@ -85,7 +85,8 @@ export class Offloads {
       codec: core.platform.offloading.codec,
     })
     const listeners: ProgressListener[] = []
-    const job = jobOf(offload, args, deps.codec, listeners)
+    const expiresAt = options?.deadline === undefined ? Infinity : core.platform.now() + options.deadline
+    const job = jobOf(offload, args, deps.codec, listeners, expiresAt)
     const run = new Run(job.name, ++this.#lastNumber, deps, sets, signal)
     run.owner = owner
     if (options !== undefined) this.#limit(run, options)
@@ -129,8 +130,11 @@ export class Offloads {
 
   /** Ends the run at its deadline, or when its signal is aborted. */
   #limit(run: Run, { deadline = Infinity, signal }: WaitOptions): void {
-    if (deadline !== Infinity)
-      run.onSettled(this.#core.later(deadline, () => this.#end(run, expiredError(this.#core, run, deadline))))
+    if (deadline !== Infinity) {
+      const core = this.#core
+      run.onExpired = () => run.fail(expiredError(core, run, deadline, 'no'))
+      run.onSettled(core.later(deadline, () => this.#end(run, expiredError(core, run, deadline, withdraw(run)))))
+    }
     if (signal === undefined) return
     const runs = this.#runsByCallerSignal.get(signal) ?? new Set<Run>()
     this.#runsByCallerSignal.set(signal, runs.add(run))
@@ -233,7 +237,7 @@ export class Offloads {
     const core = this.#core
     return (this.#queue ??= new RunQueue(
       core.platform.offloading,
-      core.limits.paced ?? core.limits,
+      { capacity: core.limits.paced?.runs ?? Infinity, bytes: (core.limits.paced ?? core.limits).bytes },
       resourcesOf(core),
       core,
     ))
@@ -286,8 +290,7 @@ function withdraw({ queued }: Run): Ran {
   return queued !== undefined && !queued.isActive && queued.withdraw() ? 'no' : 'unknown'
 }
 
-function expiredError({ shedder }: OffloadThread, run: Run, ms: number): TroupeError {
-  const ran = withdraw(run)
+function expiredError({ shedder }: OffloadThread, run: Run, ms: number, ran: Ran): TroupeError {
   const cause = shedder.causeOfExpiry()
   return new Expired(`run '${run.name}': no result within ${ms} ms`, { method: run.name, ran, cause })
 }

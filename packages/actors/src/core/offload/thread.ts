@@ -5,7 +5,9 @@ import type { Offloading } from './queue.ts'
 import type { Offloads } from './runs.ts'
 import type { Patience } from './patience.ts'
 
-/** Pairs of a run's number and its job. A job of primitives is only the list of its arguments. */
+/** A job or an outcome in a frame: itself, or its ticket of ThreadPost. */
+export type Framed<T> = T | { readonly ticket: number }
+/** Pairs of a run's number and its job. A job of primitives without a deadline is only the list of its arguments. */
 export type RunBatch = readonly unknown[]
 /** Pairs of a run's number and its outcome or failure. A primitive result stands for itself. */
 export type OutcomeBatch = readonly unknown[]
@@ -19,7 +21,7 @@ export interface OffloadThread extends ContextThread {
     ask(
       thread: number,
       operation: 'runProgress',
-      args: [number: number, listener: number, value: JobOutcome],
+      args: [number: number, listener: number, value: Framed<JobOutcome>],
     ): Promise<unknown>
     /** Sends runs of one function to thread 0, which owns the offload pool. */
     send(thread: 0, operation: 'run', args: [url: string, name: string, runs: RunBatch]): void

@@ -47,6 +47,7 @@ import { Moment, numbersOf, ThreadNumber } from '../values/local-numbers.ts'
 import type { Ended } from '../turns/self-calls.ts'
 import { ended, lostWith, watched } from '../supervision/death-watch.ts'
 import type { JobOutcome } from '../offload/job.ts'
+import type { Framed } from '../offload/thread.ts'
 import { checkEndedNodes } from './forgetting.ts'
 import type { Patience } from '../offload/patience.ts'
 
@@ -187,7 +188,7 @@ const calls = {
   /** To a node's main thread, for work that is suspected of crashes. */
   acquireSlots: byNode((core, request: SlotRequest, from) => core.suspects.acquire(from, request)),
   releaseSlots: byNode((core, [number]: [number], from) => core.suspects.release(from, number)),
-  runProgress: byNode((core, call: [number, number, JobOutcome]) => core.offloads.sent().progress(...call)),
+  runProgress: byNode((core, call: [number, number, Framed<JobOutcome>]) => core.offloads.sent().progress(...call)),
   /** To a node that has joined: how many ms ago its cluster has last lost a node or a thread. */
   lostBefore: byAll(['whole'], (core, [agoMs]: [number]) => core.nodes.lostBefore(agoMs)),
   checkEndedNodes: byHub((core, [ids]: [string[]]) => checkEndedNodes(core, ids)),

@@ -112,7 +112,7 @@ function bufferOf(bytes: Bytes): ArrayBuffer {
   return ArrayBuffer.isView(bytes) ? bytes.buffer : bytes
 }
 
-function nativeOfBytes(value: unknown): FlatNative | undefined {
+export function nativeOfBytes(value: unknown): FlatNative | undefined {
   if (typeof value !== 'object' || value === null) return undefined
   const native = nativeOf(value, Object.getPrototypeOf(value) as object | null)
   return native?.deep === false && native.whole ? native : undefined

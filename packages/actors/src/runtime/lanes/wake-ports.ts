@@ -8,21 +8,21 @@
 // - A port closes only when one of its threads ends. A sender that ends may lose a wake-up, but its end nudges every
 //   slot, and a sleeping thread always has a wait pending for that.
 //
-// The ports also carry the shared memory in the values of `run`, which does not fit into a frame.
+// The ports also carry the values of `run` that are large, or that a frame cannot hold, such as shared memory.
 import { type MessagePort, receiveMessageOnPort } from 'node:worker_threads'
 import { ThreadLost } from '../../core/errors.ts'
-import type { SharedBytes, SharedBytesPost } from '../../core/offload/attachments.ts'
+import type { ThreadPost } from '../../core/offload/attachments.ts'
 
-/** Shared memory with its ticket, or null for a wake-up. Deno would deliver undefined as null. */
-type PortMessage = [ticket: number, shared: readonly SharedBytes[]] | null
+/** A value with its ticket, or null for a wake-up. Deno would deliver undefined as null. */
+type PortMessage = [ticket: number, value: unknown] | null
 
-export class WakePorts implements SharedBytesPost {
+export class WakePorts implements ThreadPost {
   /** Called when another thread wakes this thread, which may already be awake. */
   onWake: () => void = () => {}
   /** The port to each other thread, by thread id. */
   readonly #ports = new Map<number, MessagePort>()
-  /** The shared memory that has arrived ahead of its frame, by thread id and ticket. */
-  readonly #arrived = new Map<string, readonly SharedBytes[]>()
+  /** The values that have arrived ahead of their frames, by thread id and ticket. */
+  readonly #arrived = new Map<string, unknown>()
   #lastTicket = 0
 
   /** Adds this thread's end of a MessageChannel for waking `thread`. The port does not keep the process alive. */
@@ -44,25 +44,25 @@ export class WakePorts implements SharedBytesPost {
     return port !== undefined
   }
 
-  send(to: number, shared: readonly SharedBytes[]): number {
-    const message: PortMessage = [++this.#lastTicket, shared]
-    this.#ports.get(to)?.postMessage(message)
+  send(to: number, value: unknown, transfer: readonly object[]): number {
+    const message: PortMessage = [++this.#lastTicket, value]
+    this.#ports.get(to)?.postMessage(message, transfer as ArrayBuffer[])
     return this.#lastTicket
   }
-  take(from: number, ticket: number): readonly SharedBytes[] {
+  take(from: number, ticket: number): unknown {
     const key = `${from} ${ticket}`
     const port = this.#ports.get(from)
     while (!this.#arrived.has(key)) {
       const entry = port && receiveMessageOnPort(port)
       if (entry === undefined)
-        throw new ThreadLost('run: the thread that passed shared memory has ended', { ran: 'unknown' })
+        throw new ThreadLost('run: the thread that passed the value has ended', { ran: 'unknown' })
       const message = entry.message as PortMessage
       if (message === null) setImmediate(() => this.onWake())
       else this.#arrived.set(`${from} ${message[0]}`, message[1])
     }
-    const shared = this.#arrived.get(key)!
+    const value = this.#arrived.get(key)
     this.#arrived.delete(key)
-    return shared
+    return value
   }
 
   close(): void {

@@ -9,22 +9,35 @@
 // - No job starts later than TURN_MS after the first of its turn, so timers and sockets are served between jobs.
 // - Without a job, the thread spins briefly at most. Then it sleeps in its event loop, until a message wakes it.
 // - An outcome never overtakes a message about its job, or what its function has printed.
+// - No function is called after its deadline, whatever the first thread does.
 import { AsyncResource } from 'node:async_hooks'
 import { performance } from 'node:perf_hooks'
 import { setImmediate } from 'node:timers'
-import { buffersOf, failed, type Job, type JobOutcome, perform } from '../../core/offload/job.ts'
+import {
+  failed,
+  type Job,
+  type JobOutcome,
+  MIN_POSTED_BYTES,
+  notTransferable,
+  perform,
+  transferableBytesOf,
+  transferListOf,
+} from '../../core/offload/job.ts'
 import { definedOffload, type OffloadValue } from '../../core/offload/offload.ts'
 import type { FrameCodec } from '../../core/platform.ts'
 import { SharedTable } from '../codec/shared-table.ts'
 import { CALLED, DONE, JobRing, NO_SLOT, POSTED, RETURNED, TAKEN, WITHDRAWN } from './job-ring.ts'
 import {
   AWAITS_JOB,
+  DELIVERED,
+  FREE_SINCE,
   IS_ASLEEP,
   IS_PROBED,
   type OffloadNotice,
+  type OffloadRequest,
   type OffloadTask,
   PAUSE,
-  UNDELIVERED,
+  UNREAD_KIB,
 } from './offload-protocol.ts'
 import { claimWakeUp, maySpin } from './outcome-watch.ts'
 import { SlotPayloads } from './slot-payloads.ts'
@@ -37,6 +50,7 @@ const MAX_UNDELIVERED = 256
 
 export interface JobRunnerDeps {
   readonly codec: FrameCodec
+  readonly clock: { now(): number }
   load(job: Job): Promise<OffloadValue>
   /** Marks the running code, and all that it starts, as that of the job with this number. */
   enterJob(number: number): void
@@ -53,6 +67,11 @@ export class JobRunner {
   readonly #payloads: SlotPayloads
   readonly #spin = new Spin()
   #isAwake = false
+  /** The lists of cloned objects that jobs in the ring refer to, by id. */
+  readonly #clones = new Map<number, readonly object[]>()
+  /** The number of progress values that this thread has reported, and how many of them belong to the current job. */
+  #reported = 0
+  #reportedInJob = 0
 
   /** The current job: its slot, its number among this thread's jobs, and the phase to which this thread has brought it. */
   #slot = NO_SLOT
@@ -63,6 +82,8 @@ export class JobRunner {
   #needsPort = false
   /** What the next step starts, instead of an offer: a posted job, or one whose module has loaded. */
   #next: (() => void) | undefined = undefined
+  /** Set while the current job waits for its cloned objects, which are in the port. */
+  #onClones: (() => void) | undefined = undefined
 
   /** The current turn of the event loop. */
   #steps = 0
@@ -76,7 +97,7 @@ export class JobRunner {
     this.#task = task
     this.#deps = deps
     this.#ring = new JobRing(task.ring)
-    this.#payloads = new SlotPayloads(this.#ring, new SharedTable(task.names), deps.codec)
+    this.#payloads = new SlotPayloads(this.#ring, new SharedTable(task.names))
   }
 
   /** The number of the current job, if there is one. */
@@ -92,13 +113,17 @@ export class JobRunner {
     this.#isAwake = true
     if (this.#stepsLeft === 0) this.#queueTurn()
   }
-  /** Takes a job that has come through the port. */
-  receive(slot: number, job: Job): void {
-    this.#next = () => {
-      Atomics.compareExchange(this.#task.words, PAUSE, AWAITS_JOB, 0)
-      if (this.#ring.advance(slot, this.#task.number, POSTED, TAKEN)) this.#start(slot, job)
-      else this.#release(slot, WITHDRAWN)
-    }
+  receive(request: Exclude<OffloadRequest, { kind: 'close' }>): void {
+    if (request === 'wake') return this.wake()
+    if (request.kind === 'job') return this.#continueWith(() => this.#startPosted(request.slot, request.job))
+    if (request.kind === 'unshare') return request.ids.forEach(id => this.#clones.delete(id))
+    this.#clones.set(request.list.id, request.list.objects)
+    Atomics.sub(this.#task.words, UNREAD_KIB, request.list.kib)
+    if (this.#onClones !== undefined) this.#continueWith(this.#onClones)
+    this.#onClones = undefined
+  }
+  #continueWith(next: () => void): void {
+    this.#next = next
     this.wake()
   }
 
@@ -143,7 +168,8 @@ export class JobRunner {
     let slot = this.#ring.take(number, this.#mayTake)
     if (slot === NO_SLOT && maySpin(this.#ring.signals) && this.#spin.until(this.#hasOfferOrIsPaused))
       slot = this.#ring.take(number, this.#mayTake)
-    if (slot !== NO_SLOT) return this.#start(slot, this.#payloads.readJob(slot))
+    if (slot !== NO_SLOT) return this.#startOffered(slot, this.#payloads.readJob(slot))
+    words[FREE_SINCE] ||= this.#deps.clock.now()
     // The first thread reads this word after it has published an offer, so the thread looks once more after writing it.
     Atomics.store(words, IS_ASLEEP, 1)
     if (this.#ring.hasOffer() && this.#mayTake()) Atomics.store(words, IS_ASLEEP, 0)
@@ -154,10 +180,24 @@ export class JobRunner {
 
   // ── one job ───────────────────────────────────────────────────────────────────────────────────────────────────
 
+  #startPosted(slot: number, job: Job): void {
+    Atomics.compareExchange(this.#task.words, PAUSE, AWAITS_JOB, 0)
+    if (this.#ring.advance(slot, this.#task.number, POSTED, TAKEN)) this.#start(slot, job)
+    else this.#release(slot, WITHDRAWN)
+  }
+  #startOffered(slot: number, job: Job & { readonly clonesId: number }): void {
+    if (job.clonesId === 0) return this.#start(slot, job)
+    const objects = this.#clones.get(job.clonesId)
+    if (objects !== undefined) return this.#start(slot, { ...job, clones: { objects, key: '' } })
+    this.#slot = slot
+    this.#jobNumber++ // so that an exception from the last job does not count as this job's
+    this.#onClones = () => this.#startOffered(slot, job)
+  }
   #start(slot: number, job: Job): void {
+    this.#task.words[FREE_SINCE] = this.#reportedInJob = 0
     this.#slot = slot
     this.#phase = TAKEN
-    this.#needsPort = job.hasListeners
+    this.#needsPort = false
     this.#isOutcomeOfEarlierTurn = false
     this.#jobNumber++
     this.#jobsInTurn++
@@ -173,13 +213,14 @@ export class JobRunner {
   async #load(job: Job): Promise<void> {
     try {
       const offload = await this.#deps.load(job)
-      this.#next = () => this.#call(offload, job)
-      this.wake()
+      this.#continueWith(() => this.#call(offload, job))
     } catch (error) {
       this.#settle(failed(error, this.#deps.codec))
     }
   }
   #call({ work }: OffloadValue, job: Job): void {
+    if (job.expiresAt !== Infinity && this.#deps.clock.now() >= job.expiresAt)
+      return this.#settle({ kind: 'expired', value: undefined })
     if (!this.#ring.advance(this.#slot, this.#task.number, TAKEN, CALLED)) return this.#release(this.#slot, WITHDRAWN)
     this.#phase = CALLED
     this.#deps.enterJob(this.#jobNumber)
@@ -189,9 +230,14 @@ export class JobRunner {
   }
   readonly #reportProgress = (listener: number, value: JobOutcome): undefined => {
     const { words } = this.#task
-    while (Atomics.load(words, UNDELIVERED) === MAX_UNDELIVERED) Atomics.wait(words, UNDELIVERED, MAX_UNDELIVERED)
-    Atomics.add(words, UNDELIVERED, 1)
-    this.post({ kind: 'progress', listener, value }, buffersOf(value))
+    while (this.#reportedInJob >= MAX_UNDELIVERED) {
+      const delivered = Atomics.load(words, DELIVERED)
+      if (((this.#reported - delivered) | 0) < MAX_UNDELIVERED) break
+      Atomics.wait(words, DELIVERED, delivered)
+    }
+    this.post({ kind: 'progress', slot: this.#slot, listener, value }, transferListOf(value))
+    this.#reported++
+    this.#reportedInJob++
   }
   readonly #settle = (outcome: JobOutcome): void => {
     this.#outcome = outcome
@@ -213,10 +259,19 @@ export class JobRunner {
     if (!this.#ring.advance(slot, this.#task.number, this.#phase, RETURNED)) {
       // If the function was called, its job has been cancelled. The thread keeps it until it is terminated.
       if (this.#phase === TAKEN) this.#release(slot, WITHDRAWN)
-    } else if (!this.#needsPort && this.#payloads.writeOutcome(slot, outcome)) this.#release(slot, RETURNED)
-    else {
-      this.#slot = NO_SLOT
-      this.post({ kind: 'outcome', slot, outcome }, buffersOf(outcome))
+      return
+    }
+    const needsPort = this.#needsPort || ('packed' in outcome && transferableBytesOf(outcome) >= MIN_POSTED_BYTES)
+    if (!needsPort && this.#payloads.writeOutcome(slot, outcome)) return this.#release(slot, RETURNED)
+    this.#slot = NO_SLOT
+    try {
+      this.post({ kind: 'outcome', slot, outcome }, transferListOf(outcome))
+    } catch (error) {
+      this.post({
+        kind: 'outcome',
+        slot,
+        outcome: failed(notTransferable('run: the result', error, 'yes'), this.#deps.codec),
+      })
     }
   }
   /** Hands the slot back to the first thread. */

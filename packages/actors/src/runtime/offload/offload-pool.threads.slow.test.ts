@@ -18,15 +18,17 @@ import {
 } from '../../../test/fixtures/offloads.ts'
 import { useOffloaded } from '../../../test/fixtures/resources.ts'
 import { ThreadLost } from '../../core/errors.ts'
+import { attachmentSerializer } from '../../core/offload/attachments.ts'
 import { type Job, jobOf, type JobOutcome, resultOf } from '../../core/offload/job.ts'
 import type { OffloadValue } from '../../core/offload/offload.ts'
 import { MovedBytes } from '../../core/values/transfer.ts'
 import { Codec } from '../codec/codec.ts'
+import { Clock } from '../lanes/clock.ts'
 import { OffloadPool } from './offload-pool.ts'
 import { SharedTable } from '../codec/shared-table.ts'
 
 const shapes = SharedTable.create({ entries: 64, units: 1 << 12 })
-const codec = new Codec(shapes, [])
+const codec = new Codec(shapes, [attachmentSerializer])
 const open: OffloadPool[] = []
 afterEach(() => Promise.all(open.splice(0).map(pool => pool.close())))
 
@@ -37,6 +39,7 @@ function opened(threads: number, idle?: number, { memory } = shapes, minThreads 
     lookahead: 32,
     shapes: memory,
     codec,
+    clock: new Clock(),
     minThreads,
     stray: error => left.push(error),
     ...(idle !== undefined && { idle }),
@@ -151,6 +154,13 @@ test('a thread without a run ends after a while', async () => {
   await run(count)
   while (pool.threads > 0) await new Promise(setImmediate)
   expect(await run(count)).toBe(1)
+})
+
+test('a thread that has returned a stream stays', async () => {
+  const { run } = opened(1, 10)
+  await Promise.all([run(count), run(echo, new ReadableStream())])
+  await new Promise(done => setTimeout(done, 100))
+  expect(await run(count)).toBe(2)
 })
 
 test('warm threads start at once, outlast the others, and are replaced', async () => {

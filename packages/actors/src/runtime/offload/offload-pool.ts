@@ -3,9 +3,9 @@
 // Invariants:
 // - The pool has a thread for each unfinished job, up to its width. A job belongs to no thread until one is free for it.
 // - A thread runs one function at a time, and exits after an idle timeout. It first closes its resources.
-//   `minThreads` threads start with the pool, and stay.
-// - Cancelling a function that has been called terminates its thread at once, even inside a loop. The job fails when the
-//   thread has exited.
+//   `minThreads` threads start with the pool, and stay. So does a thread that may still serve a port or a stream.
+// - A function that is cancelled after its call gets CANCEL_GRACE_MS to return. Then its thread is terminated, even inside
+//   a loop. The job fails when the function has returned, or the thread has exited.
 // - A thread that still starts or loads is kept. Otherwise deadlines shorter than a start would end every new thread, and
 //   no job would succeed again.
 // - The pool ends a thread only if that can take no further job, so no other job fails with it.
@@ -13,11 +13,12 @@
 import { performance } from 'node:perf_hooks'
 import { clearTimeout, setTimeout } from 'node:timers' // Imported, so that a test's fake timers do not replace them.
 import { type Ran, ThreadLost, messageOf } from '../../core/errors.ts'
-import type { Job } from '../../core/offload/job.ts'
+import { type Job, notTransferable } from '../../core/offload/job.ts'
 import type { JobClient, Submission } from '../../core/offload/queue.ts'
 import { RESOURCE_CLOSE_TIMEOUT_MS } from '../../core/resources.ts'
 import { declaredRefusals } from '../../core/values/declared-refusals.ts'
 import type { Codec } from '../codec/codec.ts'
+import type { Clock } from '../lanes/clock.ts'
 import { hostMark } from '../modules/host-mark.ts'
 import { MAX_LOAD_MS } from '../modules/loads.ts'
 import { CALLED, phaseIn, POSTED, TAKEN, threadIn, WITHDRAWN } from './job-ring.ts'
@@ -25,6 +26,7 @@ import { OutcomeWatch } from './outcome-watch.ts'
 import { isRequired } from './own-files.ts'
 import { type FinishedJob, PendingJob, PendingJobs } from './pending-jobs.ts'
 import { PoolThread, type PoolThreadEvents } from './pool-thread.ts'
+import { SharedClones } from './shared-clones.ts'
 import type { TaskWorkerOptions } from './task-worker.ts'
 import { MAX_DELAY_MS, within } from './time-limit.ts'
 
@@ -35,6 +37,7 @@ export interface OffloadPoolOptions {
   /** The shared table of object key lists, which the pool's threads need to decode arguments and encode results. */
   readonly shapes: SharedArrayBuffer
   readonly codec: Codec
+  readonly clock: Pick<Clock, 'now' | 'origin'>
   /** Receives the errors of the pool's threads that belong to no run. */
   readonly stray: (error: Error) => void
   /** Time in ms for which an idle thread waits for its next offloaded call before it exits. */
@@ -44,6 +47,8 @@ export interface OffloadPoolOptions {
 }
 
 const IDLE_TIMEOUT_MS = 10_000
+/** About the time in which a new thread starts and loads a module. Waiting that long for the old one costs no more. */
+const CANCEL_GRACE_MS = 100
 /** How long a free thread may be blocked after a job was given up before its call. */
 const BLOCKED_TIMEOUT_MS = 1_000
 /** How long after its time limit the pool still waits for a thread to report the resources that are left open. */
@@ -63,15 +68,18 @@ export class OffloadPool {
   #isClosed = false
   #isDispatchQueued = false
   #lastNumber = 0
+  /** The time of the last dispatch, if it has left a job in the backlog. */
+  #heldAt = Infinity
   /** The threads that start or serve, by number. */
   readonly #threads = new Map<number, PoolThread>()
-  /** Those of them that have started, oldest first. */
+  readonly #clones = new SharedClones(this.#threads)
+  /** The threads that have started, oldest first. */
   #ready: PoolThread[] = []
   /** The threads that are closing their resources, and their ends. */
   readonly #retiring = new Map<PoolThread, Promise<void>>()
 
   constructor(options: OffloadPoolOptions) {
-    const { width, lookahead, shapes, codec, minThreads = 0, resourceLimits } = options
+    const { width, lookahead, shapes, minThreads = 0, resourceLimits } = options
     const extension = import.meta.url.slice(import.meta.url.lastIndexOf('.'))
     this.#options = options
     this.#minThreads = minThreads
@@ -87,7 +95,7 @@ export class OffloadPool {
       workerData: { ...hostMark, shapes, refusals: declaredRefusals() },
     }
     // Each thread may also hold the slot of a cancelled job.
-    const jobs = (this.#jobs = new PendingJobs(2 * width + lookahead, codec))
+    const jobs = (this.#jobs = new PendingJobs(2 * width + lookahead, this.#clones))
     this.#watch = new OutcomeWatch(jobs.ring.signals, {
       jobs: () => jobs.inRing.size,
       threads: () => this.#ready.length,
@@ -116,18 +124,30 @@ export class OffloadPool {
     if (this.#isClosed) return
     const jobs = this.#jobs
     const { backlog, inRing } = jobs
-    for (jobs.offerBacklog(); backlog.size > 0 && inRing.size < this.#ready.length; jobs.offerBacklog()) {
-      // A thread is free, but the next job needs its port. Older offers go first, and must not take that thread.
-      jobs.recallOffers()
-      const thread = this.#ready.find(({ number }) => jobs.jobsOf(number).length === 0)!
-      const { slot, job, client } = jobs.assignFirst(thread.number)
-      thread.postJob(slot, job, client)
-    }
+    const ready = this.#ready.length
+    for (jobs.offerBacklog(ready); backlog.size > 0 && inRing.size < ready; jobs.offerBacklog(ready)) this.#postFirst()
+    this.#heldAt = backlog.size > 0 ? this.#options.clock.now() : Infinity
     while (this.#threads.size < Math.min(this.#options.width, backlog.size + inRing.size)) this.#start()
     if (inRing.size === 0) return
     // Only the oldest threads are woken, so that spare ones stay idle, and end.
     for (let at = 0; at < Math.min(inRing.size, this.#ready.length); at++) this.#ready[at]!.wake()
     this.#watch.arm()
+  }
+  /** A thread is free, but the next job needs its port. Older offers go first, and must not take that thread. */
+  #postFirst(): void {
+    const jobs = this.#jobs
+    jobs.recallOffers()
+    const thread = this.#ready.find(({ number }) => jobs.jobsOf(number).length === 0)!
+    const now = this.#options.clock.now()
+    jobs.noteStall(Math.min(thread.freeMs(now), now - this.#heldAt))
+    const pending = jobs.assignFirst(thread.number)
+    try {
+      thread.postJob(pending.slot, pending.job)
+    } catch (cause) {
+      jobs.remove(pending)
+      const error = notTransferable(`${pending.job.name}: an argument`, cause, 'no')
+      void Promise.resolve().then(() => pending.client.reject(error)) // its `submit` may not have returned yet
+    }
   }
   /** The microtask lets the owner of a cancelled job cancel its others first, so that no thread starts for them. */
   #dispatchSoon(): void {
@@ -153,26 +173,37 @@ export class OffloadPool {
       thread.idleSince = now
       if (!thread.isUsable) this.#retireIfFree(thread)
     }
-    for (const { pending, outcome } of finished) if (outcome !== undefined) pending.client.resolve(outcome)
+    for (const { pending, outcome } of finished) {
+      if (outcome === undefined) pending.onStopped?.()
+      else pending.client.resolve(outcome)
+    }
     if (this.#jobs.backlog.size > 0) this.#dispatch()
   }
 
   withdraw(pending: PendingJob, isDue: boolean): boolean {
     if (!this.#jobs.withdraw(pending)) return false
+    // A job that its thread has found expired may have been the last thing that kept the thread.
+    for (const thread of this.#ready) if (!thread.isUsable) this.#retireIfFree(thread)
     if (isDue) for (const thread of this.#threads.values()) this.#probe(thread)
     this.#dispatchSoon()
     return true
   }
   cancel(pending: PendingJob, error: Error): void {
     if (pending.isRemoved) return // its client is about to be told how it has ended
-    const state = this.#jobs.ring.cancel(pending.slot)
+    const state = this.#jobs.ring.withdraw(pending.slot)
     const thread = this.#threads.get(threadIn(state))
     pending.cancelledIn = phaseIn(state)
-    if (pending.cancelledIn === CALLED) {
-      this.#jobs.remove(pending)
-      void this.#terminate(thread).then(() => pending.client.reject(error))
-    } else {
+    if (pending.cancelledIn !== CALLED) {
       if (thread !== undefined) this.#probe(thread)
+      return pending.client.reject(error)
+    }
+    const timer = setTimeout(() => {
+      if (pending.isRemoved || !this.#jobs.ring.revoke(pending.slot, threadIn(state))) return
+      this.#jobs.remove(pending)
+      void this.#terminate(thread).then(pending.onStopped)
+    }, CANCEL_GRACE_MS)
+    pending.onStopped = () => {
+      clearTimeout(timer)
       pending.client.reject(error)
     }
   }
@@ -181,8 +212,15 @@ export class OffloadPool {
 
   #start(): void {
     const { ring, names } = this.#jobs
-    const shared = { number: ++this.#lastNumber, ring: ring.words.buffer, names: names.memory }
-    this.#threads.set(shared.number, new PoolThread(this.#workerOptions, this.#events, shared))
+    const shared = {
+      number: ++this.#lastNumber,
+      ring: ring.words.buffer,
+      names: names.memory,
+      clockOrigin: this.#options.clock.origin,
+    }
+    const thread = new PoolThread(this.#workerOptions, this.#events, shared)
+    this.#threads.set(thread.number, thread)
+    this.#clones.shareAllWith(thread)
   }
   #startWarmThreads(): void {
     while (this.#threads.size < this.#minThreads) this.#start()
@@ -203,6 +241,7 @@ export class OffloadPool {
       this.#collect() // the thread's earlier jobs settle first
       this.#settle([this.#jobs.takePosted(slot, outcome)])
     },
+    clientOf: ({ number }, slot) => this.#jobs.jobsOf(number).find(pending => pending.slot === slot)?.client,
     stray: (thread, kind, packed) => {
       if (!thread.isUsable) this.#retireIfFree(thread)
       this.#report(STRAY_TEXTS[kind], this.#options.codec.decode(packed, 0, packed.length, undefined))
@@ -217,7 +256,7 @@ export class OffloadPool {
     const jobs = this.#jobs
     const fail = (pending: PendingJob, ran: Ran): void => {
       jobs.remove(pending)
-      if (pending.cancelledIn !== undefined) return
+      if (pending.cancelledIn !== undefined) return void thread.end().then(pending.onStopped)
       const { name } = pending.job
       const text = `run '${name}': the thread for it has ended: ${messageOf(cause)}`
       void thread.end().then(() => pending.client.reject(new ThreadLost(text, { method: name, ran, cause })))
@@ -284,6 +323,7 @@ export class OffloadPool {
   }
 
   #retireWhenIdle(thread: PoolThread): void {
+    if (thread.hasTransferred) return
     const { idle = IDLE_TIMEOUT_MS } = this.#options
     const leftMs = thread.idleSince + idle - performance.now()
     if (leftMs <= 0 && this.#ready.indexOf(thread) >= this.#minThreads && this.#retireIfFree(thread)) return

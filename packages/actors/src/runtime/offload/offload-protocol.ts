@@ -2,6 +2,8 @@
 // All messages use one port, so progress arrives before its result.
 import type { MessagePort } from 'node:worker_threads'
 import type { Job, JobOutcome, PackedBytes } from '../../core/offload/job.ts'
+import type { ClockOrigin } from '../lanes/clock.ts'
+import type { SharedList } from './shared-clones.ts'
 
 /** The one task that Piscina gives a thread. */
 export interface OffloadTask {
@@ -11,6 +13,7 @@ export interface OffloadTask {
   readonly ring: SharedArrayBuffer
   /** The table of the URLs and names of functions. */
   readonly names: SharedArrayBuffer
+  readonly clockOrigin: ClockOrigin
   /** The thread's own words. */
   readonly words: Int32Array
 }
@@ -21,8 +24,12 @@ export const IS_ASLEEP = 0
 export const PAUSE = 1
 /** The first thread sets it to 1, and the thread clears it whenever it is free to take a job. */
 export const IS_PROBED = 2
-/** The number of the current job's progress values that their listeners have not handled. */
-export const UNDELIVERED = 3
+/** The number of the last progress value that a listener has handled. A thread numbers the values of all its jobs. */
+export const DELIVERED = 3
+/** The size of the shared lists that wait in the thread's port. */
+export const UNREAD_KIB = 4
+/** When the thread has run out of jobs, in ms on the system's clock modulo 2³², or 0 while it has one. */
+export const FREE_SINCE = 5
 /** Two cache lines, so that no other thread's words share one. */
 export const THREAD_WORDS = 32
 
@@ -33,6 +40,8 @@ export const IS_ENDING = 2
 export type OffloadRequest =
   | 'wake'
   | { readonly kind: 'job'; readonly slot: number; readonly job: Job }
+  | { readonly kind: 'share'; readonly list: SharedList }
+  | { readonly kind: 'unshare'; readonly ids: readonly number[] }
   | { readonly kind: 'close'; readonly withinMs: number }
 
 export type OffloadNotice =
@@ -40,7 +49,7 @@ export type OffloadNotice =
   /** The ring has an outcome. */
   | 'wake'
   | { readonly kind: 'outcome'; readonly slot: number; readonly outcome: JobOutcome }
-  | { readonly kind: 'progress'; readonly listener: number; readonly value: JobOutcome }
+  | { readonly kind: 'progress'; readonly slot: number; readonly listener: number; readonly value: JobOutcome }
   /** An unhandled rejection, or an uncaught exception that is not the current job's. */
   | { readonly kind: 'rejection' | 'exception'; readonly packed: PackedBytes }
   /** Lists the resources that have not closed properly. */

@@ -11,6 +11,7 @@ import { attachmentSerializer } from '../../core/offload/attachments.ts'
 import { packedError } from '../../core/offload/job.ts'
 import { type DeclaredResource, offloadedResources, Resources } from '../../core/resources.ts'
 import { Codec } from '../codec/codec.ts'
+import { Clock } from '../lanes/clock.ts'
 import { adoptTrust } from '../modules/authorities.ts'
 import { ModuleLoader } from '../modules/module-loader.ts'
 import { SharedTable } from '../codec/shared-table.ts'
@@ -53,15 +54,15 @@ offloadedResources.find = () => resources
 export function serve(task: OffloadTask): Promise<never> {
   const runner = new JobRunner(task, {
     codec,
+    clock: new Clock(task.clockOrigin),
     load: job => loader.loadOffload(job),
     // It costs half as much as `run`, and ends with the job's immediate.
     enterJob: number => jobContext.enterWith(number),
     flushOutput: () => (stdout.writableLength + stderr.writableLength === 0 ? undefined : flushOutput()),
   })
   task.port.on('message', (request: OffloadRequest) => {
-    if (request === 'wake') runner.wake()
-    else if (request.kind === 'job') runner.receive(request.slot, request.job)
-    else void closeResources(runner, request.withinMs)
+    if (request !== 'wake' && request.kind === 'close') void closeResources(runner, request.withinMs)
+    else runner.receive(request)
   })
   process.on('unhandledRejection', reason => runner.post({ kind: 'rejection', packed: packedError(reason, codec) }))
   process.on('uncaughtException', error => handleException(runner, error))

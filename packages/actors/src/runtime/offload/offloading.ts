@@ -4,10 +4,11 @@
 // - Before the first run, offloading costs only this object.
 // - Only thread 0 receives runs. The other threads use only the codec.
 import { availableParallelism } from 'node:os'
-import { attachmentSerializer, type SharedBytesPost } from '../../core/offload/attachments.ts'
+import { attachmentSerializer, type ThreadPost } from '../../core/offload/attachments.ts'
 import type { Job } from '../../core/offload/job.ts'
 import type { JobClient, Offloading, Submission } from '../../core/offload/queue.ts'
 import { Codec } from '../codec/codec.ts'
+import type { Clock } from '../lanes/clock.ts'
 import type { OffloadPool } from './offload-pool.ts'
 import { assertNotBundled } from './own-files.ts'
 import type { SharedTable } from '../codec/shared-table.ts'
@@ -44,10 +45,11 @@ class EarlySubmission implements Submission {
 export class PoolOffloading implements Offloading {
   width: number = availableParallelism()
   /** Set when the thread starts. */
-  sharedBytes!: SharedBytesPost
+  post!: ThreadPost
   readonly isMemoryShort: () => boolean
   #settings: OffloadSettings | undefined
   readonly #shapes: SharedTable
+  readonly #clock: Clock
   readonly #stray: (error: Error) => void
   #codec: Codec | undefined
   #opening: Promise<OffloadPool> | undefined
@@ -55,9 +57,10 @@ export class PoolOffloading implements Offloading {
   readonly #early: EarlySubmission[] = []
 
   /** `stray` receives the unhandled rejections of the pool's threads. */
-  constructor(shapes: SharedTable, stray: (error: Error) => void, isMemoryShort: () => boolean) {
+  constructor(shapes: SharedTable, clock: Clock, stray: (error: Error) => void, isMemoryShort: () => boolean) {
     this.isMemoryShort = isMemoryShort
     this.#shapes = shapes
+    this.#clock = clock
     this.#stray = stray
   }
 
@@ -100,8 +103,8 @@ export class PoolOffloading implements Offloading {
     // Piscina takes 10 ms to load, so it is imported on demand.
     const { OffloadPool } = await import('./offload-pool.ts')
     const { width, lookahead, codec } = this
-    const shapes = this.#shapes.memory
-    const pool = new OffloadPool({ ...this.#settings, width, lookahead, shapes, codec, stray: this.#stray })
+    const [shapes, clock] = [this.#shapes.memory, this.#clock]
+    const pool = new OffloadPool({ ...this.#settings, width, lookahead, shapes, clock, codec, stray: this.#stray })
     for (const early of this.#early.splice(0))
       if (!early.isWithdrawn) early.inPool = pool.submit(early.job, early.client)
     return (this.#pool = pool)

@@ -1,20 +1,30 @@
 // The pool's unfinished jobs, on the first thread: those that have a slot in the job ring, and the backlog behind them.
 //
 // Invariants:
-// - Jobs get their slots in the order of their submission. A job that needs a port stays first in the backlog until the
-//   pool has a free thread for it.
+// - Jobs get their slots in the order of their submission. A job that cannot be offered stays first in the backlog
+//   until it can, or until the pool has a free thread to post it to.
 // - Among the jobs with a slot, those that a thread has come before those that are offered.
 // - A slot is released only when no thread can write to it any more.
-import { buffersOf, type Job, type JobOutcome } from '../../core/offload/job.ts'
+import {
+  type Job,
+  type JobOutcome,
+  MIN_POSTED_BYTES,
+  transferableBytesOf,
+  transferListOf,
+} from '../../core/offload/job.ts'
 import { type Linked, LinkedList } from '../../core/offload/linked-list.ts'
 import type { JobClient, Submission } from '../../core/offload/queue.ts'
-import type { FrameCodec } from '../../core/platform.ts'
 import { SharedTable } from '../codec/shared-table.ts'
 import { DONE, JobRing, NO_SLOT, OFFERED, phaseIn, threadIn } from './job-ring.ts'
+import type { ListEntry, SharedClones } from './shared-clones.ts'
 import { SlotPayloads } from './slot-payloads.ts'
 
 /** The table of functions' URLs and names. Once it is full, the jobs of further functions go through ports. */
 const NAMES = { entries: 4096, units: 2 ** 18 }
+/** A shorter wait for the first thread costs less than the copies that would avoid it. */
+const MIN_STALL_MS = 10
+/** About how much can be copied into the ring and out of it in a millisecond. */
+const COPIED_BYTES_PER_MS = 2 * 2 ** 20
 
 interface JobCanceller {
   withdraw(pending: PendingJob, isDue: boolean): boolean
@@ -28,12 +38,15 @@ export class PendingJob implements Submission, Linked<PendingJob> {
   readonly client: JobClient
   /** NO_SLOT in the backlog. */
   slot = NO_SLOT
-  needsPort = false
+  /** The cloned objects that the job's slot refers to. */
+  clones: ListEntry | undefined = undefined
   /** False once a port has taken buffers of the job. */
   isRepeatable = true
   isRemoved = false
-  /** Set once the client has been rejected, while a thread still has the slot: the job's phase at that moment. */
+  /** Set once the job has been cancelled, while a thread still has the slot: the job's phase at that moment. */
   cancelledIn: number | undefined = undefined
+  /** Set while the function of a cancelled job may still return: rejects the client, once the function has stopped. */
+  onStopped: (() => void) | undefined = undefined
   readonly #pool: JobCanceller
 
   constructor(job: Job, client: JobClient, pool: JobCanceller) {
@@ -62,27 +75,48 @@ export class PendingJobs {
   readonly backlog: LinkedList<PendingJob> = new LinkedList()
   readonly inRing: LinkedList<PendingJob> = new LinkedList()
   readonly #payloads: SlotPayloads
+  readonly #clones: SharedClones
+  /** How many bytes of large buffers may be copied through the ring, instead of waiting to be transferred. */
+  #copyAllowance = 0
 
-  constructor(maxJobs: number, codec: FrameCodec) {
+  constructor(maxJobs: number, clones: SharedClones) {
     this.ring = JobRing.create(maxJobs)
-    this.#payloads = new SlotPayloads(this.ring, this.names, codec)
+    this.#payloads = new SlotPayloads(this.ring, this.names)
+    this.#clones = clones
   }
 
-  /** Offers the backlog, up to the first job that does not fit into the ring. */
-  offerBacklog(): void {
-    for (let pending = this.backlog.first; pending?.needsPort === false; pending = this.backlog.first) {
+  /** Offers the backlog, up to the first job that has to wait or be posted. `threads` are ready for jobs. */
+  offerBacklog(threads: number): void {
+    for (let pending = this.backlog.first; pending !== undefined; pending = this.backlog.first) {
       const slot = this.ring.nextSlot()
-      if (slot === NO_SLOT) return
-      pending.needsPort = !this.#payloads.writeJob(slot, pending.job)
-      if (pending.needsPort) return
+      if (slot === NO_SLOT || !this.#tryWrite(slot, pending, this.inRing.size < threads)) return
       this.#place(pending, slot)
       this.ring.offer(slot)
     }
   }
+  #tryWrite(slot: number, pending: PendingJob, isThreadFree: boolean): boolean {
+    const { job } = pending
+    if (!(job.args instanceof Uint8Array)) return this.#payloads.writeJob(slot, job, 0)
+    const bytes = transferableBytesOf(job)
+    const isLarge = bytes >= MIN_POSTED_BYTES
+    if (job.transfers !== undefined || (isLarge && (isThreadFree || bytes > this.#copyAllowance))) return false
+    // An idle thread never collects its garbage, so it must not be sent memory for the jobs of others.
+    const clones =
+      job.clones && (this.#clones.find(job.clones) ?? (isThreadFree ? undefined : this.#clones.share(job.clones)))
+    if (job.clones !== undefined && clones === undefined) return false
+    if (!this.#payloads.writeJob(slot, job, clones?.list.id ?? 0)) return false
+    if (isLarge) this.#copyAllowance -= bytes
+    if (clones !== undefined) (pending.clones = clones).users++
+    return true
+  }
+  /** A free thread has waited for the first thread to post it a job. Allows copies that cost about as much time. */
+  noteStall(ms: number): void {
+    if (ms >= MIN_STALL_MS) this.#copyAllowance = Math.max(this.#copyAllowance, ms * COPIED_BYTES_PER_MS)
+  }
   /** Assigns the first job of the backlog to a thread. No job may be offered, and the caller must post this one. */
   assignFirst(thread: number): PendingJob {
     const pending = this.backlog.first!
-    pending.isRepeatable = buffersOf(pending.job).length === 0
+    pending.isRepeatable = transferListOf(pending.job).length === 0
     this.#place(pending, this.ring.nextSlot())
     this.ring.post(pending.slot, thread)
     return pending
@@ -103,11 +137,15 @@ export class PendingJobs {
     this.#vacate(pending)
     this.backlog.unshift(pending)
   }
-  /** Removes a job unless a thread has it, and returns whether it did. */
+  /** Removes a job unless a thread has it or has called it, and returns whether it did. */
   withdraw(pending: PendingJob): boolean {
-    if (pending.isRemoved || (pending.slot !== NO_SLOT && !this.ring.retract(pending.slot))) return false
+    const { slot } = pending
+    if (pending.isRemoved || (slot !== NO_SLOT && !this.ring.retract(slot) && !this.#hasExpired(pending))) return false
     this.remove(pending)
     return true
+  }
+  #hasExpired(pending: PendingJob): boolean {
+    return this.phaseOf(pending) === DONE && this.#payloads.outcomeKind(pending.slot) === 'expired'
   }
   remove(pending: PendingJob): void {
     pending.isRemoved = true
@@ -118,6 +156,8 @@ export class PendingJobs {
     this.inRing.remove(pending)
     this.ring.release(pending.slot)
     pending.slot = NO_SLOT
+    if (pending.clones !== undefined) pending.clones.users--
+    pending.clones = undefined
   }
 
   /** Returns the jobs that a thread has, or has finished since they were last collected. */

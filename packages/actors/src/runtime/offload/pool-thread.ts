@@ -3,10 +3,13 @@
 // Invariant: all that a thread has posted before it ends is handled before its end.
 import { setImmediate } from 'node:timers/promises'
 import { MessageChannel, type MessagePort, receiveMessageOnPort } from 'node:worker_threads'
-import { buffersOf, type Job, type JobOutcome, type PackedBytes } from '../../core/offload/job.ts'
+import { messageOf, ThreadLost } from '../../core/errors.ts'
+import { type Job, type JobOutcome, type PackedBytes, transferListOf } from '../../core/offload/job.ts'
 import type { JobClient } from '../../core/offload/queue.ts'
 import {
   AWAITS_JOB,
+  DELIVERED,
+  FREE_SINCE,
   IS_ASLEEP,
   IS_ENDING,
   IS_PROBED,
@@ -15,8 +18,10 @@ import {
   type OffloadTask,
   PAUSE,
   THREAD_WORDS,
-  UNDELIVERED,
+  UNREAD_KIB,
 } from './offload-protocol.ts'
+import { ReturnedStreams } from './returned-streams.ts'
+import type { SharedList } from './shared-clones.ts'
 import { TaskWorker, type TaskWorkerOptions } from './task-worker.ts'
 
 export interface PoolThreadEvents {
@@ -25,6 +30,8 @@ export interface PoolThreadEvents {
   woken(): void
   /** An outcome has come through the port. */
   outcome(slot: number, outcome: JobOutcome): void
+  /** Returns the client of the thread's job in this slot, unless the job has been removed. */
+  clientOf(thread: PoolThread, slot: number): JobClient | undefined
   stray(thread: PoolThread, kind: 'rejection' | 'exception', packed: PackedBytes): void
   /** The thread has ended, or could not start. `isExpected`: `end` was called before. */
   ended(thread: PoolThread, cause: unknown, isExpected: boolean): void
@@ -36,6 +43,8 @@ export class PoolThread {
   isUsable = true
   /** True once the thread has finished a job. */
   hasServed = false
+  /** True once a port or a stream has been passed to or from the thread, which may serve it between jobs. */
+  hasTransferred = false
   /** When the thread has last finished a job, or become ready. */
   idleSince = 0
   idleTimer: NodeJS.Timeout | undefined = undefined
@@ -47,8 +56,10 @@ export class PoolThread {
   readonly #port: MessagePort
   readonly #portClosed: Promise<unknown>
   readonly #words = new Int32Array(new SharedArrayBuffer(THREAD_WORDS * 4))
-  /** The client of the latest posted job, if that reports progress. */
-  #listener: JobClient | undefined = undefined
+  readonly #streams = new ReturnedStreams()
+  /** The number of progress values that have arrived, and the highest of them that has been handled. */
+  #reported = 0
+  #delivered = 0
   readonly #resourcesClosed = Promise.withResolvers<readonly string[]>()
   #exited: Promise<void> | undefined = undefined
 
@@ -77,12 +88,31 @@ export class PoolThread {
   stopOffers(): void {
     Atomics.store(this.#words, PAUSE, IS_ENDING)
   }
-  /** Gives a job to the thread, which must be free. It takes no offer before that job. */
-  postJob(slot: number, job: Job, client: JobClient): void {
+  /** Gives a job to the thread, which must be free. It takes no offer before that job. Throws if the port refuses it. */
+  postJob(slot: number, job: Job): void {
     Atomics.store(this.#words, PAUSE, AWAITS_JOB)
-    Atomics.store(this.#words, UNDELIVERED, 0)
-    this.#listener = job.hasListeners ? client : undefined
-    this.#post({ kind: 'job', slot, job }, buffersOf(job))
+    try {
+      this.#post({ kind: 'job', slot, job }, transferListOf(job))
+    } catch (error) {
+      Atomics.store(this.#words, PAUSE, 0)
+      throw error
+    }
+    this.hasTransferred ||= job.transfers !== undefined
+  }
+  /** Returns how long the thread has been without a job. `now` is a time on the system's clock. */
+  freeMs(now: number): number {
+    const since = this.#words[FREE_SINCE]!
+    return since && (now - since) | 0
+  }
+  share(list: SharedList): void {
+    Atomics.add(this.#words, UNREAD_KIB, list.kib)
+    this.#post({ kind: 'share', list })
+  }
+  unshare(ids: readonly number[]): void {
+    this.#post({ kind: 'unshare', ids })
+  }
+  get unreadKib(): number {
+    return Atomics.load(this.#words, UNREAD_KIB)
   }
   /** Resolves with a text for each resource that has not closed properly. The thread must be free, and take no offers. */
   closeResources(withinMs: number): Promise<readonly string[]> {
@@ -106,10 +136,9 @@ export class PoolThread {
     if (notice === 'ready') return this.#events.ready(this)
     switch (notice.kind) {
       case 'outcome':
-        this.#listener = undefined
-        return this.#events.outcome(notice.slot, notice.outcome)
+        return this.#events.outcome(notice.slot, this.#guarded(notice.outcome))
       case 'progress':
-        return this.#passProgress(notice.listener, notice.value)
+        return this.#passProgress(notice.slot, notice.listener, this.#guarded(notice.value))
       case 'closed':
         return this.#resourcesClosed.resolve(notice.failures)
       case 'exception':
@@ -118,14 +147,19 @@ export class PoolThread {
         return this.#events.stray(this, notice.kind, notice.packed)
     }
   }
-  #passProgress(listener: number, value: JobOutcome): void {
-    const client = this.#listener
+  #guarded(outcome: JobOutcome): JobOutcome {
+    if (outcome.transfers === undefined) return outcome
+    this.hasTransferred = true
+    return { ...outcome, transfers: outcome.transfers.map(object => this.#streams.guard(object)) }
+  }
+  #passProgress(slot: number, listener: number, value: JobOutcome): void {
+    const number = ++this.#reported
     const noteDelivered = (): void => {
-      if (this.#listener !== client) return
-      Atomics.sub(this.#words, UNDELIVERED, 1)
-      Atomics.notify(this.#words, UNDELIVERED)
+      // The listener of an earlier job may be slower than that of the current one.
+      Atomics.store(this.#words, DELIVERED, (this.#delivered = Math.max(this.#delivered, number)))
+      Atomics.notify(this.#words, DELIVERED)
     }
-    const delivered = client?.progress(listener, value)
+    const delivered = this.#events.clientOf(this, slot)?.progress(listener, value)
     if (delivered === undefined) noteDelivered()
     else void delivered.then(noteDelivered)
   }
@@ -136,6 +170,8 @@ export class PoolThread {
     for (let entry = receiveMessageOnPort(this.#port); entry !== undefined; entry = receiveMessageOnPort(this.#port))
       this.#receive(entry.message as OffloadNotice)
     this.#port.close()
+    const text = `run: the thread that served this stream has ended: ${messageOf(cause)}`
+    if (this.hasTransferred) this.#streams.fail(new ThreadLost(text, { ran: 'yes', cause }))
     this.#resourcesClosed.resolve([]) // nothing is left to close
     this.#events.ended(this, cause, isExpected)
   }

@@ -1,122 +1,182 @@
-// Writes small jobs and outcomes into the slots of the job ring, and reads them. What does not fit goes through a port.
+// Writes jobs and outcomes into the job ring, and reads them. A payload is a header and a list of parts: primitives and
+// buffers. A short list lies in the slot, and a longer one in the slot's blocks.
 //
 // Invariants:
 // - A value arrives as it would through a port.
-// - What is read shares no memory with the ring.
-import {
-  copyOfRange,
-  type Job,
-  type JobOutcome,
-  MAX_LOOP_COPY_BYTES,
-  NO_BYTES,
-  type PackedBytes,
-} from '../../core/offload/job.ts'
-import type { FrameCodec } from '../../core/platform.ts'
-import { MAX_PRIMITIVE_BYTES, readPrimitive, readPrimitives, writePrimitive } from '../../core/values/primitives.ts'
+// - Nothing is written beyond the slot's blocks, and what is read shares no memory with the ring.
+import type { Attached } from '../../core/offload/attachments.ts'
+import { copyOfRange, type Job, type JobOutcome, type PackedBytes } from '../../core/offload/job.ts'
+import { readPrimitive, skipPrimitive, writePrimitive } from '../../core/values/primitives.ts'
+import type { BareBytes } from '../../core/values/transfer.ts'
 import type { SharedTable } from '../codec/shared-table.ts'
 import { type JobRing, PAYLOAD_WORDS } from './job-ring.ts'
 
-/** The words of a payload. The first two are a function's URL and name, as ids in the table of names. */
-const URL_ID = 0
-const NAME_ID = 1
-const FORM = 2
-/** The number of primitives, or of packed bytes. */
-const LENGTH = 3
-const DATA = 4
-const MAX_DATA_BYTES = (PAYLOAD_WORDS - DATA) * 4
+/** The words of the header. The deadline is a float64. A function's URL and name are ids in the table of names. */
+const EXPIRES_AT = 0
+const URL_ID = 2
+const NAME_ID = 3
+const CLONES_ID = 4
+const FLAGS = 5
+const PART_COUNT = 6
+/** The byte offset of the first part in the ring. */
+const PARTS_AT = 7
+const HEADER_WORDS = 8
+const MAX_INLINE_BYTES = (PAYLOAD_WORDS - HEADER_WORDS) * 4
 
-/** The forms of the data. */
-const PRIMITIVES = 0
-const PACKED_VALUE = 1
-const PACKED_LIST = 2
-const PACKED_ERROR = 3
+/** The flags of a job. Those of an outcome are the index of its kind. */
+const IS_PACKED = 1
+const IS_SINGLE = 2
+const OUTCOME_KINDS = ['value', 'packed', 'error', 'expired'] as const
+
+/**
+ * A part that `writePrimitive` leaves out starts with this byte, which msgpack never uses, and its type. Its length and
+ * its content follow, aligned, because V8 copies unaligned shared memory one byte at a time.
+ */
+const LONG_PART = 0xc1
+const [BYTES, LATIN1, UTF16, BIGINT] = [0, 1, 2, 3]
+const contentOf = (partAt: number): number => (partAt + MAX_PART_OVERHEAD) & ~7
+const MAX_PART_OVERHEAD = 13
+/** V8 answers this without a scan for a string that it stores with one byte per character. */
+const WIDE_CHARACTER = /[\u0100-\uffff]/
 
 export class SlotPayloads {
   readonly #ring: JobRing
   readonly #bytes: Uint8Array
+  readonly #text: Buffer
+  readonly #floats: Float64Array
   readonly #names: SharedTable
-  readonly #codec: FrameCodec
 
-  constructor(ring: JobRing, names: SharedTable, codec: FrameCodec) {
+  constructor(ring: JobRing, names: SharedTable) {
     this.#ring = ring
     this.#bytes = new Uint8Array(ring.words.buffer)
+    this.#text = Buffer.from(ring.words.buffer)
+    this.#floats = new Float64Array(ring.words.buffer)
     this.#names = names
-    this.#codec = codec
   }
 
-  /** Returns false if the job needs a port. */
-  writeJob(slot: number, job: Job): boolean {
-    if (job.bytes > MAX_DATA_BYTES || job.beside.length > 0 || job.hasListeners || hasAttachments(job)) return false
+  /** Reserves the slot's blocks, and writes the job. Returns false if the ring has no room. */
+  writeJob(slot: number, job: Job, clonesId: number): boolean {
     const { words } = this.#ring
     const at = this.#ring.payloadAt(slot)
     if ((words[at + URL_ID] = this.#names.tryIntern(job.url)) < 0) return false
     if ((words[at + NAME_ID] = this.#names.tryIntern(job.name)) < 0) return false
     const { args } = job
-    if (args instanceof Uint8Array) return this.#writeBytes(at, job.single ? PACKED_VALUE : PACKED_LIST, args)
-    return this.#writePrimitives(at, args) || this.#pack(at, PACKED_LIST, args)
+    const parts = args instanceof Uint8Array ? partsOf(args, job) : args
+    const size = sizeOf(parts)
+    if (!this.#ring.reserveBlocks(slot, size)) return false
+    this.#floats[(at + EXPIRES_AT) >> 1] = job.expiresAt
+    words[at + CLONES_ID] = clonesId
+    words[at + FLAGS] = (parts === args ? 0 : IS_PACKED) | (job.single ? IS_SINGLE : 0)
+    this.#writeParts(slot, at, parts, size)
+    return true
   }
-  readJob(slot: number): Job {
+  /** The job lacks its cloned objects, and has their id instead (shared-clones.ts). */
+  readJob(slot: number): Job & { readonly clonesId: number } {
     const { words } = this.#ring
     const at = this.#ring.payloadAt(slot)
-    const form = words[at + FORM]
+    const flags = words[at + FLAGS]!
+    const parts = this.#readParts(at)
     return {
       url: this.#names.text(words[at + URL_ID]!),
       name: this.#names.text(words[at + NAME_ID]!),
-      args: form === PRIMITIVES ? readPrimitives(this.#bytes, dataOf(at), words[at + LENGTH]!) : this.#readBytes(at),
-      single: form === PACKED_VALUE,
-      beside: NO_BYTES,
+      args: flags & IS_PACKED ? (parts[0] as PackedBytes) : parts,
+      single: (flags & IS_SINGLE) !== 0,
       bytes: 0,
-      hasListeners: false,
+      expiresAt: this.#floats[(at + EXPIRES_AT) >> 1]!,
+      buffers: flags & IS_PACKED ? buffersIn(parts) : undefined,
+      clonesId: words[at + CLONES_ID]!,
     }
   }
 
-  /** Returns false if the outcome needs a port. */
+  /** Overwrites the job with its outcome. Returns false if the outcome needs a port. */
   writeOutcome(slot: number, outcome: JobOutcome): boolean {
-    if (outcome.kind === 'bytes' || hasAttachments(outcome)) return false
+    if (outcome.clones !== undefined || outcome.transfers !== undefined) return false
+    const parts = 'packed' in outcome ? partsOf(outcome.packed, outcome) : [outcome.value]
+    const size = sizeOf(parts)
+    if (size > MAX_INLINE_BYTES && size > this.#ring.reservedBytes(slot)) return false
     const at = this.#ring.payloadAt(slot)
-    if (outcome.kind !== 'value')
-      return this.#writeBytes(at, outcome.kind === 'error' ? PACKED_ERROR : PACKED_VALUE, outcome.packed)
-    const { value } = outcome
-    if (typeof value === 'string' && value.length > MAX_DATA_BYTES) return false
-    this.#ring.words[at + FORM] = PRIMITIVES
-    return writePrimitive(value, this.#bytes, dataOf(at)) >= 0 || this.#pack(at, PACKED_VALUE, value)
-  }
-  readOutcome(slot: number): JobOutcome {
-    const at = this.#ring.payloadAt(slot)
-    const form = this.#ring.words[at + FORM]
-    if (form === PRIMITIVES) return { kind: 'value', value: readPrimitive(this.#bytes, dataOf(at)) }
-    return { kind: form === PACKED_ERROR ? 'error' : 'packed', packed: this.#readBytes(at) }
-  }
-
-  #writePrimitives(at: number, values: readonly unknown[]): boolean {
-    let end = values.length * MAX_PRIMITIVE_BYTES > MAX_DATA_BYTES ? -1 : dataOf(at)
-    for (let i = 0; i < values.length && end >= 0; i++) end = writePrimitive(values[i], this.#bytes, end)
-    this.#ring.words[at + FORM] = PRIMITIVES
-    this.#ring.words[at + LENGTH] = values.length
-    return end >= 0
-  }
-  /** For the primitives that `writePrimitive` leaves out, such as long strings. */
-  #pack(at: number, form: number, value: unknown): boolean {
-    try {
-      const { bytes, start, end } = this.#codec.pack(value)
-      return this.#writeBytes(at, form, bytes, start, end)
-    } catch {
-      return false // a port takes every primitive
-    }
-  }
-  #writeBytes(at: number, form: number, from: Uint8Array, start = 0, end = from.length): boolean {
-    const [length, to] = [end - start, dataOf(at)]
-    if (length > MAX_DATA_BYTES) return false
-    if (length > MAX_LOOP_COPY_BYTES) this.#bytes.set(from.subarray(start, end), to)
-    else for (let i = 0; i < length; i++) this.#bytes[to + i] = from[start + i]!
-    this.#ring.words[at + FORM] = form
-    this.#ring.words[at + LENGTH] = length
+    this.#ring.words[at + FLAGS] = OUTCOME_KINDS.indexOf(outcome.kind)
+    this.#writeParts(slot, at, parts, size)
     return true
   }
-  #readBytes(at: number): PackedBytes {
-    return copyOfRange(this.#bytes, dataOf(at), dataOf(at) + this.#ring.words[at + LENGTH]!)
+  outcomeKind(slot: number): JobOutcome['kind'] {
+    return OUTCOME_KINDS[this.#ring.words[this.#ring.payloadAt(slot) + FLAGS]!]!
+  }
+  readOutcome(slot: number): JobOutcome {
+    const kind = this.outcomeKind(slot)
+    const parts = this.#readParts(this.#ring.payloadAt(slot))
+    if (kind === 'value' || kind === 'expired') return { kind, value: parts[0] }
+    return { kind, packed: parts[0] as PackedBytes, buffers: buffersIn(parts) }
+  }
+
+  #writeParts(slot: number, headerAt: number, parts: readonly unknown[], size: number): void {
+    let at = size > MAX_INLINE_BYTES ? this.#ring.blocksAt(slot) : (headerAt + HEADER_WORDS) * 4
+    this.#ring.words[headerAt + PART_COUNT] = parts.length
+    this.#ring.words[headerAt + PARTS_AT] = at
+    for (const part of parts) {
+      const end = writePrimitive(part, this.#bytes, at)
+      at = end >= 0 ? end : this.#writeLongPart(at, part as Uint8Array | string | bigint)
+    }
+  }
+  #writeLongPart(at: number, part: Uint8Array | string | bigint): number {
+    const start = contentOf(at)
+    let [type, length] = [BYTES, 0]
+    if (typeof part === 'object') {
+      this.#bytes.set(part, start)
+      length = part.length
+    } else {
+      type = typeof part === 'bigint' ? BIGINT : WIDE_CHARACTER.test(part) ? UTF16 : LATIN1
+      length = this.#text.write(String(part), start, type === UTF16 ? 'utf16le' : 'latin1')
+    }
+    this.#bytes[at] = LONG_PART
+    this.#bytes[at + 1] = type
+    this.#ring.words[(start >> 2) - 1] = length
+    return start + length
+  }
+  #readParts(headerAt: number): unknown[] {
+    const bytes = this.#bytes
+    const { words } = this.#ring
+    const parts = new Array<unknown>(words[headerAt + PART_COUNT]!)
+    for (let i = 0, at = words[headerAt + PARTS_AT]!; i < parts.length; i++) {
+      if (bytes[at] === LONG_PART) {
+        const start = contentOf(at)
+        const end = start + words[(start >> 2) - 1]!
+        parts[i] = this.#readLongPart(bytes[at + 1]!, start, end)
+        at = end
+      } else {
+        parts[i] = readPrimitive(bytes, at)
+        if (i + 1 < parts.length) at = skipPrimitive(bytes, at)
+      }
+    }
+    return parts
+  }
+  #readLongPart(type: number, start: number, end: number): unknown {
+    if (type === BYTES) return copyOfRange(this.#bytes, start, end)
+    const text = this.#text.toString(type === UTF16 ? 'utf16le' : 'latin1', start, end)
+    return type === BIGINT ? BigInt(text) : text
   }
 }
 
-const dataOf = (at: number): number => (at + DATA) * 4
-const hasAttachments = ({ moved, shared }: Job | JobOutcome): boolean => moved !== undefined || shared !== undefined
+/** Returns an upper bound for the bytes that the parts take. */
+function sizeOf(parts: readonly unknown[]): number {
+  let size = parts.length * MAX_PART_OVERHEAD
+  for (const part of parts) {
+    if (typeof part === 'string') size += WIDE_CHARACTER.test(part) ? 2 * part.length : part.length
+    else if (typeof part === 'bigint') size += String(part).length
+    else if (part instanceof Uint8Array) size += part.length
+  }
+  return size
+}
+
+/** The parts of an encoded value are its bytes, and then the tag and the content of each attached buffer. */
+function partsOf(packed: PackedBytes, { buffers = [] }: Attached): unknown[] {
+  const parts: unknown[] = [packed]
+  for (const { tag, buffer } of buffers) parts.push(tag, new Uint8Array(buffer))
+  return parts
+}
+function buffersIn(parts: readonly unknown[]): BareBytes[] | undefined {
+  let buffers: BareBytes[] | undefined
+  for (let at = 1; at < parts.length; at += 2)
+    (buffers ??= []).push({ tag: parts[at] as string, buffer: (parts[at + 1] as PackedBytes).buffer })
+  return buffers
+}

@@ -161,13 +161,13 @@ export class NodePlatform implements ThreadPlatform {
     this.#emit = emit
     this.#openPaths = openPaths
     const stray = (error: Error): void => this.emit('unhandledRejection', { actor: undefined, thread, error })
-    this.offloading = new PoolOffloading(this.#shapes, stray, isMemoryShort)
+    this.offloading = new PoolOffloading(this.#shapes, this.#clock, stray, isMemoryShort)
   }
 
   /** Starts the event loop that drives `core`, this thread's actor runtime. It wakes other threads through `ports`. */
   start(core: ServedThread, ports?: WakePorts): void {
     this.#core = core
-    if (ports !== undefined) this.offloading.sharedBytes = ports
+    if (ports !== undefined) this.offloading.post = ports
     const names = this.node && wireNames(core.threadIds, this.protocols, () => this.now())
     this.codec = new Codec(this.#shapes, systemSerializers, core, names)
     if (this.#sharedNode !== undefined) {

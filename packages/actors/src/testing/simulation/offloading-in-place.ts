@@ -6,7 +6,7 @@
 // - A job that is cancelled before its call never runs. A later cancellation only discards its result.
 // - The number of concurrent jobs and their order do not depend on the machine.
 import { AsyncLocalStorage } from 'node:async_hooks'
-import { attachmentSerializer, type SharedBytes, type SharedBytesPost } from '../../core/offload/attachments.ts'
+import { attachmentSerializer, type ThreadPost } from '../../core/offload/attachments.ts'
 import type { Job, JobOutcome } from '../../core/offload/job.ts'
 import { perform } from '../../core/offload/job.ts'
 import { definedOffload } from '../../core/offload/offload.ts'
@@ -17,25 +17,25 @@ import { SharedTable } from '../../runtime/codec/shared-table.ts'
 
 const runningResources = new AsyncLocalStorage<Resources>()
 
-class SharedBytesInPlace implements SharedBytesPost {
-  readonly #sent = new Map<number, readonly SharedBytes[]>()
+class PostInPlace implements ThreadPost {
+  readonly #sent = new Map<number, unknown>()
   #lastTicket = 0
 
-  send(_to: number, shared: readonly SharedBytes[]): number {
-    this.#sent.set(++this.#lastTicket, shared)
+  send(_to: number, message: unknown): number {
+    this.#sent.set(++this.#lastTicket, message)
     return this.#lastTicket
   }
-  take(_from: number, ticket: number): readonly SharedBytes[] {
-    const shared = this.#sent.get(ticket)!
+  take(_from: number, ticket: number): unknown {
+    const message = this.#sent.get(ticket)
     this.#sent.delete(ticket)
-    return shared
+    return message
   }
 }
 
 export class OffloadingInPlace implements Offloading {
   width = 4
   readonly lookahead = 0
-  readonly sharedBytes: SharedBytesPost = new SharedBytesInPlace()
+  readonly post: ThreadPost = new PostInPlace()
   readonly codec = new Codec(SharedTable.create({ entries: 256, units: 2 ** 12 }), [attachmentSerializer])
   readonly #pause: () => Promise<void>
 
