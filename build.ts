@@ -11,7 +11,8 @@ import { execFileSync } from 'node:child_process'
 import { appendFileSync, cpSync, existsSync, globSync, readFileSync, renameSync, rmSync, writeFileSync } from 'node:fs'
 import { basename, join, normalize, relative, sep } from 'node:path'
 import { parseArgs } from 'node:util'
-import { type OutputChunk, type OutputOptions, rolldown, type RolldownOutput } from 'rolldown'
+import { type OutputChunk, type OutputOptions, type Plugin, rolldown, type RolldownOutput } from 'rolldown'
+import { transformSync } from 'rolldown/utils'
 import { dts } from 'rolldown-plugin-dts'
 
 interface Manifest {
@@ -51,6 +52,7 @@ const output: OutputOptions = {
   // pages load as well
   codeSplitting: {
     groups: [
+      { name: 'real-time', test: /runtime[\\/]time[\\/][\w-]+\.ts$/, minShareCount: 2, priority: 5 },
       { name: 'refusal', test: /client[\\/](refusal|tags|option-warnings)\.ts$/, priority: 4 },
       { name: 'core', test: /system[\\/]worker\.ts$/, priority: 3 },
       {
@@ -114,6 +116,50 @@ const encoderAtOnce = {
   },
 }
 
+const TIME = join(root, 'packages/actors/src/runtime/time')
+const REAL_TIME = join(TIME, 'real-time.ts')
+const TIMERS = ['Timeout', 'Interval', 'Immediate'].flatMap(kind => [`set${kind}`, `clear${kind}`])
+/** For each global that fake timers replace: the export of real-time.ts that takes its place. */
+const REAL_GLOBALS: Record<string, [module: string, name: string]> = {
+  ...Object.fromEntries([...TIMERS, 'queueMicrotask', 'performance'].map(name => [name, [REAL_TIME, name]])),
+  'process.nextTick': [REAL_TIME, 'nextTick'],
+  'process.hrtime': [REAL_TIME, 'hrtime'],
+  'Date.now': [REAL_TIME, 'machineTime'],
+}
+const MENTIONS_TIME = new RegExp(Object.keys(REAL_GLOBALS).join('|'))
+/** The sources of actors that see a test's fake timers. */
+const ON_FAKE_TIME = [
+  /^(client|react)\//, // they run in browsers
+  /^(runtime\/time\/real-time|testing\/determinism|testing\/workflows\/ambient)\.ts/, // they handle the globals themselves
+  // a test may advance these: a gateway's limits, timeouts and heartbeats, and a select that belongs to no system
+  /^http\/(access|calls|feeds)\/(?!live-answers)|bare-clock/,
+]
+function isOnRealTime(id: string): boolean {
+  const path = /^packages\/\w+\/src\/(.*(?<!\.d)\.ts)$/.exec(relative(root, id).replaceAll(sep, '/'))?.[1]
+  return path !== undefined && !ON_FAKE_TIME.some(pattern => pattern.test(path))
+}
+
+/** Binds timers and clocks to real-time.ts, so that fake timers stop no part of a system, whenever that is loaded. */
+const realTime: Plugin = {
+  name: 'real-time',
+  resolveId: {
+    filter: { id: /^node:timers/ },
+    handler(id, importer) {
+      if (!isOnRealTime(importer!)) return undefined
+      return id === 'node:timers' ? REAL_TIME : join(TIME, 'promises.ts')
+    },
+  },
+  transform: {
+    filter: { code: MENTIONS_TIME },
+    handler(source, id) {
+      if (!isOnRealTime(id)) return undefined
+      const { code, map, errors } = transformSync(id, source, { inject: REAL_GLOBALS, sourcemap: true })
+      if (errors.length > 0) throw new AggregateError(errors, `${id} does not compile`)
+      return { code, map: map! }
+    },
+  },
+}
+
 async function build(folder: string): Promise<void> {
   const { bin = {}, exports, publishConfig, dependencies, peerDependencies } = manifestOf(folder)
   const entries = Object.entries(publishConfig.exports).map(
@@ -130,7 +176,7 @@ async function build(folder: string): Promise<void> {
       external: id => outside.some(name => id === name || id.startsWith(`${name}/`)),
       // 'use client' stands in an entry, where the bundler keeps it
       onLog: (level, log, report) => (log.code === 'MODULE_LEVEL_DIRECTIVE' ? undefined : report(level, log)),
-      plugins: [encoderAtOnce, ...(isDeclared ? [declarations(folder, entries)] : [])],
+      plugins: [encoderAtOnce, realTime, ...(isDeclared ? [declarations(folder, entries)] : [])],
     })
   const dir = join(folder, `dist-${process.pid}`)
   // for the callers that have to require them: see create-system.ts, system.ts and probe-port.ts

@@ -49,7 +49,7 @@ const ROOMS: readonly Room[] = [
   ...folders('disk', /^(node:(crypto|fs|fs\/promises|path|sqlite|zlib)|msgpackr\/pack)$/),
   room('store', /^packages\/actors\/src\/store\/[\w-]+\.ts$/, NOTHING, true),
   ...folders('store/sql', ANYTHING),
-  ...folders('runtime/net runtime/codec runtime/lanes runtime/paths', ANYTHING),
+  ...folders('runtime/time runtime/net runtime/codec runtime/lanes runtime/paths', ANYTHING),
   ...folders(
     'runtime/modules runtime/offload runtime/watchdog runtime/store runtime/threads runtime/inspection runtime/hub',
     ANYTHING,

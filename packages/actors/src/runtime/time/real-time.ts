@@ -1,0 +1,46 @@
+// Node's own timers and clocks, which keep running while a test has installed fake ones.
+//
+// Fake timers replace the globals, and also the exports of `node:timers`. So the build binds Troupe's uses of both to
+// this module (`realTime` in build.ts), and the package's entry loads it.
+//
+// Invariant: a fake that is already installed when this module loads is never kept, as it dies with its test.
+import timers from 'node:timers'
+
+export { performance } from 'node:perf_hooks'
+
+const IMPORTED_TOO_LATE =
+  "Troupe was first imported while mock.timers was enabled, so its own timers stand still, and calls may hang. Add `import '@troupe/actors'` at the top of the test file, and the same for '@troupe/lock' if you use it"
+let hasWarned = false
+
+type Replaceable = ((...args: unknown[]) => unknown) & { clock?: Record<string, unknown> }
+
+/** The fakes of `node:test` are bound private methods, and give no access to the functions that they replace. */
+const isNodeMock = ({ name }: Replaceable): boolean => name.startsWith('bound #')
+
+function original<Owner, Name extends keyof Owner & string>(owner: Owner, name: Name): Owner[Name] {
+  const found = owner[name] as Replaceable
+  // Vitest, Jest and Sinon keep the function that they replace on their clock.
+  if (!isNodeMock(found)) return (found.clock?.[`_${name}`] ?? found) as Owner[Name]
+  const callCurrent: Replaceable = (...args) => {
+    const current = owner[name] as Replaceable
+    if (!hasWarned && isNodeMock(current)) {
+      hasWarned = true
+      process.emitWarning(IMPORTED_TOO_LATE, 'TroupeWarning')
+    }
+    return current(...args)
+  }
+  return callCurrent as Owner[Name]
+}
+
+export const setTimeout: typeof timers.setTimeout = original(timers, 'setTimeout')
+export const clearTimeout: typeof timers.clearTimeout = original(timers, 'clearTimeout')
+export const setInterval: typeof timers.setInterval = original(timers, 'setInterval')
+export const clearInterval: typeof timers.clearInterval = original(timers, 'clearInterval')
+export const setImmediate: typeof timers.setImmediate = original(timers, 'setImmediate')
+export const clearImmediate: typeof timers.clearImmediate = original(timers, 'clearImmediate')
+export const queueMicrotask: typeof globalThis.queueMicrotask = original(globalThis, 'queueMicrotask')
+export const nextTick: typeof process.nextTick = original(process, 'nextTick')
+export const hrtime: typeof process.hrtime = original(process, 'hrtime')
+
+/** The machine's time of day, in ms since 1970. The instances of a fake `Date` name the real one as their constructor. */
+export const machineTime: () => number = (new Date(0).constructor as DateConstructor).now
