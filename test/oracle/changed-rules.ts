@@ -9,5 +9,11 @@ export interface ChangedRule {
 
 /** By the commit of the release. After the next release, delete the list of this one. */
 export const CHANGED_RULES: Readonly<Record<string, readonly ChangedRule[]>> = {
-  [V0_5_0]: [],
+  [V0_5_0]: [
+    { tests: /mistakes.* > createSystem \{"thread":2\}/, why: 'The error lists all options, and some are new.' },
+    {
+      tests: /cluster\/clocks.* > a (node|process) goes by the time of/,
+      why: "A `Date.now` that is replaced after Troupe's import is a test's fake, and no longer a wrong clock.",
+    },
+  ],
 }

@@ -229,7 +229,7 @@ export const setups: readonly SetUp[] = [
     name: 'jest-fake-timers',
     install: [JEST, 'pg@8.23.1'], // The store is PostgreSQL if PG_URL is set.
     files: { 'fake-time.js': 'fake-time.js', 'fake-time.test.js': 'jest-fake-time.test.js' },
-    run: `export NODE_OPTIONS=--experimental-vm-modules; jest 2>&1 && jest --fakeTimers '{"enableGlobally":true}' 2>&1`,
+    run: `export NODE_OPTIONS=--experimental-vm-modules; jest 2>&1 && jest --config '{"fakeTimers":{"enableGlobally":true}}' 2>&1`,
     prints: /2 passed/,
   },
 

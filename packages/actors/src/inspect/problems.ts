@@ -163,7 +163,7 @@ function* ofNode({ node, self, state, why, process, threads, links }: NodeRow, v
       'wrong-clock',
       text,
       subject(),
-      "Set it, as with NTP. Until then the node goes by the cluster's time.",
+      "Set the wrong clock, as with NTP. The node's log says which clocks differ.",
     )
   }
   for (const { kind, up, lastError } of links) {

@@ -1,9 +1,10 @@
-// Warns when the clock of this node, or of its database, is not the time that the cluster goes by.
+// Warns when the clock of this node, or of its database, differs from the agreed time or from the other.
 //
 // Invariant: a wrong clock is logged once, and again only after it has been right.
 import { clearInterval, setInterval } from 'node:timers'
-import { isSameTime } from '../core/membership/clock-vote.ts'
+import { describeDispute, describeSkew, isSameTime } from '../core/membership/clock-vote.ts'
 import type { Clock } from '../runtime/lanes/clock.ts'
+import { machineTime } from '../runtime/time/real-time.ts'
 
 const CHECK_INTERVAL_MS = 1_000
 
@@ -19,20 +20,21 @@ export class ClockWatch {
 
   check(): void {
     const clock = this.#clock
-    this.#compare('nodeSkew', 'this node', Date.now() - clock.awake())
-    this.#compare('databaseSkew', 'the database', clock.offsetOf('database'))
+    const machine = machineTime() - clock.awake()
+    const agreed = clock.agreedOffset()
+    const used = agreed ?? machine
+    const source = clock.offsetOf('cluster') === undefined ? 'database' : 'cluster'
+    const describe = (owner: string, ms: number): string =>
+      agreed === undefined
+        ? describeDispute(owner, ms)
+        : `the clock of ${owner} is ${describeSkew(ms)} the ${source}'s time${clock.origin.isCorrected ? ', which this node goes by' : ''}. Set the clock that is wrong, as with NTP`
+    this.#report('nodeSkew', machine - used, ms => describe('this node', ms))
+    this.#report('databaseSkew', (clock.offsetOf('database') ?? used) - used, ms => describe('the database', ms))
   }
-  #compare(name: 'nodeSkew' | 'databaseSkew', owner: string, offset: number | undefined): void {
-    const clock = this.#clock
-    const cluster = clock.offsetOf('cluster')
-    const used = cluster ?? clock.offsetOf('database')
-    const ms = offset === undefined || used === undefined || isSameTime(offset, used) ? undefined : offset - used
-    const wasWrong = clock.offsetOf(name) !== undefined
-    clock.setOffset(name, ms && Math.round(ms))
-    if (wasWrong || ms === undefined) return
-    const skew = `${Math.round(Math.abs(ms) / 1_000)} s ${ms > 0 ? 'ahead of' : 'behind'}`
-    const text = `the clock of ${owner} is ${skew} the ${cluster === undefined ? 'database' : 'cluster'}'s time, which this node goes by. Set the clock that is wrong, as with NTP`
-    this.#emit('log', { actor: 'clock', level: 'warn', text, data: undefined })
+  #report(name: 'nodeSkew' | 'databaseSkew', ms: number, describe: (ms: number) => string): void {
+    const [wasWrong, isWrong] = [this.#clock.offsetOf(name) !== undefined, !isSameTime(ms, 0)]
+    this.#clock.setOffset(name, isWrong ? Math.round(ms) : undefined)
+    if (isWrong && !wasWrong) this.#emit('log', { actor: 'clock', level: 'warn', text: describe(ms), data: undefined })
   }
   close(): void {
     clearInterval(this.#timer)

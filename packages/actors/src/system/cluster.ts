@@ -249,6 +249,8 @@ export class Cluster implements ClusterMember {
       case 'confirmedByStore':
         this.#unconfirmedSince = undefined
         return this.#log('info', 'the store has confirmed that this node is still a member')
+      case 'clocksDiffer':
+        return this.#emit('log', { actor: 'clock', level: 'warn', text: update.text, data: undefined })
       case 'linkFailed':
         return this.#emit('linkFailed', {
           node: nameOf(update.id),

@@ -212,6 +212,12 @@ export interface SystemOptions<Node extends 'auto' | AutoNodeOptions | NodeOptio
    * @default `false`
    */
   endWhileInspected?: boolean
+  /**
+   * Whether this node goes by the time of its cluster or database while its own clock is shown to be wrong
+   * (docs/reference/clusters.md). It warns of that clock either way.
+   * @default `true`
+   */
+  correctClock?: boolean
 }
 
 export interface StoreSettings {
@@ -221,6 +227,7 @@ export interface StoreSettings {
 }
 
 export interface SystemSettings {
+  readonly correctClock: boolean
   node: UnresolvedNodeSettings | undefined
   dataDir: string | undefined
   store: StoreSettings | undefined
@@ -244,6 +251,7 @@ const OPTIONS = [
   'resourceLimits',
   'offload',
   'endWhileInspected',
+  'correctClock',
   ...threadOptions,
 ] satisfies (keyof SystemOptions)[]
 
@@ -266,8 +274,9 @@ export function checkSystemOptions(options: SystemOptions): SystemSettings {
   const workerHeapMb = (!heapLimit.isSetByFlag && resourceLimits.maxOldGenerationSizeMb) || Infinity
   const limits = checkLimits('createSystem', options, MIB * Math.min(heapLimit.oldMb, workerHeapMb))
   const rules = checkThreadOptions('createSystem', options)
-  const { endWhileInspected = false } = options
+  const { endWhileInspected = false, correctClock = true } = options
   checkFlag('createSystem', 'endWhileInspected', endWhileInspected)
+  checkFlag('createSystem', 'correctClock', correctClock)
   const dataDir = checkDataDir(options)
   return {
     node,
@@ -280,6 +289,7 @@ export function checkSystemOptions(options: SystemOptions): SystemSettings {
     resourceLimits,
     offload: checkOffloadOptions('createSystem', options.offload),
     rules: { ...rules, endWhileInspected },
+    correctClock,
   }
 }
 

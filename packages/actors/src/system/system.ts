@@ -218,6 +218,7 @@ class LocalSystem extends SystemScope implements Methods<System> {
         over: node.over,
         reach: node.paths,
       },
+      settings.correctClock,
     )
     this.#deps = parts
     this.#settings = settings

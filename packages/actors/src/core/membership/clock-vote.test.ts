@@ -3,24 +3,28 @@ import { ClockVote, type NodeClock } from './clock-vote.ts'
 
 const HOUR = 3_600_000
 const nodes = (...clocks: number[]): NodeClock[] => clocks.map(machine => ({ machine, used: machine }))
+const outvoted: NodeClock = { machine: HOUR, used: 0 }
 
-test.each<[string, number, NodeClock[], boolean, number | undefined, number]>([
-  ['a clock that is close to the others is used as it is', 2_000, nodes(0, 0), false, undefined, 2_000],
-  ['two nodes outvote the oldest', HOUR, nodes(0, 0), true, undefined, 0],
-  ['a newcomer follows the older node', -HOUR, nodes(0), false, undefined, 0],
-  ['the older node does not follow a newcomer', 0, nodes(HOUR), true, undefined, 0],
-  ['nobody follows a step of the older node', 0, [{ machine: HOUR, used: 0 }], false, undefined, 0],
-  ['the database decides between two nodes', HOUR, nodes(0), true, 0, 0],
-  ['two nodes outvote the database', 0, nodes(0), true, HOUR, 0],
-])('%s', (_, machine, others, isOldest, database, time) => {
-  const vote = new ClockVote()
-  vote.update(machine, others, isOldest, database)
-  expect(vote.time).toBe(time)
-})
+type Vote = [machine: number, others: NodeClock[], database?: number]
 
-test("a node keeps the cluster's time after a step of its clock, also alone, until that clock is set again", () => {
+// prettier-ignore
+test.each<[string, Vote[], number[]]>([
+  ['a clock that is close to the others is used as it is', [[2_000, nodes(0, 0)]], [2_000]],
+  ['two nodes outvote a third', [[HOUR, nodes(0, 0)]], [0]],
+  ['the database decides between two nodes', [[HOUR, nodes(0), 0]], [0]],
+  ['two nodes outvote the database', [[0, nodes(0), HOUR]], [0]],
+  ['one node does not outvote another', [[0, nodes(HOUR)]], [0]],
+  ['the database does not outvote a node', [[0, [], HOUR]], [0]],
+  ['half of the clocks are no majority', [[0, nodes(HOUR, HOUR, -HOUR)]], [0]],
+  ['all clocks count', [[0, nodes(HOUR, HOUR, HOUR, HOUR, 0, 0, 0, 0)]], [0]],
+  ['nodes that are outvoted elsewhere outvote nobody', [[0, [outvoted, outvoted]]], [0]],
+  ["nobody follows a jump of another node's clock", [[0, nodes(0)], [0, [outvoted]]], [0, 0]],
+  ["nobody follows a jump of the database's clock", [[0, [], 0], [0, [], HOUR]], [0, 0]],
+  ['a node whose clock jumps keeps the time of a steady peer', [[0, nodes(0)], [HOUR, nodes(0)]], [0, 0]],
+  ['a jump counts once the database has made it too', [[0, [], 0], [HOUR, [], 0], [HOUR, [], HOUR]], [0, 0, HOUR]],
+  ['a clock that is set right counts at once', [[HOUR, [], 0], [0, [], 0]], [HOUR, 0]],
+  ["a majority's time ends with its last clock", [[0, nodes(HOUR, HOUR)], [0, nodes(HOUR)], [0, []]], [HOUR, HOUR, 0]],
+])('%s', (_, votes, times) => {
   const vote = new ClockVote()
-  const timeAfter = (machine: number, others: NodeClock[]) => (vote.update(machine, others, true), vote.time)
-  const times = [timeAfter(0, nodes(0)), timeAfter(HOUR, nodes(0)), timeAfter(HOUR, []), timeAfter(5, [])]
-  expect(times).toEqual([0, 0, 0, undefined])
+  expect(votes.map(clocks => (vote.update(...clocks), vote.time ?? clocks[0]))).toEqual(times)
 })

@@ -2,16 +2,15 @@
 // go by the others'. Pure. Each clock is given as its offset from one steady clock of the caller.
 //
 // Invariants:
-// - The time that most clocks show wins. The database breaks a tie, or else the time that the oldest node has gone by.
-// - A node whose clock is close to that time uses its own.
-// - A node that was outvoted keeps the cluster's time when it is left alone, until its clock is set.
+// - A time is agreed only if more than half of the clocks show it. At the start, it is the node's own.
+// - Without a majority, the agreed time holds only while another clock still shows it. So a node whose clock jumps keeps
+//   the time of a steady peer, that peer does not follow the jump, and no time outlives the clocks that show it.
+// - A node whose clock is close to the agreed time uses its own.
 
 /** Clocks that differ by no more than this count as showing the same time. */
 const MAX_CLOCK_SKEW_MS = 3_000
 /** A reading that may be older than this when it arrives is ignored, as its clock would seem to be behind. */
 export const MAX_READING_AGE_MS: number = MAX_CLOCK_SKEW_MS / 2
-/** Only the clocks of this many other nodes count, the oldest first. */
-const MAX_COMPARED_NODES = 6
 
 export interface NodeClock {
   /** The clock of the node's machine. */
@@ -22,27 +21,34 @@ export interface NodeClock {
 
 export const isSameTime = (a: number, b: number): boolean => Math.abs(a - b) <= MAX_CLOCK_SKEW_MS
 
-export class ClockVote {
-  /** The cluster's time. Undefined while this node has no other to go by. */
-  time: number | undefined = undefined
-  /** This node's clock at the latest vote. */
-  #machine = 0
+/** Describes a clock that is `ms` ahead of another, as in "600 s ahead of". */
+export const describeSkew = (ms: number): string =>
+  `${Math.round(Math.abs(ms) / 1_000)} s ${ms > 0 ? 'ahead of' : 'behind'}`
 
-  /** `others` are ordered by age. `isOldest` is true if this node is older than all of them. */
-  update(machine: number, others: readonly NodeClock[], isOldest: boolean, database?: number): void {
-    if (others.length === 0) {
-      const wasOutvoted = !isSameTime(this.time ?? machine, machine) && isSameTime(this.#machine, machine)
-      if (!wasOutvoted || database !== undefined) this.time = undefined
-      return
-    }
-    const clocks = [machine, ...others.slice(0, MAX_COMPARED_NODES).map(other => other.machine)]
-    if (database !== undefined) clocks.push(database)
-    const preferred = database ?? (isOldest ? (this.time ?? machine) : others[0]!.used)
-    const votesFor = (clock: number): number => clocks.filter(other => isSameTime(clock, other)).length
-    const [winner] = clocks.toSorted(
-      (a, b) => votesFor(b) - votesFor(a) || Math.abs(a - preferred) - Math.abs(b - preferred),
-    )
-    this.time = isSameTime(winner!, machine) ? machine : winner
-    this.#machine = machine
+/** The warning for two clocks that differ by `ms`, of which neither is known to be wrong. */
+export const describeDispute = (other: string, ms: number): string =>
+  `the clock of ${other} is ${describeSkew(ms)} the clock of this node, and no majority shows which is right. Check both, and set the wrong one, as with NTP`
+
+export class ClockVote {
+  /** The agreed time. Undefined if no other clock shows it, so that this node goes by its own. */
+  time: number | undefined = undefined
+  /** True if more than half of the clocks showed `time` at the latest vote. */
+  hasMajority = false
+  #agreed: number | undefined
+
+  update(machine: number, nodes: readonly NodeClock[], database?: number): void {
+    const others = database === undefined ? nodes : [...nodes, { machine: database, used: database }]
+    const clocks = [machine, ...others.map(other => other.machine)].sort((a, b) => a - b)
+    const isMajority = (time: number): boolean =>
+      others.length > 0 && 2 * clocks.filter(clock => isSameTime(clock, time)).length > clocks.length
+    // In a large cluster a node hears only a few others. It does not follow those that the rest has outvoted.
+    const witnessOf = (time: number): number | undefined =>
+      others.find(other => isSameTime(other.machine, time) && isSameTime(other.used, time))?.machine
+    const median = clocks[clocks.length >> 1]!
+    const majority = isMajority(machine) ? machine : isMajority(median) ? witnessOf(median) : undefined
+    this.hasMajority = majority !== undefined
+    this.#agreed = majority ?? this.#agreed ?? machine
+    const time = majority ?? witnessOf(this.#agreed)
+    this.time = time !== undefined && isSameTime(time, machine) ? machine : time
   }
 }

@@ -135,6 +135,7 @@ export type HubNotification =
   | { readonly kind: 'linkFailed'; readonly id: string; readonly message: string }
   /** A warning to emit on the main thread, where the application listens for it. */
   | { readonly kind: 'warning'; readonly name: string; readonly message: string }
+  | { readonly kind: 'clocksDiffer'; readonly text: string }
   | { readonly kind: 'said' }
   | { readonly kind: 'unconfirmed'; readonly links: readonly Unconfirmed[] }
   | MemberNotification

@@ -399,7 +399,7 @@ export class HubMembers {
   #reportChanges(): void {
     const { hub, clocks } = this.#deps
     const members = this.#membership.members()
-    clocks.vote(members, this.#membership.id)
+    clocks.vote(members)
     for (const member of members) {
       if (member.id === this.#membership.id || hasEnded(member.state)) continue
       const { about, state } = member

@@ -2,7 +2,13 @@
 //
 // Invariant: only a recent reading of a node that is in a cluster counts. So a node that joins outvotes nobody before
 // it has taken over the cluster's time.
-import { ClockVote, MAX_READING_AGE_MS, type NodeClock } from '../../core/membership/clock-vote.ts'
+import {
+  ClockVote,
+  describeDispute,
+  isSameTime,
+  MAX_READING_AGE_MS,
+  type NodeClock,
+} from '../../core/membership/clock-vote.ts'
 import type { MemberStatus } from '../../core/membership/events.ts'
 import { hasEnded } from '../../core/membership/members.ts'
 import type { HeartbeatWire } from '../../core/membership/messages.ts'
@@ -15,8 +21,12 @@ export class PeerClocks {
   readonly #clock: Clock
   readonly #vote = new ClockVote()
   readonly #readings = new Map<string, NodeClock & { readonly receivedAt: number }>()
+  /** The nodes whose clocks this one has warned of, until they agree with it or end. */
+  #disputed = new Set<string>()
+  readonly #warn: (text: string) => void
 
-  constructor(clock: Clock) {
+  constructor(clock: Clock, warn: (text: string) => void) {
+    this.#warn = warn
     this.#clock = clock
   }
 
@@ -33,17 +43,26 @@ export class PeerClocks {
       this.#readings.set(from, { machine: machineTime - now, used: usedTime - now, receivedAt: now })
   }
 
-  vote(members: readonly MemberStatus[], self: string): void {
+  vote(members: readonly MemberStatus[]): void {
     const clock = this.#clock
     const now = clock.awake()
     const readings = this.#readings
     for (const [id, { receivedAt }] of readings) if (now - receivedAt > READING_RETENTION_MS) readings.delete(id)
-    const byAge = members
-      .filter(({ id, state }) => id === self || (readings.has(id) && !hasEnded(state)))
-      .toSorted((a, b) => (a.seniority ?? members.length) - (b.seniority ?? members.length))
-    const others = byAge.flatMap(({ id }) => readings.get(id) ?? [])
-    const isOldest = byAge[0]?.id === self && byAge[0].seniority !== undefined
-    this.#vote.update(Date.now() - now, others, isOldest, clock.offsetOf('database'))
+    const machine = Date.now() - now
+    const peers = members.filter(({ id, state }) => readings.has(id) && !hasEnded(state))
+    this.#vote.update(
+      machine,
+      peers.map(({ id }) => readings.get(id)!),
+      clock.offsetOf('database'),
+    )
     clock.setOffset('cluster', this.#vote.time)
+
+    const skewOf = ({ id }: MemberStatus): number => readings.get(id)!.used - machine
+    const isUndecided = !this.#vote.hasMajority && (this.#vote.time ?? machine) === machine
+    const disputed = isUndecided ? peers.filter(peer => !isSameTime(skewOf(peer), 0)) : []
+    for (const peer of disputed)
+      if (!this.#disputed.has(peer.id)) this.#warn(describeDispute(`node ${peer.name}`, skewOf(peer)))
+    this.#disputed = new Set(disputed.map(({ id }) => id))
+    clock.setOffset('peerSkew', disputed[0] && -Math.round(skewOf(disputed[0])))
   }
 }

@@ -135,7 +135,8 @@ export class NodeAgent {
 
 function describeProcess(clock: Clock): ProcessWire {
   const startedAt = Math.round(clock.wall() - process.uptime() * 1_000)
-  const [clockSkew, databaseSkew] = [clock.offsetOf('nodeSkew'), clock.offsetOf('databaseSkew')]
+  const clockSkew = clock.offsetOf('nodeSkew') ?? clock.offsetOf('peerSkew')
+  const databaseSkew = clock.offsetOf('databaseSkew')
   const skews = { ...(clockSkew && { clockSkew }), ...(databaseSkew && { databaseSkew }) }
   return { pid: process.pid, host: hostname(), startedAt, rss: process.memoryUsage.rss(), ...skews }
 }

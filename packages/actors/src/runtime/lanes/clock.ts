@@ -13,6 +13,7 @@
 import { uptime } from 'node:os'
 import { performance } from 'node:perf_hooks'
 import { isSameTime } from '../../core/membership/clock-vote.ts'
+import { machineTime } from '../time/real-time.ts'
 
 /** The zero point of a system's clock. Plain data, so that it can go into workerData. */
 export interface ClockOrigin {
@@ -22,13 +23,23 @@ export interface ClockOrigin {
   readonly slept: SharedArrayBuffer
   /** A float64 value in ms for each of OFFSETS, or 0 if there is none. */
   readonly offsets: SharedArrayBuffer
+  /** False if `wall()` never overrides the machine's clock: the option `correctClock`. */
+  readonly isCorrected: boolean
 }
 
-/**
- * `cluster` and `database` are their times of day minus `now()`. A skew is how far a wrong clock is ahead of `wall()`.
- * The hub writes the first, the store's service the second, and the main thread the skews.
- */
-const OFFSETS = { cluster: 0, database: 1, nodeSkew: 2, databaseSkew: 3 } as const
+/** The first three are times of day minus `now()`. A skew is how far one clock is ahead of another, if they differ. */
+const OFFSETS = {
+  /** The time on which the nodes and the database agree. The hub writes it. */
+  cluster: 0,
+  /** The time on which this process and its database agree. The store's service writes it, and the next. */
+  store: 1,
+  database: 2,
+  /** Of this machine against the agreed time. The main thread writes it, and the next. */
+  nodeSkew: 3,
+  databaseSkew: 4,
+  /** Of this machine against another node, if no majority decides between them. The hub writes it. */
+  peerSkew: 5,
+} as const
 
 const CALIBRATION_ATTEMPTS = 16
 /** The resolution of `os.uptime()`. Only a larger gap between uptime and this clock counts as machine sleep. */
@@ -90,14 +101,19 @@ export class Clock {
   }
 
   /**
-   * The time of day in ms since 1970: this machine's, unless that is far from the cluster's or, without other nodes, the
-   * database's. It may jump, so never use it to measure a duration.
+   * The time of day in ms since 1970: this machine's, unless that is far from the agreed time (clock-vote.ts). It may
+   * jump, so never use it to measure a duration.
    */
   wall(): number {
-    const machine = Date.now()
-    const offset = this.#offsets[OFFSETS.cluster]! || this.#offsets[OFFSETS.database]!
-    if (offset === 0 || isSameTime(machine, offset + this.now())) return machine
-    return Math.floor(offset + this.awake())
+    const shown = globalThis.Date.now() // The build leaves this form alone, so it reads a test's fake `Date`.
+    const offset = this.agreedOffset()
+    if (offset === undefined || isSameTime(shown, offset + this.now())) return shown
+    const isFaked = !isSameTime(shown, machineTime())
+    return isFaked || !this.origin.isCorrected ? shown : Math.floor(offset + this.awake())
+  }
+  /** The agreed time minus `now()`. Undefined if no other clock supports one. */
+  agreedOffset(): number | undefined {
+    return this.#offsets[OFFSETS.cluster]! || this.#offsets[OFFSETS.store]! || undefined
   }
   offsetOf(source: keyof typeof OFFSETS): number | undefined {
     return this.#offsets[OFFSETS[source]] || undefined
@@ -111,7 +127,7 @@ export class Clock {
  * Creates the zero point of a system's clock. Reads `hrtime` and the uptime, and retries if they are 1 ms or more
  * apart.
  */
-function createOrigin(): ClockOrigin {
+export function createOrigin(isCorrected = true): ClockOrigin {
   const slept = new SharedArrayBuffer(16)
   let at = process.hrtime()
   for (let i = 0; i < CALIBRATION_ATTEMPTS; i++) {
@@ -120,7 +136,7 @@ function createOrigin(): ClockOrigin {
     const [seconds, nanoseconds] = process.hrtime(at)
     if (seconds * 1e3 + nanoseconds / 1e6 < 1) break
   }
-  return { at, slept, offsets: new SharedArrayBuffer(32) }
+  return { at, slept, offsets: new SharedArrayBuffer(8 * Object.keys(OFFSETS).length), isCorrected }
 }
 
 /** Returns the shared clock minus this thread's `performance.now()`, from the fastest of several readings. */

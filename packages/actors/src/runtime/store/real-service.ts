@@ -1,12 +1,13 @@
 // Creates the service of a real store, on the real clock. Its timers do not keep the process alive.
 import { clearTimeout, setTimeout } from 'node:timers'
-import { MAX_READING_AGE_MS } from '../../core/membership/clock-vote.ts'
+import { ClockVote, MAX_READING_AGE_MS } from '../../core/membership/clock-vote.ts'
 import type { StoreDescription } from '../../store/description.ts'
 import type { StoreClock } from '../../store/health.ts'
 import type { ProcessIdentity } from '../../store/process-tables.ts'
 import { StoreService, type StoreServiceDeps } from '../../store/service.ts'
 import { openStore } from '../../store/sql/open.ts'
 import { Clock, type ClockOrigin } from '../lanes/clock.ts'
+import { machineTime } from '../time/real-time.ts'
 import { thisProcess } from './local-process.ts'
 
 const setTimer: StoreClock['setTimer'] = (ms, run) => {
@@ -21,8 +22,13 @@ export function realService(
   deps: Omit<StoreServiceDeps, 'clock' | 'open' | 'process'>,
 ): StoreService {
   const clock = new Clock(origin)
+  const vote = new ClockVote()
   const onTime = (time: number, tookMs: number): void => {
-    if (tookMs <= MAX_READING_AGE_MS) clock.setOffset('database', time - clock.awake())
+    if (tookMs > MAX_READING_AGE_MS) return
+    const now = clock.awake()
+    vote.update(machineTime() - now, [], time - now)
+    clock.setOffset('store', vote.time)
+    clock.setOffset('database', time - now)
   }
   return new StoreService({
     ...deps,

@@ -8,7 +8,7 @@ import { GAUGE_TABLE_WORDS } from '../../core/channels/gauge.ts'
 import type { NodeTransport, Reach } from '../../core/peers/node-settings.ts'
 import { MAX_REMOTE_THREADS } from '../../core/peers/thread-ids.ts'
 import { defaultLimits } from '../../core/platform.ts'
-import { Clock, type ClockOrigin } from '../lanes/clock.ts'
+import { type ClockOrigin, createOrigin } from '../lanes/clock.ts'
 import { MAX_SHAPES } from '../codec/record-shapes.ts'
 import { SharedMemory, type SharedBuffers } from '../lanes/shared-memory.ts'
 import { SharedTable } from '../codec/shared-table.ts'
@@ -87,12 +87,13 @@ export function createSharedSystem(
   cores: number,
   vault = defaultLimits.vault,
   node?: NodeDescription,
+  correctClock = true,
 ): SharedSystem {
   const hub = node !== undefined
   const memory = threads === 1 && !hub ? undefined : SharedMemory.create(threads, { cores, spare: threads + 1, hub })
   const slots = memory?.slots ?? 1
   return {
-    origin: new Clock().origin,
+    origin: createOrigin(correctClock),
     threads,
     memory: memory?.buffers,
     methods: SharedTable.create({ entries: 65_536, units: 2 ** 20 }).memory,

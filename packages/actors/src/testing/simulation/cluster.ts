@@ -90,13 +90,14 @@ export class SimCluster {
     this.#compareClocks()
     return node
   }
-  /** Lets each member choose the cluster's time, the oldest first. Readings take no time, so no seed changes. */
+  /** Lets each member choose the cluster's time. Readings take no time, so no seed changes. */
   #compareClocks(): void {
     const worlds = this.members.map(({ world }) => world)
-    for (const world of worlds) {
+    // A vote depends on the times that the others go by, so there is a second round.
+    for (const world of [...worlds, ...worlds]) {
       const others = worlds.filter(other => other !== world)
       const clocks = others.map(({ jumped, clockVote }) => ({ machine: jumped, used: clockVote.time ?? jumped }))
-      world.clockVote.update(world.jumped, clocks, world === worlds[0])
+      world.clockVote.update(world.jumped, clocks)
     }
   }
   #link(one: SimNode, two: SimNode): void {
@@ -236,6 +237,7 @@ export class SimCluster {
     const known = node.status === 'expelled'
     node.stop()
     this.#assignRegistry()
+    this.#compareClocks()
     if (known) return
     for (const other of this.#others(node))
       void this.#afterDelay(MAX_GOSSIP_DELAY_MS, () => this.#markDown(other, node, 'it was killed'))
@@ -250,6 +252,7 @@ export class SimCluster {
     node.world.leased = false // A node always loses its lease before it is declared down.
     this.database.expel(node.id, node.world.threads[0]!.wall())
     this.#assignRegistry()
+    this.#compareClocks()
     for (const other of this.#others(node)) {
       void this.#afterDelay(MAX_GOSSIP_DELAY_MS, () => this.#markDown(other, node, 'it was not heard'))
       void this.#afterDelay(MAX_SUSPICION_DELAY_MS, () => this.#updateView(node, other, 'suspect'))
@@ -311,6 +314,7 @@ export class SimCluster {
     this.#tell(node, 'has left')
     node.status = 'expelled'
     this.#assignRegistry()
+    this.#compareClocks()
     for (const other of this.#others(node))
       void this.#afterDelay(MAX_GOSSIP_DELAY_MS, () => this.#markDown(other, node, 'it has left', true))
   }

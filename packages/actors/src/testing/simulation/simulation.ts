@@ -93,7 +93,7 @@ export interface Simulation extends System {
   hangThread(n: number): void
   /**
    * Shifts the wall clock, `ctx.now()`, by `ms`, as if the system time had been set. Timers and `ctx.elapsed()` are
-   * unaffected. In a cluster, a node whose clock differs from most others goes by theirs.
+   * unaffected. In a cluster, the node goes by the others' time until most clocks have jumped.
    */
   jumpClock(ms: number): void
   /** The store of the persistent actors, which is in memory, and fails on request. */
