@@ -48,21 +48,36 @@ const output: OutputOptions = {
   minifyInternalExports: false,
   // each thread reads and parses all that it loads; the source maps have the comments
   comments: { legal: false, jsdoc: false, annotation: true },
-  // what a thread that hosts actors runs is one file, and so is what several entries have of the rest; but for what
-  // pages load as well
+  // A group takes the files that match, with all their imports that no group of a higher priority, or above it, has taken.
   codeSplitting: {
     groups: [
       { name: 'real-time', test: /runtime[\\/]time[\\/][\w-]+\.ts$/, minShareCount: 2, priority: 5 },
       { name: 'refusal', test: /client[\\/](refusal|tags|option-warnings)\.ts$/, priority: 4 },
-      { name: 'core', test: /system[\\/]worker\.ts$/, priority: 3 },
+      // it must run before any other code
+      { name: 'node-version', test: /node-version\.ts$/, priority: 4 },
+      // the entry, which each thread loads with the user's modules, and the main thread without the compile cache
+      { name: 'api', test: /actors[\\/]src[\\/]index\.ts$/, priority: 3 },
+      // what the core shares with the threads of `run`, and with the code that starts threads
       {
-        name: 'api',
-        test: /src[\\/](api|hosting)[\\/](?!data-copy|backup)[\w\\/-]+\.ts$|(announcements|gateways|policy|http-servers|data-path|modules[\\/]edits|store[\\/]description)\.ts$/,
+        name: 'runtime',
+        test: /runtime[\\/]\w+[\\/](codec|shared-table|module-loader|authorities|plug-and-play|worker-messages|job-runner|thread-exit|own-files|heap|thread-table|heartbeat|vault|memory|socket-path)\.ts$|(node-settings|store[\\/]description)\.ts$/,
+        priority: 3,
+      },
+      // what a thread that hosts actors runs
+      {
+        name: 'core',
+        test: /system[\\/](worker|announcements|gateways)\.ts$|(with-node|group-majority)\.ts$/,
+        priority: 3,
+      },
+      {
+        name: 'hosts',
+        test: /actors[\\/]src[\\/](api|hosting)[\\/](?!data-copy|backup)[\w\\/-]+\.ts$/,
         minShareCount: 2,
-        priority: 2,
       },
       // what createSystem loads, and threads do not
       { name: 'system', test: /system[\\/]system\.ts$/, priority: 1 },
+      // what only the threads of a node load
+      { name: 'node-code', test: /system[\\/]node-code\.ts$/, priority: 1 },
       // what each thread of a system with a store loads, and what only the databases need
       { name: 'store', test: /src[\\/]store[\\/][\w-]+\.ts$/, minShareCount: 2 },
       { name: 'store-sql', test: /store[\\/]sql[\\/][\w\\/-]+\.ts$/, minShareCount: 2 },
@@ -70,11 +85,9 @@ const output: OutputOptions = {
       { name: 'secret-files', test: /secret-files\.ts$/, priority: 1 },
       // the hub and the hosts would load it for these
       { name: 'recovery-record', test: /disk[\\/](recovery-record|node-disk)\.ts$/, priority: 1 },
-      // what starts threads; the hub's needs no Piscina
-      { name: 'thread-options', test: /modules[\\/](compile-cache|plug-and-play|worker-messages)\.ts$/, priority: 1 },
+      // what starts threads
       { name: 'host-threads', test: /(threads[\\/]host-threads|offload[\\/]task-worker)\.ts$/ },
-      // what threads load where nodes speak over sockets, and what the first one has of it in any case
-      { name: 'path-memory', test: /paths[\\/]memory\.ts$|socket-path\.ts$/, priority: 2 },
+      // what threads load where nodes speak over sockets
       { name: 'sockets', test: /runtime[\\/](net|paths)[\\/][\w-]+\.ts$/, minShareCount: 2 },
       // it would take the name of the entry that it is shared with
       { name: 'fields', test: /mergeable[\\/](?!index|text|codec)[\w-]+\.ts$/, minShareCount: 2 },
@@ -93,28 +106,6 @@ const compiled = {
 
 const declarations = (cwd: string, entries: (readonly [string, string])[]) =>
   dts({ cwd, tsconfig: false, generator: compiled, entry: entries.map(([, source]) => source) })
-
-/**
- * Has V8 compile msgpackr's encoder together with its file. The compile cache keeps only what is compiled then, which is
- * what stands in parentheses, and each thread spends a tenth of its start on this one constructor of 36 KB. So its body
- * becomes a function in parentheses, as do the functions in it. Lines stay where they are.
- */
-const encoderAtOnce = {
-  name: 'encoder-at-once',
-  transform(code: string, id: string): { code: string; map: null } | undefined {
-    if (!/msgpackr[\\/]pack\.js$/.test(id)) return undefined
-    const constructor =
-      /^(export class Packr extends \w+ \{\n\tconstructor\(options\) \{\n\t\tsuper\(options\);)$([^]*?)^\t\}$/m
-    const inner =
-      /^(\t\t(?:const \w+|this\.pack = this\.encode) = )((?:function)?\([\w, ]*\)(?: =>)? \{$[^]*?^\t\t\})/gm
-    if (!constructor.test(code)) throw new Error('msgpackr has another encoder: see encoderAtOnce in build.ts')
-    const changed = code.replace(constructor, (_, head: string, body: string) => {
-      const begun = `const begin = (function (options) {\n\n${body.replace(inner, '$1($2)')}\t});`
-      return `${begun} ${head.replaceAll(/\s+/g, ' ')} begin.call(this, options); }`
-    })
-    return { code: changed, map: null }
-  },
-}
 
 const TIME = join(root, 'packages/actors/src/runtime/time')
 const REAL_TIME = join(TIME, 'real-time.ts')
@@ -176,13 +167,13 @@ async function build(folder: string): Promise<void> {
       external: id => outside.some(name => id === name || id.startsWith(`${name}/`)),
       // 'use client' stands in an entry, where the bundler keeps it
       onLog: (level, log, report) => (log.code === 'MODULE_LEVEL_DIRECTIVE' ? undefined : report(level, log)),
-      plugins: [encoderAtOnce, realTime, ...(isDeclared ? [declarations(folder, entries)] : [])],
+      plugins: [realTime, ...(isDeclared ? [declarations(folder, entries)] : [])],
     })
   const dir = join(folder, `dist-${process.pid}`)
-  // for the callers that have to require them: see create-system.ts, system.ts and probe-port.ts
-  const begins = globSync('src/{system/system,system/backup,inspect/probe/probe}.ts', { cwd: folder }).map(
-    file => [`start-${basename(file, '.ts')}`, file] as const,
-  )
+  // for the callers that have to require them: see create-system.ts
+  const begins = globSync('src/{system/{launch,system,backup,node-code},core/upgrade/rollout,inspect/probe/probe}.ts', {
+    cwd: folder,
+  }).map(file => [`start-${basename(file, '.ts')}`, file] as const)
   const shared = await bundle([...entries, ...begins, ...threads.filter(([name]) => !ALONE.includes(name))])
   const made = [await shared.write({ ...output, dir })]
   for (const alone of threads.filter(([name]) => ALONE.includes(name)))

@@ -14,6 +14,7 @@ import { nameOf } from '../core/peers/thread-ids.ts'
 import type { HubNotification, HubCommand, Unconfirmed } from '../core/peers/node-settings.ts'
 import type { StoreHealth } from '../store/health.ts'
 import type { ClusterMember } from './shutdown.ts'
+import { links } from './standalone.ts'
 
 /** A node of the cluster, as this node sees it. */
 export interface Member {
@@ -82,17 +83,6 @@ export interface Clustered {
   nodes(): Member[]
   /** The status of this node in the cluster, for readiness and liveness probes. It returns at once, from memory. */
   health(): Health
-}
-
-/** The key of a system's method that reports the unacknowledged data on its links to other nodes, for metrics. */
-export const links: unique symbol = Symbol('links')
-export interface Linked {
-  readonly [links]: () => Promise<readonly Unconfirmed[]>
-}
-
-/** Returns the health of a process that is not a cluster node. */
-export function standaloneHealth({ phase: { isClosed, isLeaving } }: Core, isClosing: boolean): Health {
-  return { member: !isClosed, majority: !isClosed, leaving: isClosing || isLeaving }
 }
 
 /** The main thread's handle on the hub, the thread that runs this node's connections and cluster membership. */

@@ -11,7 +11,9 @@ import { findRequired, withoutLoaderQuery } from '../runtime/modules/module-iden
 import type { AnyNodeOptions, AutoNodeOptions } from './auto-options.ts'
 import type { NodeOptions } from './node-options.ts'
 import type { SystemOptions } from './options.ts'
-import type * as systemModule from './system.ts'
+import type { System } from './system.ts'
+import { InvalidCall } from '../core/errors.ts'
+import { enableCompileCache } from '../runtime/modules/compile-cache.ts'
 
 // Set here, because a program loads this file before it defines anything.
 evaluationHooks.findRequired = findRequired
@@ -22,22 +24,15 @@ evaluationHooks.withoutLoaderQuery = withoutLoaderQuery
  * InvalidCall when an option is wrong, and with NodeRefused when the process cannot join its cluster. On a host thread,
  * where a whole program may be loaded for its behaviors, this never resolves.
  */
-export function createSystem(
-  options: SystemOptions<'auto' | AutoNodeOptions | NodeOptions> = {},
-): Promise<systemModule.System> {
+export function createSystem(options: SystemOptions<'auto' | AutoNodeOptions | NodeOptions> = {}): Promise<System> {
   return isHostThread() ? halt() : create(options)
 }
 
-async function create(options: SystemOptions<AnyNodeOptions>): Promise<systemModule.System> {
-  const imported = await import('./system.ts')
-  const { startSystem } = imported.halt === halt ? imported : requireSystemModule()
-  return startSystem(options)
-}
-
-/**
- * Loads system.ts with `require`. For a CommonJS program, tsx converts this package to CommonJS too. `import` then
- * loads a second instance, which does not know the program's behaviors.
- */
-function requireSystemModule(): typeof systemModule {
-  return createRequire(import.meta.url)('./start-system.js')
+async function create(options: SystemOptions<AnyNodeOptions>): Promise<System> {
+  enableCompileCache()
+  let loaded = await import('./launch.ts')
+  // For a CommonJS program, tsx converts this package to CommonJS too. `import` then loads a second instance, which does
+  // not know the program's behaviors.
+  if (loaded.InvalidCall !== InvalidCall) loaded = createRequire(import.meta.url)('./start-launch.js')
+  return loaded.startSystem(options)
 }

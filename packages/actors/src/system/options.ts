@@ -162,6 +162,7 @@ export interface SystemOptions<Node extends 'auto' | AutoNodeOptions | NodeOptio
   extends ThreadOptions, LimitOptions {
   /**
    * How many threads host actors, beside the calling thread; 0 to 1,023. With 0, all actors run on the calling thread.
+   * They start with the system if you set this option, `node` or `balance`, and otherwise when they are first needed.
    * @default one less than the machine has cores, but at least 1; with `balance: 'on'`, one for each core; with
    * `hosts: false`, none; at most one for each 512 MiB of memory
    */
@@ -232,6 +233,8 @@ export interface SystemSettings {
   dataDir: string | undefined
   store: StoreSettings | undefined
   threads: number
+  /** True if each host thread starts when it is first used. Nodes and balancing talk to all threads from the start. */
+  startsOnDemand: boolean
   limits: SystemLimits
   balance: ReturnType<typeof balanceSettings>
   tracing: Tracing | undefined
@@ -283,6 +286,7 @@ export function checkSystemOptions(options: SystemOptions): SystemSettings {
     dataDir,
     store: checkStore(options.store, dataDir),
     threads,
+    startsOnDemand: options.threads === undefined && node === undefined && balance === undefined,
     limits,
     balance,
     tracing: checkedTracing('createSystem', options.tracing),

@@ -18,23 +18,21 @@ import { SystemScope } from '../core/context/scope.ts'
 import { scopeOwner } from '../core/context/thread.ts'
 import type { UnresolvedNodeSettings } from './node-options.ts'
 import { Quarantine } from '../core/failover/quarantine.ts'
-import { type LogicalThreads, Rollout, type Upgraded, type UpgradeOptions } from '../core/upgrade/rollout.ts'
+import type { LogicalThreads, Rollout, Upgraded, UpgradeOptions } from '../core/upgrade/rollout.ts'
 import { inMessage } from '../core/actors/display-names.ts'
 import { describeTurn } from '../core/turns/current-turn.ts'
 import { nodeId } from '../core/links/errors.ts'
 import { WakePorts } from '../runtime/lanes/wake-ports.ts'
 import type { HostThreads } from '../runtime/threads/host-threads.ts'
 import type { HubThread } from '../runtime/hub/thread.ts'
-import { NodePlatform, loadPathOpener } from '../runtime/threads/node-platform.ts'
+import { NodePlatform } from '../runtime/threads/node-platform.ts'
 import type { BlockedReport } from '../runtime/lanes/heartbeat.ts'
 import { SharedMemory } from '../runtime/lanes/shared-memory.ts'
-import type { OpenPaths } from '../runtime/threads/open-paths.ts'
 import { onStrayRejection } from '../runtime/threads/stray-rejections.ts'
-import { assertNotBundled, isRequired } from '../runtime/offload/own-files.ts'
 import { createSharedSystem, type SharedSystem } from '../runtime/threads/shared-system.ts'
-import { type AnyNodeOptions, withAutoDefaults } from './auto-options.ts'
 import { Announcements, observeEvents, type ObserveEvents } from './announcements.ts'
-import { Cluster, type Clustered, type Health, standaloneHealth, type Linked, links, type Member } from './cluster.ts'
+import type { Cluster, Clustered, Health, Member } from './cluster.ts'
+import { type Linked, links, standaloneHealth } from './standalone.ts'
 import type { AnyBehavior } from '../api/behavior.ts'
 import type { Events } from '../api/events.ts'
 import type { Backup } from '../hosting/backup.ts'
@@ -57,10 +55,12 @@ import { type ClosingProcess, Shutdown } from './shutdown.ts'
 import { whenLeftAlone } from './left-alone.ts'
 import { ProbePort, probePort, RECORDED_EVENT } from './probe-port.ts'
 import { type RemoteCluster, remoteCluster } from './remote.ts'
-import { type SystemSettings, checkSystemOptions, type SystemOptions } from './options.ts'
+import type { SystemSettings, SystemOptions } from './options.ts'
 import { coreMaker, FLUSH_SPANS_WITHIN_MS, type MakeCore } from './tracing.ts'
-/** `createSystem` compares this function with its own, to detect a second instance of this package. */
-export { halt } from '../runtime/modules/host-mark.ts'
+import { loadNodeCode, type NodeCode } from './load-node-code.ts'
+import type { ThreadPoolOptions } from '../runtime/threads/workers.ts'
+/** launch.ts compares this class with its own, to detect a second instance of this package. */
+export { InvalidCall }
 
 /**
  * A running system. It keeps the process alive until it is closed. `await using system = await createSystem()` closes
@@ -135,39 +135,44 @@ const HANDOFF_DRAIN_TIMEOUT_MS = 1_000
  */
 const SUPPRESSED_EVENTS = ['nodeChanged', 'minority', 'expelled', 'linkFailed', 'deadLetter', 'log', 'fault'] as const
 
-/** Implements `createSystem`, except on the worker threads that a system starts for its actors. */
-export async function startSystem(given: SystemOptions<AnyNodeOptions>): Promise<System> {
-  const options = (
-    given.node ? { ...given, node: withAutoDefaults(given.node, given.dataDir) } : given
-  ) as SystemOptions
-  const within = options.node?.within ?? JOIN_TIMEOUT_MS
-  let until = performance.now() + within
-  for (;;) {
-    const settings = checkSystemOptions(options)
-    if (settings.threads > 0 || settings.node !== undefined) assertNotBundled('createSystem')
-    // Import Piscina lazily: only the thread that owns the pool needs it, and others start faster without it.
-    const hosts = settings.threads === 0 ? undefined : await import('../runtime/threads/host-threads.ts')
-    const makeCore = await coreMaker(settings.tracing?.module)
-    const openPaths = await loadPathOpener(settings.node && { reach: settings.node.paths })
-    const prepared = options.node && (await (await import('./recovery.ts')).prepareNode(options.node, settings.dataDir))
-    const stores = settings.store && (await import('./node-store.ts'))
-    const system = new LocalSystem(settings, makeCore, hosts?.HostThreads, openPaths, stores?.NodeStore)
-    if (settings.store?.isInDataDir === false) {
-      const startedAt = performance.now()
-      await system.openStore()
-      until += performance.now() - startedAt
-    }
-    if (settings.node === undefined) return system as unknown as System
-    const { HubThread } = await import('../runtime/hub/thread.ts')
-    // A node that is declared down before it becomes a member retries with a new incarnation.
-    const node = { ...settings.node, ...prepared?.settings }
-    if (!(await system.join(HubThread, node, within, until - performance.now()))) continue
-    const text = prepared?.warning
-    if (text !== undefined)
-      system[scopeOwner]().emit('log', { actor: 'recovery', level: 'warn', text, data: undefined })
-    if (settings.dataDir !== undefined) startWithNode(system as unknown as System)
-    return system as unknown as System
+/** What launch.ts has prepared for a system with host threads. */
+export interface Hosts extends Required<Pick<ThreadPoolOptions, 'url' | 'workers'>> {
+  readonly HostThreads: typeof HostThreads
+}
+
+/**
+ * Creates a system, opens its store and joins its cluster. Resolves with undefined if the node was declared down before
+ * it became a member. `joining` adds up the time that such attempts have taken.
+ */
+export async function openSystem(
+  options: SystemOptions,
+  settings: SystemSettings,
+  hosts: Hosts | undefined,
+  joining: { spentMs: number },
+): Promise<System | undefined> {
+  let startedAt = performance.now()
+  const makeCore = await coreMaker(settings.tracing?.module)
+  const nodeCode = settings.node && (await loadNodeCode(settings.node.paths))
+  const prepared = options.node && (await (await import('./recovery.ts')).prepareNode(options.node, settings.dataDir))
+  const stores = settings.store && (await import('./node-store.ts'))
+  const system = new LocalSystem(settings, makeCore, hosts, nodeCode, stores?.NodeStore)
+  if (settings.store?.isInDataDir === false) {
+    await system.openStore()
+    startedAt = performance.now()
   }
+  if (settings.node === undefined) return system as unknown as System
+  const { HubThread } = await import('../runtime/hub/thread.ts')
+  const node = { ...settings.node, ...prepared?.settings }
+  const within = options.node?.within ?? JOIN_TIMEOUT_MS
+  const spentMs = (): number => joining.spentMs + performance.now() - startedAt
+  if (!(await system.join(HubThread, node, within, within - spentMs()))) {
+    joining.spentMs = spentMs()
+    return undefined
+  }
+  const text = prepared?.warning
+  if (text !== undefined) system[scopeOwner]().emit('log', { actor: 'recovery', level: 'warn', text, data: undefined })
+  if (settings.dataDir !== undefined) startWithNode(system as unknown as System)
+  return system as unknown as System
 }
 
 /** Implements `System`. That interface supplies the precise types, because the core does not know users' types. */
@@ -182,10 +187,11 @@ class LocalSystem extends SystemScope implements Methods<System> {
   readonly #hosts: HostThreads | undefined
   readonly #store: NodeStore | undefined
   readonly #wakePorts = new WakePorts()
-  readonly #rollout: Rollout
+  #rollout: Promise<Rollout> | undefined
   readonly #deps: SharedSystem
   readonly #settings: SystemSettings
   readonly #makeCore: MakeCore
+  readonly #nodeCode: NodeCode | undefined
   #cluster: Cluster | undefined
   #signals: SignalShutdown | undefined
   #stopWatchingServers: (() => void) | undefined
@@ -198,8 +204,8 @@ class LocalSystem extends SystemScope implements Methods<System> {
   constructor(
     settings: SystemSettings,
     makeCore: MakeCore,
-    Hosts: typeof HostThreads | undefined,
-    openPaths: OpenPaths | undefined,
+    hosts: Hosts | undefined,
+    nodeCode: NodeCode | undefined,
     Store?: typeof NodeStore,
   ) {
     super()
@@ -223,12 +229,13 @@ class LocalSystem extends SystemScope implements Methods<System> {
     this.#deps = parts
     this.#settings = settings
     this.#makeCore = makeCore
+    this.#nodeCode = nodeCode
     const emit = (event: string, data: unknown): void => this.#emit(event, data)
     this.#store =
       Store && new Store(settings.store!, parts.origin, threads > 0 || node?.auto !== undefined, emit, node?.cluster)
     // Start the threads first, so that they load in parallel with the rest of the setup.
-    this.#hosts = Hosts && this.#startHosts(Hosts, settings, parts)
-    this.#platform = new NodePlatform(parts, 0, emit, openPaths)
+    this.#hosts = hosts && this.#startHosts(hosts, settings, parts)
+    this.#platform = new NodePlatform(parts, 0, emit, nodeCode)
     this.#platform.store = this.#store
     this.#platform.offloading.configure(settings.offload)
     this.#core = makeCore(this.#platform, limits)
@@ -237,7 +244,6 @@ class LocalSystem extends SystemScope implements Methods<System> {
     this.#endListening = onStrayRejection(reason => this.#takeRejection(reason))
     this.#platform.start(this.#core, this.#wakePorts)
     if (this.#hosts !== undefined) this.#watchHosts(this.#hosts, settings)
-    this.#rollout = new Rollout(this.#core, this.#hosts ?? NO_LOGICAL_THREADS)
     if (node !== undefined || settings.store?.description.kind === 'postgres')
       this.#clockWatch = new ClockWatch(new Clock(parts.origin), emit)
     this.#deadlocks = new DeadlockWatch({
@@ -252,19 +258,16 @@ class LocalSystem extends SystemScope implements Methods<System> {
   /**
    * Starts the host threads. It runs before this thread's core and platform exist, so only its callbacks may use them.
    */
-  #startHosts(Hosts: typeof HostThreads, settings: SystemSettings, parts: SharedSystem): HostThreads {
+  #startHosts({ HostThreads, url, workers }: Hosts, settings: SystemSettings, parts: SharedSystem): HostThreads {
     const { threads: count, limits, resourceLimits, rules, tracing } = settings
-    const extension = import.meta.url.slice(import.meta.url.lastIndexOf('.'))
-    const url = isRequired
-      ? new URL(`./worker${extension}`, import.meta.url)
-      : new URL(`./import-worker${extension}`, import.meta.url)
     const quarantine = new Quarantine()
-    return new Hosts({
+    return new HostThreads({
       memory: new SharedMemory(parts.memory!),
       task: { parts, limits, coreFrom: tracing?.module },
       quarantined: () => quarantine.all,
-      pool: { url, count, resourceLimits, wakePorts: this.#wakePorts, store: this.#store },
+      pool: { url, workers, count, resourceLimits, wakePorts: this.#wakePorts, store: this.#store },
       rules,
+      startsOnDemand: settings.startsOnDemand,
       events: {
         lost: (thread, error, turn) => {
           const { actor } = describeTurn(this.#core, turn)
@@ -288,6 +291,7 @@ class LocalSystem extends SystemScope implements Methods<System> {
     platform.onGone = (thread, inOrder) => core.lostThread(thread, hosts.reasonOf(thread), inOrder)
     platform.onReplacement = (lost, replacement) => core.setReplacement(lost, replacement)
     platform.onChange = () => hosts.handleTableChange()
+    platform.onWork = () => hosts.watch()
     if (balance !== undefined) startBalancing(core, balance)
   }
 
@@ -318,7 +322,7 @@ class LocalSystem extends SystemScope implements Methods<System> {
   ): Promise<boolean> {
     const emit = (event: string, data: unknown): void => this.#emit(event, data)
     const expelled = (): void => (this.#signals ? this.#signals.onExpelled() : void this.#shutdown.closeExpelled())
-    this.#cluster = new Cluster(this.#core, emit, expelled, others => {
+    this.#cluster = new this.#nodeCode!.Cluster(this.#core, emit, expelled, others => {
       const core = this.#core
       if (core.lastHandoffs.size === 0 || this.isClosing) return undefined
       return runLastHandoffs(core, () => this.#rejoin(Hub, [...settings.join, ...others]))
@@ -369,7 +373,7 @@ class LocalSystem extends SystemScope implements Methods<System> {
     }
     const node = { ...this.#settings.node!, ...overrides, join }
     const settings = { ...this.#settings, threads: 0, dataDir: undefined, store: undefined, node }
-    const system = new LocalSystem(settings, this.#makeCore, undefined, undefined)
+    const system = new LocalSystem(settings, this.#makeCore, undefined, this.#nodeCode)
     for (const event of SUPPRESSED_EVENTS) system.on(event, () => {})
     if (!(await system.join(Hub, node, JOIN_TIMEOUT_MS, JOIN_TIMEOUT_MS, this.#store)))
       throw new NodeRefused('it was expelled again')
@@ -428,10 +432,12 @@ class LocalSystem extends SystemScope implements Methods<System> {
     return this.#core
   }
   get [observeEvents](): ObserveEvents {
+    this.#hosts?.watch()
     return this.#announcements.observe
   }
 
   on<E extends keyof Events>(event: E, listener: (event: Events[E]) => void): this {
+    if (event === 'threadBlocked') this.#hosts?.watch()
     this.#events.on(event, listener)
     return this
   }
@@ -440,8 +446,13 @@ class LocalSystem extends SystemScope implements Methods<System> {
     return this
   }
 
-  upgrade(module: string | URL, options?: UpgradeOptions): Promise<Upgraded> {
-    return this.#rollout.upgrade(module, options)
+  async upgrade(module: string | URL, options?: UpgradeOptions): Promise<Upgraded> {
+    return await (await (this.#rollout ??= this.#loadRollout())).upgrade(module, options)
+  }
+  async #loadRollout(): Promise<Rollout> {
+    let loaded = await import('../core/upgrade/rollout.ts')
+    if (loaded.InvalidCall !== InvalidCall) loaded = createRequire(import.meta.url)('./start-rollout.js')
+    return new loaded.Rollout(this.#core, this.#hosts ?? NO_LOGICAL_THREADS)
   }
   async backup(folder: string): Promise<Backup> {
     if (this.isClosing) throw new SystemClosed('backup: the system is closed')
@@ -465,7 +476,10 @@ class LocalSystem extends SystemScope implements Methods<System> {
     const hosts = this.#hosts
     let answered: Promise<void>[] = []
     return {
-      threads: () => hosts?.living ?? [],
+      threads: () => {
+        hosts?.startDemanded()
+        return hosts?.living ?? []
+      },
       hooksOn: thread => hosts!.hooksOn(thread),
       beginClose: () => {
         answered = Array.from(this[gateways].endpoints, endpoint => endpoint.close())

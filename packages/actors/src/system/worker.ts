@@ -9,19 +9,13 @@ import { WakePorts } from '../runtime/lanes/wake-ports.ts'
 import { adoptTrust } from '../runtime/modules/authorities.ts'
 import { prepareThreadExit, watchLoggers } from '../runtime/offload/thread-exit.ts'
 import { PortConnection } from '../runtime/store/port-connection.ts'
-import { NodePlatform, loadPathOpener } from '../runtime/threads/node-platform.ts'
+import { NodePlatform } from '../runtime/threads/node-platform.ts'
 import type { HostTask } from '../runtime/threads/workers.ts'
 import { reportUnhandledRejection } from '../core/supervision/lifecycle.ts'
 import { ProbePort, RECORDED_EVENT } from './probe-port.ts'
 import { coreMaker } from './tracing.ts'
-
-/** By this time a thread has usually loaded the modules that it needs at its next start. */
-const SAVE_CACHE_AFTER_MS = 2_000
-
-/** Node.js writes the compile cache only at an orderly exit, but this thread is terminated, or its process killed. */
-function saveCompileCache(): void {
-  process.getBuiltinModule('node:module').flushCompileCache?.()
-}
+import { loadNodeCode } from './load-node-code.ts'
+import { saveCompileCache, saveCompileCacheSoon } from '../runtime/modules/compile-cache.ts'
 
 export async function host({
   thread,
@@ -39,12 +33,12 @@ export async function host({
   const makeCore = await coreMaker(coreFrom)
   const emit = (event: string, data: unknown): void =>
     core.calls.send(0, 'emit', port.record(event, data) ? [RECORDED_EVENT, [event, data]] : [event, data])
-  const platform = new NodePlatform(parts, thread, emit, await loadPathOpener(parts.node))
+  const platform = new NodePlatform(parts, thread, emit, parts.node && (await loadNodeCode(parts.node.reach)))
   platform.store = store && new PortConnection(store)
   const core = makeCore(platform, limits)
   const port = new ProbePort(parts, core)
   process.on('unhandledRejection', reason => reportUnhandledRejection(core, reason))
-  setTimeout(saveCompileCache, SAVE_CACHE_AFTER_MS).unref()
+  saveCompileCacheSoon()
   await new Promise<void>(done => {
     platform.onGone = (other, inOrder) => {
       core.lostThread(other, undefined, inOrder)

@@ -88,7 +88,7 @@ type GivesUp = (waitedMs: number, waiting: readonly number[]) => boolean
 export class Close {
   readonly #core: SupervisionThread
   readonly #ending: Ending
-  readonly threads: readonly number[]
+  readonly threads: number[]
   /** Each thread's last reported progress counter. A change means that the close has not stalled. */
   readonly #progress = new Map<number, number>()
   /** For each thread, how long its answer to a progress query has been outstanding. */
@@ -99,7 +99,7 @@ export class Close {
    */
   #stalledMs = 0
   /** For each thread that has finished the last stage: whether it has resources to close. */
-  #hasResources = new Map<number, boolean>()
+  readonly #hasResources = new Map<number, boolean>()
 
   constructor(core: SupervisionThread, ending: Ending) {
     this.#core = core
@@ -164,8 +164,15 @@ export class Close {
 
   /** Runs the close's last stage: stops all remaining actors, and waits for the unfinished `stopping` hooks. */
   async finish(): Promise<void> {
+    for (let threads = this.threads; threads.length > 0; this.threads.push(...threads)) {
+      for (const [thread, hasResources] of await this.#finishOn(threads)) this.#hasResources.set(thread, hasResources)
+      // A spawn or a move during the close may have started a thread on demand.
+      threads = this.#ending.threads().filter(thread => !this.threads.includes(thread))
+    }
+  }
+  #finishOn(threads: readonly number[]): Promise<Map<number, boolean>> {
     const graceMs = this.#times.turnsMs.close
-    this.#hasResources = await this.#ask(this.threads, { stage: 'finish', graceMs }, (waitedMs, waiting) => {
+    return this.#ask(threads, { stage: 'finish', graceMs }, (waitedMs, waiting) => {
       const { totalMs, lastStallMs } = this.#times
       if (waitedMs < MIN_LAST_STAGE_MS) return false
       if (totalMs === 0) return true

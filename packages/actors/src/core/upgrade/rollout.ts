@@ -16,6 +16,8 @@ import { layersIn, traitsOf } from '../behaviors/traits.ts'
 import type { UpgradeThread } from './thread.ts'
 import { type Cut, listOf } from '../supervision/cuts.ts'
 import { workLimitOf } from '../supervision/settling.ts'
+/** The system compares this class with its own, to detect a second instance of this package. */
+export { InvalidCall }
 
 const DEFAULT_DEADLINE_MS = 60_000
 const DEFAULT_GOROUTINE_GRACE_MS = 5_000

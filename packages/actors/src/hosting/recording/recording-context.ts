@@ -22,6 +22,7 @@ export function recordingContext(recording: Recording, call: Call, at: Moment): 
 }
 
 /** The base class comes from the thread. The package's entry loads this file, and `Context` imports most of the core. */
+// oxlint-disable-next-line max-lines-per-function -- its body is a class
 const extend = (Base: typeof Context): ContextClass =>
   class RecordingContext extends Base {
     readonly #recording: Recording

@@ -324,6 +324,7 @@ export class Lanes {
     if (to === this.self || !((to >= 0 && to < threadTable.incarnations) || to === HUB))
       throw new Error(`no lane from thread ${this.self} to ${to}`)
     if (threadTable.gone(to)) return undefined
+    if (threadTable.state(to) === 'starting') threadTable.demand(to)
     return (this.#writers[to] = new LaneWriter(this.memory, this.self, to, this.#limits))
   }
 

@@ -58,6 +58,7 @@ const REPLACEMENTS = SLOTS + HUB + 1
 const GLOBAL_WORDS = REPLACEMENTS + HUB + 1
 const STATE = 0
 const WAKE = 1
+const DEMANDED = 2
 const DIRTY = 32
 const HEARTBEAT = 96
 const BLOCK_WORDS = 192
@@ -149,6 +150,15 @@ export class ThreadTable {
     if ((word & STATE_MASK) !== EMPTY) throw new InvalidCall(`slot ${slot} is taken by thread ${word >>> STATE_BITS}`)
     Atomics.store(this.words, at, (thread << STATE_BITS) | STARTING)
     Atomics.store(this.words, SLOTS + thread, slot + 1)
+  }
+
+  /** Notes that frames wait for a thread that has not entered, so that the first thread starts it if it is dormant. */
+  demand(thread: number): void {
+    Atomics.store(this.words, block(this.slotOf(thread)) + DEMANDED, 1)
+    this.notifyFirst()
+  }
+  isDemanded(thread: number): boolean {
+    return Atomics.load(this.words, block(this.slotOf(thread)) + DEMANDED) === 1
   }
 
   /** Marks the calling thread as running, and returns its slot. */
@@ -246,7 +256,7 @@ export class ThreadTable {
 
   /**
    * Returns a counter that changes when a thread dies or is replaced. For the main thread it also changes when a thread
-   * starts running or is reported as blocked. So one load shows that nothing has happened.
+   * is demanded, starts running or is reported as blocked. So one load shows that nothing has happened.
    */
   changes(slot: number): number {
     return Atomics.load(this.words, slot === 0 ? FIRST_CHANGES : CHANGES)

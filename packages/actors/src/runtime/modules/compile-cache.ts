@@ -1,9 +1,9 @@
-// Gives Troupe's threads a compile cache, without which each of them compiles Troupe and strips types again.
+// Turns on Node's compile cache, without which each thread compiles Troupe and strips types again.
 //
 // Invariants:
 // - A cache that the program has enabled is passed on, as threads do not inherit it.
 // - Otherwise the threads use a folder that no other user can write, because they run the code that it holds.
-// - The program's own thread and environment stay as they are.
+// - The program's environment stays as it is, so its child processes are not affected.
 import { lstatSync, mkdirSync, statSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { dirname, resolve } from 'node:path'
@@ -11,6 +11,26 @@ import { dirname, resolve } from 'node:path'
 const OTHERS_MAY_WRITE = 0o022
 /** In a folder with this mode bit, such as /tmp, only its owner can rename or remove an entry. */
 const STICKY = 0o1000
+
+/** By this time a thread has usually loaded the modules that it needs at its next start. */
+const SAVE_AFTER_MS = 2_000
+
+/** Enables the cache for the modules that this thread loads from now on, unless it has one. */
+export function enableCompileCache(): void {
+  const nodeModule = process.getBuiltinModule('node:module')
+  const folder = nodeModule.getCompileCacheDir?.() === undefined ? defaultFolder() : undefined
+  if (folder === undefined) return
+  nodeModule.enableCompileCache?.(folder)
+  saveCompileCacheSoon()
+}
+
+/** Node.js writes the cache only at an orderly exit, but a thread may be terminated, or its process killed. */
+export function saveCompileCache(): void {
+  process.getBuiltinModule('node:module').flushCompileCache?.()
+}
+export function saveCompileCacheSoon(): void {
+  setTimeout(saveCompileCache, SAVE_AFTER_MS).unref()
+}
 
 /** Returns the `new Worker` options that enable the compile cache, or undefined if the cache is off. */
 export function compileCache(): { env: NodeJS.ProcessEnv } | undefined {

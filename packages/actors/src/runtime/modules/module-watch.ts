@@ -22,6 +22,8 @@ interface RunningThread {
 
 /** After an edit, the program has this long to close its system before its threads count as outdated. */
 const RESTART_GRACE_MS = 1_000
+/** Smaller files are compared as they are, because loading `node:crypto` delays the first thread by 10 ms. */
+const MIN_HASHED_BYTES = 2 ** 17
 const TEST_REMEDIES: Record<ThreadKind, string> = {
   behavior: 'Use createSystem({ threads: 0 }) in this test',
   offload: 'Use simulate() of @troupe/actors/testing in this test, as run() always takes another thread',
@@ -29,8 +31,8 @@ const TEST_REMEDIES: Record<ThreadKind, string> = {
 
 const threads = new Set<RunningThread>()
 const warnings = new Set<string>()
-/** By path: the hash of a file when this thread had loaded it. */
-const loadedHashes = new Map<string, string>()
+/** By path: the content of a file, or its hash, when this thread had loaded it. */
+const loadedContents = new Map<string, string>()
 
 /** Call it before a thread starts. Returns the function to call when that thread has ended. */
 export function watchModulesFor(kind: ThreadKind): () => void {
@@ -40,7 +42,7 @@ export function watchModulesFor(kind: ThreadKind): () => void {
   loadingMode.testServer ??= serveVitestModules()
   shareDefaultTarget()
   evaluationHooks.onDefinition = (module, isReplacement) => {
-    loadedHashes.delete(applicationFile(module.url) ?? '')
+    loadedContents.delete(applicationFile(module.url) ?? '')
     warn(() => rebuildWarning(module))
     check(module, isReplacement)
   }
@@ -71,9 +73,10 @@ function rebuildWarning({ url, loader }: DefiningModule): string | undefined {
   const path = applicationFile(url)
   // A development server loads the edit too.
   if (path === undefined || (loader === 'tool' && process.env['NODE_ENV'] !== 'production')) return undefined
-  const current = process.getBuiltinModule('node:crypto').hash('sha1', readFileSync(path))
-  if (!loadedHashes.has(path)) loadedHashes.set(path, current)
-  if (loadedHashes.get(path) === current) return undefined
+  const text = readFileSync(path, 'latin1')
+  const current = text.length < MIN_HASHED_BYTES ? text : process.getBuiltinModule('node:crypto').hash('sha1', text)
+  if (!loadedContents.has(path)) loadedContents.set(path, current)
+  if (loadedContents.get(path) === current) return undefined
   return `${path} has changed since this process loaded it, so new threads run other code than the rest. Restart the process, and build into another folder than the one that runs`
 }
 

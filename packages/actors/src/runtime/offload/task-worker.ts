@@ -6,6 +6,7 @@
 // Invariants:
 // - Each task settles, and never starts after it has settled.
 // - A task whose worker could not start rejects with the cause. The next task tries a new worker.
+import { EventEmitter } from 'node:events'
 import { setImmediate } from 'node:timers/promises'
 import type { Transferable, Worker } from 'node:worker_threads'
 import { Piscina } from 'piscina'
@@ -47,6 +48,15 @@ export class TaskWorker {
     return this.#worker
   }
 
+  /** Starts the worker ahead of its first task. If that fails, the task tries again and reports the cause. */
+  prestart(): void {
+    // Piscina starts a worker for a task, and keeps it if the task is withdrawn from the queue. With `minThreads` it
+    // would also replace a worker that has ended.
+    const signal = new EventEmitter()
+    this.#submit(undefined, [], signal).catch(() => {})
+    signal.emit('abort')
+  }
+
   /** Runs a task on the worker. Rejects with the task's error, or with the cause of the thread's end. */
   async run(task: unknown, transferList: readonly Transferable[] = []): Promise<unknown> {
     const { promise: lost, reject } = Promise.withResolvers<never>()
@@ -57,11 +67,15 @@ export class TaskWorker {
       this.#rejectTask = undefined
     }
   }
-  async #submit(task: unknown, transferList: readonly Transferable[]): Promise<unknown> {
+  async #submit(
+    task: unknown,
+    transferList: readonly Transferable[],
+    signal: EventEmitter | null = null,
+  ): Promise<unknown> {
     try {
       const pool = (this.#pool ??= this.#open())
       // Piscina declares `transferList` with the wrong type, that of another function's options.
-      const outcome = pool.run(task, { transferList: transferList as never })
+      const outcome = pool.run(task, { transferList: transferList as never, signal })
       this.#track(pool.threads[0]!)
       return outcome
     } catch (error) {

@@ -5,6 +5,7 @@
 //   the same replacement, or are all marked as having none.
 // - A lost thread is fenced in the thread table before its worker is terminated, and nothing waits for that exit.
 // - A worker that is stuck in a native call keeps its slot, and its replacement takes another slot.
+// - A dormant thread has its id, slot and lanes, but no worker yet. To all other code it is a thread that still starts.
 import { type PublishedTurn, readPublishedTurn } from '../../core/turns/current-turn.ts'
 import { ThreadHeartbeat, type BlockedReport } from '../lanes/heartbeat.ts'
 import type { SharedMemory } from '../lanes/shared-memory.ts'
@@ -17,6 +18,7 @@ import { incarnationLimit, NO_REPLACEMENT } from '../lanes/thread-table.ts'
 import { BlockedReports } from './reports.ts'
 import { emptyVault, isVaultOf } from '../lanes/vault.ts'
 import { Watchdog } from '../watchdog/watchdog.ts'
+export { hostWorker } from './workers.ts'
 
 // Invariant: each loss, replacement and report is emitted once, on the first thread.
 /** Lifecycle events of the worker threads that run actors, which are identified by thread id. */
@@ -41,6 +43,8 @@ export interface HostThreadsDeps {
   quarantined(): readonly string[]
   /** When a thread counts as blocked, and whether lost threads are replaced. */
   readonly rules: WatchLimits & { readonly replaceThreads: boolean }
+  /** If true, each thread stays dormant until a frame is sent to it. */
+  readonly startsOnDemand?: boolean
   readonly events: ThreadEvents
   /** Creates the error that describes why a thread was found blocked. */
   blockedError(report: BlockedReport): Error
@@ -57,11 +61,15 @@ const STABLE_LIFETIME_MS = 10_000
 const SLOT_RETRY_DELAY_MS = 50
 /** How long a thread that has ended in order may take to flush its loggers. */
 const EXIT_LISTENERS_TIMEOUT_MS = 3_000
+/** Started threads multiply by this when one more is needed, or a loop of spawns would wait for each start in turn. */
+const GROWTH_FACTOR = 4
 
 export class HostThreads implements LogicalThreads {
   readonly #deps: HostThreadsDeps
   readonly #pool: ThreadPool
-  readonly #watchdog: Watchdog | undefined
+  #watchdog: Watchdog | undefined
+  readonly #createdAt = performance.now()
+  readonly #dormant = new Set<number>()
   readonly #logicalThreads: LogicalThread[] = []
   /** Maps each thread id not known to be lost to its logical thread, which persists across restarts and upgrades. */
   readonly #living = new Map<number, LogicalThread>()
@@ -72,19 +80,43 @@ export class HostThreads implements LogicalThreads {
   #closing = false
 
   constructor(deps: HostThreadsDeps) {
-    const { memory, rules, events } = deps
+    const { memory, events } = deps
     this.#deps = deps
     this.#maxIncarnations = incarnationLimit(deps.task.parts.node)
     this.#pool = new ThreadPool(deps.pool)
     this.#reports = new BlockedReports(memory.threadTable, events)
     for (let thread = 1; thread <= deps.pool.count; thread++) {
-      const logicalThread = new LogicalThread()
-      this.#logicalThreads.push(logicalThread)
-      this.#startIncarnation(logicalThread, thread)
+      this.#logicalThreads.push(new LogicalThread())
+      this.#dormant.add(thread)
     }
+    if (deps.startsOnDemand !== true) this.#startDormant()
+  }
+
+  /** Starts the watchdog, unless it runs or is turned off. */
+  watch(): void {
+    if (this.#watchdog !== undefined || this.#closing) return
+    const { memory, rules, events } = this.#deps
     if (Math.min(rules.blockedAfter, rules.endBlockedAfter) === Infinity) return
     memory.threadTable.tick() // shows the threads that there will be a watchdog
-    this.#watchdog = new Watchdog(memory.buffers, rules, error => events.unwatched(error))
+    const ageMs = performance.now() - this.#createdAt
+    this.#watchdog = new Watchdog(memory.buffers, rules, error => events.unwatched(error), ageMs)
+  }
+
+  /** Starts the dormant threads that frames wait for, and some of those that placement will choose next. */
+  startDemanded(): void {
+    const { memory, pool } = this.#deps
+    const demanded = [...this.#dormant].filter(thread => memory.threadTable.isDemanded(thread))
+    if (demanded.length === 0) return
+    const ahead = this.#closing ? 0 : (GROWTH_FACTOR - 1) * (pool.count - this.#dormant.size) - demanded.length
+    this.#startDormant(demanded)
+    if (ahead > 0) this.#startDormant([...this.#dormant].slice(0, ahead))
+  }
+  #startDormant(threads: readonly number[] = [...this.#dormant]): void {
+    for (const thread of threads) {
+      this.#dormant.delete(thread)
+      this.#startIncarnation(this.#logicalThreads[thread - 1]!, thread)
+    }
+    this.watch()
   }
 
   /** The ids of the threads that are running or starting. */
@@ -116,8 +148,9 @@ export class HostThreads implements LogicalThreads {
     return reason
   }
 
-  /** Handles a change in the thread table: a thread has started, was found blocked, or was declared lost. */
+  /** Handles a change in the thread table: a thread is demanded, has started, was found blocked, or was declared lost. */
   handleTableChange(): void {
+    this.startDemanded()
     this.#reports.forward([0, ...this.#living.keys()])
     for (const thread of this.living) this.#checkLost(thread)
     for (const { retiring } of this.#logicalThreads) for (const thread of retiring) this.#checkEnded(thread)
@@ -142,6 +175,7 @@ export class HostThreads implements LogicalThreads {
   }
   /** Marks all later thread exits as expected, so that they are not reported as losses. */
   expectEnd(): void {
+    this.#dormant.clear()
     this.#pool.expectEnd()
   }
   /** Waits up to `ms` for all threads to exit, then terminates them. */
@@ -269,6 +303,7 @@ export class HostThreads implements LogicalThreads {
     this.#reports.reset(slot)
     for (const lost of logicalThread.unreplaced) threadTable.setReplacement(lost, thread)
     this.#startIncarnation(logicalThread, thread)
+    this.#startDormant() // The replacement waits for a report from each thread.
   }
   #findSlot(): number | undefined {
     return this.#deps.memory.findSlot(old => this.#pool.exited(this.#workerOf(old)) && !this.#hasVault(old))
@@ -344,6 +379,7 @@ export class HostThreads implements LogicalThreads {
   }
 
   async #waitUntilEntered(logicalThread: LogicalThread): Promise<void> {
+    if (!this.#closing) this.#startDormant()
     while (!this.#closing && !logicalThread.entered) await logicalThread.change()
     if (this.#closing) throw new SystemClosed('upgrade: the system is closed')
   }

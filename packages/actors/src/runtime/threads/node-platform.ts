@@ -24,7 +24,7 @@ import { Clock } from '../lanes/clock.ts'
 import { Codec } from '../codec/codec.ts'
 import { asyncContext } from './async-context.ts'
 import { EventLoop } from './event-loop.ts'
-import { RemoteLanes, type PostToHub, receiveRemote } from '../lanes/remote-lanes.ts'
+import type { RemoteLanes, PostToHub, receiveRemote } from '../lanes/remote-lanes.ts'
 import { afterMicrotasks } from './microtasks.ts'
 import { heapGauge, heapUse, isMemoryShort } from './heap.ts'
 import type { Receive } from '../lanes/lane.ts'
@@ -45,7 +45,7 @@ import { SharedTable } from '../codec/shared-table.ts'
 import type { SharedNode, SharedSystem } from './shared-system.ts'
 import { NO_REPLACEMENT } from '../lanes/thread-table.ts'
 import type { WakePorts } from '../lanes/wake-ports.ts'
-import { wireNames } from '../codec/wire-tables.ts'
+import type { wireNames } from '../codec/wire-tables.ts'
 import { emptyVault, recordsIn, VaultWriter } from '../lanes/vault.ts'
 import { HEAP_MARKS } from '../../core/heap-marks.ts'
 import { TransitLimit } from '../../core/transit.ts'
@@ -55,9 +55,13 @@ import { RemoteThreads } from '../../core/remote-threads.ts'
 /** A thread measures its heap again after this many changes in its actor count, so that placement sees it fill up. */
 const CHANGES_PER_HEAP_CHECK = 1024
 
-/** Loads the function that opens direct connections to remote threads. Returns undefined if the node disables them. */
-export async function loadPathOpener(node: Pick<SharedNode, 'reach'> | undefined): Promise<OpenPaths | undefined> {
-  return node?.reach === undefined ? undefined : (await import('./open-paths.ts')).openPaths
+/** The code for frames to and from other nodes. It is passed in, because only a node loads it. */
+export interface RemoteCode {
+  readonly RemoteLanes: typeof RemoteLanes
+  readonly receiveRemote: typeof receiveRemote
+  readonly wireNames: typeof wireNames
+  /** Undefined if the thread has no direct connections to remote threads. */
+  readonly openPaths: OpenPaths | undefined
 }
 
 export class NodePlatform implements ThreadPlatform {
@@ -94,7 +98,7 @@ export class NodePlatform implements ThreadPlatform {
   readonly #heartbeat: ThreadHeartbeat | undefined
   readonly #placement: Placement | undefined
   readonly #emit: ((event: string, data: unknown) => void) | undefined
-  readonly #openPaths: OpenPaths | undefined
+  readonly #remote: RemoteCode | undefined
   #core!: ServedThread
   #isClosed = false
   #loop: EventLoop | undefined
@@ -114,15 +118,15 @@ export class NodePlatform implements ThreadPlatform {
   onGone: (thread: number, inOrder: boolean) => void = () => {}
   onReplacement: (lost: number, replacement: number) => void = () => {}
   onChange: () => void = () => {}
+  /** Called when this thread has work that a watchdog should time: its first actor, or a loop over channels. */
+  onWork: () => void = () => {}
 
-  /**
-   * `openPaths` is the result of `loadPathOpener`. Without it, the thread has no direct connections to remote threads.
-   */
+  /** A thread of a node needs `remote`. */
   constructor(
     shared: SharedSystem,
     thread: number,
     emit?: (event: string, data: unknown) => void,
-    openPaths?: OpenPaths,
+    remote?: RemoteCode,
   ) {
     this.thread = thread
     this.threads = shared.threads
@@ -155,11 +159,14 @@ export class NodePlatform implements ThreadPlatform {
     this.timeSlice = new TimeSlice({
       clock: this.#clock,
       ticks: this.lanes?.memory.threadTable.ticks ?? new Int32Array(1),
-      noteProgress: () => this.#loop?.noteProgress(),
+      noteProgress: () => {
+        this.onWork()
+        this.#loop?.noteProgress()
+      },
       lanes: this.lanes,
     })
     this.#emit = emit
-    this.#openPaths = openPaths
+    this.#remote = remote
     const stray = (error: Error): void => this.emit('unhandledRejection', { actor: undefined, thread, error })
     this.offloading = new PoolOffloading(this.#shapes, this.#clock, stray, isMemoryShort)
   }
@@ -168,14 +175,15 @@ export class NodePlatform implements ThreadPlatform {
   start(core: ServedThread, ports?: WakePorts): void {
     this.#core = core
     if (ports !== undefined) this.offloading.post = ports
-    const names = this.node && wireNames(core.threadIds, this.protocols, () => this.now())
+    const remote = this.#remote
+    const names = remote?.wireNames(core.threadIds, this.protocols, () => this.now())
     this.codec = new Codec(this.#shapes, systemSerializers, core, names)
     if (this.#sharedNode !== undefined) {
       const { lanes } = this
       const post: PostToHub = (bytes, length, system, mustDeliver) =>
         lanes!.post(HUB, bytes, length, system, mustDeliver)
-      this.#remoteLanes = new RemoteLanes(post, this.codec, this.#sharedNode.stops, this.transit)
-      this.#paths = this.#openPaths?.(this, this.#sharedNode, core)
+      this.#remoteLanes = new remote!.RemoteLanes(post, this.codec, this.#sharedNode.stops, this.transit)
+      this.#paths = remote!.openPaths?.(this, this.#sharedNode, core)
       this.#remoteLanes.paths = this.#paths
     }
     this.#loader = new ModuleLoader(this.codec)
@@ -183,7 +191,7 @@ export class NodePlatform implements ThreadPlatform {
     const { lanes } = this
     const receive: Receive = (bytes, words, start, length, from) => {
       if (from !== HUB) core.inbound.receive(bytes, words, start, length, from)
-      else if (this.#paths === undefined) receiveRemote(core, bytes, words, start, length)
+      else if (this.#paths === undefined) remote!.receiveRemote(core, bytes, words, start, length)
       else this.#paths.receiveFromHub(bytes, words, start, length)
     }
     if (lanes !== undefined) {
@@ -343,6 +351,7 @@ export class NodePlatform implements ThreadPlatform {
   }
   hosts(change: number): void {
     if (this.#heartbeat === undefined) return
+    if (this.#changes === 0) this.onWork()
     this.#heartbeat.addActors(change)
     if (++this.#changes % CHANGES_PER_HEAP_CHECK === 0) this.#measureHeap()
   }

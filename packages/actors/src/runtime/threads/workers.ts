@@ -25,6 +25,8 @@ export interface ResourceLimits {
 export interface ThreadPoolOptions {
   /** The module whose `host` function the workers run. */
   readonly url: URL
+  /** Workers that have been started ahead. The pool takes them out of this list. */
+  readonly workers?: TaskWorker[]
   readonly count: number
   readonly resourceLimits: ResourceLimits | undefined
   /** The ports by which the main thread wakes workers. The pool adds one for each thread that it starts. */
@@ -61,6 +63,10 @@ interface Running {
   readonly finished: Promise<void>
 }
 
+export function hostWorker(url: URL, resourceLimits: ResourceLimits | undefined): TaskWorker {
+  return new TaskWorker({ url, name: 'host', loads: 'behavior', resourceLimits, workerData: hostMark, idle: Infinity })
+}
+
 export class ThreadPool {
   readonly #options: ThreadPoolOptions
   readonly #running = new Map<number, Running>()
@@ -74,15 +80,8 @@ export class ThreadPool {
 
   /** Starts a worker thread for actors. `lost` is called, always asynchronously, if the thread ends unexpectedly. */
   start(task: HostTask, lost: (error: unknown) => void): void {
-    const { url, resourceLimits, wakePorts } = this.#options
-    const host = new TaskWorker({
-      url,
-      name: 'host',
-      loads: 'behavior',
-      resourceLimits,
-      workerData: hostMark,
-      idle: Infinity,
-    })
+    const { url, workers, resourceLimits, wakePorts } = this.#options
+    const host = workers?.shift() ?? hostWorker(url, resourceLimits)
     const { port1, port2: wakePort } = new MessageChannel()
     wakePorts?.add(task.thread, port1)
     const store = this.#options.store?.access()

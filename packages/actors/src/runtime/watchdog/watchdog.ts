@@ -11,7 +11,7 @@ import { archiveOptions } from '../modules/plug-and-play.ts'
 import type { WatchTask } from './watchdog-worker.ts'
 import type { WatchLimits } from './watch.ts'
 
-/** The watchdog starts this many ms after the system, so that it does not compete with the start of the workers. */
+/** The watchdog starts at least this many ms after the system, so that it does not slow down the program's start. */
 const START_DELAY_MS = 500
 /** The first and the longest delay in ms before a failed watchdog is restarted. */
 const FIRST_BACKOFF_MS = 500
@@ -20,16 +20,17 @@ const MAX_BACKOFF_MS = 60_000
 export class Watchdog {
   readonly #task: WatchTask
   readonly #failed: (error: Error) => void
-  #timeout: NodeJS.Timeout
+  #timeout: NodeJS.Timeout | undefined
   #backoff = FIRST_BACKOFF_MS
   #worker: Worker | undefined
   #ended: Promise<void> | undefined
 
-  /** `failed` receives the error if the watchdog thread fails or cannot start. */
-  constructor(parts: SharedBuffers, limits: WatchLimits, failed: (error: Error) => void) {
+  /** `failed` receives the error if the watchdog thread fails or cannot start. `ageMs` is the age of the system. */
+  constructor(parts: SharedBuffers, limits: WatchLimits, failed: (error: Error) => void, ageMs = 0) {
     this.#task = { parts, limits, stop: new SharedArrayBuffer(4) }
     this.#failed = failed
-    this.#timeout = setTimeout(() => this.#start(), START_DELAY_MS).unref()
+    if (ageMs >= START_DELAY_MS) this.#start()
+    else this.#timeout = setTimeout(() => this.#start(), START_DELAY_MS - ageMs).unref()
   }
 
   #start(): void {

@@ -28,7 +28,8 @@ import { checkOffloadOptions } from '../../system/offload-options.ts'
 import type { Methods, System } from '../../system/system.ts'
 import { SimScheduler, type SimSchedulerOptions } from './scheduler.ts'
 import { Gateways, gateways } from '../../system/gateways.ts'
-import { type Health, standaloneHealth } from '../../system/cluster.ts'
+import type { Health } from '../../system/cluster.ts'
+import { standaloneHealth } from '../../system/standalone.ts'
 import { Shutdown } from '../../system/shutdown.ts'
 import {
   type ExitingProcess,
