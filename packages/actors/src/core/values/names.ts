@@ -32,6 +32,7 @@ export function partsOf(array: unknown[], maxHoles: number, isBare?: IsBare): Ar
   // Object.values runs the getters, so these results must be the ones that are used.
   const values = Object.values(array)
   if (!startsWithItems(values, array, count)) return readOneByOne(array)
+  if (holes === 0 && values.length === length) return { items: values, named: undefined }
   const items: unknown[] = []
   for (let i = 0, next = 0; i < length; i++) items.push(holes === 0 || i in array ? values[next++] : undefined)
   const names = values.length === count ? undefined : namesIn(array, holes)

@@ -56,6 +56,8 @@ export abstract class Walk {
   #overflow: Map<unknown, unknown> | undefined = undefined
   /** The depth of the outermost object on the current path that was passed to `asPlain`, or else NO_DEPTH. */
   #plainDepth = NO_DEPTH
+  /** The prototype of the last instance that was read as a plain object. A tree has thousands of the same class. */
+  #plainPrototype: object | undefined = undefined
 
   /** Visits one value, and returns its copy or its encodable form. */
   protected abstract visit(value: unknown): unknown
@@ -71,11 +73,17 @@ export abstract class Walk {
    * unsupported.
    */
   protected special(value: object, prototype: object): unknown {
+    if (prototype === this.#plainPrototype && this.depth > this.#plainDepth)
+      return this.plain(value, value as Record<string, unknown>)
     const kind = this.overriding?.matches!(value) === true ? this.overriding : serializerOf(value)
     if (kind !== undefined) return this.kind(value, kind)
     const mayBePlain = this.depth > this.#plainDepth || isMarkedPlain(value)
     const properties = mayBePlain ? ownProperties(value, prototype) : undefined
-    if (properties !== undefined) return Array.isArray(value) ? this.array(value) : this.plain(value, properties)
+    if (properties !== undefined) {
+      if (Array.isArray(value)) return this.array(value)
+      if (properties === value) this.#plainPrototype = prototype
+      return this.plain(value, properties)
+    }
     const native = nativeOf(value, prototype)
     if (native !== undefined) {
       const name = native.whole ? undefined : nameOn(value)
@@ -143,6 +151,7 @@ export abstract class Walk {
     }
     if (this.#overflow !== undefined) this.#forgetOverflow(keep)
     this.count = keep
+    this.#plainPrototype = undefined
     if (keep === 0 && this.names.length > 0) this.names.length = 0
   }
 

@@ -25,6 +25,8 @@ export const VALUE_BYTES = 24
  */
 const MAX_SLICE_BYTES = 12
 const MAX_FIX_STRING_BYTES = 31
+/** The type byte of a string with a length of one byte. The next two have lengths of two and four bytes. */
+const STRING_8 = 0xd9
 const WINDOW_BYTES = 1024
 /** Smaller inputs have too few strings to make caching a section as one string (`#window`) worthwhile. */
 const MIN_WINDOWED_BYTES = 64
@@ -91,7 +93,16 @@ export class Decoder {
     const start = this.#at
     const end = (this.#at = leafEnd(bytes, start))
     const value = readPrimitive(bytes, start)
-    return value === NOT_PRIMITIVE ? this.#unpackr.unpack(bytes, { start, end }) : value
+    return value === NOT_PRIMITIVE ? this.#largeLeaf(start, end) : value
+  }
+
+  #largeLeaf(start: number, end: number): unknown {
+    const bytes = this.#bytes
+    const first = bytes[start]!
+    const isText = first < 0xc0 || first >= STRING_8
+    // Only this process's own strings are sure to be valid UTF-8 without a byte order mark, which all decoders read alike.
+    if (!isText || this.#shapes === undefined) return this.#unpackr.unpack(bytes, { start, end })
+    return bytes.toString('utf8', start + 1 + (first < STRING_8 ? 0 : 1 << (first - STRING_8)), end)
   }
 
   #shortString(length: number): unknown {

@@ -21,30 +21,20 @@ export const ONE_BYTE_RECORDS = 32
  */
 export const WIDE_RECORD = 0x60
 
+/** By type byte: the size of a leaf whose size is fixed, or else 0. A table keeps the optimized code of callers small. */
+const LEAF_BYTES = new Uint8Array(256).fill(1, 0, FIX_MAP).fill(1, 0xe0)
+for (let length = 0; length < 32; length++) LEAF_BYTES[FIX_STRING + length] = 1 + length
+LEAF_BYTES.set([1, 0, 1, 1], 0xc0) // null, unused, false, true
+LEAF_BYTES.set([9, 2, 3, 5, 9, 2, 3, 5, 9, 3], 0xcb) // a double, four unsigned and four signed integers, undefined
+
 /** Returns the end offset of the leaf (a primitive or binary data) at `at`. Throws for any other value. */
 export function leafEnd(bytes: Uint8Array, at: number): number {
-  const first = bytes[at]!
-  if (first < FIX_MAP || first >= 0xe0) return at + 1
-  if (first >= FIX_STRING && first < 0xc0) return at + 1 + (first & 31)
-  switch (first) {
-    case 0xc0: // null
-    case 0xc2: // false
-    case 0xc3: // true
-      return at + 1
-    case 0xcc:
-    case 0xd0:
-      return at + 2
-    case 0xcd:
-    case 0xd1:
-    case 0xd4: // undefined
-      return at + 3
-    case 0xce:
-    case 0xd2:
-      return at + 5
-    case 0xcb: // a double
-    case 0xcf: // bigints
-    case 0xd3:
-      return at + 9
+  const size = LEAF_BYTES[bytes[at]!]!
+  return size > 0 ? at + size : countedLeafEnd(bytes, at)
+}
+
+function countedLeafEnd(bytes: Uint8Array, at: number): number {
+  switch (bytes[at]!) {
     case 0xc4: // binary data and strings, by the width of their length field
     case 0xd9:
       return at + 2 + bytes[at + 1]!
