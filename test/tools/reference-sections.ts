@@ -119,7 +119,7 @@ const actors: Entry = {
     },
     {
       title: 'Values that travel',
-      whole: ['codec', 'core/values/sendable.ts#CodecOptions', 'asPlain', 'moved'],
+      whole: ['codec', 'core/values/sendable.ts#CodecOptions', 'asPlain', 'moved', 'shared'],
       rows: ['Moved'],
     },
     {

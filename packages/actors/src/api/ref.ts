@@ -22,7 +22,14 @@ export type ProtocolOf<B> =
       }
     : B
 /** The result type of an ask: the handler's result, with promises, deferred and forwarded replies unwrapped. */
-export type ReplyOf<R> = Awaited<R> extends infer V ? (V extends Forwarded<infer T> ? T : V) : never
+export type ReplyOf<R> =
+  Awaited<R> extends infer V
+    ? V extends Forwarded<infer T>
+      ? T
+      : V extends { readonly '~moved': infer B }
+        ? B
+        : V
+    : never
 /** A reply that the handler does not give itself. `forwarded` returns one, and a `Later` is one, too. */
 export interface Forwarded<T> {
   readonly '~reply': T

@@ -9,7 +9,7 @@ import { MovedBytes } from '../core/values/transfer.ts'
 type TransferableObject = { close(): unknown } | { locked: boolean } | { readable: unknown } | { aborted: boolean }
 
 /** Bytes marked with `moved()`: their ownership is transferred to the receiver, instead of their being copied. */
-export interface Moved<T> {
+export type Moved<T> = T & {
   readonly '~moved': T
 }
 

@@ -181,6 +181,8 @@ export interface Platform {
   readonly methods: Symbols
   readonly protocols: Symbols
   readonly codec: FrameCodec
+  /** Undefined where threads get copies of `shared` bytes, as in a simulation. */
+  readonly sharing?: Sharing | undefined
   /**
    * This thread's vault: shared memory that holds its actors' checkpoints for a replacement thread. Thread 0 has none,
    * because the process ends with it.
@@ -263,9 +265,18 @@ export interface SimulatedTime {
 export interface Vault {
   /**
    * Stores `bytes[start, end)`, replacing the record with the handle `record` (0 for none). Returns the new handle,
-   * which may differ. Returns 0 if there is no room, and then leaves the old record unchanged.
+   * which may differ. Returns 0 if there is no room, and then leaves the old record unchanged. The `pins` are kept for
+   * as long as the record.
    */
-  put(record: number, kind: VaultRecordKind, actor: ActorNumbers, bytes: Uint8Array, start: number, end: number): number
+  put(
+    record: number,
+    kind: VaultRecordKind,
+    actor: ActorNumbers,
+    bytes: Uint8Array,
+    start: number,
+    end: number,
+    pins?: Pins,
+  ): number
   drop(record: number): void
 }
 
@@ -307,9 +318,29 @@ export interface Packed {
   sealed?: number
 }
 
+/** The first byte of an encoded value that refers to the buffers of `shared` (core/values/shared.ts). */
+export const SHARES = 0xc7
+/** Empty views that keep such buffers alive. They are sendable. */
+export type Pins = readonly Uint8Array[]
+
+/** The buffers of `shared` that the threads of this process know by id. */
+export interface Sharing {
+  idOf(buffer: SharedArrayBuffer): number
+  bufferOf(id: number): SharedArrayBuffer
+  /** Returns the pins for the encoded value that starts with SHARES and ends at `end`. */
+  pinsOf(bytes: Uint8Array, end: number): Pins
+  /** Keeps the buffers that the copy of a frame refers to, for as long as that copy lives. */
+  pinFrame(frame: Uint8Array): void
+  /** Its only word is 0 until a thread shares a buffer. */
+  readonly lastId: Int32Array
+}
+
 export interface FrameCodec {
-  /** Encodes a value as msgpack. The result is valid until the next call. Throws NotSendable. */
-  pack(value: unknown): Packed
+  /**
+   * Encodes a value as msgpack. The result is valid until the next call. With `shares`, it refers to `shared` bytes
+   * instead of holding a copy. Throws NotSendable.
+   */
+  pack(value: unknown, shares?: boolean): Packed
   /** Like `pack`, for a list of arguments. Undefined unless all are small primitives or refs. */
   packShort?(list: readonly unknown[]): Packed | undefined
   /** Like `pack`, but in the wire encoding for other nodes. Available only in a cluster node. */

@@ -16,9 +16,10 @@ import { closedError } from './errors.ts'
 import { mayHaveLeft } from './lookup.ts'
 import { noteSend } from './send-order.ts'
 import { isProducer, Stream } from './stream.ts'
-import { type HeldValue, hold, offer, takeOffered } from './value.ts'
+import { type HeldValue, hold, offer, takeOffered, WHOLE_VALUE_ONLY } from './value.ts'
 import { checkNotStopped, pendingStop, END, Wait } from './waiter.ts'
 import type { ChannelThread } from './thread.ts'
+import { refusingMoved } from '../values/transfer.ts'
 
 // ── options ──────────────────────────────────────────────────────────────────────────────────────────────────
 
@@ -126,7 +127,8 @@ export class Chan {
     const { home, proxy, core, key } = this
     if (key !== undefined && owner !== undefined) noteSend(core.channels, owner, key)
     if (home === undefined) {
-      if (call === 'send' ? proxy!.put(value) : proxy!.tryPut(value)) return true
+      const put = call === 'send' ? 'put' : 'tryPut'
+      if (typeof value === 'object' ? putWhole(proxy!, put, value) : proxy![put](value)) return true
       this.#checkOpen(call) // the gauge may have shown a close
       return false
     }
@@ -274,4 +276,9 @@ export class Chan {
   dropped(reason: DeadReason): void {
     this.core.deadLetters.add(this.id, 'send', reason)
   }
+}
+
+/** Refuses `moved` inside the value, as `offer` does, so that it makes no difference where the home is. */
+function putWhole(proxy: Proxy, put: 'put' | 'tryPut', value: unknown): boolean {
+  return refusingMoved(WHOLE_VALUE_ONLY, () => proxy[put](value))
 }

@@ -18,6 +18,7 @@ import { EndsParcel, Parcel } from '../frames/frame.ts'
 import { Wait, type Waiter, type WaitQueue } from './waiter.ts'
 import type { ChannelThread } from './thread.ts'
 import type { Channels } from './channels.ts'
+import { type Pins, SHARES } from '../platform.ts'
 
 /** A serialized channel value: a primitive, or msgpack bytes with a flag for whether they contain channel ends. */
 export type PackedValue =
@@ -27,7 +28,7 @@ export type PackedValue =
   | bigint
   | null
   | undefined
-  | readonly [bytes: Uint8Array, ends: boolean]
+  | readonly [bytes: Uint8Array, ends: boolean, pins?: Pins]
 type PackedWaiter = [
   thread: number,
   ticket: number,
@@ -137,7 +138,8 @@ function packed(core: ChannelThread, value: HeldValue, exportedKeys: ChannelKey[
   const bytes = sealed(core, value)
   const ends = entries.take()
   exportedKeys.push(...ends)
-  return [bytes, value instanceof EndsParcel || ends.length > 0]
+  const hasEnds = value instanceof EndsParcel || ends.length > 0
+  return bytes[0] === SHARES ? [bytes, hasEnds, core.platform.sharing!.pinsOf(bytes, bytes.length)] : [bytes, hasEnds]
 }
 /** Encodes a value as a frame would, for a frame that must wait. Throws NotSendable. */
 export function encoded(core: ChannelThread, value: HeldValue): HeldValue {
@@ -145,8 +147,8 @@ export function encoded(core: ChannelThread, value: HeldValue): HeldValue {
 }
 function unpackValue(packed: PackedValue): HeldValue {
   if (typeof packed !== 'object' || packed === null) return packed
-  const [bytes, ends] = packed
-  return ends ? new EndsParcel(bytes, 0, bytes.length) : new Parcel(bytes, 0, bytes.length)
+  const [bytes, ends, pins] = packed
+  return Object.assign(new (ends ? EndsParcel : Parcel)(bytes, 0, bytes.length), { pins })
 }
 
 function packWaiter(waiter: Waiter, queue: WaitQueue, value: PackedValue, proxy: Proxy | undefined): PackedWaiter {

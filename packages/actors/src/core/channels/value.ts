@@ -10,7 +10,7 @@
 import { packed } from '../values/sealed.ts'
 import type { Cell } from '../turns/cell.ts'
 import { EndsParcel, Parcel } from '../frames/frame.ts'
-import { MovedBytes } from '../values/transfer.ts'
+import { MovedBytes, refusingMoved } from '../values/transfer.ts'
 import type { ChannelThread } from './thread.ts'
 import { free } from '../buffers.ts'
 
@@ -23,6 +23,9 @@ export class Carrier {
     this.value = value
   }
 }
+
+/** Bytes inside a value would be taken by its copy, even if the value is not sent after all. */
+export const WHOLE_VALUE_ONLY = 'only a plain send takes it inside a value; here it must be the whole value'
 
 /** A value inside a channel: a primitive, a plain copy, a Carrier, a Parcel or MovedBytes. */
 export type HeldValue = unknown
@@ -39,7 +42,8 @@ export function hold(core: ChannelThread, value: unknown): HeldValue {
  * another case may win.
  */
 export function offer(core: ChannelThread, value: unknown): HeldValue {
-  if (!(value instanceof MovedBytes)) return hold(core, value)
+  if (typeof value !== 'object') return hold(core, value)
+  if (!(value instanceof MovedBytes)) return refusingMoved(WHOLE_VALUE_ONLY, () => copied(core, value))
   if (value.isTransferred) value.take() // the bytes were already given away, so this throws InvalidCall
   return value
 }
@@ -82,13 +86,15 @@ export function packable(value: HeldValue): unknown {
  */
 export function sealed(core: ChannelThread, value: HeldValue): Uint8Array {
   if (value instanceof Parcel) return value.bytes.slice(value.start, value.end)
-  return packed(core, packable(value))
+  return packed(core, packable(value), true)
 }
 
 /** Takes an encoded channel value out of its frame's buffer, which is reused after the call. */
 export function retain(value: HeldValue): HeldValue {
   if (!(value instanceof Parcel)) return value
-  return (value instanceof EndsParcel ? EndsParcel : Parcel).retained(value.bytes, value.start, value.end)
+  const retained = (value instanceof EndsParcel ? EndsParcel : Parcel).retained(value.bytes, value.start, value.end)
+  retained.pins = value.pins
+  return retained
 }
 
 const TICK = Promise.resolve()

@@ -16,7 +16,7 @@ import { type Source, source } from '../behaviors/definition.ts'
 import type { Cell } from '../turns/cell.ts'
 import type { Checkpoint } from '../turns/checkpoint.ts'
 import { FLAT, PACKED } from '../frames/frame.ts'
-import type { Packed } from '../platform.ts'
+import { type Packed, type Pins, SHARES } from '../platform.ts'
 import type { LiveRoute } from '../moving/live-route.ts'
 import { threadOf } from '../moving/thread.ts'
 import type { FailoverThread } from './thread.ts'
@@ -59,6 +59,8 @@ export class RecordWriter {
   readonly #core: FailoverThread
   bytes = new Uint8Array(INITIAL_BUFFER_BYTES)
   #words = new Int32Array(this.bytes.buffer)
+  /** Keeps the shared buffers alive that the current record refers to, until `shrink`. */
+  pins: Pins | undefined = undefined
 
   constructor(core: FailoverThread) {
     this.#core = core
@@ -99,7 +101,7 @@ export class RecordWriter {
     const first = at - HEAD_BYTES
     if (init !== undefined) {
       flags |= INIT
-      at = this.#writeValue(at, init)
+      at = this.#writeValue(at, init, true)
     }
     this.#writeHeader(flags, epochOf(cell), sourceRecord, first)
     return at
@@ -109,7 +111,7 @@ export class RecordWriter {
     const { entries } = this.#core.channels
     entries.begin()
     try {
-      return this.#writeValue(0, [key, value])
+      return this.#writeValue(0, [key, value], true)
     } finally {
       if (entries.gave) entries.undo()
     }
@@ -163,6 +165,7 @@ export class RecordWriter {
    * checkpoint store.
    */
   shrink(): void {
+    this.pins = undefined
     if (this.bytes.length > MAX_RETAINED_BYTES) this.#resize(INITIAL_BUFFER_BYTES)
   }
 
@@ -173,11 +176,12 @@ export class RecordWriter {
     words[2] = c
     words[3] = d
   }
-  #writeValue(at: number, value: unknown): number {
-    return this.#copy(at, this.#core.platform.codec.pack(value))
+  #writeValue(at: number, value: unknown, shares = false): number {
+    return this.#copy(at, this.#core.platform.codec.pack(value, shares))
   }
   #copy(at: number, { bytes, start, end }: Packed): number {
     const length = end - start
+    if (bytes[start] === SHARES) this.pins = this.#core.platform.sharing!.pinsOf(bytes, end)
     this.#reserve(at + length)
     // A loop is faster than `set` for a few bytes.
     if (length < 64) for (let i = 0; i < length; i++) this.bytes[at + i] = bytes[start + i]!

@@ -52,7 +52,7 @@ export class Checkpoints {
     // The address may know a newer protocol than the code that runs here, as after a rollback.
     const { home, birth, serial } = cell.address
     const actor = { home, birth, serial, protocol: cell.loaded!.protocol }
-    const record = end < 0 ? 0 : vault.put(cell.record, 'birth', actor, this.#writer.bytes, 0, end)
+    const record = end < 0 ? 0 : vault.put(cell.record, 'birth', actor, this.#writer.bytes, 0, end, this.#writer.pins)
     this.#writer.shrink()
     if (record === 0) this.#onVaultFull(cell)
     else cell.record = record
@@ -137,7 +137,7 @@ export class Checkpoints {
     const known = records.get(key) ?? 0
     if (value === undefined) return records.delete(key) ? vault.drop(known) : undefined
     const end = this.#writer.key(key, value)
-    const record = vault.put(known, 'key', host.address, this.#writer.bytes, 0, end)
+    const record = vault.put(known, 'key', host.address, this.#writer.bytes, 0, end, this.#writer.pins)
     this.#writer.shrink()
     if (record === 0) this.#onVaultFull(host)
     else records.set(key, record)
@@ -250,7 +250,7 @@ export class Checkpoints {
     try {
       const end = writer.state(cell, checkpoint, refuse)
       const vault = this.#core.platform.vault!
-      const record = vault.put(checkpoint.record, 'state', cell.address, writer.bytes, 0, end)
+      const record = vault.put(checkpoint.record, 'state', cell.address, writer.bytes, 0, end, writer.pins)
       if (record === 0) this.#onVaultFull(cell)
       else checkpoint.record = record
       return undefined

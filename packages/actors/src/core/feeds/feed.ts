@@ -199,7 +199,11 @@ export class Feed implements ActorFeed {
   emit(turn: Turn | undefined, name: string, data: unknown, store?: ActorRef, logTime?: number): void {
     const { core } = this.#cell
     const emitted: FeedEvent = [name, core.copyFor(data, core, `${name}: data`)]
-    this.#pending.push({ turn, event: emitted, to: store && { store, event: sealedBy(core, data).bytes, logTime } })
+    this.#pending.push({
+      turn,
+      event: emitted,
+      to: store && { store, event: sealedBy(core, emitted[1]).bytes, logTime },
+    })
   }
   count(turn: Turn | undefined): number {
     return this.#pending.filter(change => change.turn === turn).length

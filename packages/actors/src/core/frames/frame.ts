@@ -5,7 +5,7 @@
 // - A frame's length is a multiple of 4 bytes, and its arguments start on a word boundary.
 // - Words use the machine's byte order, and hold numbers that are local to this process.
 // - Frames from other nodes are translated before any core sees them (runtime/codec/wire-frame.ts).
-import type { ActorNumbers } from '../platform.ts'
+import type { ActorNumbers, Pins, Platform } from '../platform.ts'
 import { claim, copyBytes, sliceBytes } from '../buffers.ts'
 
 // The header:
@@ -176,22 +176,28 @@ export function wordsOf(held: Uint8Array): Int32Array {
  * Copies a frame out of its transport buffer, to be held or forwarded. If it lacks the forwarding header (ROUTED), adds
  * one with thread `from` as the original sender.
  */
-export function routedCopy(bytes: Uint8Array, words: Int32Array, start: number, from: number): HeldFrame {
+export function routedCopy(
+  { sharing }: Platform,
+  bytes: Uint8Array,
+  words: Int32Array,
+  start: number,
+  from: number,
+): HeldFrame {
   const base = start >> 2
   const length = words[base]!
-  if ((words[base + 1]! & (ROUTED << 8)) !== 0) {
-    const copy = new Uint8Array(length)
-    copy.set(bytes.subarray(start, start + length))
-    return copy
+  const isRouted = (words[base + 1]! & (ROUTED << 8)) !== 0
+  const copy = new Uint8Array(isRouted ? length : length + ROUTED_WORDS * 4)
+  if (isRouted) copy.set(bytes.subarray(start, start + length))
+  else {
+    const at = HEADER_WORDS * 4
+    copy.set(bytes.subarray(start, start + at))
+    copy.set(bytes.subarray(start + at, start + length), at + ROUTED_WORDS * 4)
+    const copyWords = wordsOf(copy)
+    copyWords[0] = copy.length
+    copyWords[1] = copyWords[1]! | (ROUTED << 8)
+    copyWords[FIRST_SENDER] = from
   }
-  const copy = new Uint8Array(length + ROUTED_WORDS * 4)
-  const at = HEADER_WORDS * 4
-  copy.set(bytes.subarray(start, start + at))
-  copy.set(bytes.subarray(start + at, start + length), at + ROUTED_WORDS * 4)
-  const copyWords = wordsOf(copy)
-  copyWords[0] = length + ROUTED_WORDS * 4
-  copyWords[1] = copyWords[1]! | (ROUTED << 8)
-  copyWords[FIRST_SENDER] = from
+  if (sharing?.lastId[0]) sharing.pinFrame(copy)
   return copy
 }
 
@@ -212,6 +218,8 @@ export class Parcel {
   readonly end: number
   /** True if `bytes` belong to this parcel alone, so that its receiver frees them once they are decoded. */
   ownsBytes = false
+  /** Keeps the shared buffers alive that the bytes refer to. */
+  pins: Pins | undefined = undefined
   constructor(bytes: Uint8Array, start: number, end: number) {
     this.bytes = bytes
     this.start = start

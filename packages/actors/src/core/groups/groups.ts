@@ -235,7 +235,9 @@ export class Groups {
    */
   arrives(to: Address, bytes: Uint8Array, words: Int32Array, start: number, from: number): boolean {
     return (
-      this.#routers.size > 0 && this.#routers.has(to.id) && this.takeOver(to, routedCopy(bytes, words, start, from))
+      this.#routers.size > 0 &&
+      this.#routers.has(to.id) &&
+      this.takeOver(to, routedCopy(this.#core.platform, bytes, words, start, from))
     )
   }
   /**

@@ -424,6 +424,8 @@ export class Outbound {
   }
   protected copy(): HeldFrame {
     const copy = this.bytes.slice(0, this.words[0])
+    const { sharing } = this.core.platform
+    if (sharing?.lastId[0]) sharing.pinFrame(copy)
     this.shrink()
     return copy
   }
@@ -557,7 +559,7 @@ export class Outbound {
     channels.entries.begin()
     if (isCommon && common.packed !== undefined && common.isRemote === this.isRemote) return common.packed
     try {
-      const packed = this.isRemote ? platform.codec.packWire(value) : platform.codec.pack(value)
+      const packed = this.isRemote ? platform.codec.packWire(value) : platform.codec.pack(value, true)
       if (isCommon && !channels.entries.gave)
         this.#common = { args: value, isRemote: this.isRemote, packed: copyPacked(packed) }
       return packed

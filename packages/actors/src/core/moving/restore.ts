@@ -9,7 +9,6 @@ import type { ActorRef } from '../actors/ref.ts'
 import type { Address } from '../actors/address.ts'
 import {
   type ReceivedSnapshot,
-  copyBytes,
   FEED,
   packState,
   type SnapshotMetadata,
@@ -23,12 +22,13 @@ import { UserTimer, Watch } from '../turns/self-calls.ts'
 import { isRemoteBehavior, protocolOf, withOptionsOf } from '../behaviors/by-name.ts'
 import { queueEnd } from '../turns/end-notices.ts'
 import { pipesOf } from '../turns/pipes.ts'
-import type { Packed } from '../platform.ts'
+import { type Packed, SHARES } from '../platform.ts'
 import type { LoadedBehavior, Protocol } from '../behaviors/protocol.ts'
 import { stateFrom, UpgradeRefused } from '../behaviors/registry.ts'
 import { takeDormant, whilePacking } from '../turns/kept-work.ts'
 import { type MovingThread, threadOf } from './thread.ts'
 import { restoreStandingWork, type StandingWorkData } from '../supervision/standing-work.ts'
+import { Parcel } from '../frames/frame.ts'
 
 /**
  * Restores an arriving actor as a cell that is not yet live. Returns synchronously if its behavior is already loaded.
@@ -42,7 +42,8 @@ export function unpack(core: MovingThread, address: Address, { rest, state }: Re
   const loaded = core.upgrades.known(sourceProtocol)
   const plain = from === undefined || (isRemoteBehavior(from) && !('inner' in from[0]))
   if (loaded !== undefined && plain) return populateCell(cell, loaded, sourceProtocol, list, state)
-  const stateCopy = { bytes: copyBytes(state), start: 0, end: state.end - state.start }
+  const stateCopy = Parcel.retained(state.bytes, state.start, state.end)
+  if (state.bytes[state.start] === SHARES) stateCopy.pins = core.platform.sharing!.pinsOf(state.bytes, state.end)
   const behaviorSource = sourceOf(core, from, sourceProtocol)
   return load(core, address, behaviorSource, sourceProtocol, isRemoteBehavior(from)).then(loadedBehavior =>
     populateCell(cell, loadedBehavior, sourceProtocol, list, stateCopy),

@@ -79,7 +79,7 @@ export class Routes extends MovedAddresses {
   routeIncoming(address: Address, bytes: Uint8Array, words: Int32Array, start: number, from: number): boolean {
     const base = start >> 2
     if (address.route === undefined && this.core.peers.hasNoReplacement(address.home)) {
-      this.core.inbound.undeliverable(routedCopy(bytes, words, start, from), 'lost')
+      this.core.inbound.undeliverable(routedCopy(this.core.platform, bytes, words, start, from), 'lost')
       return false
     }
     const route = this.routeTo(address)
@@ -89,7 +89,7 @@ export class Routes extends MovedAddresses {
     if (to === route.self || to === NOWHERE) return true
     this.busy.add(route)
     route.barrierTicket = 0
-    const heldFrame = routedCopy(bytes, words, start, from)
+    const heldFrame = routedCopy(this.core.platform, bytes, words, start, from)
     if (to === HOLD) this.#hold(route, heldFrame)
     else this.core.outbound.send(to, heldFrame, route.stamp, true)
     return false

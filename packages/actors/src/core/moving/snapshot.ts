@@ -212,7 +212,7 @@ export function packState(cell: Cell, refuse: RefuseMove, write = packPlain): Pa
     `its packed state has ${bytes} bytes; the limit is ${maxBytes} (createSystem: snapshot)`,
   )
 }
-const packPlain = (plain: unknown, { core }: Cell): Packed => core.platform.codec.pack(plain)
+const packPlain = (plain: unknown, { core }: Cell): Packed => core.platform.codec.pack(plain, true)
 const packForRemoteNode = (plain: unknown, { core }: Cell): Packed => core.platform.codec.packWire(plain)
 
 /** Converts the state to plain data with the behavior's `snapshot`, if any, and returns the result of `use` on it. */

@@ -19,6 +19,7 @@ import { failOriginalAsk, RemoteAsk } from '../messaging/remote-ask.ts'
 import { checkCallChain } from '../turns/turns.ts'
 import { ASKED, MANY_ARGUMENTS, METHOD_SHIFT, ONE_ARGUMENT, PARCEL } from '../frames/message.ts'
 import { MESSAGE_BYTES } from '../transit.ts'
+import { SHARES } from '../platform.ts'
 
 export class Inbound {
   readonly #core: Core
@@ -76,7 +77,7 @@ export class Inbound {
     const { routes, takeover } = this.#core
     if (address.route !== undefined) return routes.routeIncoming(address, bytes, words, start, from)
     if (address.cell !== undefined) return true
-    if (takeover.keepsUnknown(address, () => routedCopy(bytes, words, start, from))) return false
+    if (takeover.keepsUnknown(address, () => routedCopy(this.#core.platform, bytes, words, start, from))) return false
     return address.local || routes.routeIncoming(address, bytes, words, start, from)
   }
 
@@ -117,7 +118,7 @@ export class Inbound {
       const cell = this.#core.directory.at(address)
       const route = routeOf(address)
       const { arrivals, departures } = this.#core.handoffs
-      const held = (): HeldFrame => routedCopy(bytes, words, base << 2, from)
+      const held = (): HeldFrame => routedCopy(this.#core.platform, bytes, words, base << 2, from)
       if (cell?.status === 'leaving' && departures.defers(cell, held())) return
       if (route?.phase === 'arriving' && arrivals.defers(route, held)) return
     }
@@ -140,7 +141,7 @@ export class Inbound {
       if (routes.isBack(address, kind, words[base + frame.FIRST_SENDER]!, words[base + 5]!)) return
       if (!this.#isHere(address, bytes, words, base << 2, from)) return
       const route = routeOf(address)
-      const held = (): HeldFrame => routedCopy(bytes, words, base << 2, from)
+      const held = (): HeldFrame => routedCopy(this.#core.platform, bytes, words, base << 2, from)
       if (route?.phase === 'arriving' && handoffs.arrivals.defers(route, held)) return
       return this.#fenceReached(words, base, address)
     }
@@ -164,7 +165,11 @@ export class Inbound {
     readChannelFrame(words, base, (flags & CLAIM) !== 0, message)
     message.from = from
     const at = (base + CHANNEL_WORDS + (message.claimAt < 0 ? 0 : CLAIM_WORDS)) * 4
-    if ((head & 3) === frame.PACKED) return new ((flags & ENDS) === 0 ? Parcel : EndsParcel)(bytes, at, end)
+    if ((head & 3) === frame.PACKED) {
+      const parcel = new ((flags & ENDS) === 0 ? Parcel : EndsParcel)(bytes, at, end)
+      if (bytes[at] === SHARES) parcel.pins = this.#core.platform.sharing!.pinsOf(bytes, end)
+      return parcel
+    }
     return ((head >>> 2) & 63) === 0 ? undefined : this.#readSingle(head, bytes, at)
   }
 
@@ -266,7 +271,8 @@ export class Inbound {
     const size = MESSAGE_BYTES + end - at * 4
     if ((head & 3) === frame.PACKED) {
       mailHead |= PARCEL | (count > 1 ? MANY_ARGUMENTS : ONE_ARGUMENT)
-      argument = this.#parcels.of(bytes, at * 4, end)
+      const parcel = (argument = this.#parcels.of(bytes, at * 4, end))
+      if (bytes[at * 4] === SHARES) parcel.pins = this.#core.platform.sharing!.pinsOf(bytes, end)
     } else if (count === 1) {
       mailHead |= ONE_ARGUMENT
       argument = this.#readSingle(head, bytes, at * 4)

@@ -8,6 +8,7 @@ import { objectsIn } from '../values/objects-in.ts'
 import { isCodec, serializerOf } from '../values/sendable.ts'
 import type { Cell } from './cell.ts'
 import { hasWorkUnderWay } from './under-way.ts'
+import { refusingMoved } from '../values/transfer.ts'
 
 /** How long an actor's state is not searched again after it has lacked a value. A search reads the whole state. */
 const SEARCH_INTERVAL_MS = 250
@@ -40,7 +41,7 @@ export function whilePacking<T>(cell: Cell, purpose: PackingPurpose, pack: () =>
   if (purpose === 'move') transfers.delete(cell)
   core.packing = { cell, purpose }
   try {
-    return pack()
+    return refusingMoved('wrap bytes only as you send them', pack)
   } finally {
     core.packing = outer
   }

@@ -9,9 +9,10 @@
 
 import { setField } from './fields.ts'
 import { type IsBare, isLongAndNumeric } from './names.ts'
-import type { Native } from './natives.ts'
+import { bytesOf, type Native } from './natives.ts'
 import { describe, type Serializer } from './sendable.ts'
 import { Walk } from './walk.ts'
+import { isSharedView } from './shared.ts'
 
 export { codec, codecNamed, serializerKey, type Serializer } from './sendable.ts'
 
@@ -234,8 +235,9 @@ export class Copier extends Walk {
   protected override native(value: object, native: Native): object {
     this.#bytes += OBJECT_BYTES
     if (!native.deep) {
-      const result = this.takeApart(value, native.name, native.copy)
-      this.#bytes += (result as Partial<ArrayBuffer>).byteLength ?? SLOT_BYTES
+      const isShared = native.whole === true && isSharedView(value)
+      const result = isShared ? native.view!(bytesOf(value)) : this.takeApart(value, native.name, native.copy)
+      if (!isShared) this.#bytes += (result as Partial<ArrayBuffer>).byteLength ?? SLOT_BYTES
       this.enter(value, result)
       return result
     }

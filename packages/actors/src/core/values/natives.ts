@@ -5,7 +5,7 @@
 // Invariants:
 // - A native is recognized by its prototype in any realm (realms.ts), never by a property that could be forged.
 // - The rebuilt object belongs to this realm.
-// - Views that shared a buffer each get their own buffer.
+// - Views that shared a buffer each get their own buffer, unless it comes from `shared` (shared.ts).
 
 import { packError, unpackError, type PackedError, TroupeError } from '../errors.ts'
 import { error } from './error-native.ts'
@@ -22,6 +22,8 @@ export interface FlatNative {
   parts(value: object): unknown[]
   /** Builds an instance, which takes ownership of the parts. */
   make(parts: unknown[]): object
+  /** Set for typed arrays, DataView and Buffer. Returns an instance on the same memory as `bytes`. */
+  view?(bytes: Uint8Array): object
   /** Set for byte containers. They are not checked for named properties, because each byte is a key (names.ts). */
   readonly whole?: true
 }
@@ -48,6 +50,9 @@ export interface DeepNative {
   optional?(at: number): boolean
 }
 export type Native = FlatNative | DeepNative
+
+/** The key under which a wrapper of bytes, such as `moved(bytes)`, has its own description. */
+export const nativeKey: unique symbol = Symbol('troupe.native')
 
 const RealDate = Date
 const { getTime } = Date.prototype
@@ -150,7 +155,8 @@ const buffer: FlatNative = {
 interface ViewClass {
   readonly name: string
   readonly prototype: object
-  new (buffer: ArrayBufferLike): ArrayBufferView
+  readonly BYTES_PER_ELEMENT?: number
+  new (buffer: ArrayBufferLike, byteOffset?: number, length?: number): ArrayBufferView
 }
 
 function view(tag: string, Class: ViewClass): FlatNative {
@@ -162,10 +168,11 @@ function view(tag: string, Class: ViewClass): FlatNative {
     copy: value => new Class(slice.call(bytesOf(value as ArrayBufferView)).buffer),
     parts: value => [bytesOf(value as ArrayBufferView)],
     make: ([bytes]) => new Class((bytes as Uint8Array).buffer),
+    view: bytes => new Class(bytes.buffer, bytes.byteOffset, bytes.length / (Class.BYTES_PER_ELEMENT ?? 1)),
   }
 }
 
-function bytesOf({ buffer: memory, byteOffset, byteLength }: ArrayBufferView): Uint8Array {
+export function bytesOf({ buffer: memory, byteOffset, byteLength }: ArrayBufferView): Uint8Array {
   return new Uint8Array(memory, byteOffset, byteLength)
 }
 
@@ -195,6 +202,7 @@ const nodeBuffer: FlatNative = {
   copy: value => Buffer.from(slice.call(bytesOf(value as Buffer)).buffer),
   parts: value => [bytesOf(value as Buffer)],
   make: ([bytes]) => Buffer.from((bytes as Uint8Array).buffer as ArrayBuffer),
+  view: bytes => Buffer.from(bytes.buffer, bytes.byteOffset, bytes.length),
 }
 
 // ── the tables ──────────────────────────────────────────────────────────────────────────────────────────────────
@@ -231,6 +239,7 @@ export function nativeOf(value: object, prototype: object | null): Native | unde
   if (native !== undefined) return native
   if (value instanceof TroupeError) return troupeError
   if (value instanceof Error || isError(value)) return error
+  if (nativeKey in value) return value[nativeKey] as Native
   return byPrototype.get(localPrototypeOf(prototype)) ?? (isFakeDate(value) ? date : undefined)
 }
 /** Recognizes a date from fake timers. They replace the Date class, but its instances name the real constructor. */

@@ -4,7 +4,7 @@
 // - Within a process, a sealed value is bare bytes in the local encoding.
 // - Between nodes, it uses the wire encoding, so any process may hold or forward it.
 // - It is validated on arrival (runtime/codec/wire-scan.ts). A peer cannot make this node decode unvalidated bytes.
-import { FIRST_REMOTE_THREAD } from '../platform.ts'
+import { FIRST_REMOTE_THREAD, type Pins, SHARES } from '../platform.ts'
 import { InvalidCall } from '../errors.ts'
 import { serializerKey, type Serializer } from './sendable.ts'
 import type { ValueReceiver, ValueThread } from './thread.ts'
@@ -62,18 +62,21 @@ export const sealedSerializer: Serializer<Sealed> = {
 Object.defineProperty(Sealed.prototype, serializerKey, { value: sealedSerializer })
 
 /** Encodes a value into its own buffer, for threads of this process. Throws NotSendable. */
-export function packed({ platform }: ValueThread, value: unknown): Uint8Array {
-  const { bytes, start, end } = platform.codec.pack(value)
+export function packed({ platform }: ValueThread, value: unknown, shares = false): Uint8Array {
+  const { bytes, start, end } = platform.codec.pack(value, shares)
   const copy = new Uint8Array(bytes.subarray(start, end))
   if (copy.length >= MIN_FREED_BYTES) release(bytes)
   return copy
 }
 /**
- * Encodes a value for `thread` to decode later: as bytes for a local thread, as a `Sealed` for a remote one. Throws
- * NotSendable.
+ * Encodes a value for `thread` to decode later: as bytes for a local thread, as a `Sealed` for a remote one. Bytes that
+ * refer to shared buffers come with their pins. Throws NotSendable.
  */
-export function sealedFor(core: ValueThread, value: object, thread: number): Uint8Array | Sealed {
-  if (thread < FIRST_REMOTE_THREAD) return packed(core, value)
+export function sealedFor(core: ValueThread, value: object, thread: number): Uint8Array | [Uint8Array, Pins] | Sealed {
+  if (thread < FIRST_REMOTE_THREAD) {
+    const local = packed(core, value, true)
+    return local[0] === SHARES ? [local, core.platform.sharing!.pinsOf(local, local.length)] : local
+  }
   const { bytes, start, end, sealed: within = 0 } = core.platform.codec.packWire(value)
   return new Sealed(copyBytes(bytes, start, end), within + 1)
 }
@@ -83,6 +86,7 @@ export function sealedFor(core: ValueThread, value: object, thread: number): Uin
  * is.
  */
 export function unsealedFrom(value: unknown, to: ValueReceiver, from: number): unknown {
+  if (Array.isArray(value) && from < FIRST_REMOTE_THREAD) return unsealed(to, value[0] as Uint8Array)
   const bytes = value instanceof Sealed ? value.bytes : value
   if (!(bytes instanceof Uint8Array)) return value
   if (bytes === value && from >= FIRST_REMOTE_THREAD) throw new InvalidCall('another node has sent invalid data')

@@ -2,7 +2,7 @@
 import { describe, expect, test } from 'vitest'
 import { moved } from '../../api/transfer.ts'
 import { InvalidCall, NotSendable } from '../errors.ts'
-import { type Bytes, copiedBytes, restoreView, MovedBytes } from './transfer.ts'
+import { type Bytes, copiedBytes, refusingMoved, restoreView, MovedBytes } from './transfer.ts'
 import { Copier } from './copy.ts'
 
 const numbers = [1, 2, 3, 4, 5, 6, 7, 8]
@@ -133,11 +133,11 @@ describe('what cannot be handed over', () => {
   })
 })
 
-test('in a message it is refused, with the path to it, and keeps its bytes', () => {
+test('where it is refused, the error has the path to it, and it keeps its bytes', () => {
   const bytes = new Uint8Array(4)
   const refused = (value: unknown): unknown => {
     try {
-      return new Copier().copy(value, undefined)
+      return refusingMoved('not here', () => new Copier().copy(value, undefined))
     } catch (error) {
       return error
     }
@@ -149,7 +149,7 @@ test('in a message it is refused, with the path to it, and keeps its bytes', () 
     const error = refused(value) as NotSendable
     expect(error).toBeInstanceOf(NotSendable)
     expect(error.path).toBe(path)
-    expect(error.message).toMatch(/is moved\(…\) \(only the values of run, or a whole value of a channel, can be/)
+    expect(error.message).toMatch(/is moved\(…\) \(not here/)
   }
   expect(bytes.length).toBe(4)
 })

@@ -1,13 +1,14 @@
-// Implements `moved(bytes)`: bytes that are transferred instead of copied, in the values of `run` or as a channel value.
+// Implements `moved(bytes)`: bytes that are transferred instead of copied.
 //
 // Invariants:
 // - The bytes are untouched until they are taken, which happens once and detaches every view of their buffer.
 // - A view of only part of a buffer is copied instead, because the rest may be in use, as in Node's Buffer pool.
 // - The result has the same type that a copy would have (natives.ts).
-// - A MovedBytes in any other position is refused.
+// - Whatever copies or encodes a MovedBytes takes its bytes. Where that would be wrong, `refusingMoved` prevents it.
 import { InvalidCall, describeValue, NotSendable } from '../errors.ts'
-import { type FlatNative, nativeOf, nativeTagged } from './natives.ts'
+import { type FlatNative, nativeKey, nativeOf, nativeTagged } from './natives.ts'
 import { describe, serializerKey, type Serializer } from './sendable.ts'
+import { free } from '../buffers.ts'
 
 export type Bytes = ArrayBuffer | ArrayBufferView<ArrayBuffer>
 
@@ -77,6 +78,10 @@ export class MovedBytes {
       buffer: this.fillsBuffer ? transferred(this.buffer) : bufferOf(this.#native.copy(this.bytes) as Bytes),
     }
   }
+  /** Takes the bytes and frees them, because they have been encoded. */
+  discard(): void {
+    if (this.fillsBuffer) free(new Uint8Array(this.takeBare().buffer))
+  }
 
   /** True if the bytes have already been transferred. */
   get isTransferred(): boolean {
@@ -91,7 +96,18 @@ export class MovedBytes {
     }
   }
 
-  declare readonly [serializerKey]: Serializer<MovedBytes>
+  /** Makes the wrapper pass for its bytes. An encoder takes them after it has written the parts. */
+  get [nativeKey](): FlatNative {
+    const parts = (): unknown[] => {
+      this.check()
+      return this.#native.parts(this.bytes)
+    }
+    return { ...this.#native, copy: () => this.take(), parts }
+  }
+  /** A serializer takes precedence over the above. */
+  get [serializerKey](): Serializer<MovedBytes> | undefined {
+    return refusalReason === undefined ? undefined : { tag: '', copy: refuse, pack: refuse, unpack: refuse }
+  }
 }
 
 /**
@@ -113,7 +129,7 @@ function bufferOf(bytes: Bytes): ArrayBuffer {
 }
 
 export function nativeOfBytes(value: unknown): FlatNative | undefined {
-  if (typeof value !== 'object' || value === null) return undefined
+  if (typeof value !== 'object' || value === null || value instanceof MovedBytes) return undefined
   const native = nativeOf(value, Object.getPrototypeOf(value) as object | null)
   return native?.deep === false && native.whole ? native : undefined
 }
@@ -135,11 +151,18 @@ function transferred(buffer: ArrayBuffer): ArrayBuffer {
   }
 }
 
-function refuse(): never {
-  const advice = 'only the values of run, or a whole value of a channel, can be handed over'
-  throw new NotSendable('', `moved(…) (${advice})`)
-}
+let refusalReason: string | undefined
 
-Object.defineProperty(MovedBytes.prototype, serializerKey, {
-  value: { tag: '', copy: refuse, pack: refuse, unpack: refuse } satisfies Serializer<MovedBytes>,
-})
+/** Calls `run`, in which copying or encoding a MovedBytes throws NotSendable with this reason. */
+export function refusingMoved<T>(reason: string, run: () => T): T {
+  const outer = refusalReason
+  refusalReason = reason
+  try {
+    return run()
+  } finally {
+    refusalReason = outer
+  }
+}
+function refuse(): never {
+  throw new NotSendable('', `moved(…) (${refusalReason})`)
+}

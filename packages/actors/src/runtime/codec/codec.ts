@@ -5,11 +5,11 @@
 // Invariants:
 // - The first byte distinguishes the local dialect from the wire dialect (wire-codec.ts).
 // - TRUST: bytes come from this process's encoder or were scanned (wire-scan.ts), as decoding runs users' codecs.
-// - A frame refers only to the table of shapes, so any thread may decode it, later or twice.
+// - A frame refers only to the tables of shapes and shared buffers, so any thread may decode it, later or twice.
 // - A decoded value shares no bytes with its frame. An encoded frame is valid until the next encode.
 
 import { NOT_PRIMITIVE, MAX_PRIMITIVE_BYTES, readPrimitive, writePrimitive } from '../../core/values/primitives.ts'
-import type { Packed } from '../../core/platform.ts'
+import { type Packed, SHARES, type Sharing } from '../../core/platform.ts'
 import type { Serializer } from '../../core/values/sendable.ts'
 import type { WireNames } from '../../core/values/wire-schema.ts'
 import { Decoder } from './decoder.ts'
@@ -22,7 +22,7 @@ import type { SharedTable } from './shared-table.ts'
 import { ShortLists } from './short-lists.ts'
 import { Encoder } from './tokens.ts'
 import type { WireCodec, WireDialect } from './wire-codec.ts'
-import { WIRE } from './format.ts'
+import { WIRE, ID_BYTES, sharedIds } from './format.ts'
 import { copyBytes } from '../../core/buffers.ts'
 
 const NEW_BUFFER_BYTES = 8192
@@ -36,6 +36,8 @@ const IN_USE = Buffer.alloc(0)
 export class Codec {
   /** The estimated memory in bytes of the last decoded value, and the number of class instances in it. */
   readonly decoded = { bytes: 0, kinds: 0 }
+  /** Without it, `shared` bytes are always copied. */
+  sharing: Sharing | undefined = undefined
   readonly #kinds: readonly Serializer<unknown>[]
   readonly #treeEncoder: TreeEncoder
   readonly #flat: FlatRecords
@@ -71,8 +73,9 @@ export class Codec {
   }
 
   /** Like `encode`, but returns offsets instead of a view, which would cost a fifth of a small frame's time. */
-  pack(value: unknown): Packed {
-    return this.#primitive(value) ? this.#packed : this.#encoder.tokens(this.#treeEncoder.encodeTree(value))
+  pack(value: unknown, shares = false): Packed {
+    if (this.#primitive(value)) return this.#packed
+    return this.#encoder.tokens(this.#treeEncoder.encodeTree(value, undefined, shares ? this.sharing : undefined))
   }
 
   /**
@@ -80,9 +83,11 @@ export class Codec {
    * `target` at `at`, and the end offset is returned. Any other object is returned packed. Throws NotSendable.
    */
   packInto(value: object, target: Uint8Array, at: number): number | Packed {
-    if (Object.getPrototypeOf(value) !== Object.prototype) return this.pack(value)
+    if (Object.getPrototypeOf(value) !== Object.prototype) return this.pack(value, true)
     const result = this.#flat.writeOrRead(value, target, at)
-    return typeof result === 'number' ? result : this.#encoder.tokens(this.#treeEncoder.encodeTree(value, result))
+    return typeof result === 'number'
+      ? result
+      : this.#encoder.tokens(this.#treeEncoder.encodeTree(value, result, this.sharing))
   }
 
   /** Like `pack`, but faster. Returns undefined unless the arguments are a few small primitives and refs. */
@@ -113,7 +118,7 @@ export class Codec {
    */
   transcode(bytes: Uint8Array, start: number, end: number): Packed {
     if (bytes[start] === WIRE || readPrimitive(bytes, start) !== NOT_PRIMITIVE) return { bytes, start, end }
-    return this.#wire!.transcode(this.#tree(this.#decoder, bytes, start, end))
+    return this.#wire!.transcode(this.#tree(this.#decoder, bytes, start, end), this.sharing)
   }
   /** Re-encodes the flat record (an object of short primitives) at `at` in the encoding used between nodes. */
   transcodeFlat(bytes: Uint8Array, at: number): Packed {
@@ -142,7 +147,7 @@ export class Codec {
     const tree = this.#tree(decoder, bytes, isWire ? start + 1 : start, end)
     const { heapBytes } = decoder
     if (!hasMarks(tree)) return this.#recordStats(tree, heapBytes, 0)
-    const treeDecoder = new TreeDecoder(this.#kinds, to, isWire ? this.#names : undefined)
+    const treeDecoder = new TreeDecoder(this.#kinds, to, isWire ? this.#names : undefined, this.sharing)
     return this.#recordStats(this.#decodeTree(treeDecoder, tree[1]), heapBytes, treeDecoder.instances)
   }
   #recordStats(value: unknown, bytes: number, kinds: number): unknown {
@@ -164,6 +169,8 @@ export class Codec {
     }
   }
   #tree(decoder: Decoder, bytes: Uint8Array, start: number, end: number): unknown {
+    if (bytes[start] === SHARES)
+      return this.#tree(decoder, bytes, start + 1, end - ID_BYTES * (sharedIds(bytes, end).length + 1))
     const size = end - start
     // No encoder reuses a buffer of this size, so it stays intact even if a user's codec sends a message meanwhile.
     if (size > MAX_SCRATCH_BYTES && !(bytes.buffer instanceof SharedArrayBuffer))

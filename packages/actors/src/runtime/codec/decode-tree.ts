@@ -10,7 +10,7 @@
 import { BehaviorUnavailable } from '../../core/errors.ts'
 import { setField } from '../../core/values/fields.ts'
 import { isName } from '../../core/values/names.ts'
-import { type Native, nativeTagged } from '../../core/values/natives.ts'
+import { type Native, nativeTagged, type FlatNative } from '../../core/values/natives.ts'
 import { sealedSerializer } from '../../core/values/sealed.ts'
 import { codecNamed, type Serializer } from '../../core/values/sendable.ts'
 import { fromWire, type WireNames } from '../../core/values/wire-schema.ts'
@@ -26,7 +26,9 @@ import {
   MINUS_ZERO,
   NATIVE,
   ODD_STRING,
+  SHARED,
 } from './marks.ts'
+import type { Sharing } from '../../core/platform.ts'
 
 const BYTES = `${NATIVE}u8`
 
@@ -44,13 +46,15 @@ export class TreeDecoder {
   readonly #kinds: Kinds
   readonly #to: unknown
   readonly #names: WireNames | undefined
+  readonly #sharing: Sharing | undefined
   /** The decoded objects by their number, for back-references. */
   readonly #objects: unknown[] = []
 
-  constructor(kinds: Kinds, to: unknown, names: WireNames | undefined) {
+  constructor(kinds: Kinds, to: unknown, names: WireNames | undefined, sharing?: Sharing) {
     this.#kinds = kinds
     this.#to = to
     this.#names = names
+    this.#sharing = sharing
   }
 
   value(node: unknown): unknown {
@@ -96,6 +100,9 @@ export class TreeDecoder {
         return JSON.parse(first as string)
       case BIG:
         return bigOf(first as string)
+      case SHARED:
+        this.#objects.push((nativeForTag(first as string) as FlatNative).view!(sharedBytes(node, this.#sharing!)))
+        return this.#objects.at(-1)
       default:
         node.shift()
         return this.#native(nativeForTag(mark.slice(NATIVE.length)), node)
@@ -154,6 +161,11 @@ export class TreeDecoder {
     this.#objects[number] = empty
     return (this.#objects[number] = native.fill(empty, this.#each(parts)))
   }
+}
+
+/** Returns the bytes that a SHARED mark refers to. */
+export function sharedBytes([, , id, offset, length]: unknown[], sharing: Sharing): Uint8Array {
+  return new Uint8Array(sharing.bufferOf(id as number), offset as number, length as number)
 }
 
 /** Reads a string from a raw tree node before the tree is decoded. Returns '' if the node is not a string. */

@@ -18,9 +18,12 @@ import { Walk } from '../../core/values/walk.ts'
 import { toWire, type WireNames } from '../../core/values/wire-schema.ts'
 import { isBareArray } from './bare-arrays.ts'
 import { type Fields, fieldsOf, isPlainKey } from './fields.ts'
-import { BACK_REFERENCE, BIG, ENTRIES, ESCAPED, isMark, KIND, MINUS_ZERO, NATIVE, ODD_STRING } from './marks.ts'
+import { BACK_REFERENCE, BIG, ENTRIES, ESCAPED, isMark, KIND, MINUS_ZERO, NATIVE, ODD_STRING, SHARED } from './marks.ts'
 import type { RecordShapes } from './record-shapes.ts'
 import { Tokens } from './tokens.ts'
+import type { Sharing } from '../../core/platform.ts'
+import { isSharedView } from '../../core/values/shared.ts'
+import { MovedBytes } from '../../core/values/transfer.ts'
 
 /** The target encoding: local, for threads that share record shapes, or wire, for another process. */
 export type Dialect = { readonly shapes: RecordShapes } | { readonly names: WireNames }
@@ -35,6 +38,7 @@ export class TreeEncoder extends Walk {
   readonly #shapes: RecordShapes | undefined
   readonly #names: WireNames | undefined
   #tokens = NO_TOKENS
+  #sharing: Sharing | undefined = undefined
   /**
    * The nesting depth of `Sealed` values (already serialized, and carried as bytes) in the value that was encoded last.
    */
@@ -58,9 +62,13 @@ export class TreeEncoder extends Walk {
     this.#names = 'names' in dialect ? dialect.names : undefined
   }
 
-  /** Returns the tokens of `value`. Pass `fields` if it is a plain object that was already read. Throws NotSendable. */
-  encodeTree(value: unknown, fields?: Fields): Tokens {
-    if (this.#tokens !== NO_TOKENS) return this.#encodeNested(value, fields)
+  /**
+   * Returns the tokens of `value`. Pass `fields` if it is a plain object that was already read. Without `sharing`, shared
+   * bytes are copied. Throws NotSendable.
+   */
+  encodeTree(value: unknown, fields?: Fields, sharing?: Sharing): Tokens {
+    if (this.#tokens !== NO_TOKENS) return this.#encodeNested(value, fields, sharing)
+    this.#sharing = sharing
     const tokens = (this.#tokens = new Tokens())
     this.sealed = 0
     this.needsScan = false
@@ -76,9 +84,9 @@ export class TreeEncoder extends Walk {
   }
 
   /** Encodes a value reentrantly, when a getter or a user's codec sends a message during a walk. */
-  #encodeNested(value: unknown, fields: Fields | undefined): Tokens {
+  #encodeNested(value: unknown, fields: Fields | undefined, sharing: Sharing | undefined): Tokens {
     const within = new TreeEncoder(this.#kinds, this.#from, this.#dialect)
-    const tokens = within.encodeTree(value, fields)
+    const tokens = within.encodeTree(value, fields, sharing)
     this.sealed = Math.max(this.sealed, within.sealed)
     this.needsScan ||= within.needsScan
     return tokens
@@ -209,11 +217,25 @@ export class TreeEncoder extends Walk {
     const ordinal = this.count
     if (native.deep && native.empty === undefined) this.enterPending(value)
     else this.enter(value, ordinal)
+    if (!native.deep && native.whole) return this.#binary(value, native.tag, parts[0] as Uint8Array)
     this.#tokens.mark(NATIVE + native.tag, parts.length)
-    if (!native.deep && native.whole) this.#tokens.binaryBytes += (parts[0] as Uint8Array).length
     if (!native.deep) return parts.forEach(part => this.#tokens.leaf(part))
     this.parts(parts, native)
     if (native.empty === undefined) this.settle(value, ordinal)
+  }
+
+  #binary(value: object, tag: string, bytes: Uint8Array): void {
+    const tokens = this.#tokens
+    if (this.#sharing !== undefined && isSharedView(value)) {
+      const id = this.#sharing.idOf(value.buffer)
+      ;(tokens.shared ??= new Set()).add(id)
+      tokens.mark(SHARED, 4)
+      for (const part of [tag, id, bytes.byteOffset, bytes.length]) tokens.leaf(part)
+      return
+    }
+    if (value instanceof MovedBytes) (tokens.moved ??= []).push(value)
+    tokens.binaryBytes += bytes.length
+    this.#mark(NATIVE + tag, bytes)
   }
 
   protected override attempt(value: unknown): void {

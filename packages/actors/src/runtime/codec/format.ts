@@ -49,6 +49,16 @@ function countedLeafEnd(bytes: Uint8Array, at: number): number {
   }
 }
 
+/** Each id behind a value with shared buffers, and their number, is written plus this, so that it takes five bytes. */
+export const ID_BASE = 0x1_0000
+export const ID_BYTES = 5
+
+/** Reads the ids behind the value that starts with SHARES and ends at `end`. */
+export function sharedIds(bytes: Uint8Array, end: number): number[] {
+  const fromEnd = (index: number): number => uint32(bytes, end - 4 - index * ID_BYTES) - ID_BASE
+  return Array.from({ length: fromEnd(0) }, (_, index) => fromEnd(index + 1))
+}
+
 export function uint16(bytes: Uint8Array, at: number): number {
   return (bytes[at]! << 8) | bytes[at + 1]!
 }

@@ -8,11 +8,12 @@
 
 // Import msgpackr's subpath: its main entry also loads streams and a native addon, which takes three times as long.
 import { Packr, RESERVE_START_SPACE, RESET_BUFFER_MODE, REUSE_BUFFER_MODE } from 'msgpackr/pack'
-import type { Packed } from '../../core/platform.ts'
-import { ARRAY_16, FIX_ARRAY, FIX_MAP, leafEnd, MAP_16, uint16, uint32 } from './format.ts'
+import { type Packed, SHARES } from '../../core/platform.ts'
+import { ARRAY_16, FIX_ARRAY, FIX_MAP, leafEnd, MAP_16, uint16, uint32, ID_BASE } from './format.ts'
 import { ONE_BYTE_RECORDS, RECORD, WIDE_RECORD } from './format.ts'
 import { MARKED } from './marks.ts'
 import { allocate, temporary } from '../../core/buffers.ts'
+import type { MovedBytes } from '../../core/values/transfer.ts'
 
 const NEW_BUFFER_BYTES = 8192
 /** An encoder drops its buffer once a large value has made it larger than this. */
@@ -41,6 +42,10 @@ export class Tokens {
   isMarked = false
   /** The total size of the binary data among the tokens. */
   binaryBytes = 0
+  /** The `moved` bytes among the tokens, which their sender loses once they are encoded. */
+  moved: MovedBytes[] | undefined = undefined
+  /** The ids of the shared buffers that the tokens refer to. */
+  shared: Set<number> | undefined = undefined
 
   leaf(value: unknown): void {
     this.list.push(value)
@@ -112,13 +117,16 @@ export class Encoder {
     this.#useRecords = useRecords
   }
 
-  tokens({ list, headers, isMarked, binaryBytes }: Tokens): Packed {
+  tokens({ list, headers, isMarked, binaryBytes, moved, shared }: Tokens): Packed {
+    if (shared !== undefined) for (const number of [...shared, shared.size]) list.push(ID_BASE + number)
     if (binaryBytes > MAX_KEPT_BYTES) this.#reserve(binaryBytes, list.length)
     const packed = this.tree(list)
     const { bytes } = packed
     packed.start += headerBytes(list.length) // Skip the header of the list itself.
     writeHeaders(bytes, packed.start, headers)
     if (isMarked) for (let i = MARKED_PREFIX.length; i > 0; i--) bytes[--packed.start] = MARKED_PREFIX[i - 1]!
+    if (shared !== undefined) bytes[--packed.start] = SHARES
+    if (moved !== undefined) for (const given of moved) given.discard()
     return packed
   }
 

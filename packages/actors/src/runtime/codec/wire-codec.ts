@@ -6,7 +6,7 @@
 // - A packed value passes the receiver's scan (wire-scan.ts). A value that would fail it is refused here.
 // - Transcoding works on the tree and creates no instances, because decoding a channel end registers it with its home.
 import { NotSendable } from '../../core/errors.ts'
-import type { Packed } from '../../core/platform.ts'
+import type { Packed, Sharing } from '../../core/platform.ts'
 import { MAX_SEALED_DEPTH } from '../../core/values/sealed.ts'
 import type { Serializer } from '../../core/values/sendable.ts'
 import { toWire, type WireNames } from '../../core/values/wire-schema.ts'
@@ -14,8 +14,8 @@ import { BadFrame } from './wire-bytes.ts'
 import { TreeEncoder } from './encode-tree.ts'
 import { fieldsOf } from './fields.ts'
 import { MAX_FLAT_MAP_BYTES, writeFlatMap } from './flat-maps.ts'
-import { isMark, KIND } from './marks.ts'
-import { hasMarks } from './decode-tree.ts'
+import { isMark, KIND, NATIVE, SHARED } from './marks.ts'
+import { hasMarks, sharedBytes } from './decode-tree.ts'
 import { Encoder } from './tokens.ts'
 import { type WireAdmission, WireScan } from './wire-scan.ts'
 import { WIRE } from './format.ts'
@@ -62,9 +62,9 @@ export class WireCodec {
   }
 
   /** Re-encodes a tree parsed from the process-local format for another node. Modifies the tree, so do not share it. */
-  transcode(tree: unknown): Packed {
+  transcode(tree: unknown, sharing?: Sharing): Packed {
     const marked = hasMarks(tree)
-    if (marked) this.#translate(tree[1])
+    if (marked) this.#translate(tree[1], sharing)
     return this.#finish(this.#encoder.tree(tree), marked, MAX_SEALED_DEPTH)
   }
 
@@ -86,15 +86,17 @@ export class WireCodec {
   }
 
   /** Replaces the process-local ids inside a parsed value, such as those in actor refs, by names valid on any node. */
-  #translate(node: unknown): void {
+  #translate(node: unknown, sharing: Sharing | undefined): void {
     if (typeof node !== 'object' || node === null || ArrayBuffer.isView(node)) return
     if (!Array.isArray(node)) {
-      for (const key in node) this.#translate((node as Record<string, unknown>)[key])
+      for (const key in node) this.#translate((node as Record<string, unknown>)[key], sharing)
       return
     }
+    // Another node gets a copy of shared bytes.
+    if (node[0] === SHARED) return void node.splice(0, node.length, NATIVE + node[1], sharedBytes(node, sharing!))
     // User data cannot be mistaken for an encoded class instance (KIND), because arrays that look tagged are escaped.
     const wire = isMark(node[0]) && node[0] === KIND ? this.#kinds[node[1] as number]?.wire : undefined
-    if (wire === undefined) for (const item of node) this.#translate(item)
+    if (wire === undefined) for (const item of node) this.#translate(item, sharing)
     else node[2] = toWire(wire, node[2], this.#names)
   }
 }

@@ -7,9 +7,9 @@
 // - While the hub signals backpressure for a thread, its user frames wait here. Beyond the transit limit they are
 //   refused.
 // - A frame that is too large for a link is refused here, where the sender gets the error. The hub could only fail.
-import { CHANNEL_WORDS, CLAIM, CLAIM_WORDS } from '../../core/frames/channel-frame.ts'
+import { bodyAt } from '../../core/frames/body.ts'
 import * as frame from '../../core/frames/frame.ts'
-import { BOUNCE, HANDOFF_WORDS, OFFER } from '../../core/frames/move-frame.ts'
+import { BOUNCE, HANDOFF_WORDS } from '../../core/frames/move-frame.ts'
 import type { ServedThread } from '../../core/thread/platform.ts'
 import { NotSendable } from '../../core/errors.ts'
 import { SESSION_LIMITS } from '../../core/links/session.ts'
@@ -262,29 +262,4 @@ export function receiveRemote(
 /** True for a barrier (an ordering marker without content), by its length once its sequence number is removed. */
 export function isBarrier(length: number): boolean {
   return length === 8
-}
-
-/** Returns the byte offsets of a frame's arguments and, in a frame that moves an actor, of the state before them. */
-function bodyAt(words: Int32Array): { state: number; body: number } {
-  const head = words[1]!
-  const flags = (head >>> 8) & 255
-  let at = frame.HEADER_WORDS
-  switch (frame.kindIn(head)) {
-    case frame.CHANNEL:
-      at = CHANNEL_WORDS + ((flags & CLAIM) !== 0 ? CLAIM_WORDS : 0)
-      break
-    case frame.HANDOFF: {
-      const state = HANDOFF_WORDS * 4
-      return { state, body: (words[4]! & 0xffff) === OFFER ? state + words[8]! : state }
-    }
-    case frame.TELL:
-    case frame.ASK:
-    case frame.CALL:
-      if ((flags & frame.ROUTED) !== 0) at += frame.ROUTED_WORDS
-      if ((flags & frame.SENDER) !== 0) at += frame.SENDER_WORDS
-      if ((flags & frame.DEADLINE) !== 0) at++
-      if ((flags & frame.CHAIN) !== 0) at += 1 + words[at]! * frame.CHAIN_WORDS
-      if ((flags & frame.TRACE) !== 0) at += frame.traceWords(words, at)
-  }
-  return { state: at * 4, body: at * 4 }
 }

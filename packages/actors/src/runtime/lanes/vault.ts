@@ -8,7 +8,8 @@
 // - A record that outgrows its block is rewritten elsewhere, and names the old record in REPLACES until that is freed.
 //   If both exist, the old record is ignored.
 import { birthOf, highOf, homeOf, addressWord, protocolOf, protocolWord, serialOf } from '../../core/frames/frame.ts'
-import type { ActorNumbers, VaultRecordKind, Vault, VaultRecord } from '../../core/platform.ts'
+import type { ActorNumbers, Pins, VaultRecordKind, Vault, VaultRecord } from '../../core/platform.ts'
+import { copyBytes } from '../../core/buffers.ts'
 
 /**
  * Header words of a vault (shared memory that keeps actor records through a thread's crash). USED: the offset at which
@@ -161,6 +162,8 @@ export class VaultWriter implements Vault {
   #freeBytes = 0
   /** The bytes freed since free blocks were last merged. */
   #freed = 0
+  /** By record: what keeps the shared buffers alive that it refers to. */
+  readonly #pins = new Map<number, Pins>()
 
   constructor(memory: SharedArrayBuffer, thread: number) {
     this.#memory = memory
@@ -184,7 +187,13 @@ export class VaultWriter implements Vault {
     bytes: Uint8Array,
     start: number,
     end: number,
+    pins?: Pins,
   ): number {
+    if (pins !== undefined) {
+      const written = this.put(record, kind, actor, bytes, start, end)
+      if (written !== 0) this.#pins.set(written, pins)
+      return written
+    }
     const length = end - start
     if (record === 0) return this.#write(0, kind, actor, bytes, start, end, length)
     const size = this.#words[(record >> 2) + SIZE]!
@@ -192,6 +201,7 @@ export class VaultWriter implements Vault {
     const fits = length <= room
     if (fits && (size & DOUBLE) !== 0 && (room < LARGE_BLOCK_BYTES || length * SHRINK_FACTOR > room)) {
       this.#rewrite(record, kind, room, bytes, start, end)
+      if (this.#pins.size > 0) this.#pins.delete(record)
       return record
     }
     const wanted = fits ? length : Math.max(length, Math.ceil(room * GROWTH_FACTOR))
@@ -207,6 +217,7 @@ export class VaultWriter implements Vault {
     Atomics.store(this.#words, word + STATE, FREE)
     this.#addFree(record, size)
     this.#freed += size
+    if (this.#pins.size > 0) this.#pins.delete(record)
   }
 
   /** Updates a record in place, safely against a crash: writes its inactive half, then makes that half active. */
@@ -253,7 +264,7 @@ export class VaultWriter implements Vault {
 
   #copy(from: Uint8Array, start: number, end: number, to: number): void {
     const bytes = this.#bytes
-    if (end - start > MAX_LOOP_COPY_BYTES) bytes.set(from.subarray(start, end), to)
+    if (end - start > MAX_LOOP_COPY_BYTES) copyBytes(from, start, end, bytes, to)
     else for (let i = start; i < end; i++) bytes[to++] = from[i]!
   }
 

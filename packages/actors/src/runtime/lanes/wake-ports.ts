@@ -16,9 +16,16 @@ import type { ThreadPost } from '../../core/offload/attachments.ts'
 /** A value with its ticket, or null for a wake-up. Deno would deliver undefined as null. */
 type PortMessage = [ticket: number, value: unknown] | null
 
+/** The ticket of a notice about shared buffers (threads/shared-buffers.ts), which no frame asks for. */
+const NOTICE = 0
+
 export class WakePorts implements ThreadPost {
   /** Called when another thread wakes this thread, which may already be awake. */
   onWake: () => void = () => {}
+  /** Called with each notice that the thread `from` has sent with `notify`. */
+  onNotice: (notice: unknown, from: number) => void = () => {}
+  /** Returns the notices for a thread that is added. */
+  firstNotices: () => unknown[] = () => []
   /** The port to each other thread, by thread id. */
   readonly #ports = new Map<number, MessagePort>()
   /** The values that have arrived ahead of their frames, by thread id and ticket. */
@@ -30,10 +37,11 @@ export class WakePorts implements ThreadPost {
     this.#ports.set(thread, port)
     port.on('message', (message: PortMessage) => {
       if (message === null) this.onWake()
-      else this.#arrived.set(`${thread} ${message[0]}`, message[1])
+      else this.#accept(thread, message)
     })
     port.once('close', () => this.#ports.delete(thread))
     port.unref()
+    for (const notice of this.firstNotices()) port.postMessage([NOTICE, notice])
     return this
   }
 
@@ -58,11 +66,30 @@ export class WakePorts implements ThreadPost {
         throw new ThreadLost('run: the thread that passed the value has ended', { ran: 'unknown' })
       const message = entry.message as PortMessage
       if (message === null) setImmediate(() => this.onWake())
-      else this.#arrived.set(`${from} ${message[0]}`, message[1])
+      else this.#accept(from, message)
     }
     const value = this.#arrived.get(key)
     this.#arrived.delete(key)
     return value
+  }
+
+  /** Sends a notice through all ports but that to the thread `except`. */
+  notify(notice: unknown, except?: number): void {
+    for (const [thread, port] of this.#ports) if (thread !== except) port.postMessage([NOTICE, notice])
+  }
+  /** Reads the waiting messages of all ports, without a turn of the event loop. */
+  drain(): void {
+    for (const [from, port] of this.#ports) {
+      for (let entry; (entry = receiveMessageOnPort(port));) {
+        const message = entry.message as PortMessage
+        if (message === null) setImmediate(() => this.onWake())
+        else this.#accept(from, message)
+      }
+    }
+  }
+  #accept(from: number, [ticket, value]: NonNullable<PortMessage>): void {
+    if (ticket === NOTICE) this.onNotice(value, from)
+    else this.#arrived.set(`${from} ${ticket}`, value)
   }
 
   close(): void {

@@ -46,11 +46,12 @@ import type { SharedNode, SharedSystem } from './shared-system.ts'
 import { NO_REPLACEMENT } from '../lanes/thread-table.ts'
 import type { WakePorts } from '../lanes/wake-ports.ts'
 import type { wireNames } from '../codec/wire-tables.ts'
-import { emptyVault, recordsIn, VaultWriter } from '../lanes/vault.ts'
+import { emptyVault, recordsIn, VaultWriter, isVaultOf } from '../lanes/vault.ts'
 import { HEAP_MARKS } from '../../core/heap-marks.ts'
 import { TransitLimit } from '../../core/transit.ts'
 import { isBareArray } from '../codec/bare-arrays.ts'
 import { RemoteThreads } from '../../core/remote-threads.ts'
+import { SharedBufferTable } from './shared-buffers.ts'
 
 /** A thread measures its heap again after this many changes in its actor count, so that placement sees it fill up. */
 const CHANGES_PER_HEAP_CHECK = 1024
@@ -85,6 +86,8 @@ export class NodePlatform implements ThreadPlatform {
   readonly vault: VaultWriter | undefined
   readonly #vaults: readonly (SharedArrayBuffer | undefined)[]
   codec!: Codec
+  sharing: SharedBufferTable | undefined
+  readonly #lastSharedId: SharedArrayBuffer
   store: StoreConnection | undefined
   readonly isBareArray = isBareArray
   readonly asyncContext = asyncContext
@@ -153,6 +156,7 @@ export class NodePlatform implements ThreadPlatform {
     this.claims = new Int32Array(shared.claims)
     this.gauges = new Int32Array(shared.gauges)
     this.#vaults = shared.vaults
+    this.#lastSharedId = shared.lastSharedId
     const vault = shared.vaults[this.slot]
     this.vault = vault && new VaultWriter(vault, thread)
     this.#clock = new Clock(shared.origin)
@@ -189,7 +193,9 @@ export class NodePlatform implements ThreadPlatform {
     this.#loader = new ModuleLoader(this.codec)
     this.#unwatchLoads = this.#heartbeat && watchLoads(state => this.#heartbeat!.setLoadState(state))
     const { lanes } = this
+    const sharing = (this.sharing = this.codec.sharing = lanes && ports && this.#createSharing(lanes, ports))
     const receive: Receive = (bytes, words, start, length, from) => {
+      if (sharing?.lastId[0] && from !== HUB) sharing.arrived(bytes, words, start)
       if (from !== HUB) core.inbound.receive(bytes, words, start, length, from)
       else if (this.#paths === undefined) remote!.receiveRemote(core, bytes, words, start, length)
       else this.#paths.receiveFromHub(bytes, words, start, length)
@@ -227,6 +233,18 @@ export class NodePlatform implements ThreadPlatform {
     })
   }
 
+  #createSharing({ memory }: Lanes, ports: WakePorts): SharedBufferTable {
+    return new SharedBufferTable({
+      thread: this.thread,
+      slot: this.slot,
+      slots: memory.slots,
+      lastId: this.#lastSharedId,
+      ports,
+      mayHold: thread => !memory.threadTable.gone(thread) || (thread > 0 && isVaultOf(this.#vaultOf(thread)!, thread)),
+      noteProgress: () => this.#loop?.noteProgress(),
+    })
+  }
+
   path(from: number): Promise<PathAnswer | undefined> {
     return this.#paths?.listen(from) ?? Promise.resolve(undefined)
   }
@@ -247,6 +265,7 @@ export class NodePlatform implements ThreadPlatform {
     this.#isClosed = true
     clearTimeout(this.#timeout)
     this.#loop?.close()
+    this.sharing?.close()
     this.#unwatchLoads?.()
   }
   now(): number {
@@ -297,13 +316,13 @@ export class NodePlatform implements ThreadPlatform {
       loop.wake()
       return this.#remoteLanes!.post(to, frame, length, system, mustDeliver)
     }
-    if (alone && !loop.slicing) {
-      const sent = lanes.send(to, frame, length, system)
-      if (lanes.stalledTo(to)) loop.wake()
-      return sent
-    }
-    const posted = lanes.post(to, frame, length, system, mustDeliver)
-    loop.wake() // The loop flushes the posted frames at the end of its batch of actor work.
+    const { sharing } = this
+    if (sharing?.lastId[0]) sharing.posting(frame)
+    const isAtOnce = alone && !loop.slicing
+    const posted = isAtOnce ? lanes.send(to, frame, length, system) : lanes.post(to, frame, length, system, mustDeliver)
+    // The loop flushes the posted frames at the end of its batch of actor work.
+    if (!isAtOnce || lanes.stalledTo(to)) loop.wake()
+    if (!posted) sharing?.arrived(frame)
     return posted
   }
 
@@ -441,7 +460,10 @@ export class NodePlatform implements ThreadPlatform {
 
   #handleThreadGone(thread: number, inOrder: boolean): void {
     this.#paths?.barrier()
-    const report: Receive = (bytes, words, start) => this.#core.takeover.returned(bytes, words, start, thread)
+    const report: Receive = (bytes, words, start) => {
+      this.sharing?.arrived(bytes, words, start)
+      this.#core.takeover.returned(bytes, words, start, thread)
+    }
     this.lanes!.reclaim(thread, report)
     if (this.thread === 0) this.lanes!.salvage(thread, report)
     this.onGone(thread, inOrder)

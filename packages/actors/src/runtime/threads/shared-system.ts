@@ -39,6 +39,8 @@ export interface SharedSystem {
   readonly gauges: SharedArrayBuffer
   /** The memory of the TransitLimit. */
   readonly transit: SharedArrayBuffer
+  /** One word: the id that a buffer of `shared` was last given. */
+  readonly lastSharedId: SharedArrayBuffer
   /**
    * By thread slot: shared memory that keeps the thread's actor records through its crash. The main thread has none.
    */
@@ -103,6 +105,7 @@ export function createSharedSystem(
     claims: new SharedArrayBuffer(4 * CLAIMS_PER_THREAD * slots),
     gauges: new SharedArrayBuffer(4 * GAUGE_TABLE_WORDS),
     transit: new TransitLimit().memory,
+    lastSharedId: new SharedArrayBuffer(4),
     vaults: Array.from({ length: slots }, (_, slot) => (slot === 0 ? undefined : reserveVault(vault))),
   }
 }
