@@ -2,11 +2,12 @@
 import { mkdtempDisposableSync, readdirSync, readFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
+import { setTimeout as sleep } from 'node:timers/promises'
 import { createSystem, type Events, thread } from '@troupe/actors'
 import { dashboard, inspect } from '@troupe/actors/dashboard'
 import { lockServer } from '@troupe/lock'
 import { expect, test } from 'vitest'
-import { caller, desk, holder, leader, selector, sender } from '../fixtures/waiting-actors.ts'
+import { caller, crunch, desk, holder, leader, selector, sender } from '../fixtures/waiting-actors.ts'
 import { root, run } from '../harness/run.ts'
 
 const FIXTURE = join(root, 'test/fixtures/waiting-actors.ts')
@@ -93,6 +94,16 @@ test('a profile names a loop that was running before it began', async () => {
     at: SPINNING_LINE,
   })
   await spun
+})
+
+test('a profile includes the threads that start while it records', async () => {
+  await using system = await createSystem({ threads: 0, offload: { maxThreads: 1 } })
+  const view = (await inspect(system)).view('profile', { seconds: 6 })
+  await sleep(1_000)
+  await system.run(crunch, 1_000)
+  const { functions, unanswered } = await view
+  expect(functions).toContainEqual(expect.objectContaining({ at: expect.stringContaining(FIXTURE) }))
+  expect(unanswered).toEqual([])
 })
 
 test('the report of a blocked thread names the line that blocks after an await', async () => {

@@ -1,4 +1,4 @@
-// The view that profiles every thread of this process for some seconds.
+// The view that profiles every thread of this process for some seconds, also those that start meanwhile.
 //
 // Invariant: a thread that gives no profile is named in `unanswered`, and delays the others by seconds at most.
 import { setTimeout as sleep } from 'node:timers/promises'
@@ -19,11 +19,10 @@ interface Profiled {
   readonly profile: CpuProfile
   readonly functions: readonly UserFunction[]
 }
+type Outcome = [thread: InspectedThread, profile: Profiled | string]
 
 export async function profileView(cluster: Cluster, seconds: number = DEFAULT_SECONDS): Promise<ProfileView> {
-  const outcomes = await inspectThreads(ANSWER_TIMEOUT_MS, threads =>
-    Promise.all(threads.map(async one => [one, await profileOf(one, seconds).catch(messageOf)] as const)),
-  ).catch((cause: unknown) => {
+  const outcomes = await profileAll(1_000 * seconds).catch((cause: unknown) => {
     const advice = 'it needs the inspector of Node.js, and under --permission also --allow-inspector'
     throw new InspectError('failed', `this process cannot be profiled (${messageOf(cause)}): ${advice}`, { cause })
   })
@@ -40,11 +39,26 @@ export async function profileView(cluster: Cluster, seconds: number = DEFAULT_SE
   return { node: cluster.node, threads, functions: heaviest(profiled), unanswered }
 }
 
-async function profileOf(thread: InspectedThread, seconds: number): Promise<Profiled> {
+/** Returns each thread with its profile, or with the reason why it has none. */
+function profileAll(ms: number): Promise<Outcome[]> {
+  const outcomes: Promise<Outcome>[] = []
+  const endsAt = performance.now() + ms
+  const start = (thread: InspectedThread, leftMs = endsAt - performance.now()): void => {
+    if (leftMs > 0) outcomes.push(Promise.all([thread, profileOf(thread, leftMs).catch(messageOf)]))
+  }
+  const record = async (threads: InspectedThread[]): Promise<Outcome[]> => {
+    for (const thread of threads) start(thread, ms)
+    await sleep(ms)
+    return await Promise.all(outcomes)
+  }
+  return inspectThreads(ANSWER_TIMEOUT_MS, record, start)
+}
+
+async function profileOf(thread: InspectedThread, ms: number): Promise<Profiled> {
   await thread.post('Profiler.enable')
   const runningAtStart = await runningFrame(thread)
   await thread.post('Profiler.start')
-  await sleep(1_000 * seconds)
+  await sleep(ms)
   const { profile } = (await thread.post('Profiler.stop')) as { profile: CpuProfile }
   return { profile, functions: userFunctions(profile, runningAtStart) }
 }

@@ -20,22 +20,30 @@ export interface UserFrame {
   readonly at: string
 }
 
-/** Runs `use` with all threads, each of which has `timeoutMs` for an answer. Throws if the process has no inspector. */
+/**
+ * Runs `use` with all threads, each of which has `timeoutMs` for an answer. `onStarted` gets each thread that starts
+ * meanwhile. Throws if the process has no inspector.
+ */
 export async function inspectThreads<T>(
   timeoutMs: number,
   use: (threads: InspectedThread[]) => Promise<T>,
+  onStarted?: (thread: InspectedThread) => void,
 ): Promise<T> {
   const session = new Session()
   if (isMainThread) session.connect()
   else session.connectToMainThread()
   try {
-    return await use(await threadsOf(session, timeoutMs))
+    return await use(await threadsOf(session, timeoutMs, onStarted))
   } finally {
     session.disconnect()
   }
 }
 
-async function threadsOf(session: Session, timeoutMs: number): Promise<InspectedThread[]> {
+async function threadsOf(
+  session: Session,
+  timeoutMs: number,
+  onStarted?: (thread: InspectedThread) => void,
+): Promise<InspectedThread[]> {
   const answered = (
     send: (resolve: (result: unknown) => void, reject: (error: Error) => void) => void,
   ): Promise<unknown> => {
@@ -49,6 +57,7 @@ async function threadsOf(session: Session, timeoutMs: number): Promise<Inspected
       session.post(method, params, (error, result) => (error ? reject(error) : resolve(result))),
     )
   const threads: InspectedThread[] = [{ worker: 0, title: '', post: postToMain }]
+  let add: typeof onStarted = thread => threads.push(thread)
   const pending = new Map<number, (result: unknown) => void>()
   session.on('NodeWorker.receivedMessageFromWorker', ({ params }) => {
     const { id, result } = JSON.parse(params.message) as { id: number; result?: unknown }
@@ -64,10 +73,12 @@ async function threadsOf(session: Session, timeoutMs: number): Promise<Inspected
           message: JSON.stringify({ id, method, params }),
         }).catch(reject)
       })
-    threads.push({ worker: Number(/\d+/.exec(workerInfo.title)?.[0]), title: workerInfo.title, post })
+    add?.({ worker: Number(/\d+/.exec(workerInfo.title)?.[0]), title: workerInfo.title, post })
   })
   await postToMain('NodeWorker.enable', { waitForDebuggerOnStart: false })
-  return [...threads]
+  // The inspector reports a thread by interrupting any code, which is no place to send commands from.
+  add = onStarted && (thread => void Promise.resolve(thread).then(onStarted))
+  return threads
 }
 
 /** V8 evaluates this on top of the code that it has interrupted. A library may have many frames above the user's. */
