@@ -38,7 +38,7 @@ export function sliceBytes(bytes: Uint8Array, start: number, end: number): Uint8
 }
 
 /** Frees the whole buffer behind `bytes` at once, if it is large. The caller must be its only user. */
-export function free({ buffer }: Uint8Array): void {
+export function free({ buffer }: { readonly buffer: ArrayBufferLike }): void {
   if (buffer.byteLength >= MIN_FREED_BYTES) transfer.call(buffer, 0)
 }
 

@@ -41,10 +41,10 @@ class Port {
   once(_event: 'close', listener: () => void): void {
     this.onClose = listener
   }
-  postMessage(message: unknown): void {
+  postMessage(message: unknown, transfer: ArrayBuffer[]): void {
     const { peer } = this
     world.interrupt()
-    peer.inbox.push(message)
+    peer.inbox.push(transfer.length > 0 ? structuredClone(message, { transfer }) : message)
     peer.owner.messages.push(() => peer.inbox.length > 0 && peer.onMessage(peer.inbox.shift()))
   }
   close(): void {

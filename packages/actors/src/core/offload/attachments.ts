@@ -8,7 +8,7 @@
 import { InvalidCall, NotSendable } from '../errors.ts'
 import { type Serializer, serializerKey, serializerOf } from '../values/sendable.ts'
 import { type BareBytes, copiedBytes, MovedBytes, nativeOfBytes, restoreView } from '../values/transfer.ts'
-import { MovedObject, passingOf } from './platform-objects.ts'
+import { MovedObject, passingByName, passingOf } from './platform-objects.ts'
 
 /** Fewer bytes are cheaper to copy, with the codec or through a port, than to transfer. */
 export const MIN_TRANSFER_BYTES: number = 16 * 1024
@@ -54,9 +54,9 @@ function isShared(value: object): boolean {
   return Object.prototype.toString.call(buffer) === '[object SharedArrayBuffer]'
 }
 
-function isLargeBytes(value: object): boolean {
+function isLarge(bytes: ArrayBuffer): boolean {
   try {
-    return nativeOfBytes(value) !== undefined && (value as ArrayBuffer).byteLength >= MIN_TRANSFER_BYTES
+    return bytes.byteLength >= MIN_TRANSFER_BYTES
   } catch {
     return false // it only has the prototype of bytes, and the codec refuses it
   }
@@ -127,10 +127,16 @@ export interface AttachmentSource {
 type View = [tag: string, byteOffset: number, length: number]
 type Placeholder = [kind: 'buffer' | 'clone' | 'transfer' | 'listener', index: number, ...view: View | []]
 
+/** The prototypes whose instances are never attachments. A parser's tree has thousands of such instances. */
+const ordinaryPrototypes = new WeakSet<object>()
+
 function isAttachment(value: object): boolean {
+  const prototype = Object.getPrototypeOf(value) as object
+  if (ordinaryPrototypes.has(prototype)) return false
   if (value instanceof MovedBytes || value instanceof MovedObject || value instanceof ProgressListener) return true
   if (isShared(value) || cloneIds.has(value)) return true
-  if (isLargeBytes(value)) return serializerOf(value) === undefined
+  if (nativeOfBytes(value) !== undefined) return isLarge(value as ArrayBuffer) && serializerOf(value) === undefined
+  if (!ArrayBuffer.isView(value) && passingByName(value) === null) ordinaryPrototypes.add(prototype)
   const passing = passingOf(value)
   if (passing === 'clone') cloneIdOf(value)
   return passing === 'clone' || passing === 'transfer'

@@ -15,6 +15,7 @@ import {
   withRan,
   tracedRefusals,
 } from '../errors.ts'
+import { free, MIN_FREED_BYTES, release, sliceBytes } from '../buffers.ts'
 import {
   type Attached,
   AttachmentCollector,
@@ -28,7 +29,7 @@ import { assertNever, type FrameCodec } from '../platform.ts'
 import { toRefusal } from '../values/declared-refusals.ts'
 
 /** Up to this many bytes, a loop copies faster than a typed array's methods. */
-const MAX_LOOP_COPY_BYTES = 64
+export const MAX_LOOP_COPY_BYTES = 64
 /** So few encoded bytes, such as a placeholder, are part of what each run takes. The number of runs limits them. */
 const MAX_UNCOUNTED_BYTES = 64
 /** A port transfers buffers without a copy. Below this size, its message costs more than a copy through shared memory. */
@@ -193,6 +194,12 @@ export function transferListOf(message: Job | JobOutcome): ArrayBuffer[] {
     if (part !== undefined && part.buffer.byteLength >= MIN_TRANSFER_BYTES) list.push(part.buffer)
   return list
 }
+/** Frees the memory of a job or an outcome that has been copied, and is not needed again. */
+export function freeBuffersOf(message: Job | JobOutcome): void {
+  const packed = packedOf(message)
+  if (packed !== undefined && packed.length >= MIN_FREED_BYTES) free(packed)
+  message.buffers?.forEach(free)
+}
 /** Wraps the error of a port that has refused a value, such as a locked stream. */
 export function notTransferable(root: string, cause: unknown, ran: Ran): NotSendable {
   const advice = 'a port, stream or handle must be open and not in use, and can be passed only once'
@@ -208,7 +215,9 @@ function argumentsOf({ name, args, single }: Job, codec: FrameCodec, source: Att
 function pack(codec: FrameCodec, value: unknown, root: string, collector?: AttachmentCollector): PackedBytes {
   try {
     const { bytes, start, end } = collect(collector, () => codec.pack(value))
-    return copyOfRange(bytes, start, end)
+    const packed = copyOfRange(bytes, start, end)
+    if (packed.length >= MIN_FREED_BYTES) release(bytes)
+    return packed
   } catch (error) {
     if (error instanceof NotSendable) {
       const advice = collector?.listeners && ARGUMENT_ADVICE.get(error.what)
@@ -221,12 +230,13 @@ function pack(codec: FrameCodec, value: unknown, root: string, collector?: Attac
 }
 
 export function copyOfRange(bytes: Uint8Array, start: number, end: number): PackedBytes {
-  if (end - start > MAX_LOOP_COPY_BYTES) return new Uint8Array(bytes.subarray(start, end))
+  if (end - start > MAX_LOOP_COPY_BYTES) return sliceBytes(bytes, start, end)
   const copy = new Uint8Array(end - start)
   for (let at = start; at < end; at++) copy[at - start] = bytes[at]!
   return copy
 }
 
+/** Decodes a value, and frees its bytes. */
 function unpack(
   codec: FrameCodec,
   packed: PackedBytes,
@@ -239,5 +249,7 @@ function unpack(
   } catch (cause) {
     if (cause instanceof TroupeError) throw withRan(cause, ran)
     throw new NotSendable('', 'something that its codec cannot decode there', { root, cause, ran })
+  } finally {
+    if (packed.length >= MIN_FREED_BYTES) free(packed)
   }
 }

@@ -38,7 +38,8 @@ export function passingOf(value: object): Passing | null {
   }
 }
 
-function passingByName(value: object): Passing | null {
+/** Like `passingOf`, but says only what the class may allow. */
+export function passingByName(value: object): Passing | null {
   const prototype = Object.getPrototypeOf(value) as { constructor?: { name?: unknown } } | null
   if (prototype === null) return null
   let passing = byPrototype.get(prototype)

@@ -7,6 +7,7 @@
 // - Each run that is sent gets one outcome or failure, also after a cancel, unless one of the two threads ends.
 import { Aborted, type TroupeError } from '../errors.ts'
 import { ArgumentBudget } from './argument-budget.ts'
+import { ByNumber } from './by-number.ts'
 import { isPrimitive, type Job, jobOf, type JobOutcome, notTransferable, transferListOf } from './job.ts'
 import type { Patience } from './patience.ts'
 import type { JobClient, QueuedRun, RunQueue } from './queue.ts'
@@ -55,7 +56,7 @@ class Batch {
 /** On a thread that hosts actors: its runs that thread 0 has not answered. */
 export class SentRuns {
   readonly #core: OffloadThread
-  readonly #open = new Map<number, { readonly run: Run; readonly bytes: number }>()
+  readonly #open = new ByNumber<{ readonly number: number; readonly run: Run; readonly bytes: number }>()
   readonly #budget: ArgumentBudget
   /** The function of all runs in the batch. */
   #url = ''
@@ -71,7 +72,7 @@ export class SentRuns {
   send(run: Run, job: Job): void {
     const { url, name, args, bytes } = job
     this.#budget.add(job)
-    this.#open.set(run.number, { run, bytes })
+    this.#open.add({ number: run.number, run, bytes })
     if (url !== this.#url || name !== this.#name) this.#batch.flush()
     this.#url = url
     this.#name = name
@@ -86,11 +87,11 @@ export class SentRuns {
   }
   cancel({ number }: Run, hasExpired: boolean): void {
     this.#batch.flush()
-    if (this.#open.has(number)) this.#core.calls.send(0, 'cancelRun', [number, hasExpired])
+    if (this.#open.get(number) !== undefined) this.#core.calls.send(0, 'cancelRun', [number, hasExpired])
   }
   setPatience({ number }: Run, patience: Patience): void {
     this.#batch.flush()
-    if (this.#open.has(number)) this.#core.calls.send(0, 'runPatience', [number, patience])
+    if (this.#open.get(number) !== undefined) this.#core.calls.send(0, 'runPatience', [number, patience])
   }
 
   progress(number: number, listener: number, value: Framed<JobOutcome>): Promise<void> | undefined {
@@ -126,7 +127,7 @@ export class ReceivedRuns {
   readonly #core: OffloadThread
   readonly #from: number
   readonly #queue: RunQueue
-  readonly #open = new Map<number, QueuedRun>()
+  readonly #open = new ByNumber<{ readonly number: number; readonly run: QueuedRun }>()
   readonly #batch = new Batch(outcomes => {
     if (!this.#core.peers.hasLost(this.#from)) this.#core.calls.send(this.#from, 'runOutcomes', outcomes)
   })
@@ -148,7 +149,7 @@ export class ReceivedRuns {
           ? jobOf(work, sent, core.platform.offloading.codec)
           : this.#jobFrom(sent, url, name)
         if (refusal !== undefined) throw refusal
-        this.#open.set(number, this.#queue.add(job, new RemoteClient(this, number)))
+        this.#open.add({ number, run: this.#queue.add(job, new RemoteClient(this, number)) })
       } catch (error) {
         this.reject(number, error)
       }
@@ -160,14 +161,14 @@ export class ReceivedRuns {
     return { ...job, url, name, clones: job.clones && { ...job.clones, key: `${this.#from}:${job.clones.key}` } }
   }
   setPatience(number: number, patience: Patience): void {
-    const run = this.#open.get(number)
+    const run = this.#open.get(number)?.run
     if (run !== undefined) this.#queue.setPatience(run, patience)
   }
   cancel(number: number, hasExpired: boolean): void {
-    this.#open.get(number)?.cancel(cancelledError(), hasExpired)
+    this.#open.get(number)?.run.cancel(cancelledError(), hasExpired)
   }
   cancelAll(): void {
-    for (const run of this.#open.values()) run.cancel(cancelledError())
+    for (const { run } of this.#open) run.cancel(cancelledError())
   }
 
   progress(number: number, listener: number, value: JobOutcome): Promise<unknown> {

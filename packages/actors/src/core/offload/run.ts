@@ -5,6 +5,7 @@ import type { Failures } from '../actors/failures.ts'
 import { TroupeError } from '../errors.ts'
 import type { FrameCodec } from '../platform.ts'
 import type { Cell } from '../turns/cell.ts'
+import type { ByNumber } from './by-number.ts'
 import { type JobOutcome, resultOf } from './job.ts'
 import type { Linked, LinkedList } from './linked-list.ts'
 import type { JobClient, QueuedRun } from './queue.ts'
@@ -38,7 +39,7 @@ export class Run implements JobClient, Linked<Run> {
   onExpired: (() => void) | undefined = undefined
   readonly #deps: RunDeps
   /** The sets of the calling actor's and the signal's pending calls, from which this one is removed when it settles. */
-  readonly #sets: readonly Set<Run>[]
+  readonly #sets: readonly ByNumber<Run>[]
   /** The signal of the run's turn or step. Once it is aborted, its reason replaces the run's error. */
   readonly #signal: AbortSignal | undefined
   #cleanups: (() => void)[] | undefined = undefined
@@ -51,7 +52,13 @@ export class Run implements JobClient, Linked<Run> {
   #resolve!: (value: unknown) => void
   #reject!: (error: unknown) => void
 
-  constructor(name: string, number: number, deps: RunDeps, sets: readonly Set<Run>[], signal: AbortSignal | undefined) {
+  constructor(
+    name: string,
+    number: number,
+    deps: RunDeps,
+    sets: readonly ByNumber<Run>[],
+    signal: AbortSignal | undefined,
+  ) {
     this.name = name
     this.number = number
     this.#deps = deps
@@ -137,6 +144,6 @@ export class Run implements JobClient, Linked<Run> {
     this.#cleanups?.forEach(cleanUp => cleanUp())
     this.dropProgress()
     this.#deps.open.remove(this)
-    for (const set of this.#sets) set.delete(this)
+    for (const set of this.#sets) set.delete(this.number)
   }
 }

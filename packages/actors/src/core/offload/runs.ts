@@ -10,6 +10,7 @@ import type { Cell } from '../turns/cell.ts'
 import { Aborted, ActorStopped, Expired, type Ran, isCut, SystemClosed, type TroupeError, withRan } from '../errors.ts'
 import type { WaitOptions } from '../channels/wait-options.ts'
 import type { ProgressListener } from './attachments.ts'
+import { ByNumber } from './by-number.ts'
 import { jobOf, type JobOutcome, resultOf } from './job.ts'
 import { LinkedList } from './linked-list.ts'
 import { Run, type RunDeps } from './run.ts'
@@ -21,15 +22,15 @@ import type { OffloadThread, RunBatch } from './thread.ts'
 import type { Turn } from '../turns/turn.ts'
 import { type Patience, watchPatience } from './patience.ts'
 
-const NO_SETS: readonly Set<Run>[] = []
+const NO_SETS: readonly ByNumber<Run>[] = []
 
 export class Offloads {
   readonly #core: OffloadThread
   readonly #open = new LinkedList<Run>()
   #runDeps: RunDeps | undefined = undefined
   /** The unsettled offloaded calls of each actor incarnation, keyed by its context, to cancel them when it ends. */
-  readonly #runsByIncarnation = new WeakMap<object, Set<Run>>()
-  readonly #runsBySignal = new WeakMap<AbortSignal, Set<Run>>()
+  readonly #runsByIncarnation = new WeakMap<object, ByNumber<Run>>()
+  readonly #runsBySignal = new WeakMap<AbortSignal, ByNumber<Run>>()
   /** Like `#runsBySignal`, for the signals of `with`. Each signal gets one listener, however many runs have it. */
   readonly #runsByCallerSignal = new WeakMap<AbortSignal, Set<Run>>()
   /** By owner: the cancelled runs whose functions may still compute, each with a promise of its end. */
@@ -151,13 +152,13 @@ export class Offloads {
   }
 
   /** Returns the set of an actor's pending offloaded calls, which are cancelled when it stops or restarts. */
-  #runsOf(owner: Cell, name: string): Set<Run> {
+  #runsOf(owner: Cell, name: string): ByNumber<Run> {
     const context = (owner.context ??= owner.core.contextOf(owner, undefined))
     const signal = context.lifeSignal
     if (signal.aborted) throw ownerEndedError(name, owner, signal.reason)
     let runs = this.#runsByIncarnation.get(context)
     if (runs === undefined) {
-      const created = new Set<Run>()
+      const created = new ByNumber<Run>()
       this.#runsByIncarnation.set(context, (runs = created))
       signal.addEventListener('abort', () => this.#cancelRunsOf(owner, created, signal.reason), { once: true })
     }
@@ -166,11 +167,11 @@ export class Offloads {
   }
 
   /** Returns the set of pending offloaded calls that the signal cancels. Throws its reason if it is aborted. */
-  #runsUntil(signal: AbortSignal): Set<Run> {
+  #runsUntil(signal: AbortSignal): ByNumber<Run> {
     signal.throwIfAborted()
     const known = this.#runsBySignal.get(signal)
     if (known !== undefined) return known
-    const runs = new Set<Run>()
+    const runs = new ByNumber<Run>()
     this.#runsBySignal.set(signal, runs)
     signal.addEventListener('abort', () => {
       for (const run of runs) {
@@ -208,7 +209,7 @@ export class Offloads {
     return runs !== undefined && runs.size > 0
   }
 
-  #cancelRunsOf(owner: Cell, runs: Set<Run>, cause: unknown): void {
+  #cancelRunsOf(owner: Cell, runs: ByNumber<Run>, cause: unknown): void {
     for (const run of runs) {
       this.#end(run, ownerEndedError(run.name, owner, cause))
       run.userPromise.catch(() => {}) // avoids an unhandled rejection if no code awaits it

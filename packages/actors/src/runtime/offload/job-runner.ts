@@ -15,6 +15,7 @@ import { performance } from 'node:perf_hooks'
 import { setImmediate } from 'node:timers'
 import {
   failed,
+  freeBuffersOf,
   type Job,
   type JobOutcome,
   MIN_POSTED_BYTES,
@@ -262,7 +263,11 @@ export class JobRunner {
       return
     }
     const needsPort = this.#needsPort || ('packed' in outcome && transferableBytesOf(outcome) >= MIN_POSTED_BYTES)
-    if (!needsPort && this.#payloads.writeOutcome(slot, outcome)) return this.#release(slot, RETURNED)
+    if (!needsPort && this.#payloads.writeOutcome(slot, outcome)) {
+      this.#release(slot, RETURNED)
+      if ('packed' in outcome) freeBuffersOf(outcome)
+      return
+    }
     this.#slot = NO_SLOT
     try {
       this.post({ kind: 'outcome', slot, outcome }, transferListOf(outcome))

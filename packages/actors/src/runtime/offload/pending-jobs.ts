@@ -6,6 +6,7 @@
 // - Among the jobs with a slot, those that a thread has come before those that are offered.
 // - A slot is released only when no thread can write to it any more.
 import {
+  freeBuffersOf,
   type Job,
   type JobOutcome,
   MIN_POSTED_BYTES,
@@ -22,9 +23,9 @@ import { SlotPayloads } from './slot-payloads.ts'
 /** The table of functions' URLs and names. Once it is full, the jobs of further functions go through ports. */
 const NAMES = { entries: 4096, units: 2 ** 18 }
 /** A shorter wait for the first thread costs less than the copies that would avoid it. */
-const MIN_STALL_MS = 10
+const MIN_STALL_MS = 20
 /** About how much can be copied into the ring and out of it in a millisecond. */
-const COPIED_BYTES_PER_MS = 2 * 2 ** 20
+const COPIED_BYTES_PER_MS = 2 ** 20
 
 interface JobCanceller {
   withdraw(pending: PendingJob, isDue: boolean): boolean
@@ -190,6 +191,7 @@ export class PendingJobs {
       if (phaseIn(state) === OFFERED) break
       if (phaseIn(state) !== DONE) continue
       const outcome = pending.cancelledIn === undefined ? this.#payloads.readOutcome(pending.slot) : undefined
+      if (pending.job.args instanceof Uint8Array) freeBuffersOf(pending.job)
       finished.push({ pending, thread: threadIn(state), outcome })
       this.remove(pending)
     }
@@ -200,6 +202,7 @@ export class PendingJobs {
     let pending = this.inRing.first!
     while (pending.slot !== slot) pending = pending.next!
     const thread = threadIn(this.ring.state(slot))
+    freeBuffersOf(pending.job)
     this.remove(pending)
     return { pending, thread, outcome: pending.cancelledIn === undefined ? outcome : undefined }
   }

@@ -5,7 +5,14 @@
 // - A value arrives as it would through a port.
 // - Nothing is written beyond the slot's blocks, and what is read shares no memory with the ring.
 import type { Attached } from '../../core/offload/attachments.ts'
-import { copyOfRange, type Job, type JobOutcome, type PackedBytes } from '../../core/offload/job.ts'
+import {
+  copyOfRange,
+  type Job,
+  type JobOutcome,
+  MAX_LOOP_COPY_BYTES,
+  type PackedBytes,
+} from '../../core/offload/job.ts'
+import { copyBytes } from '../../core/buffers.ts'
 import { readPrimitive, skipPrimitive, writePrimitive } from '../../core/values/primitives.ts'
 import type { BareBytes } from '../../core/values/transfer.ts'
 import type { SharedTable } from '../codec/shared-table.ts'
@@ -120,10 +127,12 @@ export class SlotPayloads {
   }
   #writeLongPart(at: number, part: Uint8Array | string | bigint): number {
     const start = contentOf(at)
-    let [type, length] = [BYTES, 0]
+    let type = BYTES
+    let length: number
     if (typeof part === 'object') {
-      this.#bytes.set(part, start)
       length = part.length
+      if (length <= MAX_LOOP_COPY_BYTES) for (let i = 0; i < length; i++) this.#bytes[start + i] = part[i]!
+      else copyBytes(part, 0, length, this.#bytes, start)
     } else {
       type = typeof part === 'bigint' ? BIGINT : WIDE_CHARACTER.test(part) ? UTF16 : LATIN1
       length = this.#text.write(String(part), start, type === UTF16 ? 'utf16le' : 'latin1')
