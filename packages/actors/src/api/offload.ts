@@ -14,7 +14,8 @@ export interface Offload<A extends unknown[], R> {
   readonly name: string
   /**
    * Returns the function with a deadline or a signal for its runs: `system.run(hash.with({ deadline: 500 }), text)`. The
-   * wait for a thread counts too. A run that is given up never starts, or its thread is terminated. Throws InvalidCall.
+   * wait for a thread counts too. A run that is given up never starts. If it has started and does not return within
+   * 100 ms, its thread is terminated. Throws InvalidCall.
    */
   with(options: WaitOptions): Offload<A, R>
   readonly '~run': (...args: A) => R
@@ -78,7 +79,8 @@ export function progress<T>(listener: (value: T) => unknown): Progress<T> {
  * Declares a function that may block its thread, for `run`: `export const resize = offload(import.meta, 'resize',
  * (image: Uint8Array, width: number) => …)`. Call it at module level and above `await createSystem`. The function may
  * be async. Its arguments and its result are copied; refs, deferred replies and channels cannot be passed. Shared
- * memory and `moved(bytes)` are not copied. Throws InvalidCall when the declaration is wrong.
+ * memory and `moved(bytes)` are not copied, nor are the keys, blobs, ports and streams that Node.js can clone or
+ * transfer. Throws InvalidCall when the declaration is wrong.
  */
 export function offload<A extends unknown[], R>(
   meta: Module,
