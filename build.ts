@@ -51,7 +51,6 @@ const output: OutputOptions = {
   // A group takes the files that match, with all their imports that no group of a higher priority, or above it, has taken.
   codeSplitting: {
     groups: [
-      { name: 'real-time', test: /runtime[\\/]time[\\/][\w-]+\.ts$/, minShareCount: 2, priority: 5 },
       { name: 'refusal', test: /client[\\/](refusal|tags|option-warnings)\.ts$/, priority: 4 },
       // it must run before any other code
       { name: 'node-version', test: /node-version\.ts$/, priority: 4 },
@@ -106,6 +105,32 @@ const compiled = {
 
 const declarations = (cwd: string, entries: (readonly [string, string])[]) =>
   dts({ cwd, tsconfig: false, generator: compiled, entry: entries.map(([, source]) => source) })
+
+/** How many functions of msgpackr's constructor `encoderAtOnce` must find. */
+const ENCODER_FUNCTIONS = 10
+
+/**
+ * Has V8 compile msgpackr's encoder together with its file. The compile cache keeps only what is compiled then, which is
+ * what stands in parentheses, and this one constructor is a quarter of what a starting thread compiles. So its body
+ * becomes a function in parentheses, as do the functions in it. Lines stay where they are.
+ */
+const encoderAtOnce = {
+  name: 'encoder-at-once',
+  transform(code: string, id: string): { code: string; map: null } | undefined {
+    if (!/msgpackr[\\/]pack\.js$/.test(id)) return undefined
+    const constructor =
+      /^(export class Packr extends \w+ \{\n\tconstructor\(options\) \{\n\t\tsuper\(options\);)$([^]*?)^\t\}$/m
+    const inner =
+      /^(\t\t(?:const \w+|this\.pack = this\.encode) = )((?:function)?\([\w, ]*\)(?: =>)? \{$[^]*?^\t\t\})/gm
+    if (constructor.exec(code)?.[2]!.match(inner)?.length !== ENCODER_FUNCTIONS)
+      throw new Error('msgpackr has another encoder: see encoderAtOnce in build.ts')
+    const changed = code.replace(constructor, (_, head: string, body: string) => {
+      const begun = `const begin = (function (options) {\n\n${body.replace(inner, '$1($2)')}\t});`
+      return `${begun} ${head.replaceAll(/\s+/g, ' ')} begin.call(this, options); }`
+    })
+    return { code: changed, map: null }
+  },
+}
 
 const TIME = join(root, 'packages/actors/src/runtime/time')
 const REAL_TIME = join(TIME, 'real-time.ts')
@@ -167,7 +192,7 @@ async function build(folder: string): Promise<void> {
       external: id => outside.some(name => id === name || id.startsWith(`${name}/`)),
       // 'use client' stands in an entry, where the bundler keeps it
       onLog: (level, log, report) => (log.code === 'MODULE_LEVEL_DIRECTIVE' ? undefined : report(level, log)),
-      plugins: [realTime, ...(isDeclared ? [declarations(folder, entries)] : [])],
+      plugins: [encoderAtOnce, realTime, ...(isDeclared ? [declarations(folder, entries)] : [])],
     })
   const dir = join(folder, `dist-${process.pid}`)
   // for the callers that have to require them: see create-system.ts
@@ -228,9 +253,6 @@ function template(cwd: string, dir: string): void {
 
 /** Sees that nothing is missing, and adds the licences. */
 function finish(dir: string, made: RolldownOutput[]): void {
-  // every file imports the bundler's own, which would bring a module of Node.js into pages, and uses nothing of it
-  const own = join(dir, 'rolldown-runtime.js')
-  if (existsSync(own)) writeFileSync(own, readFileSync(own, 'utf8').replace('import "node:module";\n', ''))
   const chunks = made.flatMap(({ output }) => output).filter((file): file is OutputChunk => file.type === 'chunk')
   for (const { fileName, code } of chunks) {
     if (fileName.endsWith('.js')) writeLean(join(dir, fileName))
@@ -239,6 +261,7 @@ function finish(dir: string, made: RolldownOutput[]): void {
         throw new Error(`${fileName} starts a thread from ${thread}.js: no such file`)
     }
   }
+  rmSync(join(dir, 'rolldown-runtime.js'), { force: true })
   const licences = licencesOf(chunks.flatMap(chunk => chunk.moduleIds))
   if (licences !== '') writeFileSync(join(dir, 'LICENSES.txt'), licences)
 }
@@ -246,8 +269,17 @@ function finish(dir: string, made: RolldownOutput[]): void {
 /** Writes a file so that a thread loads it with the least work; its lines stay where the source map has them. */
 function writeLean(file: string): void {
   const code = readFileSync(file, 'utf8')
-  const lean = ascii(withoutNamespaces(code))
+  const lean = ascii(withoutNamespaces(withoutRuntime(code)))
   if (lean !== code) writeFileSync(file, lean)
+}
+
+/** Replaces the import of the bundler's runtime, a file with one helper that would cost each thread a load. */
+function withoutRuntime(code: string): string {
+  return code.replace(/^import (?:\{ (.*) \} from )?"\.\/rolldown-runtime\.js";$/m, (_, names?: string) => {
+    if (names === undefined) return ''
+    if (names !== '__name') throw new Error(`the bundler has more helpers: ${names}; see withoutRuntime in build.ts`)
+    return 'function __name(target, value) { return Object.defineProperty(target, "name", { value, configurable: true }) }'
+  })
 }
 
 /**
@@ -263,9 +295,12 @@ function ascii(code: string): string {
  * with `node:fs` it loads promises, streams and readline for that, on each thread.
  */
 function withoutNamespaces(code: string): string {
-  return code.replaceAll(/^import \{ (.*) \} from ("node:[\w/]+");$/gm, (_, names: string, module: string) => {
-    return `const { ${names.replaceAll(' as ', ': ')} } = process.getBuiltinModule(${module});`
-  })
+  const imports = /^import (?:([\w$]+),? )?(\{ .* \} )?from ("node:[\w/]+");$/gm
+  return code.replaceAll(imports, (_, whole: string | undefined, names: string | undefined, module: string) =>
+    [whole, names?.trim().replaceAll(' as ', ': ')]
+      .flatMap(target => (target === undefined ? [] : `const ${target} = process.getBuiltinModule(${module});`))
+      .join(' '),
+  )
 }
 
 /** The licences of the packages that modules come from. */
