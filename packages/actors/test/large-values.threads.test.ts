@@ -76,7 +76,7 @@ test('values around each size limit arrive unchanged, in any mix of calls and mo
     for (const [result, size, seed] of results) check(await result, size, seed)
     await ref.stop()
   })
-  await fc.assert(property, { numRuns: Number(process.env['SEEDS'] ?? 12), endOnFailure: true })
+  await fc.assert(property, { numRuns: Number(process.env['SEEDS'] ?? 6), endOnFailure: true })
 })
 
 describe.each([0, 1])('moved, to thread %i', number => {

@@ -4,7 +4,7 @@
 import { Blob } from 'node:buffer'
 import fc from 'fast-check'
 import { afterAll, beforeAll, describe, expect, test } from 'vitest'
-import { node, NotSendable, type RefOf, thread } from '@troupe/actors'
+import { moved, node, NotSendable, type RefOf, shared, thread } from '@troupe/actors'
 import { holder } from './fixtures/node-actors.ts'
 import { TestCluster } from './fixtures/node-cluster.ts'
 import { build, difference, elsewhere, everything, graph, type Look } from './value-graphs.ts'
@@ -36,6 +36,23 @@ const ways = {
   'in the state of an actor that moves': carried,
 }
 const places = Object.keys(ways) as (keyof typeof ways)[]
+
+test.each(places)('large, shared and moved bytes are as they were: %s', async place => {
+  const bytes = Buffer.alloc(1_500_001, 'abcdefg')
+  const given = Buffer.from(bytes)
+  const arrived = (await ways[place]([bytes, shared(bytes), moved(given)])) as Buffer[]
+  expect(arrived.map(copy => copy.equals(bytes))).toEqual([true, true, true])
+  expect(given.length).toBe(0)
+})
+
+test('a message with shared bytes follows its actor to another node, as a copy', async () => {
+  const ref = await cluster.a.spawn(holder, undefined, { on: thread(1) })
+  const part = shared(Float64Array.of(1, 2, 3)).subarray(1)
+  const move = { isDone: false }
+  void ref.move(node('b')).then(() => (move.isDone = true))
+  while (!move.isDone) expect(await ref.ask.echo({ part })).toEqual({ part })
+  expect(((await ref.ask.echo(part)) as Float64Array).buffer).toBeInstanceOf(ArrayBuffer)
+})
 
 // ── any graph ───────────────────────────────────────────────────────────────────────────────────────────────────
 

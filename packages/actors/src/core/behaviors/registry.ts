@@ -11,6 +11,7 @@ import { LoadedBehavior, Protocol, protocolText } from './protocol.ts'
 import type { BehaviorThread } from './thread.ts'
 import { differences, findIncompatibility } from './succession.ts'
 import { bindProtocol, traitsOf } from './traits.ts'
+import { refusingMoved } from '../values/transfer.ts'
 
 export class Behaviors {
   readonly #core: BehaviorThread
@@ -89,7 +90,10 @@ export class Behaviors {
   /** Throws NotSendable if a wrapper's options are not sendable, so that the error appears before any spawn. */
   #checkOptions({ name, [source]: from }: BehaviorValue): void {
     for (let layer = from; 'inner' in layer; layer = layer.inner) {
-      this.#core.copyFor(layer.options, this.#core, `${name}: options`)
+      const { options } = layer
+      refusingMoved('many actors get this value; use shared(…)', () =>
+        this.#core.copyFor(options, this.#core, `${name}: options`),
+      )
     }
   }
 

@@ -5,7 +5,7 @@
 // - A channel that no other thread has seen has no key.
 // - A channel that is `broken` by the loss of a thread stays broken for this thread.
 import { checkOptionKeys } from '../behaviors/definition.ts'
-import type { ActorId, TroupeError } from '../errors.ts'
+import { type ActorId, NotSendable, type TroupeError } from '../errors.ts'
 import { checkChoice, checkOption } from '../option-checks.ts'
 import type { Cell } from '../turns/cell.ts'
 import { DRAINED, Home, NOTHING } from './home.ts'
@@ -16,10 +16,10 @@ import { closedError } from './errors.ts'
 import { mayHaveLeft } from './lookup.ts'
 import { noteSend } from './send-order.ts'
 import { isProducer, Stream } from './stream.ts'
-import { type HeldValue, hold, offer, takeOffered, WHOLE_VALUE_ONLY } from './value.ts'
+import { type HeldValue, hold, offer, takeOffered, WHOLE_VALUE_ONLY, VALUE_ROOT } from './value.ts'
 import { checkNotStopped, pendingStop, END, Wait } from './waiter.ts'
 import type { ChannelThread } from './thread.ts'
-import { refusingMoved } from '../values/transfer.ts'
+import { refusingMoved, MovedBytes } from '../values/transfer.ts'
 
 // ── options ──────────────────────────────────────────────────────────────────────────────────────────────────
 
@@ -108,9 +108,12 @@ export class Chan {
       const readerLeft = this.stream?.sendError
       if (readerLeft !== undefined && isProducer(owner)) throw readerLeft
       if (proxy !== undefined && owner !== undefined) noteSend(core.channels, owner, proxy.key)
-      if (proxy?.put(value) !== true) {
+      if (proxy === undefined) {
         const held = hold(core, value)
-        if (proxy !== undefined || !this.#place(held, 'send')) return this.#wait(held, owner, true)
+        if (!this.#place(held, 'send')) return this.#wait(held, owner, true)
+      } else if (!proxy.put(value)) {
+        // The proxy encodes the value at once, so it needs no copy.
+        return this.#wait(value instanceof MovedBytes ? value.take() : value, owner, true)
       }
       return core.channels.shouldYield() ? core.channels.yieldThen(undefined) : DONE
     } catch (error) {
@@ -237,7 +240,9 @@ export class Chan {
     try {
       this.enter(wait)
     } catch (error) {
-      wait.fail(error as Error)
+      wait.fail(
+        error instanceof NotSendable ? new NotSendable(error.path, error.what, { root: VALUE_ROOT }) : (error as Error),
+      )
     }
     return (wait.userPromise = this.core.noted(promise, sends ? 'room in a channel' : 'a value from a channel'))
   }

@@ -9,7 +9,7 @@ import { ChannelFrame, type ChannelKey } from '../frames/channel-frame.ts'
 import { type ChannelEntry, ChannelEntries } from './entries.ts'
 import { Chan, type ChannelOverflow, checkedChannel } from './channel.ts'
 import type { Home } from './home.ts'
-import { type ChannelState, duplicateValues, encoded, pack, type PackedValue, ship, unpack } from './relocation.ts'
+import { type ChannelState, encoded, pack, type PackedValue, ship, unpack } from './relocation.ts'
 import { Proxy } from './proxy.ts'
 import type { Cell } from '../turns/cell.ts'
 import { type ActorId, InvalidCall, SystemClosed, unpackError } from '../errors.ts'
@@ -18,7 +18,7 @@ import { lookUp, lookUpIfStale, mayHaveLeft } from './lookup.ts'
 import { awaitForwarded, breakOff, checkArrived, failWaitersOf, applyLoss } from './loss.ts'
 import { NO_TICKET, type StreamNotice, receiveNotice } from './stream.ts'
 import { handleHoldRequest } from './remote-waiter.ts'
-import { discard, type HeldValue, retain, release } from './value.ts'
+import { discard, type HeldValue, retain, release, giveBack } from './value.ts'
 import { flush } from '../actors/gate.ts'
 import type { Wait } from './waiter.ts'
 import { Waits } from '../turns/waits.ts'
@@ -157,12 +157,14 @@ export class Channels {
   }
   /**
    * Removes and returns the blocked operation with this id (`ticket`). Its channel has moved to this thread, so no
-   * remote reply will look it up any more.
+   * remote reply will look it up any more. `value` is what the operation has sent to the former home.
    */
-  redeem(ticket: number, chan: Chan, sends: boolean): Wait | undefined {
+  redeem(ticket: number, chan: Chan, sends: boolean, value: HeldValue): Wait | undefined {
     const wait = this.#tickets.get(ticket)
     // The ticket may have come from another node, which must not queue the wait of another operation.
-    if (wait?.chan !== chan || wait.sends !== sends) return undefined
+    if (wait?.chan !== chan || wait.sends !== sends) return void discard(this.core, value)
+    if (wait.selection === undefined) giveBack(this.core, wait, value)
+    else discard(this.core, value) // a select has kept its own copy
     this.#tickets.delete(ticket)
     wait.ticket = -1
     return wait
@@ -379,7 +381,6 @@ export class Channels {
       mayHaveLeft(this.core, thread) && this.core.nodes.infoOf(thread)?.state !== 'leaving'
     entry.formers = formers.filter(thread => thread !== this.core.platform.thread && !hasLeft(thread))
     const home = (chan.home = unpack(chan, state, proxy, from))
-    for (const value of duplicateValues(state, this.core.platform.thread)) discard(this.core, value)
     if (state.stream !== undefined) chan.ensureStream().update(state.stream)
     chan.stream?.publish()
     checkArrived(this, entry, home)

@@ -300,9 +300,8 @@ export class ChannelPeers {
   #wait(message: ChannelFrame, value: HeldValue, sends: boolean): void {
     const { home } = this
     if (message.origin === home.core.platform.thread) {
-      // This thread began the wait before the channel moved here and still has the original value, so drop the copy.
-      discard(home.core, value)
-      const wait = home.core.channels.redeem(message.ticket, home.chan, sends)
+      // This thread began the wait before the channel moved here.
+      const wait = home.core.channels.redeem(message.ticket, home.chan, sends, value)
       if (wait !== undefined) home.enter(wait, sends)
       return
     }

@@ -187,14 +187,17 @@ export class Proxy extends TimerNode {
 
   /** Queues a blocked send or receive on the other thread, which holds the channel's buffer. Throws NotSendable. */
   enter(wait: Wait): void {
+    const { value } = wait
     this.await(wait)
-    if (wait.sends) this.#post(frame.SEND, wait.ticket, packable(wait.value), wait)
+    if (wait.sends) this.#post(frame.SEND, wait.ticket, packable(value), wait)
     else this.#post(frame.RECEIVE, wait.ticket, undefined, wait)
   }
   /** Gives a blocked send or receive a ticket: the id by which the reply from the channel's thread finds it. */
   await(wait: Wait): void {
     this.core.channels.ticket(wait)
     if (wait.sends) this.#sending++
+    // The value of a plain send waits at the home, and comes back with it (`Channels.redeem`). A select may enter again.
+    if (wait.selection === undefined) wait.value = undefined
   }
   /** Records that a waiting send was answered or cancelled. */
   answered(): void {

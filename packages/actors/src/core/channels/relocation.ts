@@ -194,14 +194,6 @@ export function unpack(chan: Chan, shipped: ChannelState, proxy: Proxy | undefin
   return home
 }
 
-/**
- * Returns the values of this thread's own blocked sends in the state of a channel that has moved here. The senders
- * still have the originals, so the caller discards these copies.
- */
-export function duplicateValues({ senders }: ChannelState, here: number): HeldValue[] {
-  return senders.filter(([thread]) => thread === here).map(([, , , , value]) => unpackValue(value))
-}
-
 function unpackPeer(key: ChannelKey, [thread, early, fields]: PackedPeer): ChannelPeer {
   const peer = Object.assign(new ChannelPeer(thread, fields.incarnation, 0), fields)
   if (early.length > 0) peer.early = new Map()
@@ -216,7 +208,7 @@ function enqueueWaiters(home: Home, queue: WaitQueue, waiters: readonly PackedWa
   const { core } = home
   for (const [thread, ticket, claimAt, claimWord, value, hold] of waiters) {
     if (thread === core.platform.thread) {
-      const wait = core.channels.redeem(ticket, home.chan, queue === home.senders)
+      const wait = core.channels.redeem(ticket, home.chan, queue === home.senders, unpackValue(value))
       if (wait !== undefined) queue.add(wait)
       if (hold !== 'free') wait?.letGo() // this thread claims its own selects without asking
       continue

@@ -24,6 +24,8 @@ export class Carrier {
   }
 }
 
+/** What a NotSendable error calls a channel's value. */
+export const VALUE_ROOT = 'channel: value'
 /** Bytes inside a value would be taken by its copy, even if the value is not sent after all. */
 export const WHOLE_VALUE_ONLY = 'only a plain send takes it inside a value; here it must be the whole value'
 
@@ -48,7 +50,7 @@ export function offer(core: ChannelThread, value: unknown): HeldValue {
   return value
 }
 function copied(core: ChannelThread, value: unknown): HeldValue {
-  const copy = core.copyFor(value, undefined, 'channel: value')
+  const copy = core.copyFor(value, undefined, VALUE_ROOT)
   return core.copied.kinds > 0 ? new Carrier(copy) : copy
 }
 
@@ -86,7 +88,7 @@ export function packable(value: HeldValue): unknown {
  */
 export function sealed(core: ChannelThread, value: HeldValue): Uint8Array {
   if (value instanceof Parcel) return value.bytes.slice(value.start, value.end)
-  return packed(core, packable(value), true)
+  return packed(core, packable(value))
 }
 
 /** Takes an encoded channel value out of its frame's buffer, which is reused after the call. */
@@ -113,6 +115,22 @@ export function discard(core: ChannelThread, value: HeldValue): void {
       release(core, dropped, undefined)
     } catch {
       // A receiver could not have decoded the value either.
+    }
+  })
+}
+
+/**
+ * Gives a waiting send the value that has come back with its channel's home. Like `discard`, it soon decodes a value with
+ * channel ends, because the send may never complete.
+ */
+export function giveBack(core: ChannelThread, send: { value: HeldValue }, value: HeldValue): void {
+  send.value = value
+  if (!(value instanceof EndsParcel)) return
+  void TICK.then(() => {
+    try {
+      if (send.value === value) send.value = new Carrier(release(core, value, undefined))
+    } catch {
+      // Its receiver will get this error.
     }
   })
 }

@@ -188,6 +188,7 @@ export class Wait extends Waiter implements WaitNode {
     else selection.win(this, result)
   }
   accepted(): void {
+    if (this.selection === undefined) this.value = undefined
     this.leave()
     if (this.selection === undefined) this.#resume(undefined)
     else this.selection.win(this, undefined)

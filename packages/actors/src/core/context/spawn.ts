@@ -29,10 +29,9 @@ import { checkFlag } from '../option-checks.ts'
 import { type RemoteBehavior, toRemoteBehavior, findSourceToHost, protocolOf } from '../behaviors/by-name.ts'
 import { type GoroutineValue, refuseGoroutine } from './goroutine.ts'
 import { checkStart, GoroutineRunner } from './goroutine-run.ts'
-import { sealed } from '../channels/value.ts'
 import { send, flush } from '../actors/gate.ts'
 import type { LoadedBehavior, Protocol } from '../behaviors/protocol.ts'
-import { sealedFor, unsealedFrom } from '../values/sealed.ts'
+import { type LocalSealed, sealedBy, sealedLocally, unsealedFrom } from '../values/sealed.ts'
 import { beginStopping } from '../supervision/lifecycle.ts'
 import { FIRST_REMOTE_THREAD } from '../platform.ts'
 import { GoroutineSpread } from './goroutine-spread.ts'
@@ -85,7 +84,7 @@ interface Started {
  * bytes, because the target may know their codecs only after it has loaded the behavior's module.
  */
 export type SpawnCall = [
-  source: NumberedSource | number | Uint8Array | RemoteBehavior,
+  source: NumberedSource | number | LocalSealed | RemoteBehavior,
   protocol: number,
   serial: number,
   init: unknown,
@@ -96,7 +95,7 @@ export type SpawnCall = [
 ]
 
 /** Where the behavior of a spawn from another thread is defined. A wrapped behavior's source is still encoded. */
-type ReceivedSource = Source | Uint8Array | RemoteBehavior
+type ReceivedSource = Source | LocalSealed | RemoteBehavior
 
 export class Spawning {
   readonly #core: ContextThread
@@ -317,7 +316,7 @@ export class Spawning {
     if (typeof init !== 'object' || init === null) return core.copyFor(init, core, rootOf(behavior))
     core.channels.entries.begin()
     try {
-      return sealedFor(core, init, home)
+      return home < FIRST_REMOTE_THREAD ? sealedLocally(core, init) : sealedBy(core, init)
     } catch (error) {
       core.channels.entries.undo()
       throw error instanceof NotSendable ? new NotSendable(error.path, error.what, { root: rootOf(behavior) }) : error
@@ -326,7 +325,7 @@ export class Spawning {
 
   #encodeSource(from: Source, protocol: Protocol, home: number): SpawnCall[0] {
     if (home >= FIRST_REMOTE_THREAD) return toRemoteBehavior(from, protocol)
-    return 'inner' in from ? sealed(this.#core, from) : this.#sourceNumbers.encode(from, home)
+    return 'inner' in from ? sealedLocally(this.#core, from) : this.#sourceNumbers.encode(from, home)
   }
 
   #spawnHere(

@@ -94,7 +94,9 @@ export class RecordWriter {
     let at = HEAD_BYTES
     if (parent !== undefined || extra?.name !== undefined || sourceRecord === 0 || move !== undefined) {
       flags |= HAS_EXTRAS
-      const sealed = sourceRecord === 0 ? copyBytes(core.platform.codec.pack(loaded!.behavior[source])) : undefined
+      // Shared buffers in the options need no pins, because the actor's behavior has them.
+      const sealed =
+        sourceRecord === 0 ? copyBytes(core.platform.codec.pack(loaded!.behavior[source], true)) : undefined
       const extras: SpawnExtras = [parent && new ActorRef(parent, undefined), extra?.name, sealed, extra?.as, move]
       at = this.#writeValue(at, extras)
     }

@@ -61,24 +61,20 @@ export const sealedSerializer: Serializer<Sealed> = {
 }
 Object.defineProperty(Sealed.prototype, serializerKey, { value: sealedSerializer })
 
-/** Encodes a value into its own buffer, for threads of this process. Throws NotSendable. */
-export function packed({ platform }: ValueThread, value: unknown, shares = false): Uint8Array {
-  const { bytes, start, end } = platform.codec.pack(value, shares)
+/** Encodes a value into its own buffer, for threads of this process. The caller pins shared buffers. Throws NotSendable. */
+export function packed({ platform }: ValueThread, value: unknown): Uint8Array {
+  const { bytes, start, end } = platform.codec.pack(value, true)
   const copy = new Uint8Array(bytes.subarray(start, end))
   if (copy.length >= MIN_FREED_BYTES) release(bytes)
   return copy
 }
-/**
- * Encodes a value for `thread` to decode later: as bytes for a local thread, as a `Sealed` for a remote one. Bytes that
- * refer to shared buffers come with their pins. Throws NotSendable.
- */
-export function sealedFor(core: ValueThread, value: object, thread: number): Uint8Array | [Uint8Array, Pins] | Sealed {
-  if (thread < FIRST_REMOTE_THREAD) {
-    const local = packed(core, value, true)
-    return local[0] === SHARES ? [local, core.platform.sharing!.pinsOf(local, local.length)] : local
-  }
-  const { bytes, start, end, sealed: within = 0 } = core.platform.codec.packWire(value)
-  return new Sealed(copyBytes(bytes, start, end), within + 1)
+/** A value that is encoded for this process. If it refers to shared buffers, it comes with their pins. */
+export type LocalSealed = Uint8Array | { readonly bytes: Uint8Array; readonly pins: Pins }
+
+/** Encodes a value for a thread of this process to decode later. Throws NotSendable. */
+export function sealedLocally(core: ValueThread, value: object): LocalSealed {
+  const bytes = packed(core, value)
+  return bytes[0] === SHARES ? { bytes, pins: core.platform.sharing!.pinsOf(bytes, bytes.length) } : bytes
 }
 
 /**
@@ -86,8 +82,8 @@ export function sealedFor(core: ValueThread, value: object, thread: number): Uin
  * is.
  */
 export function unsealedFrom(value: unknown, to: ValueReceiver, from: number): unknown {
-  if (Array.isArray(value) && from < FIRST_REMOTE_THREAD) return unsealed(to, value[0] as Uint8Array)
-  const bytes = value instanceof Sealed ? value.bytes : value
+  const hasPins = from < FIRST_REMOTE_THREAD && typeof value === 'object' && value !== null && 'pins' in value
+  const bytes = hasPins || value instanceof Sealed ? (value as Pick<Sealed, 'bytes'>).bytes : value
   if (!(bytes instanceof Uint8Array)) return value
   if (bytes === value && from >= FIRST_REMOTE_THREAD) throw new InvalidCall('another node has sent invalid data')
   return unsealed(to, bytes)

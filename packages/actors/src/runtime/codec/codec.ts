@@ -67,8 +67,8 @@ export class Codec {
   }
 
   /** Encodes `value`. The bytes are valid until the next encode. Throws NotSendable with the offending path. */
-  encode(value: unknown): Uint8Array {
-    const { bytes, start, end } = this.pack(value)
+  encode(value: unknown, shares = false): Uint8Array {
+    const { bytes, start, end } = this.pack(value, shares)
     return bytes.subarray(start, end)
   }
 

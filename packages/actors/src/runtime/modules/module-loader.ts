@@ -50,7 +50,7 @@ export class ModuleLoader {
 
   async load(source: Source): Promise<BehaviorValue> {
     if (!('inner' in source)) return this.#behavior(source)
-    const key = Buffer.from(this.#codec.encode(source)).toString('latin1')
+    const key = Buffer.from(this.#codec.encode(source, true)).toString('latin1')
     const known = this.#composed.get(key)
     if (known !== undefined) return known
     const behavior = await this.#behavior(source)

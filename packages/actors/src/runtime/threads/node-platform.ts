@@ -240,6 +240,7 @@ export class NodePlatform implements ThreadPlatform {
       slots: memory.slots,
       lastId: this.#lastSharedId,
       ports,
+      dropCaches: () => this.#core.keepSpare(),
       mayHold: thread => !memory.threadTable.gone(thread) || (thread > 0 && isVaultOf(this.#vaultOf(thread)!, thread)),
       noteProgress: () => this.#loop?.noteProgress(),
     })

@@ -48,6 +48,8 @@ interface SharedBuffersDeps {
   mayHold(thread: number): boolean
   /** Shows the watchdog that this thread is not stuck. */
   noteProgress(): void
+  /** Drops what may still refer to the state of a stopped actor. */
+  dropCaches(): void
 }
 
 export class SharedBufferTable implements Sharing {
@@ -181,6 +183,7 @@ export class SharedBufferTable implements Sharing {
       if (this.#suspectBytes < Math.max(MIN_COLLECTED_BYTES, heapUse().used)) return
       if (this.#deps.thread === 0) this.#sweep()
       this.#suspectBytes = 0
+      this.#deps.dropCaches()
       heapGauge?.collect()
     })
   }
