@@ -2,7 +2,7 @@
 import { InvalidCall, pool, shared, type System, thread } from '@troupe/actors'
 import { expect, test, vi } from 'vitest'
 import { createTestSystem } from '../../../test/harness/system.ts'
-import { isSharedMemory, keeper, receiveAll, same } from './fixtures/large-values.ts'
+import { keeper, receiveAll, same, sameByRun } from './fixtures/large-values.ts'
 
 vi.setConfig({ testTimeout: 120_000 })
 const MIB = 2 ** 20
@@ -48,7 +48,7 @@ test('messages, inits, pools, goroutines, channels and runs get the same memory'
   }
   const members = await system.spawn(pool(keeper, { strategy: 'roundRobin' }), table)
   for (const _ of [1, 2]) expect(isSameMemory(table, await members.ask.kept())).toBe(true)
-  expect(await system.run(isSharedMemory, table)).toBe(true)
+  expect(isSameMemory(table, await members.ask.echo(await system.run(sameByRun, table)))).toBe(true)
 })
 
 test('views keep their type, range and identity, and other shared memory is copied', async () => {

@@ -109,8 +109,8 @@ class PoolFailed extends Error {}
 
 /**
  * Several actors of a behavior behind one ref: `await system.spawn(pool(resizer, { size: 4 }), init)`. The members are
- * spread over the threads, and each gets a copy of the init. `ctx.spawn` takes a pool, too. Only `'byKey'` keeps messages
- * in order, for each key (docs/actors/pools.md). Throws InvalidCall.
+ * spread over the threads, and each gets a copy of the init, except for `shared` bytes. `ctx.spawn` takes a pool, too.
+ * Only `'byKey'` keeps messages in order, for each key (docs/actors/pools.md). Throws InvalidCall.
  */
 export function pool<B extends AnyBehavior>(behavior: B, options: PoolOptions = {}): B {
   checkInner('pool', behavior as unknown as BehaviorValue, {

@@ -43,6 +43,9 @@ is<Eq<typeof bytes, Moved<Float64Array<ArrayBuffer>>>>()
 moved('text')
 // @ts-expect-error no bytes
 moved([1, 2])
+const mirror = behavior(import.meta, { name: 'mirror', state: (_: Uint8Array) => 0, handlers: { back: (_, image: { pixels: Uint8Array }) => moved(image.pixels) } })
+const mirrored = await (await system.spawn(mirror, moved(new Uint8Array(1)))).ask.back({ pixels: moved(new Uint8Array(1)) })
+is<Eq<typeof mirrored, Uint8Array>>()
 
 // ── wherever one hosts ──────────────────────────────────────────────────────────────────────────────────────────
 export const painter = behavior(import.meta, {

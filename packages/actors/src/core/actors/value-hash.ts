@@ -8,6 +8,7 @@ import { ActorRef } from './ref.ts'
 import { TroupeError } from '../errors.ts'
 import { nativeOf } from '../values/natives.ts'
 import { serializerOf } from '../values/sendable.ts'
+import { MovedBytes } from '../values/transfer.ts'
 
 /** Each type starts from its own seed, so that `1`, `'1'` and `[1]` differ. */
 const [UNDEFINED, NULL, FALSE, TRUE, NUMBER, BIGINT, STRING, BYTES, ARRAY, OBJECT, CYCLE, OPAQUE] = [
@@ -100,6 +101,7 @@ export class ValueHasher {
     if (value instanceof DeferredReply) return mix(OPAQUE, DeferredReply.parts(value)[1])
     if (value instanceof TroupeError) return this.#items(OPAQUE, [value.code, (value as { data?: unknown }).data])
     if (value instanceof Error) return OPAQUE
+    if (value instanceof MovedBytes) return this.#object(value.bytes)
     const kind = serializerOf(value)
     // Replicas compare their hashes with those of releases that have no serializer for such a value.
     if (kind?.isOwn) return this.#properties(value)

@@ -9,6 +9,7 @@ import { InvalidCall, NotSendable } from '../errors.ts'
 import { type Serializer, serializerKey, serializerOf } from '../values/sendable.ts'
 import { type BareBytes, copiedBytes, MovedBytes, nativeOfBytes, restoreView } from '../values/transfer.ts'
 import { MovedObject, passingByName, passingOf } from './platform-objects.ts'
+import { isSharedView, markShared } from '../values/shared.ts'
 
 /** Fewer bytes are cheaper to copy, with the codec or through a port, than to transfer. */
 export const MIN_TRANSFER_BYTES: number = 16 * 1024
@@ -125,7 +126,7 @@ export interface AttachmentSource {
 
 /** A view of shared memory is sent as its buffer, so that jobs with different parts of one buffer have the same clones. */
 type View = [tag: string, byteOffset: number, length: number]
-type Placeholder = [kind: 'buffer' | 'clone' | 'transfer' | 'listener', index: number, ...view: View | []]
+type Placeholder = [kind: 'buffer' | 'clone' | 'shared' | 'transfer' | 'listener', index: number, ...view: View | []]
 
 /** The prototypes whose instances are never attachments. A parser's tree has thousands of such instances. */
 const ordinaryPrototypes = new WeakSet<object>()
@@ -151,7 +152,7 @@ function placeholderOf(value: object, collector: AttachmentCollector): Placehold
     const tag = nativeOfBytes(value)?.tag
     // Only a port knows whether a view follows the length of a growable buffer. But it turns a Buffer into a Uint8Array.
     if (tag === undefined || (buffer.growable && !Buffer.isBuffer(value))) return ['clone', clones.push(value) - 1]
-    return ['clone', clones.push(buffer) - 1, tag, byteOffset, length ?? byteLength]
+    return [isSharedView(value) ? 'shared' : 'clone', clones.push(buffer) - 1, tag, byteOffset, length ?? byteLength]
   }
   const copy = copiedBytes(value)
   if (copy === undefined) return ['transfer', transfers.push(value instanceof MovedObject ? value.object : value) - 1]
@@ -177,6 +178,7 @@ export const attachmentSerializer: Serializer<unknown> = {
     if (kind === 'transfer') return attached.transfers![index]
     if (kind === 'listener') return (value: unknown): void => report!(index, value)
     const clone = attached.clones!.objects[index]
+    if (kind === 'shared') markShared(clone as SharedArrayBuffer)
     return view.length === 0 ? clone : viewOf(clone as SharedArrayBuffer, view)
   },
 }

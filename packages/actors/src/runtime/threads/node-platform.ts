@@ -388,7 +388,7 @@ export class NodePlatform implements ThreadPlatform {
     const { used, limit } = heapUse()
     this.#heartbeat!.setHeap(used, limit)
     const heap = used / limit
-    if (heap > HEAP_MARKS.warning && !this.#full && this.thread !== 0)
+    if (heap > HEAP_MARKS.warning && !this.#full && this.thread !== 0 && heapGauge !== undefined)
       this.emit('threadFull', { thread: this.thread, heap })
     this.#full = heap > (this.#full ? HEAP_MARKS.critical : HEAP_MARKS.warning)
   }

@@ -180,11 +180,11 @@ export class SharedBufferTable implements Sharing {
     this.#suspectBytes += bytes
     if (this.#suspectBytes < MIN_COLLECTED_BYTES) return
     setImmediate(() => {
-      if (this.#suspectBytes < Math.max(MIN_COLLECTED_BYTES, heapUse().used)) return
+      if (this.#suspectBytes < Math.max(MIN_COLLECTED_BYTES, heapGauge === undefined ? 0 : heapUse().used)) return
       if (this.#deps.thread === 0) this.#sweep()
       this.#suspectBytes = 0
       this.#deps.dropCaches()
-      heapGauge?.collect()
+      collect()
     })
   }
 
@@ -209,6 +209,11 @@ function idsIn(bytes: Uint8Array, words: Int32Array, start: number): number[] | 
   const inState = state < body && bytes[state] === SHARES ? sharedIds(bytes, body) : undefined
   if ((head & 3) !== PACKED || bytes[body] !== SHARES) return inState
   return sharedIds(bytes, start + words[base]! - unusedIn(head)).concat(inState ?? [])
+}
+
+function collect(): void {
+  if (heapGauge !== undefined) heapGauge.collect()
+  else (globalThis as { Bun?: { gc(isSynchronous: boolean): void } }).Bun?.gc(true)
 }
 
 function aliasOf(buffer: SharedArrayBuffer): SharedArrayBuffer {
