@@ -3,7 +3,7 @@
 // Invariants:
 // - The clock is independent of the wall clock, so setting the time cannot make a lease look longer than it is.
 // - The clock keeps running while the machine sleeps.
-// - The timers keep no process alive.
+// - Only a pause between two attempts keeps the process alive, as a caller waits for it.
 import type { AnyRef } from '@troupe/actors'
 import { clockOf, simulatedTime } from '@troupe/actors/hosting'
 
@@ -31,6 +31,7 @@ const timers: Omit<LockPlatform, 'now'> = {
     timeout.unref()
     return () => clearTimeout(timeout)
   },
+  sleep: ms => new Promise(done => setTimeout(done, ms)),
   id: () => crypto.randomUUID(),
 }
 /** Returns the platform for a lock server's ref: the simulation's if there is one, otherwise the machine's. */

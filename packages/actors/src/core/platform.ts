@@ -6,6 +6,7 @@
 // - `wake` causes one later `Scheduler.run`, and `wakeAt` one later `Timers.advance`.
 import type { MailboxSize, TransitLimit } from './transit.ts'
 import type { RemoteThreads } from './remote-threads.ts'
+import type { KeepAlive } from './keep-alive.ts'
 
 /** Threads of other nodes have ids from this value up to 65,535. */
 export const FIRST_REMOTE_THREAD = 4096
@@ -52,6 +53,8 @@ export interface Platform {
   readonly node?: LocalNode | undefined
   /** True if this node holds leases from a majority, so no other node can consider it down. Always true if absent. */
   readonly leased?: (() => boolean) | undefined
+  /** Set on the first thread of a system that may let its process exit. */
+  readonly keepAlive?: KeepAlive | undefined
   /** True in a framework's build, which must not run the stored messages and workflows of the server. */
   readonly skipsStoredWork?: boolean
   /**

@@ -145,7 +145,10 @@ class ServerThread {
     const closed = Promise.withResolvers<void>()
     const { host, port } = task.settings
     onWorkerMessage(worker, (notice: ServerNotice) => {
-      if (notice.kind === 'listening') return listening.resolve(notice.address)
+      if (notice.kind === 'listening') {
+        worker.unref() // Its system decides how long the process lives.
+        return listening.resolve(notice.address)
+      }
       if (notice.kind === 'lingering') return closed.resolve()
       listening.reject(new InvalidCall(`dashboard: it cannot listen on ${host}, port ${port}: ${notice.message}`))
       void worker.terminate()
@@ -162,6 +165,7 @@ class ServerThread {
   }
 
   close(): Promise<void> {
+    this.#worker.ref()
     this.#worker.postMessage('close')
     return this.#closed
   }

@@ -17,6 +17,7 @@ import { encode, type RefHooks } from '../store/values.ts'
 import { NotStored, ranOf } from './errors.ts'
 import { reminderChange } from './reminders/reminders.ts'
 import { PersistentThread } from './thread.ts'
+import { awaited } from '../core/keep-alive.ts'
 
 /** The options of `importActors`. */
 export interface ImportOptions {
@@ -55,15 +56,16 @@ export async function importActors(
   const defaultName = persistentName(behavior)
   if (defaultName === undefined) throw new InvalidCall('importActors: the second argument must be persistent(behavior)')
   const group = checkName('importActors: name', options.name ?? defaultName, MAX_GROUP_BYTES)
-  const { store, gate, detachedRefs } = PersistentThread.of(receiver(system).core)
+  const { core, store, gate, detachedRefs } = PersistentThread.of(receiver(system).core)
   const refs = redirectedRefs(detachedRefs, options.refs ?? {})
-  await store.ready()
+  await awaited(core, store.ready())
 
   const result = { imported: 0, existing: 0 }
   const pending: Commit[] = []
   const flush = async (): Promise<void> => {
     const commits = pending.splice(0)
-    for (const [at, answer] of (await Promise.all(commits.map(commit => gate.send(commit, Infinity)))).entries()) {
+    const answers = await awaited(core, Promise.all(commits.map(commit => gate.send(commit, Infinity))))
+    for (const [at, answer] of answers.entries()) {
       if (answer.kind === 'failed')
         throw new NotStored(`${group}/${commits[at]!.key}` as never, answer.reason, ranOf(answer))
       result[answer.kind === 'committed' ? 'imported' : 'existing']++

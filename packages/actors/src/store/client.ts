@@ -6,7 +6,7 @@
 //   `retrying` wraps it.
 import { SystemClosed } from '../core/errors.ts'
 import { withTimeout } from '../core/timeout.ts'
-import type { StoreConnection } from '../core/platform.ts'
+import type { Platform, StoreConnection } from '../core/platform.ts'
 import type {
   ActorKey,
   AnswerTo,
@@ -26,10 +26,11 @@ import type { PresenceView } from './presence.ts'
 import type { Beat, LockAnswer, LockBatch } from './process-tables.ts'
 import { compareStores, type NodeThread } from './same-store.ts'
 import type { OpenedStore, ServiceCall } from './service.ts'
+import { awaited } from '../core/keep-alive.ts'
 
 /** What the client needs of its thread. */
 export interface ClientThread extends NodeThread {
-  readonly platform: SendingPlatform & { now(): number; wall(): number; random(): number }
+  readonly platform: SendingPlatform & Pick<Platform, 'now' | 'wall' | 'random' | 'keepAlive'>
   /** Returns a promise that an actor will await, so that a simulation knows what the actor waits for. */
   noted<T>(promise: Promise<T>, what: string): Promise<T>
 }
@@ -126,10 +127,11 @@ export class StoreClient extends QueryForwarder {
         `${name} keeps failing while the store answers other calls: ${reasonOf(error)}. ${advice}`,
       )
     }
-    return await this.retrying(
+    const answer = this.retrying(
       () => call().catch(countFailure),
       () => failures < RECURRING_FAILURES,
     )
+    return await awaited(this.#thread, answer)
   }
 
   readonly sweep: StateStore['sweep'] = (...args) => this.#awaited(this.#whenChecked('sweep', args)) as Promise<never>

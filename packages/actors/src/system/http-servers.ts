@@ -1,6 +1,7 @@
 // Finds the HTTP servers of the process. Frameworks create theirs out of the application's reach.
 import { subscribe } from 'node:diagnostics_channel'
 import type { Server } from 'node:net'
+import { activeHandles, isUnreferenced } from '../runtime/threads/private-apis.ts'
 
 // Servers belong to the process, so its systems share these.
 const watched = new Set<Server>()
@@ -17,7 +18,7 @@ const isHttpServer = (value: unknown): value is Server =>
  * while it has a connection, so this adds the ones that `watchServers` has seen.
  */
 export function listeningServers(): Server[] {
-  const handles = (process as { _getActiveHandles?(): { server?: unknown }[] })._getActiveHandles?.() ?? []
+  const handles: { server?: unknown }[] = activeHandles()
   const servers = new Set([...handles.map(handle => handle.server ?? handle).filter(isHttpServer), ...watched])
   return [...servers].filter(server => server.listening)
 }
@@ -36,7 +37,7 @@ export function watchServers(): number {
 
 /** Passes over a server that calls `unref()` as it starts, such as that of a system's probes. */
 function watch(server: unknown): void {
-  if (!isHttpServer(server) || watched.has(server) || (server as { _unref?: boolean })._unref) return
+  if (!isHttpServer(server) || watched.has(server) || isUnreferenced(server)) return
   watched.add(server)
   server.once('close', () => {
     watched.delete(server)
@@ -45,9 +46,7 @@ function watch(server: unknown): void {
   })
 }
 
-/** Calls `listener` whenever a server closes, and at once if one has closed already. Returns a function that ends this. */
-export function onServerClosed(listener: () => void): () => void {
-  if (watchServers() > 0) listener()
+/** Calls `listener` whenever a watched server closes. */
+export function onServerClosed(listener: () => void): void {
   closeListeners.add(listener)
-  return () => void closeListeners.delete(listener)
 }

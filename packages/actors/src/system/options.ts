@@ -208,6 +208,12 @@ export interface SystemOptions<Node extends 'auto' | AutoNodeOptions | NodeOptio
   /** The pool of threads for `run`. @default up to one thread for each core, started on demand */
   offload?: OffloadOptions
   /**
+   * Whether the process may exit while the system is idle: the program awaits nothing from it, and its actors have
+   * handled their messages. The system then closes in order first (docs/reference/process.md).
+   * @default `false`; a `sharedSystem` lets the process exit once an HTTP server has closed
+   */
+  allowExitOnIdle?: boolean
+  /**
    * Whether blocked threads are terminated even while a debugger is attached, in which case they may only be paused at
    * a breakpoint.
    * @default `false`
@@ -240,6 +246,7 @@ export interface SystemSettings {
   tracing: Tracing | undefined
   resourceLimits: ResourceLimits | undefined
   offload: OffloadSettings
+  allowExitOnIdle: boolean
   rules: ThreadRules & WatchLimits
 }
 
@@ -253,6 +260,7 @@ const OPTIONS = [
   'store',
   'resourceLimits',
   'offload',
+  'allowExitOnIdle',
   'endWhileInspected',
   'correctClock',
   ...threadOptions,
@@ -277,9 +285,10 @@ export function checkSystemOptions(options: SystemOptions): SystemSettings {
   const workerHeapMb = (!heapLimit.isSetByFlag && resourceLimits.maxOldGenerationSizeMb) || Infinity
   const limits = checkLimits('createSystem', options, MIB * Math.min(heapLimit.oldMb, workerHeapMb))
   const rules = checkThreadOptions('createSystem', options)
-  const { endWhileInspected = false, correctClock = true } = options
+  const { endWhileInspected = false, correctClock = true, allowExitOnIdle = false } = options
   checkFlag('createSystem', 'endWhileInspected', endWhileInspected)
   checkFlag('createSystem', 'correctClock', correctClock)
+  checkFlag('createSystem', 'allowExitOnIdle', allowExitOnIdle)
   const dataDir = checkDataDir(options)
   return {
     node,
@@ -292,6 +301,7 @@ export function checkSystemOptions(options: SystemOptions): SystemSettings {
     tracing: checkedTracing('createSystem', options.tracing),
     resourceLimits,
     offload: checkOffloadOptions('createSystem', options.offload),
+    allowExitOnIdle,
     rules: { ...rules, endWhileInspected },
     correctClock,
   }

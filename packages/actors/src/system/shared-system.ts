@@ -4,7 +4,7 @@
 // - A declaration has at most one system at a time. The next one starts when the previous one has closed.
 // - A start that fails leaves nothing running, and the next call tries again.
 // - Only an edit restarts a system, and never in production. None starts after a signal has closed the previous one.
-// - Once a server has closed, the system does not keep the process alive by itself.
+// - Once a server has closed, the system keeps the process alive only for what the program awaits.
 import { claimName, withoutQuery } from '../core/behaviors/evaluations.ts'
 import { type Module, urlOfModule } from '../core/behaviors/module-url.ts'
 import { InvalidCall, SystemClosed } from '../core/errors.ts'
@@ -16,7 +16,8 @@ import { toolSettingsFor } from '../runtime/modules/tool-settings.ts'
 import type { AutoNodeOptions } from './auto-options.ts'
 import { createSystem } from './create-system.ts'
 import { EditWatch } from './edit-watch.ts'
-import { watchServers } from './http-servers.ts'
+import { onServerClosed, watchServers } from './http-servers.ts'
+import type { IdleExit } from './idle-exit.ts'
 import type { NodeOptions } from './node-options.ts'
 import type { SystemOptions } from './options.ts'
 import type { SignalOptions } from './signals/exit-sequence.ts'
@@ -37,6 +38,8 @@ export interface SystemGetter<T> {
 
 /** How a declaration makes its system. */
 interface Recipe {
+  /** True if the options leave out `allowExitOnIdle`, so that the process's servers decide. */
+  readonly followsServers: boolean
   create(): Promise<System>
   setUp(system: System): unknown
 }
@@ -53,7 +56,7 @@ interface Running {
 /** What a real system has beyond `System`. */
 type SharingSystem = System & {
   readonly isExiting: boolean
-  whenLeftAlone(since: () => number, end: () => void): void
+  readonly idleExit: IdleExit | undefined
   leaveOnSignal(options: SignalOptions, setUp: Promise<unknown>): Promise<void>
 }
 
@@ -80,14 +83,15 @@ export function sharedSystem<T>(
   const declaration = declarations.get(key) ?? new Declaration()
   declarations.set(key, declaration)
   const create = async (): Promise<System> => {
+    const withDefaults = { ...options, allowExitOnIdle: options?.allowExitOnIdle ?? true }
     if (!isBuild()) {
-      checkPaths(options ?? {}, url)
-      return await createSystem(options)
+      checkPaths(withDefaults, url)
+      return await createSystem(withDefaults)
     }
     afterPrerendering(() => void declaration.close().catch(warnOfClose))
-    return await createSystem(await (await import('./build-options.ts')).optionsForBuild(options ?? {}))
+    return await createSystem(await (await import('./build-options.ts')).optionsForBuild(withDefaults))
   }
-  declaration.recipe = { create, setUp }
+  declaration.recipe = { create, setUp, followsServers: options?.allowExitOnIdle === undefined }
   const use = (): Promise<T> => (isHostThread() ? useOnHostThread(url) : (declaration.use() as Promise<T>))
   const start = async (signalOptions: SignalOptions = {}): Promise<void> => {
     if (isBuild()) return
@@ -129,10 +133,20 @@ class Declaration {
   #closing: Promise<unknown> = Promise.resolve()
   readonly #edits = new EditWatch()
 
+  constructor() {
+    onServerClosed(() => this.#updateExitRule())
+  }
+
   /** From now on, each system of this declaration closes on a signal. */
   closeOnSignal(options: SignalOptions): void {
     this.#signalOptions = options
     this.#closedServers = watchServers()
+    this.#updateExitRule()
+  }
+
+  #updateExitRule(): void {
+    if (this.recipe.followsServers)
+      this.#latest?.idleExit?.setRule(watchServers() > this.#closedServers ? 'unawaited' : 'never')
   }
 
   async use(): Promise<unknown> {
@@ -159,10 +173,8 @@ class Declaration {
     })
     const value = system.then(async created => {
       this.#latest = created
-      created.whenLeftAlone(
-        () => this.#closedServers,
-        () => void this.close('leave').catch(warnOfClose),
-      )
+      if (created.idleExit !== undefined) created.idleExit.leave = () => this.close('leave')
+      this.#updateExitRule()
       await Promise.resolve() // lets `use` listen for signals first
       return await this.recipe.setUp(created)
     })

@@ -17,6 +17,7 @@ import { type Deadline, stageTimes } from '../core/supervision/stage-times.ts'
 import type { Core } from '../core/thread/core.ts'
 import { withTimeout } from '../core/timeout.ts'
 import { drainStore } from './store-close.ts'
+import { awaited } from '../core/keep-alive.ts'
 
 /** The default deadline of `drain` and `leave`. */
 const LEAVE_TIMEOUT_MS = 30_000
@@ -145,7 +146,7 @@ export class Shutdown {
       if (this.isClosing || this.#core.phase.isClosed) return closed()
       this.#onClose.add(closed)
       cluster.announceLeaving()
-      void work(cluster)
+      void awaited(this.#core, work(cluster))
         .finally(() => this.#onClose.delete(closed))
         .then(resolve, reject)
     })

@@ -1,6 +1,6 @@
 // The system: the user's handle, which connects the core to its runtime on the main thread.
 //
-// Invariant: an open system keeps the process alive, and a closed one leaves no handle open.
+// Invariant: an open system keeps the process alive, except as idle-exit.ts allows. A closed one leaves no handle open.
 import { createRequire } from 'node:module'
 import { availableParallelism } from 'node:os'
 import { setImmediate } from 'node:timers' // Imported, so that a test's fake timers do not replace it.
@@ -52,19 +52,20 @@ import type { NodeStore } from './node-store.ts'
 import type { ExitingSystem, SignalOptions } from './signals/exit-sequence.ts'
 import { SignalShutdown } from './signals/signals.ts'
 import { type ClosingProcess, Shutdown } from './shutdown.ts'
-import { whenLeftAlone } from './left-alone.ts'
+import { IdleExit } from './idle-exit.ts'
 import { ProbePort, probePort, RECORDED_EVENT } from './probe-port.ts'
 import { type RemoteCluster, remoteCluster } from './remote.ts'
 import type { SystemSettings, SystemOptions } from './options.ts'
 import { coreMaker, FLUSH_SPANS_WITHIN_MS, type MakeCore } from './tracing.ts'
 import { loadNodeCode, type NodeCode } from './load-node-code.ts'
 import type { ThreadPoolOptions } from '../runtime/threads/workers.ts'
+import { awaited } from '../core/keep-alive.ts'
 /** launch.ts compares this class with its own, to detect a second instance of this package. */
 export { InvalidCall }
 
 /**
- * A running system. It keeps the process alive until it is closed. `await using system = await createSystem()` closes
- * it at the end of the block.
+ * A running system. It keeps the process alive until it is closed, unless it has `allowExitOnIdle`.
+ * `await using system = await createSystem()` closes it at the end of the block.
  */
 export interface System extends Omit<Scope, 'spawn'>, Clustered, AsyncDisposable {
   /**
@@ -194,7 +195,8 @@ class LocalSystem extends SystemScope implements Methods<System> {
   readonly #nodeCode: NodeCode | undefined
   #cluster: Cluster | undefined
   #signals: SignalShutdown | undefined
-  #stopWatchingServers: (() => void) | undefined
+  /** Set with `allowExitOnIdle`. Public for `sharedSystem`, and not part of `System`. */
+  readonly idleExit: IdleExit | undefined
   readonly #shutdown: Shutdown
   readonly #endListening: () => void
   readonly #deadlocks: DeadlockWatch
@@ -246,7 +248,15 @@ class LocalSystem extends SystemScope implements Methods<System> {
     if (this.#hosts !== undefined) this.#watchHosts(this.#hosts, settings)
     if (node !== undefined || settings.store?.description.kind === 'postgres')
       this.#clockWatch = new ClockWatch(new Clock(parts.origin), emit)
+    if (settings.allowExitOnIdle)
+      this.idleExit = this.#platform.keepAlive = new IdleExit({
+        core: this.#core,
+        endpoint: this[probePort].endpoint,
+        hosts: () => this.#livingHosts(),
+        leave: () => this.leave(),
+      })
     this.#deadlocks = new DeadlockWatch({
+      idleExit: this.idleExit,
       core: this.#core,
       endpoint: this[probePort].endpoint,
       isConnected: node !== undefined || this.#store !== undefined,
@@ -301,7 +311,7 @@ class LocalSystem extends SystemScope implements Methods<System> {
     const ignore = (): void => {}
     this.on('storeChanged', ignore)
     try {
-      await this.#store!.open(this.#core)
+      await awaited(this.#core, this.#store!.open(this.#core))
     } catch (error) {
       await this.close()
       throw error
@@ -335,9 +345,10 @@ class LocalSystem extends SystemScope implements Methods<System> {
       const { tls: source } = settings
       const tls = source && (await (await import('../runtime/hub/certificates.ts')).certificatesOf(source))
       const task = { parts: this.#deps, settings: { ...settings, tls }, store: settings.auto && store!.access() }
-      const isMember = await this.#cluster.join(events => new Hub(task, events, source), within, remainingMs)
+      const joined = this.#cluster.join(events => new Hub(task, events, source), within, remainingMs)
+      const isMember = await awaited(this.#core, joined)
       this.#clockWatch!.check()
-      await (isMember ? this.#compareStores() : this.close())
+      await (isMember ? awaited(this.#core, this.#compareStores()) : this.close())
       return isMember
     } catch (error) {
       await this.close()
@@ -373,7 +384,7 @@ class LocalSystem extends SystemScope implements Methods<System> {
     }
     const node = { ...this.#settings.node!, ...overrides, join }
     const settings = { ...this.#settings, threads: 0, dataDir: undefined, store: undefined, node }
-    const system = new LocalSystem(settings, this.#makeCore, undefined, this.#nodeCode)
+    const system = new LocalSystem({ ...settings, allowExitOnIdle: false }, this.#makeCore, undefined, this.#nodeCode)
     for (const event of SUPPRESSED_EVENTS) system.on(event, () => {})
     if (!(await system.join(Hub, node, JOIN_TIMEOUT_MS, JOIN_TIMEOUT_MS, this.#store)))
       throw new NodeRefused('it was expelled again')
@@ -400,10 +411,6 @@ class LocalSystem extends SystemScope implements Methods<System> {
   /** True once a signal has begun the end of the process. For `sharedSystem`, and not part of `System`. */
   get isExiting(): boolean {
     return this.#signals?.hasStarted === true
-  }
-  /** For `sharedSystem`, and not part of `System`. */
-  whenLeftAlone(since: () => number, end: () => void): void {
-    this.#stopWatchingServers = whenLeftAlone(this.#core, since, end)
   }
   remote(cluster: string): RemoteCluster {
     const { node } = this.#settings
@@ -447,7 +454,8 @@ class LocalSystem extends SystemScope implements Methods<System> {
   }
 
   async upgrade(module: string | URL, options?: UpgradeOptions): Promise<Upgraded> {
-    return await (await (this.#rollout ??= this.#loadRollout())).upgrade(module, options)
+    const rollout = await (this.#rollout ??= this.#loadRollout())
+    return await awaited(this.#core, rollout.upgrade(module, options))
   }
   async #loadRollout(): Promise<Rollout> {
     let loaded = await import('../core/upgrade/rollout.ts')
@@ -458,7 +466,7 @@ class LocalSystem extends SystemScope implements Methods<System> {
     if (this.isClosing) throw new SystemClosed('backup: the system is closed')
     let loaded = await import('./backup.ts')
     if (loaded.InvalidCall !== InvalidCall) loaded = createRequire(import.meta.url)('./start-backup.js')
-    return await loaded.backUp(this as unknown as Sends, folder)
+    return await awaited(this.#core, loaded.backUp(this as unknown as Sends, folder))
   }
 
   protected get isClosing(): boolean {
@@ -471,17 +479,21 @@ class LocalSystem extends SystemScope implements Methods<System> {
     return this.#shutdown.dispose()
   }
 
+  /** The ids of the host threads, including those that a frame has just called for. */
+  #livingHosts(): readonly number[] {
+    this.#hosts?.startDemanded()
+    return this.#hosts?.living ?? []
+  }
+
   #closingProcess(): ClosingProcess {
     const core = this.#core
     const hosts = this.#hosts
     let answered: Promise<void>[] = []
     return {
-      threads: () => {
-        hosts?.startDemanded()
-        return hosts?.living ?? []
-      },
+      threads: () => this.#livingHosts(),
       hooksOn: thread => hosts!.hooksOn(thread),
       beginClose: () => {
+        this.idleExit?.stop()
         answered = Array.from(this[gateways].endpoints, endpoint => endpoint.close())
         // The actors of a script outlive it, so its last tells must not end with the proxies that still hold them.
         return this.#settings.node?.hosts === false && this.health().majority ? core.groups.end() : undefined
@@ -504,7 +516,6 @@ class LocalSystem extends SystemScope implements Methods<System> {
       },
       release: async () => {
         this.#deadlocks.close()
-        this.#stopWatchingServers?.()
         this.#clockWatch?.close()
         this[probePort].close()
         this.#platform.close()

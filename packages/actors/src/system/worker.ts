@@ -5,6 +5,7 @@
 //   it.
 // - The task ends when the main thread reports that the system is closed, or is lost.
 // - The task of a thread that has been replaced ends too. Its worker runs no other task.
+import { parentPort } from 'node:worker_threads'
 import { WakePorts } from '../runtime/lanes/wake-ports.ts'
 import { adoptTrust } from '../runtime/modules/authorities.ts'
 import { prepareThreadExit, watchLoggers } from '../runtime/offload/thread-exit.ts'
@@ -17,6 +18,7 @@ import { coreMaker } from './tracing.ts'
 import { loadNodeCode } from './load-node-code.ts'
 import { saveCompileCache, saveCompileCacheSoon } from '../runtime/modules/compile-cache.ts'
 
+/** Resolves once the thread serves. */
 export async function host({
   thread,
   replaces,
@@ -39,20 +41,22 @@ export async function host({
   const port = new ProbePort(parts, core)
   process.on('unhandledRejection', reason => reportUnhandledRejection(core, reason))
   saveCompileCacheSoon()
-  await new Promise<void>(done => {
-    platform.onGone = (other, inOrder) => {
-      core.lostThread(other, undefined, inOrder)
-      if (other === 0) done()
-    }
-    platform.onReplacement = (lost, replacement) => core.setReplacement(lost, replacement)
-    core.onEnd = done
-    platform.start(core, wakePort && new WakePorts().add(0, wakePort))
-    void core.upgrades.begin(upgrades)
-    core.takeover.begin(replaces, quarantined)
+  const { promise: ended, resolve: done } = Promise.withResolvers<void>()
+  platform.onGone = (other, inOrder) => {
+    core.lostThread(other, undefined, inOrder)
+    if (other === 0) done()
+  }
+  platform.onReplacement = (lost, replacement) => core.setReplacement(lost, replacement)
+  core.onEnd = done
+  platform.start(core, wakePort && new WakePorts().add(0, wakePort))
+  void core.upgrades.begin(upgrades)
+  core.takeover.begin(replaces, quarantined)
+  void ended.then(async () => {
+    saveCompileCache()
+    await core.flushSpans()
+    port.close()
+    platform.close()
+    await prepareThreadExit()
+    parentPort!.postMessage({ kind: 'troupe:finished' })
   })
-  saveCompileCache()
-  await core.flushSpans()
-  port.close()
-  platform.close()
-  await prepareThreadExit()
 }

@@ -47,6 +47,7 @@ class Port {
     peer.inbox.push(transfer.length > 0 ? structuredClone(message, { transfer }) : message)
     peer.owner.messages.push(() => peer.inbox.length > 0 && peer.onMessage(peer.inbox.shift()))
   }
+  unref(): void {}
   close(): void {
     this.onClose()
   }

@@ -121,6 +121,7 @@ export class Ask extends TimerNode implements Asker {
     this.#resolve = settlers.resolve!
     this.#reject = settlers.reject!
     settlers.resolve = settlers.reject = undefined
+    this.core.platform.keepAlive?.countAsk(this, 1)
     return promise
   }
 
@@ -258,6 +259,7 @@ export class Ask extends TimerNode implements Asker {
     if (this.slot >= 0) core.timers.clear(this)
     if (this.number >= 0) core.asks.remove(this)
     this.#hooks?.unfollow?.()
+    core.platform.keepAlive?.countAsk(this, -1)
   }
   /** True if the reply goes on to another caller, who would miss it if this thread ended. */
   get isRelay(): boolean {

@@ -21,6 +21,7 @@ import { HOST_KEY, readCall, type RoutedCall, writeCall } from './call.ts'
 import { serializerProperty } from './ref-options.ts'
 import type { ActorThread } from './thread.ts'
 import { ValueHasher } from './value-hash.ts'
+import { awaited } from '../keep-alive.ts'
 
 /** The delay before an idempotent ask to a keyed actor is retried, once, after a thread or node was lost. */
 const RETRY_DELAY_MS = 20
@@ -286,7 +287,8 @@ export class RoutedRef extends ActorRef {
       return await this.#askKey(name, savedArgs, this.limits)
     } catch (error) {
       if (!isLoss(error)) throw error
-      await new Promise<void>(done => core.timers.set(new Alarm(done), core.platform.now() + RETRY_DELAY_MS))
+      const retryAt = core.platform.now() + RETRY_DELAY_MS
+      await awaited(core, new Promise<void>(done => core.timers.set(new Alarm(done), retryAt)))
       const left = until - core.platform.now()
       if (left <= 0) throw error
       return await this.#askKey(name, savedArgs, { ...this.limits, deadline: left })

@@ -23,6 +23,7 @@ import { type ScopeOwner, threadOf, scopeOwner } from './thread.ts'
 import type { ThreadLocation } from '../peers/thread-ids.ts'
 import { childLabel, noteOrigin } from '../supervision/standing-work.ts'
 import type { Turn } from '../turns/turn.ts'
+import { awaited } from '../keep-alive.ts'
 
 type LogLevel = 'info' | 'warn' | 'error'
 
@@ -56,7 +57,7 @@ abstract class Scope {
   async lookup(behavior: BehaviorValue, name: string): Promise<ActorRef | undefined> {
     const by = this[scopeOwner]()
     refuseGoroutine('lookup', behavior)
-    const address = await threadOf(by).names.find(behavior, name)
+    const address = await awaited(by.core, threadOf(by).names.find(behavior, name))
     if (address === undefined) return undefined
     // A door needs the behavior of its ref, and a wrapped one cannot be found by its name.
     if (source in behavior && 'inner' in behavior[source]) threadOf(by).behaviors.protocolOf(behavior)
@@ -99,15 +100,16 @@ export abstract class SystemScope extends Scope {
    */
   async spawn(what: BehaviorValue | HostedValue, init?: unknown, options?: RootSpawnOptions): Promise<unknown> {
     this.#refuseIfClosing('spawn')
+    const core = threadOf(this[scopeOwner]())
     if (isHosted(what)) {
       if (options?.wait !== undefined) {
         throw new InvalidCall('spawn: a group, such as sharded or replicated, must be waited for; leave out wait')
       }
-      const handle = await what[opening](this, init, options)
+      const handle = await awaited(core, what[opening](this, init, options))
       what[opened]?.(this, handle)
       return handle
     }
-    const address = await threadOf(this[scopeOwner]()).spawning.root(what, init, options ?? NO_OPTIONS)
+    const address = await awaited(core, core.spawning.root(what, init, options ?? NO_OPTIONS))
     return new ActorRef(address, undefined)
   }
 }

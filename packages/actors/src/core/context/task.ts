@@ -32,6 +32,7 @@ import { adopt } from './goroutine-adoption.ts'
 import { threadOf as threadAt } from '../peers/thread-ids.ts'
 import { flush } from '../actors/gate.ts'
 import { type ContextThread, type ScopeOwner, threadOf } from './thread.ts'
+import { awaited } from '../keep-alive.ts'
 
 /** The handle of a goroutine that `go` returns. */
 export class Task {
@@ -91,7 +92,7 @@ export class Task {
   get done(): Promise<unknown> {
     flush(this.#by)
     if (this.#done === undefined) {
-      const ended = this.#by === undefined ? this.#ended : this.#endedAfterMessages(this.#by)
+      const ended = this.#by === undefined ? awaited(this.#core, this.#ended) : this.#endedAfterMessages(this.#by)
       this.#done = this.#core.noted(ended, `the end of ${this.id}`)
       this.#done.catch(() => {}) // The caller may attach its handler later.
     }

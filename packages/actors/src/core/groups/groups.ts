@@ -269,7 +269,7 @@ export function isGroupProxy({ extra }: Cell): boolean {
 }
 
 /** True if a proxy has no queued messages and no pending work. A busy proxy always has a turn, a timer or a piped promise. */
-function isSettled({ turn, mailbox, extra }: Cell): boolean {
+export function isSettled({ turn, mailbox, extra }: Cell): boolean {
   return turn === undefined && !mailbox?.count && extra!.empty && !extra!.timers?.size && !extra!.pipes?.size
 }
 

@@ -102,7 +102,7 @@ export abstract class Calls<Name extends string, Thread extends MessagingThread>
     try {
       sent = send(ask.handle().number)
     } finally {
-      if (!sent) core.asks.remove(ask)
+      if (!sent) ask.settle(undefined) // Nobody gets its promise.
     }
     if (sent) return deadlineOrRetry === undefined ? reply : this.#awaited(ask, reply, deadlineOrRetry)
     // Only an ordered call is refused for lack of room. An unordered one fails only if the thread is lost.

@@ -69,6 +69,7 @@ import { userTargetOf } from '../groups/routed-message.ts'
 import type { HeaderOf, StepSpan, TraceHeaders } from '../trace.ts'
 import type { Cut } from '../supervision/cuts.ts'
 import type { Work } from '../turns/under-way.ts'
+import { awaited } from '../keep-alive.ts'
 
 const POOLED_MAILBOXES = 1024
 /** The number of large mailboxes to keep in the pool. Each can take up to 2 MB. */
@@ -225,22 +226,23 @@ export class Core extends Messaging implements BalanceThread {
 
   /** Returns a promise that user code will await. A simulation overrides this to record what is awaited. */
   noted<T>(promise: Promise<T>, _what: string): Promise<T> {
+    this.platform.keepAlive?.noteActivity()
     return promise
   }
 
   // ── operations on actors ───────────────────────────────────────────────────────────────────────────────────────
 
   stop(address: Address, drain: boolean, by?: LiveActor): Promise<void> {
-    if (by === undefined) return this.calls.stop(address, drain)
+    if (by === undefined) return awaited(this, this.calls.stop(address, drain))
     const thread = this.routes.threadIdOf(address)
     return this.calls.stop(address, drain).then(() => this.calls.afterMessagesFrom(thread, by as Cell))
   }
   /** Moves an actor, wherever it is; rejects with MoveFailed, ActorStopped, ThreadLost or SystemClosed. */
   move(address: Address, to: number, within = this.limits.askDeadline): Promise<void> {
-    return this.calls.move(address, to, this.platform.now() + within)
+    return awaited(this, this.calls.move(address, to, this.platform.now() + within))
   }
   ready(address: Address): Promise<void> {
-    return this.calls.ready(address)
+    return awaited(this, this.calls.ready(address))
   }
 
   // ── undeliverable messages ─────────────────────────────────────────────────────────────────────────────────────

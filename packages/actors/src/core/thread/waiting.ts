@@ -11,6 +11,7 @@ import type { Cell } from '../turns/cell.ts'
 import { openTurns } from '../turns/turn.ts'
 import type { WaitNode, Waits } from '../turns/waits.ts'
 import type { Core } from './core.ts'
+import { isGroupProxy, isSettled } from '../groups/groups.ts'
 
 /** A goroutine, or an open turn of an actor. */
 export interface Waiting {
@@ -51,8 +52,17 @@ export function waitsOutsideActors(core: Core, nameOf: NameOf): Omit<Waiting, 'c
   return { method: '', ...waitsOf(core.channels.waitsOutsideActors, asksBySender(core).get(undefined), nameOf) }
 }
 
-/** True if code that belongs to no actor waits for a reply. */
-export const asksOutsideActors = (core: Core): boolean => asksBySender(core).has(undefined)
+/** True if an actor of this thread has a message to handle, or waits for a run or a piped promise. Goroutines do not count. */
+export function hasUnfinishedMessages({ directory, offloads }: Core): boolean {
+  for (const cell of directory) {
+    const { status, mailbox, extra } = cell
+    if (extra?.run !== undefined) continue
+    if (status !== 'running' || mailbox?.count || openTurns(cell).length > 0 || offloads.has(cell)) return true
+    if (extra?.transactions?.hasWork === true || (isGroupProxy(cell) && !isSettled(cell))) return true
+    if (extra?.pipes?.size && extra.waits?.isWaiting !== true) return true
+  }
+  return false
+}
 
 /** True if any code on this thread waits for a channel. */
 export function waitsForChannel({ channels, directory }: Core): boolean {

@@ -20,6 +20,7 @@ import { HeldActor, type JoinTerms, NO_KEY } from './held-actor.ts'
 import type { JointReceipt } from './joint-receipt.ts'
 import { PersistentThread } from '../thread.ts'
 import type { Outcome } from '../turn.ts'
+import { awaited } from '../../core/keep-alive.ts'
 
 /** How long a transaction at first waits for a further actor, whose handler may be asking one that is held. */
 const DEADLOCK_TIMEOUT_MS = 1_000
@@ -56,7 +57,7 @@ export class Coordinator {
   async run(work: () => unknown): Promise<unknown> {
     const { core, until, signal } = this.#plan
     const outcome = this.#outcome
-    const ended = outcome.promise() as Promise<() => unknown>
+    const ended = awaited(core, outcome.promise()) as Promise<() => unknown>
     outcome.handle()
     core.timers.set(outcome, until)
     // Once the commit has begun, its answer is worth the wait.

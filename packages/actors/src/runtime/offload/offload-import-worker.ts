@@ -4,6 +4,6 @@
 // loaders.
 import type { OffloadTask } from './offload-protocol.ts'
 
-export async function serve(task: OffloadTask): Promise<never> {
-  return await (await import('./offload-worker.ts')).serve(task)
+export async function serve(task: OffloadTask): Promise<void> {
+  return (await import('./offload-worker.ts')).serve(task)
 }

@@ -1,7 +1,7 @@
 // The task of an offload thread: serves jobs (job-runner.ts) until the thread is terminated.
 //
 // Invariants:
-// - The task never ends, so Piscina never blocks the thread, and its timers and sockets work between jobs.
+// - Piscina never blocks the thread (task-worker.ts), so its timers and sockets work between jobs.
 // - Unhandled rejections are reported to the first thread, and do not end this thread.
 // - An uncaught exception ends the thread, unless an earlier job has left it behind.
 import { AsyncLocalStorage } from 'node:async_hooks'
@@ -51,7 +51,7 @@ const resources = new ThreadResources({
 })
 offloadedResources.find = () => resources
 
-export function serve(task: OffloadTask): Promise<never> {
+export function serve(task: OffloadTask): void {
   const runner = new JobRunner(task, {
     codec,
     clock: new Clock(task.clockOrigin),
@@ -67,7 +67,6 @@ export function serve(task: OffloadTask): Promise<never> {
   process.on('unhandledRejection', reason => runner.post({ kind: 'rejection', packed: packedError(reason, codec) }))
   process.on('uncaughtException', error => handleException(runner, error))
   runner.post('ready')
-  return new Promise(() => {})
 }
 
 /** Reports an uncaught exception, or ends the thread with it if it may be the current job's. */

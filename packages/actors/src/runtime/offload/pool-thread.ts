@@ -70,6 +70,7 @@ export class PoolThread {
     this.#words[IS_ASLEEP] = 1
     this.#events = events
     this.#port = port1.on('message', (notice: OffloadNotice) => this.#receive(notice))
+    port1.unref()
     this.#portClosed = new Promise(resolve => port1.once('close', resolve))
     this.#worker = new TaskWorker(options)
     this.#worker.run(task, [port2]).catch((cause: unknown) => this.#ended(cause))

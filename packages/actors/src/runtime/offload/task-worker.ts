@@ -4,6 +4,8 @@
 // throws, possibly from an event handler, and also keeps the task. This class works around both.
 //
 // Invariants:
+// - A thread that has started does not keep the process alive. Piscina does that while a task's function runs, so the
+//   function returns once its thread serves. The task lasts until the thread posts `troupe:finished`, or ends.
 // - Each task settles, and never starts after it has settled.
 // - A task whose worker could not start rejects with the cause. The next task tries a new worker.
 import { EventEmitter } from 'node:events'
@@ -15,6 +17,7 @@ import { currentTrust } from '../modules/authorities.ts'
 import { compileCache } from '../modules/compile-cache.ts'
 import { loadingMode } from '../modules/importer.ts'
 import { type ThreadKind, watchModulesFor } from '../modules/module-watch.ts'
+import { onWorkerMessage } from '../modules/worker-messages.ts'
 
 export interface TaskWorkerOptions {
   /** `url` is the worker's module. Each task calls that module's export `name`. */
@@ -58,11 +61,14 @@ export class TaskWorker {
   }
 
   /** Runs a task on the worker. Rejects with the task's error, or with the cause of the thread's end. */
-  async run(task: unknown, transferList: readonly Transferable[] = []): Promise<unknown> {
-    const { promise: lost, reject } = Promise.withResolvers<never>()
+  async run(task: unknown, transferList: readonly Transferable[] = []): Promise<void> {
+    const { promise: finished, resolve, reject } = Promise.withResolvers<void>()
     this.#rejectTask = reject
     try {
-      return await Promise.race([this.#submit(task, transferList), lost])
+      this.#submit(task, transferList).catch(reject)
+      if (this.#worker !== undefined)
+        onWorkerMessage(this.#worker, ({ kind }) => kind === 'troupe:finished' && resolve())
+      await finished
     } finally {
       this.#rejectTask = undefined
     }
@@ -95,6 +101,7 @@ export class TaskWorker {
       maxThreads: 1,
       idleTimeout: idle,
       recordTiming: false,
+      atomics: 'disabled', // or Piscina would block the thread once the function has returned
       workerData: { ...workerData, ...currentTrust(), ...loadingMode },
       // A module that reads settings from argv must find the same values on each thread.
       argv: process.argv.slice(2),
@@ -122,6 +129,7 @@ export class TaskWorker {
   async end(): Promise<void> {
     const pool = this.#pool
     this.#forget()
+    this.#rejectTask?.(new Error('it was terminated'))
     await pool?.destroy()
   }
   #forget(): void {

@@ -7,7 +7,8 @@
 //   from an earlier sleep is reused.
 // - Handlers run in the async context in which the loop was created, not in that of the code that woke the thread. A
 //   callback inherits the context that scheduled it, so the loop schedules all callbacks itself.
-// - An open loop holds one timer, which keeps the process alive; a pending wait does not. `close` releases both.
+// - An open loop holds one timer, which keeps the process alive unless `setRef` says otherwise. A pending wait does
+//   not. `close` releases both.
 
 import { AsyncResource } from 'node:async_hooks'
 import type { Lanes } from '../lanes/lanes.ts'
@@ -92,6 +93,7 @@ export class EventLoop {
   readonly #lanes: Lanes | undefined
   readonly #deps: EventLoopDeps
   #alive: NodeJS.Timeout = setInterval(() => this.wake(), DAY_MS)
+  #hasRef = true
   #closed = false
   /** True while a slice (a batch of actor work) runs. `#wakeRequested`: more work became ready meanwhile. */
   #slicing = false
@@ -201,7 +203,13 @@ export class EventLoop {
       return await check()
     } finally {
       if (!this.#closed) this.#alive = setInterval(() => this.wake(), DAY_MS)
+      this.setRef(this.#hasRef)
     }
+  }
+  /** Sets whether the loop keeps the process alive. */
+  setRef(hasRef: boolean): void {
+    this.#hasRef = hasRef
+    this.#alive[hasRef ? 'ref' : 'unref']()
   }
 
   /** True while a slice (a batch of actor work) runs. Frames posted now are flushed at its end. */

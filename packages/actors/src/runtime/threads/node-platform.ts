@@ -52,6 +52,7 @@ import { TransitLimit } from '../../core/transit.ts'
 import { isBareArray } from '../codec/bare-arrays.ts'
 import { RemoteThreads } from '../../core/remote-threads.ts'
 import { SharedBufferTable } from './shared-buffers.ts'
+import type { KeepAlive } from '../../core/keep-alive.ts'
 
 /** A thread measures its heap again after this many changes in its actor count, so that placement sees it fill up. */
 const CHANGES_PER_HEAP_CHECK = 1024
@@ -89,6 +90,7 @@ export class NodePlatform implements ThreadPlatform {
   sharing: SharedBufferTable | undefined
   readonly #lastSharedId: SharedArrayBuffer
   store: StoreConnection | undefined
+  keepAlive: KeepAlive | undefined
   readonly isBareArray = isBareArray
   readonly asyncContext = asyncContext
   readonly offloading: PoolOffloading
@@ -103,7 +105,7 @@ export class NodePlatform implements ThreadPlatform {
   readonly #emit: ((event: string, data: unknown) => void) | undefined
   readonly #remote: RemoteCode | undefined
   #core!: ServedThread
-  #isClosed = false
+  #hasRef = true
   #loop: EventLoop | undefined
   #timeout: NodeJS.Timeout | undefined
   #armedAt = Infinity
@@ -263,7 +265,7 @@ export class NodePlatform implements ThreadPlatform {
   /** Closes the direct connections to remote threads, the timer and the event loop. */
   close(): void {
     this.#paths?.close(false)
-    this.#isClosed = true
+    this.#hasRef = false
     clearTimeout(this.#timeout)
     this.#loop?.close()
     this.sharing?.close()
@@ -282,6 +284,7 @@ export class NodePlatform implements ThreadPlatform {
     return Math.random()
   }
   wake(): void {
+    if (this.keepAlive !== undefined && !this.#loop!.slicing) this.keepAlive.noteActivity()
     this.#loop?.wake()
   }
 
@@ -289,9 +292,11 @@ export class NodePlatform implements ThreadPlatform {
     return this.#loop!
   }
 
-  /** How many timers of the platform keep the process alive: that of the loop, and the one for the next due time. */
-  get timerCount(): number {
-    return this.#armedAt === Infinity ? 1 : 2
+  /** Sets whether the thread keeps the process alive. No other lasting handle of a system does. */
+  setRef(hasRef: boolean): void {
+    this.#hasRef = hasRef
+    this.#loop!.setRef(hasRef)
+    if (!hasRef) this.#timeout?.unref()
   }
 
   wakeAt(at: number): void {
@@ -306,12 +311,13 @@ export class NodePlatform implements ThreadPlatform {
       Math.min(2 ** 31 - 1, Math.max(1, Math.ceil(at - this.now()))),
     )
     // A call after `close` may set a timer, but a closed system must not keep the process alive.
-    if (this.#isClosed) this.#timeout.unref()
+    if (!this.#hasRef) this.#timeout.unref()
   }
 
   post(to: number, frame: Uint8Array, length: number, system: boolean, alone = false, mustDeliver = false): boolean {
     const lanes = this.lanes!
     const loop = this.#loop!
+    if (this.keepAlive !== undefined && !loop.slicing) this.keepAlive.noteActivity()
     if (to >= HUB) {
       if (to !== HUB && !this.#core.nodes.meet(to)) return false
       loop.wake()

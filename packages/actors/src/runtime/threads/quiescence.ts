@@ -7,6 +7,7 @@
 import { once } from 'node:events'
 import { setTimeout as sleep } from 'node:timers/promises'
 import { MessageChannel, MessagePort, Worker } from 'node:worker_threads'
+import { activeHandles } from './private-apis.ts'
 
 /** An entry of `libuv` in a diagnostic report. That of the loop itself is active if anything keeps the loop alive. */
 interface ReportedHandle {
@@ -59,7 +60,7 @@ function canWake({ type, is_active: isActive, signal }: ReportedHandle): boolean
 
 /** Only the loop's own state shows work in libuv's pool, such as that of `scrypt` or of an addon. Ports would hide it. */
 function handlesWithoutPorts(): readonly ReportedHandle[] {
-  const { report, _getActiveHandles: activeHandles } = process as typeof process & { _getActiveHandles(): unknown[] }
+  const { report } = process
   const options = report as { excludeNetwork?: boolean | undefined }
   const { excludeNetwork = false } = options
   const ports = activeHandles().filter(handle => handle instanceof MessagePort)

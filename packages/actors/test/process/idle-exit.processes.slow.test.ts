@@ -1,0 +1,139 @@
+// When a process with an open system exits: with `allowExitOnIdle`, and after the server of a shared system has closed.
+import { expect, test } from 'vitest'
+import { project, runIn } from '../loading/project.ts'
+
+const WORK = `TROUPE
+  import { setTimeout } from 'node:timers/promises'
+  // Not ref'd, so that only the system can keep the process alive.
+  const pause = (ms = 150) => setTimeout(ms, undefined, { ref: false })
+  export const job = offload(import.meta, 'job', () => pause())
+  export const sleeper = goroutine(import.meta, 'sleeper', async (ctx, ms, out) => {
+    await ctx.sleep(ms)
+    await out?.send('value')
+  })
+  export const slow = behavior(import.meta, {
+    name: 'slow',
+    state: () => 0,
+    started: () => pause(),
+    stopping: () => pause(),
+    handlers: { work: () => pause() },
+  })
+  export const counter = behavior(import.meta, {
+    name: 'counter',
+    state: () => ({ count: 0 }),
+    stopping: ctx => console.log('stopping at', ctx.state.count),
+    handlers: {
+      async add(ctx) { await pause(20); ctx.state.count++ },
+      pass(ctx, to, left) { ctx.state.count++; if (left > 1) to.tell.pass(ctx.self, left - 1) },
+      pipe: ctx => void ctx.pipe(pause(), 'add'),
+      repeat: ctx => void ctx.every(20, 'get'),
+      get: ctx => ctx.state.count,
+    },
+  })
+  export const cell = behavior(import.meta, {
+    name: 'cell',
+    state: () => ({ value: 0 }),
+    handlers: { set(ctx, value) { ctx.state.value = value }, print: (_, text) => console.log(text) },
+  })`
+
+async function linesOf(main: string): Promise<string[]> {
+  const imports = `TROUPE\nimport { cell, counter, job, sleeper, slow } from './work.js'`
+  const { stdout, stderr } = await runIn(project({ 'work.js': WORK, 'main.js': `${imports}\n${main}` }), 'main.js')
+  expect(stderr).toBe('')
+  return stdout.split('\n')
+}
+const creating = (options: string): string =>
+  `const system = await createSystem({ allowExitOnIdle: true, askDeadline: 60_000, blockedAfter: 0, ${options} })`
+const CLOSE_SERVER = `const server = (await import('node:http')).createServer()
+  await new Promise(done => server.listen(0, '127.0.0.1', () => setImmediate(() => server.close(done))))`
+/** Runs each step after the system has released the process, and prints the step if `beforeExit` comes during it. */
+const STEP = `let current
+  process.on('beforeExit', () => current && console.log('released during', String(current)))
+  async function step(work) {
+    await new Promise(done => setTimeout(done, 100))
+    const result = await (current = work)()
+    current = undefined
+    return result
+  }`
+
+test.each([0, 1])('with %i threads, whatever the program awaits keeps the process alive', async threads => {
+  const main = `${creating(`threads: ${threads}`)}\n${STEP}
+    const ref = await step(() => system.spawn(slow))
+    await step(() => ref.with({ deadline: Infinity }).ask.work())
+    await step(() => ref.move(thread(0)))
+    await step(() => ref.stop())
+    await step(() => system.run(job))
+    await step(() => system.run(job))
+    await step(() => system.goAll([sleeper(150)]))
+    const task = system.go(sleeper(400))
+    await step(() => task.done)
+    const channel = system.channel()
+    system.go(sleeper(400, channel.sender))
+    await step(() => channel.receive())
+    await system.spawn(counter)`
+  expect(await linesOf(main)).toEqual(['stopping at 0'])
+})
+
+test('a node with a store, groups, a lock and a dashboard serves its program, and then exits', async () => {
+  const main = `import { pool } from '@troupe/actors'
+    import { dashboard } from '@troupe/actors/dashboard'
+    import { keysOf, persistent, transaction } from '@troupe/actors/persistent'
+    import { lockServer, mutex } from '@troupe/lock'
+    import { replicated } from '@troupe/paxos'
+    ${creating(`threads: 1, dataDir: 'data', node: { name: 'one', cluster: 'idle-' + process.pid }`)}\n${STEP}
+    await step(() => dashboard(system, { port: 0, host: '127.0.0.1' }))
+    const cells = await step(() => system.spawn(sharded(persistent(cell))))
+    await step(() => cells.at('a').ask.set(1))
+    await step(() => transaction(system, [cells.at('a'), cells.at('b')], (_, b) => b.ask.set(2)))
+    await step(() => Array.fromAsync(keysOf(cells)))
+    await step(async () => (await system.spawn(pool(slow, { size: 2 }))).ask.work())
+    const locks = await step(() => system.spawn(replicated(lockServer, { replicas: 1 })))
+    await step(() => mutex(locks, 'door').acquire())
+    await step(() => system.backup('backup'))
+    cells.at('c').tell.print('told')`
+  expect((await linesOf(main)).filter(line => !line.includes('http://'))).toEqual(['told'])
+})
+
+test('tells and piped work are finished first, but timers and goroutines are not waited for', async () => {
+  const main = `${creating('threads: 2')}
+    const [a, b] = await Promise.all([1, 2].map(on => system.spawn(counter, undefined, { on: thread(on) })))
+    system.go(sleeper(1e9))
+    for (const ref of [a, b]) {
+      for (let count = 0; count < 9; count++) ref.tell.add()
+      ref.tell.pipe()
+      ref.tell.repeat()
+    }
+    a.tell.pass(b, 4_000)`
+  expect(await linesOf(main)).toEqual(['stopping at 2010', 'stopping at 2010'])
+})
+
+test("the program's own beforeExit listener can still use a shared system", async () => {
+  const main = `const actors = sharedSystem(import.meta, { threads: 0, allowExitOnIdle: true }, system => system.spawn(counter))
+    const ref = await actors()
+    process.once('beforeExit', () => setTimeout(() => ref.tell.add(), 50))`
+  expect(await linesOf(main)).toEqual(['stopping at 1'])
+})
+
+test('after a server has closed, a shared system stays for an awaited goroutine, but not for busy actors', async () => {
+  const main = `const system = await sharedSystem(import.meta, { threads: 1 }, system => system)()
+    ${CLOSE_SERVER}\n${STEP}
+    await step(() => system.go(sleeper(2_000)).done)
+    const ref = await system.spawn(counter)
+    ref.tell.pass(ref, Infinity)`
+  expect(await linesOf(main)).toEqual([expect.stringMatching(/^stopping at/)])
+})
+
+test('a closed server exits although its program reads a channel that nothing can write to', async () => {
+  const main = `const system = await sharedSystem(import.meta, { threads: 1 }, system => system)()
+    process.on('SIGTERM', () => {})
+    system.channel().receive().catch(error => console.log(error.name))
+    ${CLOSE_SERVER}`
+  expect(await linesOf(main)).toEqual(['SystemClosed'])
+})
+
+test('with allowExitOnIdle: false, a shared system outlives a closed server', async () => {
+  const main = `await sharedSystem(import.meta, { threads: 0, allowExitOnIdle: false }, () => {})()
+    ${CLOSE_SERVER}
+    setTimeout(() => (console.log('alive'), process.exit()), 1_500).unref()`
+  expect(await linesOf(main)).toEqual(['alive'])
+})
