@@ -11,7 +11,14 @@ import { execFileSync } from 'node:child_process'
 import { appendFileSync, cpSync, existsSync, globSync, readFileSync, renameSync, rmSync, writeFileSync } from 'node:fs'
 import { basename, join, normalize, relative, sep } from 'node:path'
 import { parseArgs } from 'node:util'
-import { type OutputChunk, type OutputOptions, type Plugin, rolldown, type RolldownOutput } from 'rolldown'
+import {
+  type ChunkingContext,
+  type OutputChunk,
+  type OutputOptions,
+  type Plugin,
+  rolldown,
+  type RolldownOutput,
+} from 'rolldown'
 import { transformSync } from 'rolldown/utils'
 import { dts } from 'rolldown-plugin-dts'
 
@@ -40,6 +47,21 @@ const manifestOf = (folder: string) => JSON.parse(readFileSync(join(folder, 'pac
  */
 const ALONE = ['watchdog-worker', 'store-worker']
 
+/** Small files that each system shares with the hub or the stores. Either side would load a large chunk for them. */
+const SMALL_SHARED =
+  /(plug-and-play|worker-messages|socket-path|paths[\\/]memory|links[\\/]errors|store[\\/]description)\.ts$/
+
+/** True for what the core shares with the code that must load without it: threads of `run`, and what starts threads. */
+function isSharedRuntime(id: string, graph: ChunkingContext): boolean {
+  const importers = new Set([id])
+  for (const one of importers) for (const next of graph.getModuleInfo(one)?.importers ?? []) importers.add(next)
+  const isLoadedBy = (file: RegExp): boolean => importers.values().some(one => file.test(one))
+  if (isLoadedBy(/offload-worker\.ts$/) && isLoadedBy(/offload-pool\.ts$/)) return true
+  return (
+    isLoadedBy(/(offload-worker|launch|threads[\\/]host-threads)\.ts$/) && isLoadedBy(/system[\\/](worker|system)\.ts$/)
+  )
+}
+
 const output: OutputOptions = {
   entryFileNames: '[name].js',
   chunkFileNames: '[name].js',
@@ -56,10 +78,9 @@ const output: OutputOptions = {
       { name: 'node-version', test: /node-version\.ts$/, priority: 4 },
       // the entry, which each thread loads with the user's modules, and the main thread without the compile cache
       { name: 'api', test: /actors[\\/]src[\\/]index\.ts$/, priority: 3 },
-      // what the core shares with the threads of `run`, and with the code that starts threads
       {
-        name: 'runtime',
-        test: /runtime[\\/]\w+[\\/](codec|shared-table|module-loader|authorities|plug-and-play|worker-messages|job-runner|thread-exit|own-files|heap|thread-table|heartbeat|vault|memory|socket-path)\.ts$|(node-settings|store[\\/]description)\.ts$/,
+        name: (id, graph) => (SMALL_SHARED.test(id) || isSharedRuntime(id, graph) ? 'runtime' : null),
+        debugName: 'runtime',
         priority: 3,
       },
       // what a thread that hosts actors runs
