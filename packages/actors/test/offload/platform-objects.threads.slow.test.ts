@@ -31,13 +31,24 @@ describe.each([0, 1])('from thread %i', n => {
     expect(await system.go(runs.transferring(), on).done).toEqual(['// Functions', false, 'A', 'B'])
   })
   test('what Node.js refuses fails only its own call', async () => {
-    const refusals = ['yes', 'no', 'no', 'no'].map(ran => `not-sendable ${ran}`)
+    const refusals = ['yes', 'no', 'no', 'no', 'no', 'no'].map(ran => `not-sendable ${ran}`)
     expect(await system.go(runs.refusing(), on).done).toEqual([...refusals, 'fine'])
   })
 })
 
+test('a returned TransformStream works after its call', async () => {
+  const doubled = ReadableStream.from([1, 2, 3]).pipeThrough(await system.run(runs.doubling))
+  expect(await Array.fromAsync(doubled)).toEqual([2, 4, 6])
+})
+
 test('returned streams fail when their thread ends', async () => {
   const { readable, writable } = await system.run(runs.silentStreams)
-  const ends = [readable.getReader().read(), ReadableStream.from('abcdefgh').pipeTo(writable), system.run(runs.exit)]
+  const transform = await system.run(runs.doubling)
+  const ends = [
+    transform.readable.getReader().read(),
+    readable.getReader().read(),
+    ReadableStream.from('abcdefgh').pipeTo(writable),
+    system.run(runs.exit),
+  ]
   expect(await Promise.allSettled(ends)).toMatchObject(ends.map(() => ({ reason: { code: 'thread-lost' } })))
 })

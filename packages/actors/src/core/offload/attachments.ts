@@ -137,10 +137,11 @@ function isAttachment(value: object): boolean {
   if (value instanceof MovedBytes || value instanceof MovedObject || value instanceof ProgressListener) return true
   if (isShared(value) || cloneIds.has(value)) return true
   if (nativeOfBytes(value) !== undefined) return isLarge(value as ArrayBuffer) && serializerOf(value) === undefined
-  if (!ArrayBuffer.isView(value) && passingByName(value) === null) ordinaryPrototypes.add(prototype)
-  const passing = passingOf(value)
+  const candidate = passingByName(value)
+  if (candidate === null && !ArrayBuffer.isView(value)) ordinaryPrototypes.add(prototype)
+  const passing = candidate === 'transferIfMoved' ? null : passingOf(value)
   if (passing === 'clone') cloneIdOf(value)
-  return passing === 'clone' || passing === 'transfer'
+  return passing !== null
 }
 
 function placeholderOf(value: object, collector: AttachmentCollector): Placeholder {
@@ -155,9 +156,13 @@ function placeholderOf(value: object, collector: AttachmentCollector): Placehold
     return [isSharedView(value) ? 'shared' : 'clone', clones.push(buffer) - 1, tag, byteOffset, length ?? byteLength]
   }
   const copy = copiedBytes(value)
-  if (copy === undefined) return ['transfer', transfers.push(value instanceof MovedObject ? value.object : value) - 1]
-  collector.copiedBytes += copy.buffer.byteLength
-  return ['buffer', buffers.push(copy) - 1]
+  if (copy !== undefined) {
+    collector.copiedBytes += copy.buffer.byteLength
+    return ['buffer', buffers.push(copy) - 1]
+  }
+  const object = value instanceof MovedObject ? value.object : value
+  if ('locked' in object && object.locked === true) throw new NotSendable('', 'a locked stream')
+  return ['transfer', transfers.push(object) - 1]
 }
 
 const NO_BYTES = new ArrayBuffer(0)

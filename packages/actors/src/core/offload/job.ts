@@ -36,6 +36,7 @@ const MAX_UNCOUNTED_BYTES = 64
 export const MIN_POSTED_BYTES: number = 128 * 1024
 /** The way out for the unsendable arguments that `run` takes in another form. */
 const ARGUMENT_ADVICE: ReadonlyMap<string, string> = new Map([
+  ['a locked stream', 'release its reader or writer first'],
   ['a function', 'wrap a callback in progress(…)'],
   ['an instance of AbortSignal', 'to cancel the call, write run(work.with({ signal }), …)'],
 ])
@@ -200,7 +201,7 @@ export function freeBuffersOf(message: Job | JobOutcome): void {
   if (packed !== undefined && packed.length >= MIN_FREED_BYTES) free(packed)
   message.buffers?.forEach(free)
 }
-/** Wraps the error of a port that has refused a value, such as a locked stream. */
+/** Wraps the error of a port that has refused a value, such as a closed file handle. */
 export function notTransferable(root: string, cause: unknown, ran: Ran): NotSendable {
   const advice = 'a port, stream or handle must be open and not in use, and can be passed only once'
   return new NotSendable('', `not transferable (${messageOf(cause)})`, { root, advice, cause, ran })

@@ -30,7 +30,8 @@ export function passingOf(value: object): Passing | null {
   if (passing === null || serializerOf(value) !== undefined) return null
   try {
     if (passingByName(structuredClone(value)) === 'clone') return 'clone'
-    byPrototype.set(Object.getPrototypeOf(value) as object, null)
+    // The class is a user's. Of the other kinds, only some instances may be transferable.
+    if (passing === 'clone') byPrototype.set(Object.getPrototypeOf(value) as object, null)
     return null
   } catch {
     // Some instances cannot be cloned, such as a WebAssembly.Memory that is not shared.

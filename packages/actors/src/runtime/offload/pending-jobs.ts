@@ -146,7 +146,10 @@ export class PendingJobs {
     return true
   }
   #hasExpired(pending: PendingJob): boolean {
-    return this.phaseOf(pending) === DONE && this.#payloads.outcomeKind(pending.slot) === 'expired'
+    // The queue may submit a withdrawn job again.
+    return (
+      pending.isRepeatable && this.phaseOf(pending) === DONE && this.#payloads.outcomeKind(pending.slot) === 'expired'
+    )
   }
   remove(pending: PendingJob): void {
     pending.isRemoved = true

@@ -29,6 +29,8 @@ export interface ListEntry {
 export class SharedClones {
   readonly #threads: ReadonlyMap<number, PoolThread>
   readonly #entries = new Map<string, ListEntry>()
+  /** An object that is in many lists takes its memory only once. */
+  readonly #counted = new WeakSet<object>()
   #lastId = 0
 
   constructor(threads: ReadonlyMap<number, PoolThread>) {
@@ -43,7 +45,11 @@ export class SharedClones {
   /** Sends the objects to all threads. Returns undefined instead if one of them is too far behind. */
   share({ key, objects }: Clones): ListEntry | undefined {
     for (const thread of this.#threads.values()) if (thread.unreadKib >= MAX_UNREAD_KIB) return undefined
-    const kib = objects.reduce((sum, object) => sum + Math.ceil(bytesOf(object) / 1024), MIN_LIST_KIB)
+    let kib = MIN_LIST_KIB
+    for (const object of objects) {
+      if (!this.#counted.has(object)) kib += Math.ceil(bytesOf(object) / 1024)
+      this.#counted.add(object)
+    }
     this.#lastId = (this.#lastId + 1) | 0 || 1
     const entry = { list: { id: this.#lastId, objects, kib }, users: 0, wasUsedSinceSweep: false }
     if (this.#entries.set(key, entry).size === 1) setTimeout(this.#sweep, SWEEP_MS).unref()
