@@ -7,7 +7,7 @@
 // `ref.tell` and `ref.ask` are instances of a class that is generated once per protocol, with one method per handler.
 // So a call needs no closure and no Proxy. Only unknown names reach a Proxy, at the end of the prototype chain.
 import { isAnybody, runShared } from './shared-ask.ts'
-import { calledAs, WAKE } from './built-in.ts'
+import { calledAs, FOLLOW, WAKE } from './built-in.ts'
 import type { BehaviorValue, Handler, MailboxRules, Supervision } from './definition.ts'
 import { type MayEnd, mayEnd, type Shortcut, shortcut } from './dispatcher.ts'
 import { InvalidCall } from '../errors.ts'
@@ -166,11 +166,13 @@ export class LoadedBehavior {
     this.shortcut = (behavior as { [shortcut]?: Shortcut })[shortcut]
     this.mayEnd = (behavior as { [mayEnd]?: MayEnd })[mayEnd]
     let interleaves = false
+    let hasInterleavingRead = false
     let hasCancellable = false
     for (const [name, declared] of Object.entries(behavior.handlers)) {
       const id = core.platform.methods.intern(name)
       const { interleave = false, readonly = false, deadline } = behavior.options?.[name] ?? {}
       interleaves ||= interleave
+      hasInterleavingRead ||= interleave && readonly && !this.isRouter
       // A pool's router has the rules of its members, for doors to read, but only passes calls on.
       const cancellable = behavior.options?.[name]?.cancellable === true && !this.isRouter
       hasCancellable ||= cancellable
@@ -182,7 +184,10 @@ export class LoadedBehavior {
         isAnybody(caller) ? runShared(caller, () => handler(ctx, ...args)) : handler(ctx, ...args)
       this.methods[called] = { ...method, id: called, handler: withoutCaller, hasCaller: true }
     }
-    for (const method of core.feeds.methods) this.methods[method.id] ??= method
+    // The live answer of an interleaving read needs its subscription to be served during a turn, too.
+    for (const method of core.feeds.methods)
+      this.methods[method.id] ??=
+        hasInterleavingRead && method.name === FOLLOW ? { ...method, interleave: true } : method
     this.interleaves = interleaves
     this.hasCancellable = hasCancellable
   }

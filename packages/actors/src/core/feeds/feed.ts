@@ -345,7 +345,9 @@ export class Feed implements ActorFeed {
     for (const [number, who] of here) this.#join(follower, number, who)
     for (const number of gone) this.#leave(follower, number)
     if (armed !== undefined) follower.armed = armed
-    if (echo !== undefined) follower.echo = echo
+    // An interleaving read may have seen what an open turn has changed after its `dismiss`.
+    const isDismissing = this.#pending.some(({ turn, out }) => turn !== undefined && out !== undefined)
+    if (echo !== undefined && !isDismissing) follower.echo = echo
     this.#cell.extra!.touch()
   }
   unfollow(ref: ActorRef, token: number): void {

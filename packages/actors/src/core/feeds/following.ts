@@ -11,6 +11,10 @@ import type { Identity } from '../actors/caller.ts'
 import { FOLLOW, UNFOLLOW } from '../behaviors/built-in.ts'
 import { checksumOf, type FeedUpdateWire, type FollowRequestWire } from './feed.ts'
 import { type ResumePoint, History, MAX_RETAINED_EVENTS, parseEventId, type FeedEvent } from './history.ts'
+import type { FeedThread } from './thread.ts'
+
+/** The pause before `catchUp` asks an actor again that has withheld its echo. */
+const ECHO_RETRY_MS = 100
 
 /** An update as delivered to the subscriber, without duplicate events. */
 export interface FeedUpdate {
@@ -105,13 +109,14 @@ export class Following {
       })
   }
   /** Resolves once all that the actor has published so far has been delivered. Rejects if it does not answer. */
-  async catchUp(): Promise<void> {
+  async catchUp(deadline: number): Promise<void> {
     const echo = ++this.#sentEcho
-    while (!this.#isEnded) {
-      await this.#to.askUnknown(FOLLOW, [this.#self, this.token, { after: this.history!.id, echo }])
+    for (let tries = 1; !this.#isEnded; tries++) {
+      await this.#to.with({ deadline }).askUnknown(FOLLOW, [this.#self, this.token, { after: this.history!.id, echo }])
       // The actor's update is usually in the listener's mailbox by now. This ask does nothing but queue behind it.
       await this.#self.askUnknown(UNFOLLOW, [this.#self, this.token])
       if (!this.#wasLost && this.#receivedEcho >= echo) return
+      if (tries > 1) await (this.#self.address.core as FeedThread).sleep(ECHO_RETRY_MS)
     }
   }
   /** Returns `ref` with the listener as its sender. An available group serves such reads at the copy that is followed. */

@@ -9,11 +9,11 @@
 import { RoutedRef } from '../../core/actors/keyed-ref.ts'
 import type { ActorRef } from '../../core/actors/ref.ts'
 import { traitsOf } from '../../core/behaviors/traits.ts'
-import { InvalidCall, messageOf } from '../../core/errors.ts'
+import { Expired, InvalidCall, messageOf } from '../../core/errors.ts'
 import type { ThreadFeeds } from '../../core/feeds/feeds.ts'
 import type { Following, FeedUpdate } from '../../core/feeds/following.ts'
 import { type ResumePoint, MAX_RETAINED_EVENTS, type FeedEvent } from '../../core/feeds/history.ts'
-import { LiveAnswers, type SendMessage } from './live-answers.ts'
+import { LiveAnswers, REFRESH_DEADLINE_MS, type SendMessage } from './live-answers.ts'
 import { Pages } from './pages.ts'
 import { jsonOf } from '../values.ts'
 
@@ -99,7 +99,7 @@ export class FollowedActor {
   #awaitDismissals(): Promise<void> | undefined {
     if (!this.isGuarded) return undefined
     return (this.#nextCatchUp ??= this.#catchUp.then(() => {
-      const caughtUp = this.#following.catchUp()
+      const caughtUp = this.#following.catchUp(REFRESH_DEADLINE_MS)
       this.#nextCatchUp = undefined
       this.#catchUp = caughtUp.catch(() => {})
       return caughtUp
@@ -117,6 +117,8 @@ export class FollowedActor {
     if (this.#holders.size === 0 && this.pages.isEmpty) this.close()
   }
   #fail(error: Error): void {
+    // A successor of the actor may be in a long turn. The next renewal subscribes again.
+    if (error instanceof Expired && this.#historyId !== '') return
     this.#ready.reject(error)
     // until the actor has confirmed the subscription, clients get the error through the `ready` promise instead
     const data = this.#historyId === '' ? undefined : this.#problem(error)

@@ -14,7 +14,7 @@ import type { AuthorizedRequest } from '../access/access-control.ts'
 import { FollowedActor } from './followed-actor.ts'
 import type { Incoming } from '../incoming.ts'
 import type { Limiter } from '../access/limits.ts'
-import type { SendMessage, StartFeed } from './live-answers.ts'
+import { REFRESH_DEADLINE_MS, type SendMessage, type StartFeed } from './live-answers.ts'
 import { HEARTBEAT_INTERVAL_MS, isLast, type EventSink } from './event-sink.ts'
 import { Denied } from '../problem.ts'
 import { abandonStream, isReceiver, type ReplyStream } from '../calls/streamed-reply.ts'
@@ -199,7 +199,8 @@ export class GatewayFeeds {
     }
     let isFirst = true
     const ask = async (caller: Identity | undefined): Promise<string> => {
-      const reply = await askHandler(actor.refFor(ref), handler!, args, { caller })
+      const limits = isFirst ? { caller } : { caller, deadline: REFRESH_DEADLINE_MS }
+      const reply = await askHandler(actor.refFor(ref), handler!, args, limits)
       if (!isReceiver(reply)) return jsonOf(reply, 'reply')
       if (!isFirst) abandonStream(reply)
       throw new ReplyIsStream(reply)

@@ -12,6 +12,8 @@ import type { FeedMessage } from './event-sink.ts'
 import { keyOf } from '../values.ts'
 
 const MIN_INTERVAL_MS = 50
+/** How long a refresh may wait behind the actor's turns. No caller waits for it, and the last answer stays valid. */
+export const REFRESH_DEADLINE_MS = 300_000
 
 /** Sends a message of one feed to its caller. */
 export type SendMessage = (message: FeedMessage) => void
