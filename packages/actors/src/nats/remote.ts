@@ -4,7 +4,8 @@
 // Invariants:
 // - A ref is plain data, and works on every thread and node of this cluster.
 // - An ask is one request, which is never resent. Its error's `ran` tells whether it has run.
-// - A tell waits for the limits of the other gateway (tell-queue.ts). One that may not have run is a dead letter.
+// - A tell waits for the limits of the other gateway, and for a route to it (tell-queue.ts). One that may not have run is
+//   a dead letter.
 // - This node reports `ran: 'no'` only if the server found no responders, or the request was not sent.
 import type { NatsConnection } from '@nats-io/transport-node'
 import { type AnyBehavior, behavior, type Context } from '../api/behavior.ts'
@@ -45,7 +46,7 @@ import {
 import type { NatsSettings } from './options.ts'
 import { connectTo, identityOf, watchServer } from './server.ts'
 import { token } from './subjects.ts'
-import { TellQueue } from './tell-queue.ts'
+import { TellQueue, type TellRefusal } from './tell-queue.ts'
 
 /** The name of the virtual actor group whose keys stand for actors of other clusters. It prefixes their ids. */
 const GROUP = 'remote'
@@ -124,8 +125,14 @@ class RemoteClusterClient {
     } catch (error) {
       return lost(error)
     }
-    const send = async (): Promise<Problem | undefined> => {
-      const problem = problemOf(await request())
+    const send = async (): Promise<TellRefusal | undefined> => {
+      let problem: Problem | undefined
+      try {
+        problem = problemOf(await request())
+      } catch (error) {
+        if (!hasReachedNobody(error)) throw error
+        return { status: 503, detail: error.message }
+      }
       const isTransient = problem?.ran === 'no' && (problem.status === 429 || problem.status === 503)
       if (problem === undefined || isTransient) return problem
       const { cluster, door, path } = targetOf(actor, method)
@@ -265,6 +272,9 @@ function errorOf({ code, detail, ran, refused, data }: Problem, door: string, pa
   return unpackError({ kind: 'troupe', code, message, actor: '', method: '', ran, cause })
 }
 const unreachable = (why: string, ran: Ran = 'no'): TroupeError => new TroupeError('unreachable', why, { ran })
+/** True if this node had no NATS server, or the door had no subscriber, as while either side switches servers. */
+const hasReachedNobody = (error: unknown): error is TroupeError =>
+  error instanceof TroupeError && error.ran === 'no' && (error.code === 'unreachable' || error.code === 'not-found')
 
 const clusters = behavior(import.meta, {
   name: 'other clusters',

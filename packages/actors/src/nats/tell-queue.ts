@@ -1,7 +1,7 @@
 // Sends the tells to one actor of another cluster, as fast as its gateway takes them.
 //
 // Invariants:
-// - A tell is sent again only if the gateway has answered that it has not run.
+// - A tell is sent again only if it is known not to have run: the gateway has refused it, or it has reached none.
 // - Each tell runs, or is passed to its `lost`.
 // - A refusal pauses the queue. It then sends one tell, and one more at a time for each that the gateway takes.
 import type { Problem } from '../client/door-types.ts'
@@ -9,12 +9,15 @@ import type { Problem } from '../client/door-types.ts'
 /** The most tells that wait for their answer. */
 const MAX_OPEN_TELLS = 1_024
 const MAX_QUEUED_TELLS = 65_536
-/** How long a tell is repeated while the other cluster is overloaded or closing. A rate limit is always waited for. */
+/** How long a tell is repeated while the other cluster is overloaded, closing or unreachable. A rate limit has no bound. */
 const MAX_UNAVAILABLE_MS = 30_000
 
+/** Why a tell has not run. The status is 429 for a rate limit, and otherwise 503. */
+export type TellRefusal = Pick<Problem, 'status' | 'detail' | 'retryAfter'>
+
 export interface Tell {
-  /** Resolves with the gateway's refusal, if a later attempt may succeed. */
-  send(): Promise<Problem | undefined>
+  /** Resolves with the refusal, if a later attempt may succeed. */
+  send(): Promise<TellRefusal | undefined>
   lost(error: unknown): void
 }
 export interface TellQueueDeps {
