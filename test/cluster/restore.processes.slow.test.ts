@@ -12,6 +12,19 @@ import { sharded } from '@troupe/ring'
 import { expect, onTestFinished, test, vi } from 'vitest'
 import { hasPostgres, PostgresServer, sql } from '../../packages/actors/test/fixtures/postgres-server.ts'
 
+/** Without statx, Node.js reports the time of a file's last change as its birthtime. */
+const kernel = vi.hoisted(() => {
+  const state = { hasStatx: true }
+  const fs = process.getBuiltinModule('node:fs')
+  const { statSync } = fs
+  vi.spyOn(fs, 'statSync').mockImplementation((path, options) => {
+    const stats = statSync(path, options)
+    if (!state.hasStatx && stats !== undefined && 'ctimeNs' in stats) stats.birthtimeNs = stats.ctimeNs
+    return stats
+  })
+  return state
+})
+
 const said = event<number>('said')
 const room = behavior(import.meta, { name: 'room', state: () => ({}), handlers: { say: ctx => said.emit(ctx, 0) } })
 const owner = behavior(import.meta, {
@@ -121,9 +134,11 @@ test('a restored lock server does not start while the clock is behind its backup
 /** Makes a store look as if only a release before 0.5.0 had used it. */
 const AS_OF_OLD_RELEASE = (s: string): string => `update ${s}actor set epoch = 1; update ${s}store set origin = null`
 
-test.for(['backup', 'copy', 'copyStore'])(
+test.for(['backup', 'copy', 'copyStore', 'copyStore without statx'])(
   'an older SQLite store has small tokens until it is restored: %s',
   async kind => {
+    kernel.hasStatx = !kind.endsWith('without statx')
+    onTestFinished(() => void (kernel.hasStatx = true))
     const root = temporaryFolder()
     const [path, saved] = [join(root, 'store.sqlite'), join(root, 'saved.sqlite')]
     const token = (): Promise<number> => tokenIn(sqlite(path))
@@ -138,7 +153,7 @@ test.for(['backup', 'copy', 'copyStore'])(
     expect(tokens.at(-1)).toBeLessThan(100)
     for (let count = 0; count < 2; count++) {
       if (kind !== 'backup') rmSync(path)
-      if (kind === 'copyStore') await copyStore(sqlite(saved), sqlite(path))
+      if (kind.startsWith('copyStore')) await copyStore(sqlite(saved), sqlite(path))
       else writeFileSync(path, readFileSync(saved))
       tokens.push(await token())
     }
@@ -166,5 +181,28 @@ test.skipIf(!hasPostgres)(
     tokens.push(await tokenIn(postgres(copy)))
     await standby.promote()
     expectToGrow([...tokens, await tokenIn(postgres(url.replace(`:${server.port}`, `:${standby.port}`)))])
+  },
+)
+
+test.skipIf(!hasPostgres)(
+  'a server that refuses pg_current_wal_lsn() gets a warning, and a copy is still detected',
+  async () => {
+    const server = await PostgresServer.start()
+    onTestFinished(() => server.close())
+    const url = await server.createDatabase()
+    await tokenIn(postgres(url))
+    await sql(url, `${AS_OF_OLD_RELEASE('troupe.')}; select setval('troupe.counter', 1)`)
+    await sql(url, 'alter function pg_current_wal_lsn rename to refused')
+    using warn = vi.spyOn(process, 'emitWarning').mockImplementation(() => {})
+    const tokens = [await tokenIn(postgres(url))]
+    const copy = await server.createDatabase(`template ${new URL(url).pathname.slice(1)}`)
+    tokens.push(await tokenIn(postgres(url)))
+    expect(tokens.at(-1)).toBeLessThan(100)
+    expectToGrow([...tokens, await tokenIn(postgres(copy))])
+
+    await sql(url, /run once: (.*)/.exec(String(warn.mock.lastCall))![1]!)
+    warn.mockClear()
+    expect(await tokenIn(postgres(url))).toBeGreaterThan(2 ** 32)
+    expect(warn).not.toHaveBeenCalled()
   },
 )

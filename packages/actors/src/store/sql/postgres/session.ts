@@ -85,13 +85,15 @@ export class Session {
   async #raiseCounter(to: number): Promise<void> {
     const [counter, store] = [`${this.#schema}.counter`, `${this.#schema}.store`]
     // Of two nodes that start at once, the second must read what the first has set.
-    const text = `do $$ declare place text; begin
+    const text = `do $$ declare place text; server text; timeline text := 'unknown'; begin
       perform ${WITHOUT_WAITING}, pg_advisory_xact_lock(hashtextextended('troupe ${counter}', 0));
       if (select is_called and last_value < ${SMALL_COUNTER_LIMIT} from ${counter}) then
         -- a dump gets other object ids, and a recovery to a point in time or a failover begins another timeline
-        select concat_ws(' ', 'at', system_identifier, oid, '${counter}'::regclass::oid,
-          left(pg_walfile_name(pg_current_wal_lsn()), 8)) into place
-          from pg_control_system(), pg_database where datname = current_database();
+        -- (managed servers such as Aurora may refuse either function)
+        begin server := (pg_control_system()).system_identifier; exception when others then null; end;
+        begin timeline := left(pg_walfile_name(pg_current_wal_lsn()), 8); exception when others then null; end;
+        select concat_ws(' ', 'at', server, oid, '${counter}'::regclass::oid, timeline) into place
+          from pg_database where datname = current_database();
         update ${store} set origin = place where coalesce(origin, '') not like 'at %';
         if (select origin from ${store}) = place then return; end if;
       end if;
@@ -99,5 +101,17 @@ export class Session {
     end $$`
     await this.#pool.query({ text, values: [] })
     this.#hasRaisedCounter = true
+    await this.#warnOfUnknownTimeline(to)
+  }
+
+  /** Raising the counter unasked would break programs that keep their tokens in 32 bits. */
+  async #warnOfUnknownTimeline(to: number): Promise<void> {
+    const counter = `${this.#schema}.counter`
+    const text = `select 1 from ${this.#schema}.store, ${counter}
+      where origin like 'at % unknown' and last_value < ${SMALL_COUNTER_LIMIT}`
+    if ((await this.#pool.query({ text, values: [] })).length === 0) return
+    process.emitWarning(
+      `the store at ${this.#location} cannot detect a restore from a snapshot, as the server refuses pg_current_wal_lsn(), so fencing tokens could repeat after one. Give your tokens 64-bit columns, and run once: select setval('${counter}', ${to})`,
+    )
   }
 }

@@ -5,6 +5,7 @@
 // - A commit writes nothing before its epoch has matched that of its key's row.
 // - A key has `expires` exactly when it has no state.
 import { statSync } from 'node:fs'
+import { dirname } from 'node:path'
 import { FENCED, type Tables, type WriterRecord } from '../../batches.ts'
 import {
   type ActorKey,
@@ -32,6 +33,14 @@ const NAMED = `${KEY} and name = ?`
 const DRAW_NUMBER = `update store set counter = max(counter + 1, iif(counter between 1 and ${SMALL_COUNTER_LIMIT}
   and (coalesce(origin, '') not like 'at %' or origin = ?), 0, ?)), origin = ?`
 
+/** Identifies a file by its inode and, as a copy may reuse that, by its creation time if the system reports one. */
+function placeOf(path: string): string {
+  const [file, folder] = [statSync(path, { bigint: true }), statSync(dirname(path), { bigint: true })]
+  // Without statx, Node.js gives the time of the last change instead. The two are equal in a new file, too.
+  const hasBirthtime = [file, folder].some(({ birthtimeNs, ctimeNs }) => birthtimeNs !== ctimeNs)
+  return `at ${file.ino} ${hasBirthtime ? file.birthtimeNs : 0}`
+}
+
 export class SqliteTables implements Tables {
   readonly #file: SqliteFile
   /** A clock that is centuries ahead must leave the numbers safe integers. */
@@ -41,8 +50,7 @@ export class SqliteTables implements Tables {
 
   constructor(file: SqliteFile) {
     this.#file = file
-    const { ino, birthtimeNs } = statSync(file.path, { bigint: true })
-    this.#place = `at ${ino} ${birthtimeNs}`
+    this.#place = placeOf(file.path)
   }
 
   roleOf(node: string): string | undefined {
