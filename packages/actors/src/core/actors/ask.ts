@@ -68,12 +68,22 @@ export interface KeyedTarget {
 class AskHooks {
   unfollow: (() => void) | undefined = undefined
   onLateReply: ((value: unknown) => void) | undefined = undefined
+  /** Gets the receiver's answer after the ask has expired: its error, or undefined for a reply. */
+  onLateAnswer: ((error: TroupeError | undefined) => void) | undefined = undefined
   /** The ask's number while it listens for a reply that arrives after the deadline or abort; otherwise -1. */
   lateNumber = -1
   /** The threads that have had the ask for a cancellable handler (core/turns/cancellations.ts). */
   followers = NO_THREADS
 }
 const NO_THREADS: readonly number[] = []
+
+interface ExpiredAsk {
+  readonly ask: Ask
+  readonly number: number
+  lateFailure?: Promise<TroupeError | undefined>
+}
+/** By its error: an ask that has expired in a backlog, without knowing whether its handler had begun. */
+const expiredInBacklog = new WeakMap<object, ExpiredAsk>()
 
 type Settler = (value: unknown) => void
 /** The executor of all asks' promises leaves its arguments here for a moment, which saves a closure for each ask. */
@@ -151,6 +161,19 @@ export class Ask extends TimerNode implements Asker {
   onLateReply(listener: (value: unknown) => void): void {
     ;(this.#hooks ??= new AskHooks()).onLateReply = listener
   }
+  /**
+   * For the error of an ask that has just expired in a backlog: resolves with the receiver's own error, which says whether
+   * the handler has run, or with undefined if it replies. It may never settle. Returns undefined for other errors.
+   */
+  static lateFailureOf(error: unknown): Promise<TroupeError | undefined> | undefined {
+    const expired = expiredInBacklog.get(error as object)
+    if (expired === undefined) return undefined
+    const { ask, number } = expired
+    return (expired.lateFailure ??= new Promise(resolve => {
+      ;(ask.#hooks ??= new AskHooks()).onLateAnswer = resolve
+      if (number >= 0) ask.core.asks.expectLate(number, ask)
+    }))
+  }
   get #lateNumber(): number {
     return this.#hooks?.lateNumber ?? -1
   }
@@ -193,11 +216,12 @@ export class Ask extends TimerNode implements Asker {
   }
 
   #late(value: unknown): void {
+    this.#hooks?.onLateAnswer?.(undefined)
     if (this.#lateNumber >= 0) this.#hooks!.onLateReply!(value)
   }
 
   fail(error: TroupeError): void {
-    if (this.settled) return
+    if (this.settled) return this.#hooks?.onLateAnswer?.(error)
     this.#close()
     this.#rejectWith(error)
   }
@@ -217,7 +241,9 @@ export class Ask extends TimerNode implements Asker {
     const hint = this.ran === 'no' ? 'its handler had not begun, and will not run' : 'the handler may still run'
     const text = `${inMessage(this.target.id, this.method)}: no reply${senderText} within ${waited} ms; ${hint}`
     const cause = this.core.shedder.causeOfExpiry()
-    return new Expired(text + advice, { actor: this.target.id, method: this.method, ran: this.ran, cause })
+    const error = new Expired(text + advice, { actor: this.target.id, method: this.method, ran: this.ran, cause })
+    if (cause !== undefined && this.ran !== 'no') expiredInBacklog.set(error, { ask: this, number: this.number })
+    return error
   }
   /** Names the ask that the deadline comes from, unless the caller has set it on this very ask. */
   deadlineAdvice(isInherited = false): string {

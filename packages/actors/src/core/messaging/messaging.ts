@@ -354,7 +354,7 @@ export abstract class Messaging implements RefReceiver {
   }
   failTo(thread: number, number: number, error: Error, inOrder = false): void {
     const copy = this.failures.toTroupeError(error)
-    if (thread === this.platform.thread) this.asks.find(number)?.fail(copy)
+    if (thread === this.platform.thread) this.asks.forReply(number)?.fail(copy)
     else this.outbound.fail(thread, number, copy, inOrder)
   }
 }

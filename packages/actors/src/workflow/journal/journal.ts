@@ -94,6 +94,8 @@ export interface JournalEntry extends CallId {
   /** True if an attempt has made several transactions under one idempotency key. */
   hasManyTransactions?: true
   groupWait?: GroupWait
+  /** The attempts that were rejected for overload since the last one that counted: their number, and when the first began. */
+  overload?: { readonly count: number; readonly since: number }
   /** The name of the step's limit, and the permit that it holds or waits for. */
   limit?: string
   permit?: Permit

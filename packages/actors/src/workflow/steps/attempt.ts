@@ -5,13 +5,16 @@
 // - The function cannot be stopped. After its deadline its signal is aborted, it is a straggler, and whatever it still
 //   returns is ignored.
 // - Offloaded calls are cancelled when the function throws or is aborted. It counts as running until they have stopped.
+import { Ask } from '../../core/actors/ask.ts'
 import type { AskLimits } from '../../core/actors/ref.ts'
 import type { BehaviorValue } from '../../core/behaviors/definition.ts'
 import { SystemScope } from '../../core/context/scope.ts'
 import { scopeOwner } from '../../core/context/thread.ts'
 import { Aborted, InvalidCall, TroupeError } from '../../core/errors.ts'
 import { defaultGroupName } from '../../core/groups/spawned-groups.ts'
+import { withTimeout } from '../../core/timeout.ts'
 import type { TraceHeaders } from '../../core/trace.ts'
+import { isOverload } from '../../core/turns/overload/shedder.ts'
 import type { KeyData } from '../../persistent/key-data.ts'
 import type { Step } from '../context.ts'
 import type { JournalEntry } from '../journal/journal.ts'
@@ -19,6 +22,9 @@ import { observers } from '../observer.ts'
 import type { StepCalls } from './step-calls.ts'
 import { addStraggler } from './stragglers.ts'
 import { threadOf, type WorkflowThread } from '../thread.ts'
+
+/** How long an attempt waits to learn whether its expired ask has run. */
+const LATE_FAILURE_TIMEOUT_MS = 5_000
 
 export type AttemptEnd =
   | { readonly value: unknown }
@@ -83,7 +89,7 @@ export class Attempt {
     const ended = core.inStepSpan(trace, span, () => this.#withDeadline(keyData, plan, performStep))
     ended.then(
       value => this.#conclude({ value }),
-      (error: unknown) => this.#conclude({ error }),
+      (error: unknown) => this.#concludeFailed(core, error),
     )
   }
 
@@ -150,6 +156,13 @@ export class Attempt {
     const straggling = this.#addStraggler?.()
     if (isLimited) await straggling
     return error
+  }
+
+  /** Only the receiver of an expired ask knows that it has not run, and says so when its queue gets to the ask. */
+  async #concludeFailed(core: WorkflowThread, error: unknown): Promise<void> {
+    const answer = Ask.lateFailureOf(error)
+    const late = answer && (await withTimeout(core, LATE_FAILURE_TIMEOUT_MS, answer))
+    await this.#conclude({ error: isOverload(late) && late.ran === 'no' ? late : error })
   }
 
   async #conclude(end: AttemptEnd): Promise<void> {

@@ -4,6 +4,8 @@
 import type { StepOptions } from '../context.ts'
 
 const DEFAULT_BACKOFF_MS = { first: 1_000, longest: 60_000 }
+/** Rejections use up no attempts, so a `backoff` of 0 would repeat them in a tight loop. */
+const MIN_OVERLOAD_PAUSE_MS = 100
 
 /** The second argument of `RetryAfter`. */
 export interface RetryAfterOptions {
@@ -53,4 +55,11 @@ export function pauseAfter(
   if (named !== undefined) return Math.max(0, named instanceof Date ? named.getTime() - now : named) * (1 + spread)
   // the exponent is capped, because 0 times Infinity is NaN
   return Math.min(longest, first * 2 ** Math.min(failed - 1, 64)) * (1 - spread)
+}
+
+/** Returns the pause after the `count`th rejection for overload. It always has jitter, so that a burst spreads out. */
+export function overloadPause(count: number, { backoff }: StepOptions<never>, random: () => number): number {
+  const first = Math.max(MIN_OVERLOAD_PAUSE_MS, backoff?.first ?? DEFAULT_BACKOFF_MS.first)
+  const longest = Math.max(first, backoff?.longest ?? DEFAULT_BACKOFF_MS.longest)
+  return Math.min(longest, first * 2 ** (count - 1)) * (1 - random() / 2)
 }

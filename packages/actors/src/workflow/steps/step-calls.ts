@@ -7,6 +7,7 @@
 // - In a step with an undo, an ask that is aborted, expires or is lost gets its true outcome from the call's receipt.
 //   That question follows the call on its route, and a new owner of the key fences the old one, so its answer is final.
 // - An attempt that has ended changes its entry no more.
+import { Ask } from '../../core/actors/ask.ts'
 import type { KeyedAsk, KeyedCall } from '../../core/actors/ref.ts'
 import { JOIN } from '../../core/behaviors/built-in.ts'
 import { toRefusal } from '../../core/values/declared-refusals.ts'
@@ -180,6 +181,7 @@ export class StepCalls implements TransactionFollower {
 
   /** Returns or throws the outcome of a call whose ask has failed. Throws that failure if there is no reply. */
   async #resolve(ask: KeyedAsk, failure: TroupeError, isSent: boolean): Promise<unknown> {
+    void Ask.lateFailureOf(failure) // the attempt needs it, and it arrives before the receipt's answer
     const isAborted = failure instanceof Aborted
     if (!ask.isPersistent || (!isAborted && failure.ran !== 'unknown')) throw failure
     // any repeat runs an idempotent handler, which may wait without end, as `result` does

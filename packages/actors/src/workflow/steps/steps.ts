@@ -9,10 +9,11 @@
 // - A step with a limit runs only while it holds a permit. Each attempt has its own.
 import { type Refusal, TroupeError } from '../../core/errors.ts'
 import { SUSPECT_CRASHES } from '../../core/failover/suspects.ts'
+import { isOverload } from '../../core/turns/overload/shedder.ts'
 import { NEVER } from '../../store/contract.ts'
 import { storedError } from '../../store/names.ts'
 import { Attempt, type AttemptEnd } from './attempt.ts'
-import { pauseAfter, RetryAfter } from './backoff.ts'
+import { overloadPause, pauseAfter, RetryAfter } from './backoff.ts'
 import { Clearance } from './clearance.ts'
 import type { Execution, Request } from '../execution.ts'
 import { describeCall, toStored } from '../journal/journal.ts'
@@ -353,7 +354,12 @@ export class Steps {
     const { store } = this.#run
     const now = store.now()
     const random = (): number => store.keyData.core.platform.random()
-    return Math.min(NEVER, now + Math.ceil(pauseAfter({ failed, error, now }, requestOf(task).options, random)))
+    const [{ overload }, { options }] = [task.entry, requestOf(task)]
+    const pause =
+      overload !== undefined && isOverload(error)
+        ? overloadPause(overload.count, options, random)
+        : pauseAfter({ failed, error, now }, options, random)
+    return Math.min(NEVER, now + Math.ceil(pause))
   }
 
   #conclude(task: Task, ending: Ending): void {
@@ -371,8 +377,9 @@ export class Steps {
     const { entry } = task
     const { options } = requestOf(task)
     const now = this.#run.store.now()
+    noteOverload(task, thrown, startedAt, now)
     // what a step calls may have stopped before the run, and a deployment must not make the run fail
-    const counts = !this.#run.isShuttingDown
+    const counts = !this.#run.isShuttingDown && entry.overload === undefined
     const failed = (entry.failed = (entry.failed ?? 0) + Number(counts))
     const failure = { attempt: entry.attempts!, startedAt, endedAt: now, error }
     entry.failures = [...(entry.failures ?? []), failure].slice(-MAX_KEPT_FAILURES)
@@ -406,6 +413,19 @@ function isInDoubt(task: Task): boolean {
   const { status, wasStopped, crashes = 0 } = task.entry
   const isUncounted = status === 'running' && task.attempt === undefined && wasStopped !== true
   return hasUndo(task) && (isUncounted || crashes > 0) && crashes <= SUSPECT_CRASHES
+}
+
+/**
+ * Sets `entry.overload` if the attempt does not count, as its call was rejected for overload and has not run. Rejections
+ * that last for the step's deadline count as one failure. A step with a single attempt has asked not to be repeated.
+ */
+function noteOverload(task: Task, thrown: unknown, startedAt: number, now: number): void {
+  const { entry } = task
+  const { attempts, deadline = DEFAULT_DEADLINE_MS } = requestOf(task).options
+  const { count = 0, since = startedAt } = entry.overload ?? {}
+  if (isOverload(thrown) && thrown.ran === 'no' && attempts !== 1 && now - since < deadline)
+    entry.overload = { count: count + 1, since }
+  else delete entry.overload
 }
 
 function codeOf(error: unknown): { code?: string } {
