@@ -19,5 +19,5 @@ export interface ThreadPlatform extends Platform, Loader {
  */
 export type ServedThread = Pick<
   Core,
-  'inbound' | 'takeover' | 'nodes' | 'scheduler' | 'timers' | 'asks' | 'channels' | 'calls' | 'threadIds'
+  'inbound' | 'takeover' | 'nodes' | 'scheduler' | 'timers' | 'asks' | 'channels' | 'calls' | 'threadIds' | 'keepSpare'
 >
