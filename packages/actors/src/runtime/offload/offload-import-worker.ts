@@ -4,6 +4,9 @@
 // loaders.
 import type { OffloadTask } from './offload-protocol.ts'
 
+const worker = import('./offload-worker.ts') // Loads while the main thread sends the task.
+worker.catch(() => {}) // `serve` reports a failure to load.
+
 export async function serve(task: OffloadTask): Promise<void> {
-  return (await import('./offload-worker.ts')).serve(task)
+  return (await worker).serve(task)
 }
