@@ -23,6 +23,7 @@ export const CLAIM = 48
 // - n > 0: a frame of n bytes, including this word.
 // - SKIP: the rest of the ring is unused, and the next record is at its start.
 // - n <= -16: a fragment of -n bytes: [n, flags, bytes of the whole frame, 0], then its part of the frame.
+//   If the fourth word is a ticket, the part is in a block instead (blocks.ts), and fills it unless it is the last.
 // Frames above a quarter of the ring are sent as fragments in the same ring, which keeps order and bounds memory.
 
 export const SKIP = -1

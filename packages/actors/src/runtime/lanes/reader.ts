@@ -12,6 +12,7 @@ import type { Receive } from './lane.ts'
 import type { SharedMemory } from './shared-memory.ts'
 import type { ThreadTable } from './thread-table.ts'
 import { allocate, copyBytes, release, temporary } from '../../core/buffers.ts'
+import { BLOCK_BYTES, type Blocks } from './blocks.ts'
 
 /** A large frame whose fragments have partly arrived. */
 interface PartialFrame {
@@ -30,6 +31,7 @@ export class LaneReader {
   readonly #header: Int32Array
   readonly #words: Int32Array
   readonly #bytes: Uint8Array
+  readonly #blocks: Blocks | undefined
   readonly #mask: number
   readonly #quarter: number
   #at: number
@@ -45,6 +47,7 @@ export class LaneReader {
     this.#slot = threadTable.slotOf(to)
     this.#threadTable = threadTable
     const { header, words, bytes } = memory.lane(this.#fromSlot, this.#slot)
+    this.#blocks = memory.blocks
     this.#header = header
     this.#words = words
     this.#bytes = bytes
@@ -116,12 +119,18 @@ export class LaneReader {
       part = { words: new Int32Array(bytes.buffer), bytes, filled: 0 }
     }
     const last = (flags & LAST) !== 0
-    if (part !== undefined) {
+    const ticket = this.#words[(at >> 2) + 3] as number
+    if (part === undefined) {
+      if (ticket !== 0) this.#blocks!.free(ticket)
+    } else if (ticket === 0) {
       copyBytes(this.#bytes, at + FRAGMENT_HEADER, at + length, part.bytes, part.filled)
       part.filled += length - FRAGMENT_HEADER
-    } else if (last) {
-      this.broken++
+    } else {
+      const size = Math.min(BLOCK_BYTES, total - part.filled)
+      if (this.#blocks!.take(ticket, size, part.bytes, part.filled)) part.filled += size
+      else part = undefined
     }
+    if (last && part === undefined) this.broken++
     if (system) this.#system = last ? undefined : part
     else this.#user = last ? undefined : part
     if (!last || part === undefined) return false

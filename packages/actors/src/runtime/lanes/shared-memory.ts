@@ -11,6 +11,7 @@
 import { InvalidCall } from '../../core/errors.ts'
 import { HEAD, TAIL, TAKEN, WANT } from './lane.ts'
 import { MAX_SLOTS, ThreadTable } from './thread-table.ts'
+import { Blocks } from './blocks.ts'
 
 const MAX_THREADS = 1024
 /** The header size of a lane (a ring buffer between two threads): two cache lines each for producer and consumer. */
@@ -29,6 +30,7 @@ export interface SharedBuffers {
   readonly laneBytes: number
   readonly control: SharedArrayBuffer
   readonly rings: SharedArrayBuffer
+  readonly blocks: SharedArrayBuffer | undefined
 }
 
 export interface SharedMemoryOptions {
@@ -46,6 +48,8 @@ export interface SharedMemoryOptions {
   readonly spare?: number | undefined
   /** True if the system is a cluster node. Its hub (the network thread) then takes the last slot. */
   readonly hub?: boolean | undefined
+  /** True to reserve blocks for large frames (blocks.ts). */
+  readonly hasBlocks?: boolean
 }
 
 /**
@@ -61,10 +65,12 @@ export class SharedMemory {
   readonly buffers: SharedBuffers
   readonly slots: number
   readonly threadTable: ThreadTable
+  readonly blocks: Blocks | undefined
 
   constructor(buffers: SharedBuffers) {
     this.buffers = buffers
     this.slots = buffers.slots
+    this.blocks = buffers.blocks && new Blocks(buffers.blocks)
     this.threadTable = new ThreadTable(buffers.control, buffers.slots)
   }
 
@@ -76,7 +82,8 @@ export class SharedMemory {
     const hub = options.hub === true ? 1 : 0
     const { slots, rings } = reserve(threads + hub, Math.min(options.spare ?? 0, MAX_SLOTS - threads - hub), laneBytes)
     const control = ThreadTable.reserve(slots, options.cores)
-    const memory = new SharedMemory({ slots, laneBytes, control, rings })
+    const blocks = options.hasBlocks === true ? Blocks.reserve() : undefined
+    const memory = new SharedMemory({ slots, laneBytes, control, rings, blocks })
     for (let slot = 0; slot < threads; slot++) memory.threadTable.assignSlot(slot)
     if (hub > 0) memory.threadTable.assignHubSlot(slots - 1)
     return memory
@@ -86,7 +93,7 @@ export class SharedMemory {
    * The total bytes reserved, which bounds what the queues between threads ever take. Only touched pages are resident.
    */
   get memoryTotal(): number {
-    return this.buffers.control.byteLength + this.buffers.rings.byteLength
+    return this.buffers.control.byteLength + this.buffers.rings.byteLength + (this.buffers.blocks?.byteLength ?? 0)
   }
 
   /** Returns the memory of the one-way queue from the thread in slot `from` to the thread in slot `to`. */

@@ -16,6 +16,8 @@ import type { Receive } from './lane.ts'
 import type { SharedMemory } from './shared-memory.ts'
 import type { ThreadTable } from './thread-table.ts'
 import { copyBytes } from '../../core/buffers.ts'
+import { BLOCK_BYTES, type Blocks } from './blocks.ts'
+import { HUB } from '../../core/peers/thread-ids.ts'
 
 /** The limits on the backlog of user frames for one thread. */
 export interface LaneLimits {
@@ -50,6 +52,7 @@ export class LaneWriter {
   readonly #header: Int32Array
   readonly #words: Int32Array
   readonly #bytes: Uint8Array
+  readonly #blocks: Blocks | undefined
   readonly #ring: number
   readonly #mask: number
   readonly #maxUnfragmented: number
@@ -79,6 +82,8 @@ export class LaneWriter {
     this.#threadTable = threadTable
     const { header, words, bytes } = memory.lane(this.#fromSlot, this.#toSlot)
     this.#limits = limits
+    // A link is slower than a ring, and its backpressure should reach the sender soon.
+    this.#blocks = from === HUB || to === HUB ? undefined : memory.blocks
     this.#header = header
     this.#words = words
     this.#bytes = bytes
@@ -219,15 +224,23 @@ export class LaneWriter {
 
   #writeFragments(queue: Backlog, length: number, flag: number): boolean {
     while (queue.sent < length) {
-      const part = Math.min(length - queue.sent, this.#maxUnfragmented - FRAGMENT_HEADER)
-      const at = this.#reserve(padded(FRAGMENT_HEADER + part))
-      if (at < 0) return false
+      const from = queue.frontAt + queue.sent
+      const rest = length - queue.sent
+      const ticket = length > BLOCK_BYTES ? (this.#blocks?.borrow() ?? 0) : 0
+      const part = Math.min(rest, ticket === 0 ? this.#maxUnfragmented - FRAGMENT_HEADER : BLOCK_BYTES)
+      const size = FRAGMENT_HEADER + (ticket === 0 ? part : 0)
+      const at = this.#reserve(padded(size))
+      if (at < 0) {
+        if (ticket !== 0) this.#blocks!.free(ticket)
+        return false
+      }
       const flags = flag | (queue.sent === 0 ? FIRST : 0) | (queue.sent + part === length ? LAST : 0)
-      this.#words[at >> 2] = -(FRAGMENT_HEADER + part)
+      this.#words[at >> 2] = -size
       this.#words[(at >> 2) + 1] = flags
       this.#words[(at >> 2) + 2] = length
-      const from = queue.frontAt + queue.sent
-      copyBytes(queue.frontBytes, from, from + part, this.#bytes, at + FRAGMENT_HEADER)
+      this.#words[(at >> 2) + 3] = ticket
+      if (ticket !== 0) this.#blocks!.fill(ticket, queue.frontBytes, from, from + part)
+      else copyBytes(queue.frontBytes, from, from + part, this.#bytes, at + FRAGMENT_HEADER)
       queue.sent += part
     }
     return true

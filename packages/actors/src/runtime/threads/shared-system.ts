@@ -92,7 +92,10 @@ export function createSharedSystem(
   correctClock = true,
 ): SharedSystem {
   const hub = node !== undefined
-  const memory = threads === 1 && !hub ? undefined : SharedMemory.create(threads, { cores, spare: threads + 1, hub })
+  const memory =
+    threads === 1 && !hub
+      ? undefined
+      : SharedMemory.create(threads, { cores, spare: threads + 1, hub, hasBlocks: threads > 1 })
   const slots = memory?.slots ?? 1
   return {
     origin: createOrigin(correctClock),
