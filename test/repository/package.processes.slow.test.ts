@@ -66,7 +66,9 @@ describe.each(packages)('$name', ({ name, folder, version, publishConfig }) => {
     const files = globSync('**/*', { cwd: installed(name), exclude: ['node_modules/**'], withFileTypes: true })
       .filter(entry => entry.isFile())
       .map(entry => join(entry.parentPath, entry.name).slice(installed(name).length + 1))
-    const expected = ['package.json', 'LICENSE', 'README.md', 'dist/index.js', 'dist/api.js.map', 'dist/index.d.ts']
+    // The entry of actors only re-exports, and so has no map.
+    const map = name === '@troupe/actors' ? 'dist/api.js.map' : 'dist/index.js.map'
+    const expected = ['package.json', 'LICENSE', 'README.md', 'dist/index.js', map, 'dist/index.d.ts']
     expect(files).toEqual(expect.arrayContaining(expected))
     const known =
       /^(package\.json|LICENSE|README\.md|dist\/([\w-]+\.(js|js\.map|d\.ts)|LICENSES\.txt|(dashboard-page|template)\.json))$/
