@@ -60,6 +60,7 @@ import { coreMaker, FLUSH_SPANS_WITHIN_MS, type MakeCore } from './tracing.ts'
 import { loadNodeCode, type NodeCode } from './load-node-code.ts'
 import type { ThreadPoolOptions } from '../runtime/threads/workers.ts'
 import { awaited } from '../core/keep-alive.ts'
+import { ThreadOutput } from '../runtime/threads/thread-output.ts'
 /** launch.ts compares this class with its own, to detect a second instance of this package. */
 export { InvalidCall }
 
@@ -188,6 +189,7 @@ class LocalSystem extends SystemScope implements Methods<System> {
   readonly #hosts: HostThreads | undefined
   readonly #store: NodeStore | undefined
   readonly #wakePorts = new WakePorts()
+  readonly #output = new ThreadOutput()
   #rollout: Promise<Rollout> | undefined
   readonly #deps: SharedSystem
   readonly #settings: SystemSettings
@@ -239,6 +241,7 @@ class LocalSystem extends SystemScope implements Methods<System> {
     this.#hosts = hosts && this.#startHosts(hosts, settings, parts)
     this.#platform = new NodePlatform(parts, 0, emit, nodeCode)
     this.#platform.store = this.#store
+    this.#platform.output = this.#output
     this.#platform.offloading.configure(settings.offload)
     this.#core = makeCore(this.#platform, limits)
     this.#shutdown = new Shutdown(this.#core, this.#closingProcess())
@@ -275,7 +278,15 @@ class LocalSystem extends SystemScope implements Methods<System> {
       memory: new SharedMemory(parts.memory!),
       task: { parts, limits, coreFrom: tracing?.module },
       quarantined: () => quarantine.all,
-      pool: { url, workers, count, resourceLimits, wakePorts: this.#wakePorts, store: this.#store },
+      pool: {
+        url,
+        workers,
+        count,
+        resourceLimits,
+        wakePorts: this.#wakePorts,
+        output: this.#output,
+        store: this.#store,
+      },
       rules,
       startsOnDemand: settings.startsOnDemand,
       events: {

@@ -17,6 +17,7 @@ import { ProbePort, RECORDED_EVENT } from './probe-port.ts'
 import { coreMaker } from './tracing.ts'
 import { loadNodeCode } from './load-node-code.ts'
 import { saveCompileCache, saveCompileCacheSoon } from '../runtime/modules/compile-cache.ts'
+import { redirectOutput } from '../runtime/threads/thread-output.ts'
 
 /** Resolves once the thread serves. */
 export async function host({
@@ -29,7 +30,9 @@ export async function host({
   coreFrom,
   wakePort,
   store,
+  output,
 }: HostTask): Promise<void> {
+  if (output !== undefined) redirectOutput(output)
   adoptTrust()
   watchLoggers()
   const makeCore = await coreMaker(coreFrom)

@@ -53,6 +53,7 @@ import { isBareArray } from '../codec/bare-arrays.ts'
 import { RemoteThreads } from '../../core/remote-threads.ts'
 import { SharedBufferTable } from './shared-buffers.ts'
 import type { KeepAlive } from '../../core/keep-alive.ts'
+import type { ThreadOutput } from './thread-output.ts'
 
 /** A thread measures its heap again after this many changes in its actor count, so that placement sees it fill up. */
 const CHANGES_PER_HEAP_CHECK = 1024
@@ -91,6 +92,8 @@ export class NodePlatform implements ThreadPlatform {
   readonly #lastSharedId: SharedArrayBuffer
   store: StoreConnection | undefined
   keepAlive: KeepAlive | undefined
+  /** On the first thread: what the others print. Set it before `start`. */
+  output: ThreadOutput | undefined
   readonly isBareArray = isBareArray
   readonly asyncContext = asyncContext
   readonly offloading: PoolOffloading
@@ -196,7 +199,10 @@ export class NodePlatform implements ThreadPlatform {
     this.#unwatchLoads = this.#heartbeat && watchLoads(state => this.#heartbeat!.setLoadState(state))
     const { lanes } = this
     const sharing = (this.sharing = this.codec.sharing = lanes && ports && this.#createSharing(lanes, ports))
+    const { output } = this
     const receive: Receive = (bytes, words, start, length, from) => {
+      // A plain read is enough, as it follows the atomic one that has found the frame.
+      if (output !== undefined && output.posted[0] !== output.flushed) output.flush()
       if (sharing?.lastId[0] && from !== HUB) sharing.arrived(bytes, words, start)
       if (from !== HUB) core.inbound.receive(bytes, words, start, length, from)
       else if (this.#paths === undefined) remote!.receiveRemote(core, bytes, words, start, length)
@@ -268,6 +274,7 @@ export class NodePlatform implements ThreadPlatform {
     this.#hasRef = false
     clearTimeout(this.#timeout)
     this.#loop?.close()
+    this.output?.close()
     this.sharing?.close()
     this.#unwatchLoads?.()
   }
@@ -466,6 +473,7 @@ export class NodePlatform implements ThreadPlatform {
   }
 
   #handleThreadGone(thread: number, inOrder: boolean): void {
+    this.output?.flush()
     this.#paths?.barrier()
     const report: Receive = (bytes, words, start) => {
       this.sharing?.arrived(bytes, words, start)

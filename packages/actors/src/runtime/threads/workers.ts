@@ -14,6 +14,7 @@ import type { StoreAccess } from '../store/port-connection.ts'
 import type { SharedSystem } from './shared-system.ts'
 import type { SystemLimits } from '../../core/platform.ts'
 import type { Upgrade } from '../../core/behaviors/registry.ts'
+import type { OutputAccess, ThreadOutput } from './thread-output.ts'
 
 export interface ResourceLimits {
   maxOldGenerationSizeMb?: number
@@ -31,6 +32,8 @@ export interface ThreadPoolOptions {
   readonly resourceLimits: ResourceLimits | undefined
   /** The ports by which the main thread wakes workers. The pool adds one for each thread that it starts. */
   readonly wakePorts?: WakePorts
+  /** Receives what the threads print. */
+  readonly output?: ThreadOutput
   /** The system's store, if it has one. The pool connects each thread that it starts. */
   readonly store?: { access(): StoreAccess } | undefined
 }
@@ -50,6 +53,8 @@ export interface HostTask {
   readonly coreFrom?: string | undefined
   /** The port through which this thread and the main thread wake each other. The pool sets it. */
   readonly wakePort?: MessagePort
+  /** Where the thread prints. The pool sets it. */
+  readonly output?: OutputAccess | undefined
   /** The thread's access to the system's store, if it has one. The pool sets it. */
   readonly store?: StoreAccess | undefined
 }
@@ -85,7 +90,9 @@ export class ThreadPool {
     const { port1, port2: wakePort } = new MessageChannel()
     wakePorts?.add(task.thread, port1)
     const store = this.#options.store?.access()
-    const ended = host.run({ ...task, wakePort, store }, store ? [wakePort, store.control] : [wakePort]).then(
+    const output = this.#options.output?.access()
+    const ports = [wakePort, store?.control, output?.port].filter(port => port !== undefined)
+    const ended = host.run({ ...task, wakePort, store, output }, ports).then(
       () => new Error('it ended by itself'),
       (error: unknown) => error,
     )

@@ -1,0 +1,108 @@
+// Carries what host threads print to the first thread's `process.stdout` and `process.stderr`.
+//
+// Node.js sends a worker's next chunk only when the last one has been acknowledged, so replies would overtake output.
+// Here a thread posts each chunk at once, and then counts it in shared memory. The first thread compares that count
+// before it handles a frame.
+//
+// Invariant: a chunk is written before all frames and chunks that follow from it, whichever threads they pass through.
+import { setImmediate } from 'node:timers'
+import { MessageChannel, type MessagePort, receiveMessageOnPort } from 'node:worker_threads'
+
+/** After this much output, `write` returns false until the first thread has written it. */
+const HIGH_WATER_MARK = 64 * 1024
+const STREAMS = ['stdout', 'stderr'] as const
+
+/** A host thread's end of the connection. */
+export interface OutputAccess {
+  readonly port: MessagePort
+  readonly posted: Int32Array
+}
+
+interface Chunk {
+  readonly stream: (typeof STREAMS)[number]
+  readonly data: string | Uint8Array
+  readonly encoding: BufferEncoding
+  /** How many chunks all threads had posted before this one. It wraps around. */
+  readonly position: number
+  readonly awaitsDrain: boolean
+}
+
+/** On a host thread: sends its standard streams through `access` from now on. */
+export function redirectOutput({ port, posted }: OutputAccess): void {
+  // The workers of Bun and Deno print without the first thread.
+  if ('bun' in process.versions || 'deno' in process.versions) return
+  for (const name of STREAMS) {
+    const stream = process[name]
+    const write = stream.write.bind(stream) as (...args: unknown[]) => boolean
+    let unconfirmed = 0
+    const hasRoom = (): boolean => unconfirmed < HIGH_WATER_MARK
+    stream._writev = (chunks: { chunk: Chunk['data']; encoding: BufferEncoding }[], done) => {
+      for (const { chunk: data, encoding } of chunks) {
+        if (data.length === 0) continue
+        const awaitsDrain = hasRoom() && (unconfirmed += data.length) >= HIGH_WATER_MARK
+        const position = Atomics.load(posted, 0)
+        port.postMessage({ stream: name, data, encoding, position, awaitsDrain } satisfies Chunk)
+        Atomics.add(posted, 0, 1)
+      }
+      done()
+    }
+    // A late `done` would also slow a pipe down, but the stream would then hold back the lines of `console.log`.
+    stream.write = (...args: unknown[]) => write(...args) && hasRoom()
+    port.on('message', (drained: Chunk['stream']) => {
+      if (drained !== name) return
+      unconfirmed = 0
+      stream.emit('drain')
+    })
+  }
+}
+
+/** The first thread's side. It does not keep the process alive. */
+export class ThreadOutput {
+  /** Output is waiting if `posted[0]` differs from `flushed`. */
+  readonly posted: Int32Array = new Int32Array(new SharedArrayBuffer(4))
+  flushed = 0
+  readonly #ports = new Set<MessagePort>()
+  #received: [Chunk, MessagePort][] = []
+
+  /** Connects one more thread. */
+  access(): OutputAccess {
+    const { port1: port, port2 } = new MessageChannel()
+    this.#ports.add(port)
+    port.on('message', (chunk: Chunk) => {
+      this.#received.push([chunk, port])
+      this.flush()
+    })
+    port.once('close', () => this.#ports.delete(port)).unref()
+    return { port: port2, posted: this.posted }
+  }
+
+  /** Writes all chunks that were posted before this call. A later one waits, as its predecessor may not be here yet. */
+  flush(): void {
+    const end = (this.flushed = Atomics.load(this.posted, 0))
+    const offsetOf = ({ position }: Chunk): number => (position - end) | 0
+    const received = this.#received
+    for (const port of this.#ports) {
+      for (let entry = receiveMessageOnPort(port); entry !== undefined; entry = receiveMessageOnPort(port)) {
+        received.push([entry.message as Chunk, port])
+        if (offsetOf(entry.message as Chunk) > 0) break
+      }
+    }
+    this.#received = received.filter(([chunk]) => offsetOf(chunk) > 0)
+    if (this.#received.length > 0) setImmediate(() => this.flush())
+    received.sort(([a], [b]) => offsetOf(a) - offsetOf(b))
+    for (const [chunk, port] of received) if (offsetOf(chunk) <= 0) writeChunk(chunk, port)
+  }
+
+  close(): void {
+    this.flush()
+    for (const port of this.#ports) port.close()
+    this.#ports.clear()
+  }
+}
+
+function writeChunk({ stream, data, encoding, awaitsDrain }: Chunk, port: MessagePort): void {
+  process[stream].write(typeof data === 'string' ? Buffer.from(data, encoding) : Buffer.from(data))
+  if (!awaitsDrain) return
+  if (process[stream].writableNeedDrain) process[stream].write('', () => port.postMessage(stream))
+  else port.postMessage(stream)
+}

@@ -1,0 +1,55 @@
+// What handlers print on other threads: its order among the program's own output, and its back-pressure.
+import { expect, test } from 'vitest'
+import { project, runIn } from '../loading/project.ts'
+
+const PRINTER = `TROUPE\nimport { once } from 'node:events'
+  export const printer = behavior(import.meta, {
+    name: 'printer',
+    state: () => 0,
+    handlers: {
+      print(_, from, count, method = 'log') { for (let line = from; line < from + count; line++) console[method](line) },
+      async alternate(_, other, count) {
+        for (let line = 0; line < count; line += 3) {
+          await other.ask.print(line, 2)
+          console.log(line + 2)
+        }
+      },
+      async fill() {
+        while (process.stdout.write(Buffer.alloc(1_000, ' ')));
+        await once(process.stdout, 'drain')
+        process.stdout.write('6f6b', 'hex')
+      },
+    },
+  })`
+const run = (body: string) =>
+  runIn(
+    project({
+      'printer.js': PRINTER,
+      'main.js': `TROUPE\nimport { printer } from './printer.js'
+        const system = await createSystem({ threads: 2, askDeadline: 60_000, blockedAfter: 0 })
+        const [a, b] = await Promise.all([1, 2].map(on => system.spawn(printer, undefined, { on: thread(on) })))
+        ${body}
+        process.exit()`,
+    }),
+    'main.js',
+  )
+const numbers = (count: number): string => Array.from({ length: count }, (_, line) => line).join('\n')
+
+test('output precedes what its caller prints next, on any thread, and survives an exit', async () => {
+  const output = await run(`await a.ask.alternate(b, 90); console.log(90); await b.ask.print(0, 10, 'error')`)
+  expect(output).toEqual({ stdout: numbers(91), stderr: `${numbers(10)}\n` })
+})
+
+test('a test that replaces process.stdout.write has all output when its ask returns', async () => {
+  const { stdout } = await run(`let text = ''
+    process.stdout.write = chunk => void (text += chunk)
+    await a.ask.print(0, 20_000)
+    delete process.stdout.write
+    console.log(text === Array.from({ length: 20_000 }, (_, line) => line + '\\n').join(''))`)
+  expect(stdout).toBe('true')
+})
+
+test('a handler that writes much gets back-pressure', async () => {
+  const { stdout } = await run(`await a.ask.fill(); await new Promise(done => process.stdout.write('', done))`)
+  expect(stdout).toBe('ok')
+})
