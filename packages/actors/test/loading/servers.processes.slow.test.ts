@@ -270,8 +270,9 @@ test.each(['close', 'upgrade'])(
     const logging = `TROUPE\nimport { createWriteStream } from 'node:fs'\nimport { isMainThread } from 'node:worker_threads'\nimport pino from 'pino'
     const logger = pino(pino.destination({ dest: 'pino.log', sync: false, minLength: 4096 }))
     const stream = createWriteStream('stream.log', { flags: 'a' })
-    process.on('exit', () => { if (!isMainThread) throw new Error('broken') })
-    const log = text => void (logger.child({}).info(text), stream.write(text))
+    const transport = pino(pino.transport({ target: 'pino/file', options: { destination: 'transport.log', minLength: 4096 } }))
+    for (const event of ['exit', 'beforeExit']) process.on(event, () => isMainThread || console.error(event))
+    const log = text => void (logger.child({}).info(text), transport.info(text), stream.write(text))
     export const job = offload(import.meta, 'job', () => log('job'))
     ${defining('cart', `log('handler')`)}`
     const cwd = project({
@@ -286,15 +287,29 @@ test.each(['close', 'upgrade'])(
     })
     symlinkSync(join(root, 'node_modules/pino'), join(cwd, 'node_modules/pino'))
     const { stderr } = await runIn(cwd, 'main.js')
-    for (const file of ['pino.log', 'stream.log'])
+    for (const file of ['pino.log', 'transport.log', 'stream.log'])
       expect(
         readFileSync(join(cwd, file), 'utf8')
           .match(/job|handler/g)
           ?.toSorted(),
       ).toEqual(['handler', 'job'])
-    expect(stderr).toContain(`a listener of 'exit' on a worker thread has failed: broken`)
+    expect(stderr).toBe('')
   },
 )
+
+test('a thread that an exception ends calls no exit listener', async () => {
+  const cwd = project({
+    'main.js': `TROUPE\nimport { writeSync } from 'node:fs'
+      process.on('exit', () => writeSync(1, 'exit'))
+      const crash = () => new Promise(() => setTimeout(() => { throw new Error('broken') }))
+      export const job = offload(import.meta, 'job', crash)
+      ${defining('cart', 'crash()')}
+      const system = await createSystem({ threads: 1 })
+      await Promise.allSettled([system.run(job), (await system.spawn(cart)).ask.get()])
+      await system.close()`,
+  })
+  expect((await runIn(cwd, 'main.js')).stdout).toBe('exit')
+})
 
 describe('the data of a built server', () => {
   const TOOLS = {

@@ -1,7 +1,7 @@
-// Gives the application's modules on a worker thread the orderly end that they would have on the main thread.
+// Flushes the logs of a worker thread before it ends. Troupe terminates its workers, which would drop buffered lines.
 //
-// Troupe terminates its workers, and a terminated worker emits no `exit` event. Buffered loggers write their last lines
-// on that event, or count on the event loop to finish their writes.
+// Invariant: the end of a thread calls no `exit` or `beforeExit` listener. A module adds those for the end of the process,
+// and they may remove what other threads still use.
 import { subscribe } from 'node:diagnostics_channel'
 import { setTimeout as sleep } from 'node:timers/promises'
 import { messageOf } from '../../core/errors.ts'
@@ -13,9 +13,12 @@ const WRITE_REQUEST = /^(FSReq|WriteWrap|SimpleWriteWrap)/
 interface Destination {
   readonly destroyed?: boolean
   flushSync?(): void
+  end?(): void
   once?(event: 'close', listener: () => void): unknown
 }
 const destinations = new Set<Destination>()
+/** The streams of pino's transports. Each has a worker, which writes its own buffer only when the stream ends. */
+const transports = new Set<Destination>()
 
 /** Notes the streams to which pino writes on this thread. It flushes them itself only on the main thread. */
 export function watchLoggers(): void {
@@ -29,6 +32,18 @@ export function watchLoggers(): void {
     destinations.add(stream)
     stream.once?.('close', () => destinations.delete(stream))
   })
+  process.on('worker', worker => {
+    const stream = (worker as { stream?: Partial<WeakRef<Destination>> }).stream?.deref?.()
+    if (stream?.flushSync === undefined) return
+    transports.add(stream)
+    worker.once('exit', () => transports.delete(stream))
+  })
+  // Node.js itself emits `exit` on a worker that an exception ends.
+  process.on('uncaughtExceptionMonitor', () => {
+    if (process.listenerCount('uncaughtException') > 0 || process.hasUncaughtExceptionCaptureCallback()) return
+    process.removeAllListeners('exit')
+    flushLoggers()
+  })
 }
 
 function streamKeyOf(logger: object | null): symbol | undefined {
@@ -37,14 +52,11 @@ function streamKeyOf(logger: object | null): symbol | undefined {
   return key ?? streamKeyOf(Object.getPrototypeOf(logger) as object | null)
 }
 
-/** Runs the listeners of `beforeExit` and `exit`, and resolves when the thread may be terminated. Never rejects. */
+/** Resolves when the thread may be terminated. Never rejects. */
 export async function prepareThreadExit(): Promise<void> {
-  runListeners('beforeExit')
   const until = performance.now() + WRITES_TIMEOUT_MS
   while (isWriting() && performance.now() < until) await sleep(1)
-  for (const stream of destinations)
-    if (stream.destroyed !== true) attempt('flushing a logger', () => stream.flushSync?.())
-  runListeners('exit')
+  flushLoggers()
   await flushOutput()
 }
 
@@ -56,18 +68,15 @@ export async function flushOutput(): Promise<void> {
 
 const isWriting = (): boolean => process.getActiveResourcesInfo?.().some(kind => WRITE_REQUEST.test(kind)) === true
 
-function runListeners(event: string): void {
-  const emitter: NodeJS.EventEmitter = process
-  for (const listener of emitter.listeners(event)) {
-    emitter.off(event, listener as () => void)
-    attempt(`a listener of '${event}'`, () => listener.call(process, 0))
-  }
-}
-
-function attempt(what: string, work: () => unknown): void {
-  try {
-    work()
-  } catch (error) {
-    console.error(`Troupe: ${what} on a worker thread has failed: ${messageOf(error)}`)
+function flushLoggers(): void {
+  // Transports come last, as another destination may write to one.
+  for (const stream of [...destinations.difference(transports), ...transports]) {
+    if (stream.destroyed === true) continue
+    try {
+      stream.flushSync?.()
+      if (transports.has(stream)) stream.end?.() // blocks until the transport has closed
+    } catch (error) {
+      console.error(`Troupe: flushing a logger on a worker thread has failed: ${messageOf(error)}`)
+    }
   }
 }

@@ -60,7 +60,7 @@ const STABLE_LIFETIME_MS = 10_000
 /** The delay before starting a replacement thread is retried, if all shared-memory slots are still occupied. */
 const SLOT_RETRY_DELAY_MS = 50
 /** How long a thread that has ended in order may take to flush its loggers. */
-const EXIT_LISTENERS_TIMEOUT_MS = 3_000
+const LOG_FLUSH_TIMEOUT_MS = 3_000
 /** Started threads multiply by this when one more is needed, or a loop of spawns would wait for each start in turn. */
 const GROWTH_FACTOR = 4
 
@@ -183,7 +183,7 @@ export class HostThreads implements LogicalThreads {
     await this.#watchdog?.close()
     this.#pool.expectEnd()
     await this.#pool.waitForTasks(ms, () => true)
-    await this.#pool.waitForTasks(EXIT_LISTENERS_TIMEOUT_MS, thread => this.#hasEnded(thread))
+    await this.#pool.waitForTasks(LOG_FLUSH_TIMEOUT_MS, thread => this.#hasEnded(thread))
     const stuck = await this.#pool.end()
     for (const thread of this.living) if (stuck.includes(this.#workerOf(thread))) this.#deps.events.stuck(thread)
   }
@@ -263,12 +263,12 @@ export class HostThreads implements LogicalThreads {
 
   async #end(thread: number): Promise<void> {
     const worker = this.#workerOf(thread)
-    if (this.#hasEnded(thread)) await this.#pool.waitForTasks(EXIT_LISTENERS_TIMEOUT_MS, other => other === thread)
+    if (this.#hasEnded(thread)) await this.#pool.waitForTasks(LOG_FLUSH_TIMEOUT_MS, other => other === thread)
     this.#pool.stop(thread)
     if (!(await this.#pool.waitForExit(worker))) this.#deps.events.stuck(thread)
   }
 
-  /** True if the thread has ended in order. Its worker may still run the application's `exit` listeners. */
+  /** True if the thread has ended in order. Its worker may still be flushing its loggers. */
   #hasEnded(thread: number): boolean {
     return this.#deps.memory.threadTable.state(thread) === 'ended'
   }
