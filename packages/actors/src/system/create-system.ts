@@ -6,7 +6,7 @@
 // - A system uses the classes and registries of the package instance whose `createSystem` was called.
 import { createRequire } from 'node:module'
 import { evaluationHooks } from '../core/behaviors/evaluations.ts'
-import { halt, isHostThread } from '../runtime/modules/host-mark.ts'
+import { callTracking, halt, isHostThread, NO_SYSTEM_IN_CALL } from '../runtime/modules/host-mark.ts'
 import { findRequired, withoutLoaderQuery } from '../runtime/modules/module-identity.ts'
 import type { AnyNodeOptions, AutoNodeOptions } from './auto-options.ts'
 import type { NodeOptions } from './node-options.ts'
@@ -21,11 +21,13 @@ evaluationHooks.withoutLoaderQuery = withoutLoaderQuery
 
 /**
  * Starts a system: the threads that host actors and, with `node`, this process's place in a cluster. Rejects with
- * InvalidCall when an option is wrong, and with NodeRefused when the process cannot join its cluster. On a host thread,
- * where a whole program may be loaded for its behaviors, this never resolves.
+ * InvalidCall when an option is wrong, and with NodeRefused when the process cannot join its cluster. On a system's own
+ * threads, it rejects with InvalidCall in a handler or an offloaded function. At the top level of a program that such a
+ * thread loads for its behaviors, it never resolves.
  */
 export function createSystem(options: SystemOptions<'auto' | AutoNodeOptions | NodeOptions> = {}): Promise<System> {
-  return isHostThread() ? halt() : create(options)
+  if (!isHostThread()) return create(options)
+  return callTracking.isInCall?.() ? Promise.reject(new InvalidCall(`createSystem: ${NO_SYSTEM_IN_CALL}`)) : halt()
 }
 
 async function create(options: SystemOptions<AnyNodeOptions>): Promise<System> {

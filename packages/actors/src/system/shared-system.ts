@@ -11,7 +11,7 @@ import { InvalidCall, SystemClosed } from '../core/errors.ts'
 import { checkSameInDevelopment } from '../disk/data-path.ts'
 import { displayPath, pathOf } from '../runtime/modules/application-files.ts'
 import { afterPrerendering, isBuild } from '../runtime/modules/build-mark.ts'
-import { halt, isHostThread, isLoadingModule } from '../runtime/modules/host-mark.ts'
+import { callTracking, halt, isHostThread, isLoadingModule } from '../runtime/modules/host-mark.ts'
 import { toolSettingsFor } from '../runtime/modules/tool-settings.ts'
 import type { AutoNodeOptions } from './auto-options.ts'
 import { createSystem } from './create-system.ts'
@@ -117,7 +117,7 @@ function warnOfClose(error: unknown): void {
 }
 
 function useOnHostThread(url: string): Promise<never> {
-  if (isLoadingModule()) return halt()
+  if (isLoadingModule() && !callTracking.isInCall?.()) return halt()
   const text = `the system of ${displayPath(url)} exists only on the main thread. In a handler use ctx, or a ref that you have passed to the actor`
   return Promise.reject(new InvalidCall(text))
 }

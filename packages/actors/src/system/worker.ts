@@ -18,6 +18,7 @@ import { coreMaker } from './tracing.ts'
 import { loadNodeCode } from './load-node-code.ts'
 import { saveCompileCache, saveCompileCacheSoon } from '../runtime/modules/compile-cache.ts'
 import { redirectOutput } from '../runtime/threads/thread-output.ts'
+import { trackActorCode } from './actor-code.ts'
 
 /** Resolves once the thread serves. */
 export async function host({
@@ -38,7 +39,9 @@ export async function host({
   const makeCore = await coreMaker(coreFrom)
   const emit = (event: string, data: unknown): void =>
     core.calls.send(0, 'emit', port.record(event, data) ? [RECORDED_EVENT, [event, data]] : [event, data])
-  const platform = new NodePlatform(parts, thread, emit, parts.node && (await loadNodeCode(parts.node.reach)))
+  const nodeCode = parts.node && (await loadNodeCode(parts.node.reach))
+  trackActorCode(() => core)
+  const platform = new NodePlatform(parts, thread, emit, nodeCode)
   platform.store = store && new PortConnection(store)
   const core = makeCore(platform, limits)
   const port = new ProbePort(parts, core)

@@ -18,17 +18,35 @@ export function isHostThread(): boolean {
   return typeof workerData === 'object' && workerData !== null && (workerData as Record<string, unknown>)[MARK] === true
 }
 
+/** Tells a thread's calls from the top level of its modules. The thread's entry file sets what it can provide. */
+interface CallTracking {
+  /** True if the running code is certainly that of an actor or of an offloaded function. */
+  isInCall?: () => boolean
+  /** Runs the import of a module so that its top level counts as no call. */
+  outsideCalls?: <T>(load: () => T) => T
+  /** Called if code halts while no module is loading. */
+  onLateHalt?: () => void
+}
+
 interface Copies {
+  /** A copy of an older release does not create this. */
+  calls?: CallTracking
   /** The URL of each copy of this package that the thread has loaded. */
   readonly from: string[]
   readonly waiting: Set<(stack: string) => void>
 }
 const KEY = Symbol.for('troupe:copies')
-const copies = ((globalThis as { [KEY]?: Copies })[KEY] ??= { from: [], waiting: new Set() })
+const holder = (isHostThread() ? globalThis : {}) as { [KEY]?: Copies }
+const copies: Copies = (holder[KEY] ??= { from: [], waiting: new Set() })
 if (isHostThread()) copies.from.push(import.meta.url)
 
 /** The URLs of the copies of this package that this worker thread has loaded. There should be only one. */
 export const loadedCopies: readonly string[] = copies.from
+
+export const callTracking: CallTracking = (copies.calls ??= {})
+
+export const NO_SYSTEM_IN_CALL: string =
+  'a handler, a goroutine or an offloaded function cannot create a system, as it runs on a thread of another one. In an actor, use ctx.spawn or ctx.run. If a library creates the system, call it from the main thread'
 
 /** The call stacks at which modules have halted on this thread. */
 export const haltStacks: string[] = []
@@ -43,6 +61,7 @@ export const isLoadingModule = (): boolean => copies.waiting.size > 0
 export function halt(): Promise<never> {
   const stack = new Error().stack ?? ''
   if (isLoadingModule()) haltStacks.push(stack)
+  else callTracking.onLateHalt?.()
   for (const listener of copies.waiting) listener(stack)
   return new Promise(() => {})
 }

@@ -8,7 +8,7 @@ import { workerData } from 'node:worker_threads'
 import { type DefiningModule, evaluationHooks } from '../../core/behaviors/evaluations.ts'
 import { applicationFile, NEEDS_COMPILER, scriptFile } from './application-files.ts'
 import { loadCompiler } from './compiler.ts'
-import { isHostThread, MERGE_HOOK } from './host-mark.ts'
+import { callTracking, isHostThread, MERGE_HOOK } from './host-mark.ts'
 import { trackImport } from './loads.ts'
 import { isUnsupportedSource, ModuleRunner } from './module-runner.ts'
 import { nodeFlags } from './node-flags.ts'
@@ -61,7 +61,8 @@ export const isLoadingPackage = (): boolean => runner?.isLoadingPackage === true
 
 /** Imports a module. After a failure, the next call evaluates again what has failed. */
 export function importModule(url: string): Promise<unknown> {
-  return trackImport(url, () => importByNodeOrRunner(url))
+  const load = (): Promise<unknown> => trackImport(url, () => importByNodeOrRunner(url))
+  return callTracking.outsideCalls?.(load) ?? load()
 }
 
 async function importByNodeOrRunner(url: string): Promise<unknown> {

@@ -20,6 +20,7 @@ import type { OffloadRequest, OffloadTask } from './offload-protocol.ts'
 import { flushOutput, prepareThreadExit, watchLoggers } from './thread-exit.ts'
 import type { DeclaredClass } from '../../core/platform.ts'
 import { expectRefusals } from '../../core/values/declared-refusals.ts'
+import { callTracking } from '../modules/host-mark.ts'
 
 /** How long a job may go on after an earlier job's exception, which may have broken something that it waits for. */
 const EXCEPTION_GRACE_MS = 60_000
@@ -31,13 +32,13 @@ watchLoggers()
 expectRefusals((workerData as { refusals: DeclaredClass[] }).refusals)
 const codec = new Codec(new SharedTable((workerData as { shapes: SharedArrayBuffer }).shapes), [attachmentSerializer])
 const loader = new ModuleLoader(codec)
-/** The number of the job that started the running code. */
-const jobContext = new AsyncLocalStorage<number | undefined>()
+/** The number of the job that started the running code, or null if a resource has. */
+const jobContext = new AsyncLocalStorage<number | null | undefined>()
 
 /** A resource serves all jobs, so its callbacks do not belong to the job that opens it. */
 class ThreadResources extends Resources {
   override get(resource: DeclaredResource): Promise<unknown> {
-    return jobContext.run(undefined, () => super.get(resource))
+    return jobContext.run(null, () => super.get(resource))
   }
 }
 const closeFailures: string[] = []
@@ -60,6 +61,10 @@ export function serve(task: OffloadTask): void {
     enterJob: number => jobContext.enterWith(number),
     flushOutput: () => (stdout.writableLength + stderr.writableLength === 0 ? undefined : flushOutput()),
   })
+  callTracking.isInCall = () => {
+    const job = jobContext.getStore()
+    return job === null || (job !== undefined && job === runner.currentJob)
+  }
   task.port.on('message', (request: OffloadRequest) => {
     if (request !== 'wake' && request.kind === 'close') void closeResources(runner, request.withinMs)
     else runner.receive(request)
