@@ -29,8 +29,8 @@ interface Chunk {
 
 /** On a host thread: sends its standard streams through `access` from now on. */
 export function redirectOutput({ port, posted }: OutputAccess): void {
-  // The workers of Bun and Deno print without the first thread.
-  if ('bun' in process.versions || 'deno' in process.versions) return
+  // The workers of Deno print without the first thread.
+  if ('deno' in process.versions) return
   for (const name of STREAMS) {
     const stream = process[name]
     const write = stream.write.bind(stream) as (...args: unknown[]) => boolean
@@ -72,7 +72,8 @@ export class ThreadOutput {
       this.#received.push([chunk, port])
       this.flush()
     })
-    port.once('close', () => this.#ports.delete(port)).unref()
+    port.once('close', () => this.#ports.delete(port))
+    port.unref()
     return { port: port2, posted: this.posted }
   }
 
