@@ -270,9 +270,10 @@ test.each(['close', 'upgrade'])(
     const logging = `TROUPE\nimport { createWriteStream } from 'node:fs'\nimport { isMainThread } from 'node:worker_threads'\nimport pino from 'pino'
     const logger = pino(pino.destination({ dest: 'pino.log', sync: false, minLength: 4096 }))
     const stream = createWriteStream('stream.log', { flags: 'a' })
-    const transport = pino(pino.transport({ target: 'pino/file', options: { destination: 'transport.log', minLength: 4096 } }))
+    const transport = pino.transport({ target: 'pino/file', options: { destination: 'transport.log', minLength: 4096 } })
+    await new Promise(done => transport.once('ready', done))
     for (const event of ['exit', 'beforeExit']) process.on(event, () => isMainThread || console.error(event))
-    const log = text => void (logger.child({}).info(text), transport.info(text), stream.write(text))
+    const log = text => void (logger.child({}).info(text), pino(transport).info(text), stream.write(text))
     export const job = offload(import.meta, 'job', () => log('job'))
     ${defining('cart', `log('handler')`)}`
     const cwd = project({

@@ -7,13 +7,13 @@
 // - An offer of another protocol, such as h2c, is ignored, and its request is answered over HTTP/1.1.
 import { type IncomingMessage, type Server, ServerResponse, STATUS_CODES } from 'node:http'
 import { createRequire } from 'node:module'
-import type { Socket } from 'node:net'
 import type { Duplex } from 'node:stream'
 import type * as Library from 'ws'
 import type { Admission } from '../access/admission.ts'
 import { ALL_FEEDS } from './feed-routes.ts'
 import { NodeIncoming } from '../incoming.ts'
 import type { Sockets } from './sockets.ts'
+import { hasOpenResponse } from '../../runtime/threads/private-apis.ts'
 
 const PROTOCOL = 'troupe'
 /** How long the socket stays open after a WebSocket upgrade was refused, so that the caller can read the response. */
@@ -99,10 +99,10 @@ function ignoreOffer(server: Server, request: IncomingMessage, socket: Duplex, h
     socket.unshift(Buffer.concat([Buffer.from(`${text}\r\n`, 'latin1'), head]))
     return void server.emit('encrypted' in socket ? 'secureConnection' : 'connection', socket)
   }
-  const connection = request.socket as Socket & { _httpMessage?: unknown }
+  const connection = request.socket
   for (const stream of new Set([socket, connection])) stream.on('error', () => stream.destroy())
   // an earlier request on this connection is still being answered
-  if (connection._httpMessage) return void connection.destroy()
+  if (hasOpenResponse(connection)) return void connection.destroy()
   const response = new ServerResponse(request)
   response.shouldKeepAlive = false
   response.assignSocket(connection)
