@@ -4,8 +4,8 @@
 // - The permission belongs to the object, and does not travel with it. A copy needs none, as it is plain data.
 // - An instance of a built-in class, or of a subclass, is never sent this way: its content is not in its properties.
 
-/** Undefined until the first call of `asPlain`, so that other programs pay for no lookups. */
-let marked: WeakSet<object> | undefined
+/** The objects that `asPlain` was given. Undefined until its first call, so that other programs pay for no lookups. */
+export let plainRoots: WeakSet<object> | undefined
 
 /**
  * Lets a value be sent although it holds class instances, such as a parser's tree: `return asPlain(parse(text))`. As with
@@ -13,11 +13,11 @@ let marked: WeakSet<object> | undefined
  * and private fields. Classes with a `codec` keep it. Returns the same value, unchanged.
  */
 export function asPlain<T>(value: T): T {
-  if (typeof value === 'object' && value !== null) (marked ??= new WeakSet()).add(value)
+  if (typeof value === 'object' && value !== null) (plainRoots ??= new WeakSet()).add(value)
   return value
 }
 
-export const isMarkedPlain = (value: object): boolean => marked !== undefined && marked.has(value)
+export const isMarkedPlain = (value: object): boolean => plainRoots !== undefined && plainRoots.has(value)
 
 /** What a walk needs to know about a class. With 'inherits', a for-in loop also finds properties of its prototypes. */
 type ClassKind = 'built-in' | 'inherits' | 'simple'
