@@ -14,7 +14,6 @@ import { nameOf } from '../core/peers/thread-ids.ts'
 import type { HubNotification, HubCommand, Unconfirmed } from '../core/peers/node-settings.ts'
 import type { StoreHealth } from '../store/health.ts'
 import type { ClusterMember } from './shutdown.ts'
-import { links } from './standalone.ts'
 
 /** A node of the cluster, as this node sees it. */
 export interface Member {
