@@ -35,6 +35,8 @@ export interface StoreClock {
   now(): number
   /** Returns the wall-clock time, in ms since 1970. */
   wall(): number
+  /** Returns the time up to which rows may expire, if a writer's clock can be behind `wall`, as under a fake `Date`. */
+  earliestWall?(): number
   /** Calls `run` after `ms`. Returns a function that cancels it. */
   setTimer(ms: number, run: () => void): () => void
 }

@@ -13,12 +13,12 @@ afterEach(() => void vi.useRealTimers())
 const a = { group: 'g', key: 'a' }
 const OPENING = { kind: 'memory', location: 'memory', state: 'opening', since: 0, rewinds: 0 } as StoreHealth
 
-function setUp(health: Partial<StoreHealth> = {}, open?: () => Promise<StateStore>) {
+function setUp(health: Partial<StoreHealth> = {}, open?: () => Promise<StateStore>, lagMs = 0) {
   const store = new FaultyStore(new MemoryStore(), (ms, run) => setTimeout(run, ms))
   const reported: StoreHealth[] = []
   const service = new StoreService({
     health: { ...OPENING, ...health },
-    clock: { ...realPlatform, now: Date.now, wall: Date.now },
+    clock: { ...realPlatform, now: Date.now, wall: Date.now, earliestWall: () => Date.now() - lagMs },
     process: { id: 'a', cluster: 'a', pid: '', hasEnded: () => false },
     open: open ?? (async () => store),
     onHealth: changed => void reported.push(changed),
@@ -36,6 +36,17 @@ test('totals count commits and fenced ones, but no reads, and show the backlog o
   expect(await service.call('measure', [])).toMatchObject({
     totals: { transactions: 2, commits: 1, fenced: 1, failures: 0 },
     groups: [{ group: 'g', oldestDue: writer.now }],
+  })
+})
+
+test('a writer whose Date is faked into the past is not expired', async () => {
+  const { service, writer } = setUp({}, undefined, Date.now())
+  await service.call('exchange', [{ ...writer.batch(commitOf(a, 0, { state: '1' })), now: 0 }])
+  await vi.advanceTimersByTimeAsync(600_000)
+  await service.call('sweep', [['g'], 0, 1])
+  await vi.advanceTimersByTimeAsync(1)
+  expect(await service.call('exchange', [{ ...writer.batch({ kind: 'inbox', ...a }), after: 1 }])).toMatchObject({
+    kind: 'applied',
   })
 })
 

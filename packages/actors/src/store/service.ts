@@ -230,7 +230,7 @@ export class StoreService {
     const { clock } = this.#deps
     this.#expireAt = Infinity
     const expireSome = async (store: StateStore): Promise<number> => {
-      const now = Math.floor(clock.wall())
+      const now = Math.floor(clock.earliestWall?.() ?? clock.wall())
       return (await store.expire(now, EXPIRE_LIMIT)) + (await store.index.expire(now, EXPIRE_LIMIT))
     }
     const some = (): Promise<number> => this.#watched(undefined, expireSome, true, ['expire'])

@@ -88,3 +88,15 @@ test('the time of day may be set: it counts no sleep that has not been, and miss
   using _set = setTimeOfDay(-6_000)
   expect(isRight()).toBe(true)
 })
+
+test('earliestWall stays behind a fake Date of another thread, and does not follow one ahead', () => {
+  const faked = new Clock()
+  const other = new Clock(faked.origin)
+  const readWith = (by: number, read: () => number): number => {
+    using _ = setTimeOfDay(by)
+    return read()
+  }
+  expect(readWith(86_400_000, () => faked.earliestWall())).toBeLessThanOrEqual(Date.now())
+  readWith(-86_400_000, () => faked.wall())
+  expect(other.earliestWall()).toBeLessThanOrEqual(Date.now() - 86_400_000)
+})

@@ -39,6 +39,8 @@ const OFFSETS = {
   databaseSkew: 4,
   /** Of this machine against another node, if no majority decides between them. The hub writes it. */
   peerSkew: 5,
+  /** The lowest skew of a fake `Date` against this machine that any thread has seen. */
+  fakeSkew: 6,
 } as const
 
 const CALIBRATION_ATTEMPTS = 16
@@ -105,11 +107,24 @@ export class Clock {
    * jump, so never use it to measure a duration.
    */
   wall(): number {
-    const shown = globalThis.Date.now() // The build leaves this form alone, so it reads a test's fake `Date`.
-    const offset = this.agreedOffset()
+    const { Date: current } = globalThis // The build does not bind this, so it may be a test's fake.
+    const shown = current.now()
+    if (current.now !== machineTime && this.#noteIfFake(shown)) return shown
+    const offset = this.origin.isCorrected ? this.agreedOffset() : undefined
     if (offset === undefined || isSameTime(shown, offset + this.now())) return shown
-    const isFaked = !isSameTime(shown, machineTime())
-    return isFaked || !this.origin.isCorrected ? shown : Math.floor(offset + this.awake())
+    return Math.floor(offset + this.awake())
+  }
+  /** Returns false for a `Date` that is only wrapped, as by Next.js, and still shows the machine's time. */
+  #noteIfFake(shown: number): boolean {
+    const skew = shown - machineTime()
+    if (isSameTime(skew, 0)) return false
+    this.setOffset('fakeSkew', Math.min(skew, this.offsetOf('fakeSkew') ?? skew))
+    return true
+  }
+  /** Like `wall()`, but no later than the time of any other thread, or the time after a fake `Date` is removed. */
+  earliestWall(): number {
+    const [wall, skew] = [this.wall(), this.offsetOf('fakeSkew')]
+    return skew === undefined ? wall : Math.min(wall, machineTime() + Math.min(0, skew))
   }
   /** The agreed time minus `now()`. Undefined if no other clock supports one. */
   agreedOffset(): number | undefined {

@@ -32,7 +32,7 @@ export function realService(
   }
   return new StoreService({
     ...deps,
-    clock: { now: () => clock.now(), wall: () => clock.wall(), setTimer },
+    clock: { now: () => clock.now(), wall: () => clock.wall(), earliestWall: () => clock.earliestWall(), setTimer },
     process: { ...identity, ...thisProcess() },
     open: () => openStore(store, onTime),
   })
