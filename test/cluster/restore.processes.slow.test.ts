@@ -200,7 +200,7 @@ test.skipIf(!hasPostgres)(
     expect(tokens.at(-1)).toBeLessThan(100)
     expectToGrow([...tokens, await tokenIn(postgres(copy))])
 
-    await sql(url, /run once: (.*)/.exec(String(warn.mock.lastCall))![1]!)
+    await sql(url, /run once: (.*)/.exec(String(warn.mock.lastCall![0]))![1]!)
     warn.mockClear()
     expect(await tokenIn(postgres(url))).toBeGreaterThan(2 ** 32)
     expect(warn).not.toHaveBeenCalled()

@@ -23,7 +23,8 @@ describe.for(hasPostgres ? ['SQLite', 'PostgreSQL'] : ['SQLite'])('on %s', store
     const { useSystem } = (await import(join(programs, 'fake-time.js'))) as {
       useSystem: (options: object) => Promise<void>
     }
-    await useSystem({ threads: 0, url, advance: (ms: number) => vi.advanceTimersByTime(ms) })
+    const closed = useSystem({ threads: 0, url, advance: (ms: number) => vi.advanceTimersByTime(ms) })
+    await expect(closed).resolves.toBeUndefined()
   })
 
   test.for([0, 1])('mock.timers stops nothing with %i threads', async threads => {
