@@ -44,7 +44,9 @@ function profileAll(ms: number): Promise<Outcome[]> {
   const outcomes: Promise<Outcome>[] = []
   const endsAt = performance.now() + ms
   const start = (thread: InspectedThread, leftMs = endsAt - performance.now()): void => {
-    if (leftMs > 0) outcomes.push(Promise.all([thread, profileOf(thread, leftMs).catch(messageOf)]))
+    if (leftMs <= 0) return
+    const profiled = profileOf(thread, leftMs).catch(messageOf)
+    outcomes.push(profiled.then(profile => [thread, profile]))
   }
   const record = async (threads: InspectedThread[]): Promise<Outcome[]> => {
     for (const thread of threads) start(thread, ms)

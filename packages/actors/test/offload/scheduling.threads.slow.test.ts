@@ -29,6 +29,7 @@ function occupy(work = count) {
 
 test.each<[string, () => unknown]>([
   ['text', () => 'x'.repeat(100_000)],
+  ['a large object', () => ({ text: 'x'.repeat(1_000_000) })],
   ['moved bytes', () => moved(new Uint8Array(100_000))],
   ['new shared memory', () => new SharedArrayBuffer(8)],
   ['a blob', () => new Blob(['text'])],

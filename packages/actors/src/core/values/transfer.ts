@@ -8,7 +8,7 @@
 import { InvalidCall, describeValue, NotSendable } from '../errors.ts'
 import { type FlatNative, nativeKey, nativeOf, nativeTagged } from './natives.ts'
 import { describe, serializerKey, type Serializer } from './sendable.ts'
-import { free } from '../buffers.ts'
+import { free, sliceBytes } from '../buffers.ts'
 
 export type Bytes = ArrayBuffer | ArrayBufferView<ArrayBuffer>
 
@@ -116,7 +116,9 @@ export class MovedBytes {
  */
 export function copiedBytes(value: unknown): BareBytes | undefined {
   const native = nativeOfBytes(value)
-  return native && { tag: native.tag, buffer: bufferOf(native.copy(value as Bytes) as Bytes) }
+  if (native === undefined) return undefined
+  const [bytes] = native.parts(value as Bytes) as [Uint8Array]
+  return { tag: native.tag, buffer: sliceBytes(bytes, 0, bytes.length).buffer }
 }
 
 /** Wraps a transferred buffer in the class that its tag names, such as Uint8Array or Buffer, without a copy. */

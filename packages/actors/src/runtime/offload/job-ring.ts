@@ -84,7 +84,7 @@ export class JobRing {
 
   /** Returns the index in `words` at which the slot's payload starts. */
   payloadAt(slot: number): number {
-    return stateAt(slot) + PAYLOAD
+    return HEADER_WORDS + slot * SLOT_WORDS + PAYLOAD
   }
   /** Returns the byte offset of the slot's blocks. */
   blocksAt(slot: number): number {

@@ -99,8 +99,10 @@ export class PendingJobs {
     const { job } = pending
     if (!(job.args instanceof Uint8Array)) return this.#payloads.writeJob(slot, job, 0)
     const bytes = transferableBytesOf(job)
-    const isLarge = bytes >= MIN_POSTED_BYTES
-    if (job.transfers !== undefined || (isLarge && (isThreadFree || bytes > this.#copyAllowance))) return false
+    if (job.transfers !== undefined || (isThreadFree && bytes >= MIN_POSTED_BYTES)) return false
+    // Copying the encoded bytes costs little beside their encoding, so only the attached buffers need an allowance.
+    const isLarge = bytes - job.args.length >= MIN_POSTED_BYTES
+    if (isLarge && bytes > this.#copyAllowance) return false
     // An idle thread never collects its garbage, so it must not be sent memory for the jobs of others.
     const clones =
       job.clones && (this.#clones.find(job.clones) ?? (isThreadFree ? undefined : this.#clones.share(job.clones)))

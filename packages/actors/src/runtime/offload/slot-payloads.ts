@@ -41,8 +41,9 @@ const OUTCOME_KINDS = ['value', 'packed', 'error', 'expired'] as const
  */
 const LONG_PART = 0xc1
 const [BYTES, LATIN1, UTF16, BIGINT] = [0, 1, 2, 3]
-const contentOf = (partAt: number): number => (partAt + MAX_PART_OVERHEAD) & ~7
+/** Two bytes of tags, up to seven of padding, and four of length. No small primitive has more overhead. */
 const MAX_PART_OVERHEAD = 13
+const contentOf = (partAt: number): number => (partAt + MAX_PART_OVERHEAD) & ~7
 /** V8 answers this without a scan for a string that it stores with one byte per character. */
 const WIDE_CHARACTER = /[\u0100-\uffff]/
 
@@ -52,6 +53,7 @@ export class SlotPayloads {
   readonly #text: Buffer
   readonly #floats: Float64Array
   readonly #names: SharedTable
+  readonly #lastFunction = { url: '', urlId: -1, name: '', nameId: -1 }
 
   constructor(ring: JobRing, names: SharedTable) {
     this.#ring = ring
@@ -65,8 +67,10 @@ export class SlotPayloads {
   writeJob(slot: number, job: Job, clonesId: number): boolean {
     const { words } = this.#ring
     const at = this.#ring.payloadAt(slot)
-    if ((words[at + URL_ID] = this.#names.tryIntern(job.url)) < 0) return false
-    if ((words[at + NAME_ID] = this.#names.tryIntern(job.name)) < 0) return false
+    const last = this.#lastFunction
+    if (job.url !== last.url) last.urlId = this.#names.tryIntern((last.url = job.url))
+    if (job.name !== last.name) last.nameId = this.#names.tryIntern((last.name = job.name))
+    if ((words[at + URL_ID] = last.urlId) < 0 || (words[at + NAME_ID] = last.nameId) < 0) return false
     const { args } = job
     const parts = args instanceof Uint8Array ? partsOf(args, job) : args
     const size = sizeOf(parts)
