@@ -67,7 +67,7 @@ export class Clock {
     this.#slept = new Float64Array(origin.slept)
     this.#offsets = new Float64Array(origin.offsets)
     this.#checkedAt = performance.now()
-    this.#wallOffset = Date.now() - this.#checkedAt
+    this.#wallOffset = globalThis.Date.now() - this.#checkedAt
   }
 
   /** Monotonic milliseconds since the origin, with a fraction; the same on every thread of the process. */
@@ -79,7 +79,7 @@ export class Clock {
   awake(): number {
     const localNow = performance.now()
     if (STOPS_DURING_SLEEP) {
-      const wallOffset = Date.now() - localNow
+      const wallOffset = globalThis.Date.now() - localNow // only a hint, so a fake `Date` does no harm
       if (
         Math.abs(wallOffset - this.#wallOffset) > UPTIME_RESOLUTION_MS ||
         Math.abs(localNow - this.#checkedAt) > UPTIME_CHECK_INTERVAL_MS
