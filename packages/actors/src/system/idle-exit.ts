@@ -18,7 +18,7 @@ import type { NodePlatform } from '../runtime/threads/node-platform.ts'
  * When the system releases the process. `unawaited`: when the program waits for nothing of it. `idle`: when its actors
  * have handled their messages, too.
  */
-export type ExitRule = 'never' | 'unawaited' | 'idle'
+type ExitRule = 'never' | 'unawaited' | 'idle'
 
 /** How long the hold outlasts an activity, so that a series of calls costs one check. */
 const LINGER_MS = { idle: 10, unawaited: 250 }

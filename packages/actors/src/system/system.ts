@@ -251,18 +251,20 @@ class LocalSystem extends SystemScope implements Methods<System> {
     if (this.#hosts !== undefined) this.#watchHosts(this.#hosts, settings)
     if (node !== undefined || settings.store?.description.kind === 'postgres')
       this.#clockWatch = new ClockWatch(new Clock(parts.origin), emit)
-    if (settings.allowExitOnIdle)
-      this.idleExit = this.#platform.keepAlive = new IdleExit({
-        core: this.#core,
-        endpoint: this[probePort].endpoint,
-        hosts: () => this.#livingHosts(),
-        leave: () => this.leave(),
-      })
-    this.#deadlocks = new DeadlockWatch({
+    if (settings.allowExitOnIdle) this.idleExit = this.#platform.keepAlive = this.#watchIdleness()
+    this.#deadlocks = this.#watchDeadlocks()
+  }
+
+  #watchIdleness(): IdleExit {
+    const { endpoint } = this[probePort]
+    return new IdleExit({ core: this.#core, endpoint, hosts: () => this.#livingHosts(), leave: () => this.leave() })
+  }
+  #watchDeadlocks(): DeadlockWatch {
+    return new DeadlockWatch({
       idleExit: this.idleExit,
       core: this.#core,
       endpoint: this[probePort].endpoint,
-      isConnected: node !== undefined || this.#store !== undefined,
+      isConnected: this.#settings.node !== undefined || this.#store !== undefined,
       threads: () => ({ hosts: this.#hosts?.living ?? [], workers: this.#hosts?.workerCount ?? 0 }),
       describe: () => this[probePort].describeWaits(),
     })
