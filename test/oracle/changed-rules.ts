@@ -10,6 +10,7 @@ export interface ChangedRule {
 /** By the commit of the release. After the next release, delete the list of this one. */
 export const CHANGED_RULES: Readonly<Record<string, readonly ChangedRule[]>> = {
   [V0_5_0]: [
+    { tests: /offload.*are refused where nobody takes them/, why: 'A message can hold `moved` bytes.' },
     { tests: /servers.* > the buffered logs of handlers/, why: 'The end of a thread calls no `exit` listeners.' },
     { tests: /mistakes.* > createSystem \{"thread":2\}/, why: 'The error lists all options, and some are new.' },
     {

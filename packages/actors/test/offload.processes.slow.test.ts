@@ -86,13 +86,12 @@ onBoth((the, threads) => {
       expect([left, result.length, result[0], result.at(-1)]).toEqual([0, 18_000_000, 9, 9])
     })
 
-    test('are refused where nobody takes them: in a message', async () => {
+    test('arrive without their wrapper in a message', async () => {
       const { system } = the()
       const actor = await spawned()
       const to = await system.spawn(notes)
-      const error = await thrown<ActorFault>(actor.ask.tellMoved(to))
-      expect(error.cause).toBeInstanceOf(NotSendable)
-      expect((error.cause as NotSendable).path).toBe('.bytes')
+      await actor.ask.tellMoved(to)
+      await expect.poll(() => to.ask.all(), { timeout: 30_000 }).toEqual([{ bytes: new Uint8Array(1) }])
     })
   })
 

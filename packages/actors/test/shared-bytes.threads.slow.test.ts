@@ -1,5 +1,5 @@
 // `shared(bytes)` on real threads: who gets the same memory, and how long that memory lives.
-import { InvalidCall, pool, shared, type System, thread } from '@troupe/actors'
+import { ActorStopped, InvalidCall, pool, shared, type System, thread, ThreadLost } from '@troupe/actors'
 import { expect, test, vi } from 'vitest'
 import { createTestSystem } from '../../../test/harness/system.ts'
 import { keeper, receiveAll, same, sameByRun } from './fixtures/large-values.ts'
@@ -78,7 +78,7 @@ test('a host thread shares with another, and its bytes survive its loss', async 
   }
   await one.ask.create(7)
   await untilUnusedIsFreed(system)
-  await expect(one.ask.crash()).rejects.toThrow()
+  await expect(one.ask.crash()).rejects.toThrow(ThreadLost)
   await untilUnusedIsFreed(system)
   expect([await one.ask.first(), await two.ask.first()]).toEqual([7, 49])
   expect((await one.ask.kept())!.buffer).toBeInstanceOf(SharedArrayBuffer)
@@ -105,7 +105,7 @@ test('stopped actors, old checkpoints and dead letters keep no memory', async ()
     const stopped = await system.spawn(keeper, bytes, on(1))
     await stopped.move(thread(2))
     await stopped.stop()
-    await expect(stopped.ask.keep(bytes)).rejects.toThrow()
+    await expect(stopped.ask.keep(bytes)).rejects.toThrow(ActorStopped)
     const running = await system.spawn(keeper, undefined, on(1))
     await running.ask.keep(bytes)
     await running.ask.keep()

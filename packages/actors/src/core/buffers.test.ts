@@ -17,5 +17,5 @@ test('a buffer that is much larger than its content cannot be claimed, as a queu
 test('copying from a released buffer throws, instead of leaving old bytes in the copy', () => {
   const bytes = temporary(allocate(SIZE))
   release(bytes)
-  expect(() => sliceBytes(bytes, 0, SIZE)).toThrow()
+  expect(() => sliceBytes(bytes, 0, SIZE)).toThrow(/freed|detached|out of/)
 })

@@ -162,7 +162,10 @@ export class Channels {
   redeem(ticket: number, chan: Chan, sends: boolean, value: HeldValue): Wait | undefined {
     const wait = this.#tickets.get(ticket)
     // The ticket may have come from another node, which must not queue the wait of another operation.
-    if (wait?.chan !== chan || wait.sends !== sends) return void discard(this.core, value)
+    if (wait?.chan !== chan || wait.sends !== sends) {
+      discard(this.core, value)
+      return undefined
+    }
     if (wait.selection === undefined) giveBack(this.core, wait, value)
     else discard(this.core, value) // a select has kept its own copy
     this.#tickets.delete(ticket)

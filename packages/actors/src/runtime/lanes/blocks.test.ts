@@ -1,4 +1,5 @@
 // Lanes that compete for the blocks of one process. All ends run in this thread, so every interleaving is a list of steps.
+import { deepStrictEqual } from 'node:assert'
 import fc from 'fast-check'
 import { expect, onTestFinished, test, vi } from 'vitest'
 import { BLOCK_BYTES, Blocks } from './blocks.ts'
@@ -58,12 +59,17 @@ const arrivesUnchanged = fc.property(fc.array(step, { minLength: 8, maxLength: 1
   }
   for (const { writer, reader } of lanes)
     for (; writer.unread !== undefined; writer.flush()) received.push(...read(reader))
-  expect(received.toSorted((a, b) => a - b)).toEqual([...steps.keys()])
-  expect(borrowAll(memory.blocks!).length).toBe(FREE_BLOCKS)
+  deepStrictEqual(
+    received.toSorted((a, b) => a - b),
+    [...steps.keys()],
+  )
+  deepStrictEqual(borrowAll(memory.blocks!).length, FREE_BLOCKS)
 })
 
 test('frames arrive unchanged while blocks run out and are reused, and all blocks come back', () => {
-  fc.assert(arrivesUnchanged, { numRuns: Number(process.env['SEEDS'] ?? 30) })
+  expect(
+    fc.defaultReportMessage(fc.check(arrivesUnchanged, { numRuns: Number(process.env['SEEDS'] ?? 30) })),
+  ).toBeUndefined()
 })
 
 test('that search fails if two fragments get the same block', () => {
