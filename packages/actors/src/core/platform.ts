@@ -321,7 +321,7 @@ export interface Packed {
   sealed?: number
 }
 
-/** The first byte of an encoded value that refers to the buffers of `shared` (core/values/shared.ts). */
+/** The first byte of an encoded value that refers to the buffers of `shared` (core/values/shared-bytes.ts). */
 export const SHARES = 0xc7
 /** Empty views that keep such buffers alive. They are sendable. */
 export type Pins = readonly Uint8Array[]

@@ -9,7 +9,7 @@ import { InvalidCall, NotSendable } from '../errors.ts'
 import { type Serializer, serializerKey, serializerOf } from '../values/sendable.ts'
 import { type BareBytes, copiedBytes, MovedBytes, nativeOfBytes, restoreView } from '../values/transfer.ts'
 import { MovedObject, passingByName, passingOf } from './platform-objects.ts'
-import { isSharedView, markShared } from '../values/shared.ts'
+import { isSharedView, markShared } from '../values/shared-bytes.ts'
 
 /** Fewer bytes are cheaper to copy, with the codec or through a port, than to transfer. */
 export const MIN_TRANSFER_BYTES: number = 16 * 1024

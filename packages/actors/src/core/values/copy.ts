@@ -12,7 +12,7 @@ import { type IsBare, isLongAndNumeric } from './names.ts'
 import { bytesOf, type Native } from './natives.ts'
 import { describe, type Serializer } from './sendable.ts'
 import { Walk } from './walk.ts'
-import { isSharedView } from './shared.ts'
+import { isSharedView } from './shared-bytes.ts'
 
 export { codec, codecNamed, serializerKey, type Serializer } from './sendable.ts'
 

@@ -5,7 +5,7 @@
 // Invariants:
 // - A native is recognized by its prototype in any realm (realms.ts), never by a property that could be forged.
 // - The rebuilt object belongs to this realm.
-// - Views that shared a buffer each get their own buffer, unless it comes from `shared` (shared.ts).
+// - Views that shared a buffer each get their own buffer, unless it comes from `shared` (shared-bytes.ts).
 
 import { packError, unpackError, type PackedError, TroupeError } from '../errors.ts'
 import { error } from './error-native.ts'

@@ -22,7 +22,7 @@ import { BACK_REFERENCE, BIG, ENTRIES, ESCAPED, isMark, KIND, MINUS_ZERO, NATIVE
 import type { RecordShapes } from './record-shapes.ts'
 import { Tokens } from './tokens.ts'
 import type { Sharing } from '../../core/platform.ts'
-import { isSharedView } from '../../core/values/shared.ts'
+import { isSharedView } from '../../core/values/shared-bytes.ts'
 import { MovedBytes } from '../../core/values/transfer.ts'
 
 /** The target encoding: local, for threads that share record shapes, or wire, for another process. */

@@ -30,7 +30,7 @@ export const ODD_STRING = '\0u'
 export const BIG = '\0n'
 /** ['\0.' + tag, …parts]: an instance of a built-in type, such as a Map or a Date (core/values/natives.ts). */
 export const NATIVE = '\0.'
-/** ['\0s', tag, id, offset, length]: a view of a shared buffer (core/values/shared.ts). Only in the local dialect. */
+/** ['\0s', tag, id, offset, length]: a view of a shared buffer (core/values/shared-bytes.ts). Only in the local dialect. */
 export const SHARED = '\0s'
 
 export function isMark(first: unknown): first is string {

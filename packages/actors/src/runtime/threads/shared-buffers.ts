@@ -1,4 +1,4 @@
-// One thread's table of the buffers of `shared` (core/values/shared.ts). A frame cannot hold a SharedArrayBuffer, so it holds
+// One thread's table of the buffers of `shared` (core/values/shared-bytes.ts). A frame cannot hold a SharedArrayBuffer, so it holds
 // an id. The buffer goes by port to thread 0, which passes it on to all threads, including those that start later.
 //
 // Users get an alias: a second SharedArrayBuffer object for the same memory. When the garbage collector frees the alias,
@@ -11,7 +11,7 @@
 import { MessageChannel, receiveMessageOnPort } from 'node:worker_threads'
 import { PACKED, unusedIn, wordsOf } from '../../core/frames/frame.ts'
 import { type Pins, SHARES, type Sharing } from '../../core/platform.ts'
-import { markShared } from '../../core/values/shared.ts'
+import { markShared } from '../../core/values/shared-bytes.ts'
 import { sharedIds } from '../codec/format.ts'
 import { bodyAt } from '../../core/frames/body.ts'
 import type { WakePorts } from '../lanes/wake-ports.ts'

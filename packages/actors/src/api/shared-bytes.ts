@@ -1,5 +1,5 @@
 // `shared(bytes)` lets the threads of a process read the same bytes instead of copying them.
-import { toShared } from '../core/values/shared.ts'
+import { toShared } from '../core/values/shared-bytes.ts'
 
 /**
  * Returns read-only bytes that are not copied within a process: `system.spawn(pool(finder), shared(table))`. The result has
