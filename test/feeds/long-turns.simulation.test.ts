@@ -1,5 +1,5 @@
 // Live answers while their actor is in a turn that outlasts the deadline of an ask.
-import { behavior, refusal } from '@troupe/actors'
+import { behavior, event, refusal } from '@troupe/actors'
 import { type CallError, client } from '@troupe/actors/client'
 import { door, gateway } from '@troupe/actors/http'
 import { simulate, type Simulation } from '@troupe/actors/testing'
@@ -10,6 +10,7 @@ import { Web } from './web.ts'
 
 const TURN_MS = 200_000
 const Barred = refusal('barred')
+const said = event<string>('said')
 let sleep: (ms: number) => Promise<void>
 
 const atOnce = { readonly: true, interleave: true } as const
@@ -22,6 +23,10 @@ const agent = behavior(import.meta, {
       Object.assign(ctx.state, { status: 'thinking', isPrivate })
       await sleep(TURN_MS)
       ctx.state.status = 'done'
+    },
+    async say(ctx, text: string) {
+      await sleep(100)
+      said.emit(ctx, text)
     },
     status: ctx => ctx.state.status,
     statusNow: ctx => ctx.state.status,
@@ -66,6 +71,18 @@ describe.for(['plain', 'sharded'])('a %s actor', host => {
   test('lets a page begin an interleaving read during the turn', async () => {
     expect(await shownBy('statusNow', { turnStartMs: 0 })).toEqual(['thinking', 'done'])
   })
+  test('gives a new listener no events of earlier messages', () =>
+    simulate(1, async sim => {
+      sleep = ms => sim.sleep(ms)
+      const ref = host === 'plain' ? await sim.spawn(agent) : (await sim.spawn(sharded(agent))).at('one')
+      await ref.ask.status()
+      const texts: string[] = []
+      ref.tell.say('before')
+      said.on(sim, ref, text => texts.push(text))
+      ref.tell.say('after')
+      await sleep(1_000)
+      expect(texts).toEqual(['after'])
+    }))
   test('shows nothing more to a page that the open turn has dismissed', async () => {
     expect(await shownBy('statusNow', { isPrivate: true })).toEqual(['idle', 'barred'])
   })

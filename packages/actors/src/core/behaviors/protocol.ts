@@ -7,7 +7,7 @@
 // `ref.tell` and `ref.ask` are instances of a class that is generated once per protocol, with one method per handler.
 // So a call needs no closure and no Proxy. Only unknown names reach a Proxy, at the end of the prototype chain.
 import { isAnybody, runShared } from './shared-ask.ts'
-import { calledAs, FOLLOW, WAKE } from './built-in.ts'
+import { calledAs, WAKE } from './built-in.ts'
 import type { BehaviorValue, Handler, MailboxRules, Supervision } from './definition.ts'
 import { type MayEnd, mayEnd, type Shortcut, shortcut } from './dispatcher.ts'
 import { InvalidCall } from '../errors.ts'
@@ -138,6 +138,7 @@ export class LoadedBehavior {
   readonly supervision: Supervision
   /** True if any handler is interleaving, so each arriving message must be checked to choose its queue. */
   readonly interleaves: boolean
+  readonly hasInterleavingRead: boolean
   readonly hasCancellable: boolean
   /** True for a router or proxy of a pool or group, whose mailbox is only a stage on the way to other mailboxes. */
   readonly isRouter: boolean
@@ -184,10 +185,8 @@ export class LoadedBehavior {
         isAnybody(caller) ? runShared(caller, () => handler(ctx, ...args)) : handler(ctx, ...args)
       this.methods[called] = { ...method, id: called, handler: withoutCaller, hasCaller: true }
     }
-    // The live answer of an interleaving read needs its subscription to be served during a turn, too.
-    for (const method of core.feeds.methods)
-      this.methods[method.id] ??=
-        hasInterleavingRead && method.name === FOLLOW ? { ...method, interleave: true } : method
+    for (const method of core.feeds.methods) this.methods[method.id] ??= method
+    this.hasInterleavingRead = hasInterleavingRead
     this.interleaves = interleaves
     this.hasCancellable = hasCancellable
   }

@@ -11,6 +11,7 @@ import type { Asker, From } from '../actors/ask.ts'
 import { mayBeBackground } from './background.ts'
 import { InvalidCall, type TroupeError } from '../errors.ts'
 import { Extra } from './extra.ts'
+import { mayInterleave } from './interleaving.ts'
 import type { LiveActor } from '../actors/live-actor.ts'
 import type { Mailbox, TakenMessage } from './mailbox.ts'
 import type { LoadedBehavior } from '../behaviors/protocol.ts'
@@ -145,7 +146,7 @@ export class Cell implements LiveActor {
       return this.core.undeliverable(this.address, head, from, 'stopped', argument)
     }
     if (loaded !== undefined && loaded.hasCancellable && (head & ASKED) !== 0) from = this.#tracked(head, from as Asker)
-    if (loaded !== undefined && loaded.interleaves && loaded.methods[head >> METHOD_SHIFT]?.interleave === true) {
+    if (loaded !== undefined && loaded.interleaves && mayInterleave(this, head, argument)) {
       return this.acceptInterleaved(head, from, argument, bytes)
     }
     const mailbox = (this.mailbox ??= this.core.takeMailbox())

@@ -6,6 +6,7 @@
 // - `cell.turn` is the exclusive turn, or the turn that is running synchronously, so sends carry the right call chain.
 // - A turn ends once: by its handler, its time limit, or the end of the incarnation. Later effects are ignored.
 // - Messages, timers and piped results are served round-robin, so none of them starves the others.
+import { FOLLOW } from '../behaviors/built-in.ts'
 import type { Asker, Chain } from '../actors/ask.ts'
 import { argumentList } from '../actors/caller.ts'
 import { routedCall } from '../actors/call.ts'
@@ -125,7 +126,7 @@ function mayBegin(cell: Cell, queue: Mailbox): boolean {
   const alone = extra === undefined || extra.concurrentTurns === undefined || extra.concurrentTurns.size === 0
   if (turn === undefined && alone) return true
   const method = cell.loaded!.methods[queue.peek() >> METHOD_SHIFT]
-  if (method?.interleave === true) return true
+  if (method?.interleave === true || (queue === extra?.interleavedQueue && method?.name === FOLLOW)) return true
   if (extra?.departing === true) return false
   if (turn !== undefined) return false
   return method?.readonly === true || extra!.readers === 0
