@@ -167,7 +167,7 @@ const MENTIONS_TIME = new RegExp(Object.keys(REAL_GLOBALS).join('|'))
 /** The sources of actors that see a test's fake timers. */
 const ON_FAKE_TIME = [
   /^(client|react)\//, // they run in browsers
-  /^(runtime\/time\/real-time|testing\/determinism|testing\/workflows\/ambient)\.ts/, // they handle the globals themselves
+  /^(runtime\/time\/[\w-]+|testing\/determinism|testing\/workflows\/ambient)\.ts/, // they handle the globals themselves
   // a test may advance these: a gateway's limits, timeouts and heartbeats, and a select that belongs to no system
   /^http\/(access|calls|feeds)\/(?!live-answers)|bare-clock/,
 ]

@@ -32,15 +32,12 @@ describe.for(hasPostgres ? ['SQLite', 'PostgreSQL'] : ['SQLite'])('on %s', store
   })
 })
 
-test('an import under mock.timers warns, and the system works after their reset', async () => {
+test.for([0, 1])('mock.timers stops nothing with %i threads if it is enabled before the import', async threads => {
   const program = `
     import { mock } from 'node:test'
-    mock.timers.enable({ apis: ['setTimeout', 'setInterval'] })
-    const { after, createSystem, select } = await import('@troupe/actors')
-    const system = await createSystem({ threads: 0 })
-    mock.timers.reset()
-    console.log((await select({ quiet: system.channel().receiving(), late: after(1) })).case)
-    await system.close()`
-  const { stdout, stderr } = await node('--input-type=module', '--eval', program)
-  expect([stdout, stderr]).toEqual(['late\n', expect.stringContaining('first imported while mock.timers was enabled')])
+    mock.timers.enable()
+    const { useSystem } = await import('./fake-time.js')
+    await useSystem({ threads: ${threads}, advance: ms => mock.timers.tick(ms) })
+    console.log('closed')`
+  expect((await node('--input-type=module', '--eval', program)).stdout).toBe('closed\n')
 })

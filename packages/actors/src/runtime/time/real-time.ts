@@ -5,12 +5,9 @@
 //
 // Invariant: a fake that is already installed when this module loads is never kept, as it dies with its test.
 import timers from 'node:timers'
+import { rebuildTimers } from './rebuilt-timers.ts'
 
 export { performance } from 'node:perf_hooks'
-
-const IMPORTED_TOO_LATE =
-  "Troupe was first imported while mock.timers was enabled, so its own timers stand still, and calls may hang. Add `import '@troupe/actors'` at the top of the test file, and the same for '@troupe/lock' if you use it"
-let hasWarned = false
 
 type Replaceable = ((...args: unknown[]) => unknown) & { clock?: Record<string, unknown> }
 
@@ -21,15 +18,8 @@ function original<Owner, Name extends keyof Owner & string>(owner: Owner, name: 
   const found = owner[name] as Replaceable
   // Vitest, Jest and Sinon keep the function that they replace on their clock.
   if (!isNodeMock(found)) return (found.clock?.[`_${name}`] ?? found) as Owner[Name]
-  const callCurrent: Replaceable = (...args) => {
-    const current = owner[name] as Replaceable
-    if (!hasWarned && isNodeMock(current)) {
-      hasWarned = true
-      process.emitWarning(IMPORTED_TOO_LATE, 'TroupeWarning')
-    }
-    return current(...args)
-  }
-  return callCurrent as Owner[Name]
+  const callCurrent: Replaceable = (...args) => (owner[name] as Replaceable)(...args)
+  return (rebuildTimers()?.[name] ?? callCurrent) as Owner[Name]
 }
 
 export const setTimeout: typeof timers.setTimeout = original(timers, 'setTimeout')
