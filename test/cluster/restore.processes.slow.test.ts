@@ -206,3 +206,16 @@ test.skipIf(!hasPostgres)(
     expect(warn).not.toHaveBeenCalled()
   },
 )
+
+test('an older SQLite store keeps its small tokens when statx comes or goes', async () => {
+  onTestFinished(() => void (kernel.hasStatx = true))
+  const path = join(temporaryFolder(), 'store.sqlite')
+  await tokenIn(sqlite(path))
+  const file = new DatabaseSync(path)
+  file.exec(`${AS_OF_OLD_RELEASE('')}, counter = 1`)
+  file.close()
+  for (const hasStatx of [true, false, true]) {
+    kernel.hasStatx = hasStatx
+    expect(await tokenIn(sqlite(path))).toBeLessThan(100)
+  }
+})

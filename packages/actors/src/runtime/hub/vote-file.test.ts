@@ -1,5 +1,14 @@
 // What a folder proves to its next owner, and when it proves nothing.
-import { cpSync, mkdirSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs'
+import {
+  type BigIntStats,
+  cpSync,
+  mkdirSync,
+  mkdtempSync,
+  readFileSync,
+  rmSync,
+  statSync,
+  writeFileSync,
+} from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { beforeEach, expect, onTestFinished, test, vi } from 'vitest'
@@ -55,6 +64,23 @@ test('nor does a copy, or a damaged file', async () => {
   expect(await provenIn(`${folder}-copy`)).toEqual([])
   writeFileSync(join(folder, 'votes-b.json'), '{ "format": 1, "rec')
   expect(await provenIn(folder)).toEqual([])
+})
+test('without statx, the original proves its vote, and a copy in the same inode does not', async () => {
+  const stats = Object.getPrototypeOf(statSync('.', { bigint: true })) as object
+  Object.defineProperty(stats, 'birthtimeNs', {
+    configurable: true,
+    get(this: BigIntStats) {
+      return this.ctimeNs + this.size // so that a write changes it even within one tick of the kernel's clock
+    },
+    set() {},
+  })
+  onTestFinished(() => void Reflect.deleteProperty(stats, 'birthtimeNs'))
+  await (await voted()).close()
+  const path = join(folder, 'votes-b.json')
+  const backup = readFileSync(path)
+  expect(await provenIn(folder)).toEqual([vote])
+  writeFileSync(path, backup)
+  expect(await provenIn(folder, 'b~3')).toEqual([])
 })
 test('a node that cannot store a vote removes its stale record, and votes', async () => {
   const file = await voted()

@@ -1,12 +1,13 @@
 // This node's vote records (core/membership/vote-records.ts) in its `dataDir`.
 //
 //     votes-NAME.json   { "format": 1, "file": "INODE BIRTHTIME", "records": [{ "id", "roster", "accepted" }] }
+//     votes-NAME.id     the file's identity after it was written, if that differs from the one inside it
 //     votes-NAME.lock   locked while the node runs: whoever gets the lock knows that the earlier incarnations have ended
 //
 // Invariants: when `store` resolves, the file has that record or none of this incarnation. A missing record only costs
 // a restart of the survivors, but a stale one could split the cluster. So a copy of the file counts as empty.
 import type { BigIntStats } from 'node:fs'
-import { open, rm } from 'node:fs/promises'
+import { open, readFile, rm, stat, writeFile } from 'node:fs/promises'
 import { dirname, join, resolve } from 'node:path'
 import { setTimeout as sleep } from 'node:timers/promises'
 import { messageOf } from '../../core/errors.ts'
@@ -86,8 +87,9 @@ export class VoteFile {
   async #write(): Promise<void> {
     const next = `${this.#path}.new`
     const handle = await open(next, 'w', 0o600)
+    let file: string
     try {
-      const file = identityOf(await handle.stat({ bigint: true }))
+      file = identityOf(await handle.stat({ bigint: true }))
       await handle.writeFile(`${JSON.stringify({ format: FORMAT, file, records: this.#records.map(wireRecord) })}\n`)
       await handle.sync()
     } finally {
@@ -95,6 +97,9 @@ export class VoteFile {
     }
     this.#isWritten = true
     await renameWithRetry(next, this.#path)
+    // Without statx, the birthtime is the time of the last change. The inode alone would not do, as a copy may reuse it.
+    const renamed = identityOf(await stat(this.#path, { bigint: true }))
+    if (renamed !== file) await writeFile(idPathOf(this.#path), renamed, { mode: 0o600, flush: true })
     await syncFolder(dirname(this.#path))
   }
   /** Deletes the vote file. Returns true if the folder then certainly has no vote from this run of the node. */
@@ -142,8 +147,9 @@ async function read(path: string): Promise<VoteRecord[]> {
     const handle = await open(path)
     try {
       const { format, file, records } = JSON.parse(await handle.readFile('utf8')) as Record<string, unknown>
-      const isOriginal = format === FORMAT && file === identityOf(await handle.stat({ bigint: true }))
-      return isOriginal ? voteRecords(records, 'records') : []
+      const identity = identityOf(await handle.stat({ bigint: true }))
+      const isOriginal = identity === file || identity === (await readFile(idPathOf(path), 'utf8'))
+      return format === FORMAT && isOriginal ? voteRecords(records, 'records') : []
     } finally {
       await handle.close()
     }
@@ -151,6 +157,7 @@ async function read(path: string): Promise<VoteRecord[]> {
     return []
   }
 }
+const idPathOf = (path: string): string => path.replace(/json$/, 'id')
 const identityOf = ({ ino, birthtimeNs }: BigIntStats): string => `${ino} ${birthtimeNs}`
 
 /** Unlike `syncDirectory`, it does not block the hub, whose heartbeats must go on while a disk is slow. */

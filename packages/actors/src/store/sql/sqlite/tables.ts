@@ -31,14 +31,17 @@ const KEY = 'grp = ? and key = ?'
 const OWNED = `${KEY} and epoch = ?`
 const NAMED = `${KEY} and name = ?`
 const DRAW_NUMBER = `update store set counter = max(counter + 1, iif(counter between 1 and ${SMALL_COUNTER_LIMIT}
-  and (coalesce(origin, '') not like 'at %' or origin = ?), 0, ?)), origin = ?`
+  and (coalesce(origin, '') not like 'at %' or origin like ? or ? like origin), 0, ?)), origin = ?`
 
-/** Identifies a file by its inode and, as a copy may reuse that, by its creation time if the system reports one. */
+/**
+ * Identifies a file by its inode and, as a copy may reuse that, by its creation time. An unknown time is a wildcard of
+ * `like`, which matches what another system or an earlier release has stored.
+ */
 function placeOf(path: string): string {
   const [file, folder] = [statSync(path, { bigint: true }), statSync(dirname(path), { bigint: true })]
   // Without statx, Node.js gives the time of the last change instead. The two are equal in a new file, too.
   const hasBirthtime = [file, folder].some(({ birthtimeNs, ctimeNs }) => birthtimeNs !== ctimeNs)
-  return `at ${file.ino} ${hasBirthtime ? file.birthtimeNs : 0}`
+  return `at ${file.ino} ${hasBirthtime ? file.birthtimeNs : '%'}`
 }
 
 export class SqliteTables implements Tables {
@@ -227,7 +230,7 @@ export class SqliteTables implements Tables {
   }
 
   #nextNumber(): number {
-    this.#file.run(DRAW_NUMBER, this.#place, this.#lowestNumber, this.#place)
+    this.#file.run(DRAW_NUMBER, this.#place, this.#place, this.#lowestNumber, this.#place)
     return this.#file.get<{ counter: number }>('select counter from store')!.counter
   }
 }
