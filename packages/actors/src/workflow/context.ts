@@ -73,8 +73,8 @@ export interface StepOptions<T> {
   readonly undoRefused?: boolean | undefined
   /**
    * How often the step may throw or time out before `ctx.step` throws StepFailed. It may be `Infinity`. A refusal ends
-   * the step at once. An attempt that a crash cuts off does not count. Unless this is 1, nor does one whose call was
-   * rejected for overload without running, until such rejections have lasted for `deadline`.
+   * the step at once. An attempt that a crash cuts off does not count. Nor does one whose call was rejected for
+   * overload without running, within limits (docs/reference/workflows.md).
    * @default 5
    */
   readonly attempts?: number | undefined

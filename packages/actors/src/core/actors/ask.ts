@@ -70,6 +70,7 @@ class AskHooks {
   onLateReply: ((value: unknown) => void) | undefined = undefined
   /** Gets the receiver's answer after the ask has expired: its error, or undefined for a reply. */
   onLateAnswer: ((error: TroupeError | undefined) => void) | undefined = undefined
+  onFailure: ((error: TroupeError) => void) | undefined = undefined
   /** The ask's number while it listens for a reply that arrives after the deadline or abort; otherwise -1. */
   lateNumber = -1
   /** The threads that have had the ask for a cancellable handler (core/turns/cancellations.ts). */
@@ -84,6 +85,12 @@ interface ExpiredAsk {
 }
 /** By its error: an ask that has expired in a backlog, without knowing whether its handler had begun. */
 const expiredInBacklog = new WeakMap<object, ExpiredAsk>()
+
+/** A call that `Ask.record` has seen. It gets its `error` if it fails. */
+export interface RecordedCall {
+  error?: unknown
+}
+let recordedCalls: RecordedCall[] | undefined
 
 type Settler = (value: unknown) => void
 /** The executor of all asks' promises leaves its arguments here for a moment, which saves a closure for each ask. */
@@ -132,7 +139,23 @@ export class Ask extends TimerNode implements Asker {
     this.#reject = settlers.reject!
     settlers.resolve = settlers.reject = undefined
     this.core.platform.keepAlive?.countAsk(this, 1)
+    if (recordedCalls !== undefined) this.#recordIn(recordedCalls)
     return promise
+  }
+
+  /** Calls `run`, and adds the asks that it makes before it returns to `calls`. */
+  static record<T>(calls: RecordedCall[], run: () => T): T {
+    recordedCalls = calls
+    try {
+      return run()
+    } finally {
+      recordedCalls = undefined
+    }
+  }
+  #recordIn(calls: RecordedCall[]): void {
+    const call: RecordedCall = {}
+    calls.push(call)
+    ;(this.#hooks ??= new AskHooks()).onFailure = error => (call.error = error)
   }
 
   /** Makes the ask fail with Aborted as soon as `signal` is aborted. */
@@ -226,6 +249,7 @@ export class Ask extends TimerNode implements Asker {
     this.#rejectWith(error)
   }
   #rejectWith(error: TroupeError): void {
+    this.#hooks?.onFailure?.(error)
     if (this.via !== undefined) addKey(error, this.via.userKey, this.via.id)
     this.core.failures.reject(error, this.#resolve, this.#reject)
   }

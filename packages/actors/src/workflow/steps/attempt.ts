@@ -5,7 +5,7 @@
 // - The function cannot be stopped. After its deadline its signal is aborted, it is a straggler, and whatever it still
 //   returns is ignored.
 // - Offloaded calls are cancelled when the function throws or is aborted. It counts as running until they have stopped.
-import { Ask } from '../../core/actors/ask.ts'
+import { Ask, type RecordedCall } from '../../core/actors/ask.ts'
 import type { AskLimits } from '../../core/actors/ref.ts'
 import type { BehaviorValue } from '../../core/behaviors/definition.ts'
 import { SystemScope } from '../../core/context/scope.ts'
@@ -28,7 +28,8 @@ const LATE_FAILURE_TIMEOUT_MS = 5_000
 
 export type AttemptEnd =
   | { readonly value: unknown }
-  | { readonly error: unknown }
+  /** `isOfFirstCall`: the error is that of the only ask or run that the function began before it first waited. */
+  | { readonly error: unknown; readonly isOfFirstCall?: boolean }
   /** The attempt is repeated, and does not count as a failure. */
   | { readonly isVoid: true; readonly missingGroup?: string }
 
@@ -56,6 +57,9 @@ export class Attempt {
   /** Cancels the calls of `step.run`. Made by the first one. */
   #offloads: AbortController | undefined
   #onEnd: ((end: AttemptEnd) => void) | undefined
+  /** The calls that the function has begun before it first waited, which is while `#isStarting`. */
+  readonly #firstCalls: RecordedCall[] = []
+  #isStarting = true
   #cancelDeadline: (() => void) | undefined
   /** Lists the function as a straggler. Undefined once it has ended. */
   #addStraggler: (() => Promise<void>) | undefined
@@ -72,7 +76,16 @@ export class Attempt {
   run(core: WorkflowThread, work: unknown, args: readonly unknown[]): Promise<unknown> {
     const offloads = (this.#offloads ??= new AbortController())
     if (this.#controller?.signal.aborted === true) offloads.abort(this.signal.reason)
-    return core.offloads.run(work, args, undefined, offloads.signal)
+    const result = core.offloads.run(work, args, undefined, offloads.signal)
+    if (!this.#isStarting) return result
+    const call: RecordedCall = {}
+    this.#firstCalls.push(call)
+    const recorded: Promise<unknown> = result.catch((error: unknown) => {
+      call.error = error
+      if (offloads.signal.aborted) recorded.catch(() => {}) // no code needs to await a cancelled run
+      throw error
+    })
+    return recorded
   }
 
   start(keyData: KeyData, plan: AttemptPlan): void {
@@ -137,10 +150,12 @@ export class Attempt {
   /** Calls the function. If it throws after an offloaded call, the attempt must wait for that, as for a promise. */
   #call(work: () => unknown): unknown {
     try {
-      return work()
+      return Ask.record(this.#firstCalls, work)
     } catch (error) {
       if (this.#offloads === undefined) throw error
       return Promise.reject(error)
+    } finally {
+      this.#isStarting = false
     }
   }
 
@@ -162,7 +177,8 @@ export class Attempt {
   async #concludeFailed(core: WorkflowThread, error: unknown): Promise<void> {
     const answer = Ask.lateFailureOf(error)
     const late = answer && (await withTimeout(core, LATE_FAILURE_TIMEOUT_MS, answer))
-    await this.#conclude({ error: isOverload(late) && late.ran === 'no' ? late : error })
+    const isOfFirstCall = this.#firstCalls.length === 1 && this.#firstCalls[0]!.error === error
+    await this.#conclude({ error: isOverload(late) && late.ran === 'no' ? late : error, isOfFirstCall })
   }
 
   async #conclude(end: AttemptEnd): Promise<void> {

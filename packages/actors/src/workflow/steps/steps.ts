@@ -310,7 +310,7 @@ export class Steps {
     else if (isRefusal(end.error) && task.entry.kind === 'step')
       // all releases undo a step that has failed, and none one that was refused
       this.#conclude(task, { status: undoRefused ? 'failed' : 'refused', error: toStored(end.error as Refusal) })
-    else this.#onFailure(task, startedAt!, end.error)
+    else this.#onFailure(task, startedAt!, end)
   }
 
   #repeat(task: Task, missingGroup: string | undefined): void {
@@ -372,12 +372,13 @@ export class Steps {
     }
   }
 
-  #onFailure(task: Task, startedAt: number, thrown: unknown): void {
+  #onFailure(task: Task, startedAt: number, end: Failure): void {
+    const thrown = end.error
     const error = storedError(describeError(thrown))
     const { entry } = task
     const { options } = requestOf(task)
     const now = this.#run.store.now()
-    noteOverload(task, thrown, startedAt, now)
+    noteOverload(task, end, startedAt, now)
     // what a step calls may have stopped before the run, and a deployment must not make the run fail
     const counts = !this.#run.isShuttingDown && entry.overload === undefined
     const failed = (entry.failed = (entry.failed ?? 0) + Number(counts))
@@ -401,6 +402,8 @@ export class Steps {
   }
 }
 
+type Failure = Extract<AttemptEnd, { error: unknown }>
+
 const requestOf = ({ call }: Task): StepRequest => call!.request as StepRequest
 
 const hasUndo = (task: Task): boolean => task.entry.kind === 'step' && requestOf(task).options.undo !== undefined
@@ -417,13 +420,15 @@ function isInDoubt(task: Task): boolean {
 
 /**
  * Sets `entry.overload` if the attempt does not count, as its call was rejected for overload and has not run. Rejections
- * that last for the step's deadline count as one failure. A step with a single attempt has asked not to be repeated.
+ * that last for the step's deadline count as one failure.
  */
-function noteOverload(task: Task, thrown: unknown, startedAt: number, now: number): void {
+function noteOverload(task: Task, { error, isOfFirstCall = false }: Failure, startedAt: number, now: number): void {
   const { entry } = task
   const { attempts, deadline = DEFAULT_DEADLINE_MS } = requestOf(task).options
   const { count = 0, since = startedAt } = entry.overload ?? {}
-  if (isOverload(thrown) && thrown.ran === 'no' && attempts !== 1 && now - since < deadline)
+  // A step that sets `attempts` has limited how often its work is done, and a later call may have followed such work.
+  const mayRepeat = attempts === undefined || (attempts > 1 && isOfFirstCall)
+  if (isOverload(error) && error.ran === 'no' && mayRepeat && now - since < deadline)
     entry.overload = { count: count + 1, since }
   else delete entry.overload
 }
