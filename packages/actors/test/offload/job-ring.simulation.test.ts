@@ -62,8 +62,6 @@ class Search {
   readonly #random: Random
   readonly #world: World
   readonly #width: number
-  /** Large values take most of the search's time, so only some seeds have them. */
-  readonly #hasLargeValues: boolean
   readonly #pool: OffloadPool
   readonly #queue: RunQueue
   readonly #calls: Call[] = []
@@ -76,7 +74,6 @@ class Search {
   constructor(seed: number, seen: Set<string>) {
     const random = (this.#random = new Random(seed))
     this.#seen = seen
-    this.#hasLargeValues = seed % 5 === 0
     this.#world = new World({
       random,
       preemption: this.#oneOf([0.02, 0.2, 0.5]),
@@ -99,8 +96,7 @@ class Search {
   /** Returns a value whose size is near that of a slot, of one block or of several, or anywhere between. */
   #value(): unknown {
     const random = this.#random
-    const sizes = this.#hasLargeValues ? [40, 65_600, 131_260, random.below(400_000)] : [10, 200]
-    const size = this.#oneOf(sizes) + random.below(80)
+    const size = this.#oneOf([40, 40, 5_000, 65_600, 131_260, random.below(400_000)]) + random.below(80)
     const pattern = `${random.below(1e9)} `
     return this.#oneOf<() => unknown>([
       () => ''.padEnd(size, pattern),
