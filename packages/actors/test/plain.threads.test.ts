@@ -1,6 +1,6 @@
 // `asPlain(value)` in each way that a value can be sent, compared with `structuredClone`.
 import { statSync } from 'node:fs'
-import { asPlain, type System, thread } from '@troupe/actors'
+import { asPlain, moved, type System, thread } from '@troupe/actors'
 import { afterAll, beforeAll, describe, expect, test } from 'vitest'
 import { createTestSystem } from '../../../test/harness/system.ts'
 import { Box, echo, mirror, Money, parseText, relay, treeOf } from './fixtures/plain.ts'
@@ -36,6 +36,11 @@ describe.for(Object.entries(SENDERS))('asPlain in %s', ([, send]) => {
   test('keeps codecs and errors', async () => {
     const content = [new Money(5), new RangeError('far')]
     expect(await send(asPlain(new Box(content)))).toStrictEqual({ content })
+  })
+  test('hands over moved bytes without their wrapper', async () => {
+    const bytes = Uint8Array.of(1)
+    expect(await send(asPlain(new Box(moved(bytes))))).toStrictEqual({ content: Uint8Array.of(1) })
+    expect(bytes.length).toBe(0)
   })
   test('covers only the value that it is given, and is named by NotSendable', async () => {
     const value = [asPlain([[new Box(1)]]), [[new Box(2)]]]

@@ -3,6 +3,7 @@
 // Invariants:
 // - The permission belongs to the object, and does not travel with it. A copy needs none, as it is plain data.
 // - An instance of a built-in class, or of a subclass, is never sent this way: its content is not in its properties.
+import { nativeKey } from './natives.ts'
 
 /** The objects that `asPlain` was given. Undefined until its first call, so that other programs pay for no lookups. */
 export let plainRoots: WeakSet<object> | undefined
@@ -33,6 +34,7 @@ export function ownProperties(instance: object, prototype: object): Record<strin
 }
 
 function classify(prototype: object): ClassKind {
+  if (nativeKey in prototype) return 'built-in' // such as `moved(bytes)`, which stands for its bytes
   let kind: ClassKind = 'simple'
   for (let level: object | null = prototype; level !== null; level = Object.getPrototypeOf(level) as object | null) {
     if (isBuiltIn(level)) return 'built-in'
