@@ -2,7 +2,7 @@
 //
 // Invariant: each step can be repeated, so an attempt that the loss of a node interrupts starts again from the top.
 import { ActorStopped, type AnyBehavior, type AnyRef, InvalidCall, type Ref } from '@troupe/actors'
-import { clock, type HostOptions, keyed, type Opener, retry } from '@troupe/actors/hosting'
+import { clock, copyValue, type HostOptions, keyed, type Opener, retry } from '@troupe/actors/hosting'
 import { isTransient } from './group-errors.ts'
 import { findReplicas, type ReplicaKind } from './group-status.ts'
 import { supervisorOf } from './group-supervisor.ts'
@@ -31,11 +31,12 @@ export async function openGroup(
     throw new InvalidCall(
       `replicated '${group}': leave out on, as its replicas run on several nodes; replicated(…, { nodes }) chooses them`,
     )
+  const ownInit = copyValue(system, init) // `moved` bytes can be sent only once
   const until = clock(system) + OPEN_DEADLINE_MS
   const options = { ...spec.options, ...(key !== undefined && { isKeyed: true as const }) }
   const opened = await retry({ every: OPEN_RETRY_DELAY_MS }, async () => {
     try {
-      return await attempt(system, kind, b, { ...spec, group, options }, init, key)
+      return await attempt(system, kind, b, { ...spec, group, options }, ownInit, key)
     } catch (error) {
       // retry if a node was lost meanwhile, as others take over, or if this key's replicas have just been stopped as
       // idle

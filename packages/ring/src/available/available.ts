@@ -18,6 +18,7 @@ import {
   type StateOf,
 } from '@troupe/actors'
 import {
+  copyValue,
   describeUnknownOption,
   findOrSpawn,
   hostedAs,
@@ -198,7 +199,8 @@ async function open(
   placement: Pick<AvailableSettings, 'group' | 'init' | 'shards' | 'idle'>,
 ): Promise<Keyed<AnyBehavior>> {
   const { group } = placement
-  const settings: AvailableSettings = { ...options, ...placement, behavior: namesIn(inner) }
+  const init = copyValue(system, placement.init) // `moved` bytes can be sent only once
+  const settings: AvailableSettings = { ...options, ...placement, init, behavior: namesIn(inner) }
   const find = (node: string) => system.lookup(replicaHost, nameOnNode(node, group))
   if (environmentOf(system).hosts === false) {
     refuseConflict(
