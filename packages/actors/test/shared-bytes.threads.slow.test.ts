@@ -38,6 +38,7 @@ test('messages, inits, pools, goroutines, channels and runs get the same memory'
     for (const reply of replies) expect(isSameMemory(table, reply)).toBe(true)
     await ref.move(thread(2))
     expect(isSameMemory(table, await ref.ask.kept())).toBe(true)
+    expect(isSameMemory(table, (await ref.ask.handBack()).bytes)).toBe(true)
     expect(isSameMemory(table, await system.go(same(table), on(number)).done)).toBe(true)
 
     const { sender, receiver } = system.channel<unknown>({ capacity: 4 })
@@ -96,6 +97,13 @@ test('bytes live on while only a mailbox or a channel refers to them', async () 
   gate.close()
   expect(await ref.ask.first()).toBe(3)
   expect((await receiver.receive()).value![0]).toBe(4)
+})
+
+test('the threads of run keep no memory', async () => {
+  await using system = await createTestSystem({ threads: 2, offload: { maxThreads: 2, minThreads: 2 } })
+  await untilUnusedIsFreed(system, async bytes => {
+    await Promise.all(Array.from({ length: 8 }, () => system.run(sameByRun, bytes)))
+  })
 })
 
 test('stopped actors, old checkpoints and dead letters keep no memory', async () => {

@@ -1,5 +1,6 @@
 // `moved(bytes)` transfers bytes to their receiver instead of copying them.
 import { MovedObject, passingOf } from '../core/offload/platform-objects.ts'
+import { isSharedView } from '../core/values/shared-bytes.ts'
 import { MovedBytes } from '../core/values/transfer.ts'
 
 /** A port, file handle or server; a web stream or socket; or a signal. It is structural, so it needs no type library. */
@@ -13,12 +14,15 @@ export type Moved<T> = T & {
 /**
  * Hands bytes over instead of copying them, in a message, reply, init, channel or `run`: `ref.ask.resize(moved(image))`.
  * After that, the sender's view, and each other view of the same buffer, has the length 0. A view of only a part of its
- * buffer is copied, and stays as it was; small Buffers of Node.js are such views. Throws InvalidCall for shared memory,
- * resizable buffers, and bytes that were handed over before. It may be inside an object or an array.
+ * buffer is copied, and stays as it was; small Buffers of Node.js are such views. Bytes from `shared` stay shared.
+ * Throws InvalidCall for other shared memory, resizable buffers, and bytes that were handed over before. It may be inside
+ * an object or an array.
  *
  * For `run`, it also takes the other objects that Node.js can transfer, such as a port, a web stream or a socket.
  */
 export function moved<T extends ArrayBuffer | ArrayBufferView | TransferableObject>(bytes: T): Moved<T> {
+  // A handler cannot know whether its caller has shared the bytes that it passes on.
+  if (isSharedView(bytes)) return bytes as never
   if (Object(bytes) === bytes && passingOf(bytes)?.startsWith('transfer')) return new MovedObject(bytes) as never
   return new MovedBytes(bytes) as unknown as Moved<T>
 }

@@ -12,8 +12,12 @@ import { bytesOf, type FlatNative, nativeOf } from './natives.ts'
 
 const marked = new WeakSet<ArrayBufferLike>()
 
+/** The runtime sets `watch`, so that the memory of unused buffers is released. */
+export const sharedBytesHooks: { watch?: (buffer: SharedArrayBuffer) => void } = {}
+
 export function markShared(buffer: SharedArrayBuffer): void {
   marked.add(buffer)
+  sharedBytesHooks.watch?.(buffer)
 }
 export function isSharedView(value: object): value is ArrayBufferView<SharedArrayBuffer> {
   return ArrayBuffer.isView(value) && marked.has(value.buffer)
@@ -31,6 +35,6 @@ export function toShared(view: unknown): object {
     copyBytes(bytes, 0, bytes.length, copy, 0)
     bytes = copy
   }
-  marked.add(bytes.buffer)
+  markShared(bytes.buffer as SharedArrayBuffer)
   return (native as FlatNative).view!(bytes)
 }

@@ -27,6 +27,7 @@ import {
 import { definedOffload, type OffloadValue } from '../../core/offload/offload.ts'
 import type { FrameCodec } from '../../core/platform.ts'
 import { SharedTable } from '../codec/shared-table.ts'
+import { noteDropped } from '../lanes/shared-garbage.ts'
 import { CALLED, DONE, JobRing, NO_SLOT, POSTED, RETURNED, TAKEN, WITHDRAWN } from './job-ring.ts'
 import {
   AWAITS_JOB,
@@ -117,11 +118,15 @@ export class JobRunner {
   receive(request: Exclude<OffloadRequest, { kind: 'close' }>): void {
     if (request === 'wake') return this.wake()
     if (request.kind === 'job') return this.#continueWith(() => this.#startPosted(request.slot, request.job))
-    if (request.kind === 'unshare') return request.ids.forEach(id => this.#clones.delete(id))
+    if (request.kind === 'unshare') return request.ids.forEach(id => this.#dropClones(id))
     this.#clones.set(request.list.id, request.list.objects)
     Atomics.sub(this.#task.words, UNREAD_KIB, request.list.kib)
     if (this.#onClones !== undefined) this.#continueWith(this.#onClones)
     this.#onClones = undefined
+  }
+  #dropClones(id: number): void {
+    for (const object of this.#clones.get(id) ?? []) if (object instanceof SharedArrayBuffer) noteDropped(object)
+    this.#clones.delete(id)
   }
   #continueWith(next: () => void): void {
     this.#next = next

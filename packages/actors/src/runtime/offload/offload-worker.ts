@@ -20,6 +20,8 @@ import type { OffloadRequest, OffloadTask } from './offload-protocol.ts'
 import { flushOutput, prepareThreadExit, watchLoggers } from './thread-exit.ts'
 import type { DeclaredClass } from '../../core/platform.ts'
 import { expectRefusals } from '../../core/values/declared-refusals.ts'
+import { sharedBytesHooks } from '../../core/values/shared-bytes.ts'
+import { watchShared } from '../lanes/shared-garbage.ts'
 import { callTracking } from '../modules/host-mark.ts'
 
 /** How long a job may go on after an earlier job's exception, which may have broken something that it waits for. */
@@ -29,6 +31,7 @@ const { stdout, stderr } = process
 
 adoptTrust()
 watchLoggers()
+sharedBytesHooks.watch = watchShared
 expectRefusals((workerData as { refusals: DeclaredClass[] }).refusals)
 const codec = new Codec(new SharedTable((workerData as { shapes: SharedArrayBuffer }).shapes), [attachmentSerializer])
 const loader = new ModuleLoader(codec)

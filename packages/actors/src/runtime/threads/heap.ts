@@ -1,10 +1,10 @@
 // Measures this thread's heap use. Only the old generation counts, because the young generation is emptied into it.
 //
 // Invariant: buffers do not count, because they lie outside the heap and its limit.
-import { getHeapSpaceStatistics, setFlagsFromString } from 'node:v8'
-import { runInNewContext } from 'node:vm'
+import { getHeapSpaceStatistics } from 'node:v8'
 import { HEAP_MARKS, PAUSE_FACTOR } from '../../core/heap-marks.ts'
 import type { HeapGauge } from '../../core/platform.ts'
+import { collectGarbage } from '../lanes/collect-garbage.ts'
 import { type HeapLimit, memoryLimitMb, MIB, readHeapLimit, SEMI_SPACES } from './heap-limit.ts'
 
 const YOUNG = new Set(['new_space', 'new_large_object_space'])
@@ -64,11 +64,10 @@ const gauge: HeapGauge = {
     return { old: pages > HEAP_MARKS.ceiling ? pages : old, young }
   },
   collect() {
-    collectGarbage ??= exposeGc()
-    collectGarbage?.()
+    collectGarbage()
     // Only this slower kind of collection closes the gaps that can be closed.
     const { old, pages } = sumSpaces(gauge.bytes)
-    if (pages > HEAP_MARKS.ceiling && old <= HEAP_MARKS.full) collectGarbage?.({ type: 'major', flavor: 'last-resort' })
+    if (pages > HEAP_MARKS.ceiling && old <= HEAP_MARKS.full) collectGarbage({ type: 'major', flavor: 'last-resort' })
   },
   watch: watcher => collections.register({}, new WeakRef(watcher)),
 }
@@ -85,14 +84,3 @@ function sumSpaces(unitBytes: number): { old: number; young: number; pages: numb
 
 /** Bun's heap has no limit. The one that it reports follows its use so far, so a roomy heap would count as full. */
 export const heapGauge: HeapGauge | undefined = 'bun' in process.versions ? undefined : gauge
-
-type Collect = (options?: { type: 'major'; flavor: 'last-resort' }) => void
-let collectGarbage: Collect | undefined
-/** V8 gives `gc` only to a context that is made while its flag is set. Another thread may clear the flag meanwhile. */
-function exposeGc(): Collect | undefined {
-  if (globalThis.gc !== undefined) return globalThis.gc as Collect
-  setFlagsFromString('--expose-gc')
-  const gc = runInNewContext('globalThis.gc') as Collect | undefined
-  setFlagsFromString('--no-expose-gc')
-  return gc
-}

@@ -51,6 +51,8 @@ import { HEAP_MARKS } from '../../core/heap-marks.ts'
 import { TransitLimit } from '../../core/transit.ts'
 import { isBareArray } from '../codec/bare-arrays.ts'
 import { RemoteThreads } from '../../core/remote-threads.ts'
+import { sharedBytesHooks } from '../../core/values/shared-bytes.ts'
+import { watchShared } from '../lanes/shared-garbage.ts'
 import { SharedBufferTable } from './shared-buffers.ts'
 import type { KeepAlive } from '../../core/keep-alive.ts'
 import type { ThreadOutput } from './thread-output.ts'
@@ -198,6 +200,7 @@ export class NodePlatform implements ThreadPlatform {
     this.#loader = new ModuleLoader(this.codec)
     this.#unwatchLoads = this.#heartbeat && watchLoads(state => this.#heartbeat!.setLoadState(state))
     const { lanes } = this
+    sharedBytesHooks.watch = watchShared
     const sharing = (this.sharing = this.codec.sharing = lanes && ports && this.#createSharing(lanes, ports))
     const { output } = this
     const receive: Receive = (bytes, words, start, length, from) => {

@@ -15,18 +15,13 @@ import { markShared } from '../../core/values/shared-bytes.ts'
 import { sharedIds } from '../codec/format.ts'
 import { bodyAt } from '../../core/frames/body.ts'
 import type { WakePorts } from '../lanes/wake-ports.ts'
-import { heapGauge, heapUse } from './heap.ts'
+import { beforeCollection, noteDropped } from '../lanes/shared-garbage.ts'
 
 /** The words of a buffer's `usage`: two counters of frames, then for each slot its thread's id + 1 while that holds it. */
 const POSTED = 0
 const ARRIVED = 1
 const HOLDERS = 2
 const SWEEP_INTERVAL_MS = 250
-/** After a large buffer has come, a thread checks whether it still uses its buffers, at intervals that double. */
-const FIRST_CHECK_MS = 1_000
-const MAX_CHECK_MS = 2 ** 30
-/** A thread collects garbage when this much shared memory may be unused, or as much as its heap if that is larger. */
-const MIN_COLLECTED_BYTES = 32 * 1024 * 1024
 /** How long a thread waits for thread 0 to pass on a buffer. */
 const MAX_WAIT_MS = 600_000
 
@@ -60,10 +55,7 @@ export class SharedBufferTable implements Sharing {
   readonly #framePins = new WeakMap<Uint8Array, SharedArrayBuffer[]>()
   readonly #aliases = new FinalizationRegistry<number>(id => this.#onCollected(id))
   #sweeper: NodeJS.Timeout | undefined
-  #nextCheck: NodeJS.Timeout | undefined
   #isClosed = false
-  /** The size of the buffers that may have become garbage since this table last had it collected. */
-  #suspectBytes = 0
   /** The buffer of the last posted frame and its words, cached so that posting allocates no view. */
   #scratch: Uint8Array | undefined
   #scratchWords: Int32Array = new Int32Array(0)
@@ -117,7 +109,7 @@ export class SharedBufferTable implements Sharing {
 
   close(): void {
     clearInterval(this.#sweeper)
-    clearTimeout(this.#nextCheck)
+    beforeCollection.delete(this.#dropReferences)
     this.#isClosed = true
     // A channel may still have values that refer to the others.
     for (const { id, alias } of this.#entries.values()) if (alias?.deref() === undefined) this.#entries.delete(id)
@@ -156,36 +148,18 @@ export class SharedBufferTable implements Sharing {
   #apply(notice: Notice, from?: number): void {
     this.#deps.ports.notify(notice, from)
     if ('removed' in notice) {
-      this.#suspect(this.#entries.get(notice.removed)?.memory.byteLength ?? 0)
+      const entry = this.#entries.get(notice.removed)
+      if (entry !== undefined) noteDropped(entry.memory)
       return void this.#entries.delete(notice.removed)
     }
-    const { id, memory } = notice.added
-    // A new buffer often replaces an older one.
-    if (this.#entries.size > 0) this.#suspect(memory.byteLength)
-    this.#entries.set(id, notice.added)
+    this.#entries.set(notice.added.id, notice.added)
     if (this.#isClosed) return
-    if (this.#nextCheck === undefined || memory.byteLength >= MIN_COLLECTED_BYTES) this.#checkAfter(FIRST_CHECK_MS)
+    beforeCollection.add(this.#dropReferences)
     if (this.#deps.thread === 0) this.#sweeper ??= setInterval(() => this.#sweep(), SWEEP_INTERVAL_MS).unref()
   }
-  #checkAfter(ms: number): void {
-    clearTimeout(this.#nextCheck)
-    this.#nextCheck = setTimeout(() => {
-      const held = [...this.#entries.values()].filter(({ usage }) => usage[HOLDERS + this.#deps.slot] !== 0)
-      this.#suspect(held.reduce((sum, { memory }) => sum + memory.byteLength, 0))
-      this.#checkAfter(Math.min(2 * ms, MAX_CHECK_MS))
-    }, ms).unref()
-  }
-  /** V8 does not count shared memory, so a thread with little other garbage would never free it. */
-  #suspect(bytes: number): void {
-    this.#suspectBytes += bytes
-    if (this.#suspectBytes < MIN_COLLECTED_BYTES) return
-    setImmediate(() => {
-      if (this.#suspectBytes < Math.max(MIN_COLLECTED_BYTES, heapGauge === undefined ? 0 : heapUse().used)) return
-      if (this.#deps.thread === 0) this.#sweep()
-      this.#suspectBytes = 0
-      this.#deps.dropCaches()
-      collect()
-    })
+  readonly #dropReferences = (): void => {
+    if (this.#deps.thread === 0) this.#sweep()
+    this.#deps.dropCaches()
   }
 
   #sweep(): void {
@@ -209,11 +183,6 @@ function idsIn(bytes: Uint8Array, words: Int32Array, start: number): number[] | 
   const inState = state < body && bytes[state] === SHARES ? sharedIds(bytes, body) : undefined
   if ((head & 3) !== PACKED || bytes[body] !== SHARES) return inState
   return sharedIds(bytes, start + words[base]! - unusedIn(head)).concat(inState ?? [])
-}
-
-function collect(): void {
-  if (heapGauge !== undefined) heapGauge.collect()
-  else (globalThis as { Bun?: { gc(isSynchronous: boolean): void } }).Bun?.gc(true)
 }
 
 function aliasOf(buffer: SharedArrayBuffer): SharedArrayBuffer {
