@@ -102,7 +102,8 @@ test('bytes live on while only a mailbox or a channel refers to them', async () 
 test('the threads of run keep no memory', async () => {
   await using system = await createTestSystem({ threads: 2, offload: { maxThreads: 2, minThreads: 2 } })
   await untilUnusedIsFreed(system, async bytes => {
-    await Promise.all(Array.from({ length: 8 }, () => system.run(sameByRun, bytes)))
+    const results = await Promise.all(Array.from({ length: 8 }, () => system.run(sameByRun, bytes)))
+    expect(results.every(result => isSameMemory(bytes, result))).toBe(true)
   })
 })
 

@@ -3,6 +3,7 @@
 //
 // Invariant: nothing is collected while this thread's watched buffers are smaller than MIN_COLLECTED_BYTES or its heap.
 import { performance } from 'node:perf_hooks'
+import { PAUSE_FACTOR } from '../../core/heap-marks.ts'
 import { collectGarbage } from './collect-garbage.ts'
 
 const MIN_COLLECTED_BYTES = 32 * 1024 * 1024
@@ -11,8 +12,6 @@ const MAX_GROWTH_BYTES = 128 * 1024 * 1024
 /** After buffers have come or gone, collections follow at intervals that double. */
 const FIRST_DELAY_MS = 1_000
 const MAX_DELAY_MS = 2 ** 30
-/** The first interval is at least this many times as long as the last collection. */
-const PAUSE_FACTOR = 10
 
 /** The callbacks that drop references before each collection. */
 export const beforeCollection: Set<() => void> = new Set()
