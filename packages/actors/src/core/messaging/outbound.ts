@@ -418,6 +418,8 @@ export class Outbound {
 
   protected finish(kind: number, flags: number): void {
     const length = (this.at + 3) & ~3
+    // A large scratch buffer is not initialized, and the padding may go to another node.
+    for (let at = this.at; at < length; at++) this.bytes[at] = 0
     this.words[0] = length
     this.words[1] = frame.headWord(length - this.at, kind, this.high, flags, this.count, this.encoding)
     this.high = 0
