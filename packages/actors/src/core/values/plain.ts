@@ -6,7 +6,7 @@
 import { nativeKey } from './natives.ts'
 
 /** The objects that `asPlain` was given. Undefined until its first call, so that other programs pay for no lookups. */
-export let plainRoots: WeakSet<object> | undefined
+export const plainMarks: { roots: WeakSet<object> | undefined } = { roots: undefined }
 
 /**
  * Lets a value be sent although it holds class instances, such as a parser's tree: `return asPlain(parse(text))`. As with
@@ -14,11 +14,11 @@ export let plainRoots: WeakSet<object> | undefined
  * and private fields. Classes with a `codec` keep it. Returns the same value, unchanged.
  */
 export function asPlain<T>(value: T): T {
-  if (typeof value === 'object' && value !== null) (plainRoots ??= new WeakSet()).add(value)
+  if (typeof value === 'object' && value !== null) (plainMarks.roots ??= new WeakSet()).add(value)
   return value
 }
 
-export const isMarkedPlain = (value: object): boolean => plainRoots !== undefined && plainRoots.has(value)
+export const isMarkedPlain = (value: object): boolean => plainMarks.roots?.has(value) === true
 
 /** What a walk needs to know about a class. With 'inherits', a for-in loop also finds properties of its prototypes. */
 type ClassKind = 'built-in' | 'inherits' | 'simple'

@@ -10,7 +10,7 @@
 import { NotSendable } from '../errors.ts'
 import { type DeepNative, localPrototypeOf, type Native, nativeOf } from './natives.ts'
 import { type ArrayParts, type IsBare, nameOn, partsOf } from './names.ts'
-import { isMarkedPlain, ownProperties, plainRoots } from './plain.ts'
+import { isMarkedPlain, ownProperties, plainMarks } from './plain.ts'
 import { describe, serializerOf, type Serializer, formatKey } from './sendable.ts'
 
 /** Deeper values are refused, before any stack overflows: 1,000 levels take a quarter of the smallest default stack. */
@@ -114,8 +114,8 @@ export abstract class Walk {
    */
   protected enter(value: object, into: unknown): void {
     if (this.depth > MAX_DEPTH) throw this.refusal(`nested more than ${MAX_DEPTH} levels deep`)
-    if (plainRoots !== undefined && this.depth <= this.#plainDepth)
-      this.#plainDepth = plainRoots.has(value) ? this.depth : NO_DEPTH
+    if (plainMarks.roots !== undefined && this.depth <= this.#plainDepth)
+      this.#plainDepth = isMarkedPlain(value) ? this.depth : NO_DEPTH
     if (this.count < MAX_LISTED_OBJECTS) {
       this.#from[this.count] = value
       this.#into[this.count] = into
