@@ -17,13 +17,17 @@ export interface KeepAlive {
   /** Reports the start (1) or the end (-1) of an ask. */
   countAsk(ask: CountedAsk, change: 1 | -1): void
   /** Keeps the process alive until the promise settles. Returns a promise of the same outcome. */
-  during<T>(promise: Promise<T>): Promise<T>
+  during<T>(promise: Promise<T>, mayBeEndless: boolean): Promise<T>
 }
 
-/** Marks a promise that the program may await, so that the process does not exit before it settles. */
+/**
+ * Marks a promise that the program may await, so that the process does not exit before it settles. One that
+ * `mayBeEndless` does not hold up a server that a signal has closed.
+ */
 export function awaited<T>(
   thread: { readonly platform: { readonly keepAlive?: KeepAlive | undefined } },
   promise: Promise<T>,
+  mayBeEndless = false,
 ): Promise<T> {
-  return thread.platform.keepAlive?.during(promise) ?? promise
+  return thread.platform.keepAlive?.during(promise, mayBeEndless) ?? promise
 }

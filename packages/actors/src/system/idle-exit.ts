@@ -13,6 +13,7 @@ import type { Core } from '../core/thread/core.ts'
 import { hasUnfinishedMessages } from '../core/thread/waiting.ts'
 import type { Endpoint } from '../runtime/inspection/endpoint.ts'
 import type { NodePlatform } from '../runtime/threads/node-platform.ts'
+import { observeSignals } from './signals/observe-signals.ts'
 
 /**
  * When the system releases the process. `unawaited`: when the program waits for nothing of it. `idle`: when its actors
@@ -29,6 +30,8 @@ const MAX_CHECK_DELAY_MS = 500
 const DELAY_PER_CHECK_TIME = 10
 /** A thread that does not answer within this time counts as working. */
 const ANSWER_TIMEOUT_MS = 2_000
+/** How long waits that may be endless still hold the process, once a signal has come and a server has closed. */
+const SIGNAL_GRACE_MS = 3_000
 
 /** The question by which the main thread gets the result of `sentWhenIdle`. */
 export const IDLE_QUESTION = 'idle'
@@ -56,6 +59,11 @@ export class IdleExit implements KeepAlive {
   #isStopped = false
   /** The number of the program's asks and other promises that have not settled. */
   #pending = 0
+  /** The number of further promises that may never settle, such as the `done` of a goroutine. */
+  #openEnded = 0
+  /** Set by a termination signal. From this time on, open-ended promises and channel waits do not count. */
+  #graceEndsAt: number | undefined
+  #stopObserving: (() => void) | undefined
   /** Set while the system holds the process for its work. */
   #timer: NodeJS.Timeout | undefined
   #hasNewActivity = false
@@ -66,7 +74,7 @@ export class IdleExit implements KeepAlive {
     this.#deps = deps
     this.#platform = deps.core.platform as NodePlatform
     this.leave = deps.leave
-    this.setRule('idle')
+    this.#setRule('idle')
   }
 
   get allowsExit(): boolean {
@@ -76,8 +84,16 @@ export class IdleExit implements KeepAlive {
     return this.#timer !== undefined
   }
 
-  setRule(rule: ExitRule): void {
-    if (this.#isStopped || rule === this.#rule) return
+  /** Makes the system hold the process until a server has closed. Call it again whenever one closes. */
+  followServers(hasClosed: boolean): void {
+    if (this.#isStopped) return
+    const startGrace = (): void => void (this.#graceEndsAt = performance.now() + SIGNAL_GRACE_MS)
+    this.#stopObserving ??= observeSignals(startGrace)
+    if (this.#graceEndsAt !== undefined) startGrace()
+    this.#setRule(hasClosed ? 'unawaited' : 'never')
+  }
+  #setRule(rule: ExitRule): void {
+    if (rule === this.#rule) return
     this.#rule = rule
     this.#platform.setRef(rule === 'never')
     process.off('beforeExit', this.#onBeforeExit)
@@ -87,7 +103,8 @@ export class IdleExit implements KeepAlive {
   }
   /** From now on the system keeps the process alive, until it has closed. */
   stop(): void {
-    this.setRule('never')
+    this.#stopObserving?.()
+    this.#setRule('never')
     this.#isStopped = true
   }
   /** Gives up the hold until the next activity. */
@@ -106,9 +123,14 @@ export class IdleExit implements KeepAlive {
     this.#pending += change
     this.noteActivity()
   }
-  during<T>(promise: Promise<T>): Promise<T> {
-    this.#pending++
+  during<T>(promise: Promise<T>, mayBeEndless: boolean): Promise<T> {
     this.noteActivity()
+    // What the program begins to await after the signal is part of its shutdown.
+    if (mayBeEndless && this.#graceEndsAt === undefined) {
+      this.#openEnded++
+      return promise.finally(() => this.#openEnded--)
+    }
+    this.#pending++
     return promise.finally(() => this.#pending--)
   }
 
@@ -129,7 +151,9 @@ export class IdleExit implements KeepAlive {
 
   #isAwaited(): boolean {
     const { offloads, channels } = this.#deps.core
-    return this.#pending > 0 || offloads.size > 0 || channels.waitsOutsideActors.isWaiting
+    if (this.#pending > 0 || offloads.size > 0) return true
+    if (performance.now() >= (this.#graceEndsAt ?? Infinity)) return false
+    return this.#openEnded > 0 || channels.waitsOutsideActors.isWaiting
   }
 
   /** Asks all threads twice. If none has work, and none has sent a message in between, then none is under way. */

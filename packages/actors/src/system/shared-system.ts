@@ -145,8 +145,7 @@ class Declaration {
   }
 
   #updateExitRule(): void {
-    if (this.recipe.followsServers)
-      this.#latest?.idleExit?.setRule(watchServers() > this.#closedServers ? 'unawaited' : 'never')
+    if (this.recipe.followsServers) this.#latest?.idleExit?.followServers(watchServers() > this.#closedServers)
   }
 
   async use(): Promise<unknown> {

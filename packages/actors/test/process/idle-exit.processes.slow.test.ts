@@ -94,6 +94,24 @@ test('a node with a store, groups, a lock and a dashboard serves its program, an
   expect((await linesOf(main)).filter(line => !line.includes('http://'))).toEqual(['told'])
 })
 
+test('a returned stream and a workflow step keep the process alive, but a sleeping workflow does not', async () => {
+  const main = `import { moved } from '@troupe/actors'
+    import { workflow } from '@troupe/actors/persistent'
+    const pause = () => new Promise(done => setTimeout(done, 150).unref())
+    export const open = offload(import.meta, 'open', () => moved(ReadableStream.from([pause()])))
+    export const order = workflow(import.meta, {
+      name: 'order',
+      async run(ctx) {
+        await ctx.step('print', () => pause().then(() => console.log('step')))
+        await ctx.sleep(1e9)
+      },
+    })
+    ${creating(`dataDir: 'data'`)}\n${STEP}
+    await step(async () => Array.fromAsync(await system.run(open)))
+    await step(async () => (await system.spawn(sharded(order))).at('a').ask.start())`
+  expect(await linesOf(main)).toEqual(['step'])
+})
+
 test('tells and piped work are finished first, but timers and goroutines are not waited for', async () => {
   const main = `${creating('threads: 2')}
     const [a, b] = await Promise.all([1, 2].map(on => system.spawn(counter, undefined, { on: thread(on) })))
@@ -129,6 +147,36 @@ test('a closed server exits although its program reads a channel that nothing ca
     system.channel().receive().catch(error => console.log(error.name))
     ${CLOSE_SERVER}`
   expect(await linesOf(main)).toEqual(['SystemClosed'])
+})
+
+test('a server that a signal has closed exits despite endless waits, once its own shutdown is done', async () => {
+  const main = `const system = await sharedSystem(import.meta, { threads: 0 }, system => system)()
+    const channel = system.channel()
+    system.go(sleeper(1e9, channel.sender)).done.catch(() => {})
+    channel.receive().catch(error => console.log(error.name))
+    process.on('SIGTERM', async () => {
+      console.log(process.listenerCount('SIGTERM'))
+      ${CLOSE_SERVER}
+      await system.go(sleeper(4_000)).done
+      console.log('done')
+    })
+    setImmediate(() => process.kill(process.pid, 'SIGTERM'))`
+  expect(await linesOf(main)).toEqual(['1', 'done', 'SystemClosed'])
+})
+
+test('shared systems never remain the only listeners of a signal', async () => {
+  const main = `const all = [1, 2].map(() => sharedSystem(import.meta, { threads: 0 }, () => {}))
+    for (const actors of all) await actors()
+    const print = () => console.log(process.listenerCount('SIGINT'))
+    const close = () => Promise.all(all.map(actors => actors.close()))
+    print()
+    for (const end of [() => process.off('SIGINT', print), () => process.removeAllListeners('SIGINT'), close]) {
+      process.on('SIGINT', print)
+      await new Promise(setImmediate)
+      await end()
+      print()
+    }`
+  expect(await linesOf(main)).toEqual(['0', '0', '0', '1'])
 })
 
 test('with allowExitOnIdle: false, a shared system outlives a closed server', async () => {

@@ -92,7 +92,7 @@ export class Task {
   get done(): Promise<unknown> {
     flush(this.#by)
     if (this.#done === undefined) {
-      const ended = this.#by === undefined ? awaited(this.#core, this.#ended) : this.#endedAfterMessages(this.#by)
+      const ended = this.#by === undefined ? awaited(this.#core, this.#ended, true) : this.#endedAfterMessages(this.#by)
       this.#done = this.#core.noted(ended, `the end of ${this.id}`)
       this.#done.catch(() => {}) // The caller may attach its handler later.
     }
