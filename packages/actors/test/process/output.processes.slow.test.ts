@@ -53,3 +53,19 @@ test('a handler that writes much gets back-pressure', async () => {
   const { stdout } = await run(`await a.ask.fill(); await new Promise(done => process.stdout.write('', done))`)
   expect(stdout).toBe('ok')
 })
+
+test.each([
+  ['node:test', ['--test', '--test-reporter=tap'], '# 0\n# 1\n# 2\n'],
+  ['vitest', ['node_modules/vitest/vitest.mjs', 'run'], '0\n1\n2\n'],
+])('%s shows what a handler prints', async (runner, args, expected) => {
+  const cwd = project({
+    'printer.js': PRINTER,
+    'vitest.config.js': `export default { test: { server: { deps: { external: [/packages/] } } } }`,
+    'print.test.js': `TROUPE\nimport { test } from '${runner}'\nimport { printer } from './printer.js'
+      test('prints', { timeout: 60_000 }, async () => {
+        const system = await createSystem({ allowExitOnIdle: true, threads: 1, askDeadline: 60_000 })
+        await (await system.spawn(printer)).ask.print(0, 3)
+      })`,
+  })
+  expect((await runIn(cwd, ...args)).stdout).toContain(expected)
+})
