@@ -6,7 +6,7 @@
 // - A system uses the classes and registries of the package instance whose `createSystem` was called.
 import { createRequire } from 'node:module'
 import { evaluationHooks } from '../core/behaviors/evaluations.ts'
-import { callTracking, halt, isHostThread, NO_SYSTEM_IN_CALL } from '../runtime/modules/host-mark.ts'
+import { callTracking, halt, isHostThread, refuseSystem } from '../runtime/modules/host-mark.ts'
 import { findRequired, withoutLoaderQuery } from '../runtime/modules/module-identity.ts'
 import type { AnyNodeOptions, AutoNodeOptions } from './auto-options.ts'
 import type { NodeOptions } from './node-options.ts'
@@ -27,7 +27,7 @@ evaluationHooks.withoutLoaderQuery = withoutLoaderQuery
  */
 export function createSystem(options: SystemOptions<'auto' | AutoNodeOptions | NodeOptions> = {}): Promise<System> {
   if (!isHostThread()) return create(options)
-  return callTracking.isInCall?.() ? Promise.reject(new InvalidCall(`createSystem: ${NO_SYSTEM_IN_CALL}`)) : halt()
+  return callTracking.isInCall?.() ? refuseSystem() : halt()
 }
 
 async function create(options: SystemOptions<AnyNodeOptions>): Promise<System> {

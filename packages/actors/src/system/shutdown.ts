@@ -27,7 +27,7 @@ const EXPELLED_CLOSE_TIMEOUT_MS = 2_000
 const THREAD_EXIT_TIMEOUT_MS = 1_000
 
 /** What a real and a simulated process do differently, in the order in which a close calls it. */
-export interface ClosingProcess extends Pick<Ending, 'threads' | 'hooksOn'> {
+export interface ClosingProcess extends Pick<Ending, 'threads' | 'hooksOn' | 'onActorsStopped'> {
   /** Refuses calls from outside. Returns a promise if messages must be delivered before any actor stops. */
   beginClose?(): Promise<void> | undefined
   stopReplacingThreads(): void
@@ -178,8 +178,8 @@ export class Shutdown {
     return { at: this.#core.platform.now() + ms, isFirm }
   }
   #ending(deadline: Deadline, isOvertaken: () => boolean): Ending {
-    const { threads, hooksOn } = this.#process
-    return { deadline, threads, hooksOn, cutOff: this.#cutOff, isOvertaken }
+    const { threads, hooksOn, onActorsStopped } = this.#process
+    return { deadline, threads, hooksOn, onActorsStopped, cutOff: this.#cutOff, isOvertaken }
   }
 }
 

@@ -59,6 +59,7 @@ import type { SystemSettings, SystemOptions } from './options.ts'
 import { coreMaker, FLUSH_SPANS_WITHIN_MS, type MakeCore } from './tracing.ts'
 import { loadNodeCode, type NodeCode } from './load-node-code.ts'
 import type { ThreadPoolOptions } from '../runtime/threads/workers.ts'
+import { announceExit } from '../runtime/modules/host-mark.ts'
 import { awaited } from '../core/keep-alive.ts'
 import { ThreadOutput } from '../runtime/threads/thread-output.ts'
 /** launch.ts compares this class with its own, to detect a second instance of this package. */
@@ -510,6 +511,9 @@ class LocalSystem extends SystemScope implements Methods<System> {
         answered = Array.from(this[gateways].endpoints, endpoint => endpoint.close())
         // The actors of a script outlive it, so its last tells must not end with the proxies that still hold them.
         return this.#settings.node?.hosts === false && this.health().majority ? core.groups.end() : undefined
+      },
+      onActorsStopped: () => {
+        if (this.isExiting) announceExit()
       },
       stopReplacingThreads: () => hosts?.close(),
       usesStore: () => this.#store !== undefined,

@@ -298,6 +298,25 @@ test.each(['close', 'upgrade'])(
   },
 )
 
+test('threads call their exit listeners when a signal ends the process', async () => {
+  const cwd = project({
+    'main.js': `TROUPE\nimport pino from 'pino'
+      const logger = pino(pino.transport({ target: 'pino/file', options: { destination: 'pino.log' } }))
+      const lines = []
+      process.on('exit', () => lines.forEach(line => console.log(line)))
+      const log = text => void (lines.push(text), logger.info(text))
+      export const job = offload(import.meta, 'job', () => log('job'))
+      ${defining('cart', `log('handler')`)}
+      const system = await createSystem({ threads: 1, offload: { minThreads: 1 }, blockedAfter: 0 })
+      await system.leaveOnSignal()
+      await Promise.all([system.run(job), (await system.spawn(cart)).ask.get()])
+      process.kill(process.pid, 'SIGTERM')`,
+  })
+  symlinkSync(join(root, 'node_modules/pino'), join(cwd, 'node_modules/pino'))
+  expect(await runIn(cwd, 'main.js')).toEqual({ stdout: 'job\nhandler', stderr: '' })
+  expect(readFileSync(join(cwd, 'pino.log'), 'utf8').match(/job|handler/g)).toHaveLength(2)
+})
+
 test('a thread that an exception ends calls no exit listener', async () => {
   const cwd = project({
     'main.js': `TROUPE\nimport { writeSync } from 'node:fs'
@@ -306,7 +325,8 @@ test('a thread that an exception ends calls no exit listener', async () => {
       export const job = offload(import.meta, 'job', crash)
       ${defining('cart', 'crash()')}
       const system = await createSystem({ threads: 1 })
-      await Promise.allSettled([system.run(job), (await system.spawn(cart)).ask.get()])
+      const ref = await system.spawn(cart)
+      await Promise.allSettled([system.run(job), ref.ask.get()])
       await system.close()`,
   })
   expect((await runIn(cwd, 'main.js')).stdout).toBe('exit')

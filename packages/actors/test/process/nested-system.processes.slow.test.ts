@@ -1,6 +1,6 @@
 // A system cannot start on one of Troupe's threads. A call gets an error there, and a program's top level halts.
 import { expect, test } from 'vitest'
-import { project, runIn } from '../loading/project.ts'
+import { defining, project, runIn } from '../loading/project.ts'
 
 /** Each thread also runs `main`, which reaches its `createSystem` while a call is open. */
 const program = (body: string): string =>
@@ -40,6 +40,24 @@ test('createSystem rejects in handlers, goroutines, offloaded functions and reso
   const { stdout, stderr } = await runIn(cwd, 'main.js')
   expect(stderr).toBe('')
   expect(stdout.split('\n')).toEqual([...Array(5).fill(REFUSAL), expect.stringContaining('only on the main thread')])
+})
+
+test('the promise of a system that a library has created at its top level rejects in a call', async () => {
+  const cwd = project({
+    'library.js': `TROUPE
+      const created = createSystem({ threads: 0 })
+      const derived = created.then(system => system.channel())
+      export const use = () => Promise.all([created, derived].map(async promise => {
+        try { await promise } catch (error) { return error.message }
+      }))`,
+    'main.js': `TROUPE\nimport { use } from './library.js'
+      export const job = offload(import.meta, 'job', use)
+      ${defining('user', 'use()')}
+      const system = await createSystem({ threads: 1, askDeadline: 60_000, blockedAfter: 0 })
+      console.log(JSON.stringify([...await system.run(job), ...await (await system.spawn(user)).ask.get()]))
+      process.exit()`,
+  })
+  expect(JSON.parse((await runIn(cwd, 'main.js')).stdout)).toEqual(Array(4).fill(REFUSAL))
 })
 
 test('where async context is costly, as on Node.js 22, a handler that has awaited gets a warning instead', async () => {

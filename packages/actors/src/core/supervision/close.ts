@@ -26,6 +26,8 @@ export interface CloseOptions {
 
 /** What the stages of one shutdown share. */
 export interface Ending {
+  /** Called when all actors have stopped, before the resources close. */
+  readonly onActorsStopped?: (() => void) | undefined
   readonly deadline: Deadline
   /** The other living threads of this process. */
   readonly threads: () => readonly number[]
@@ -203,6 +205,7 @@ export class Close {
 
   /** Closes the resources of all threads, including those for offloaded functions. Each reports its own failures. */
   async closeResources(): Promise<void> {
+    this.#ending.onActorsStopped?.()
     const withinMs = this.#times.resourcesMs
     const threads = this.#responsive.filter(thread => this.#hasResources.get(thread) !== false)
     await Promise.all([

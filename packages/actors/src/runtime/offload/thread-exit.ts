@@ -1,10 +1,11 @@
 // Flushes the logs of a worker thread before it ends. Troupe terminates its workers, which would drop buffered lines.
 //
-// Invariant: the end of a thread calls no `exit` or `beforeExit` listener. A module adds those for the end of the process,
-// and they may remove what other threads still use.
+// Invariant: a thread calls its `exit` listeners only if the process is certain to exit. A module adds them for the end
+// of the process, and they may remove what other threads still use.
 import { subscribe } from 'node:diagnostics_channel'
 import { setTimeout as sleep } from 'node:timers/promises'
 import { messageOf } from '../../core/errors.ts'
+import { isExitAnnounced } from '../modules/host-mark.ts'
 
 /** How long a thread waits for writes that are under way. A module that always writes must not delay its end. */
 const WRITES_TIMEOUT_MS = 500
@@ -12,6 +13,7 @@ const WRITE_REQUEST = /^(FSReq|WriteWrap|SimpleWriteWrap)/
 
 interface Destination {
   readonly destroyed?: boolean
+  readonly writableEnded?: boolean
   flushSync?(): void
   end?(): void
   once?(event: 'close', listener: () => void): unknown
@@ -56,7 +58,7 @@ function streamKeyOf(logger: object | null): symbol | undefined {
 export async function prepareThreadExit(): Promise<void> {
   const until = performance.now() + WRITES_TIMEOUT_MS
   while (isWriting() && performance.now() < until) await sleep(1)
-  flushLoggers()
+  flushLoggers(isExitAnnounced() ? process.listeners('exit') : [])
   await flushOutput()
 }
 
@@ -68,15 +70,25 @@ export async function flushOutput(): Promise<void> {
 
 const isWriting = (): boolean => process.getActiveResourcesInfo?.().some(kind => WRITE_REQUEST.test(kind)) === true
 
-function flushLoggers(): void {
-  // Transports come last, as another destination may write to one.
-  for (const stream of [...destinations.difference(transports), ...transports]) {
-    if (stream.destroyed === true) continue
-    try {
-      stream.flushSync?.()
-      if (transports.has(stream)) stream.end?.() // blocks until the transport has closed
-    } catch (error) {
-      console.error(`Troupe: flushing a logger on a worker thread has failed: ${messageOf(error)}`)
-    }
+function flushLoggers(exitListeners: readonly ((code: number) => void)[] = []): void {
+  destinations.difference(transports).forEach(flush)
+  for (const listener of exitListeners) attempt("a listener of 'exit'", () => listener.call(process, 0))
+  // Transports come last, as a listener or another destination may write to one.
+  transports.forEach(flush)
+}
+
+function flush(stream: Destination): void {
+  if (stream.destroyed === true || stream.writableEnded === true) return
+  attempt('flushing a logger', () => {
+    stream.flushSync?.()
+    if (transports.has(stream)) stream.end?.() // blocks until the transport has closed
+  })
+}
+
+function attempt(what: string, work: () => unknown): void {
+  try {
+    work()
+  } catch (error) {
+    console.error(`Troupe: ${what} on a worker thread has failed: ${messageOf(error)}`)
   }
 }
