@@ -1,8 +1,8 @@
 // Parses msgpack of both dialects into a plain tree, from which decode-tree.ts rebuilds the value.
 //
-// It builds arrays and objects and reads short primitives itself. msgpackr decodes long and non-ASCII strings, bigints
-// and binary data. msgpackr's record reader is avoided because it compiles a function from keys that may come from
-// another node or an HTTP client. Its map reader allocates each key again.
+// It builds arrays and objects and reads short primitives itself. msgpackr decodes bigints, binary data, and the long
+// and non-ASCII strings of other nodes. msgpackr's record reader is avoided because it compiles a function from keys that
+// may come from another node or an HTTP client. Its map reader allocates each key again.
 //
 // Invariants:
 // - No code is generated, and no user code runs during parsing.
