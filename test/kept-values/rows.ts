@@ -99,7 +99,21 @@ const jump = () => ring(['c', 'a', { id: 'b', zone: 'east' }], { strategy: 'jump
 const weighted = () => ring(['a', { id: 'b', weight: 3 }], { virtualNodes: 7, hash: 'xxh64' })
 
 /** The first word of a row's name is the public name that makes its value. */
+class Point {
+  x = 1
+}
+
 export const ROWS = {
+  asPlain: row(
+    () => actors.asPlain([new Point()]),
+    ([point]) => point!.x,
+    1,
+  ),
+  shared: row(
+    () => actors.shared(Uint16Array.of(1, 2)),
+    table => [...table],
+    [1, 2],
+  ),
   'spawn: a ref': row(
     (_, { echo: ref }) => ref,
     ref => ref.ask.say('x'),
