@@ -1,5 +1,5 @@
 // `asPlain(value)` in each way that a value can be sent, compared with `structuredClone`.
-import { statSync } from 'node:fs'
+import { openAsBlob, statSync } from 'node:fs'
 import { asPlain, moved, type System, thread } from '@troupe/actors'
 import { afterAll, beforeAll, describe, expect, test } from 'vitest'
 import { createTestSystem } from '../../../test/harness/system.ts'
@@ -45,6 +45,15 @@ describe.for(Object.entries(SENDERS))('asPlain in %s', ([, send]) => {
   test('covers only the value that it is given, and is named by NotSendable', async () => {
     const value = [asPlain([[new Box(1)]]), [[new Box(2)]]]
     await expect(send(value)).rejects.toThrow(/\[1]\[0]\[0] is an instance of Box.*wrap the value in asPlain\(…\)/)
+  })
+  test('is not advised for a built-in class', async () => {
+    for (const value of [new URL('a:b'), await openAsBlob(import.meta.filename)])
+      await expect(send([value])).rejects.toThrow(/is an instance of \w+, which .*; send plain data/)
+  })
+  test('is not advised for bytes that were moved', async () => {
+    const bytes = Uint8Array.of(1)
+    await send(moved(bytes))
+    for (const value of [bytes, bytes.buffer]) await expect(send(value)).rejects.toThrow(/no usable .*transferred/)
   })
   test('refuses what would arrive empty', async () => {
     const cache = new (class Cache extends Map {})()

@@ -182,7 +182,7 @@ export class NotSendable extends TroupeError {
   /** A description of the offending part, such as `a function`. */
   readonly what: string
   constructor(path: string, what: string, about: ErrorAbout & { root?: string; advice?: string | undefined } = {}) {
-    const { advice = `${sendableForm(what)}, or register a codec for its class` } = about
+    const { advice = 'send plain data, or register a codec for its class' } = about
     super(
       'not-sendable',
       `${about.root ?? 'value'}${path} is ${what}, which cannot travel in a message; ${advice}`,
@@ -190,13 +190,19 @@ export class NotSendable extends TroupeError {
     )
     this.path = path
     this.what = what
+    if (about.advice !== undefined) givenAdvice.set(this, about.advice)
   }
 }
 
-/** `asPlain` helps if the only fault of a value is that it has a class. */
-function sendableForm(what: string): string {
-  const isInstance = /^an (instance of (\S+|an unnamed class)|object with a prototype of its own)$/.test(what)
-  return isInstance ? 'wrap the value in asPlain(…) to send only its properties' : 'send plain data'
+const givenAdvice = new WeakMap<NotSendable, string>()
+
+/** Returns the same refusal, with its advice, for a caller that knows better where the value was. */
+export function relocated(
+  error: NotSendable,
+  path: string,
+  about: ConstructorParameters<typeof NotSendable>[2] = {},
+): NotSendable {
+  return new NotSendable(path, error.what, { ...about, advice: about.advice ?? givenAdvice.get(error) })
 }
 
 /** An error as plain data for msgpack. `data` and `cause` may be any sendable values. */

@@ -61,7 +61,7 @@ import { loadNodeCode, type NodeCode } from './load-node-code.ts'
 import type { ThreadPoolOptions } from '../runtime/threads/workers.ts'
 import { announceExit } from '../runtime/modules/host-mark.ts'
 import { awaited } from '../core/keep-alive.ts'
-import { ThreadOutput } from '../runtime/threads/thread-output.ts'
+import { ThreadOutput } from '../runtime/offload/thread-output.ts'
 /** launch.ts compares this class with its own, to detect a second instance of this package. */
 export { InvalidCall }
 
@@ -243,7 +243,7 @@ class LocalSystem extends SystemScope implements Methods<System> {
     this.#platform = new NodePlatform(parts, 0, emit, nodeCode)
     this.#platform.store = this.#store
     this.#platform.output = this.#output
-    this.#platform.offloading.configure(settings.offload)
+    this.#platform.offloading.configure(settings.offload, this.#output)
     this.#core = makeCore(this.#platform, limits)
     this.#shutdown = new Shutdown(this.#core, this.#closingProcess())
     this[probePort] = new ProbePort(parts, this.#core, { system: this, isClosing: () => this.isClosing })

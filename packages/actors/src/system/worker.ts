@@ -17,7 +17,7 @@ import { ProbePort, RECORDED_EVENT } from './probe-port.ts'
 import { coreMaker } from './tracing.ts'
 import { loadNodeCode } from './load-node-code.ts'
 import { saveCompileCache, saveCompileCacheSoon } from '../runtime/modules/compile-cache.ts'
-import { redirectOutput } from '../runtime/threads/thread-output.ts'
+import { redirectOutput } from '../runtime/offload/thread-output.ts'
 import { trackActorCode } from './actor-code.ts'
 
 /** Resolves once the thread serves. */

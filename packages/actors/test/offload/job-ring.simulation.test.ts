@@ -118,7 +118,6 @@ class Search {
       clock: { now: () => this.#readAt.set(thread, this.#world.now).get(thread)! },
       load: ({ name }) => new Promise(resolve => name !== 'stuck' && thread.events.push(() => resolve(unloaded!))),
       enterJob: () => {},
-      flushOutput: () => undefined,
     })
     task.port.on('message', (request: OffloadRequest) => {
       if (request !== 'wake' && request.kind === 'close') runner.post({ kind: 'closed', failures: [] })

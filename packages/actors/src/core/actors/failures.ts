@@ -21,6 +21,7 @@ import {
   messageOf,
   MoveInDoubt,
   NotSendable,
+  relocated,
   OVERLOAD,
   type Ran,
   Refusal,
@@ -143,7 +144,7 @@ export class Failures {
     }
   }
   unsendable(error: unknown, root: string, actor: Address['id'], method: string, ran: Ran): TroupeError {
-    if (error instanceof NotSendable) return new NotSendable(error.path, error.what, { root, actor, method, ran })
+    if (error instanceof NotSendable) return relocated(error, error.path, { root, actor, method, ran })
     if (error instanceof TroupeError) return withRan(error, ran) as TroupeError
     return new ActorFault(`${root}: ${messageOf(error)}`, { actor, method, ran })
   }

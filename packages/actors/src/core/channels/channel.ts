@@ -5,7 +5,7 @@
 // - A channel that no other thread has seen has no key.
 // - A channel that is `broken` by the loss of a thread stays broken for this thread.
 import { checkOptionKeys } from '../behaviors/definition.ts'
-import { type ActorId, NotSendable, type TroupeError } from '../errors.ts'
+import { type ActorId, NotSendable, relocated, type TroupeError } from '../errors.ts'
 import { checkChoice, checkOption } from '../option-checks.ts'
 import type { Cell } from '../turns/cell.ts'
 import { DRAINED, Home, NOTHING } from './home.ts'
@@ -240,9 +240,7 @@ export class Chan {
     try {
       this.enter(wait)
     } catch (error) {
-      wait.fail(
-        error instanceof NotSendable ? new NotSendable(error.path, error.what, { root: VALUE_ROOT }) : (error as Error),
-      )
+      wait.fail(error instanceof NotSendable ? relocated(error, error.path, { root: VALUE_ROOT }) : (error as Error))
     }
     return (wait.userPromise = this.core.noted(promise, sends ? 'room in a channel' : 'a value from a channel'))
   }

@@ -24,7 +24,7 @@ import {
 import { isDispatcher } from '../behaviors/dispatcher.ts'
 import { Cell } from '../turns/cell.ts'
 import { link } from '../turns/extra.ts'
-import { InvalidCall, describeValue, isLoss, NameTaken, TroupeError, NotSendable } from '../errors.ts'
+import { InvalidCall, describeValue, isLoss, NameTaken, TroupeError, NotSendable, relocated } from '../errors.ts'
 import { checkFlag } from '../option-checks.ts'
 import { type RemoteBehavior, toRemoteBehavior, findSourceToHost, protocolOf } from '../behaviors/by-name.ts'
 import { type GoroutineValue, refuseGoroutine } from './goroutine.ts'
@@ -319,7 +319,7 @@ export class Spawning {
       return home < FIRST_REMOTE_THREAD ? sealedLocally(core, init) : sealedBy(core, init)
     } catch (error) {
       core.channels.entries.undo()
-      throw error instanceof NotSendable ? new NotSendable(error.path, error.what, { root: rootOf(behavior) }) : error
+      throw error instanceof NotSendable ? relocated(error, error.path, { root: rootOf(behavior) }) : error
     }
   }
 

@@ -9,7 +9,7 @@ import { ActorRef, refCopier, type RefReceiver } from '../actors/ref.ts'
 import type { Address } from '../actors/address.ts'
 import { Ask, type Asker, type PendingAsks, type From } from '../actors/ask.ts'
 import type { DeadReason, Undelivered } from '../actors/dead-letters.ts'
-import { NotSendable, TurnEnded } from '../errors.ts'
+import { NotSendable, relocated, TurnEnded } from '../errors.ts'
 import type { Failures } from '../actors/failures.ts'
 import { askOfHeldActor, heldActors } from '../actors/held-actors.ts'
 import type { LiveActor, ActorOutbox } from '../actors/live-actor.ts'
@@ -61,7 +61,7 @@ export abstract class Messaging implements RefReceiver {
       return this.#copier.copy(value, to ?? this)
     } catch (error) {
       if (root === undefined || !(error instanceof NotSendable)) throw error
-      throw new NotSendable(error.path, error.what, { root })
+      throw relocated(error, error.path, { root })
     }
   }
 

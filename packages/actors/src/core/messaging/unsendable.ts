@@ -6,7 +6,7 @@ import { routedCall } from '../actors/call.ts'
 import { displayBehavior } from '../actors/display-names.ts'
 import type { Failures } from '../actors/failures.ts'
 import { ROUTE } from '../actors/keyed-ref.ts'
-import { NotSendable, type TroupeError } from '../errors.ts'
+import { NotSendable, relocated, type TroupeError } from '../errors.ts'
 import { MANY_ARGUMENTS } from '../frames/message.ts'
 
 /** The message whose argument was refused. */
@@ -34,6 +34,6 @@ function inCallToKey(error: NotSendable, { to, method, shape, argument }: Unsent
   if (index === undefined || Number(index) < first) return undefined
   const about = { actor: to.id, method: handler, ran: 'no' } as const
   return args.length === 1
-    ? new NotSendable(rest, error.what, { ...about, root: `${about.method}: argument` })
-    : new NotSendable(`[${Number(index) - first}]${rest}`, error.what, { ...about, root: `${about.method}: arguments` })
+    ? relocated(error, rest, { ...about, root: `${about.method}: argument` })
+    : relocated(error, `[${Number(index) - first}]${rest}`, { ...about, root: `${about.method}: arguments` })
 }

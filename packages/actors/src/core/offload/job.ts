@@ -8,6 +8,7 @@
 import {
   ActorFault,
   NotSendable,
+  relocated,
   type Ran,
   Refusal,
   TroupeError,
@@ -25,6 +26,7 @@ import {
   type ProgressListener,
 } from './attachments.ts'
 import type { OffloadValue, Work } from './offload.ts'
+import { closeTransfers } from './platform-objects.ts'
 import { assertNever, type FrameCodec } from '../platform.ts'
 import { toRefusal } from '../values/declared-refusals.ts'
 
@@ -84,6 +86,16 @@ export function jobOf(
   const packed = pack(codec, single ? args[0] : args, `${name}: ${single ? 'argument' : 'arguments'}`, collector)
   const bytes = collector.copiedBytes + (packed.length > MAX_UNCOUNTED_BYTES ? packed.length : 0)
   return { url, name, args: packed, single, bytes, expiresAt, ...collector.take(name) }
+}
+/** Closes the ports, streams and handles among the arguments of a call that is refused before it has a job. */
+export function closeArguments(args: readonly unknown[], codec: FrameCodec, reason: unknown): void {
+  const collector = new AttachmentCollector([])
+  try {
+    if (!args.every(isPrimitive)) pack(codec, args, '', collector)
+  } catch {
+    return // arguments that cannot be encoded stay with the caller, as in `jobOf`
+  }
+  closeTransfers(collector.transfers, reason)
 }
 function textLengthOf(args: readonly unknown[]): number {
   let length = 0
@@ -222,7 +234,7 @@ function pack(codec: FrameCodec, value: unknown, root: string, collector?: Attac
   } catch (error) {
     if (error instanceof NotSendable) {
       const advice = collector?.listeners && ARGUMENT_ADVICE.get(error.what)
-      throw new NotSendable(error.path, error.what, { root, advice })
+      throw relocated(error, error.path, { root, advice })
     }
     if (error instanceof TroupeError) throw error
     // A getter or a user's codec threw.
@@ -248,6 +260,7 @@ function unpack(
   try {
     return codec.decode(packed, 0, packed.length, source)
   } catch (cause) {
+    closeTransfers(source?.attached.transfers, cause)
     if (cause instanceof TroupeError) throw withRan(cause, ran)
     throw new NotSendable('', 'something that its codec cannot decode there', { root, cause, ran })
   } finally {

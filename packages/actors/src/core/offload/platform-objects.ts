@@ -2,6 +2,7 @@
 //
 // A class name only makes an object a candidate, so that no module has to be loaded for `instanceof`. The runtime has the
 // last word: it clones an instance of a user's class `Blob` as a plain object.
+import { Aborted } from '../errors.ts'
 import { serializerOf } from '../values/sendable.ts'
 
 /** `transferIfMoved`: errors and options often hold such an object, so it is taken only if it is wrapped in `moved`. */
@@ -50,4 +51,21 @@ export function passingByName(value: object): Passing | null {
     byPrototype.set(prototype, passing)
   }
   return passing
+}
+
+/**
+ * Closes transferable objects that nobody will receive. Otherwise their other ends would wait for ever, and Node.js would
+ * throw when it collects a file handle. It has no effect on an object that a port has taken.
+ */
+export function closeTransfers(objects: readonly object[] | undefined, reason?: unknown): void {
+  if (objects === undefined) return
+  const error = reason ?? new Aborted('run: the call has ended before this stream was received', { ran: 'unknown' })
+  // The microtask keeps the callbacks of a user's stream from running inside the pool's code.
+  void Promise.resolve().then(() => Promise.allSettled(objects.map(object => close(object, error))))
+}
+async function close(object: { destroy?(): unknown; close?(): unknown }, reason: unknown): Promise<unknown> {
+  if (object instanceof ReadableStream) return await object.cancel(reason)
+  if (object instanceof WritableStream) return await object.abort(reason)
+  if (object instanceof TransformStream) return closeTransfers([object.readable, object.writable], reason)
+  return await (object.destroy ?? object.close)?.call(object)
 }

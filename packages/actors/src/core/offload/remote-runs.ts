@@ -10,6 +10,7 @@ import { ArgumentBudget } from './argument-budget.ts'
 import { ByNumber } from './by-number.ts'
 import { isPrimitive, type Job, jobOf, type JobOutcome, notTransferable, transferListOf } from './job.ts'
 import type { Patience } from './patience.ts'
+import { closeTransfers } from './platform-objects.ts'
 import type { JobClient, QueuedRun, RunQueue } from './queue.ts'
 import type { Run } from './run.ts'
 import type { Framed, OffloadThread, RunBatch, OutcomeBatch } from './thread.ts'
@@ -144,13 +145,13 @@ export class ReceivedRuns {
     const work = { url, name }
     for (let at = 0; at < batch.length; at += 2) {
       const [number, sent] = [batch[at] as number, batch[at + 1] as Framed<Job> | unknown[]]
+      let job: Job | undefined
       try {
-        const job = Array.isArray(sent)
-          ? jobOf(work, sent, core.platform.offloading.codec)
-          : this.#jobFrom(sent, url, name)
+        job = Array.isArray(sent) ? jobOf(work, sent, core.platform.offloading.codec) : this.#jobFrom(sent, url, name)
         if (refusal !== undefined) throw refusal
-        this.#open.add({ number, run: this.#queue.add(job, new RemoteClient(this, number)) })
+        this.#open.add({ number, run: this.#queue.add(job, new RemoteClient(this, number, job)) })
       } catch (error) {
+        closeTransfers(job?.transfers, error)
         this.reject(number, error)
       }
     }
@@ -187,6 +188,7 @@ export class ReceivedRuns {
         size > MAX_BATCHED_BYTES,
       )
     } catch (error) {
+      closeTransfers(outcome.transfers, error)
       this.reject(number, error)
     }
   }
@@ -200,10 +202,12 @@ export class ReceivedRuns {
 class RemoteClient implements JobClient {
   readonly #runs: ReceivedRuns
   readonly #number: number
+  readonly #job: Job
 
-  constructor(runs: ReceivedRuns, number: number) {
+  constructor(runs: ReceivedRuns, number: number, job: Job) {
     this.#runs = runs
     this.#number = number
+    this.#job = job
   }
   progress(listener: number, value: JobOutcome): Promise<unknown> {
     return this.#runs.progress(this.#number, listener, value)
@@ -212,6 +216,7 @@ class RemoteClient implements JobClient {
     this.#runs.resolve(this.#number, outcome)
   }
   reject(error: unknown): void {
+    closeTransfers(this.#job.transfers, error)
     this.#runs.reject(this.#number, error)
   }
 }

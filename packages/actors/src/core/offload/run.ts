@@ -8,6 +8,7 @@ import type { Cell } from '../turns/cell.ts'
 import type { ByNumber } from './by-number.ts'
 import { type JobOutcome, resultOf } from './job.ts'
 import type { Linked, LinkedList } from './linked-list.ts'
+import { closeTransfers } from './platform-objects.ts'
 import type { JobClient, QueuedRun } from './queue.ts'
 
 /** What all runs of one thread share. */
@@ -32,6 +33,8 @@ export class Run implements JobClient, Linked<Run> {
   queued: QueuedRun | undefined = undefined
   /** The actor or goroutine that has started the run. */
   owner: Cell | undefined = undefined
+  /** The ports, streams and handles among the arguments. If the run fails, it closes those that are still here. */
+  transfers: readonly object[] | undefined = undefined
   /** False once the pool has reported that the function does not run. A cancelled run settles before that. */
   mayCompute = true
   onStopped: (() => void) | undefined = undefined
@@ -44,7 +47,7 @@ export class Run implements JobClient, Linked<Run> {
   readonly #signal: AbortSignal | undefined
   #cleanups: (() => void)[] | undefined = undefined
   /** The progress that has arrived, and the function that starts its delivery. */
-  #progress: Set<{ listener: number; value: JobOutcome; done: () => void }> | undefined = undefined
+  #progress: Set<{ listener: number; value: JobOutcome; done: () => void; isReceived?: true }> | undefined = undefined
   #wake: (() => void) | undefined = undefined
   /** Resolves when the listeners have handled the latest progress, or never will. */
   #delivered: Promise<void> | undefined = undefined
@@ -84,6 +87,7 @@ export class Run implements JobClient, Linked<Run> {
     while (this.#progress !== undefined) {
       await new Promise<void>(resolve => (this.#wake = resolve))
       for (const next of progress) {
+        next.isReceived = true
         await deliver(next.listener, next.value)
         progress.delete(next)
         next.done()
@@ -91,14 +95,20 @@ export class Run implements JobClient, Linked<Run> {
     }
   }
   progress(listener: number, value: JobOutcome): Promise<void> | undefined {
-    if (this.#progress === undefined) return undefined
+    if (this.#progress === undefined) {
+      closeTransfers(value.transfers)
+      return undefined
+    }
     this.#wake!()
     return (this.#delivered = new Promise(done => this.#progress!.add({ listener, value, done })))
   }
   /** Ends the delivery, so that a cancelled run does not wait for its listeners. */
   dropProgress(): void {
     if (this.#progress === undefined) return
-    for (const { done } of this.#progress) done()
+    for (const { value, done, isReceived } of this.#progress) {
+      if (!isReceived) closeTransfers(value.transfers)
+      done()
+    }
     this.#progress.clear()
     this.#progress = undefined
     this.#wake?.()
@@ -108,8 +118,11 @@ export class Run implements JobClient, Linked<Run> {
     this.#noteStopped()
     if (outcome.kind === 'expired') return this.onExpired!()
     if (this.#delivered === undefined) return this.#settle(outcome)
-    // A result would hide that the abort has dropped progress.
-    void this.#delivered.then(() => (this.#signal?.aborted ? this.fail(this.#signal.reason) : this.#settle(outcome)))
+    void this.#delivered.then(() => {
+      // A result would hide that the abort has dropped progress.
+      if (this.#signal?.aborted) this.fail(this.#signal.reason)
+      this.#settle(outcome)
+    })
   }
   reject(error: unknown): void {
     this.#noteStopped()
@@ -122,7 +135,7 @@ export class Run implements JobClient, Linked<Run> {
     this.onStopped?.()
   }
   #settle(outcome: JobOutcome): void {
-    if (this.#settled) return
+    if (this.#settled) return closeTransfers(outcome.transfers)
     try {
       this.#resolve(resultOf(outcome, this.name, this.#deps.codec))
     } catch (error) {
@@ -133,6 +146,7 @@ export class Run implements JobClient, Linked<Run> {
   /** Rejects the run at once. */
   fail(error: unknown): void {
     if (this.#settled) return
+    closeTransfers(this.transfers, error)
     // Any other error is the caller's own, such as the reason of its signal.
     if (error instanceof TroupeError) this.#deps.failures.reject(error, this.#resolve, this.#reject)
     else this.#reject(error)

@@ -11,7 +11,7 @@ import { Aborted, ActorStopped, Expired, type Ran, isCut, SystemClosed, type Tro
 import type { WaitOptions } from '../channels/wait-options.ts'
 import type { ProgressListener } from './attachments.ts'
 import { ByNumber } from './by-number.ts'
-import { jobOf, type JobOutcome, resultOf } from './job.ts'
+import { closeArguments, jobOf, type JobOutcome, resultOf } from './job.ts'
 import { LinkedList } from './linked-list.ts'
 import { Run, type RunDeps } from './run.ts'
 import { checkedOffload } from './offload.ts'
@@ -75,11 +75,17 @@ export class Offloads {
   ): Run {
     const offload = checkedOffload(work)
     const core = this.#core
-    if (this.#closed || (core.phase.isStoppingAll && owner === undefined)) throw closedError(offload.name, 'no')
-    let sets = owner === undefined ? NO_SETS : [this.#runsOf(owner, offload.name)]
-    if (signal !== undefined) sets = [...sets, this.#runsUntil(signal)]
     const { options } = offload
-    if (options?.signal?.aborted === true) throw abortedError(offload.name, 'no', options.signal)
+    let sets = NO_SETS
+    try {
+      if (this.#closed || (core.phase.isStoppingAll && owner === undefined)) throw closedError(offload.name, 'no')
+      if (owner !== undefined) sets = [this.#runsOf(owner, offload.name)]
+      if (signal !== undefined) sets = [...sets, this.#runsUntil(signal)]
+      if (options?.signal?.aborted === true) throw abortedError(offload.name, 'no', options.signal)
+    } catch (error) {
+      closeArguments(args, core.platform.offloading.codec, error)
+      throw error
+    }
     const deps = (this.#runDeps ??= {
       open: this.#open,
       failures: core.failures,
@@ -90,6 +96,7 @@ export class Offloads {
     const job = jobOf(offload, args, deps.codec, listeners, expiresAt)
     const run = new Run(job.name, ++this.#lastNumber, deps, sets, signal)
     run.owner = owner
+    run.transfers = job.transfers
     if (options !== undefined) this.#limit(run, options)
     if (turn !== undefined || options !== undefined)
       this.#watch(run, options?.deadline ?? Infinity, turn, owner === undefined && signal === undefined)

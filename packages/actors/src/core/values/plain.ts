@@ -27,10 +27,15 @@ const classKinds = new WeakMap<object, ClassKind>()
 
 /** Returns an object whose enumerable properties are the instance's own, or undefined if its class is built in. */
 export function ownProperties(instance: object, prototype: object): Record<string, unknown> | undefined {
-  let kind = classKinds.get(prototype)
-  if (kind === undefined) classKinds.set(prototype, (kind = classify(prototype)))
+  const kind = classKindOf(prototype)
   if (kind === 'built-in') return undefined
   return (kind === 'simple' ? instance : { ...instance }) as Record<string, unknown>
+}
+
+export function classKindOf(prototype: object): ClassKind {
+  let kind = classKinds.get(prototype)
+  if (kind === undefined) classKinds.set(prototype, (kind = classify(prototype)))
+  return kind
 }
 
 function classify(prototype: object): ClassKind {

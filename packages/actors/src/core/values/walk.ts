@@ -7,10 +7,10 @@
 // - The first MAX_LISTED_OBJECTS are remembered in a list, which suffices for most messages, and the rest in a Map.
 // - Nothing is kept from one message to the next.
 
-import { NotSendable } from '../errors.ts'
+import { NotSendable, relocated } from '../errors.ts'
 import { type DeepNative, localPrototypeOf, type Native, nativeOf } from './natives.ts'
 import { type ArrayParts, type IsBare, nameOn, partsOf } from './names.ts'
-import { isMarkedPlain, ownProperties, plainMarks } from './plain.ts'
+import { classKindOf, isMarkedPlain, ownProperties, plainMarks } from './plain.ts'
 import { describe, serializerOf, type Serializer, formatKey } from './sendable.ts'
 
 /** Deeper values are refused, before any stack overflows: 1,000 levels take a quarter of the smallest default stack. */
@@ -26,6 +26,10 @@ const MAX_LISTED_OBJECTS = 16
 const NO_DEPTH = 2 * MAX_DEPTH
 /** The number of segments that a NotSendable error shows at each end of a long property path, such as `.a[0].b`. */
 const SHOWN_STEPS = 12
+
+const INSTANCE_ADVICE = 'wrap the value in asPlain(…) to send only its properties, or register a codec for its class'
+const DETACHED_ADVICE =
+  'its bytes have been transferred, as by moved(…); send a copy the first time if you need them again'
 
 /**
  * Formats one segment of an error's property path inside a built-in object, such as a Map entry or an Error's cause.
@@ -94,6 +98,7 @@ export abstract class Walk {
     const localPrototype = localPrototypeOf(prototype)
     if (localPrototype === Object.prototype) return this.plain(value, value as Record<string, unknown>)
     if (localPrototype === Array.prototype && Array.isArray(value)) return this.array(value)
+    if (classKindOf(prototype) !== 'built-in') throw this.refusal(describe(value), INSTANCE_ADVICE)
     throw this.refusal(describe(value) + (mayBePlain ? ' (asPlain(…) cannot read a built-in class)' : ''))
   }
 
@@ -228,7 +233,7 @@ export abstract class Walk {
    * one.
    */
   protected located(error: unknown): unknown {
-    return error instanceof NotSendable && error.path === '' ? this.refusal(error.what) : error
+    return error instanceof NotSendable && error.path === '' ? relocated(error, this.#path()) : error
   }
 
   /**
@@ -239,12 +244,13 @@ export abstract class Walk {
     try {
       return take(value)
     } catch (error) {
-      throw error instanceof TypeError ? this.refusal(`no usable ${name}`) : error
+      if (!(error instanceof TypeError)) throw error
+      throw this.refusal(`no usable ${name}`, isDetached(value) ? DETACHED_ADVICE : undefined)
     }
   }
 
-  protected refusal(what: string): NotSendable {
-    return new NotSendable(this.#path(), what)
+  protected refusal(what: string, advice?: string): NotSendable {
+    return new NotSendable(this.#path(), what, { advice })
   }
 
   #path(): string {
@@ -265,5 +271,13 @@ export abstract class Walk {
     const name = this.names[i]
     if (typeof at === 'number') return name === undefined ? `[${at}]` : name(at)
     return formatKey(at)
+  }
+}
+
+function isDetached(value: object): boolean {
+  try {
+    return ((ArrayBuffer.isView(value) ? value.buffer : value) as ArrayBuffer).detached
+  } catch {
+    return false // it only has the prototype of a buffer
   }
 }

@@ -12,7 +12,7 @@ import { JOIN } from '../../core/behaviors/built-in.ts'
 import { persistence } from '../../core/behaviors/definition.ts'
 import type { Context } from '../../core/context/context.ts'
 import { toRefusal } from '../../core/values/declared-refusals.ts'
-import { Expired, InvalidCall, NotSendable, OVERLOAD, type TroupeError } from '../../core/errors.ts'
+import { Expired, InvalidCall, NotSendable, relocated, OVERLOAD, type TroupeError } from '../../core/errors.ts'
 import type { Turn } from '../../core/turns/turn.ts'
 import type { Activation } from '../activation.ts'
 import { Dialogue, type Order, type Report } from './dialogue.ts'
@@ -132,7 +132,7 @@ class Participant implements Asker {
     if (this.#failure !== undefined) return ABORT
     const order = await this.#dialogue.ask(report).catch((error: TroupeError) => {
       const root = `the reply of ${this.#activation.id}.${this.#turn.method.name}: `
-      this.fail(error instanceof NotSendable ? new NotSendable(error.path.slice(1), error.what, { root }) : error)
+      this.fail(error instanceof NotSendable ? relocated(error, error.path.slice(1), { root }) : error)
     })
     if (this.#failure === undefined) return order!
     this.#dialogue.end(this.#failure)

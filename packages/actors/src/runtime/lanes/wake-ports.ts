@@ -12,6 +12,7 @@
 import { type MessagePort, receiveMessageOnPort } from 'node:worker_threads'
 import { ThreadLost } from '../../core/errors.ts'
 import type { ThreadPost } from '../../core/offload/attachments.ts'
+import { closeTransfers } from '../../core/offload/platform-objects.ts'
 
 /** A value with its ticket, or null for a wake-up. Deno would deliver undefined as null. */
 type PortMessage = [ticket: number, value: unknown] | null
@@ -54,7 +55,9 @@ export class WakePorts implements ThreadPost {
 
   send(to: number, value: unknown, transfer: readonly object[]): number {
     const message: PortMessage = [++this.#lastTicket, value]
-    this.#ports.get(to)?.postMessage(message, transfer as ArrayBuffer[])
+    const port = this.#ports.get(to)
+    if (port === undefined) closeTransfers(transfer)
+    else port.postMessage(message, transfer as ArrayBuffer[])
     return this.#lastTicket
   }
   take(from: number, ticket: number): unknown {

@@ -8,7 +8,7 @@
 //   function has started anything else that is asynchronous, the event loop turns first, and so its immediates run.
 // - No job starts later than TURN_MS after the first of its turn, so timers and sockets are served between jobs.
 // - Without a job, the thread spins briefly at most. Then it sleeps in its event loop, until a message wakes it.
-// - An outcome never overtakes a message about its job, or what its function has printed.
+// - An outcome never overtakes a message about its job.
 // - No function is called after its deadline, whatever the first thread does.
 import { AsyncResource } from 'node:async_hooks'
 import { performance } from 'node:perf_hooks'
@@ -25,6 +25,7 @@ import {
   transferListOf,
 } from '../../core/offload/job.ts'
 import { definedOffload, type OffloadValue } from '../../core/offload/offload.ts'
+import { closeTransfers } from '../../core/offload/platform-objects.ts'
 import type { FrameCodec } from '../../core/platform.ts'
 import { SharedTable } from '../codec/shared-table.ts'
 import { noteDropped } from '../lanes/shared-garbage.ts'
@@ -56,8 +57,6 @@ export interface JobRunnerDeps {
   load(job: Job): Promise<OffloadValue>
   /** Marks the running code, and all that it starts, as that of the job with this number. */
   enterJob(number: number): void
-  /** Returns a promise if the thread has output that is not written yet. */
-  flushOutput(): Promise<void> | undefined
 }
 
 export class JobRunner {
@@ -80,6 +79,8 @@ export class JobRunner {
   #jobNumber = 0
   #phase = TAKEN
   #outcome: JobOutcome | undefined = undefined
+  /** The current job's ports, streams and handles, until its function gets them. */
+  #transfers: readonly object[] | undefined = undefined
   /** True if the outcome must follow messages about its job through the port. */
   #needsPort = false
   /** What the next step starts, instead of an offer: a posted job, or one whose module has loaded. */
@@ -188,6 +189,7 @@ export class JobRunner {
 
   #startPosted(slot: number, job: Job): void {
     Atomics.compareExchange(this.#task.words, PAUSE, AWAITS_JOB, 0)
+    this.#transfers = job.transfers
     if (this.#ring.advance(slot, this.#task.number, POSTED, TAKEN)) this.#start(slot, job)
     else this.#release(slot, WITHDRAWN)
   }
@@ -229,6 +231,7 @@ export class JobRunner {
       return this.#settle({ kind: 'expired', value: undefined })
     if (!this.#ring.advance(this.#slot, this.#task.number, TAKEN, CALLED)) return this.#release(this.#slot, WITHDRAWN)
     this.#phase = CALLED
+    this.#transfers = undefined
     this.#deps.enterJob(this.#jobNumber)
     const outcome = perform(work, job, this.#deps.codec, this.#reportProgress)
     if (outcome instanceof Promise) void outcome.then(this.#settle)
@@ -252,15 +255,6 @@ export class JobRunner {
 
   #finish(outcome: JobOutcome): void {
     this.#outcome = undefined
-    // The thread may be terminated right after an outcome, and what it has printed would be lost.
-    const flushed = this.#deps.flushOutput()
-    if (flushed === undefined) return this.#report(outcome)
-    void flushed.then(() => {
-      this.#report(outcome)
-      this.wake()
-    })
-  }
-  #report(outcome: JobOutcome): void {
     const slot = this.#slot
     if (!this.#ring.advance(slot, this.#task.number, this.#phase, RETURNED)) {
       // If the function was called, its job has been cancelled. The thread keeps it until it is terminated.
@@ -273,10 +267,11 @@ export class JobRunner {
       if ('packed' in outcome) freeBuffersOf(outcome)
       return
     }
-    this.#slot = NO_SLOT
+    this.#leaveJob()
     try {
       this.post({ kind: 'outcome', slot, outcome }, transferListOf(outcome))
     } catch (error) {
+      closeTransfers(outcome.transfers, error)
       this.post({
         kind: 'outcome',
         slot,
@@ -284,9 +279,14 @@ export class JobRunner {
       })
     }
   }
+  #leaveJob(): void {
+    this.#slot = NO_SLOT
+    closeTransfers(this.#transfers)
+    this.#transfers = undefined
+  }
   /** Hands the slot back to the first thread. */
   #release(slot: number, phase: number): void {
-    this.#slot = NO_SLOT
+    this.#leaveJob()
     this.#ring.advance(slot, this.#task.number, phase, DONE)
     if (claimWakeUp(this.#ring.signals)) this.post('wake')
   }

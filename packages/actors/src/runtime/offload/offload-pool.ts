@@ -14,6 +14,7 @@ import { performance } from 'node:perf_hooks'
 import { clearTimeout, setTimeout } from 'node:timers' // Imported, so that a test's fake timers do not replace them.
 import { type Ran, ThreadLost, messageOf } from '../../core/errors.ts'
 import { type Job, notTransferable } from '../../core/offload/job.ts'
+import { closeTransfers } from '../../core/offload/platform-objects.ts'
 import type { JobClient, Submission } from '../../core/offload/queue.ts'
 import { RESOURCE_CLOSE_TIMEOUT_MS } from '../../core/resources.ts'
 import { declaredRefusals } from '../../core/values/declared-refusals.ts'
@@ -21,6 +22,7 @@ import type { Codec } from '../codec/codec.ts'
 import type { Clock } from '../lanes/clock.ts'
 import { hostMark } from '../modules/host-mark.ts'
 import { MAX_LOAD_MS } from '../modules/loads.ts'
+import type { ThreadOutput } from './thread-output.ts'
 import { CALLED, phaseIn, POSTED, TAKEN, threadIn, WITHDRAWN } from './job-ring.ts'
 import { OutcomeWatch } from './outcome-watch.ts'
 import { isRequired } from './own-files.ts'
@@ -40,6 +42,8 @@ export interface OffloadPoolOptions {
   readonly clock: Pick<Clock, 'now' | 'origin'>
   /** Receives the errors of the pool's threads that belong to no run. */
   readonly stray: (error: Error) => void
+  /** Writes what the threads print. It is flushed before their progress, outcomes and ends are reported. */
+  readonly output?: ThreadOutput
   /** Time in ms for which an idle thread waits for its next offloaded call before it exits. */
   readonly idle?: number
   readonly minThreads?: number
@@ -165,6 +169,7 @@ export class OffloadPool {
     return finished.length > 0
   }
   #settle(finished: readonly FinishedJob[]): void {
+    this.#flushOutput()
     const now = performance.now()
     for (const { thread: number } of finished) {
       const thread = this.#threads.get(number)
@@ -178,6 +183,10 @@ export class OffloadPool {
       else pending.client.resolve(outcome)
     }
     if (this.#jobs.backlog.size > 0) this.#dispatch()
+  }
+  #flushOutput(): void {
+    const { output } = this.#options
+    if (output !== undefined && output.posted[0] !== output.flushed) output.flush()
   }
 
   withdraw(pending: PendingJob, isDue: boolean): boolean {
@@ -217,6 +226,7 @@ export class OffloadPool {
       ring: ring.words.buffer,
       names: names.memory,
       clockOrigin: this.#options.clock.origin,
+      output: this.#options.output?.access(),
     }
     const thread = new PoolThread(this.#workerOptions, this.#events, shared)
     this.#threads.set(thread.number, thread)
@@ -241,7 +251,12 @@ export class OffloadPool {
       this.#collect() // the thread's earlier jobs settle first
       this.#settle([this.#jobs.takePosted(slot, outcome)])
     },
-    clientOf: ({ number }, slot) => this.#jobs.jobsOf(number).find(pending => pending.slot === slot)?.client,
+    progress: ({ number }, slot, listener, value) => {
+      this.#flushOutput()
+      const client = this.#jobs.jobsOf(number).find(pending => pending.slot === slot)?.client
+      if (client === undefined) closeTransfers(value.transfers)
+      return client?.progress(listener, value)
+    },
     stray: (thread, kind, packed) => {
       if (!thread.isUsable) this.#retireIfFree(thread)
       this.#report(STRAY_TEXTS[kind], this.#options.codec.decode(packed, 0, packed.length, undefined))
@@ -253,6 +268,7 @@ export class OffloadPool {
   }
 
   #onEnded(thread: PoolThread, cause: unknown, isExpected: boolean): void {
+    this.#flushOutput()
     const jobs = this.#jobs
     const fail = (pending: PendingJob, ran: Ran): void => {
       jobs.remove(pending)

@@ -3,6 +3,7 @@
 import type { MessagePort } from 'node:worker_threads'
 import type { Job, JobOutcome, PackedBytes } from '../../core/offload/job.ts'
 import type { ClockOrigin } from '../lanes/clock.ts'
+import type { OutputAccess } from './thread-output.ts'
 import type { SharedList } from './shared-clones.ts'
 
 /** The one task that Piscina gives a thread. */
@@ -14,6 +15,7 @@ export interface OffloadTask {
   /** The table of the URLs and names of functions. */
   readonly names: SharedArrayBuffer
   readonly clockOrigin: ClockOrigin
+  readonly output: OutputAccess | undefined
   /** The thread's own words. */
   readonly words: Int32Array
 }

@@ -15,9 +15,10 @@ import { Clock } from '../lanes/clock.ts'
 import { adoptTrust } from '../modules/authorities.ts'
 import { ModuleLoader } from '../modules/module-loader.ts'
 import { SharedTable } from '../codec/shared-table.ts'
+import { redirectOutput } from './thread-output.ts'
 import { JobRunner } from './job-runner.ts'
 import type { OffloadRequest, OffloadTask } from './offload-protocol.ts'
-import { flushOutput, prepareThreadExit, watchLoggers } from './thread-exit.ts'
+import { prepareThreadExit, watchLoggers } from './thread-exit.ts'
 import type { DeclaredClass } from '../../core/platform.ts'
 import { expectRefusals } from '../../core/values/declared-refusals.ts'
 import { sharedBytesHooks } from '../../core/values/shared-bytes.ts'
@@ -26,8 +27,6 @@ import { callTracking } from '../modules/host-mark.ts'
 
 /** How long a job may go on after an earlier job's exception, which may have broken something that it waits for. */
 const EXCEPTION_GRACE_MS = 60_000
-
-const { stdout, stderr } = process
 
 adoptTrust()
 watchLoggers()
@@ -56,13 +55,13 @@ const resources = new ThreadResources({
 offloadedResources.find = () => resources
 
 export function serve(task: OffloadTask): void {
+  if (task.output !== undefined) redirectOutput(task.output)
   const runner = new JobRunner(task, {
     codec,
     clock: new Clock(task.clockOrigin),
     load: job => loader.loadOffload(job),
     // It costs half as much as `run`, and ends with the job's immediate.
     enterJob: number => jobContext.enterWith(number),
-    flushOutput: () => (stdout.writableLength + stderr.writableLength === 0 ? undefined : flushOutput()),
   })
   callTracking.isInCall = () => {
     const job = jobContext.getStore()

@@ -12,6 +12,7 @@ import type { Clock } from '../lanes/clock.ts'
 import type { OffloadPool } from './offload-pool.ts'
 import { assertNotBundled } from './own-files.ts'
 import type { SharedTable } from '../codec/shared-table.ts'
+import type { ThreadOutput } from './thread-output.ts'
 
 /** So many waiting jobs lie ready in the ring, so that threads go on while the first thread does something else. */
 const MIN_LOOKAHEAD = 128
@@ -47,7 +48,7 @@ export class PoolOffloading implements Offloading {
   /** Set when the thread starts. */
   post!: ThreadPost
   readonly isMemoryShort: () => boolean
-  #settings: OffloadSettings | undefined
+  #settings: (OffloadSettings & { readonly output: ThreadOutput }) | undefined
   readonly #shapes: SharedTable
   readonly #clock: Clock
   readonly #stray: (error: Error) => void
@@ -73,8 +74,8 @@ export class PoolOffloading implements Offloading {
   }
 
   /** On thread 0: applies the system's options, and starts the threads that stay warm. */
-  configure(settings: OffloadSettings): void {
-    this.#settings = settings
+  configure(settings: OffloadSettings, output: ThreadOutput): void {
+    this.#settings = { ...settings, output }
     this.width = settings.maxThreads ?? Math.max(this.width, settings.minThreads)
     if (settings.minThreads > 0) this.#ensurePool().catch(this.#stray)
   }

@@ -14,6 +14,7 @@ import {
   transferListOf,
 } from '../../core/offload/job.ts'
 import { type Linked, LinkedList } from '../../core/offload/linked-list.ts'
+import { closeTransfers } from '../../core/offload/platform-objects.ts'
 import type { JobClient, Submission } from '../../core/offload/queue.ts'
 import { SharedTable } from '../codec/shared-table.ts'
 import { DONE, JobRing, NO_SLOT, OFFERED, phaseIn, threadIn } from './job-ring.ts'
@@ -209,6 +210,7 @@ export class PendingJobs {
     const thread = threadIn(this.ring.state(slot))
     freeBuffersOf(pending.job)
     this.remove(pending)
+    if (pending.cancelledIn !== undefined) closeTransfers(outcome.transfers)
     return { pending, thread, outcome: pending.cancelledIn === undefined ? outcome : undefined }
   }
 }

@@ -5,7 +5,7 @@ import { setImmediate } from 'node:timers/promises'
 import { MessageChannel, type MessagePort, receiveMessageOnPort } from 'node:worker_threads'
 import { messageOf, ThreadLost } from '../../core/errors.ts'
 import { type Job, type JobOutcome, type PackedBytes, transferListOf } from '../../core/offload/job.ts'
-import type { JobClient } from '../../core/offload/queue.ts'
+import { closeTransfers } from '../../core/offload/platform-objects.ts'
 import {
   AWAITS_JOB,
   DELIVERED,
@@ -20,8 +20,8 @@ import {
   THREAD_WORDS,
   UNREAD_KIB,
 } from './offload-protocol.ts'
-import { ReturnedStreams } from './returned-streams.ts'
 import type { SharedList } from './shared-clones.ts'
+import { StreamGuard } from './stream-guard.ts'
 import { TaskWorker, type TaskWorkerOptions } from './task-worker.ts'
 
 export interface PoolThreadEvents {
@@ -30,8 +30,8 @@ export interface PoolThreadEvents {
   woken(): void
   /** An outcome has come through the port. */
   outcome(slot: number, outcome: JobOutcome): void
-  /** Returns the client of the thread's job in this slot, unless the job has been removed. */
-  clientOf(thread: PoolThread, slot: number): JobClient | undefined
+  /** The thread's job in this slot has reported progress. A promise resolves when that has been handled. */
+  progress(thread: PoolThread, slot: number, listener: number, value: JobOutcome): Promise<unknown> | undefined
   stray(thread: PoolThread, kind: 'rejection' | 'exception', packed: PackedBytes): void
   /** The thread has ended, or could not start. `isExpected`: `end` was called before. */
   ended(thread: PoolThread, cause: unknown, isExpected: boolean): void
@@ -56,7 +56,7 @@ export class PoolThread {
   readonly #port: MessagePort
   readonly #portClosed: Promise<unknown>
   readonly #words = new Int32Array(new SharedArrayBuffer(THREAD_WORDS * 4))
-  readonly #streams = new ReturnedStreams()
+  readonly #streams = new StreamGuard()
   /** The number of progress values that have arrived, and the highest of them that has been handled. */
   #reported = 0
   #delivered = 0
@@ -73,7 +73,9 @@ export class PoolThread {
     port1.unref()
     this.#portClosed = new Promise(resolve => port1.once('close', resolve))
     this.#worker = new TaskWorker(options)
-    this.#worker.run(task, [port2]).catch((cause: unknown) => this.#ended(cause))
+    this.#worker
+      .run(task, task.output ? [port2, task.output.port] : [port2])
+      .catch((cause: unknown) => this.#ended(cause))
   }
 
   get hasEnded(): boolean {
@@ -91,11 +93,13 @@ export class PoolThread {
   }
   /** Gives a job to the thread, which must be free. It takes no offer before that job. Throws if the port refuses it. */
   postJob(slot: number, job: Job): void {
+    const sent = job.transfers ? { ...job, transfers: job.transfers.map(one => this.#streams.guardArgument(one)) } : job
     Atomics.store(this.#words, PAUSE, AWAITS_JOB)
     try {
-      this.#post({ kind: 'job', slot, job }, transferListOf(job))
+      this.#post({ kind: 'job', slot, job: sent }, transferListOf(sent))
     } catch (error) {
       Atomics.store(this.#words, PAUSE, 0)
+      closeTransfers(sent.transfers, error)
       throw error
     }
     this.hasTransferred ||= job.transfers !== undefined
@@ -151,7 +155,7 @@ export class PoolThread {
   #guarded(outcome: JobOutcome): JobOutcome {
     if (outcome.transfers === undefined) return outcome
     this.hasTransferred = true
-    return { ...outcome, transfers: outcome.transfers.map(object => this.#streams.guard(object)) }
+    return { ...outcome, transfers: outcome.transfers.map(object => this.#streams.guardResult(object)) }
   }
   #passProgress(slot: number, listener: number, value: JobOutcome): void {
     const number = ++this.#reported
@@ -160,7 +164,7 @@ export class PoolThread {
       Atomics.store(this.#words, DELIVERED, (this.#delivered = Math.max(this.#delivered, number)))
       Atomics.notify(this.#words, DELIVERED)
     }
-    const delivered = this.#events.clientOf(this, slot)?.progress(listener, value)
+    const delivered = this.#events.progress(this, slot, listener, value)
     if (delivered === undefined) noteDelivered()
     else void delivered.then(noteDelivered)
   }
@@ -171,7 +175,7 @@ export class PoolThread {
     for (let entry = receiveMessageOnPort(this.#port); entry !== undefined; entry = receiveMessageOnPort(this.#port))
       this.#receive(entry.message as OffloadNotice)
     this.#port.close()
-    const text = `run: the thread that served this stream has ended: ${messageOf(cause)}`
+    const text = `run: the thread that had the other end of this stream has ended: ${messageOf(cause)}`
     if (this.hasTransferred) this.#streams.fail(new ThreadLost(text, { ran: 'yes', cause }))
     this.#resourcesClosed.resolve([]) // nothing is left to close
     this.#events.ended(this, cause, isExpected)

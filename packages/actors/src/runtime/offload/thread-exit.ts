@@ -63,7 +63,7 @@ export async function prepareThreadExit(): Promise<void> {
 }
 
 /** Resolves when the main thread has taken what this thread has printed. */
-export async function flushOutput(): Promise<void> {
+async function flushOutput(): Promise<void> {
   for (const stream of [process.stdout, process.stderr])
     if (stream.writableLength > 0) await new Promise(done => stream.write('', done))
 }

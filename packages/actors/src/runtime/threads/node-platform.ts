@@ -55,7 +55,7 @@ import { sharedBytesHooks } from '../../core/values/shared-bytes.ts'
 import { watchShared } from '../lanes/shared-garbage.ts'
 import { SharedBufferTable } from './shared-buffers.ts'
 import type { KeepAlive } from '../../core/keep-alive.ts'
-import type { ThreadOutput } from './thread-output.ts'
+import type { ThreadOutput } from '../offload/thread-output.ts'
 
 /** A thread measures its heap again after this many changes in its actor count, so that placement sees it fill up. */
 const CHANGES_PER_HEAP_CHECK = 1024

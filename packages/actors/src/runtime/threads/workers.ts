@@ -14,7 +14,7 @@ import type { StoreAccess } from '../store/port-connection.ts'
 import type { SharedSystem } from './shared-system.ts'
 import type { SystemLimits } from '../../core/platform.ts'
 import type { Upgrade } from '../../core/behaviors/registry.ts'
-import type { OutputAccess, ThreadOutput } from './thread-output.ts'
+import type { OutputAccess, ThreadOutput } from '../offload/thread-output.ts'
 
 export interface ResourceLimits {
   maxOldGenerationSizeMb?: number

@@ -1,8 +1,8 @@
-// Carries what host threads print to the first thread's `process.stdout` and `process.stderr`.
+// Carries what host threads and offload threads print to the first thread's `process.stdout` and `process.stderr`.
 //
 // Node.js sends a worker's next chunk only when the last one has been acknowledged, so replies would overtake output.
 // Here a thread posts each chunk at once, and then counts it in shared memory. The first thread compares that count
-// before it handles a frame.
+// before it handles a frame or the outcome of a run.
 //
 // Invariant: a chunk is written before all frames and chunks that follow from it, whichever threads they pass through.
 import { setImmediate } from 'node:timers'
@@ -12,7 +12,7 @@ import { MessageChannel, type MessagePort, receiveMessageOnPort } from 'node:wor
 const HIGH_WATER_MARK = 64 * 1024
 const STREAMS = ['stdout', 'stderr'] as const
 
-/** A host thread's end of the connection. */
+/** A worker thread's end of the connection. */
 export interface OutputAccess {
   readonly port: MessagePort
   readonly posted: Int32Array
@@ -27,7 +27,7 @@ interface Chunk {
   readonly awaitsDrain: boolean
 }
 
-/** On a host thread: sends its standard streams through `access` from now on. */
+/** On a worker thread: sends its standard streams through `access` from now on. */
 export function redirectOutput({ port, posted }: OutputAccess): void {
   // The workers of Deno print without the first thread.
   if ('deno' in process.versions) return
@@ -63,6 +63,7 @@ export class ThreadOutput {
   flushed = 0
   readonly #ports = new Set<MessagePort>()
   #received: [Chunk, MessagePort][] = []
+  #isFlushQueued = false
 
   /** Connects one more thread. */
   access(): OutputAccess {
@@ -70,7 +71,7 @@ export class ThreadOutput {
     this.#ports.add(port)
     port.on('message', (chunk: Chunk) => {
       this.#received.push([chunk, port])
-      this.flush()
+      this.#flushSoon()
     })
     port.once('close', () => this.#ports.delete(port))
     port.unref()
@@ -89,9 +90,19 @@ export class ThreadOutput {
       }
     }
     this.#received = received.filter(([chunk]) => offsetOf(chunk) > 0)
-    if (this.#received.length > 0) setImmediate(() => this.flush())
+    if (this.#received.length > 0) this.#flushSoon()
     received.sort(([a], [b]) => offsetOf(a) - offsetOf(b))
     for (const [chunk, port] of received) if (offsetOf(chunk) <= 0) writeChunk(chunk, port)
+  }
+
+  /** With a flush for each message, a thread that prints without a pause would keep this thread's timers from firing. */
+  #flushSoon(): void {
+    if (this.#isFlushQueued) return
+    this.#isFlushQueued = true
+    setImmediate(() => {
+      this.#isFlushQueued = false
+      this.flush()
+    })
   }
 
   close(): void {
