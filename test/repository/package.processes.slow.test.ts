@@ -83,7 +83,9 @@ describe.each(packages)('$name', ({ name, folder, version, publishConfig }) => {
     for (const start of globSync('{index,worker,start-system}.js', { cwd: dist })) {
       const loaded = new Set([start])
       for (const file of loaded) {
-        const imports = readFileSync(join(dist, file), 'utf8').matchAll(/^(?:import|export) (?:.* from )?"\.\/(.+)"/gm)
+        const imports = readFileSync(join(dist, file), 'utf8').matchAll(
+          /(?:^|; )(?:import|export) (?:[^;]* from )?"\.\/(.+?)"/gm,
+        )
         for (const [, imported] of imports) loaded.add(imported!)
       }
       expect(loaded.size, [...loaded].join(', ')).toBeLessThanOrEqual(8)

@@ -22,6 +22,7 @@ import type { LogicalThreads, Rollout, Upgraded, UpgradeOptions } from '../core/
 import { inMessage } from '../core/actors/display-names.ts'
 import { describeTurn } from '../core/turns/current-turn.ts'
 import { nodeId } from '../core/links/errors.ts'
+import { saveCachedCode } from '../runtime/modules/code-cache.ts'
 import { WakePorts } from '../runtime/lanes/wake-ports.ts'
 import type { HostThreads } from '../runtime/threads/host-threads.ts'
 import type { HubThread } from '../runtime/hub/thread.ts'
@@ -538,6 +539,7 @@ class LocalSystem extends SystemScope implements Methods<System> {
         this.#platform.close()
         await new Promise(done => setImmediate(done)) // Node.js reports the most recent unhandled rejections only now.
         this.#endListening()
+        saveCachedCode()
         this.#signals?.onClosed()
       },
     }

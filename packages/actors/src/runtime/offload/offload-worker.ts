@@ -13,6 +13,7 @@ import { type DeclaredResource, offloadedResources, Resources } from '../../core
 import { Codec } from '../codec/codec.ts'
 import { Clock } from '../lanes/clock.ts'
 import { adoptTrust } from '../modules/authorities.ts'
+import { saveCompileCache, saveCompileCacheSoon } from '../modules/compile-cache.ts'
 import { ModuleLoader } from '../modules/module-loader.ts'
 import { SharedTable } from '../codec/shared-table.ts'
 import { redirectOutput } from './thread-output.ts'
@@ -73,6 +74,7 @@ export function serve(task: OffloadTask): void {
   })
   process.on('unhandledRejection', reason => runner.post({ kind: 'rejection', packed: packedError(reason, codec) }))
   process.on('uncaughtException', error => handleException(runner, error))
+  saveCompileCacheSoon()
   runner.post('ready')
 }
 
@@ -93,5 +95,6 @@ function handleException(runner: JobRunner, error: unknown): void {
 async function closeResources(runner: JobRunner, withinMs: number): Promise<void> {
   await resources.close(withinMs)
   await prepareThreadExit()
+  saveCompileCache()
   runner.post({ kind: 'closed', failures: closeFailures })
 }

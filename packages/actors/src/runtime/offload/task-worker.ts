@@ -14,6 +14,7 @@ import type { Transferable, Worker } from 'node:worker_threads'
 import { Piscina } from 'piscina'
 import { messageOf } from '../../core/errors.ts'
 import { currentTrust } from '../modules/authorities.ts'
+import { THREAD_KIND } from '../modules/code-cache.ts'
 import { compileCache } from '../modules/compile-cache.ts'
 import { loadingMode } from '../modules/importer.ts'
 import { type ThreadKind, watchModulesFor } from '../modules/module-watch.ts'
@@ -102,7 +103,7 @@ export class TaskWorker {
       idleTimeout: idle,
       recordTiming: false,
       atomics: 'disabled', // or Piscina would block the thread once the function has returned
-      workerData: { ...workerData, ...currentTrust(), ...loadingMode },
+      workerData: { ...workerData, ...currentTrust(), ...loadingMode, [THREAD_KIND]: name },
       // A module that reads settings from argv must find the same values on each thread.
       argv: process.argv.slice(2),
       ...compileCache(),
