@@ -31,8 +31,11 @@ const MARGIN_BYTES = 4096
 const TOKEN_BYTES = 16
 
 export class Tokens {
-  /** The values for msgpackr to encode in order, with a placeholder number for each array, map or record header. */
-  readonly list: unknown[] = []
+  /**
+   * The values for msgpackr to encode in order, with a placeholder number for each array, map or record header. `[]` would
+   * start as an array of integers, and V8 stops inlining a `push` that has once changed an array's kind.
+   */
+  readonly list: unknown[] = [undefined].slice(1)
   /**
    * The data to patch over each placeholder, as three numbers: its index in `list`, the type byte, and the count or
    * shape bits that follow.
