@@ -41,6 +41,7 @@ export function withCodeCache(file: string, code: string): string {
     `${imports.join(' ')} import { withCachedCode as $withCachedCode } from "./code-cache.js"; const $body = ${text};`,
     `const $exports = $withCachedCode($body, ${text.length}, import.meta.url)(\n\t${body.values.join(',\n\t')}\n);`,
     `const { ${exported.map(name => `${name}: $$${name}`).join(', ')} } = $exports;`,
+    'export const $wrapsBody = {};', // for packages/actors/src/fingerprint/packages.ts
     `export { ${exported.map(name => `$$${name} as ${name}`).join(', ')} };${code.slice(end)}`,
   ].join('\n')
 }

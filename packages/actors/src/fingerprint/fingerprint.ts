@@ -13,7 +13,7 @@ import { contentOf, isBuiltIn, isLoader, isObject, isService } from './built-ins
 import { ALL, DataFlow, type Demand, demandAt, needsAll } from './data-flow.ts'
 import { type FunctionSource, parseFunction, type Path } from './function-source.ts'
 import { Internals } from './internals.ts'
-import { type Package, packageOf } from './packages.ts'
+import { fileScopes, type Package, packageOf } from './packages.ts'
 
 /** Bounds the time for which a thread is blocked. A step is one value, one character of code, or one node that is followed. */
 const MAX_STEPS = 1_000_000
@@ -288,7 +288,8 @@ class Walk {
     // The inspector copies all variables around a function, which are thousands in a bundle.
     for (const scope of scopes) this.#spendOnce(scope, () => Object.keys(scope).length)
     // Of a package's function, only those variables count that a call has given it.
-    const readable = scopes.length - (this.#packageOf(code)?.moduleScopes ?? 0)
+    const owner = this.#packageOf(code)
+    const readable = scopes.length - (owner === undefined ? 0 : fileScopes(owner, scopes))
     const at = scopes.findIndex(variables => Object.hasOwn(variables, name))
     return at >= 0 && at >= readable ? undefined : propertyOf(scopes[at] ?? globalThis, name)
   }

@@ -1,19 +1,27 @@
 // The cache of Troupe's own compiled code, over several starts of one program on a copy of the built package.
-import { cpSync, globSync, readFileSync, rmSync, statSync, writeFileSync } from 'node:fs'
+import { chmodSync, cpSync, globSync, readFileSync, rmSync, statSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { pathToFileURL } from 'node:url'
 import { afterAll, beforeAll, expect, test } from 'vitest'
 import { node } from '../../../../test/harness/run.ts'
 import { project } from './project.ts'
 
-const dist = join(import.meta.dirname, `../../dist-code-cache-${process.pid}`)
+const actors = join(import.meta.dirname, '../..')
+const installed = join(actors, `dist-code-cache-${process.pid}`)
+const dist = join(installed, 'node_modules/@troupe/actors/dist')
 const entry = JSON.stringify(pathToFileURL(join(dist, 'index.js')))
-beforeAll(() => cpSync(join(dist, '../dist'), dist, { recursive: true }))
-afterAll(() => rmSync(dist, { recursive: true }))
+beforeAll(() => {
+  for (const name of ['dist', 'package.json']) cpSync(join(actors, name), join(dist, '..', name), { recursive: true })
+})
+afterAll(() => rmSync(installed, { recursive: true }))
 
 function program() {
   const cwd = project({
     'import.js': `import ${entry}`,
+    'fingerprint.js': `import { createSystem, moved } from ${entry}
+      import { fingerprintOf } from ${JSON.stringify(pathToFileURL(join(actors, 'src/fingerprint/fingerprint.ts')))}
+      console.log(fingerprintOf(state => moved(state)))
+      await (await createSystem({ threads: 0 })).close()`,
     'main.js': `import { behavior, createSystem, offload } from ${entry}
       const double = offload(import.meta, 'double', n => 2 * n)
       const one = behavior(import.meta, { name: 'one', state: () => ({}), handlers: { run: ctx => ctx.run(double, 21) } })
@@ -29,9 +37,9 @@ function program() {
     return stdout + stderr
   }
   /** Returns the output, which must be the same while the cache fills. */
-  async function fill(): Promise<string> {
-    const output = await start()
-    for (let round = 0; round < 2; round++) expect(await start()).toBe(output)
+  async function fill(file?: string): Promise<string> {
+    const output = await start({}, file)
+    for (let round = 0; round < 2; round++) expect(await start({}, file)).toBe(output)
     return output
   }
   return { cwd, files, start, fill, writeTimes: () => files().map(file => statSync(file).mtimeMs) }
@@ -67,4 +75,17 @@ test('neither an import nor a system with NODE_DISABLE_COMPILE_CACHE writes anyt
   await start({}, 'import.js')
   expect(await start({ NODE_DISABLE_COMPILE_CACHE: '1' })).toMatch(/^42/)
   expect(globSync(join(cwd, 'troupe-compile-cache-*'))).toEqual([])
+})
+
+test('the fingerprint of an index that calls Troupe does not depend on the cache', async () => {
+  expect(await program().fill('fingerprint.js')).toContain('hash')
+})
+
+test('a chosen folder gets no code if other users can write to it', async () => {
+  const { cwd, start } = program()
+  for (const mode of [0o777, 0o755]) {
+    chmodSync(cwd, mode)
+    await start({ NODE_COMPILE_CACHE: cwd })
+    expect(globSync(join(cwd, 'troupe-host-*')).length > 0).toBe(mode === 0o755)
+  }
 })

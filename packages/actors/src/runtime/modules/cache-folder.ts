@@ -23,15 +23,26 @@ function privateFolder(create: boolean): string | undefined {
   if (NODE_COMPILE_CACHE !== undefined || NODE_DISABLE_COMPILE_CACHE !== undefined || NODE_V8_COVERAGE) return undefined
   try {
     // Windows has no user ids, and gives each user a temporary folder.
-    const user = process.geteuid?.()
-    const folder = resolve(tmpdir(), `troupe-compile-cache-${user ?? 'user'}`)
-    const parent = statSync(dirname(folder))
-    if (user !== undefined && (parent.mode & OTHERS_MAY_WRITE) !== 0 && (parent.mode & STICKY) === 0) return undefined
-    if (create) mkdirSync(folder, { recursive: true, mode: 0o700 })
-    const found = lstatSync(folder)
-    const isPrivate = user === undefined || (found.uid === user && (found.mode & OTHERS_MAY_WRITE) === 0)
-    return found.isDirectory() && isPrivate ? folder : undefined
+    const folder = resolve(tmpdir(), `troupe-compile-cache-${process.geteuid?.() ?? 'user'}`)
+    if (create && !mayOthersReplace(folder)) mkdirSync(folder, { recursive: true, mode: 0o700 })
+    return isPrivate(folder) ? folder : undefined
   } catch {
     return undefined // The temporary folder is missing or read-only, and threads start without a cache.
   }
+}
+
+/** True if the folder exists, and no other user can change what it holds. */
+export function isPrivate(folder: string): boolean {
+  try {
+    const [found, user] = [lstatSync(folder), process.geteuid?.()]
+    if (!found.isDirectory() || mayOthersReplace(folder)) return false
+    return user === undefined || (found.uid === user && (found.mode & OTHERS_MAY_WRITE) === 0)
+  } catch {
+    return false
+  }
+}
+
+function mayOthersReplace(folder: string): boolean {
+  const { mode } = statSync(dirname(folder))
+  return process.geteuid?.() !== undefined && (mode & OTHERS_MAY_WRITE) !== 0 && (mode & STICKY) === 0
 }

@@ -12,11 +12,13 @@ import { readFileSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { Script } from 'node:vm'
 import { workerData } from 'node:worker_threads'
-import { cacheFolder } from './cache-folder.ts'
+import { cacheFolder, isPrivate } from './cache-folder.ts'
 
 /** The key in `workerData` that names a thread's kind. Each kind runs other functions, and so has its own files. */
 export const THREAD_KIND = 'troupe:kind'
 const CHECKSUM_BYTES = 4
+/** Apart from its comment, so that tools do not take it for this file's own. */
+const MAP_COMMENT = 'sourceMappingURL'
 
 /** By path: how to make the content of a file that is missing or outdated. */
 const unsaved = new Map<string, () => Uint8Array>()
@@ -30,20 +32,21 @@ export function withCachedCode<Body extends (...args: never[]) => unknown>(
   const folder = cacheFolder({ create: false })
   // In a test runner's sandbox, a script would run in another realm.
   const isPlainNode = Script instanceof Function && !('bun' in process.versions || 'deno' in process.versions)
-  if (folder === undefined || !isPlainNode) return body
+  // A folder that the program has chosen may be shared. Coverage would find two scripts with one URL.
+  if (folder === undefined || !isPlainNode || !isPrivate(folder) || process.env['NODE_V8_COVERAGE']) return body
   if (String(body).length !== length || url === undefined) return body
 
   const { crc32 } = process.getBuiltinModule('node:zlib')
   const kind = (workerData as Record<string, string> | null)?.[THREAD_KIND] ?? 'program'
   // V8 accepts only the code of its own version and flags. A new release of the file replaces the old one's code.
-  const key = `${url} ${process.getBuiltinModule('node:v8').cachedDataVersionTag()} ${process.geteuid?.()}`
+  const key = `${url} ${process.getBuiltinModule('node:v8').cachedDataVersionTag()}`
   const path = join(folder, `troupe-${kind}-${crc32(key).toString(16)}`)
   const saved = read(path)
   if (saved === undefined) {
     unsaved.set(path, () => new Uint8Array(0))
     return body
   }
-  const text = `(${String(body)})`
+  const text = `(${String(body)})\n//# ${MAP_COMMENT}=${url}.map`
   const checksumOf = (code: Uint8Array): Buffer => Buffer.from(Uint32Array.of(crc32(code, crc32(text))).buffer)
   const code = saved.subarray(CHECKSUM_BYTES)
   const isValid = checksumOf(code).equals(saved.subarray(0, CHECKSUM_BYTES))
