@@ -246,7 +246,7 @@ export function packagesMeetByName(tree: Tree): string[] {
       const home = homeOf(path) || 'test' // a file at the top has no package: vitest.config.ts
       const target = isRelative(specifier) ? resolved(path, specifier) : undefined
       const isShared = isTest(path) && /^test\/harness\/|\/test\/fixtures\//.test(target ?? '')
-      const leaves = target !== undefined && homeOf(target) !== home && !isShared
+      const leaves = target !== undefined && ![home, homeOf(path)].includes(homeOf(target)) && !isShared
       const deep =
         /^@troupe\/\w+\/(?!(testing|hosting|http|client|react|next|nitro|vite|metrics|nats|dashboard|persistent|mergeable)$)/.test(
           specifier,
