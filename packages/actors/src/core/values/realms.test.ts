@@ -50,7 +50,9 @@ describe('of another realm', () => {
     ['Promise.resolve()', 'an instance of Promise'],
     ['Object.create(Date.prototype)', 'no usable Date'],
   ])('refused: %s', (code, what) => {
-    expect(() => copy({ a: elsewhere(code) })).toThrow(new NotSendable('.a', what))
+    const send = () => copy({ a: elsewhere(code) })
+    expect(send).toThrow(NotSendable)
+    expect(send).toThrow(`value.a is ${what}, which cannot travel`)
   })
 
   test('bytes are handed over, and those who get them have them of this realm', () => {

@@ -1,4 +1,4 @@
-// All uses of Node.js APIs that are not public. docs/reference/process.md lists them.
+// The uses of Node.js APIs that are not public, apart from time/rebuilt-timers.ts. docs/reference/process.md lists all.
 //
 // Invariant: on a runtime that lacks one of them, its function returns a neutral value.
 import type { Server, Socket } from 'node:net'
