@@ -58,7 +58,8 @@ export class TaskWorker {
     // would also replace a worker that has ended.
     const signal = new EventEmitter()
     this.#submit(undefined, [], signal).catch(() => {})
-    signal.emit('abort')
+    // If Piscina has thrown, the abort would reject a promise that it never returned.
+    if (this.#pool !== undefined) signal.emit('abort')
   }
 
   /** Runs a task on the worker. Rejects with the task's error, or with the cause of the thread's end. */
