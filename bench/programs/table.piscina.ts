@@ -11,5 +11,5 @@ const pool = new Piscina({
   maxThreads: cores,
 })
 await each(requests(size), 64, async addresses => add(await pool.run(addresses)))
-finish(total)
+finish(total())
 await pool.destroy()

@@ -4,4 +4,4 @@ import { add, loadTable, lookUp, requests, total } from './table.work.ts'
 
 const table = loadTable()
 for (const addresses of requests(size)) add(lookUp(table, addresses))
-finish(total)
+finish(total())

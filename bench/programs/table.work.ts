@@ -19,5 +19,6 @@ export const lookUp = (table: Uint32Array, addresses: number[]): number[] =>
     }
     return low
   })
-export let total = 0
-export const add = (ranges: number[]): void => ranges.forEach(range => (total += range))
+let sum = 0
+export const total = (): number => sum
+export const add = (ranges: number[]): void => ranges.forEach(range => (sum += range))
