@@ -64,6 +64,8 @@ export class StreamGuard {
   #transform({ readable, writable }: TransformStream): TransformStream {
     const writer = this.#writable(writable).getWriter()
     let forwarded: Promise<void>
+    // The DOM's types lack `cancel`, and would refuse it in the literal below.
+    const cancelling = { cancel: (reason: unknown) => writer.abort(reason) }
     return new TransformStream({
       start: output => {
         const sink = new WritableStream({ write: chunk => output.enqueue(chunk) })
@@ -73,7 +75,7 @@ export class StreamGuard {
       },
       transform: chunk => writer.write(chunk),
       flush: () => writer.close().then(() => forwarded),
-      cancel: reason => writer.abort(reason),
+      ...cancelling,
     })
   }
   /** Calls `end` if the thread ends, or the stream fails, before it has closed. Nobody is left to hear if `end` rejects. */
