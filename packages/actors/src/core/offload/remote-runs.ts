@@ -97,7 +97,10 @@ export class SentRuns {
 
   progress(number: number, listener: number, value: Framed<JobOutcome>): Promise<void> | undefined {
     const received = fromFrame(this.#core, 0, value)
-    return this.#open.get(number)?.run.progress(listener, received)
+    const run = this.#open.get(number)?.run
+    // A cancellation can be answered while progress still waits in the port of the function's thread.
+    if (run === undefined) closeTransfers(received.transfers)
+    return run?.progress(listener, received)
   }
   settle(batch: OutcomeBatch): void {
     for (let at = 0; at < batch.length; at += 2) {
