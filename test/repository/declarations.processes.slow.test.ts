@@ -20,7 +20,9 @@ const OPAQUE = ['tableOf']
 
 const entries = globSync('packages/*/package.json', { cwd: root }).flatMap(file => {
   const { name, exports } = JSON.parse(readFileSync(join(root, file), 'utf8')) as { name: string; exports: object }
-  return Object.keys(exports).map(entry => name + entry.slice(1))
+  return Object.keys(exports)
+    .filter(entry => entry !== './internal')
+    .map(entry => name + entry.slice(1))
 })
 
 async function programFor(entry: string): Promise<string> {

@@ -26,7 +26,7 @@ interface Room {
 
 const NOTHING = /^$/
 const ANYTHING = /./
-const ACTORS = /^@troupe\/actors(\/hosting)?$/
+const ACTORS = /^@troupe\/actors(\/hosting|\/internal)?$/
 
 const room = (name: string, files: RegExp, outside: RegExp, isPure = false): Room => ({ name, files, outside, isPure })
 /** Folders in packages/actors/src. */
@@ -66,7 +66,7 @@ const ROOMS: readonly Room[] = [
   room('agreement', /^packages\/paxos\/src\/(ballot|quorum|membership|paxos-error)\.ts$/, NOTHING, true),
   room('decree', /^packages\/paxos\/src\/decree\//, NOTHING, true),
   room('log', /^packages\/paxos\/src\/log\//, NOTHING, true),
-  room('disk', /^packages\/paxos\/src\/disk\//, /^(@troupe\/actors\/hosting|node:(fs|path))$/),
+  room('disk', /^packages\/paxos\/src\/disk\//, /^(@troupe\/actors\/(hosting|internal)|node:(fs|path))$/),
   room('hosting', /^packages\/paxos\/src\/hosting\//, ACTORS),
   room('behavior', /^packages\/paxos\/src\/(backup|decisions|read-replicated|replicas|replicated)\.ts$/, ACTORS),
   room('index', /^packages\/paxos\/src\/index\.ts$/, ACTORS),
@@ -236,7 +236,7 @@ export function nothingImportsAnIndex(tree: Tree): string[] {
 
 /**
  * Packages meet by their public names: no path leaves its package, no name goes deeper than `exports`. Tests may use the
- * harness, and the fixtures of any package: a server, say.
+ * harness, and the fixtures of any package: a server, say. Programs and examples do not import the internal entry.
  */
 export function packagesMeetByName(tree: Tree): string[] {
   const broken: string[] = []
@@ -251,7 +251,9 @@ export function packagesMeetByName(tree: Tree): string[] {
         /^@troupe\/\w+\/(?!(testing|hosting|http|client|react|next|nitro|vite|metrics|nats|dashboard|persistent|mergeable)$)/.test(
           specifier,
         )
-      if (leaves || deep) broken.push(`${path} imports ${specifier}: import the package by its public name`)
+      const isOwnInternal = specifier === '@troupe/actors/internal' && /^(packages|test)\//.test(path)
+      if (leaves || (deep && !isOwnInternal))
+        broken.push(`${path} imports ${specifier}: import the package by its public name`)
     }
   }
   return broken

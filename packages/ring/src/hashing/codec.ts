@@ -1,5 +1,5 @@
 // Makes rings and their plans sendable. The hashing itself needs no actor system.
-import { ownCodec } from '@troupe/actors/hosting'
+import { ownCodec } from '@troupe/actors/internal'
 import { PlacedRing, type Ring, ring, RingPlan } from './ring.ts'
 
 // A ring is immutable, so the actors of one thread can share it.

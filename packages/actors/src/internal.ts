@@ -1,0 +1,4 @@
+// @troupe/actors/internal: what only Troupe's own packages need. Any release may change or remove these names.
+//
+// Invariant: a name that @troupe/actors/hosting has released stays there too.
+export { ownCodec } from './core/values/sendable.ts'
