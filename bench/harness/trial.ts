@@ -141,6 +141,8 @@ function contendersOf(work: string): typeof contenders {
   if (work.startsWith('programs-')) return programContenders
   if (work.startsWith('savina-')) return savinaContenders
   if (work.startsWith('jobs-')) return jobContenders
+  if (work.startsWith('scale-cluster-'))
+    return { troupe: async () => (await import('../cluster-scale/works.ts')).trials }
   if (work.startsWith('scale-')) return scaleContenders
   return /^(persistent|workflows)-/.test(work) ? storedContenders : contenders
 }

@@ -2,8 +2,10 @@
 //
 // A ratio near 1 says that keys, reminders and runs at rest cost the node nothing. The memory of PostgreSQL's own
 // processes is not counted. One more work wakes far more keys than its heap holds, and one simulates a year.
+// The works on three nodes are in ../cluster-scale.
 
 import { join } from 'node:path'
+import { clusterWorks } from '../cluster-scale/works.ts'
 import { type Plan, scaled } from '../harness/measure.ts'
 import { type Goal, OURS, type Prepared, type Subject, type Work } from '../harness/runner.ts'
 import { findPostgres, startPostgres } from '../peers/postgres.ts'
@@ -72,7 +74,7 @@ async function prepare(chosen: readonly Work[], plan: Plan): Promise<Prepared> {
   const server = programs === undefined ? undefined : await startPostgres(programs)
   const works = chosen.filter(work => server !== undefined || !needsServer(work))
   const stores: FilledStore[] = []
-  for (const work of works.filter(({ id }) => id !== year.id)) {
+  for (const work of works.filter(one => one.id !== year.id && !clusterWorks.some(({ id }) => id === one.id))) {
     const content = work.id.split('-')[1] as Content
     for (const size of work.contenders.map(name => (name === OURS ? 'full' : 'tenth'))) {
       const name = work.id === TOUCH_ONCE ? 'touched' : `${content}_${size}`
@@ -102,5 +104,6 @@ export const scale: Subject = {
     ...(['keys', 'runs'] as const).flatMap(content => [workOf(content, 'PostgreSQL'), workOf(content, 'SQLite')]),
     touchOnce,
     year,
+    ...clusterWorks,
   ],
 }
