@@ -30,8 +30,8 @@ export function withCodeCache(file: string, code: string): string {
       if (node.type !== 'ExportNamedDeclaration' || node.source || node.declaration || node !== program.body.at(-1))
         throw new Error(`${file} must end with one list of exports`)
       exported.push(...node.specifiers.map(one => nameOf(one.exported)))
-      const fields = node.specifiers.map(one => field(nameOf(one.exported), nameOf(one.local)))
-      body.replace(node, `return { ${fields.join(', ')} };`)
+      // An object with hundreds of keys would cost V8 a hidden class for each.
+      body.replace(node, `return [${node.specifiers.map(one => nameOf(one.local)).join(', ')}];`)
     }
   }
   hoistModuleSyntax(program, body)
@@ -40,9 +40,9 @@ export function withCodeCache(file: string, code: string): string {
   return [
     `${imports.join(' ')} import { withCachedCode as $withCachedCode } from "./code-cache.js"; const $body = ${text};`,
     `const $exports = $withCachedCode($body, ${text.length}, import.meta.url)(\n\t${body.values.join(',\n\t')}\n);`,
-    `const { ${exported.map(name => `${name}: $$${name}`).join(', ')} } = $exports;`,
+    `const ${exported.map((_, index) => `$${index} = $exports[${index}]`).join(', ')};`,
     'export const $wrapsBody = {};', // for packages/actors/src/fingerprint/packages.ts
-    `export { ${exported.map(name => `$$${name} as ${name}`).join(', ')} };${code.slice(end)}`,
+    `export { ${exported.map((name, index) => `$${index} as ${name}`).join(', ')} };${code.slice(end)}`,
   ].join('\n')
 }
 

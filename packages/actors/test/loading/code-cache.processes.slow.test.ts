@@ -56,6 +56,16 @@ test('each kind of thread reuses its code, with the same results and stack trace
   expect(writeTimes()).toEqual(before)
 })
 
+test('the second start fills the cache, and a program that starts threads adds its code', async () => {
+  const { files, start } = program()
+  const sizes = (): number[] => files().flatMap(file => (file.includes('troupe-program-') ? statSync(file).size : []))
+  for (let round = 0; round < 2; round++) await start({}, 'fingerprint.js')
+  const withoutThreads = sizes()
+  expect(withoutThreads).not.toContain(0)
+  await start()
+  expect(Math.max(...sizes())).toBeGreaterThan(Math.max(...withoutThreads))
+})
+
 test('damaged files are replaced, and a patched package does not run its old code', async () => {
   const { files, start, fill, writeTimes } = program()
   const output = await fill()

@@ -17,11 +17,20 @@ import { cacheFolder, isPrivate } from './cache-folder.ts'
 /** The key in `workerData` that names a thread's kind. Each kind runs other functions, and so has its own files. */
 export const THREAD_KIND = 'troupe:kind'
 const CHECKSUM_BYTES = 4
+const CHUNK_BYTES = 64 * 1024
 /** Apart from its comment, so that tools do not take it for this file's own. */
 const MAP_COMMENT = 'sourceMappingURL'
 
-/** By path: how to make the content of a file that is missing or outdated. */
-const unsaved = new Map<string, () => Uint8Array>()
+/** The main thread runs other code for each kind of thread that it starts. A file's last byte has the kinds that it covers. */
+const STARTED_BITS = { behavior: 1, offload: 2 }
+
+let startedKinds = 0
+/** For each loaded file, the function that writes its code if that is missing or outdated. */
+const savers = new Set<() => void>()
+
+export function noteThreadStart(kind: keyof typeof STARTED_BITS): void {
+  startedKinds |= STARTED_BITS[kind]
+}
 
 /** Returns a function that equals `body`, the body of the file `url`. `length` is that of its text as it was built. */
 export function withCachedCode<Body extends (...args: never[]) => unknown>(
@@ -29,34 +38,54 @@ export function withCachedCode<Body extends (...args: never[]) => unknown>(
   length: number,
   url: string | undefined,
 ): Body {
-  const folder = cacheFolder({ create: false })
+  if (String(body).length !== length || url === undefined) return body
+  const path = pathOf(url)
+  const saved = path === undefined ? undefined : read(path)
+  if (saved === undefined) {
+    savers.add(() => {
+      const created = pathOf(url) // The folder may not have existed at the import.
+      if (created !== undefined) writeFileSync(created, '', { flag: 'wx', mode: 0o600 })
+    })
+    return body
+  }
+  const { crc32 } = process.getBuiltinModule('node:zlib')
+  const ofText = checksumOfText(String(body))
+  const checksumOf = (code: Uint8Array): Buffer => Buffer.from(Uint32Array.of(crc32(code, ofText)).buffer)
+  const code = saved.subarray(CHECKSUM_BYTES, -1)
+  const isValid = checksumOf(code).equals(saved.subarray(0, CHECKSUM_BYTES))
+  const text = `(${String(body)})\n//# ${MAP_COMMENT}=${url}.map`
+  const script = new Script(text, { filename: url, cachedData: isValid ? code : undefined })
+  let covered = isValid && script.cachedDataRejected !== true ? saved.at(-1) : undefined
+  savers.add(() => {
+    if (covered !== undefined && (startedKinds & ~covered) === 0) return
+    covered = (covered ?? 0) | startedKinds
+    const compiled = script.createCachedData()
+    writeFileSync(path!, Buffer.concat([checksumOf(compiled), compiled, Uint8Array.of(covered)]), { mode: 0o600 })
+  })
+  return script.runInThisContext() as Body
+}
+
+/** Returns where this thread keeps the code of the file `url`, or undefined if it must not use the cache. */
+function pathOf(url: string): string | undefined {
   // In a test runner's sandbox, a script would run in another realm.
   const isPlainNode = Script instanceof Function && !('bun' in process.versions || 'deno' in process.versions)
+  const folder = cacheFolder({ create: false })
   // A folder that the program has chosen may be shared. Coverage would find two scripts with one URL.
-  if (folder === undefined || !isPlainNode || !isPrivate(folder) || process.env['NODE_V8_COVERAGE']) return body
-  if (String(body).length !== length || url === undefined) return body
-
-  const { crc32 } = process.getBuiltinModule('node:zlib')
+  if (folder === undefined || !isPlainNode || !isPrivate(folder) || process.env['NODE_V8_COVERAGE']) return undefined
   const kind = (workerData as Record<string, string> | null)?.[THREAD_KIND] ?? 'program'
   // V8 accepts only the code of its own version and flags. A new release of the file replaces the old one's code.
   const key = `${url} ${process.getBuiltinModule('node:v8').cachedDataVersionTag()}`
-  const path = join(folder, `troupe-${kind}-${crc32(key).toString(16)}`)
-  const saved = read(path)
-  if (saved === undefined) {
-    unsaved.set(path, () => new Uint8Array(0))
-    return body
-  }
-  const text = `(${String(body)})\n//# ${MAP_COMMENT}=${url}.map`
-  const checksumOf = (code: Uint8Array): Buffer => Buffer.from(Uint32Array.of(crc32(code, crc32(text))).buffer)
-  const code = saved.subarray(CHECKSUM_BYTES)
-  const isValid = checksumOf(code).equals(saved.subarray(0, CHECKSUM_BYTES))
-  const script = new Script(text, { filename: url, cachedData: isValid ? code : undefined })
-  if (!isValid || script.cachedDataRejected === true)
-    unsaved.set(path, () => {
-      const compiled = script.createCachedData()
-      return Buffer.concat([checksumOf(compiled), compiled])
-    })
-  return script.runInThisContext() as Body
+  return join(folder, `troupe-${kind}-${process.getBuiltinModule('node:zlib').crc32(key).toString(16)}`)
+}
+
+/** Published files are ASCII. Given the whole string, `crc32` would spend most of its time on converting it to UTF-8. */
+function checksumOfText(text: string): number {
+  const { crc32 } = process.getBuiltinModule('node:zlib')
+  const chunk = Buffer.allocUnsafeSlow(CHUNK_BYTES)
+  let checksum = 0
+  for (let at = 0; at < text.length; at += CHUNK_BYTES)
+    checksum = crc32(chunk.subarray(0, chunk.write(text.slice(at, at + CHUNK_BYTES), 'latin1')), checksum)
+  return checksum
 }
 
 function read(path: string): Buffer | undefined {
@@ -69,12 +98,10 @@ function read(path: string): Buffer | undefined {
 
 /** Writes the files that this thread has found missing or outdated, with the code that it has compiled so far. */
 export function saveCachedCode(): void {
-  for (const [path, contentOf] of unsaved) {
-    unsaved.delete(path)
+  for (const save of savers) {
     try {
       // Threads may write the same file at once, or be terminated halfway. The checksum reveals both.
-      const content = contentOf()
-      writeFileSync(path, content, { flag: content.length === 0 ? 'wx' : 'w', mode: 0o600 })
+      save()
     } catch {
       // Another thread was first, or the folder is full or read-only.
     }

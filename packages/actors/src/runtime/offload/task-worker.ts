@@ -14,7 +14,7 @@ import type { Transferable, Worker } from 'node:worker_threads'
 import { Piscina } from 'piscina'
 import { messageOf } from '../../core/errors.ts'
 import { currentTrust } from '../modules/authorities.ts'
-import { THREAD_KIND } from '../modules/code-cache.ts'
+import { noteThreadStart, THREAD_KIND } from '../modules/code-cache.ts'
 import { compileCache } from '../modules/compile-cache.ts'
 import { loadingMode } from '../modules/importer.ts'
 import { type ThreadKind, watchModulesFor } from '../modules/module-watch.ts'
@@ -96,6 +96,7 @@ export class TaskWorker {
   #open(): Piscina {
     const { url, name, idle, workerData, resourceLimits, loads } = this.#options
     this.#unwatchModules = loads && watchModulesFor(loads)
+    if (loads !== undefined) noteThreadStart(loads)
     const pool = new Piscina({
       filename: url.href,
       name,
