@@ -117,3 +117,14 @@ test('moved is refused in a checkpoint, and inside a value that may not be sent'
   await expect(select({ sent: sender.sending([moved(bytes)]) })).rejects.toThrow(NotSendable)
   expect(bytes.length).toBe(1)
 })
+
+test('the large byte arrays of an init keep their types and identities, and are copies', async () => {
+  const [table, given, last] = [new Float64Array(20_000).fill(0.5), patterned(70_000, 3), { isLast: true }]
+  const init = { table, inMap: new Map([[1, table]]), given: moved(given as Buffer<ArrayBuffer>), twice: [last, last] }
+  const { done } = system.go(same(init), on(1))
+  table.fill(1)
+  const back = (await done) as typeof init
+  expect([back.table.constructor, back.table.at(-1), given.length]).toEqual([Float64Array, 0.5, 0])
+  expect([back.inMap.get(1) === back.table, back.twice[0] === back.twice[1]]).toEqual([true, true])
+  check(back.given, 70_000, 3)
+})

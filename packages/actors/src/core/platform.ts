@@ -341,16 +341,17 @@ export interface Sharing {
 export interface FrameCodec {
   /**
    * Encodes a value as msgpack. The result is valid until the next call. With `shares`, it refers to `shared` bytes
-   * instead of holding a copy. Throws NotSendable.
+   * instead of holding a copy. With `apart`, it adds large byte arrays to that list, which `decode` then needs. Throws
+   * NotSendable.
    */
-  pack(value: unknown, shares?: boolean): Packed
+  pack(value: unknown, shares?: boolean, apart?: object[]): Packed
   /** Like `pack`, for a list of arguments. Undefined unless all are small primitives or refs. */
   packShort?(list: readonly unknown[]): Packed | undefined
   /** Like `pack`, but in the wire encoding for other nodes. Available only in a cluster node. */
   packWire(value: unknown): Packed
   /** Converts an encoded value to the wire encoding, without decoding it. Available only in a cluster node. */
   transcode(bytes: Uint8Array, start: number, end: number): Packed
-  decode(bytes: Uint8Array, start: number, end: number, to: unknown): unknown
+  decode(bytes: Uint8Array, start: number, end: number, to: unknown, apart?: readonly object[]): unknown
   /** Describes the first part of a value that `pack` accepts but would change, such as a getter. */
   findLoss(value: unknown): string | undefined
   /** The estimated memory size of the last decoded value, and the number of class instances in it. */

@@ -165,7 +165,7 @@ export function traceWords(words: Int32Array, at: number): number {
 // ── held frames ──────────────────────────────────────────────────────────────────────────────────────────────────
 // A durable copy of a frame that waits or is forwarded. It always has a ROUTED section, in words 6 and 7.
 //
-// Invariant: its bytes start at the beginning of their own buffer, so they can be viewed as words.
+// Invariant: its bytes start on a word boundary of their own buffer, so they can be viewed as words.
 export type HeldFrame = Uint8Array
 
 export function wordsOf(held: Uint8Array): Int32Array {

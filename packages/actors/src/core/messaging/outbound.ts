@@ -425,7 +425,9 @@ export class Outbound {
     this.high = 0
   }
   protected copy(): HeldFrame {
-    const copy = this.bytes.slice(0, this.words[0])
+    const length = this.words[0]!
+    const isClaimed = this.#isTemporary && claim(this.bytes, length)
+    const copy = isClaimed ? this.bytes.subarray(0, length) : this.bytes.slice(0, length)
     const { sharing } = this.core.platform
     if (sharing?.lastId[0]) sharing.pinFrame(copy)
     this.shrink()

@@ -62,19 +62,28 @@ export const sealedSerializer: Serializer<Sealed> = {
 Object.defineProperty(Sealed.prototype, serializerKey, { value: sealedSerializer })
 
 /** Encodes a value into its own buffer, for threads of this process. The caller pins shared buffers. Throws NotSendable. */
-export function packed({ platform }: ValueThread, value: unknown): Uint8Array {
-  const { bytes, start, end } = platform.codec.pack(value, true)
+export function packed({ platform }: ValueThread, value: unknown, apart?: object[]): Uint8Array {
+  const { bytes, start, end } = platform.codec.pack(value, true, apart)
   const copy = new Uint8Array(bytes.subarray(start, end))
   if (copy.length >= MIN_FREED_BYTES) release(bytes)
   return copy
 }
-/** A value that is encoded for this process. If it refers to shared buffers, it comes with their pins. */
-export type LocalSealed = Uint8Array | { readonly bytes: Uint8Array; readonly pins: Pins }
+/** A value that is encoded for this process. */
+export type LocalSealed = Uint8Array | SealedWithBuffers
+interface SealedWithBuffers {
+  readonly bytes: Uint8Array
+  /** Keeps the shared buffers that the value refers to. */
+  readonly pins: Pins | undefined
+  /** Its large byte arrays. They need no user's code, so only the frame copies them, once on each side. */
+  readonly apart: readonly object[]
+}
 
-/** Encodes a value for a thread of this process to decode later. Throws NotSendable. */
+/** Encodes a value for a thread of this process to decode later, once. Send it before the value changes. Throws NotSendable. */
 export function sealedLocally(core: ValueThread, value: object): LocalSealed {
-  const bytes = packed(core, value)
-  return bytes[0] === SHARES ? { bytes, pins: core.platform.sharing!.pinsOf(bytes, bytes.length) } : bytes
+  const apart: object[] = []
+  const bytes = packed(core, value, apart)
+  const pins = bytes[0] === SHARES ? core.platform.sharing!.pinsOf(bytes, bytes.length) : undefined
+  return pins === undefined && apart.length === 0 ? bytes : { bytes, pins, apart }
 }
 
 /**
@@ -82,8 +91,11 @@ export function sealedLocally(core: ValueThread, value: object): LocalSealed {
  * is.
  */
 export function unsealedFrom(value: unknown, to: ValueReceiver, from: number): unknown {
-  const hasPins = from < FIRST_REMOTE_THREAD && typeof value === 'object' && value !== null && 'pins' in value
-  const bytes = hasPins || value instanceof Sealed ? (value as Pick<Sealed, 'bytes'>).bytes : value
+  if (from < FIRST_REMOTE_THREAD && typeof value === 'object' && value !== null && 'apart' in value) {
+    const { bytes, apart } = value as SealedWithBuffers
+    return to.core.platform.codec.decode(bytes, 0, bytes.length, to, apart)
+  }
+  const bytes = value instanceof Sealed ? value.bytes : value
   if (!(bytes instanceof Uint8Array)) return value
   if (bytes === value && from >= FIRST_REMOTE_THREAD) throw new InvalidCall('another node has sent invalid data')
   return unsealed(to, bytes)

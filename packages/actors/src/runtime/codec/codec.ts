@@ -73,9 +73,11 @@ export class Codec {
   }
 
   /** Like `encode`, but returns offsets instead of a view, which would cost a fifth of a small frame's time. */
-  pack(value: unknown, shares = false): Packed {
+  pack(value: unknown, shares = false, apart?: object[]): Packed {
     if (this.#primitive(value)) return this.#packed
-    return this.#encoder.tokens(this.#treeEncoder.encodeTree(value, undefined, shares ? this.sharing : undefined))
+    return this.#encoder.tokens(
+      this.#treeEncoder.encodeTree(value, undefined, shares ? this.sharing : undefined, apart),
+    )
   }
 
   /**
@@ -135,7 +137,7 @@ export class Codec {
   /**
    * Decodes the value at [start, end). `to` is the receiving context, which is passed to each serializer's `unpack`.
    */
-  decode(bytes: Uint8Array, start: number, end: number, to: unknown): unknown {
+  decode(bytes: Uint8Array, start: number, end: number, to: unknown, apart?: readonly object[]): unknown {
     const isWire = bytes[start] === WIRE
     if (!isWire) {
       const primitive = readPrimitive(bytes, start)
@@ -147,7 +149,7 @@ export class Codec {
     const tree = this.#tree(decoder, bytes, isWire ? start + 1 : start, end)
     const { heapBytes } = decoder
     if (!hasMarks(tree)) return this.#recordStats(tree, heapBytes, 0)
-    const treeDecoder = new TreeDecoder(this.#kinds, to, isWire ? this.#names : undefined, this.sharing)
+    const treeDecoder = new TreeDecoder(this.#kinds, to, isWire ? this.#names : undefined, this.sharing, apart)
     return this.#recordStats(this.#decodeTree(treeDecoder, tree[1]), heapBytes, treeDecoder.instances)
   }
   #recordStats(value: unknown, bytes: number, kinds: number): unknown {

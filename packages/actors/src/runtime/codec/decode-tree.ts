@@ -15,6 +15,7 @@ import { sealedSerializer } from '../../core/values/sealed.ts'
 import { codecNamed, type Serializer } from '../../core/values/sendable.ts'
 import { fromWire, type WireNames } from '../../core/values/wire-schema.ts'
 import {
+  APART,
   BACK_REFERENCE,
   BIG,
   ENTRIES,
@@ -47,14 +48,16 @@ export class TreeDecoder {
   readonly #to: unknown
   readonly #names: WireNames | undefined
   readonly #sharing: Sharing | undefined
+  readonly #apart: readonly object[] | undefined
   /** The decoded objects by their number, for back-references. */
   readonly #objects: unknown[] = []
 
-  constructor(kinds: Kinds, to: unknown, names: WireNames | undefined, sharing?: Sharing) {
+  constructor(kinds: Kinds, to: unknown, names: WireNames | undefined, sharing?: Sharing, apart?: readonly object[]) {
     this.#kinds = kinds
     this.#to = to
     this.#names = names
     this.#sharing = sharing
+    this.#apart = apart
   }
 
   value(node: unknown): unknown {
@@ -102,6 +105,9 @@ export class TreeDecoder {
         return bigOf(first as string)
       case SHARED:
         this.#objects.push((nativeForTag(first as string) as FlatNative).view!(sharedBytes(node, this.#sharing!)))
+        return this.#objects.at(-1)
+      case APART:
+        this.#objects.push(this.#apart![first as number])
         return this.#objects.at(-1)
       default:
         node.shift()

@@ -18,10 +18,23 @@ import { Walk } from '../../core/values/walk.ts'
 import { toWire, type WireNames } from '../../core/values/wire-schema.ts'
 import { isBareArray } from './bare-arrays.ts'
 import { type Fields, fieldsOf, isPlainKey } from './fields.ts'
-import { BACK_REFERENCE, BIG, ENTRIES, ESCAPED, isMark, KIND, MINUS_ZERO, NATIVE, ODD_STRING, SHARED } from './marks.ts'
+import {
+  APART,
+  BACK_REFERENCE,
+  BIG,
+  ENTRIES,
+  ESCAPED,
+  isMark,
+  KIND,
+  MINUS_ZERO,
+  NATIVE,
+  ODD_STRING,
+  SHARED,
+} from './marks.ts'
 import type { RecordShapes } from './record-shapes.ts'
 import { Tokens } from './tokens.ts'
 import type { Sharing } from '../../core/platform.ts'
+import { MIN_FREED_BYTES } from '../../core/buffers.ts'
 import { isSharedView } from '../../core/values/shared-bytes.ts'
 import { MovedBytes } from '../../core/values/transfer.ts'
 
@@ -39,6 +52,7 @@ export class TreeEncoder extends Walk {
   readonly #names: WireNames | undefined
   #tokens = NO_TOKENS
   #sharing: Sharing | undefined = undefined
+  #apart: object[] | undefined = undefined
   /**
    * The nesting depth of `Sealed` values (already serialized, and carried as bytes) in the value that was encoded last.
    */
@@ -64,11 +78,12 @@ export class TreeEncoder extends Walk {
 
   /**
    * Returns the tokens of `value`. Pass `fields` if it is a plain object that was already read. Without `sharing`, shared
-   * bytes are copied. Throws NotSendable.
+   * bytes are copied. Large byte arrays are added to `apart`, if it is given, instead of being encoded. Throws NotSendable.
    */
-  encodeTree(value: unknown, fields?: Fields, sharing?: Sharing): Tokens {
+  encodeTree(value: unknown, fields?: Fields, sharing?: Sharing, apart?: object[]): Tokens {
     if (this.#tokens !== NO_TOKENS) return this.#encodeNested(value, fields, sharing)
     this.#sharing = sharing
+    this.#apart = apart
     const tokens = (this.#tokens = new Tokens())
     this.sealed = 0
     this.needsScan = false
@@ -80,6 +95,7 @@ export class TreeEncoder extends Walk {
     } finally {
       this.forget(0)
       this.#tokens = NO_TOKENS
+      this.#apart = undefined
     }
   }
 
@@ -233,6 +249,8 @@ export class TreeEncoder extends Walk {
       for (const part of [tag, id, bytes.byteOffset, bytes.length]) tokens.leaf(part)
       return
     }
+    if (this.#apart !== undefined && bytes.length >= MIN_FREED_BYTES)
+      return this.#mark(APART, this.#apart.push(value) - 1)
     if (value instanceof MovedBytes) (tokens.moved ??= []).push(value)
     tokens.binaryBytes += bytes.length
     this.#mark(NATIVE + tag, bytes)

@@ -32,6 +32,8 @@ export const BIG = '\0n'
 export const NATIVE = '\0.'
 /** ['\0s', tag, id, offset, length]: a view of a shared buffer (core/values/shared-bytes.ts). Only in the local dialect. */
 export const SHARED = '\0s'
+/** ['\0a', n]: the n-th of the large byte arrays that are sent beside this value (core/values/sealed.ts). Only local. */
+export const APART = '\0a'
 
 export function isMark(first: unknown): first is string {
   return typeof first === 'string' && first.charCodeAt(0) === 0
