@@ -175,7 +175,7 @@ describe('what is broken on purpose is found', () => {
     breaks(Core.prototype, 'removed', old => {
       return function (this: Core, cell: Cell) {
         if (this.phase.isStoppingAll) old.call(this, cell)
-        else cell.status = 'running'
+        else Object.assign(cell, { status: 'running' })
       }
     })
     expect(await shows(/ran .* after its life had ended/)).toBe(true)

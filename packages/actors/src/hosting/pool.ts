@@ -285,7 +285,8 @@ function untilAlive(cell: Cell, slot: number): Promise<void> {
   const { core } = cell
   const state = cell.state as RouterState
   const pending = checks.get(state) ?? checks.set(state, new Map()).get(state)!
-  const canReplace = (): boolean => cell.status === 'running' && !cell.extra!.stopping && !core.phase.isStopping
+  const canReplace = (): boolean =>
+    cell.status === 'running' && !cell.extra!.stop?.isImmediate && !core.phase.isStopping
   const repeat = async (): Promise<void> => {
     do await checkMember(cell, state.members[slot]!).catch(() => core.sleep(RECHECK_DELAY_MS))
     while (state.members[slot]!.aliveAt !== core.peers.losses && cell.state === state && canReplace())

@@ -319,7 +319,7 @@ export class KeyLifecycle {
     activation.inbox.close()
     activation.takeBackEndedTurn()
     // Unless the actor moves, it stops, and the key gets a new one.
-    if (activation.hasRunawayTurn && why !== 'moved') cell.extra!.stopping = cell.extra!.attention = true
+    if (activation.hasRunawayTurn && why !== 'moved') cell.extra!.ensureStop().isImmediate = true
     activation.lateChanges?.check()
     this.#ownership.stop()
     try {

@@ -4,7 +4,8 @@
 // Invariant: it only looks.
 import { ActorRef } from '../../src/core/actors/ref.ts'
 import type { Address } from '../../src/core/actors/address.ts'
-import type { Cell, Status } from '../../src/core/turns/cell.ts'
+import type { Status } from '../../src/core/turns/status.ts'
+import type { Cell } from '../../src/core/turns/cell.ts'
 import type { World } from '../../src/testing/simulation/world.ts'
 import type { Audit } from '../simulation-audit.ts'
 
@@ -112,7 +113,7 @@ export class Census {
     const check = (kept: boolean, what: string): void => this.#audit.check(kept, () => `${address.id} ${what}`)
     check(status === 'running', `is ${status}`)
     check(extra?.senderFence === undefined, 'still holds what it sends')
-    check(extra?.moves === undefined && extra?.departing !== true, 'still wants to move')
+    check(extra?.moving === undefined, 'still wants to move')
   }
 }
 

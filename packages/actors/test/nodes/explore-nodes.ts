@@ -4,7 +4,7 @@
 // Invariants: a step of a node depends on nothing but the node and what it takes, so that it is done once by the real
 // code and is a look-up ever after; a state of all is a row of three numbers, and whether a node is lost. What a node
 // has sent and another has not taken is in that row, too: the one has sent so much, the other has taken so much.
-import type { Status } from '../../src/core/turns/cell.ts'
+import type { Status } from '../../src/core/turns/status.ts'
 import type { Sent } from './explore-node.ts'
 import {
   A,

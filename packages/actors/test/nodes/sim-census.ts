@@ -3,7 +3,8 @@
 //
 // Invariant: it only looks. A node that was declared down is looked at as long as it runs: it does not know, and yet no
 // copy there may run beside another.
-import type { Cell, Status } from '../../src/core/turns/cell.ts'
+import type { Status } from '../../src/core/turns/status.ts'
+import type { Cell } from '../../src/core/turns/cell.ts'
 import type { SimCluster } from '../../src/testing/simulation/cluster.ts'
 import type { SimNode } from '../../src/testing/simulation/node.ts'
 import type { LiveRoute } from '../../src/core/moving/live-route.ts'
@@ -111,7 +112,7 @@ export class Census {
         const { address, status, extra } = cell
         check(status === 'running', `${address.id} is ${status}`)
         check(extra?.senderFence === undefined, `${address.id} still holds what it sends`)
-        check(extra?.moves === undefined && extra?.departing !== true, `${address.id} still wants to move`)
+        check(extra?.moving === undefined, `${address.id} still wants to move`)
       }
       const { size } = core.routes
       check(orphans || size === known, `${here} knows ${size} addresses of actors that move, not ${known}`)

@@ -134,7 +134,7 @@ export class EagerMoves {
     if (cell.status === 'placed') lifecycle.proceed(cell)
     if (cell.status !== 'running') return
     const moved = handoffs.departures.request(cell, to, platform.now() + MOVE_DEADLINE_MS, EAGER)
-    if (cell.extra!.departing) cell.attend()
+    if (cell.extra!.moving?.isDeparting) cell.attend()
     try {
       await moved
     } catch (error) {
@@ -161,6 +161,6 @@ function canMoveUnnoticed(cell: Cell): boolean {
   if (extra === undefined) return true
   const isHosted = extra.as !== undefined || extra.leased || extra.resident || extra.merges
   const isWaiting = (extra.concurrentTurns?.size ?? 0) > 0
-  const isUnsettled = extra.moves !== undefined || extra.senderFence !== undefined || extra.stopping || extra.draining
+  const isUnsettled = extra.moving !== undefined || extra.senderFence !== undefined || extra.stop !== undefined
   return !isHosted && !isWaiting && !isUnsettled
 }

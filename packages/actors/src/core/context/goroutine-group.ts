@@ -116,7 +116,7 @@ export class GoroutineGroup implements WaitNode {
   /** Starts goroutines up to the limit. After the last one has ended, stops the anchor, and so what they left running. */
   #fill(): void {
     try {
-      while (this.#calls !== undefined && this.#running.size < this.#limit && !this.#anchor.extra!.stopping) {
+      while (this.#calls !== undefined && this.#running.size < this.#limit && !this.#anchor.extra!.stop?.isImmediate) {
         const next = this.#calls.next()
         if (next.done === true) this.#calls = undefined
         else if (this.#calls !== undefined) this.#launch(next.value) // a generator may have aborted the signal
@@ -156,7 +156,7 @@ export class GoroutineGroup implements WaitNode {
   }
   get #isStoppedByTroupe(): boolean {
     const { phase } = threadOf(this.#by)
-    return this.#failure === undefined && (phase.isStoppingAll || this.#anchor.extra!.stopping)
+    return this.#failure === undefined && (phase.isStoppingAll || this.#anchor.extra!.stop?.isImmediate === true)
   }
 
   #fail(error: unknown): void {

@@ -40,6 +40,7 @@ import { type NumberedSource, SourceNumbers } from './source-numbers.ts'
 import type { ContextThread } from './thread.ts'
 import { identify } from '../actors/keys.ts'
 import { free } from '../buffers.ts'
+import { setStatus } from '../turns/status.ts'
 
 export interface SpawnOptions {
   /** The thread to run the actor on. By default, the parent's thread, or the least loaded one. */
@@ -351,7 +352,7 @@ export class Spawning {
   /** Gives the cell its loaded behavior, and schedules its start. */
   place(cell: Cell, loaded: LoadedBehavior, by?: Cell): void {
     cell.loaded = loaded
-    cell.status = 'placed'
+    if (cell.status !== 'placed') setStatus(cell, 'placed')
     const { checkpoints, scheduler } = this.#core
     checkpoints.placed(cell)
     if (by === undefined) scheduler.enqueue(cell)

@@ -17,6 +17,7 @@ import type { UserTimer } from '../turns/self-calls.ts'
 import { threadNumbers } from '../values/local-numbers.ts'
 import type { LiveRoute } from './live-route.ts'
 import { threadOf } from './thread.ts'
+import { setStatus } from '../turns/status.ts'
 
 /** The state of one outgoing move. */
 export class Departure {
@@ -53,7 +54,7 @@ export class Departure {
     if (to >= FIRST_REMOTE_THREAD) core.checkpoints.given(cell, to)
     transferWork(cell)
     cutContext(cell)
-    cell.status = 'moved'
+    setStatus(cell, 'moved')
     core.left(cell)
     extra?.parked?.putBackAll()
     this.sendAhead(route, extra?.interleavedQueue)
@@ -64,8 +65,8 @@ export class Departure {
       value: threadNumbers(subscribers),
     })
     // Queued move requests follow the actor, ahead of the calls that arrived since.
-    const rest = extra!.moves!.filter(pending => pending !== request)
-    extra!.moves = [request]
+    const rest = extra!.moving!.requests.filter(pending => pending !== request)
+    extra!.moving!.requests = [request]
     for (const pending of rest) void reportOutcome(forwardRequest(cell, pending), pending.done)
     for (const pending of waiting) {
       if (typeof pending === 'function') pending()

@@ -50,6 +50,7 @@ import {
 import { canTransferWork, transferWork } from '../turns/kept-work.ts'
 import { FLUSH_POLL_MS } from '../channels/send-order.ts'
 import { hasWorkUnderWay } from '../turns/under-way.ts'
+import { setStatus } from '../turns/status.ts'
 
 /** How a move treats its actor's work under way. */
 export type MoveTerms = Pick<MoveRequest, 'isAutomatic' | 'cutAt' | 'isRetried' | 'isLastResort'>
@@ -67,11 +68,11 @@ const WORK_UNDER_WAY = 'its work has not ended'
 function describeDelay(cell: Cell): string {
   const { core, extra } = cell
   if (isSettling(cell)) return WORK_UNDER_WAY
-  const { senderFence, departing } = extra!
+  const { senderFence, moving } = extra!
   if (senderFence !== undefined)
     return `${core.threadIds.describe(senderFence.from)}, where it was last, has not answered yet`
   if (cell.status === 'leaving') return 'its stopping hook has not ended'
-  return departing ? 'its handler has not ended' : 'it could not begin'
+  return moving!.isDeparting ? 'its handler has not ended' : 'it could not begin'
 }
 
 export class Departures {
@@ -130,7 +131,7 @@ export class Departures {
         if (!isInHook || hookUntil <= until) return this.#onDeadline(cell, request)
         clear = this.#core.later(hookUntil - until, () => this.#onDeadline(cell, request))
       })
-      ;(cell.ensureExtra().moves ??= []).push(request)
+      ;(cell.ensureExtra().moving ??= { requests: [], isDeparting: false }).requests.push(request)
       this.tryStartMove(cell)
     })
   }
@@ -139,8 +140,9 @@ export class Departures {
   tryStartMove(cell: Cell): void {
     const core = this.#core
     const { extra, address, status } = cell
-    const request = extra?.moves?.[0]
-    if (request === undefined || extra!.departing || status !== 'running') return
+    const moving = extra?.moving
+    if (moving === undefined || moving.isDeparting || status !== 'running') return
+    const request = moving.requests[0]!
     const refusal = this.#refusal(cell, request.to)
     if (refusal !== undefined) return this.#finishRequest(cell, request, refusal)
     if (request.to === core.platform.thread) {
@@ -152,12 +154,12 @@ export class Departures {
       if (!route.settled || route.held.length > 0) return route.settle()
       if (!this.#isLoadable(cell, request)) return
     }
-    extra!.departing = extra!.attention = true
+    moving.isDeparting = extra!.attention = true
     core.scheduler.enqueue(cell)
   }
   #refusal({ address, loaded, extra, core }: Cell, to: number): TroupeError | undefined {
     if (body in loaded!.behavior) return moveFailure(address, 'pinned', 'a goroutine stays on its thread')
-    if (extra!.stopping || extra!.draining) return moveFailure(address, 'pinned', 'it is being stopped')
+    if (extra!.stop !== undefined) return moveFailure(address, 'pinned', 'it is being stopped')
     if (core.phase.isStoppingAll)
       return new SystemClosed(`${inMessage(address.id)}: the system is closed`, { actor: address.id, method: 'move' })
     return core.peers.hasLost(to) ? moveFailure(address, 'gone', `${core.threadIds.describe(to)} has ended`) : undefined
@@ -181,12 +183,12 @@ export class Departures {
 
   /** Completes one move request, and starts the next. */
   #finishRequest(cell: Cell, request: MoveRequest, error: TroupeError | undefined, keepsSettling = false): void {
-    const { extra } = cell
-    const at = extra?.moves?.indexOf(request) ?? -1
-    if (at < 0) return
-    extra!.moves!.splice(at, 1)
-    if (extra!.moves!.length === 0) extra!.moves = undefined
-    if (at === 0) extra!.departing = false
+    const moving = cell.extra?.moving
+    const at = moving?.requests.indexOf(request) ?? -1
+    if (moving === undefined || at < 0) return
+    moving.requests.splice(at, 1)
+    if (moving.requests.length === 0) cell.extra!.moving = undefined
+    if (at === 0) moving.isDeparting = false
     if (at === 0 && !keepsSettling) endSettling(cell)
     request.done(error)
     this.tryStartMove(cell)
@@ -194,7 +196,7 @@ export class Departures {
   #onDeadline(cell: Cell, request: MoveRequest): void {
     const core = this.#core
     const { address, extra } = cell
-    if (extra?.moves?.includes(request) !== true) return
+    if (extra?.moving?.requests.includes(request) !== true) return
     const route = routeOf(address)
     const departure = route && this.#departures.get(route)
     if (departure?.request === request) {
@@ -216,7 +218,7 @@ export class Departures {
   /** Starts the move of an actor whose turns have ended. Returns false if its work keeps it, so that it must go on. */
   depart(cell: Cell): boolean {
     const extra = cell.extra!
-    const request = extra.moves![0]!
+    const request = extra.moving!.requests[0]!
     // A step may take hours. Meanwhile its run must answer, and the moves behind this one must go on.
     if (extra.transactions?.steps?.delaysMove(false) === true) {
       this.#finishRequest(cell, request, moveFailure(cell.address, 'late', 'its step has not ended'))
@@ -231,19 +233,19 @@ export class Departures {
     return true
   }
   #postpone(cell: Cell, request: MoveRequest): void {
-    const extra = cell.extra!
-    const yields = request.isRetried || (request.isAutomatic && extra.moves!.length > 1)
+    const moving = cell.extra!.moving!
+    const yields = request.isRetried || (request.isAutomatic && moving.requests.length > 1)
     if (yields)
       return this.#finishRequest(cell, request, moveFailure(cell.address, 'late', WORK_UNDER_WAY), !request.isAutomatic)
-    for (const { cutAt } of extra.moves!) settle(cell, cutAt)
-    extra.departing = false
+    for (const { cutAt } of moving.requests) settle(cell, cutAt)
+    moving.isDeparting = false
     this.#core.later(SETTLE_POLL_MS, () => this.tryStartMove(cell))
   }
   /** Moves a key as soon as its work has ended. It is held from then on, and its shard may not ask again at once. */
   #followShard(cell: Cell, request: MoveRequest): void {
     const { platform, limits } = this.#core
-    const { as, moves } = cell.extra!
-    if (as === undefined || moves !== undefined || this.evacuations > 0) return
+    const { as, moving } = cell.extra!
+    if (as === undefined || moving !== undefined || this.evacuations > 0) return
     const { to, isAutomatic, cutAt } = request
     // If this fails, the shard's next request learns why.
     this.request(cell, to, platform.now() + limits.askDeadline, { isAutomatic, cutAt, isRetried: true }).catch(() => {})
@@ -253,7 +255,7 @@ export class Departures {
   #leave(cell: Cell): void {
     const { behavior } = cell.loaded!
     const startedAt = this.#core.platform.now()
-    cell.status = 'leaving'
+    setStatus(cell, 'leaving')
     if (behavior.stopping === undefined) return this.#offer(cell, startedAt)
     const { phase } = this.#core
     turns.hook(
@@ -266,9 +268,9 @@ export class Departures {
           this.#core.checkpoints.leaving(cell)
           return this.#offer(cell, startedAt)
         }
-        cell.status = 'running'
+        setStatus(cell, 'running')
         const failure = moveFailure(cell.address, 'fault', `stopping threw: ${messageOf(thrown)}`, thrown)
-        const request = cell.extra!.moves?.[0]
+        const request = cell.extra!.moving?.requests[0]
         if (request !== undefined) this.#finishRequest(cell, request, failure)
         cell.fault(thrown, 'stopping', undefined)
         // A persistent actor cannot resume, as its hook has ended its activation.
@@ -282,11 +284,11 @@ export class Departures {
   #offer(cell: Cell, startedAt: number): void {
     const core = this.#core
     const { address, extra } = cell
-    const request = extra!.moves?.[0]
+    const request = extra!.moving?.requests[0]
     cell.context?.suspend() // what work changed from now on would be missing from the snapshot
     const route = core.routes.routeTo(address)
     // Give up the move if its deadline passed during the `stopping` hook, or if the actor is being stopped.
-    if (request === undefined || !extra!.departing || extra!.stopping || extra!.draining) return this.#resume(cell)
+    if (request === undefined || !extra!.moving!.isDeparting || extra!.stop !== undefined) return this.#resume(cell)
     if (request.to === core.platform.thread) {
       const error = upgradeInPlace(cell)
       this.#finishRequest(cell, request, error)
@@ -313,7 +315,7 @@ export class Departures {
     }
   }
   #resume(cell: Cell, renewed = false): void {
-    cell.extra!.departing = false
+    if (cell.extra!.moving !== undefined) cell.extra!.moving.isDeparting = false
     // The actor stays here. If its `stopping` hook has run or it was upgraded, run its arrival hook so that it can set
     // up again.
     const runsHook = renewed || cell.loaded!.behavior.stopping !== undefined
@@ -346,7 +348,7 @@ export class Departures {
     const { extra, address } = cell
     route.cell = undefined
     core.checkpoints.gone(cell)
-    extra!.moves = undefined
+    extra!.moving = undefined
     const ms = core.platform.now() - startedAt
     if (request.to >= FIRST_REMOTE_THREAD) {
       if (extra!.name !== undefined) core.names.moved(extra!.name, address, request.to)
@@ -371,10 +373,9 @@ export class Departures {
       this.#departures.delete(route!)
       route!.rollBack()
     }
-    const moves = extra?.moves
+    const moves = extra?.moving?.requests
     if (moves === undefined) return
-    extra!.moves = undefined
-    extra!.departing = false
+    extra!.moving = undefined
     for (const { done } of moves) done(moveFailure(address, 'pinned', 'it is being stopped'))
   }
 

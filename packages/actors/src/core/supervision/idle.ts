@@ -112,7 +112,7 @@ function isInTurn({ turn, extra }: Cell): boolean {
 
 /** Stops the actor unless it has work, and resolves to true if it stops. An open timer turn finishes first. */
 export function stopIfIdle(cell: Cell | undefined): Promise<boolean> {
-  if (cell === undefined || cell.status === 'stopping' || cell.extra?.stopping) return Promise.resolve(true)
+  if (cell === undefined || cell.status === 'stopping' || cell.extra?.stop?.isImmediate) return Promise.resolve(true)
   const extra = cell.ensureExtra()
   if (extra.idleStop !== undefined) return extra.idleStop.promise
   if (cell.status !== 'running') return Promise.resolve(false)
@@ -130,9 +130,9 @@ export function decideIdleStop(cell: Cell): boolean {
   const extra = cell.extra!
   const stops = !hasWork(cell)
   if (stops && isInTurn(cell)) return true
-  if (stops && !extra.stopping) warnOfDropped(cell, WAS_IDLE)
-  extra.stopping ||= stops
-  extra.idleStop!.resolve(extra.stopping)
+  if (stops && !extra.stop?.isImmediate) warnOfDropped(cell, WAS_IDLE)
+  if (stops) extra.ensureStop().isImmediate = true
+  extra.idleStop!.resolve(extra.stop?.isImmediate === true)
   extra.idleStop = undefined
   return false
 }

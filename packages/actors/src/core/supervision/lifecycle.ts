@@ -48,6 +48,7 @@ import type { Mailbox, TakenMessage } from '../turns/mailbox.ts'
 import { ASKED, METHOD_SHIFT } from '../frames/message.ts'
 import * as deathWatch from './death-watch.ts'
 import { identify, keyOf } from '../actors/keys.ts'
+import { setStatus, statusChange } from '../turns/status.ts'
 
 /** The life cycle operations that core/turns calls. */
 export const lifecycle: Lifecycle = { proceed, fault, expire, attend, requestStop }
@@ -55,9 +56,10 @@ export const lifecycle: Lifecycle = { proceed, fault, expire, attend, requestSto
 /** Starts a newly spawned actor, or stops one that was asked to stop before it ran. The scheduler calls this. */
 function proceed(cell: Cell): void {
   const { status, extra } = cell
-  if (status === 'waiting' && cell.state === NO_STATE && extra?.stopping) beginStopping(cell, 'stopped', undefined)
+  if (status === 'waiting' && cell.state === NO_STATE && extra?.stop?.isImmediate)
+    beginStopping(cell, 'stopped', undefined)
   if (status !== 'placed') return
-  const isUnwanted = extra?.stopping || (extra?.draining && !cell.mailbox?.count)
+  const isUnwanted = extra?.stop?.isImmediate || (extra?.stop?.drains && !cell.mailbox?.count)
   if (isUnwanted || threadOf(cell).closeStages.refusesStart(cell)) beginStopping(cell, 'stopped', undefined)
   else start(cell, 'spawned')
 }
@@ -65,7 +67,7 @@ function proceed(cell: Cell): void {
 // ── start ─────────────────────────────────────────────────────────────────────────────────────────────────────
 
 function start(cell: Cell, why: Started): void {
-  cell.status = 'starting'
+  setStatus(cell, 'starting')
   const name = cell.extra?.name
   if (name === undefined || why !== 'spawned') return begin(cell, why)
   threadOf(cell)
@@ -135,14 +137,14 @@ function hasStarted(cell: Cell, why: Started): void {
 
 /** Starts an actor of a lost thread on this thread, with the state from its checkpoint or with fresh state. */
 export function revive(cell: Cell, hasState: boolean): void {
-  cell.status = 'starting'
+  setStatus(cell, 'starting')
   if (!hasState) return begin(cell, 'revived')
   threadOf(cell).closeStages.track(cell)
   runStartedHook(cell, 'revived')
 }
 /** Resumes an incarnation after a completed or aborted move. Runs the `started` hook if `runsHook` is true. */
 export function arrive(cell: Cell, runsHook: boolean): void {
-  cell.status = 'starting'
+  setStatus(cell, 'starting')
   threadOf(cell).closeStages.track(cell)
   cell.extra?.endNotices?.moveBehindMessages()
   for (const wake of takeDormant(cell)) wake()
@@ -176,8 +178,8 @@ function runStartedHook(cell: Cell, why: 'moved' | 'revived'): void {
 
 function running(cell: Cell): void {
   if (cell.status !== 'starting') return
-  cell.status = 'running'
-  if (cell.extra?.moves !== undefined) threadOf(cell).handoffs.departures.tryStartMove(cell)
+  setStatus(cell, 'running')
+  if (cell.extra?.moving !== undefined) threadOf(cell).handoffs.departures.tryStartMove(cell)
   if (cell.onStart !== undefined) {
     cell.onStart(undefined)
     cell.onStart = undefined
@@ -234,10 +236,12 @@ function turnExpiredError(cell: Cell, { method: { name, limit } }: Turn): Troupe
 
 function decide(cell: Cell, error: unknown, method: string, ended: boolean): void {
   const { core, address, status } = cell
+  // A child may report its fault while the actor is being revived.
+  if (status === 'arriving') return void statusChange(cell).then(() => decide(cell, error, method, ended))
   const actor = address.id
   const key = cell.extra?.as?.key ?? keyOf(address)
   const keyed = key === undefined ? undefined : { key }
-  if (status === 'stopping' || status === 'stopped' || status === 'waiting') {
+  if (status === 'stopping' || status === 'stopped' || status === 'moved' || status === 'waiting') {
     const pendingDecision = status === 'waiting' ? 'restart' : 'stop'
     return core.emit('fault', {
       actor,
@@ -292,7 +296,7 @@ export function reincarnate(cell: Cell, error: TroupeError): void {
 /** `times` counts the recent restarts after faults, this one included. It is 0 if no fault is the cause. */
 function restart(cell: Cell, error: unknown, delay: number, times: number): void {
   const { core, address } = cell
-  cell.status = 'waiting'
+  setStatus(cell, 'waiting')
   cell.ensureExtra().endedIncarnations++
   cell.extra!.pipes = cell.extra!.owedReplies = undefined
   endLife(cell, 'faulted', core.failures.fault(error, address, ''), () => {
@@ -300,7 +304,7 @@ function restart(cell: Cell, error: unknown, delay: number, times: number): void
     runReleases(cell)
     if (cell.state !== NO_STATE) cell.ensureExtra().previousState = cell.state
     cell.state = NO_STATE
-    if (cell.extra!.stopping) return beginStopping(cell, 'stopped', undefined)
+    if (cell.extra!.stop?.isImmediate) return beginStopping(cell, 'stopped', undefined)
     const startAgain = (): void => {
       if (cell.status !== 'waiting') return
       if (times > 0) core.emit('restarted', { ...identify(address), error: core.failures.portable(error), times })
@@ -336,16 +340,17 @@ export function requestStop(cell: Cell, drain: boolean, done?: () => void): void
   const core = threadOf(cell)
   if (cell.status === 'moved') return void stopElsewhere(cell, drain, done)
   if (core.handoffs.departures.defers(cell, () => void stopElsewhere(cell, drain, done))) return
-  const more = cell.ensureExtra()
-  if (done !== undefined) (more.onStop ??= []).push(done)
-  if (cell.status === 'stopping') return
-  cell.loaded?.mayEnd?.(cell, 'stop')
-  if (drain) more.draining = true
+  const isStopping = cell.status === 'stopping'
+  if (!isStopping) cell.loaded?.mayEnd?.(cell, 'stop')
+  const extra = cell.ensureExtra()
+  const stop = extra.ensureStop()
+  if (done !== undefined) (stop.onStopped ??= []).push(done)
+  if (isStopping) return
+  if (drain) stop.drains = true
   else {
-    more.stopping = true
-    more.run?.interrupt()
+    stop.isImmediate = true
+    extra.run?.interrupt()
   }
-  more.attention = true
   // Between two incarnations there is no turn to wait for.
   if (cell.status === 'waiting' && cell.state === NO_STATE && !drain) beginStopping(cell, 'stopped', undefined)
   // If the actor's handler is running right now, the request is handled when that turn ends.
@@ -373,25 +378,23 @@ async function stopElsewhere({ core, address }: Cell, drain: boolean, done: (() 
 function attend(cell: Cell): boolean {
   const extra = cell.extra!
   const { mailbox } = cell
-  const { onRoom } = extra
-  if (onRoom !== undefined && hasRoom(cell)) {
+  const { hasRareFields } = extra
+  if (hasRareFields && extra.onRoom !== undefined && hasRoom(cell)) {
+    const { onRoom } = extra
     extra.onRoom = undefined
     for (const done of onRoom) done(undefined)
   }
-  if (extra.idleStop !== undefined && decideIdleStop(cell)) return true
+  if (hasRareFields && extra.idleStop !== undefined && decideIdleStop(cell)) return true
+  const { stop } = extra
+  const isDeparting = extra.moving?.isDeparting === true
   const settling = extra.underWay?.settling
   extra.attention =
-    extra.stopping ||
-    extra.draining ||
-    extra.departing ||
-    extra.onRoom !== undefined ||
-    extra.leased ||
-    settling !== undefined
+    stop !== undefined || isDeparting || extra.onRoom !== undefined || extra.leased || settling !== undefined
   const inTurn = cell.turn !== undefined || (extra.concurrentTurns?.size ?? 0) > 0
   // A dispatcher's open turn may wait for the notice of a child's end, so its drain goes on taking notices.
-  const isDrained = extra.draining && !(inTurn && isDispatcher(cell.loaded!.behavior)) && extra.isDrained(mailbox)
-  if (!extra.stopping && !isDrained) {
-    if (extra.departing && !inTurn && threadOf(cell).handoffs.departures.depart(cell)) return true
+  const isDrained = stop?.drains && !(inTurn && isDispatcher(cell.loaded!.behavior)) && extra.isDrained(mailbox)
+  if (!stop?.isImmediate && !isDrained) {
+    if (isDeparting && !inTurn && threadOf(cell).handoffs.departures.depart(cell)) return true
     if (!inTurn && settling?.holdsTurns() === true) return true
     return extra.leased && !threadOf(cell).leaseGate.allows(cell)
   }
@@ -428,7 +431,7 @@ export function beginStopping(cell: Cell, why: 'stopped' | 'faulted', error: Tro
   handoffs.departures.ended(cell)
   checkpoints.gone(cell)
   const hasBegun = cell.status !== 'placed' && cell.status !== 'expected'
-  cell.status = 'stopping'
+  setStatus(cell, 'stopping')
   cell.extra?.idleStop?.resolve(true)
   returnMessages(cell, error)
   // The anchor of a group of goroutines has children before it begins.
@@ -534,7 +537,7 @@ function stopChildren(cell: Cell, then: () => void): void {
       core.stop(child, false).then(childStopped, childStopped)
     }
   }
-  const drain = extra.draining && !extra.stopping && isDispatcher(cell.loaded!.behavior)
+  const drain = extra.stop?.drains === true && !extra.stop.isImmediate && isDispatcher(cell.loaded!.behavior)
   for (const child of children) requestStop(child, drain, childStopped)
   for (const child of away) core.stop(child, drain).then(childStopped, childStopped)
 }
@@ -566,20 +569,20 @@ function returnQueue({ core, address }: Cell, queue: Mailbox, error: TroupeError
 function finishStopping(cell: Cell, why: 'stopped' | 'faulted', error: TroupeError | undefined): void {
   const core = threadOf(cell)
   const { address, extra } = cell
-  if (extra?.deferredReleases !== undefined) runReleases(cell)
-  cell.status = 'stopped'
+  const rare = extra?.hasRareFields === true ? extra : undefined
+  if (rare?.deferredReleases !== undefined) runReleases(cell)
+  setStatus(cell, 'stopped')
   failDroppedSenders(cell, cell.state === NO_STATE ? extra?.previousState : cell.state)
   turns.endContext(cell)
   extra?.feed?.end()
   core.removed(cell)
-  const freed = extra?.name === undefined ? undefined : core.names.release(extra.name, address)
+  const freed = rare?.name === undefined ? undefined : core.names.release(rare.name, address)
   if (cell.parent !== undefined) core.calls.childGone(cell.parent, cell)
   deathWatch.notifyWatchers(cell, why, error)
   cell.onStart?.(error ?? stoppedError(cell, 'no'))
-  if (extra === undefined || !extra.hasRareFields) return
-  extra.run?.finish(error)
-  if (extra.onRoom !== undefined) for (const done of extra.onRoom) done(error ?? stoppedError(cell, 'no'))
-  if (extra.onStop !== undefined) confirmStop(cell, extra.onStop, freed)
+  rare?.run?.finish(error)
+  if (rare?.onRoom !== undefined) for (const done of rare.onRoom) done(error ?? stoppedError(cell, 'no'))
+  if (extra?.stop?.onStopped !== undefined) confirmStop(cell, extra.stop.onStopped, freed)
 }
 
 /** Resolves the callers of `stop` once the stopped actor's name is free and its last messages are sent. */

@@ -61,7 +61,7 @@ export function pauseStart(cell: Cell, error: unknown, next: AfterPause): void {
   }
   cell.core.later(START_PAUSE_MS, () => {
     if (!isCurrent()) return
-    if (extra.stopping) return next.stop()
+    if (extra.stop?.isImmediate) return next.stop()
     turns.hook(cell, 'stopping', ctx => cell.loaded!.behavior.stopping?.(ctx, 'moved'), afterHook)
   })
   reportOverloadedStart(cell, error, 'resume')

@@ -78,7 +78,7 @@ export function rejectAsks(core: SupervisionThread): void {
   for (const { address, extra } of core.handoffs.departures.leaving) {
     const about = { actor: address.id, method: 'move', ran: 'unknown' as const }
     const error = new SystemClosed(`${inMessage(address.id)}: the system was closed before its move was over`, about)
-    for (const { done } of extra?.moves ?? []) done(error)
+    for (const { done } of extra?.moving?.requests ?? []) done(error)
   }
   for (const ask of [...core.asks]) failClosed(ask)
 }

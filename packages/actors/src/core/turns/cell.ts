@@ -18,35 +18,12 @@ import type { LoadedBehavior } from '../behaviors/protocol.ts'
 import { OwedReplies } from './owed-replies.ts'
 import type { SelfCall } from './self-calls.ts'
 import type { TreeLevel } from './spawn-tree.ts'
+import type { Status } from './status.ts'
 import type { TurnThread } from './thread.ts'
 import type { Turn, TurnContext } from './turn.ts'
 import { ASKED, MANY_ARGUMENTS, METHOD_SHIFT, TIMED } from '../frames/message.ts'
 import * as turns from './turns.ts'
 import type { MailboxSize } from '../transit.ts'
-
-/**
- * The lifecycle phase of an actor.
- * - `expected`: messages arrived before the spawn did.
- * - `placed`: the actor is spawned, but has not started.
- * - `starting`: its `started` hook has not settled.
- * - `waiting`: it waits for its restart.
- * - `leaving`: it is moving to another thread, and starts no turn.
- * - `arriving`: it is moving here, and does not run yet.
- * - `moved`: it runs on another thread.
- * - `stopping`: it accepts no more messages.
- * - `stopped`: it has ended.
- */
-export type Status =
-  | 'expected'
-  | 'placed'
-  | 'starting'
-  | 'running'
-  | 'waiting'
-  | 'leaving'
-  | 'arriving'
-  | 'moved'
-  | 'stopping'
-  | 'stopped'
 
 /** The placeholder for a cell's state before its first incarnation, and between two incarnations. */
 export const NO_STATE: unique symbol = Symbol('no state')
@@ -54,7 +31,8 @@ export const NO_STATE: unique symbol = Symbol('no state')
 export class Cell implements LiveActor {
   readonly core: TurnThread
   readonly address: Address
-  status: Status
+  /** Only `setStatus` changes it. */
+  readonly status: Status
   queued = false
   /** The actor's behavior; undefined until it is loaded. */
   loaded: LoadedBehavior | undefined
@@ -116,7 +94,9 @@ export class Cell implements LiveActor {
     const { status, extra } = this
     if (status === 'stopped' || status === 'moved') return true
     return (
-      (status === 'stopping' || extra?.stopping === true) && this.turn === undefined && !extra?.concurrentTurns?.size
+      (status === 'stopping' || extra?.stop?.isImmediate === true) &&
+      this.turn === undefined &&
+      !extra?.concurrentTurns?.size
     )
   }
   /** Returns the actor's handler call with this sequence number, if it is still in progress. */
@@ -142,7 +122,7 @@ export class Cell implements LiveActor {
   /** Queues a user message, subject to the mailbox's limits. The argument must already be this actor's copy. */
   accept(head: number, from: From, argument: unknown, bytes: number): void {
     const { extra, loaded } = this
-    if (this.status === 'stopped' || this.status === 'stopping' || (extra !== undefined && extra.draining)) {
+    if (this.status === 'stopped' || this.status === 'stopping' || extra?.stop?.drains === true) {
       return this.core.undeliverable(this.address, head, from, 'stopped', argument)
     }
     if (loaded !== undefined && loaded.hasCancellable && (head & ASKED) !== 0) from = this.#tracked(head, from as Asker)

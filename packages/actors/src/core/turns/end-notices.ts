@@ -102,7 +102,9 @@ export class EndNotices {
     this.#releaseFrom(this.#exclusive, false)
     // An actor that is about to move takes nothing from its mailbox while any turn is open.
     const isHeldUp =
-      turn !== undefined || extra!.readers > 0 || (extra!.departing && Boolean(extra!.concurrentTurns?.size))
+      turn !== undefined ||
+      extra!.readers > 0 ||
+      (extra!.moving?.isDeparting === true && Boolean(extra!.concurrentTurns?.size))
     this.#releaseFrom(this.#interleaving, isHeldUp)
     if (this.#exclusive.first === undefined && this.#interleaving.first === undefined) extra!.endNotices = undefined
   }

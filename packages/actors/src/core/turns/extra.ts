@@ -67,6 +67,25 @@ export interface MoveRequest {
   readonly done: (error: TroupeError | undefined) => void
 }
 
+/** The moves that an actor has been asked for. Only core/moving changes them. */
+interface PendingMoves {
+  /** The oldest comes first. The list is never empty. */
+  requests: MoveRequest[]
+  /** True if the oldest request starts as soon as the actor's open turns have ended. */
+  isDeparting: boolean
+}
+
+/** All requests to stop an actor, combined. */
+interface PendingStop {
+  /** True if the actor stops after its open turns, even if it also drains. */
+  isImmediate: boolean
+  /** True if the actor accepts no more messages, and stops after those in its mailbox. */
+  drains: boolean
+  /** How many calls from timers, watches and pipes a drain must still run. -1 until all messages are handled. */
+  owedCalls: number
+  onStopped: (() => void)[] | undefined
+}
+
 /** The body of a goroutine (core/context/goroutine-run.ts). */
 interface Body {
   /** Set while the goroutine waits for its children to stop. Adds one that it has only now heard of. */
@@ -147,9 +166,6 @@ class RareFields {
    * entry holds the count instead.
    */
   epoch = 0
-  /** The pending move requests, oldest first. */
-  moves: MoveRequest[] | undefined = undefined
-  onStop: (() => void)[] | undefined = undefined
   onRoom: ((error: TroupeError | undefined) => void)[] | undefined = undefined
   /** The releases that wait for the last code of this incarnation, with what they free (core/supervision/life-end.ts). */
   deferredReleases: Map<() => void, string> | undefined = undefined
@@ -231,8 +247,7 @@ export class Extra extends (WithRareFields as unknown as new () => RareFields & 
   recorded: EffectRecorder | undefined = undefined
   /** The actor's feed: its emitted events and its subscribers. */
   feed: ActorFeed | undefined = undefined
-  /** True if the actor will move to another thread as soon as its open turns have ended. */
-  departing = false
+  moving: PendingMoves | undefined = undefined
   /** Just after a move: holds the actor's new messages until those sent from its old thread are delivered. */
   senderFence: SenderFenceView | undefined = undefined
   /** The actor's checkpoint state, if its behavior uses checkpoints. */
@@ -259,22 +274,23 @@ export class Extra extends (WithRareFields as unknown as new () => RareFields & 
   /** The channel operations and sleeps that the actor's code is waiting for. */
   waits: Waits | undefined = undefined
   underWay: UnderWay | undefined = undefined
-  stopping = false
-  draining = false
-  /**
-   * For a stop that first drains the mailbox: how many calls from timers, watches and pipes must still run. -1 until
-   * all messages are handled.
-   */
-  owed = -1
+  statusChange: PromiseWithResolvers<void> | undefined = undefined
+  stop: PendingStop | undefined = undefined
+  /** Returns the record of the stop that the actor has been asked for, which it attends to before its next turn. */
+  ensureStop(): PendingStop {
+    this.attention = true
+    return (this.stop ??= { isImmediate: false, drains: false, owedCalls: -1, onStopped: undefined })
+  }
   /**
    * True if a drain has handled all messages, and the system calls that were due by then. Later ones do not count,
    * because a periodic timer would keep the drain going forever.
    */
   isDrained(mailbox: Mailbox | undefined): boolean {
     if (mailbox?.count || this.interleavedQueue?.count || this.parked?.count) return false
-    if (this.owed < 0) this.owed = (this.systemQueue?.count ?? 0) + (this.interleavedSystemQueue?.count ?? 0)
+    const stop = this.stop!
+    if (stop.owedCalls < 0) stop.owedCalls = (this.systemQueue?.count ?? 0) + (this.interleavedSystemQueue?.count ?? 0)
     // A restart discards the queued timer, watch and pipe calls, so the count may never reach 0.
-    return this.owed === 0 || this.empty
+    return stop.owedCalls === 0 || this.empty
   }
 
   /** Returns the actor's local children, oldest first. */

@@ -59,7 +59,7 @@ export function run(cell: Cell): void {
     queue.take(turn)
     turn.bytes = waitingBytes - queue.bytes
     if (extra !== undefined) {
-      if (extra.owed > 0) extra.owed--
+      if (extra.stop !== undefined && extra.stop.owedCalls > 0) extra.stop.owedCalls--
       extra.endNotices?.taken(queue)
     }
     core.scheduler.begins(turn.head)
@@ -127,7 +127,7 @@ function mayBegin(cell: Cell, queue: Mailbox): boolean {
   if (turn === undefined && alone) return true
   const method = cell.loaded!.methods[queue.peek() >> METHOD_SHIFT]
   if (method?.interleave === true || (queue === extra?.interleavedQueue && method?.name === FOLLOW)) return true
-  if (extra?.departing === true) return false
+  if (extra?.moving?.isDeparting === true) return false
   if (turn !== undefined) return false
   return method?.readonly === true || extra!.readers === 0
 }

@@ -17,7 +17,7 @@ export function isEnding(by: Sends, ref: AnyRef): boolean {
   const cell = localCell(by, ref)
   if (cell === undefined) return true
   const { status, extra } = cell
-  return status === 'stopping' || status === 'stopped' || extra?.stopping === true || extra?.draining === true
+  return status === 'stopping' || status === 'stopped' || extra?.stop !== undefined
 }
 
 /**

@@ -92,7 +92,7 @@ async function confirmArrival(core: GatewayThread, ref: ActorRef, timeoutMs: num
 /** Returns true if the actor is on this thread, and nothing can make it reject a message. */
 function isCertainToAccept(core: GatewayThread, ref: ActorRef): boolean {
   const cell = ref instanceof RoutedRef || ref.address.cell === undefined ? undefined : core.directory.at(ref.address)
-  if (cell?.status !== 'running' || cell.extra?.draining === true) return false
+  if (cell?.status !== 'running' || cell.extra?.stop?.drains === true) return false
   return !cell.mailbox?.count && !cell.extra?.interleavedQueue?.count
 }
 

@@ -47,7 +47,7 @@ export class SimCore extends Core {
   override left(cell: Cell): void {
     const { story } = this.#thread.world.scheduler
     if (isUsersActor(cell.address))
-      story.about(cell, '»', `moves to thread ${placeOf(this, cell.extra!.moves![0]!.to)}`)
+      story.about(cell, '»', `moves to thread ${placeOf(this, cell.extra!.moving!.requests[0]!.to)}`)
     super.left(cell)
   }
   override removed(cell: Cell): void {

@@ -107,7 +107,7 @@ export class Disturber {
   }
   #canDisturb({ address, status, extra }: Cell): boolean {
     if (status !== 'running' || !isUsersActor(address) || this.#pinned.has(address.id)) return false
-    return extra === undefined || !(extra.run || extra.moves || extra.resident || extra.group || extra.recorded)
+    return extra === undefined || !(extra.run || extra.moving || extra.resident || extra.group || extra.recorded)
   }
   #fail(error: unknown): void {
     if (this.#isOn) this.#scheduler.fail(error)
