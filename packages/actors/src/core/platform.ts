@@ -203,7 +203,7 @@ export interface Platform {
   emptyVault(thread: number): void
   /** The connection to the store of persistent actors, if the system has one. */
   readonly store?: StoreConnection | undefined
-  /** Tells a persistent actor which of its turns the running code belongs to. */
+  /** Records whose code is running (core/actors/running-code.ts). */
   readonly asyncContext?: AsyncContext
 }
 

@@ -13,6 +13,7 @@ import type { AnyRef, Ref } from '../api/ref.ts'
 import { type KeptWork, onArrival, onDeparture, purposeOfPacking, type WorkTransfer } from '../core/turns/kept-work.ts'
 import { openTurns } from '../core/turns/turn.ts'
 import { beginWork, contextsOfCutTurns, endWork, type Work } from '../core/turns/under-way.ts'
+import { runningCode, runWith } from '../core/actors/running-code.ts'
 
 /**
  * Returns a copy of the ref whose asks end only at their own deadline. They do not end with the ask that the current
@@ -84,8 +85,6 @@ export function holderOf(ref: AnyRef): Holder | undefined {
   if (owner === undefined) return undefined
   const { current: turn, extra, core } = owner
   const context = (owner.context ??= core.contextOf(owner, undefined))
-  // A persistent actor needs the async context for its rollbacks.
-  const asyncContext = extra?.transactions === undefined ? core.platform.asyncContext : undefined
   const isAmbiguous = turn === undefined && Boolean(extra?.concurrentTurns?.size)
   const cancellation = owner.loaded?.hasCancellable === true ? cancellationOf(owner) : undefined
   const serial = turn?.serial // Calls that end at once reuse one Turn.
@@ -104,11 +103,8 @@ export function holderOf(ref: AnyRef): Holder | undefined {
     deferRelease: (resource, release) => deferRelease(owner, resource, release),
     reclaim: resource => releaseFor(owner, resource),
     cancelledRuns: (core as Core).offloads.watchCancelled(owner),
-    enclose(value, work) {
-      cancellation?.cover(value)
-      return asyncContext === undefined ? work() : asyncContext.run(value, work)
-    },
-    enclosing: asyncContext?.getStore(),
+    enclose: (lock, work) => runWith(core.platform, { lock }, work),
+    enclosing: runningCode(core.platform).lock,
     isStarting: owner.turn?.method.name === 'started',
   }
 }

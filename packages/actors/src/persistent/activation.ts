@@ -36,6 +36,7 @@ import { PersistentThread, type StoringThread } from './thread.ts'
 import { type Transaction, TransactionOutbox, Transactions } from './transaction.ts'
 import type { Visit } from './visit.ts'
 import { upcomingReceipts } from './idempotency/waiting-calls.ts'
+import { runAs } from '../core/actors/running-code.ts'
 
 export class Activation implements ActorTransactions, CommitOwner {
   readonly cell: Cell
@@ -129,7 +130,7 @@ export class Activation implements ActorTransactions, CommitOwner {
   }
   /** Runs the user's code, so that all work that it starts belongs to the transaction. */
   follow(transaction: Transaction, run: () => unknown): unknown {
-    return this.hooks.followsWork ? this.core.platform.asyncContext!.run(transaction.origin, run) : run()
+    return this.hooks.followsWork ? runAs(this.core.platform, { transaction: transaction.origin }, run) : run()
   }
   /**
    * Asks the key's router to passivate it, for a heap that is filling up. A key leaves through its router, like an idle

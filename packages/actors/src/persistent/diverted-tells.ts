@@ -11,6 +11,7 @@ import { MANY_ARGUMENTS } from '../core/frames/message.ts'
 import type { Cell } from '../core/turns/cell.ts'
 import type { Activation } from './activation.ts'
 import { type Origin, OriginTracker, runningOrigin } from './origin.ts'
+import { runAs } from '../core/actors/running-code.ts'
 
 /** Makes a thread attribute tells, stops and the use of channels to the turns of persistent actors. */
 export function followTurns(core: ActorThread): void {
@@ -41,7 +42,7 @@ function divertsTell(ref: ActorRef, method: number | string, shape: number, argu
   if (core === cell.core) return tell(ref.bound(cell), method, shape, argument)
   // The actor cannot own a ref of another system or simulated thread, so such a tell waits without being stored.
   const args = core.copyFor(argumentList(shape, argument), core)
-  outbox.add(0, () => core.platform.asyncContext!.run(undefined, () => tell(ref, method, MANY_ARGUMENTS, args)))
+  outbox.add(0, () => runAs(core.platform, {}, () => tell(ref, method, MANY_ARGUMENTS, args)))
   return true
 }
 

@@ -6,12 +6,13 @@
 // - An origin keeps no lists once its turn has ended, as a socket that the turn has opened keeps it alive.
 import type { Address } from '../core/actors/address.ts'
 import type { HeldActors } from '../core/actors/held-actors.ts'
-import { type LastingEffect, NO_ORIGIN, type RevocableTurn, type TurnTracker } from '../core/actors/revocable-turn.ts'
+import type { LastingEffect, RevocableTurn, TurnTracker } from '../core/actors/revocable-turn.ts'
 import type { Context } from '../core/context/context.ts'
 import { TurnEnded } from '../core/errors.ts'
 import type { Platform } from '../core/platform.ts'
 import type { Cell } from '../core/turns/cell.ts'
 import type { Activation } from './activation.ts'
+import { runningCode } from '../core/actors/running-code.ts'
 
 const AFTER_COMMIT = 'Do that in a handler which the turn calls with ctx.after(0, …)'
 const REPORTS: Readonly<Record<LastingEffect, string>> = {
@@ -42,7 +43,6 @@ export class Origin implements RevocableTurn {
   /** True once the turn has told through a ref that is not its actor's. */
   hasBorrowedRef = false
   isReported = false
-  /** Set while the work is part of a transaction over several actors. */
   held: HeldActors | undefined = undefined
   #work: TurnWork | undefined = undefined
   /** The callback of the event loop in which the handler has begun to await. */
@@ -144,7 +144,7 @@ export class OriginTracker implements TurnTracker {
     return ++this.#callbacks
   }
   onStrayTell(): void {
-    if (this.#platform.asyncContext!.getStore() !== NO_ORIGIN) this.#strayCallback = this.callback()
+    if (runningCode(this.#platform).transaction !== null) this.#strayCallback = this.callback()
   }
   isStrayCallbackAfter(callback: number): boolean {
     return this.#strayCallback > callback && this.#strayCallback === this.callback()
@@ -152,7 +152,6 @@ export class OriginTracker implements TurnTracker {
 }
 
 /** Returns the turn that has started the running code, if that is one of a persistent actor. */
-export function runningOrigin({ asyncContext }: Platform): Origin | undefined {
-  const value = asyncContext?.getStore()
-  return value instanceof Origin ? value : undefined
+export function runningOrigin(platform: Platform): Origin | undefined {
+  return (runningCode(platform).transaction ?? undefined) as Origin | undefined
 }

@@ -7,7 +7,7 @@ import { setImmediate } from 'node:timers' // Imported, so that a test's fake ti
 import { EventEmitter } from 'eventemitter3'
 import { startBalancing } from '../core/balance/rounds.ts'
 import { isReaderLeft } from '../core/channels/stream.ts'
-import { takeHarmless } from '../core/harmless-rejections.ts'
+import { takeHarmless } from '../core/actors/harmless-rejections.ts'
 import { reportUnhandledRejection } from '../core/supervision/lifecycle.ts'
 import type { Core } from '../core/thread/core.ts'
 import { type RejoinedNode, runLastHandoffs } from '../core/cluster/last-handoff.ts'

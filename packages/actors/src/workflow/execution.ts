@@ -11,7 +11,7 @@ import { checkOptionKeys } from '../core/behaviors/definition.ts'
 import { scopeOwner } from '../core/context/thread.ts'
 import { fromRefusal, toRefusal } from '../core/values/declared-refusals.ts'
 import { InvalidCall, describeValue, Refusal } from '../core/errors.ts'
-import { mayGoUnhandled, RejectionScope } from '../core/harmless-rejections.ts'
+import { mayGoUnhandled } from '../core/actors/harmless-rejections.ts'
 import type { AsyncContext } from '../core/platform.ts'
 import { MAX_GROUP_BYTES, MAX_NAME_BYTES } from '../store/names.ts'
 import type { ChildOptions, ReceiveOptions, Step, StepOptions, UndoStep, WorkflowContext } from './context.ts'
@@ -32,6 +32,7 @@ import { Cancelled } from './status.ts'
 import type { UndoQuestions } from './steps/sent-calls.ts'
 import { describeError } from './thrown.ts'
 import { UnheardSignals } from './waiting/unheard-signals.ts'
+import { runAs } from '../core/actors/running-code.ts'
 
 /** What the function asks for by one use of `ctx`. */
 export type Request =
@@ -201,12 +202,12 @@ export class Execution {
 
   /** Keeps the rejections of the function's branches from the process, which each replay would end again. */
   #scoped(run: () => unknown): unknown {
-    const { asyncContext, log } = this.#facts
-    const scope = new RejectionScope(reason => {
+    const { log } = this.#facts
+    const onRejection = (reason: unknown): void => {
       if (!(toRefusal(reason) instanceof Refusal))
         log.warn(`a branch that is not awaited yet has thrown ${describeError(reason)}`)
-    })
-    return asyncContext === undefined ? run() : asyncContext.run(scope, run)
+    }
+    return runAs(this.#facts, { onRejection }, run)
   }
 
   #checkEnd(): void {

@@ -12,7 +12,7 @@ import { TimerNode } from '../timers.ts'
 import type { ActorThread } from './thread.ts'
 import { addKey } from './keys.ts'
 import type { Protocol } from '../behaviors/protocol.ts'
-import { mayGoUnhandled } from '../harmless-rejections.ts'
+import { mayGoUnhandled } from './harmless-rejections.ts'
 
 export class Chain {
   readonly actor: Address

@@ -3,6 +3,7 @@
 // Invariant: the list travels in the async context, as the transaction's function runs in no turn, and has no call chain.
 import { type ActorId, AskCycle } from '../errors.ts'
 import type { ActorThread } from './thread.ts'
+import { runningCode } from './running-code.ts'
 
 export interface HeldActors {
   readonly core: ActorThread
@@ -11,7 +12,7 @@ export interface HeldActors {
 
 /** Returns the ids of the actors, if the running code is a transaction's function or one of its handlers. */
 export function heldActors(core: ActorThread): readonly string[] | undefined {
-  const held = (core.platform.asyncContext?.getStore() as { held?: HeldActors } | undefined)?.held
+  const held = runningCode(core.platform).transaction?.held
   return held?.core === core ? held.ids : undefined
 }
 

@@ -3,8 +3,11 @@
 // Invariant: the core gets it from `ownTurn` or a TurnTracker, and never from the actor's open turn. A socket's listener
 // may run while another turn awaits.
 import type { Address } from './address.ts'
+import type { HeldActors } from './held-actors.ts'
 
 export interface RevocableTurn {
+  /** Set while the turn is part of a transaction over several actors. */
+  readonly held: HeldActors | undefined
   /** Aborted when the turn is taken back. */
   readonly signal: AbortSignal
   /** Calls `run` when the turn has succeeded, before the next one starts. */
@@ -18,9 +21,6 @@ export interface RevocableTurn {
   /** Notes that the turn stops another actor. */
   stops(actor: string): void
 }
-
-/** The async context of code that is known to be the work of no turn, such as a listener of the system. */
-export const NO_ORIGIN: object = {}
 
 /** Finds the turn behind the use of any ref or channel, also of one in a module variable. */
 export interface TurnTracker {

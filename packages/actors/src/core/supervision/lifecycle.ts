@@ -11,7 +11,7 @@
 import { inMessage } from '../actors/display-names.ts'
 import { failDroppedSenders } from '../channels/kept-senders.ts'
 import { isReaderLeft } from '../channels/stream.ts'
-import { takeHarmless } from '../harmless-rejections.ts'
+import { takeHarmless } from '../actors/harmless-rejections.ts'
 import { type Cell, NO_STATE } from '../turns/cell.ts'
 import { ActorRef } from '../actors/ref.ts'
 import type { Asker } from '../actors/ask.ts'

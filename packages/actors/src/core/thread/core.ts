@@ -4,7 +4,7 @@
 // Invariants:
 // - Similar dead letters within one slice are counted, not listed.
 // - A thread that is marked as lost never comes back, though its id may (forgetting.ts).
-import { NO_ORIGIN } from '../actors/revocable-turn.ts'
+import { runAs } from '../actors/running-code.ts'
 import { Address } from '../actors/address.ts'
 import { type Asker, PendingAsks, type From } from '../actors/ask.ts'
 import { handlerIn } from '../behaviors/built-in.ts'
@@ -333,7 +333,7 @@ export class Core extends Messaging implements BalanceThread {
   emit(event: string, data: unknown): void {
     // A listener may run at once, and what it tells must not be taken back with the turn that has caused the event.
     if (this.divertsTell === undefined) this.platform.emit(event, data)
-    else this.platform.asyncContext!.run(NO_ORIGIN, () => this.platform.emit(event, data))
+    else runAs(this.platform, { transaction: null }, () => this.platform.emit(event, data))
   }
   log(cell: Cell, level: string, text: string, data: unknown): void {
     this.emit('log', { ...identify(cell.address), level, text, data: this.failures.portable(data) })

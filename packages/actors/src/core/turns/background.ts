@@ -14,6 +14,7 @@ import type { Cell } from './cell.ts'
 import type { TurnThread } from './thread.ts'
 import type { Turn } from './turn.ts'
 import { managesOwnWork } from './under-way.ts'
+import { runningCode } from '../actors/running-code.ts'
 
 const AsyncFunction = (async () => {}).constructor
 
@@ -26,10 +27,10 @@ export function mayBeBackground(cell: Cell, turn: Turn): boolean {
   if ((!hasOlderWork && !turn.hasPiped) || managesOwnWork(cell)) return false
   if (turn.hasPiped) return true
   if (extra!.transactions !== undefined) return extra!.transactions.ownTurn() === undefined
-  return core.platform.asyncContext?.getStore() !== turn.chain
+  return runningCode(core.platform).turn !== turn.chain
 }
 
-/** True if a turn must run with its call chain as the async context, so that `mayBeBackground` knows its code. */
+/** True if a turn must run with its call chain in the async context, so that `mayBeBackground` knows its code. */
 export function needsContext({ core, extra }: Cell, { method }: Turn): boolean {
   if (!extra!.underWay?.entries.size || extra!.transactions !== undefined) return false
   // A simulation wraps each handler in a plain function.

@@ -9,21 +9,20 @@ import type { Address } from '../actors/address.ts'
 import type { Ask, Asker, Chain } from '../actors/ask.ts'
 import { inMessage } from '../actors/display-names.ts'
 import { Aborted, Expired, hasCause, type TroupeError } from '../errors.ts'
-import { mayGoUnhandled } from '../harmless-rejections.ts'
+import { mayGoUnhandled } from '../actors/harmless-rejections.ts'
 import { TimerNode } from '../timers.ts'
 import type { Cell } from './cell.ts'
 import type { Turn, TurnContext } from './turn.ts'
+import { runningCode } from '../actors/running-code.ts'
 
 const reasons = new WeakSet<object>()
-/** Only the async context tells the code of concurrent turns apart, as they use the same refs. */
-const byAsyncContext = new WeakMap<object, CancellableAsk>()
 
 /** True if a cancelled turn's signal has caused the error. */
 export const isCancellation = (error: unknown): boolean => hasCause(error, cause => reasons.has(cause as object))
 
 /** Returns the ask whose cancellation applies to the running code of an actor, unless that may be background work. */
 export function cancellationOf(cell: Cell): CancellableAsk | undefined {
-  const ask = byAsyncContext.get(cell.core.platform.asyncContext?.getStore() as object)
+  const ask = runningCode(cell.core.platform).cancellation as CancellableAsk | undefined
   return ask?.cell === cell && ask.ownsWork ? ask : undefined
 }
 
@@ -91,18 +90,13 @@ export class CancellableAsk extends TimerNode implements Asker {
   }
 
   /** Ties the ask to its turn, just before the handler is called. */
-  start({ context, chain }: Turn): void {
+  start({ context }: Turn): void {
     const { cancellations, timers } = this.cell.core
     this.#context = context
     context!.cancellation = this
     this.ownsWork = true
-    this.cover(chain)
     cancellations.held.set(this.key, this)
     if (this.until < Infinity) timers.set(this, this.until)
-  }
-  /** Counts the code that runs in this async context as the turn's. */
-  cover(asyncContext: object): void {
-    byAsyncContext.set(asyncContext, this)
   }
   /** Stops following the caller: the ask is answered, has gone elsewhere, or its turn has ended. */
   release(): void {

@@ -41,6 +41,7 @@ import type { Parcel } from '../frames/frame.ts'
 import { identify } from '../actors/keys.ts'
 import { contextsOfCutTurns, forgetWork } from './under-way.ts'
 import { free } from '../buffers.ts'
+import { runAs } from '../actors/running-code.ts'
 
 /** Runs turns until none can start, or the batch or the time slice is over. */
 export function run(cell: Cell): void {
@@ -198,7 +199,7 @@ function callCancellable(turn: Turn, ctx: TurnContext): unknown {
 }
 function callInContext({ cell, head, method, argument, chain }: Turn, ctx: TurnContext): unknown {
   const args = argumentList(head & (ONE_ARGUMENT | MANY_ARGUMENTS), argument)
-  return cell.core.platform.asyncContext!.run(chain, () => method.handler(ctx, ...args))
+  return runAs(cell.core.platform, { turn: chain, cancellation: ctx.cancellation }, () => method.handler(ctx, ...args))
 }
 
 /**

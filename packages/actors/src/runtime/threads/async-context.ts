@@ -1,4 +1,4 @@
-// The value that follows a handler's work across awaits and callbacks (persistent/origin.ts).
+// The value that follows a handler's work across awaits and callbacks (core/actors/running-code.ts).
 //
 // Invariant: a thread has one storage, which its real and simulated systems share. On Node.js 22, each storage that is
 // in use adds to the cost of every promise.

@@ -6,7 +6,7 @@
 // - It holds one journal at a time, and its report has a bounded size.
 import { checkOptionKeys } from '../../core/behaviors/definition.ts'
 import { describeValue, InvalidCall } from '../../core/errors.ts'
-import { takeHarmless } from '../../core/harmless-rejections.ts'
+import { takeHarmless } from '../../core/actors/harmless-rejections.ts'
 import type { Platform } from '../../core/platform.ts'
 import { readRows } from '../../persistent/state/row-reader.ts'
 import { asyncContext } from '../../runtime/threads/async-context.ts'

@@ -1,5 +1,6 @@
 // Marks unhandled rejections that are no fault. In a workflow's function, a branch may fail days before it is awaited.
-import type { Platform } from './platform.ts'
+import type { Platform } from '../platform.ts'
+import { runningCode } from './running-code.ts'
 
 const harmless = new WeakSet<object>()
 
@@ -9,20 +10,10 @@ export function mayGoUnhandled<E extends Error>(error: E): E {
   return error
 }
 
-/** An async context whose code's unhandled rejections go to `take`. */
-export class RejectionScope {
-  readonly take: (reason: unknown) => void
-
-  constructor(take: (reason: unknown) => void) {
-    this.take = take
-  }
-}
-
 /** In a listener for unhandled rejections, which runs in the promise's async context: true if this one is dealt with. */
-export function takeHarmless({ asyncContext }: Platform, reason: unknown): boolean {
+export function takeHarmless(platform: Platform, reason: unknown): boolean {
   if (harmless.has(reason as object)) return true
-  const scope = asyncContext?.getStore()
-  if (!(scope instanceof RejectionScope)) return false
-  scope.take(reason)
-  return true
+  const { onRejection } = runningCode(platform)
+  onRejection?.(reason)
+  return onRejection !== undefined
 }

@@ -1,0 +1,36 @@
+// Records whose code is running, in one value that follows that code across awaits and callbacks.
+//
+// Invariants:
+// - The platform's async context holds a RunningCode or nothing, and only this file reads it.
+// - A plain handler runs without a record, because setting one costs many times as much as a short turn.
+import type { Platform } from '../platform.ts'
+import type { Asker, Chain } from './ask.ts'
+import type { RevocableTurn } from './revocable-turn.ts'
+
+interface RunningCode {
+  /** The call chain of the turn, which tells its code from the actor's background work. */
+  readonly turn?: Chain
+  /** The ask that a cancellable turn handles. */
+  readonly cancellation?: Asker | undefined
+  /** The turn of a persistent actor. Null for code that is certain to work for none, such as a system's listener. */
+  readonly transaction?: RevocableTurn | null
+  /** The owner of the lock whose `using` has called the code. */
+  readonly lock?: object
+  /** Takes the unhandled rejections of a workflow's function, where a branch may fail days before it is awaited. */
+  readonly onRejection?: (reason: unknown) => void
+}
+type Carrier = { readonly asyncContext?: Platform['asyncContext'] | undefined }
+
+const UNKNOWN: RunningCode = {}
+
+export function runningCode({ asyncContext }: Carrier): RunningCode {
+  return (asyncContext?.getStore() as RunningCode | undefined) ?? UNKNOWN
+}
+/** Runs code that is no part of the calling code, such as a turn. */
+export function runAs<T>({ asyncContext }: Carrier, code: RunningCode, run: () => T): T {
+  return asyncContext === undefined ? run() : asyncContext.run(code, run)
+}
+/** Runs a part of the calling code. It inherits the fields that `inner` does not set. */
+export function runWith<T>(carrier: Carrier, inner: RunningCode, run: () => T): T {
+  return runAs(carrier, { ...runningCode(carrier), ...inner }, run)
+}
