@@ -3,7 +3,7 @@
 //
 // Invariant: an input is data, and the same text for the same input: so it is known what a node makes of it once it has
 // done it.
-import { callNames } from '../../src/core/thread/actor-calls.ts'
+import { callNames } from '../../src/core/thread/call-table.ts'
 import { ActorRef } from '../../src/core/actors/ref.ts'
 import * as frame from '../../src/core/frames/frame.ts'
 import * as handoff from '../../src/core/frames/move-frame.ts'

@@ -4,7 +4,7 @@
 // Invariants: the real cores and hubs speak, and each frame that reaches a hub is counted once. Messages of membership
 // are not among them, as an oracle stands in for it (membership-traffic.ts has those).
 import { behavior, node as placed, type Ref } from '../../src/index.ts'
-import { callNames } from '../../src/core/thread/actor-calls.ts'
+import { callNames } from '../../src/core/thread/call-table.ts'
 import * as frame from '../../src/core/frames/frame.ts'
 import { FRAMES, TABLE } from '../../src/runtime/hub/records.ts'
 import { runCluster, type SimCluster } from '../../src/testing/simulation/cluster.ts'

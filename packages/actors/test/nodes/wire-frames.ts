@@ -4,7 +4,7 @@
 //
 // Claims (core/channels/claims.ts) never leave a process, so frames that carry one are left out.
 import { vi } from 'vitest'
-import { callSchemas, callNames } from '../../src/core/thread/actor-calls.ts'
+import { callSchemas, callNames } from '../../src/core/thread/call-table.ts'
 import * as channel from '../../src/core/frames/channel-frame.ts'
 import * as frame from '../../src/core/frames/frame.ts'
 import { HANDOFF_WORDS, OFFER } from '../../src/core/frames/move-frame.ts'

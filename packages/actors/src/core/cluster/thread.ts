@@ -50,7 +50,7 @@ export interface ClusterThread extends GroupThread {
 
 /**
  * The requests between threads that a node's graceful leave and the name registry use. Their names are fixed by the
- * wire; core/thread/thread-calls.ts has the handlers.
+ * wire; core/thread/calls/ has the handlers.
  */
 type ClusterRequest =
   | 'drain'

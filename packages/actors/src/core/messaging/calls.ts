@@ -1,9 +1,9 @@
-// Control calls between the cores of different threads. core/thread/actor-calls.ts and thread-calls.ts define them.
+// Control calls between the cores of different threads. core/thread/call-table.ts lists them.
 //
 // Invariants:
 // - Calls from one thread to another run in the order in which they were made.
 // - An `ordered` call also stays behind the user frames that were sent before it.
-// - A call for an actor follows the route of its messages.
+// - A call for an actor follows the route of its messages. Any other goes only to the thread that it names.
 // - An awaited call ends with its reply, or when its target thread is lost.
 import type { Address } from '../actors/address.ts'
 import { Ask } from '../actors/ask.ts'
@@ -30,10 +30,10 @@ export abstract class Calls<Name extends string, Thread extends MessagingThread>
   readonly #names: readonly Name[]
   /** For each pending idempotent control call to an actor: the function that repeats it after a thread is lost. */
   readonly #pending = new Map<Ask, () => Promise<unknown>>()
-  constructor(core: Thread, calls: Readonly<Record<Name, SystemCall<Thread>>>) {
+  constructor(core: Thread, names: readonly string[], calls: Readonly<Record<Name, SystemCall<Thread>>>) {
     this.core = core
-    this.#names = Object.keys(calls) as Name[]
-    this.#calls = Object.values(calls)
+    this.#names = names as readonly Name[]
+    this.#calls = this.#names.map(name => calls[name])
   }
 
   /** Runs an operation on a thread, and resolves with its result. */

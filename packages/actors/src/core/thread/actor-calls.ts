@@ -1,4 +1,4 @@
-// The control calls for an actor: stop, move, watch, wait for room, and notices about children. A call for a local
+// Makes the control calls for an actor: stop, move, watch, wait for room, and notices about children. A call for a local
 // actor runs at once. Any other follows the route of messages, so it reaches an actor that moves.
 //
 // Invariants:
@@ -8,228 +8,33 @@ import { ActorRef } from '../actors/ref.ts'
 import type { Address } from '../actors/address.ts'
 import { fenceTo } from '../actors/gate.ts'
 import { moveFailure } from '../moving/snapshot.ts'
-import { receiveNotice } from '../balance/eager.ts'
-import type { BalanceNotice } from '../balance/notices.ts'
-import {
-  byAll,
-  byHub,
-  byNode,
-  type CalledThread,
-  channelSchemas,
-  endedSchema,
-  endingCall,
-  type CallSchema,
-  list,
-} from './call-schemas.ts'
-import { handOver, type HandoverStep, settleOlderPeers, type TakeCall, takeHome } from '../channels/handover.ts'
-import { keyFromWire, type KeyWire, locationOf } from '../channels/lookup.ts'
+import type { CalledThread } from './call-schemas.ts'
 import { type AdoptionAnswer, type AdoptionWish, answerAdoption } from '../context/goroutine-adoption.ts'
-import { followGoroutine } from '../context/task-copy.ts'
 import { Calls } from '../messaging/calls.ts'
 import type { Cell } from '../turns/cell.ts'
 import { link, unlink } from '../turns/extra.ts'
 import { Expired, isLoss, MailboxFull, SystemClosed, type TroupeError } from '../errors.ts'
-import * as lifecycle from '../supervision/lifecycle.ts'
-import { receiveNumbered, type NumberedMessage } from '../messaging/once.ts'
+import type { NumberedMessage } from '../messaging/once.ts'
 import type { CloseRequest } from '../supervision/close-stages.ts'
 import { FLUSH } from '../behaviors/built-in.ts'
-import type { SlotRequest } from '../failover/suspects.ts'
 import { hasWork, stopIfIdle } from '../supervision/idle.ts'
-import { holdPipedResults, queuePipedResult } from '../turns/end-notices.ts'
+import { holdPipedResults } from '../turns/end-notices.ts'
 import type { RoutedRef } from '../actors/keyed-ref.ts'
-import { failPipe, pipeOf } from '../turns/pipes.ts'
 import { waitForRoom, isAlive, requestStop, stopped } from '../supervision/lifecycle.ts'
 import { supports } from '../peers/release.ts'
 import { FIRST_REMOTE_THREAD } from '../platform.ts'
-import { stallCalls } from './stall-calls.ts'
-import { threadCalls } from './thread-calls.ts'
-import { Moment, numbersOf, ThreadNumber } from '../values/local-numbers.ts'
+import { Moment, ThreadNumber } from '../values/local-numbers.ts'
 import type { Ended } from '../turns/self-calls.ts'
 import { ended, lostWith, watched } from '../supervision/death-watch.ts'
-import type { JobOutcome } from '../offload/job.ts'
-import type { Framed } from '../offload/thread.ts'
-import { checkEndedNodes } from './forgetting.ts'
-import type { Patience } from '../offload/patience.ts'
+import { type CallName, callNames, calls } from './call-table.ts'
+import { hasStopped } from './calls/supervision-calls.ts'
 
 /** Wraps an address in a ref, so that it can be sent as an argument of a call. */
 const ref = (address: Address): ActorRef => new ActorRef(address, undefined)
 
-/**
- * Returns the cell (runtime record) of the actor that an internal RPC targets, or undefined if the actor has ended. The
- * RPC has already been routed to the actor's thread.
- */
-const cellOf = (core: CalledThread, { address }: ActorRef): Cell | undefined =>
-  core.directory.at(core.routes.of(address))
-
-/**
- * All internal RPCs between threads. An entry's position is its number on the wire, and is fixed across releases: add
- * new ones at the end.
- */
-const calls = {
-  ...threadCalls,
-  stop: endingCall(
-    byAll(['ref', 'flag'], (core, [ref, drain]: [ActorRef, boolean]) => stopped(cellOf(core, ref), drain)),
-  ),
-  ready: byAll(['ref'], (core, [ref]: [ActorRef]) => waitForRoom(ref.address, cellOf(core, ref))),
-  move: byAll(['ref', 'thread', 'moment'], (core, [ref, to, until]: [ActorRef, ThreadNumber, Moment]) =>
-    core.handoffs.departures.move(ref.address, cellOf(core, ref), to.number, until.at),
-  ),
-  shift: byAll(['ref', 'thread', 'moment'], (core, [ref, to, until]: [ActorRef, ThreadNumber, Moment]) =>
-    core.handoffs.departures.shift(ref.address, cellOf(core, ref), to.number, until.at),
-  ),
-  watch: byAll(['ref', 'ref'], (core, [ref, watcher]: [ActorRef, ActorRef]) =>
-    watched(core, ref.address, cellOf(core, ref), watcher.address),
-  ),
-  unwatch: byAll(['ref', 'ref'], (core, [ref, watcher]: [ActorRef, ActorRef]) => {
-    cellOf(core, ref)?.extra?.watchers?.delete(watcher.id)
-  }),
-  ended: byAll(['ref', endedSchema], (core, [watcher, how]: [ActorRef, Ended], from) => {
-    const cell = cellOf(core, watcher)
-    if (cell !== undefined) core.calls.endedOn(from, cell, how)
-  }),
-  childAdopted: byAll(['ref', 'ref'], (core, [parent, child]: [ActorRef, ActorRef]) => {
-    const cell = cellOf(core, parent)
-    cell?.extra?.run?.awaitLateChild?.(child.address)
-    if (isAlive(cell)) (cell.ensureExtra().remoteChildren ??= new Map()).set(child.id, child.address)
-    else stopChild(core, child)
-  }),
-  /** Sent for a parent to its child's thread: if the child no longer runs, the parent is notified and removes it. */
-  parented: byAll(['ref', 'ref'], (core, [child, parent]: [ActorRef, ActorRef]) => {
-    if (!isAlive(cellOf(core, child))) core.calls.childLost(parent.address, child.address)
-  }),
-  /**
-   * Reattaches a child to its parent, whose thread was lost. The child stops unless the parent was revived with its
-   * state.
-   */
-  orphaned: byAll(['ref', 'ref'], (core, [parent, child]: [ActorRef, ActorRef]) => {
-    const cell = cellOf(core, parent)
-    if (isAlive(cell) && cell.extra?.revivedFresh !== true)
-      (cell.ensureExtra().remoteChildren ??= new Map()).set(child.id, child.address)
-    else stopChild(core, child)
-  }),
-  /**
-   * Checks that a named actor is still running: confirms its name in the name registry if so, and otherwise frees it.
-   */
-  named: byAll(['ref', 'text'], (core, [ref, name]: [ActorRef, string]) => {
-    if (isAlive(cellOf(core, ref))) core.names.confirm(name, ref.address)
-    else void core.names.release(name, ref.address)
-  }),
-  childGone: byAll(['ref', 'ref'], (core, [parent, child]: [ActorRef, ActorRef]) => {
-    cellOf(core, parent)?.extra?.remoteChildren?.delete(child.id)
-  }),
-  childFault: byAll(['ref', 'error'], (core, [parent, error]: [ActorRef, TroupeError]) => {
-    const cell = cellOf(core, parent)
-    if (cell !== undefined) lifecycle.fault(cell, error, '(child)', undefined)
-  }),
-  /** Delivers the value of a piped promise to an actor that has moved since it called `pipe`. */
-  piped: byAll(
-    ['ref', 'whole', 'whole', list('any')],
-    (core, [ref, incarnation, number, args]: [ActorRef, number, number, unknown[]]) => {
-      const cell = cellOf(core, ref)
-      const pipe = cell && pipeOf(cell, incarnation, number)
-      if (pipe === undefined) return
-      const copies = args.map(arg => core.copyFor(arg, cell))
-      queuePipedResult(cell!, cell!.methodNamed(pipe.method), copies)
-    },
-  ),
-  /**
-   * Delivers a message that carries its sender's sequence number, unless the actor has already received that number.
-   */
-  once: byAll(
-    ['ref', 'text', 'whole', 'text', list('any')],
-    (core, [ref, ...message]: [ActorRef, ...NumberedMessage]) =>
-      receiveNumbered(core, ref.address, cellOf(core, ref), message),
-  ),
-  pipeFailed: byAll(
-    ['ref', 'whole', 'whole', 'error'],
-    (core, [ref, incarnation, number, error]: [ActorRef, number, number, TroupeError]) => {
-      const cell = cellOf(core, ref)
-      const pipe = cell && pipeOf(cell, incarnation, number)
-      if (pipe !== undefined) failPipe(cell!, pipe, error)
-    },
-  ),
-  /**
-   * Sent by a remote thread with heavy traffic to this one. Returns the address and key for a direct connection
-   * (runtime/paths/paths.ts).
-   */
-  path: byAll([], (core, _, from) => core.platform.path?.(from)),
-  /**
-   * Tells the coordinating thread that the sending thread knows of a node's loss. Once all threads have reported, the
-   * coordinator sends them `allPresent` (core/cluster/roll-call.ts).
-   */
-  present: byAll(
-    ['text', 'text', list('thread')],
-    (core, [id, sum, notified]: [string, string, ThreadNumber[]], from) =>
-      core.nodes.losses.rollCalls.answered(id, from, sum, numbersOf(notified)),
-  ),
-  allPresent: byAll(['text', list('thread')], (core, [id, tellers]: [string, ThreadNumber[]], from) =>
-    core.nodes.losses.allPresent(id, numbersOf(tellers), from),
-  ),
-  hasWork: byAll(['ref'], (core, [ref]: [ActorRef]) => {
-    const cell = cellOf(core, ref)
-    return cell !== undefined && hasWork(cell)
-  }),
-  stopIfIdle: byAll(['ref'], (core, [ref]: [ActorRef]) => stopIfIdle(cellOf(core, ref))),
-  openAsks: byAll([list('whole')], (core, [numbers]: [number[]]) =>
-    numbers.filter(number => core.asks.find(number) !== undefined),
-  ),
-  /** Replies once all messages that this thread has sent to a keyed (sharded) actor have passed that actor's router. */
-  flushKey: byAll(['routed'], (_core, [key]: [RoutedRef]) => key.askUnknown(FLUSH, [])),
-  /** Shares load-balancing hints, such as a handler's measured turn duration, between the threads of one process. */
-  balance: byNode((core, notice: BalanceNotice) => receiveNotice(core, notice)),
-  ...stallCalls,
-  hasEnded: byAll(['ref'], (core, [ref]: [ActorRef]) => hasStopped(cellOf(core, ref))),
-  /** To a node's main thread: names its store, if it has one (store/same-store.ts). */
-  identifyStore: byAll(['flag'], (core, args: [withDataDir: boolean]) => core.platform.store?.call('identify', args)),
-  /** At the system's close: waits up to `ms` for the thread's commits, and returns how many are unconfirmed. */
-  closeStore: byNode((core, [ms]: [number]) => core.storeClient?.close(ms)),
-  /** To a node's main thread: logs a line, unless another thread has sent the same text. */
-  logOnce: byNode((core, [line]: [{ text: string }]) => core.stateChecks.logOnce(line)),
-  /** To a node's main thread, for work that is suspected of crashes. */
-  acquireSlots: byNode((core, request: SlotRequest, from) => core.suspects.acquire(from, request)),
-  releaseSlots: byNode((core, [number]: [number], from) => core.suspects.release(from, number)),
-  runProgress: byNode((core, call: [number, number, Framed<JobOutcome>]) => core.offloads.sent().progress(...call)),
-  /** To a node that has joined: how many ms ago its cluster has last lost a node or a thread. */
-  lostBefore: byAll(['whole'], (core, [agoMs]: [number]) => core.nodes.lostBefore(agoMs)),
-  checkEndedNodes: byHub((core, [ids]: [string[]]) => checkEndedNodes(core, ids)),
-  /** The sender has forgotten these nodes, and needs another answer if it asks about their loss again. */
-  forgotNodes: byAll([list('text')], (core, [ids]: [string[]], from) => core.nodes.losses.forgottenBy(from, ids)),
-  serialsUsed: byNode((core, [share]: [number]) => core.reportSerials(share)),
-  runPatience: byNode((core, call: [number, Patience], from) => core.offloads.receivedFrom(from).setPatience(...call)),
-  /** To a node's main thread, from a worker that has other code for a group's index. */
-  queryIndex: byNode((core, [group, question, version]: [string, never, number]) =>
-    core.indexes?.get(group)?.answerWorker(question, version),
-  ),
-  runOutcomes: byNode((core, batch: unknown[]) => core.offloads.sent().settle(batch)),
-  leaveChannels: byNode((core, call: [HandoverStep, until: number]) => handOver(core.channels, ...call)),
-  takeChannel: byAll(channelSchemas, (core, call: TakeCall, from) => takeHome(core.channels, call, from), 2),
-  settleChannels: byAll([], (core, _: [], from) => settleOlderPeers(core.channels, from)),
-  findChannel: byAll(['thread', 'whole'], (core, key: KeyWire) => locationOf(core.channels, keyFromWire(key))),
-  adoptGoroutine: endingCall(
-    byAll(
-      ['ref', { oneOf: ['adopt', 'replace', 'await'] }, list('text')],
-      (core, [ref, wish, channels]: [ActorRef, AdoptionWish, string[]], from) =>
-        answerAdoption(cellOf(core, ref), wish, channels, from),
-    ),
-  ),
-  /** The sender has this thread's ask for a cancellable handler, and wants to know if the caller gives up. */
-  followAsk: byAll(['whole'], (core, [number]: [number], from) => core.cancellations.follow(from, number)),
-  cancelAsk: byAll(['whole', 'flag'], (core, call: [number, boolean], from) =>
-    core.cancellations.cancel(from, ...call),
-  ),
-  followGoroutine: byAll(['ref', 'any'], (core, [ref, end]: [ActorRef, unknown]) =>
-    followGoroutine(cellOf(core, ref), end),
-  ),
-  backlog: byAll(['whole'], (core, [ms]: [number]) => core.shedder.backlog.extend(ms)),
-}
-export type CallName = keyof typeof calls
-export const callNames: readonly string[] = Object.keys(calls)
-/** The argument schema of each call, by call number. Undefined for a call that other nodes may not make. */
-export const callSchemas: readonly (CallSchema | undefined)[] = Object.values(calls).map(({ schema: form }) => form)
-
 export class ActorCalls extends Calls<CallName, CalledThread> {
   constructor(core: CalledThread) {
-    super(core, calls)
+    super(core, callNames, calls)
   }
 
   /** Returns the actor's cell if it is local. `gone` is true if this thread knows that the actor has ended. */
@@ -481,15 +286,6 @@ export class ActorCalls extends Calls<CallName, CalledThread> {
   pipeFailed(to: Address, incarnation: number, number: number, error: unknown): void {
     this.#tell(to, 'pipeFailed', incarnation, number, this.core.failures.toTroupeError(error))
   }
-}
-
-function hasStopped(cell: Cell | undefined): boolean {
-  return cell === undefined || cell.status === 'stopped'
-}
-
-/** Stops a child whose parent has ended. Does nothing during system shutdown, when the child's own thread stops it. */
-function stopChild(core: CalledThread, { address }: ActorRef): void {
-  if (!core.phase.isStoppingAll) void core.stop(address, false)
 }
 
 /** Rethrows the error of a stop, unless the actor has ended with its thread or the system. */

@@ -4,6 +4,7 @@
 //
 // Invariant: every call that another node may make has a schema. User data is `any`, and its reader checks it.
 import type { Address } from '../actors/address.ts'
+import type { ActorRef } from '../actors/ref.ts'
 import type { BalanceThread } from '../balance/thread.ts'
 import { OVERFLOWS } from '../channels/channel.ts'
 import type { Cell } from '../turns/cell.ts'
@@ -65,6 +66,10 @@ export const endingCall = (call: CoreCall): CoreCall => ({ ...call, repliesInOrd
 export const byNode = <Args>(run: Run<Args>): CoreCall => ({ by: 'node', schema: undefined, run })
 /** Defines an internal RPC that only this process's hub (its networking thread) may send. */
 export const byHub = <Args>(run: Run<Args>): CoreCall => ({ by: 'hub', schema: undefined, run })
+
+/** Returns the cell of the actor that a call has been routed to, or undefined if the actor has ended. */
+export const cellOf = (core: CalledThread, { address }: ActorRef): Cell | undefined =>
+  core.directory.at(core.routes.of(address))
 
 const items = (...schemas: CallSchema[]): CallSchema => ({ items: schemas })
 export const list = (schema: CallSchema): CallSchema => ({ list: schema })

@@ -61,7 +61,7 @@ export class FrameValidator {
 
   /**
    * `kinds`: the system's serializers, in the codec's order. `calls`: the argument schema of each system call
-   * (core/thread/actor-calls.ts).
+   * (core/thread/call-table.ts).
    */
   constructor(kinds: readonly Serializer<unknown>[], calls: readonly (CallSchema | undefined)[]) {
     this.#scan = new WireScan(kinds)

@@ -8,7 +8,7 @@
 // - The hub answers for a thread only if that has unread frames `timeout` ms after the notice.
 // - It answers only about nodes from which this process has had no actor. The thread's own later answer is harmless.
 import type { ThreadIds } from '../../core/peers/thread-ids.ts'
-import type { CallName } from '../../core/thread/actor-calls.ts'
+import type { CallName } from '../../core/thread/call-table.ts'
 import { threadNumbers } from '../../core/values/local-numbers.ts'
 
 export interface LossAckProxyDeps {

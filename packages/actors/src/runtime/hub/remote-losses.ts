@@ -2,7 +2,7 @@
 //
 // Invariant: each local thread gets each notice once, even if it starts later. Otherwise it would wait for ever for an
 // answer from the ended thread.
-import type { CallName } from '../../core/thread/actor-calls.ts'
+import type { CallName } from '../../core/thread/call-table.ts'
 import type { HubSender } from './sender.ts'
 
 interface Notice {

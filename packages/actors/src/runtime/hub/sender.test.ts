@@ -1,6 +1,6 @@
 // The hub's words to a thread that reads slowly, by real lanes.
 import { expect, test } from 'vitest'
-import { callNames } from '../../core/thread/actor-calls.ts'
+import { callNames } from '../../core/thread/call-table.ts'
 import { HUB } from '../../core/peers/thread-ids.ts'
 import { Codec } from '../codec/codec.ts'
 import { SharedTable } from '../codec/shared-table.ts'

@@ -4,7 +4,7 @@
 // - Each frame has a trailing word, which names its sender or marks it as returned (runtime/lanes/remote-lanes.ts).
 // - No frame is refused. Flow control is up to the caller (hub.ts).
 // - The notice that a thread or node is lost follows all frames that were forwarded from it.
-import { type CallName, callNames } from '../../core/thread/actor-calls.ts'
+import { type CallName, callNames } from '../../core/thread/call-table.ts'
 import * as frame from '../../core/frames/frame.ts'
 import { HUB } from '../../core/peers/thread-ids.ts'
 import { FIRST_REMOTE_THREAD, type Packed } from '../../core/platform.ts'

@@ -6,7 +6,7 @@
 // - The hub keeps no request, because the sender repeats it.
 // - The main thread still answers for itself when it resumes.
 import * as frame from '../../core/frames/frame.ts'
-import { callNames } from '../../core/thread/actor-calls.ts'
+import { callNames } from '../../core/thread/call-table.ts'
 import type { Codec } from '../codec/codec.ts'
 import type { HubClaims } from './claims.ts'
 import type { StallDetector } from './stall-detector.ts'

@@ -1,7 +1,6 @@
-// The calls that let threads make progress while a main thread is blocked (core/cluster/stalls.ts).
-import type { SourceIndex } from '../behaviors/by-name.ts'
-import { numbersOf, type ThreadNumber } from '../values/local-numbers.ts'
-import { byAll, byNode, list } from './call-schemas.ts'
+// The control calls that let threads make progress while a main thread is blocked (core/cluster/stalls.ts).
+import { numbersOf, type ThreadNumber } from '../../values/local-numbers.ts'
+import { byAll, byNode, list } from '../call-schemas.ts'
 
 export const stallCalls = {
   /**
@@ -27,8 +26,4 @@ export const stallCalls = {
   barrier: byAll(['thread', 'whole'], (core, [source, ticket]: [ThreadNumber, number], from) =>
     core.barriers.raise(from, source.number, ticket),
   ),
-  /** Sent by the cluster's registry of actor names while it still waits for this process to list its named actors. */
-  reportNames: byAll([], (core, _, from) => core.names.reportAgain(from)),
-  /** Sent by the main thread: the index of the modules that define the program's behaviors. */
-  sourceIndex: byNode((core, [index]: [SourceIndex]) => core.sources.learn(index)),
 }

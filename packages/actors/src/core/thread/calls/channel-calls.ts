@@ -1,0 +1,20 @@
+// The control calls that move and find the homes of channels. Operations on channels have frames of their own.
+import { handOver, type HandoverStep, settleOlderPeers, type TakeCall, takeHome } from '../../channels/handover.ts'
+import { keyFromWire, type KeyWire, locationOf } from '../../channels/lookup.ts'
+import type { ChannelState, ForwardingRecord } from '../../channels/relocation.ts'
+import { byAll, byNode, channelSchemas } from '../call-schemas.ts'
+
+export const channelCalls = {
+  adopt: byNode((core, state: ChannelState, from) => core.channels.adopt(state, from)),
+  /**
+   * Sent by the thread that this one replaces: for each Go-style channel whose buffer has moved away from it, the
+   * thread that now holds the buffer.
+   */
+  formerly: byNode((core, all: ForwardingRecord[]) => {
+    for (const entry of all) core.channels.entries.takeOverForwarding(entry)
+  }),
+  leaveChannels: byNode((core, call: [HandoverStep, until: number]) => handOver(core.channels, ...call)),
+  takeChannel: byAll(channelSchemas, (core, call: TakeCall, from) => takeHome(core.channels, call, from), 2),
+  settleChannels: byAll([], (core, _: [], from) => settleOlderPeers(core.channels, from)),
+  findChannel: byAll(['thread', 'whole'], (core, key: KeyWire) => locationOf(core.channels, keyFromWire(key))),
+}

@@ -1,0 +1,74 @@
+// The control calls that follow nodes as they join, leave and fail.
+import { Drain } from '../../cluster/drain.ts'
+import type { DrainOrder } from '../../cluster/remaining-work.ts'
+import type { NodeInfo } from '../../peers/node-settings.ts'
+import { numbersOf, type ThreadNumber } from '../../values/local-numbers.ts'
+import { byAll, byHub, byNode, list } from '../call-schemas.ts'
+import { checkEndedNodes } from '../forgetting.ts'
+
+export const clusterCalls = {
+  node: byHub((core, [node]: [NodeInfo]) => core.nodes.update(node)),
+  senior: byHub((core, [id]: [string]) => core.nodes.setOldest(id)),
+  /** Moves all movable actors of the receiving thread to other nodes. */
+  drain: byNode((core, [order]: [DrainOrder]) => new Drain(core, order).run()),
+  /** On a leaving node: stops the actors that could not be moved off the receiving thread. */
+  empty: byNode((core, times: [until: number, noticeEnd: number, graceMs: number]) => core.retirements.empty(...times)),
+  /** On a leaving node: has all remote threads disconnect from the receiving thread, and resolves when they have. */
+  retire: byNode((core, [replacement, until]: [number, number]) => core.retirements.retire(replacement, until)),
+  /**
+   * Sent by a thread of a node that leaves the cluster, with the thread that replaces it. The receiver stops sending to
+   * it, and replies once everything sent before has been delivered.
+   */
+  retires: byAll(
+    ['thread', list('thread'), 'text'],
+    (core, [replacement, parted, sum]: [ThreadNumber, ThreadNumber[], string?], from) =>
+      core.retirements.part(from, replacement.number, numbersOf(parted), sum),
+    2,
+  ),
+  /**
+   * Sent by a node that leaves the cluster: asks this thread to answer for the actors of the listed threads from then
+   * on. Throws NodeRefused if this node is leaving too.
+   */
+  standIn: byAll([list('thread')], (core, [threads]: [ThreadNumber[]]) => core.retirements.agree(numbersOf(threads))),
+  nodeDown: byHub((core, call: [id: string, why: string, hasLeft?: boolean]) => core.nodes.down(...call)),
+  /**
+   * A thread's acknowledgement that a node is down. It lists the other threads of the sender's node, which will
+   * acknowledge too, and the lost node's gracefully retired threads with their replacements.
+   */
+  downHeard: byAll(
+    ['text', list('thread'), list('thread'), list('thread')],
+    (core, [id, ...lists]: [string, ThreadNumber[], ThreadNumber[], ThreadNumber[]], from) => {
+      const [others, threads, standIns] = lists.map(numbersOf) as [number[], number[], number[]]
+      core.nodes.losses.recordReplacements(threads, standIns)
+      core.nodes.losses.heard(id, others, from)
+    },
+  ),
+  /**
+   * Tells the coordinating thread that the sending thread knows of a node's loss. Once all threads have reported, the
+   * coordinator sends them `allPresent` (core/cluster/roll-call.ts).
+   */
+  present: byAll(
+    ['text', 'text', list('thread')],
+    (core, [id, sum, notified]: [string, string, ThreadNumber[]], from) =>
+      core.nodes.losses.rollCalls.answered(id, from, sum, numbersOf(notified)),
+  ),
+  allPresent: byAll(['text', list('thread')], (core, [id, tellers]: [string, ThreadNumber[]], from) =>
+    core.nodes.losses.allPresent(id, numbersOf(tellers), from),
+  ),
+  /**
+   * Sent by a remote thread: lists the nodes that left the cluster before this thread learned of them, their threads,
+   * and the thread that took over from each.
+   */
+  goneBefore: byAll(
+    [list('text'), list('thread'), list('thread')],
+    (core, [ids, threads, replacements]: [string[], ThreadNumber[], ThreadNumber[]]) =>
+      core.nodes.losses.goneBefore(ids, numbersOf(threads), numbersOf(replacements)),
+  ),
+  /** To a node that has joined: how many ms ago its cluster has last lost a node or a thread. */
+  lostBefore: byAll(['whole'], (core, [agoMs]: [number]) => core.nodes.lostBefore(agoMs)),
+  checkEndedNodes: byHub((core, [ids]: [string[]]) => checkEndedNodes(core, ids)),
+  /** The sender has forgotten these nodes, and needs another answer if it asks about their loss again. */
+  forgotNodes: byAll([list('text')], (core, [ids]: [string[]], from) => core.nodes.losses.forgottenBy(from, ids)),
+  farLost: byHub((core, [thread, inOrder]: [number, boolean]) => core.nodes.threadLost(thread, inOrder)),
+  farHeir: byHub((core, [thread, replacement]: [number, number]) => core.nodes.threadReplaced(thread, replacement)),
+}

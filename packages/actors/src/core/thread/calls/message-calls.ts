@@ -1,0 +1,58 @@
+// The control calls that deliver, order, pace and cancel messages.
+import type { RoutedRef } from '../../actors/keyed-ref.ts'
+import type { ActorRef } from '../../actors/ref.ts'
+import { FLUSH } from '../../behaviors/built-in.ts'
+import type { TroupeError } from '../../errors.ts'
+import { type NumberedMessage, receiveNumbered } from '../../messaging/once.ts'
+import { waitForRoom } from '../../supervision/lifecycle.ts'
+import { queuePipedResult } from '../../turns/end-notices.ts'
+import { failPipe, pipeOf } from '../../turns/pipes.ts'
+import { byAll, byHub, list, cellOf } from '../call-schemas.ts'
+
+export const messageCalls = {
+  ready: byAll(['ref'], (core, [ref]: [ActorRef]) => waitForRoom(ref.address, cellOf(core, ref))),
+  /**
+   * Delivers a message that carries its sender's sequence number, unless the actor has already received that number.
+   */
+  once: byAll(
+    ['ref', 'text', 'whole', 'text', list('any')],
+    (core, [ref, ...message]: [ActorRef, ...NumberedMessage]) =>
+      receiveNumbered(core, ref.address, cellOf(core, ref), message),
+  ),
+  /** Delivers the value of a piped promise to an actor that has moved since it called `pipe`. */
+  piped: byAll(
+    ['ref', 'whole', 'whole', list('any')],
+    (core, [ref, incarnation, number, args]: [ActorRef, number, number, unknown[]]) => {
+      const cell = cellOf(core, ref)
+      const pipe = cell && pipeOf(cell, incarnation, number)
+      if (pipe === undefined) return
+      const copies = args.map(arg => core.copyFor(arg, cell))
+      queuePipedResult(cell!, cell!.methodNamed(pipe.method), copies)
+    },
+  ),
+  pipeFailed: byAll(
+    ['ref', 'whole', 'whole', 'error'],
+    (core, [ref, incarnation, number, error]: [ActorRef, number, number, TroupeError]) => {
+      const cell = cellOf(core, ref)
+      const pipe = cell && pipeOf(cell, incarnation, number)
+      if (pipe !== undefined) failPipe(cell!, pipe, error)
+    },
+  ),
+  /** Replies once all messages that this thread has sent to a keyed (sharded) actor have passed that actor's router. */
+  flushKey: byAll(['routed'], (_core, [key]: [RoutedRef]) => key.askUnknown(FLUSH, [])),
+  openAsks: byAll([list('whole')], (core, [numbers]: [number[]]) =>
+    numbers.filter(number => core.asks.find(number) !== undefined),
+  ),
+  /** The sender has this thread's ask for a cancellable handler, and wants to know if the caller gives up. */
+  followAsk: byAll(['whole'], (core, [number]: [number], from) => core.cancellations.follow(from, number)),
+  cancelAsk: byAll(['whole', 'flag'], (core, call: [number, boolean], from) =>
+    core.cancellations.cancel(from, ...call),
+  ),
+  backlog: byAll(['whole'], (core, [ms]: [number]) => core.shedder.backlog.extend(ms)),
+  /**
+   * Sent by a remote thread with heavy traffic to this one. Returns the address and key for a direct connection
+   * (runtime/paths/paths.ts).
+   */
+  path: byAll([], (core, _, from) => core.platform.path?.(from)),
+  room: byHub(core => core.platform.room?.()),
+}

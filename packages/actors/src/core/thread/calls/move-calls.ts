@@ -1,0 +1,24 @@
+// The control calls that move actors: on request, for balance, and for an upgrade.
+import type { ActorRef } from '../../actors/ref.ts'
+import { receiveNotice } from '../../balance/eager.ts'
+import type { BalanceNotice } from '../../balance/notices.ts'
+import { sample } from '../../balance/sampling.ts'
+import { evacuate, type EvacuationLimits } from '../../upgrade/evacuation.ts'
+import type { Moment, ThreadNumber } from '../../values/local-numbers.ts'
+import { byAll, byNode, cellOf } from '../call-schemas.ts'
+
+export const moveCalls = {
+  move: byAll(['ref', 'thread', 'moment'], (core, [ref, to, until]: [ActorRef, ThreadNumber, Moment]) =>
+    core.handoffs.departures.move(ref.address, cellOf(core, ref), to.number, until.at),
+  ),
+  shift: byAll(['ref', 'thread', 'moment'], (core, [ref, to, until]: [ActorRef, ThreadNumber, Moment]) =>
+    core.handoffs.departures.shift(ref.address, cellOf(core, ref), to.number, until.at),
+  ),
+  sample: byNode(core => sample(core)),
+  /** Shares load-balancing hints, such as a handler's measured turn duration, between the threads of one process. */
+  balance: byNode((core, notice: BalanceNotice) => receiveNotice(core, notice)),
+  /** To a thread that is being replaced: moves its actors to the replacement, returns their number, and then ends. */
+  evacuate: byNode((core, [limits]: [EvacuationLimits]) => evacuate(core, limits)),
+  /** Resolves when the receiving thread has loaded the new behavior versions of all hot code upgrades. */
+  upgraded: byNode(core => core.upgrades.ready),
+}

@@ -1,0 +1,46 @@
+// The control calls that start actors and goroutines, and find their code.
+import type { ActorRef } from '../../actors/ref.ts'
+import {
+  type RemoteBehavior,
+  isRemoteBehavior,
+  findSourceToHost,
+  protocolOf,
+  findSourceOnMain,
+  type SourceIndex,
+} from '../../behaviors/by-name.ts'
+import type { NamedSource, Source } from '../../behaviors/definition.ts'
+import { type AdoptionWish, answerAdoption } from '../../context/goroutine-adoption.ts'
+import type { SpawnCall } from '../../context/spawn.ts'
+import { followGoroutine } from '../../context/task-copy.ts'
+import { byAll, byNode, endingCall, list, behaviorSchema, goSchemas, spawnSchemas, cellOf } from '../call-schemas.ts'
+
+export const spawnCalls = {
+  spawn: byAll(spawnSchemas, (core, call: SpawnCall, from) => core.spawning.receive('spawn', call, from)),
+  go: endingCall(
+    byAll(goSchemas, (core, call: SpawnCall, from) => core.spawning.receive('go', call, from), spawnSchemas.length),
+  ),
+  /** Loads a behavior on the receiving thread, so that an actor can move there. Rejects if it is unavailable. */
+  knows: byAll([behaviorSchema, 'whole'], async (core, [from, protocol]: [Source | RemoteBehavior, number]) => {
+    const known = isRemoteBehavior(from) ? protocolOf(core, from[1]) : core.behaviors.protocol(protocol)
+    const found = isRemoteBehavior(from) ? await findSourceToHost(core, from[0], known) : from
+    await (isRemoteBehavior(from) ? core.upgrades.take(found, known) : core.upgrades.load(found, known))
+    core.handoffs.arrivals.sources.set(known, found)
+  }),
+  /**
+   * Asks the main thread for the URL of this node's module that defines a behavior, which another node knows only by
+   * name.
+   */
+  sourceOf: byNode((core, call: [NamedSource, protocol: number | undefined]) => findSourceOnMain(core, ...call)),
+  /** Sent by the main thread: the index of the modules that define the program's behaviors. */
+  sourceIndex: byNode((core, [index]: [SourceIndex]) => core.sources.learn(index)),
+  adoptGoroutine: endingCall(
+    byAll(
+      ['ref', { oneOf: ['adopt', 'replace', 'await'] }, list('text')],
+      (core, [ref, wish, channels]: [ActorRef, AdoptionWish, string[]], from) =>
+        answerAdoption(cellOf(core, ref), wish, channels, from),
+    ),
+  ),
+  followGoroutine: byAll(['ref', 'any'], (core, [ref, end]: [ActorRef, unknown]) =>
+    followGoroutine(cellOf(core, ref), end),
+  ),
+}

@@ -1,0 +1,33 @@
+// The control calls that report to the main thread, close a thread, and take over for a lost one.
+import type { CloseRequest } from '../../supervision/close-stages.ts'
+import { rejectAsks } from '../../supervision/shutdown.ts'
+import { numbersOf, type ThreadNumber } from '../../values/local-numbers.ts'
+import { byAll, byNode, list } from '../call-schemas.ts'
+
+export const threadCalls = {
+  emit: byNode((core, [event, data]: [string, unknown]) => core.platform.emit(event, data)),
+  /** To a node's main thread: logs a line, unless another thread has sent the same text. */
+  logOnce: byNode((core, [line]: [{ text: string }]) => core.stateChecks.logOnce(line)),
+  serialsUsed: byNode((core, [share]: [number]) => core.reportSerials(share)),
+  close: byNode((core, request: CloseRequest) => core.closeStages.run(request)),
+  end: byNode(core => {
+    rejectAsks(core)
+    void core.offloads.close()
+    core.onEnd()
+  }),
+  /**
+   * To the replacement of a lost thread: the sender has reported all actor locations that it knows. The second list has
+   * the lost threads whose takeover is complete.
+   */
+  spoken: byAll([list('thread'), list('thread')], (core, [lost, done]: [ThreadNumber[], ThreadNumber[]], from) =>
+    core.takeover.onReport(from, numbersOf(lost), numbersOf(done)),
+  ),
+  /**
+   * Sent by the thread that took over from the listed lost threads: it has restarted their actors. The second list has
+   * the actor names that stay registered.
+   */
+  revived: byAll([list('thread'), list('text')], (core, [lost, names]: [ThreadNumber[], string[]], from) => {
+    core.takeover.revived(numbersOf(lost))
+    core.names.revived(from, names)
+  }),
+}
