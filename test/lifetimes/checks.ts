@@ -1,0 +1,173 @@
+// The promises of the manual, as checks of a run's history. Each reports what breaks it with `history.violate`.
+import { ancestorsOf, causesOf, type History, type Span } from './history.ts'
+import { LEASE_MS, ON_PURPOSE } from './interpreter.ts'
+import { SEMAPHORE_PERMITS, type StepOf } from './program.ts'
+
+/** How long a request to end may take to reach the last descendant. Each message takes 10 ms at most. */
+const PROPAGATION_MS = 400
+/** How long a stopped goroutine may clean up before its owner goes on without it. */
+const GRACE_MS = 5_000
+const MAX_BACKOFF_MS = 2_000
+const INTERRUPTIBLE = new Set<Span['kind']>(['sleep', 'fetch', 'receive', 'select', 'send', 'acquire', 'idle'])
+
+const endOf = (span: Span): number => span.endedAt ?? Infinity
+const hasFailed = (span: Span): boolean => span.error !== undefined
+const isPlainTurn = ({ kind, step }: Span): boolean => kind === 'turn' && (step as StepOf<'ask'>).handler === 'plain'
+/** Returns the span of the handler, piped promise or goroutine that runs a step. */
+const codeOf = (span: Span): Span | undefined =>
+  ancestorsOf(span).find(({ kind }) => ['turn', 'piped', 'goroutine'].includes(kind))
+const hasPiped = (span: Span): boolean =>
+  span.children.some(child => child.kind === 'pipe' || (child.kind !== 'turn' && hasPiped(child)))
+
+/** Returns the time from which the span must be ending, or Infinity. This is the model of the tree of scopes. */
+function cancelledSince(span: Span | undefined): number {
+  if (span === undefined || isPlainTurn(span) || ['piped', 'cleanup'].includes(span.kind)) return Infinity
+  if (span.kind === 'turn' && hasPiped(span)) return Infinity
+  const own = span.cancelledAt ?? Infinity
+  // An actor that is told to stop finishes its turn first.
+  if (span.kind === 'state') return endOf(span)
+  if (span.kind !== 'go') return Math.min(own, cancelledSince(span.parent))
+  const starter = codeOf(span)
+  const inherited = starter?.kind === 'goroutine' ? cancelledSince(starter) : Infinity
+  const reaches = starter !== undefined && inherited + PROPAGATION_MS < endOf(starter)
+  return Math.min(own, reaches ? inherited : Infinity, ...ownersOf(span).map(endOf))
+}
+/** Returns the groups and the actor that a goroutine must not outlive. */
+function ownersOf(span: Span): Span[] {
+  const ancestors = ancestorsOf(span)
+  const turn = ancestors.findIndex(({ kind }) => kind === 'turn')
+  const groups = ancestors.slice(0, turn < 0 ? undefined : turn).filter(({ kind }) => kind === 'goAll')
+  return span.state ? [...groups, span.state] : groups
+}
+/** True if the program has asked the span to end, or anything that it belongs to. */
+function mayBeCancelled(span: Span | undefined): boolean {
+  if (span === undefined) return false
+  if (span.cancelledAt !== undefined || span.state?.cancelledAt !== undefined) return true
+  if (
+    span.kind === 'go' &&
+    !(span.step as StepOf<'go'>).isAwaited &&
+    ownersOf(span).some(({ kind }) => kind === 'goAll')
+  )
+    return true
+  return !isPlainTurn(span) && mayBeCancelled(span.parent)
+}
+/** True if something that the program has done, or has been told of, accounts for the span's failure. */
+function mayFail(history: History, span: Span): boolean {
+  const { step, kind, children, parent } = span
+  if (kind === 'throw' || children.some(hasFailed) || mayBeCancelled(span) || history.losses.length > 0) return true
+  if (kind === 'idle') return parent!.signalledAt !== undefined
+  if ('on' in step && history.departingNodes.has(step.on[0]))
+    return children.length < (step.do === 'goAll' ? step.body!.length : 1)
+  return 'actor' in step && history.statesOf(step.actor).some(mayBeCancelled)
+}
+
+/** Each job completes once, or its failure has a reason. Call it before the program stops its actors. */
+export function checkCompletion(history: History): void {
+  for (const span of history.spans) {
+    const { kind, step, children } = span
+    const isDone = span.endedAt !== undefined && !hasFailed(span)
+    const isExcused = (): boolean => mayFail(history, span)
+    if (hasFailed(span) && !isExcused()) history.violate('work fails without a reason', span)
+    if (span.endedAt === undefined && !history.isRunning(span) && !isExcused())
+      history.violate('work ends with its node, unreported', span)
+    if (kind === 'piped' && isDone && span.deliveries !== 1 && (span.deliveries > 1 || !isExcused()))
+      history.violate('a piped result does not arrive once', span)
+    if (kind !== 'ask' && kind !== 'go' && kind !== 'goAll') continue
+    const expected = kind === 'goAll' ? step.body!.length : 1
+    if (children.length > expected) history.violate('work runs twice', span)
+    if (!isDone) continue
+    if (step.do === 'go' && !step.isAwaited) {
+      if (children.length === 0 && span.endedAt! + PROPAGATION_MS < history.clock.now() && !isExcused())
+        history.violate('a goroutine never starts', span)
+    } else if (children.length < expected || children.some(child => hasFailed(child) || endOf(child) > endOf(span)))
+      history.violate('unfinished work counts as done', span)
+  }
+}
+
+/** The goroutines of `started` exist once, however often that hook runs. */
+export function checkStandingWork(history: History): void {
+  for (const state of history.spans.filter(({ kind }) => kind === 'state'))
+    for (const step of state.step.body!.filter(one => one.do !== 'keep')) {
+      const runs = state.children.filter(run => run.step === step)
+      const last = runs.at(-1)
+      for (const [index, run] of runs.entries())
+        if (runs.slice(0, index).some(earlier => history.lastMomentOf(earlier) > run.startedAt))
+          history.violate('a goroutine of started runs beside its predecessor', run)
+      if (runs.filter(run => run.deliveries > 0 && !hasFailed(run)).length > 1)
+        history.violate('a finished job runs again', last!)
+      if (mayBeCancelled(state) || !history.isRunning(state) || history.closedNodes.size > 0) continue
+      const hasFailedInJob = last?.children.some(child => child.kind !== 'idle' && hasFailed(child))
+      const isAlive = step.do === 'once' ? runs.some(run => run.deliveries > 0) : last && history.isRunning(last)
+      if (!isAlive && !hasFailedInJob) history.violate('a goroutine of started is lost', last ?? state)
+      if (
+        step.do === 'worker' &&
+        step.isNamed &&
+        isAlive &&
+        (last!.node !== state.node || last!.version !== state.version)
+      )
+        history.violate('a named goroutine does not follow its actor', last!)
+      if ('restarts' in step && last && endOf(last) + MAX_BACKOFF_MS < history.clock.now())
+        history.violate('a goroutine is not restarted', last)
+    }
+}
+
+/** A request to end reaches each wait below it, cleanup works, and no goroutine outlives its owner. */
+export function checkCancellation(history: History): void {
+  for (const span of history.spans) {
+    const { kind, parent, startedAt } = span
+    const end = history.lastMomentOf(span)
+    if (INTERRUPTIBLE.has(kind) && end > Math.max(startedAt, cancelledSince(span)) + PROPAGATION_MS)
+      history.violate('a cancelled wait goes on', span)
+    else if (kind === 'receive' && !hasFailed(span) && span.endedAt! > cancelledSince(span) + PROPAGATION_MS)
+      history.violate('cancelled code takes a value', span)
+    if (kind === 'idle' && end > parent!.signalledAt! + 2_000)
+      history.violate('an idle worker holds up its successor', span)
+    if (kind === 'cleanup' && hasFailed(span) && wasInterrupted(parent!) && history.losses.length === 0)
+      history.violate('the cleanup after a stop fails', span)
+    if (kind !== 'goroutine' || history.closedNodes.size > 0) continue
+    const stop = parent!.kind === 'go' && parent!.cancelledAt !== undefined && !hasFailed(parent!) ? [parent!] : []
+    if ([...stop, ...ownersOf(span)].some(owner => end > endOf(owner) && endOf(owner) < startedAt + GRACE_MS))
+      history.violate('a goroutine outlives its owner', span)
+  }
+}
+/** True if one of the span's own waits has thrown. A stop that arrives later may interrupt the cleanup itself. */
+const wasInterrupted = ({ children }: Span): boolean =>
+  children.some(child => INTERRUPTIBLE.has(child.kind) && hasFailed(child))
+
+/** No lock has more holders than it admits. Code that ignores the loss of its lock is safe until the lease ends. */
+export function checkLocks(history: History): void {
+  const kindOf = ({ step }: Span): string => (step as StepOf<'lock'>).kind
+  const nameOf = (span: Span): string => kindOf(span).replace('read', 'write')
+  const held = history.spans.filter(({ kind }) => kind === 'held')
+  for (const [index, span] of held.entries()) {
+    const others = held
+      .slice(0, index)
+      .filter(other => nameOf(other) === nameOf(span) && (kindOf(other) !== 'read' || kindOf(span) !== 'read'))
+      .filter(
+        other => span.startedAt < Math.min(history.lastMomentOf(other), (other.signalledAt ?? Infinity) + LEASE_MS / 2),
+      )
+    if (others.length >= (kindOf(span) === 'semaphore' ? SEMAPHORE_PERMITS : 1))
+      history.violate('a lock has too many holders', span)
+  }
+  for (const span of history.spans)
+    if (/^lock-(cycle|reentered)$/.test((span.error as { code?: string } | undefined)?.code ?? ''))
+      history.violate('a deadlock is reported where none is', span)
+}
+
+/** Judges a fault that has cost an actor its state. */
+export function checkRestart(history: History, error: unknown): void {
+  const causes = causesOf(error)
+  if (causes.some(({ message }) => message.includes(ON_PURPOSE))) return
+  if (causes.some(({ name }) => ['Aborted', 'AbortError', 'WorkCut'].includes(name)))
+    history.violate('a cancellation restarts an actor', causes.join(', '))
+  else if (
+    history.losses.length + history.departingNodes.size === 0 &&
+    !history.spans.some(span => ['crash', 'stop', 'throw'].includes(span.kind))
+  )
+    history.violate('an actor restarts without a reason', causes.join(', '))
+}
+
+export function checkChannels(history: History): void {
+  if (history.closedNodes.size > 0) return
+  for (const value of history.sent.difference(history.received)) history.violate('a value is lost', value)
+}

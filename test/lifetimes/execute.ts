@@ -1,0 +1,233 @@
+// The main program: runs a generated program in a simulation, disturbs it, stops it, and has its history checked.
+import { type Channel, MoveFailed, type Ref, thread } from '@troupe/actors'
+import { simulate, type SimulatedNodes, simulateNodes, type Simulation } from '@troupe/actors/testing'
+import { lockServer } from '@troupe/lock'
+import { sharded } from '@troupe/ring'
+import {
+  checkCancellation,
+  checkChannels,
+  checkCompletion,
+  checkLocks,
+  checkRestart,
+  checkStandingWork,
+} from './checks.ts'
+import { ancestorsOf, History, type Span } from './history.ts'
+import { type Environment, handlesFor, ignore, LEASE_MS, type Performer, placeOf, runStep } from './interpreter.ts'
+import type * as Code from './performer.ts'
+import type { Program, Step, StepOf } from './program.ts'
+
+/** A wait that lasts this long hangs. Asks and turns have longer limits, so that those hide nothing. */
+const HANG_MS = 90_000
+const LIMITS = { askDeadline: 10 * HANG_MS, turnLimit: 10 * HANG_MS }
+/** The first job comes late, so that cancellations meet receivers that wait. */
+const FIRST_JOB_MS = 2_000
+const JOB_INTERVAL_MS = 400
+const POLL_MS = 500
+
+const urlOf = (path: string): string => new URL(path, import.meta.url).href
+const [ON_NODES, FIRST, SECOND] = ['', '?version=1', '?version=2'].map(query => urlOf(`./performer.ts${query}`)) as [
+  string,
+  string,
+  string,
+]
+const UNRELATED = urlOf('../under-way/unrelated.ts')
+/** What is loaded changes the course of a seed, so no seed may be the first to load a module. */
+const modules = new Map<string, typeof Code>()
+for (const url of [ON_NODES, FIRST, SECOND, UNRELATED]) modules.set(url, (await import(url)) as typeof Code)
+
+export async function execute(program: Program): Promise<History> {
+  const { seed, nodes } = program
+  try {
+    if (nodes === 0) await simulate(seed, system => new Execution(program, system).run(), LIMITS)
+    else
+      await simulateNodes(seed, cluster => new Execution(program, cluster.system('a'), cluster).run(), {
+        ...LIMITS,
+        nodes,
+      })
+  } catch (error) {
+    History.current.violate('the simulation fails', String(error))
+  }
+  return History.current
+}
+
+class Execution {
+  readonly #program: Program
+  readonly #system: Simulation
+  readonly #cluster: SimulatedNodes | undefined
+  readonly #history: History
+  readonly #code: typeof Code
+  readonly #actors: Record<number, Ref<Performer>> = {}
+  readonly #keys = new Set<number>()
+  readonly #restarts: unknown[] = []
+  readonly #joined = new Set<string>()
+  readonly #ending = new Set<string>()
+  readonly #channelErrors: unknown[] = []
+  #env!: Environment
+
+  constructor(program: Program, system: Simulation, cluster?: SimulatedNodes) {
+    this.#program = program
+    this.#system = system
+    this.#cluster = cluster
+    this.#history = History.current = new History(program, system)
+    this.#code = modules.get(cluster ? ON_NODES : FIRST)!
+    for (const one of cluster?.names.map(name => cluster.system(name)) ?? [system]) this.#listen(one)
+  }
+
+  async run(): Promise<void> {
+    const [system, history, { capacity, body }] = [this.#system, this.#history, this.#program]
+    const [jobs, results] = [system.channel<string>({ capacity }), system.channel<string>({ capacity })]
+    const locks = await system.spawn(lockServer, undefined, { on: thread(0) })
+    const handles = { actors: this.#actors, locks, jobs: jobs.receiver, results: results.sender }
+    this.#env = { ctx: system, handles, routine: this.#code.routine }
+    const feeding = new AbortController()
+    this.#feed(jobs, feeding.signal).catch(
+      (error: unknown) => feeding.signal.aborted || this.#channelErrors.push(error),
+    )
+    this.#collect(results)
+    for (const step of body) if (step.do === 'spawn') await this.#spawn(step)
+    for (const step of body) if (step.do === 'at') this.#begin(step, span => this.#at(step, span))
+
+    if (await this.#settle()) {
+      checkCompletion(history)
+      checkStandingWork(history)
+      for (const error of this.#restarts) checkRestart(history, error)
+      // Callers stop first, since a call would wake a key again.
+      for (const step of body.toReversed()) {
+        if (step.do !== 'spawn') continue
+        this.#begin(step, () => this.#retire(step.actor))
+        await this.#settle()
+      }
+      feeding.abort()
+      this.#collect(jobs)
+      await system.sleep(POLL_MS)
+      if (this.#channelErrors.length === 0) checkChannels(history)
+      if ((await locks.ask.inspect()).locks > 0) await system.sleep(2 * LEASE_MS)
+      for (const { name } of (await locks.ask.inspect()).listed) history.violate('a lock outlives its holder', name)
+    }
+    if (history.losses.length === 0)
+      for (const error of this.#channelErrors) history.violate('a channel fails without a reason', String(error))
+    checkCancellation(history)
+    checkLocks(history)
+  }
+
+  #listen(system: Simulation): void {
+    system.on(
+      'fault',
+      ({ decision, error, method }) => decision !== 'resume' && method !== 'body' && this.#restarts.push(error),
+    )
+    system.on('log', ({ text }) => /\bcut\b/.test(text) && this.#history.losses.push(text))
+    system.on('unhandledRejection', ({ error }) => this.#history.violate('a rejection is unhandled', String(error)))
+  }
+  async #feed(jobs: Channel<string>, signal: AbortSignal): Promise<void> {
+    for (let number = 1; ; number++) {
+      await this.#system.sleep(number === 1 ? FIRST_JOB_MS : JOB_INTERVAL_MS)
+      await jobs.send(`job ${number}`, { signal })
+      this.#history.sent.add(`job ${number}`)
+    }
+  }
+  #collect(channel: Channel<string>): void {
+    Array.fromAsync(channel, value => this.#history.receive(value)).catch((error: unknown) =>
+      this.#channelErrors.push(error),
+    )
+  }
+  #begin(step: Step, code: (span: Span) => Promise<void>): void {
+    this.#history.run(this.#history.begin('main', step, undefined), code).catch(ignore)
+  }
+
+  /** Waits until only workers run, twice in a row. Returns false if something hangs. */
+  async #settle(): Promise<boolean> {
+    const history = this.#history
+    const since = this.#system.now()
+    const isEndless = (span: Span): boolean =>
+      span.kind === 'state' ||
+      (span.step.do === 'worker' && (span.kind === 'idle' || span.signalledAt === undefined)) ||
+      (span.startedAt > since + 5_000 && ancestorsOf(span).some(({ step }) => step.do === 'worker'))
+    for (let quiet = 0; quiet < 2;) {
+      await this.#system.sleep(POLL_MS)
+      const open = history.spans.filter(span => history.isRunning(span) && !isEndless(span))
+      quiet = open.length === 0 ? quiet + 1 : 0
+      if (open.length === 0 || this.#system.now() < since + HANG_MS) continue
+      // Once the main program has lost a channel, nobody serves those who wait on it.
+      if (this.#channelErrors.length === 0)
+        for (const span of open)
+          if (!span.children.some(child => open.includes(child))) history.violate('a wait hangs', span)
+      return false
+    }
+    return true
+  }
+
+  async #spawn(step: StepOf<'spawn'>): Promise<void> {
+    const { performer, tidyPerformer } = this.#code
+    const init = { step: this.#history.steps.indexOf(step), handles: handlesFor(step, this.#env.handles) }
+    const definition = step.hasStopping ? tidyPerformer : performer
+    if (step.on !== undefined) {
+      this.#actors[step.actor] = await this.#system.spawn(definition, init, { on: placeOf(step.on) })
+      return
+    }
+    const group = await this.#system.spawn(sharded(definition, { shards: 2, init }))
+    this.#keys.add(step.actor)
+    await (this.#actors[step.actor] = group.at(`key ${this.#program.seed}`)).ask.holdsLock()
+  }
+  async #retire(actor: number): Promise<void> {
+    if (!(await this.#actors[actor]!.ask.holdsLock().catch(() => true)))
+      this.#history.violate('an actor has lost its lock', `actor ${actor}`)
+    await this.#stop(actor)
+  }
+  async #stop(actor: number): Promise<void> {
+    const history = this.#history
+    const states = history.statesOf(actor)
+    for (const state of states) history.cancel(state)
+    await this.#actors[actor]!.stop()
+    for (const state of this.#keys.has(actor) ? states : history.statesOf(actor)) {
+      history.cancel(state)
+      state.endedAt ??= this.#system.now()
+    }
+  }
+
+  async #at({ ms, body = [] }: StepOf<'at'>, parent: Span): Promise<void> {
+    await this.#system.sleep(ms)
+    const history = this.#history
+    for (const step of body)
+      if (['ask', 'go', 'goAll', 'stream'].includes(step.do)) await runStep(this.#env, step, parent)
+      else await history.run(history.begin(step.do, step, parent), () => this.#disturb(step))
+  }
+  async #disturb(step: Step): Promise<void> {
+    if (step.do === 'crash') await this.#actors[step.actor]!.ask.crash().catch(ignore)
+    else if (step.do === 'stop') await this.#stop(step.actor)
+    else if (step.do === 'move' && !this.#keys.has(step.actor))
+      try {
+        await this.#actors[step.actor]!.with({ deadline: step.deadline }).move(placeOf(step.to))
+      } catch (error) {
+        if (!(error instanceof MoveFailed || this.#ending.has(step.to[0]))) throw error
+      }
+    else if ('node' in step && !this.#ending.has(step.node)) await this.#disturbNode(step)
+  }
+  async #disturbNode(step: Step & { node: string }): Promise<void> {
+    const [history, cluster, { node }] = [this.#history, this.#cluster, step]
+    if (step.do === 'join') {
+      if (this.#joined.has(node)) return
+      this.#joined.add(node)
+      return this.#listen(await cluster!.join(node))
+    }
+    const system = cluster?.system(node) ?? this.#system
+    const noteCuts = ({ cut = [], left = [] }: { cut?: readonly unknown[]; left?: readonly unknown[] }): void =>
+      void history.losses.push(...[...cut, ...left].map(one => JSON.stringify(one)))
+    const unlessEnding = (error: unknown): void => {
+      if (!this.#ending.has(node)) throw error
+    }
+    if (step.do === 'upgrade') {
+      const module = step.isUnrelated ? UNRELATED : cluster ? ON_NODES : SECOND
+      return await system.upgrade(module, { deadline: step.deadline }).then(noteCuts, unlessEnding)
+    }
+    history.departingNodes.add(node)
+    if (step.do === 'drain') return await system.drain({ deadline: step.deadline }).then(noteCuts, unlessEnding)
+    this.#ending.add(node)
+    if (step.do === 'leave') noteCuts(await cluster!.leave(node, { deadline: step.deadline }))
+    else {
+      history.closedNodes.add(node)
+      history.losses.push(`${node} closes`)
+      await system.close()
+    }
+    history.endedNodes.set(node, this.#system.now())
+  }
+}

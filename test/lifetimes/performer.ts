@@ -1,0 +1,144 @@
+// The behaviors and goroutines that run random programs. With `?version=N` they have other names and that version,
+// because simulated nodes share their definitions, and would all get the newest.
+import { behavior, type Context, goroutine, type Ref, type Sender } from '@troupe/actors'
+import { sites } from '@troupe/actors/hosting'
+import type { HeldLock } from '@troupe/lock'
+import { History } from './history.ts'
+import {
+  type Environment,
+  type Handles,
+  LEASE_MS,
+  lockOf,
+  ON_PURPOSE,
+  type Performer,
+  runBody,
+  runWorker,
+  startOf,
+} from './interpreter.ts'
+import type { StepOf } from './program.ts'
+
+const query = new URL(import.meta.url).searchParams
+const version = Number(query.get('version') ?? 1)
+const suffix = query.has('version') ? ' with versions' : ''
+
+interface Init {
+  /** The index of the actor's `spawn` step. */
+  readonly step: number
+  readonly handles: Handles
+}
+interface State extends Init {
+  span: number
+  isFinished: boolean
+  lock?: HeldLock
+}
+type Ctx = Context<State, 'delivered'>
+
+const selfOf = (ctx: Ctx): Ref<Performer> => ctx.self as unknown as Ref<Performer>
+const nodeOf = (ctx: unknown): string => sites(ctx as Ctx)[0]!.name
+
+export const routine: Environment['routine'] = goroutine(
+  import.meta,
+  `routine${suffix}`,
+  async (ctx, parentId: number, index: number, handles: Handles) => {
+    const history = History.current
+    const [parent, step] = [history.spans[parentId]!, history.steps[index]!]
+    const state = parent.kind === 'state' ? parent : parent.state
+    const env = { ctx, handles, routine }
+    try {
+      await history.run(history.begin('goroutine', step, parent, { node: nodeOf(ctx), version, state }), async span => {
+        await (step.do === 'worker' ? runWorker(env, step, span) : runBody(env, span))
+        if (step.do === 'once') await handles.actors[(state!.step as StepOf<'spawn'>).actor]!.ask.finished(span.id)
+      })
+    } catch (error) {
+      if (step.do === 'member') history.cancel(parent)
+      throw error
+    }
+  },
+)
+
+const produce = goroutine(
+  import.meta,
+  `produce${suffix}`,
+  async (ctx, rows: Sender<number>, count: number, ms: number) => {
+    for (let row = 0; row < count; row++) {
+      await ctx.sleep(ms)
+      await rows.send(row)
+    }
+    rows.close()
+  },
+)
+
+async function started(ctx: Ctx, why: string): Promise<void> {
+  const history = History.current
+  const { state } = ctx
+  const spawn = history.steps[state.step] as StepOf<'spawn'>
+  if (why !== 'moved') {
+    for (const earlier of history.statesOf(spawn.actor)) {
+      history.cancel(earlier)
+      earlier.endedAt ??= history.clock.now()
+    }
+    state.span = history.begin('state', spawn, undefined).id
+  }
+  const span = history.spans[state.span]!
+  Object.assign(span, { node: nodeOf(ctx), version })
+  for (const step of spawn.body!) {
+    if (step.do === 'keep') {
+      const name = `actor ${spawn.actor} `
+      const lock = lockOf(state.handles.locks, step.kind, name, step.hasOwner && { owner: name })
+      state.lock = await history.run(history.begin('keep', step, span, { state: span }), () =>
+        lock.acquire({ lease: LEASE_MS }),
+      )
+    } else if ('isBegunByHandler' in step) selfOf(ctx).tell.begin(history.steps.indexOf(step))
+    else begin(ctx, history.steps.indexOf(step))
+  }
+}
+
+function begin(ctx: Ctx, index: number): void {
+  const { steps, spans } = History.current
+  const { state } = ctx
+  const step = steps[index] as StepOf<'worker' | 'once'>
+  const actors = { ...state.handles.actors, [(steps[state.step] as StepOf<'spawn'>).actor]: selfOf(ctx) }
+  const start = startOf({ ctx, handles: { ...state.handles, actors }, routine }, step, spans[state.span]!)
+  if (step.isNamed) ctx.go(start, { localName: step.do, restart: 'restarts' in step })
+  else if (step.do === 'worker' || !state.isFinished) ctx.go(start)
+}
+
+function handle(ctx: Ctx, ask: number, handles: Handles): Promise<void> {
+  const history = History.current
+  const parent = history.spans[ask]!
+  const span = history.begin('turn', parent.step, parent, { node: nodeOf(ctx), state: history.spans[ctx.state.span] })
+  return history.run(span, () => runBody({ ctx, handles, routine, pipe: work => ctx.pipe(work, 'delivered') }, span))
+}
+
+const definition = {
+  version,
+  state: (init: Init): State => ({ ...init, span: -1, isFinished: false }),
+  upgrade: (_from: number, old: State) => old,
+  started,
+  handlers: {
+    begin,
+    plain: handle,
+    cancellable: handle,
+    reading: handle,
+    delivered: (_ctx: Ctx, piped: number) => void History.current.spans[piped]!.deliveries++,
+    finished(ctx: Ctx, job: number) {
+      const span = History.current.spans[job]!
+      span.deliveries++
+      if (span.state!.id === ctx.state.span) ctx.state.isFinished = true
+    },
+    rows(ctx: Ctx, count: number, ms: number) {
+      const rows = ctx.channel<number>({ capacity: count })
+      ctx.go(produce(rows.sender, count, ms))
+      return rows.receiver
+    },
+    crash() {
+      throw new Error(ON_PURPOSE)
+    },
+    holdsLock: (ctx: Ctx) => ctx.state.lock?.remaining() !== 0,
+  },
+  options: { cancellable: { cancellable: true }, reading: { cancellable: true, readonly: true } },
+  supervision: { max: 1_000 },
+} as const
+
+export const performer = behavior(import.meta, { ...definition, name: `performer${suffix}` })
+export const tidyPerformer = behavior(import.meta, { ...definition, name: `tidy performer${suffix}`, stopping() {} })
