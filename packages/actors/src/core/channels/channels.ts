@@ -23,6 +23,7 @@ import { flush } from '../actors/gate.ts'
 import type { Wait } from './waiter.ts'
 import { Waits } from '../turns/waits.ts'
 import type { ChannelThread } from './thread.ts'
+import { wakeFlushes } from './send-order.ts'
 
 /** The number of channel operations between two checks of whether to yield, if the platform sets no pace. */
 const OPERATIONS_PER_YIELD_CHECK = 64
@@ -376,6 +377,7 @@ export class Channels {
     const chan = this.entries.chanOf(entry)
     const { proxy } = entry
     entry.proxy = chan.proxy = undefined
+    wakeFlushes(this)
     entry.chan = chan
     entry.epoch = epoch
     entry.isFormerHome = false

@@ -18,6 +18,7 @@ import { RemoteWaiters, waiterOf } from './remote-waiter.ts'
 import { CAN_RECEIVE, CAN_SEND, IS_DRAINED } from './readiness.ts'
 import type { Proxy } from './proxy.ts'
 import { MAX_MOVES } from '../frames/move-frame.ts'
+import { wakeFlushes } from './send-order.ts'
 
 // ── one peer ─────────────────────────────────────────────────────────────────────────────────────────────────
 //
@@ -121,6 +122,7 @@ export class ChannelPeers {
     }
     this.formerProxy = peer
     this.#formerProxySent = sent
+    this.#afterFormerProxy.push(() => wakeFlushes(this.home.core.channels))
   }
   /**
    * Calls `run` once all operations that this thread sent to the channel's previous thread have been forwarded back

@@ -22,6 +22,7 @@ import { takesChannels } from './lookup.ts'
 import { BY_GAUGE, BY_REPORT, MAX_ROOM, WATCH_ROOM } from './room.ts'
 import type { Wait } from './waiter.ts'
 import type { ChannelThread } from './thread.ts'
+import { wakeFlushes } from './send-order.ts'
 
 /** A remote sender returns its credit (buffer space reserved for it) after not using it for this long. */
 const CREDIT_IDLE_MS = 1
@@ -102,6 +103,7 @@ export class Proxy extends TimerNode {
     if (this.slot >= 0) this.core.timers.clear(this)
     this.#credit = 0
     this.#isBroken = true
+    wakeFlushes(this.core.channels)
   }
 
   // ── send ────────────────────────────────────────────────────────────────────────────────────────────────────
@@ -301,6 +303,7 @@ export class Proxy extends TimerNode {
    */
   settled(epoch: number): void {
     if (epoch === FLUSH) this.#flushes.shift()
+    wakeFlushes(this.core.channels)
     if (epoch === this.entry.epoch) this.routes.length = 0
   }
 }

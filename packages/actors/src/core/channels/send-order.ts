@@ -8,7 +8,6 @@ import type { Cell } from '../turns/cell.ts'
 import type { Channels } from './channels.ts'
 import type { Proxy } from './proxy.ts'
 
-export const FLUSH_POLL_MS = 1
 /** A home that is silent for longer must not keep its senders on a node that leaves. */
 const FLUSH_TIMEOUT_MS = 2_000
 
@@ -16,6 +15,8 @@ const FLUSH_TIMEOUT_MS = 2_000
 const sentTo = new WeakMap<Cell, Set<ChannelKey>>()
 /** By thread: the proxies whose flush may still lack its answer, oldest first. */
 const flushing = new WeakMap<Channels, Set<Proxy>>()
+/** By thread: resolves at the next `wakeFlushes`. */
+const wakeUps = new WeakMap<Channels, PromiseWithResolvers<void>>()
 
 export function noteSend({ entries }: Channels, cell: Cell, key: ChannelKey): void {
   let keys = sentTo.get(cell)
@@ -27,25 +28,41 @@ export function noteSend({ entries }: Channels, cell: Cell, key: ChannelKey): vo
 }
 
 /**
- * Returns a function that is true once the values that the actor has sent so far are at their homes, or those have been
- * silent for `maxSilenceMs`.
+ * Resolves once the values that the actor has sent so far are at their homes, or those have been silent for
+ * `maxSilenceMs`. Returns undefined if there is nothing to wait for.
  */
-export function flushSends(channels: Channels, cell: Cell, maxSilenceMs: number = FLUSH_TIMEOUT_MS): () => boolean {
-  const { entries, core } = channels
-  const startedAt = core.platform.now()
-  const isOverdue = (since: number): boolean => core.platform.now() > since + Math.min(maxSilenceMs, FLUSH_TIMEOUT_MS)
-  const checks = Array.from(sentTo.get(cell) ?? [], key => {
-    const entry = entries.get(key)
+export function flushSends(channels: Channels, cell: Cell, maxSilenceMs = Infinity): Promise<void> | undefined {
+  const flushes = Array.from(sentTo.get(cell) ?? [], key => {
+    const entry = channels.entries.get(key)
     const proxy = entry?.proxy
     const isAnswered = proxy?.flush()
-    const since = proxy === undefined ? startedAt : silentSince(channels, proxy)
-    return () =>
-      isOverdue(since) ||
-      (proxy !== undefined && entry!.proxy === proxy
+    const since = proxy === undefined ? channels.core.platform.now() : silentSince(channels, proxy)
+    const hasArrived = (): boolean =>
+      proxy !== undefined && entry!.proxy === proxy
         ? isAnswered!()
-        : entry?.known?.home?.peers?.hasOwnFramesInTransit !== true)
+        : entry?.known?.home?.peers?.hasOwnFramesInTransit !== true
+    return { hasArrived, until: since + Math.min(maxSilenceMs, FLUSH_TIMEOUT_MS) }
   })
-  return () => checks.every(check => check())
+  return flushes.every(({ hasArrived }) => hasArrived()) ? undefined : awaitFlushes(channels, flushes)
+}
+async function awaitFlushes(
+  channels: Channels,
+  flushes: { hasArrived: () => boolean; until: number }[],
+): Promise<void> {
+  const { core } = channels
+  for (const { hasArrived, until } of flushes) {
+    while (!hasArrived() && core.platform.now() < until) {
+      const cancel = core.later(until - core.platform.now(), () => wakeFlushes(channels))
+      if (!wakeUps.has(channels)) wakeUps.set(channels, Promise.withResolvers())
+      await wakeUps.get(channels)!.promise
+      cancel()
+    }
+  }
+}
+/** Call this when a flush may have ended: it is answered, its channel is broken, or its home has come to this thread. */
+export function wakeFlushes(channels: Channels): void {
+  wakeUps.get(channels)?.resolve()
+  wakeUps.delete(channels)
 }
 
 /** Returns the time of the oldest flush that the thread of the proxy's home has not answered. */

@@ -7,7 +7,7 @@
 // - An adopted goroutine whose thread or code must go is asked to end: its signal aborts, but its waits go on.
 import type { Address } from '../actors/address.ts'
 import type { Chan } from '../channels/channel.ts'
-import { FLUSH_POLL_MS, flushSends } from '../channels/send-order.ts'
+import { flushSends } from '../channels/send-order.ts'
 import { ActorStopped, type TroupeError } from '../errors.ts'
 import { supports } from '../peers/release.ts'
 import { FIRST_REMOTE_THREAD } from '../platform.ts'
@@ -103,7 +103,7 @@ export function answerAdoption(
   const { promise, resolve } = Promise.withResolvers<AdoptionAnswer>()
   const core = threadOf(cell)
   const answerAfterSends = async (): Promise<void> => {
-    for (const isFlushed = flushSends(core.channels, cell); !isFlushed();) await core.sleep(FLUSH_POLL_MS)
+    await flushSends(core.channels, cell)
     resolve('ended')
   }
   runner.ended.then(

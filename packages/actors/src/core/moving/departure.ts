@@ -31,8 +31,8 @@ export class Departure {
   readonly sent: HeldFrame[] = []
   /** Calls for the actor that arrived during the move: frames from other threads, and callbacks from this thread. */
   readonly waiting: (HeldFrame | (() => void))[] = []
-  /** Returns true once the actor's values are at their channels. It may use half of the time that is left. */
-  readonly isFlushed: () => boolean
+  /** Set until the actor's values are at their channels. It may use half of the time that is left. */
+  flush: Promise<unknown> | undefined
 
   constructor(cell: Cell, request: MoveRequest, ticket: number, startedAt: number, timers: readonly UserTimer[]) {
     this.cell = cell
@@ -41,7 +41,7 @@ export class Departure {
     this.startedAt = startedAt
     this.timers = timers
     const leftMs = (request.finalUntil ?? request.until) - cell.core.platform.now()
-    this.isFlushed = flushSends(threadOf(cell).channels, cell, leftMs / 2)
+    this.flush = flushSends(threadOf(cell).channels, cell, leftMs / 2)?.then(() => (this.flush = undefined))
   }
 
   /** Sends the mailbox and then the COMMIT that makes the target's copy live. */

@@ -39,16 +39,8 @@ import { upgradeInPlace } from './restore.ts'
 import { FIRST_REMOTE_THREAD } from '../platform.ts'
 import { withoutHandlers } from '../behaviors/succession.ts'
 import { cutContext } from '../supervision/cuts.ts'
-import {
-  DEFAULT_WORK_LIMIT_MS,
-  endSettling,
-  isSettling,
-  settle,
-  SETTLE_POLL_MS,
-  workLimitOf,
-} from '../supervision/settling.ts'
+import { DEFAULT_WORK_LIMIT_MS, endSettling, isSettling, settle, workLimitOf } from '../supervision/settling.ts'
 import { canTransferWork, transferWork } from '../turns/kept-work.ts'
-import { FLUSH_POLL_MS } from '../channels/send-order.ts'
 import { hasWorkUnderWay } from '../turns/under-way.ts'
 import { setStatus } from '../turns/status.ts'
 
@@ -239,7 +231,6 @@ export class Departures {
       return this.#finishRequest(cell, request, moveFailure(cell.address, 'late', WORK_UNDER_WAY), !request.isAutomatic)
     for (const { cutAt } of moving.requests) settle(cell, cutAt)
     moving.isDeparting = false
-    this.#core.later(SETTLE_POLL_MS, () => this.tryStartMove(cell))
   }
   /** Moves a key as soon as its work has ended. It is held from then on, and its shard may not ask again at once. */
   #followShard(cell: Cell, request: MoveRequest): void {
@@ -404,8 +395,8 @@ export class Departures {
     const departure = route && this.#departures.get(route)
     if (departure?.ticket !== ticket || departure.request.to !== from || route!.phase !== 'leaving') return
     if (op === moveFrame.READY) {
-      if (!departure.isFlushed())
-        return void this.#core.later(FLUSH_POLL_MS, () => this.answered({ op, address, from, ticket, value }))
+      if (departure.flush !== undefined)
+        return void departure.flush.then(() => this.answered({ op, address, from, ticket, value }))
       const isClosed = this.#core.phase.isStoppingAll
       if (!isClosed && canTransferWork(departure.cell)) return departure.commit(route!)
       this.#core.outbound.handoff(from, address, moveFrame.CANCEL, ticket, 0, 0)
@@ -479,6 +470,7 @@ export class Departures {
       else route.updateLocation(thread, route.epoch)
     }
     this.loadable.lost(thread)
+    for (const cell of this.#core.directory) if (isSettling(cell)) this.tryStartMove(cell) // fails a move to that thread
   }
 }
 

@@ -159,5 +159,6 @@ export class Run implements JobClient, Linked<Run> {
     this.dropProgress()
     this.#deps.open.remove(this)
     for (const set of this.#sets) set.delete(this.number)
+    this.owner?.extra?.underWay?.settling?.onWorkEnded()
   }
 }

@@ -30,9 +30,10 @@ export interface Work {
 }
 
 /** An actor's wait for the end of its work, so that it can move (core/supervision/settling.ts). */
-interface PendingDeparture {
+export interface PendingDeparture {
   /** True if the actor must start no turn now. */
   holdsTurns(): boolean
+  onWorkEnded(kind?: WorkKind): void
 }
 
 export class UnderWay {
@@ -56,7 +57,8 @@ export function beginWork(core: TurnThread, cell: Cell | undefined, kind: WorkKi
 }
 /** Returns false if the work has ended already. */
 export function endWork(work: Work): boolean {
-  work.cell?.extra!.underWay?.entries.delete(work)
+  const record = work.cell?.extra!.underWay
+  if (record?.entries.delete(work)) record.settling?.onWorkEnded(work.kind)
   return work.core.work.delete(work)
 }
 /** Drops the record of an incarnation that has ended. Nothing waits for its work any more. */

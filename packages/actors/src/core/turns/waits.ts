@@ -38,6 +38,8 @@ export class Waits {
 
   /** When the latest wait began, to about a second. Infinity if that is not known. */
   since = Infinity
+  /** Set by a move that waits for the actor's work. Called when the last wait has ended. */
+  onEmpty: (() => void) | undefined = undefined
 
   /** Set for a persistent actor, whose waits end with the rollback of their turn. */
   owner: Cell | undefined = undefined
@@ -84,6 +86,7 @@ export class Waits {
     else prior.later = later
     if (later !== undefined) later.prior = prior
     wait.listed = wait.prior = wait.later = undefined
+    if (this.#first === undefined) this.onEmpty?.()
     return true
   }
 
