@@ -91,7 +91,7 @@ const output: OutputOptions = {
       // what a thread that hosts actors runs
       {
         name: 'core',
-        test: /system[\\/](worker|announcements|gateways)\.ts$|(with-node|group-majority)\.ts$/,
+        test: /system[\\/](worker|events[\\/]announcements|gateways)\.ts$|(with-node|group-majority)\.ts$/,
         priority: 3,
       },
       {
@@ -102,7 +102,7 @@ const output: OutputOptions = {
       // what createSystem loads, and threads do not
       { name: 'system', test: /system[\\/]system\.ts$/, priority: 1 },
       // what only the threads of a node load
-      { name: 'node-code', test: /system[\\/]node-code\.ts$/, priority: 1 },
+      { name: 'node-code', test: /cluster[\\/]node-code\.ts$/, priority: 1 },
       // what each thread of a system with a store loads, and what only the databases need
       { name: 'store', test: /src[\\/]store[\\/][\w-]+\.ts$/, minShareCount: 2 },
       { name: 'store-sql', test: /store[\\/]sql[\\/][\w\\/-]+\.ts$/, minShareCount: 2 },
@@ -222,9 +222,12 @@ async function build(folder: string): Promise<void> {
     })
   const dir = join(folder, `dist-${process.pid}`)
   // for the callers that have to require them: see create-system.ts
-  const begins = globSync('src/{system/{launch,system,backup,node-code},core/upgrade/rollout,inspect/probe/probe}.ts', {
-    cwd: folder,
-  }).map(file => [`start-${basename(file, '.ts')}`, file] as const)
+  const begins = globSync(
+    'src/{system/{launch,system,storage/backup,cluster/node-code},core/upgrade/rollout,inspect/probe/probe}.ts',
+    {
+      cwd: folder,
+    },
+  ).map(file => [`start-${basename(file, '.ts')}`, file] as const)
   // Only the finished files call the code cache. Until then, an entry keeps the bundler from dropping it.
   const cache = globSync('src/**/code-cache.ts', { cwd: folder }).map(file => ['code-cache-entry', file] as const)
   const shared = await bundle([...entries, ...begins, ...cache, ...threads.filter(([name]) => !ALONE.includes(name))])

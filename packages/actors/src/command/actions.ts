@@ -6,7 +6,7 @@
 import { resolve } from 'node:path'
 import type { ActionInput, ActionName, ActionResult } from '../inspect/api.ts'
 import { describeRuns, DOWN_WITHOUT_MAJORITY, labelOf, threadName } from '../inspect/format.ts'
-import { markForRecovery } from '../system/recovery.ts'
+import { markForRecovery } from '../system/cluster/recovery.ts'
 import { styled } from './cell.ts'
 import { type Command, CommandError, defined, EXIT, type Invocation } from './command.ts'
 import { FILTER_OPTIONS, filterOf } from './lists.ts'

@@ -1,4 +1,4 @@
-// How the core reports what the program waits for, to a system that lets its process exit (system/idle-exit.ts).
+// How the core reports what the program waits for, to a system that lets its process exit (system/closing/idle-exit.ts).
 //
 // Invariant: each promise that the program can get from Troupe is an ask, a run or a channel wait, or has passed
 // through `awaited`.

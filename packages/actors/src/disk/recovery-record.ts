@@ -1,4 +1,4 @@
-// The record that a `dataDir` keeps of recoveries from one disk (system/recovery.ts).
+// The record that a `dataDir` keeps of recoveries from one disk (system/cluster/recovery.ts).
 //
 //     recovery.json   { "format": 1, "lineage": 1798346500000, "ids": ["incident-42"], "alone": true }
 //

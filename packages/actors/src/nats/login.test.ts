@@ -1,7 +1,7 @@
 // Logins in the URLs of servers are used, and no password is printed.
 import { inspect } from 'node:util'
 import { expect, test } from 'vitest'
-import { nodeSettings } from '../system/node-options.ts'
+import { nodeSettings } from '../system/options/node-options.ts'
 import { decodeLogin } from './login.ts'
 import { nats, type NatsOptions, type NatsSettings } from './options.ts'
 

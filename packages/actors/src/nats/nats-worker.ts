@@ -1,5 +1,5 @@
 // The module that a system loads when its nodes use NATS. The hub's thread calls `open` (runtime/hub/hub-worker.ts),
-// and the main thread calls `lookup` (system/remote.ts).
+// and the main thread calls `lookup` (system/cluster/remote.ts).
 //
 // Invariant: a missing server, wrong credentials or a missing permission are reported before the node starts.
 import type { NodeIdentity } from '../core/links/errors.ts'

@@ -5,8 +5,8 @@
 import { createRequire } from 'node:module'
 import { InvalidCall } from '../core/errors.ts'
 import { assertNotBundled, isRequired } from '../runtime/offload/own-files.ts'
-import { type AnyNodeOptions, withAutoDefaults } from './auto-options.ts'
-import { checkSystemOptions, type SystemOptions, type SystemSettings } from './options.ts'
+import { type AnyNodeOptions, withAutoDefaults } from './options/auto-options.ts'
+import { checkSystemOptions, type SystemOptions, type SystemSettings } from './options/options.ts'
 import type { Hosts, System } from './system.ts'
 /** `createSystem` compares this class with its own, to detect a second instance of this package. */
 export { InvalidCall }

@@ -16,7 +16,7 @@ import type { CloseOptions } from '../core/supervision/close.ts'
 import { ActorStopped, InvalidCall, isCut, NodeRefused, SystemClosed } from '../core/errors.ts'
 import { SystemScope } from '../core/context/scope.ts'
 import { scopeOwner } from '../core/context/thread.ts'
-import type { UnresolvedNodeSettings } from './node-options.ts'
+import type { UnresolvedNodeSettings } from './options/node-options.ts'
 import { Quarantine } from '../core/failover/quarantine.ts'
 import type { LogicalThreads, Rollout, Upgraded, UpgradeOptions } from '../core/upgrade/rollout.ts'
 import { inMessage } from '../core/actors/display-names.ts'
@@ -31,9 +31,9 @@ import type { BlockedReport } from '../runtime/lanes/heartbeat.ts'
 import { SharedMemory } from '../runtime/lanes/shared-memory.ts'
 import { onStrayRejection } from '../runtime/threads/stray-rejections.ts'
 import { createSharedSystem, type SharedSystem } from '../runtime/threads/shared-system.ts'
-import { Announcements, observeEvents, type ObserveEvents } from './announcements.ts'
-import type { Cluster, Clustered, Health, Member } from './cluster.ts'
-import { type Linked, links, standaloneHealth } from './standalone.ts'
+import { Announcements, observeEvents, type ObserveEvents } from './events/announcements.ts'
+import type { Cluster, Clustered, Health, Member } from './cluster/cluster.ts'
+import { type Linked, links, standaloneHealth } from './cluster/standalone.ts'
 import type { AnyBehavior } from '../api/behavior.ts'
 import type { Events } from '../api/events.ts'
 import type { Backup } from '../hosting/backup.ts'
@@ -43,22 +43,22 @@ import { startWithNode } from '../hosting/nodes/with-node.ts'
 import type { Scope, Place } from '../api/scope.ts'
 import type { AnyRef } from '../api/ref.ts'
 import { MAJORITY_REPORT, type MajorityReport } from '../hosting/nodes/group-majority.ts'
-import { DeadlockWatch } from './deadlock.ts'
+import { DeadlockWatch } from './health/deadlock.ts'
 import { Gateways, gateways } from './gateways.ts'
-import { GroupHealth } from './group-health.ts'
-import { idHealth } from './id-health.ts'
+import { GroupHealth } from './health/group-health.ts'
+import { idHealth } from './health/id-health.ts'
 import { Clock } from '../runtime/lanes/clock.ts'
-import { ClockWatch } from './clock-watch.ts'
-import type { NodeStore } from './node-store.ts'
+import { ClockWatch } from './health/clock-watch.ts'
+import type { NodeStore } from './storage/node-store.ts'
 import type { ExitingSystem, SignalOptions } from './signals/exit-sequence.ts'
 import { SignalShutdown } from './signals/signals.ts'
-import { type ClosingProcess, Shutdown } from './shutdown.ts'
-import { IdleExit } from './idle-exit.ts'
-import { ProbePort, probePort, RECORDED_EVENT } from './probe-port.ts'
-import { type RemoteCluster, remoteCluster } from './remote.ts'
-import type { SystemSettings, SystemOptions } from './options.ts'
+import { type ClosingProcess, Shutdown } from './closing/shutdown.ts'
+import { IdleExit } from './closing/idle-exit.ts'
+import { ProbePort, probePort, RECORDED_EVENT } from './health/probe-port.ts'
+import { type RemoteCluster, remoteCluster } from './cluster/remote.ts'
+import type { SystemSettings, SystemOptions } from './options/options.ts'
 import { coreMaker, FLUSH_SPANS_WITHIN_MS, type MakeCore } from './tracing.ts'
-import { loadNodeCode, type NodeCode } from './load-node-code.ts'
+import { loadNodeCode, type NodeCode } from './cluster/load-node-code.ts'
 import type { ThreadPoolOptions } from '../runtime/threads/workers.ts'
 import { announceExit } from '../runtime/modules/host-mark.ts'
 import { awaited } from '../core/keep-alive.ts'
@@ -157,8 +157,9 @@ export async function openSystem(
   let startedAt = performance.now()
   const makeCore = await coreMaker(settings.tracing?.module)
   const nodeCode = settings.node && (await loadNodeCode(settings.node.paths))
-  const prepared = options.node && (await (await import('./recovery.ts')).prepareNode(options.node, settings.dataDir))
-  const stores = settings.store && (await import('./node-store.ts'))
+  const prepared =
+    options.node && (await (await import('./cluster/recovery.ts')).prepareNode(options.node, settings.dataDir))
+  const stores = settings.store && (await import('./storage/node-store.ts'))
   const system = new LocalSystem(settings, makeCore, hosts, nodeCode, stores?.NodeStore)
   if (settings.store?.isInDataDir === false) {
     await system.openStore()
@@ -479,7 +480,7 @@ class LocalSystem extends SystemScope implements Methods<System> {
   }
   async backup(folder: string): Promise<Backup> {
     if (this.isClosing) throw new SystemClosed('backup: the system is closed')
-    let loaded = await import('./backup.ts')
+    let loaded = await import('./storage/backup.ts')
     if (loaded.InvalidCall !== InvalidCall) loaded = createRequire(import.meta.url)('./start-backup.js')
     return await awaited(this.#core, loaded.backUp(this as unknown as Sends, folder))
   }

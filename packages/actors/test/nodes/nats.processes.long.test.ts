@@ -5,7 +5,7 @@ import { nats, type NatsOptions } from '@troupe/actors/nats'
 import { afterAll, afterEach, beforeAll, describe, expect, test } from 'vitest'
 import { connectTo } from '../../src/nats/server.ts'
 import { NatsTransport } from '../../src/nats/transport.ts'
-import { nodeSettings } from '../../src/system/node-options.ts'
+import { nodeSettings } from '../../src/system/options/node-options.ts'
 import { counter } from '../fixtures/node-actors.ts'
 import { hasNats, NatsServer } from '../fixtures/nats-server.ts'
 

@@ -13,7 +13,7 @@ import { copyStore } from '../../src/store/sql/copy.ts'
 import { openStore } from '../../src/store/sql/open.ts'
 import { serverAt } from '../../src/store/sql/postgres/server.ts'
 import { Clock } from '../../src/runtime/lanes/clock.ts'
-import { NodeStore } from '../../src/system/node-store.ts'
+import { NodeStore } from '../../src/system/storage/node-store.ts'
 import { hasPostgres, PostgresServer, sql } from '../fixtures/postgres-server.ts'
 import { Writer } from './client.ts'
 

@@ -15,7 +15,7 @@ import { messageOf, SystemClosed } from '../../core/errors.ts'
 import { checkOption } from '../../core/option-checks.ts'
 import { type StageTimes, stageTimes } from '../../core/supervision/stage-times.ts'
 import type { Gateways } from '../gateways.ts'
-import type { Shutdown } from '../shutdown.ts'
+import type { Shutdown } from '../closing/shutdown.ts'
 
 /** The options of `system.leaveOnSignal`. */
 export interface SignalOptions {

@@ -6,7 +6,7 @@
 import { once } from 'node:events'
 import type { Server } from 'node:net'
 import { setTimeout as sleep } from 'node:timers/promises'
-import { listeningServers } from '../http-servers.ts'
+import { listeningServers } from '../frameworks/http-servers.ts'
 import { otherListeners } from './delayed-listeners.ts'
 import { closeIdleUntil } from './exit-sequence.ts'
 

@@ -4,7 +4,7 @@ import type { AddressInfo } from 'node:net'
 import { expect, onTestFinished, test } from 'vitest'
 import type { StoreHealth } from '../../store/health.ts'
 import { createSystem } from '../create-system.ts'
-import { answerCheck, serveChecks } from '../health-checks.ts'
+import { answerCheck, serveChecks } from '../health/health-checks.ts'
 
 const well = { member: true, majority: true, leaving: false }
 

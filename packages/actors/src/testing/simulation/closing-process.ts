@@ -1,5 +1,5 @@
-// A simulated process, as the shutdown (system/shutdown.ts) sees it.
-import type { ClosingProcess, ClusterMember } from '../../system/shutdown.ts'
+// A simulated process, as the shutdown (system/closing/shutdown.ts) sees it.
+import type { ClosingProcess, ClusterMember } from '../../system/closing/shutdown.ts'
 import type { SimThread } from './thread.ts'
 import type { World } from './world.ts'
 

@@ -11,7 +11,7 @@ import { PREFERENCE_IN_ACTORS } from '../../core/platform.ts'
 import { SystemClosed } from '../../core/errors.ts'
 import type { LogicalThreads } from '../../core/upgrade/rollout.ts'
 import type { Upgrade } from '../../core/behaviors/registry.ts'
-import type { ThreadRules } from '../../system/options.ts'
+import type { ThreadRules } from '../../system/options/options.ts'
 import type { SimThread } from './thread.ts'
 import type { World } from './world.ts'
 

@@ -23,14 +23,14 @@ import {
   limitOptions,
   type SystemOptions,
   threadOptions,
-} from '../../system/options.ts'
-import { checkOffloadOptions } from '../../system/offload-options.ts'
+} from '../../system/options/options.ts'
+import { checkOffloadOptions } from '../../system/options/offload-options.ts'
 import type { Methods, System } from '../../system/system.ts'
 import { SimScheduler, type SimSchedulerOptions } from './scheduler.ts'
 import { Gateways, gateways } from '../../system/gateways.ts'
-import type { Health } from '../../system/cluster.ts'
-import { standaloneHealth } from '../../system/standalone.ts'
-import { Shutdown } from '../../system/shutdown.ts'
+import type { Health } from '../../system/cluster/cluster.ts'
+import { standaloneHealth } from '../../system/cluster/standalone.ts'
+import { Shutdown } from '../../system/closing/shutdown.ts'
 import {
   type ExitingProcess,
   type ExitingSystem,

@@ -2,7 +2,7 @@
 // error. A handler that throws on a `tell` would otherwise leave no trace.
 import type { Events } from '../../api/events.ts'
 import { messageOf } from '../../core/errors.ts'
-import { Printer } from '../../system/printer.ts'
+import { Printer } from '../../system/events/printer.ts'
 
 const MAX_FAULTS = 10
 const MAX_CAUSES = 4

@@ -1,0 +1,191 @@
+// The one sequence that ends a system, real or simulated: for `close`, `leave`, a signal and an expulsion.
+//
+//   leave:  steps end, actors move ─▶ hooks ─▶ all others stop ─▶ another node takes over ─▶ close
+//   close:  steps end ─▶ hooks ─▶ all others stop ─▶ resources ─▶ commits ─▶ threads ─▶ links, store
+//
+// Invariants:
+// - The deadline becomes a point in time once, and all stages share it (core/supervision/stage-times.ts).
+// - A leave ends in a close, even if it fails. A close overtakes a leave, which then starts no further stage.
+// - Whatever a stage has cut off is reported once, by the close.
+import { warnOfOptions } from '../../client/option-warnings.ts'
+import { type Drained, drainNode, drainOrder, leaveNode } from '../../core/cluster/leave.ts'
+import { type CutOff, InvalidCall, SystemClosed } from '../../core/errors.ts'
+import { checkTimeout } from '../../core/option-checks.ts'
+import { checkCloseOptions, type CloseOptions, type Ending, stopActors } from '../../core/supervision/close.ts'
+import { rejectAsks } from '../../core/supervision/shutdown.ts'
+import { type Deadline, stageTimes } from '../../core/supervision/stage-times.ts'
+import type { Core } from '../../core/thread/core.ts'
+import { withTimeout } from '../../core/timeout.ts'
+import { drainStore } from '../storage/store-close.ts'
+import { awaited } from '../../core/keep-alive.ts'
+
+/** The default deadline of `drain` and `leave`. */
+const LEAVE_TIMEOUT_MS = 30_000
+/** The deadline of an expelled node's close. Its keys run elsewhere, and nothing that it asks of other nodes is answered. */
+const EXPELLED_CLOSE_TIMEOUT_MS = 2_000
+/** How long worker threads get to exit by themselves after their actors have stopped, before they are terminated. */
+const THREAD_EXIT_TIMEOUT_MS = 1_000
+
+/** What a real and a simulated process do differently, in the order in which a close calls it. */
+export interface ClosingProcess extends Pick<Ending, 'threads' | 'hooksOn' | 'onActorsStopped'> {
+  /** Refuses calls from outside. Returns a promise if messages must be delivered before any actor stops. */
+  beginClose?(): Promise<void> | undefined
+  stopReplacingThreads(): void
+  usesStore(): boolean
+  /** Asks the other threads to exit, and terminates those that still run after `ms`. */
+  endThreads(ms: number): Promise<void>
+  /** Closes the links to other nodes, and the store. */
+  disconnect(): Promise<void>
+  /** Gives up whatever keeps the process alive. */
+  release(): Promise<void> | void
+}
+
+/** What the shutdown needs of a node's membership. */
+export interface ClusterMember {
+  readonly isExpelled: boolean
+  /** Tells the other nodes to send no more actors. */
+  announceLeaving(): void
+  /** Delivers the last frames, and tells the other nodes that this one has left. */
+  announceLeft(): Promise<void>
+}
+
+export class Shutdown {
+  /** Undefined unless the process is a node. */
+  cluster: ClusterMember | undefined
+  readonly #core: Core
+  readonly #process: ClosingProcess
+  readonly #cutOff: CutOff[] = []
+  /** Rejects the drains and the leave that are under way. */
+  readonly #onClose = new Set<() => void>()
+  #handingOver: Promise<Drained> | undefined
+  #leaving: Promise<Drained> | undefined
+  #closing: Promise<void> | undefined
+
+  constructor(core: Core, process: ClosingProcess) {
+    this.#core = core
+    this.#process = process
+  }
+
+  get isClosing(): boolean {
+    return this.#closing !== undefined
+  }
+
+  async drain(options: CloseOptions = {}): Promise<Drained> {
+    warnOfOptions('drain', options, { deadline: 'number' })
+    const { deadline = LEAVE_TIMEOUT_MS } = options
+    const { at } = this.#deadlineIn(timeToMove('drain', deadline))
+    return await this.#asLeavingNode('drain', () =>
+      drainNode(this.#core, this.#process.threads, drainOrder(this.#core, at, 'drain')),
+    )
+  }
+
+  async leave(options: CloseOptions = {}): Promise<Drained> {
+    warnOfOptions('leave', options, { deadline: 'number' })
+    const { deadline } = options
+    const isFirm = deadline !== undefined || this.cluster === undefined
+    return await (this.#leaving ??= this.#leave(
+      this.#deadlineIn(timeToMove('leave', deadline ?? LEAVE_TIMEOUT_MS), isFirm),
+    ))
+  }
+  /** A leave without its close, for a process that must exit on time. Its moves end early, after `moveMs`. */
+  handOver(ms: number, moveMs: number): Promise<Drained> {
+    return this.#handOver(this.#deadlineIn(ms), this.#deadlineIn(moveMs).at)
+  }
+
+  close(options: CloseOptions = {}): Promise<void> {
+    try {
+      checkCloseOptions(options)
+    } catch (error) {
+      return Promise.reject(error)
+    }
+    const { deadline = this.cluster?.isExpelled ? EXPELLED_CLOSE_TIMEOUT_MS : undefined } = options
+    return (this.#closing ??= this.#close(this.#deadlineIn(deadline ?? 0, deadline !== undefined)))
+  }
+  /** Closes the system. The error of an earlier `close` is ignored, because its caller has received it. */
+  dispose(): Promise<void> {
+    return this.#closing?.catch(() => {}) ?? this.close()
+  }
+  /** Closes an expelled node. The program has made no call that could reject, so an error becomes an event. */
+  closeExpelled(): Promise<void> {
+    return this.close().catch((error: unknown) =>
+      this.#core.emit('unhandledRejection', { actor: undefined, thread: 0, error }),
+    )
+  }
+
+  async #leave(deadline: Deadline): Promise<Drained> {
+    let drained: Drained = { moved: 0, left: [] }
+    try {
+      if (this.cluster !== undefined) drained = await this.#handOver(deadline, deadline.at)
+    } catch (error) {
+      if (!this.isClosing) await (this.#closing = this.#close(deadline))
+      throw error
+    }
+    await (this.#closing ??= this.#close(deadline))
+    return drained
+  }
+
+  #handOver(deadline: Deadline, movesEnd: number): Promise<Drained> {
+    return (this.#handingOver ??= this.#asLeavingNode('leave', async cluster => {
+      const drained = await leaveNode(
+        this.#core,
+        this.#ending(deadline, () => this.isClosing),
+        movesEnd,
+      )
+      await cluster.announceLeft()
+      return drained
+    }))
+  }
+
+  /** Rejects as soon as the system closes, because `work` might then never finish. */
+  #asLeavingNode(call: string, work: (cluster: ClusterMember) => Promise<Drained>): Promise<Drained> {
+    return new Promise((resolve, reject) => {
+      const { cluster } = this
+      if (cluster === undefined)
+        throw new InvalidCall(`${call}: this process is not a node of a cluster (createSystem: node)`)
+      const closed = (): void => reject(new SystemClosed(`${call}: the system is closed`))
+      if (this.isClosing || this.#core.phase.isClosed) return closed()
+      this.#onClose.add(closed)
+      cluster.announceLeaving()
+      void awaited(this.#core, work(cluster))
+        .finally(() => this.#onClose.delete(closed))
+        .then(resolve, reject)
+    })
+  }
+
+  async #close(deadline: Deadline): Promise<void> {
+    const core = this.#core
+    const process = this.#process
+    for (const closed of this.#onClose) closed()
+    const delivered = process.beginClose?.()
+    if (delivered !== undefined) await withTimeout(core, stageTimes(deadline, core.platform.now()).totalMs, delivered)
+    process.stopReplacingThreads()
+    let incomplete = await stopActors(
+      core,
+      this.#ending(deadline, () => false),
+    )
+    if (process.usesStore()) incomplete = await drainStore(core, process.threads(), deadline, incomplete)
+    rejectAsks(core)
+    await core.offloads.close()
+    await process.endThreads(THREAD_EXIT_TIMEOUT_MS)
+    await process.disconnect()
+    core.deadLetters.publish()
+    core.phase.advance('close')
+    await process.release()
+    if (incomplete !== undefined) throw incomplete
+  }
+
+  #deadlineIn(ms: number, isFirm = true): Deadline {
+    return { at: this.#core.platform.now() + ms, isFirm }
+  }
+  #ending(deadline: Deadline, isOvertaken: () => boolean): Ending {
+    const { threads, hooksOn, onActorsStopped } = this.#process
+    return { deadline, threads, hooksOn, onActorsStopped, cutOff: this.#cutOff, isOvertaken }
+  }
+}
+
+/** Programs compute a deadline from the time that is left, or read it from the environment. They must still leave. */
+function timeToMove(call: string, deadline: number): number {
+  const ms = Math.max(0, deadline)
+  checkTimeout(call, 'deadline', ms)
+  return ms
+}

@@ -1,0 +1,43 @@
+// The option `offload` of a system, which sizes the pool of `run`. Its names are those of Piscina.
+import { checkOptionKeys } from '../../core/behaviors/definition.ts'
+import { checkOption, checkPositive } from '../../core/option-checks.ts'
+import type { OffloadSettings } from '../../runtime/offload/offloading.ts'
+import type { ResourceLimits } from '../../runtime/threads/workers.ts'
+
+const MAX_THREADS = 1_024
+const RESOURCE_LIMITS = [
+  'maxOldGenerationSizeMb',
+  'maxYoungGenerationSizeMb',
+  'codeRangeSizeMb',
+  'stackSizeMb',
+] as const
+
+/** The pool of threads that run offloaded functions. */
+export interface OffloadOptions {
+  /** How many calls run at a time, each on its own thread. @default one for each core, and at least `minThreads` */
+  maxThreads?: number
+  /** How many threads start with the system, and stay while they are idle. The others end after 10 s. @default 0 */
+  minThreads?: number
+  /**
+   * Memory limits for each thread, as `new Worker` of Node.js takes them. Buffers do not count.
+   * @default those of Node.js
+   */
+  resourceLimits?: ResourceLimits
+}
+
+/** Throws InvalidCall for invalid options. */
+export function checkOffloadOptions(call: string, options: OffloadOptions = {}): OffloadSettings {
+  checkOptionKeys(`${call}: offload`, options, ['maxThreads', 'minThreads', 'resourceLimits'])
+  const { minThreads = 0, maxThreads, resourceLimits } = options
+  const checkCount = (name: string, count: number, min: number, max: number): void => {
+    const isValid = Number.isInteger(count) && count >= min && count <= max
+    checkOption(call, `offload.${name}`, count, isValid, `a whole number from ${min} to ${max}`)
+  }
+  if (maxThreads !== undefined) checkCount('maxThreads', maxThreads, 1, MAX_THREADS)
+  checkCount('minThreads', minThreads, 0, maxThreads ?? MAX_THREADS)
+  if (resourceLimits !== undefined) {
+    checkOptionKeys(`${call}: offload.resourceLimits`, resourceLimits, RESOURCE_LIMITS)
+    for (const name of RESOURCE_LIMITS) checkPositive(call, `offload.resourceLimits.${name}`, resourceLimits[name])
+  }
+  return { minThreads, maxThreads, resourceLimits }
+}

@@ -1,0 +1,40 @@
+// `system.backup`: the `dataDir`s of all nodes, and the store of persistent actors if it is SQLite, in one folder.
+//
+// Invariant: a node's folder in the backup restores all of its `dataDir`, so it has the store if the `dataDir` has.
+import { existsSync } from 'node:fs'
+import { link } from 'node:fs/promises'
+import { dirname, join, relative, sep } from 'node:path'
+import { InvalidCall } from '../../core/errors.ts'
+import { makeDirectory, syncDirectory } from '../../disk/node-disk.ts'
+import { type Backup, saveDataDirs, writeBackup } from '../../hosting/backup.ts'
+import { receiver, type Sends } from '../../hosting/host.ts'
+import { environmentOf } from '../../hosting/recording/recorded.ts'
+import { STORE_FILE } from '../../store/description.ts'
+import { backupStore } from '../../store/sql/backup.ts'
+/** The system compares this class with its own, to detect a second instance of this package. */
+export { InvalidCall }
+
+export const backUp = (system: Sends, folder: string): Promise<Backup> => writeBackup(system, folder, saveEverything)
+
+async function saveEverything(system: Sends, folder: string): Promise<Partial<Backup>> {
+  const { node, store } = receiver(system).core.platform
+  const saved = node === undefined ? {} : await saveDataDirs(system, folder)
+  const file = store?.file
+  if (file === undefined || !existsSync(file)) {
+    if (existsSync(folder) || file !== undefined) return saved
+    throw new InvalidCall(
+      `there is nothing to back up: ${store ? 'use pg_dump for PostgreSQL' : 'no node has a dataDir'}`,
+    )
+  }
+  const copy = join(folder, STORE_FILE)
+  await backupStore({ kind: 'sqlite', path: file }, copy)
+  if (node?.dataDir !== undefined && file.startsWith(node.dataDir + sep)) {
+    const inNode = join(folder, environmentOf(system).node!, relative(node.dataDir, file))
+    makeDirectory(dirname(inNode))
+    // some file systems have no hard links
+    await link(copy, inNode).catch(() => backupStore({ kind: 'sqlite', path: copy }, inNode))
+    syncDirectory(dirname(inNode))
+  }
+  const { stores = [], omitted = [] } = saved
+  return { ...saved, stores: [...stores, STORE_FILE], omitted: omitted.filter(({ path }) => path !== file) }
+}
