@@ -62,7 +62,8 @@ function isSharedRuntime(id: string, graph: ChunkingContext): boolean {
   const isLoadedBy = (file: RegExp): boolean => importers.values().some(one => file.test(one))
   if (isLoadedBy(/offload-worker\.ts$/) && isLoadedBy(/offload-pool\.ts$/)) return true
   return (
-    isLoadedBy(/(offload-worker|launch|threads[\\/]host-threads)\.ts$/) && isLoadedBy(/system[\\/](worker|system)\.ts$/)
+    isLoadedBy(/(offload-worker|launch|threads[\\/]host-threads)\.ts$/) &&
+    isLoadedBy(/system[\\/](worker|open-system)\.ts$/)
   )
 }
 
@@ -100,7 +101,7 @@ const output: OutputOptions = {
         minShareCount: 2,
       },
       // what createSystem loads, and threads do not
-      { name: 'system', test: /system[\\/]system\.ts$/, priority: 1 },
+      { name: 'system', test: /system[\\/]open-system\.ts$/, priority: 1 },
       // what only the threads of a node load
       { name: 'node-code', test: /cluster[\\/]node-code\.ts$/, priority: 1 },
       // what each thread of a system with a store loads, and what only the databases need
@@ -223,7 +224,7 @@ async function build(folder: string): Promise<void> {
   const dir = join(folder, `dist-${process.pid}`)
   // for the callers that have to require them: see create-system.ts
   const begins = globSync(
-    'src/{system/{launch,system,storage/backup,cluster/node-code},core/upgrade/rollout,inspect/probe/probe}.ts',
+    'src/{system/{launch,open-system,storage/backup,cluster/node-code},core/upgrade/rollout,inspect/probe/probe}.ts',
     {
       cwd: folder,
     },

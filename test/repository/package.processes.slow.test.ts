@@ -80,7 +80,7 @@ describe.each(packages)('$name', ({ name, folder, version, publishConfig }) => {
 
   test('loads at most eight of its files at the start of a program or thread', () => {
     const dist = join(installed(name), 'dist')
-    for (const start of globSync('{index,worker,start-system}.js', { cwd: dist })) {
+    for (const start of globSync('{index,worker,start-open-system}.js', { cwd: dist })) {
       const loaded = new Set([start])
       for (const file of loaded) {
         const imports = readFileSync(join(dist, file), 'utf8').matchAll(

@@ -1,8 +1,8 @@
 // The entry point `createSystem`. It loads the runtime lazily, when the first system is created.
 //
 // Invariants:
-// - A host thread never loads system.ts. It loads this file with users' modules before its first reply, so that must be
-//   fast.
+// - A host thread never loads open-system.ts. It loads this file with users' modules before its first reply, so that
+//   must be fast.
 // - A system uses the classes and registries of the package instance whose `createSystem` was called.
 import { createRequire } from 'node:module'
 import { evaluationHooks } from '../core/behaviors/evaluations.ts'

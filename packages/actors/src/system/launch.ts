@@ -7,7 +7,8 @@ import { InvalidCall } from '../core/errors.ts'
 import { assertNotBundled, isRequired } from '../runtime/offload/own-files.ts'
 import { type AnyNodeOptions, withAutoDefaults } from './options/auto-options.ts'
 import { checkSystemOptions, type SystemOptions, type SystemSettings } from './options/options.ts'
-import type { Hosts, System } from './system.ts'
+import type { Hosts } from './start-hosts.ts'
+import type { System } from './system.ts'
 /** `createSystem` compares this class with its own, to detect a second instance of this package. */
 export { InvalidCall }
 
@@ -23,8 +24,8 @@ export async function startSystem(given: SystemOptions<AnyNodeOptions>): Promise
     if (settings.threads > 0 || settings.node !== undefined) assertNotBundled('createSystem')
     const hosts = settings.threads === 0 ? undefined : await prepareHosts(settings)
     try {
-      let loaded = await import('./system.ts')
-      if (loaded.InvalidCall !== InvalidCall) loaded = createRequire(import.meta.url)('./start-system.js')
+      let loaded = await import('./open-system.ts')
+      if (loaded.InvalidCall !== InvalidCall) loaded = createRequire(import.meta.url)('./start-open-system.js')
       const system = await loaded.openSystem(options, settings, hosts, joining)
       if (system !== undefined) return system
     } finally {
