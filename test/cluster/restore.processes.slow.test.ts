@@ -111,6 +111,22 @@ test.skipIf(!hasPostgres)('of PostgreSQL', { timeout: 120_000 }, async () => {
   expectToGrow([...tokens, await token()])
 })
 
+test('a lock server in a copied data folder logs once for how long it grants nothing', async () => {
+  const root = temporaryFolder()
+  const warningsIn = async (folder: string): Promise<string[]> => {
+    const node = { name: 'a', cluster: `copied-${process.pid}` }
+    await using system = await createSystem({ threads: 0, dataDir: join(root, folder), node })
+    const warnings: string[] = []
+    system.on('log', ({ text }) => text.includes('grants no lock') && warnings.push(text))
+    const locks = await system.spawn(replicated(lockServer, { replicas: 1 }), { longest: 900_000 })
+    for (const name of ['one', 'two']) await (await mutex(locks, name).tryAcquire())?.release()
+    return warnings
+  }
+  expect(await warningsIn('data')).toEqual([])
+  cpSync(join(root, 'data'), join(root, 'copy'), { recursive: true })
+  expect(await warningsIn('copy')).toEqual([expect.stringMatching(/copied data folder.* for (8\d\d|900) s/)])
+})
+
 test('a restored lock server does not start while the clock is behind its backup', { timeout: 60_000 }, async () => {
   const root = temporaryFolder()
   const token = async (folder: string, backup?: string): Promise<bigint> => {

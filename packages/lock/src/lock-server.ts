@@ -157,6 +157,7 @@ export const lockServer = behavior(import.meta, {
     const quietMs = why === 'spawned' && !quiet ? longest - sinceStateLoss(ctx) : longest
     const quietUntil = quietMs > 0 ? ctx.elapsed() + quietMs : 0
     ctx.state.table = new LockTable({ counter: counterAt(ctx.now()), most: table.most, quietUntil })
+    if (why !== 'spawned') reportQuiet(ctx, 'has restarted without its locks')
   },
   handlers: {
     /**
@@ -291,10 +292,17 @@ function resetIfRecovered(ctx: Server): void {
   const quietMs = isRestore ? Math.max(longest, timeOf(counter) - at) : longest
   const quietUntil = Math.max(table.quietUntil, ctx.elapsed() - (ctx.now() - at) + quietMs)
   state.table = new LockTable({ counter, most: table.most, quietUntil })
+  reportQuiet(ctx, isRestore ? 'has started from a backup or a copied data folder' : 'was recovered')
   carryOut(
     ctx,
     [...clients].map(client => ({ do: 'unwatch', client })),
   )
+}
+
+function reportQuiet(ctx: Server, why: string): void {
+  const seconds = Math.round((ctx.state.table.quietUntil - ctx.elapsed()) / 1_000)
+  const wait = `it grants no lock for ${seconds} s, until earlier leases have ended; its option 'longest' sets that time`
+  if (seconds > 0) ctx.log.warn(`the lock server ${why}, so ${wait}`)
 }
 
 /** Carries out the table's effects in order. Returns the answer to this turn's `current` request, if there is one. */
