@@ -2,3 +2,4 @@
 //
 // Invariant: a name that @troupe/actors/hosting has released stays there too.
 export { ownCodec } from './core/values/sendable.ts'
+export { type LockHolder, lockHolderOf } from './hosting/detached.ts'

@@ -9,23 +9,15 @@
 // - The server does not learn which actor asks, as it would free the lock when that stops, while its code may still run.
 // - Only the server's own answer becomes Busy or WaitTimeout.
 import { Expired, MailboxFull, MoveInDoubt, NodeLost, type Ref, ThreadLost } from '@troupe/actors'
-import {
-  allSupport,
-  detached,
-  holderOf,
-  isPersistent,
-  joinLine,
-  lifeOf,
-  localNodeOf,
-  trackLock,
-} from '@troupe/actors/hosting'
+import { allSupport, detached, isPersistent, joinLine, lifeOf, localNodeOf, trackLock } from '@troupe/actors/hosting'
+import { type LockHolder, lockHolderOf } from '@troupe/actors/internal'
 import { Backlog } from './backlog.ts'
 import type { LockOptions, LockServer } from './client.ts'
 import { type LockPlatform, platformOf } from './client-platform.ts'
-import { DefaultOwner, type Holder } from './default-owner.ts'
-import { HeldLock, RENEWAL_SHARE, takeMovedLock } from './held-lock.ts'
+import { DefaultOwner } from './default-owner.ts'
+import { HeldLock, holdingsOf, RENEWAL_SHARE } from './held-lock.ts'
 import { ALL } from './lock.ts'
-import { Busy, lockErrorOf, LockLost, LockMismatch, WaitTimeout } from './lock-errors.ts'
+import { Busy, LockCycle, lockErrorOf, LockLost, LockMismatch, LockReentered, WaitTimeout } from './lock-errors.ts'
 import type { AcquireMore, Grant } from './lock-server.ts'
 import { requestId } from './request-id.ts'
 
@@ -50,7 +42,7 @@ const REPLY_MARGIN_MS = 5_000
 const MIN_REPEAT_MS = 250
 /** The longest one for a persistent server, which loses its open replies when it moves or reads its state again. */
 const PERSISTENT_REPEAT_MS = 1_000
-/** The delay before a lost server is asked again. */
+/** The delay before a request is sent again after an error. */
 const RETRY_DELAY_MS = 50
 
 export class Acquisition {
@@ -62,7 +54,7 @@ export class Acquisition {
   readonly #signals: readonly AbortSignal[]
   readonly #callerSignal: AbortSignal | undefined
   /** The actor or goroutine that asks, if any. */
-  readonly #holder: Holder | undefined
+  readonly #holder: LockHolder | undefined
   readonly #goroutineSignal: AbortSignal | undefined
   readonly #platform: LockPlatform
   readonly #owner: DefaultOwner | undefined
@@ -78,7 +70,7 @@ export class Acquisition {
 
   constructor(target: Target, wants: number, wait: number, lease: number, signal: AbortSignal | undefined) {
     const { locks, name, permits, delay } = target
-    const holder = (this.#holder = holderOf(locks))
+    const holder = (this.#holder = lockHolderOf(locks))
     const isSemaphore = target.kind === 'semaphore'
     this.#target = target
     this.#wait = wait
@@ -119,7 +111,7 @@ export class Acquisition {
   async run(isScoped = false): Promise<HeldLock> {
     const { locks, name, owner } = this.#target
     const holder = this.#holder
-    const moved = isScoped || this.#origin === undefined ? undefined : takeMovedLock(holder!, this.#origin)
+    const moved = isScoped || this.#origin === undefined ? undefined : this.#takeMovedLock()
     if (moved !== undefined) return moved
     holder?.reclaim(name)
     const untrack = trackLock(locks)
@@ -151,6 +143,13 @@ export class Acquisition {
       backlog?.leave()
       untrack?.()
     }
+  }
+  /** Returns the lock that an earlier run of `started` has got for an equal request, if the actor still holds it. */
+  #takeMovedLock(): HeldLock | undefined {
+    const { held } = holdingsOf(this.#holder!, this.#platform)
+    const moved = held.keys().find(lock => held.get(lock) === this.#origin && lock.remaining() > 0)
+    if (moved !== undefined) held.set(moved, undefined)
+    return moved
   }
   get #remainingMs(): number {
     return Math.max(0, this.#startedAt + this.#wait - this.#platform.now())
@@ -232,11 +231,20 @@ export class Acquisition {
   #mayRetry(error: unknown, began: number, left: number): boolean {
     // An ask that expired early was cut short by the caller's own deadline. A proxy gives up only just before its time.
     if (error instanceof Expired) return Math.min(left, this.#platform.now() - began) + REPLY_MARGIN_MS > ROUND_MS
+    if (LockReentered.is(error)) return this.#mayBeAbandoned(error.data.lock)
+    if (LockCycle.is(error)) return this.#mayBeAbandoned(error.data.path.at(-1)!.lock)
     if (this.#remainingMs === 0 || error === this.#refusal) return false
     // A thread or node that was lost before the ask was sent will not come back.
     if (error instanceof NodeLost || error instanceof ThreadLost) return error.ran !== 'no'
     // With time left, WaitTimeout means that a repeat has come too late.
     return error instanceof MoveInDoubt || error instanceof MailboxFull || WaitTimeout.is(error)
+  }
+  /** A named owner outlives its actor's incarnation. A deadlock on a grant that is left of that ends with the lease. */
+  #mayBeAbandoned(name: string): boolean {
+    if (this.#holder === undefined) return false
+    const { held, abandonedAt } = holdingsOf(this.#holder, this.#platform)
+    const lapsesAt = abandonedAt + this.#lease + (this.#target.delay ?? 0) + REPLY_MARGIN_MS
+    return this.#platform.now() < lapsesAt && !held.keys().some(lock => lock.name === name)
   }
   #pause(): Promise<void> {
     return (

@@ -4,13 +4,15 @@
 // for interleaved handlers and for background work: the others go on, and release what they hold. So such a request
 // gets an owner of its own.
 //
-// Invariant: of the requests that share an owner, at most one waits, and at most one is for each semaphore.
-import type { holderOf } from '@troupe/actors/hosting'
-
-export type Holder = NonNullable<ReturnType<typeof holderOf>>
+// Invariants:
+// - Of the requests that share an owner, at most one waits, and at most one is for each semaphore.
+// - Each incarnation of an actor is another owner, as the server may still have the grants of an earlier one.
+import type { LockHolder } from '@troupe/actors/internal'
 
 /** The open requests of one incarnation of an actor. */
 interface OpenRequests {
+  /** The incarnation's name as an owner. Nodes of 0.5.0 read what follows its last `#` as a number. */
+  name: string
   /** Those that the actor itself owns. */
   readonly owned: Set<DefaultOwner>
   /** How many have owners of their own. */
@@ -20,10 +22,11 @@ interface OpenRequests {
 
 /** By the actor's `ctx.signal`, which lasts as long as its requests can. */
 const openRequests = new WeakMap<AbortSignal, OpenRequests>()
+const nameOf = ({ id, incarnation }: LockHolder): string => (incarnation === undefined ? id : `${id} #${incarnation}`)
 
 /** One request of an actor, from the choice of its owner until it has failed or its lock has ended. */
 export class DefaultOwner {
-  readonly #holder: Holder
+  readonly #holder: LockHolder
   /** The name of the lock, if that is a semaphore. */
   readonly #semaphore: string | undefined
   readonly #open: OpenRequests
@@ -37,10 +40,15 @@ export class DefaultOwner {
   #outer: DefaultOwner | undefined = undefined
   #inner: DefaultOwner | undefined = undefined
 
-  constructor(holder: Holder, semaphore: string | undefined) {
+  constructor(holder: LockHolder, semaphore: string | undefined) {
     this.#holder = holder
     this.#semaphore = semaphore
-    this.#open = openRequests.get(holder.signal) ?? { owned: new Set(), concurrent: 0, lastNumber: 0 }
+    this.#open = openRequests.get(holder.signal) ?? {
+      name: nameOf(holder),
+      owned: new Set(),
+      concurrent: 0,
+      lastNumber: 0,
+    }
     openRequests.set(holder.signal, this.#open)
   }
 
@@ -51,18 +59,21 @@ export class DefaultOwner {
   /** Returns the name of the owner. Call it once. */
   choose(): string {
     const open = this.#open
-    const { id, enclosing } = this.#holder
+    const { enclosing } = this.#holder
     if (enclosing instanceof DefaultOwner && this.#mayNestIn(enclosing)) {
       this.#outer = enclosing
       enclosing.#inner = this
       this.#name = enclosing.#name
     } else {
       const isAlone = open.concurrent === 0 && open.owned.values().every(earlier => this.#continues(earlier))
-      this.#name = isAlone ? id : `${id} #${++open.lastNumber}`
+      this.#name = isAlone ? open.name : this.#newName()
     }
-    if (this.#name === id) open.owned.add(this)
+    if (this.#name === open.name) open.owned.add(this)
     else open.concurrent++
     return this.#name
+  }
+  #newName(): string {
+    return `${nameOf(this.#holder)} #${++this.#open.lastNumber}`
   }
   get name(): string {
     return this.#name
@@ -72,9 +83,10 @@ export class DefaultOwner {
     const open = this.#open
     this.#name = name
     this.#status = 'handler'
-    if (name === this.#holder.id) return void open.owned.add(this)
-    open.concurrent++
-    open.lastNumber = Math.max(open.lastNumber, Number(name.slice(name.lastIndexOf('#') + 1)))
+    if (/ #\d+$/.test(name)) return void open.concurrent++
+    // The actor keeps its name along with the lock, so that the server still finds its deadlocks.
+    open.name = name
+    open.owned.add(this)
   }
   #mayNestIn(enclosing: DefaultOwner): boolean {
     if (enclosing.#open !== this.#open || enclosing.#status === 'ended' || enclosing.#inner !== undefined) return false
@@ -108,9 +120,11 @@ export class DefaultOwner {
     this.#pipe = undefined
     return this.#holder.enclose(this, work)
   }
-  onEnded(): void {
+  /** `isAbandoned`: the server may keep the grant for a while, as after a rollback or a lapsed lease. */
+  onEnded(isAbandoned = false): void {
     this.#status = 'ended'
     if (this.#outer !== undefined) this.#outer.#inner = undefined
     if (!this.#open.owned.delete(this)) this.#open.concurrent--
+    else if (isAbandoned && this.#open.owned.size === 0) this.#open.name = this.#newName()
   }
 }

@@ -6,15 +6,16 @@
 // - `signal` is aborted when the lease ends, and never earlier without a reason.
 // - A suspended process detects the loss at its first use of `signal`, `remaining` or a guarded ref, without timers.
 // - When the incarnation of its actor ends, the signal aborts and renewals stop. The lock is released then only if no
-//   code may still use it. Otherwise that code releases it, or the lease lapses.
+//   code may still use it. Otherwise it is released when that code has ended, or the lease lapses.
 // - A cancelled `run` rejects before its function has stopped, so a release waits for that.
 // - A lock in its actor's state moves with it, unless code may still use it. The copy then goes on with the same grant.
 // - The copy counts its time from its unpacking. The move is committed later, and only if the original has as much left.
 import { NotSendable, type Ref } from '@troupe/actors'
-import { detached, holderOf, ownCodec, stateOf, trackLock } from '@troupe/actors/hosting'
+import { detached, ownCodec, stateOf, trackLock } from '@troupe/actors/hosting'
+import { type LockHolder, lockHolderOf } from '@troupe/actors/internal'
 import type { Grant, LockServer } from './client.ts'
 import { type LockPlatform, platformOf } from './client-platform.ts'
-import { DefaultOwner, type Holder } from './default-owner.ts'
+import { DefaultOwner } from './default-owner.ts'
 import type { Pass } from './fenced.ts'
 import { guardedRef, type Unfenced } from './guarded-ref.ts'
 import { LockLost, StaleToken } from './lock-errors.ts'
@@ -49,7 +50,7 @@ export interface Granted extends Grant {
   readonly renews: boolean
   readonly platform: LockPlatform
   /** The actor or goroutine that has acquired the lock, if any. */
-  readonly holder: Holder | undefined
+  readonly holder: LockHolder | undefined
   readonly owner: DefaultOwner | undefined
   /** True if the lock is for `using`. */
   readonly isScoped: boolean
@@ -65,14 +66,21 @@ interface PackedLock {
   readonly lossReason: LossReason | undefined
 }
 
-/** By the `ctx.signal` of an actor: the locks that have moved with it, and that `started` has not asked for again. */
-const movedLocks = new WeakMap<AbortSignal, Map<HeldLock, string | undefined>>()
+/** The locks of one incarnation of an actor or goroutine. */
+interface Holdings {
+  /** A lock that has moved with the actor has its `origin` here, until `started` has asked for it again. */
+  readonly held: Map<HeldLock, string | undefined>
+  /** Since when the server may have grants that the actor has left behind. Nobody renews those. */
+  abandonedAt: number
+}
+/** By `ctx.signal`. */
+const holdings = new WeakMap<AbortSignal, Holdings>()
 
-/** Returns the lock that an earlier run of `started` has got for an equal request, if the actor still holds it. */
-export function takeMovedLock({ signal }: Holder, origin: string): HeldLock | undefined {
-  const moved = movedLocks.get(signal) ?? new Map<HeldLock, string>()
-  for (const [lock, its] of moved) if (its === origin && moved.delete(lock) && lock.remaining() > 0) return lock
-  return undefined
+export function holdingsOf({ signal, incarnation, isStarting }: LockHolder, platform: LockPlatform): Holdings {
+  // A key's next actor has another id, and so cannot tell whether it is the first.
+  if (!holdings.has(signal))
+    holdings.set(signal, { held: new Map(), abandonedAt: incarnation || isStarting ? platform.now() : -Infinity })
+  return holdings.get(signal)!
 }
 
 /**
@@ -90,6 +98,7 @@ export class HeldLock implements AsyncDisposable {
    */
   readonly pass: Pass
   #granted: Granted
+  #holdings: Holdings | undefined
   #untrack: (() => void) | undefined
   #controller: AbortController | undefined = undefined
   /** Why the lock is no longer held; undefined while it is held. */
@@ -115,8 +124,10 @@ export class HeldLock implements AsyncDisposable {
     this.#begin(sent + lease * RENEWAL_SHARE - granted.platform.now())
     if (isScoped) this.#enterScope()
   }
-  #begin(renewInMs: number): void {
-    const { locks, renews, holder } = this.#granted
+  #begin(renewInMs: number, movedOrigin?: string): void {
+    const { locks, renews, holder, platform } = this.#granted
+    this.#holdings = holder && holdingsOf(holder, platform)
+    this.#holdings?.held.set(this, movedOrigin)
     this.#untrack = trackLock(locks, { value: this, canMove: () => !this.#isScoped && !this.#awaitsRenewal })
     this.#awaitEnd()
     if (renews) this.#renewIn(renewInMs)
@@ -204,13 +215,12 @@ export class HeldLock implements AsyncDisposable {
   #wake(ownerName: string | undefined): void {
     if (this.remaining() === 0) return
     const { locks, renews, origin } = this.#granted
-    const holder = holderOf(locks)!
+    const holder = lockHolderOf(locks)!
     const owner = ownerName === undefined ? undefined : new DefaultOwner(holder, undefined)
     owner?.resume(ownerName!)
-    movedLocks.set(holder.signal, (movedLocks.get(holder.signal) ?? new Map()).set(this, origin))
     this.#granted = { ...this.#granted, holder, owner }
     this.#awaitsRenewal = renews
-    this.#begin(0)
+    this.#begin(0, origin)
   }
 
   // ── renewal and end ───────────────────────────────────────────────────────────────────────────────────────────
@@ -248,9 +258,11 @@ export class HeldLock implements AsyncDisposable {
   readonly #onActorEnd = (): void => {
     const { delay, holder } = this.#granted
     this.#end('ended')
-    if (this.#isScoped || delay > 0 || holder!.mayStillRun()) return
+    const pipeEnds = this.#isScoped || delay > 0 ? undefined : holder!.pipeEnds()
+    if (pipeEnds === undefined) return
     // on failure, the lock is freed when its lease ends
-    const release = (): void => void this.#releaseAfterRuns(true).catch(() => {})
+    const free = (): Promise<unknown> => (this.#releasing ?? this.#releaseAfterRuns(true)).catch(() => {})
+    const release = (): void => void (pipeEnds.length === 0 ? free() : Promise.all(pipeEnds).then(free))
     if (!holder!.deferRelease(this.name, release)) release()
   }
   #end(why: LossReason): void {
@@ -259,7 +271,9 @@ export class HeldLock implements AsyncDisposable {
     this.#untrack?.()
     this.#clearEnd?.()
     this.#clearRenewal?.()
-    this.#granted.owner?.onEnded()
+    this.#granted.owner?.onEnded(why !== 'released')
+    if (this.#holdings?.held.delete(this) && why !== 'released')
+      this.#holdings.abandonedAt = this.#granted.platform.now()
     this.#granted.holder?.endSignal.removeEventListener('abort', this.#onActorEnd)
     this.#abort()
   }

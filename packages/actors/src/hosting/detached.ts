@@ -78,9 +78,19 @@ export interface Holder {
   /** True in the actor's `started` hook. */
   readonly isStarting: boolean
 }
+export interface LockHolder extends Holder {
+  /** Tells apart the actor's incarnations, as a decimal number such as `2.1`. Undefined for its first one. */
+  readonly incarnation: string | undefined
+  /** When `endSignal` aborts: the ends of the actor's piped promises. Undefined if a handler may still be running. */
+  pipeEnds(): Promise<void>[] | undefined
+}
 
 /** Describes the actor or goroutine that holds the ref, and its code that runs now. Undefined for other code. */
 export function holderOf(ref: AnyRef): Holder | undefined {
+  return lockHolderOf(ref)
+}
+/** Like `holderOf`, with the members that only `@troupe/lock` may rely on. */
+export function lockHolderOf(ref: AnyRef): LockHolder | undefined {
   const owner = (ref as unknown as ActorRef).owner as Cell | undefined
   if (owner === undefined) return undefined
   const { current: turn, extra, core } = owner
@@ -89,9 +99,11 @@ export function holderOf(ref: AnyRef): Holder | undefined {
   const cancellation = owner.loaded?.hasCancellable === true ? cancellationOf(owner) : undefined
   const serial = turn?.serial // Calls that end at once reuse one Turn.
   const isOpen = (): boolean => turn?.ended === false && turn.cell === owner && turn.serial === serial
-  const pipe = (): Work | undefined => owner.extra?.underWay?.entries.values().find(isPipe)
+  const pipes = (): IteratorObject<Work> => (owner.extra?.underWay?.entries ?? []).values().filter(isPipe)
+  const pipe = (): Work | undefined => pipes().find(Boolean)
   return {
     id: owner.address.id,
+    incarnation: incarnationOf(owner, context.lifeSignal),
     signal: context.lifeSignal,
     endSignal: lifeOf(ref) ?? extra!.run!.endSignal,
     cancelSignal: cancellation?.workSignal,
@@ -100,6 +112,7 @@ export function holderOf(ref: AnyRef): Holder | undefined {
     isBackground: () => !isOpen() || turn!.hasPiped,
     solePipe: () => (owner.extra?.pipes?.size === 1 && openTurns(owner).length === 0 ? pipe() : undefined),
     mayStillRun: () => contextsOfCutTurns.has(context) || pipe() !== undefined,
+    pipeEnds: () => (contextsOfCutTurns.has(context) ? undefined : Array.from(pipes(), ({ ended }) => ended!)),
     deferRelease: (resource, release) => deferRelease(owner, resource, release),
     reclaim: resource => releaseFor(owner, resource),
     cancelledRuns: (core as Core).offloads.watchCancelled(owner),
@@ -109,6 +122,16 @@ export function holderOf(ref: AnyRef): Holder | undefined {
   }
 }
 const isPipe = ({ kind }: Work): boolean => kind === 'piped promise'
+
+/** By actor: the signal of its last incarnation on this thread that was a holder, and how many were before it. */
+const lastHolders = new WeakMap<Cell, { readonly signal: AbortSignal; readonly count: number }>()
+/** The epoch rises with each move and revival. Restarts, cuts and upgrades in place only replace the signal. */
+function incarnationOf(cell: Cell, signal: AbortSignal): string | undefined {
+  let last = lastHolders.get(cell)
+  if (last?.signal !== signal) lastHolders.set(cell, (last = { signal, count: (last?.count ?? -1) + 1 }))
+  const epoch = cell.address.route?.epoch ?? cell.extra?.epoch ?? 0
+  return epoch + last.count === 0 ? undefined : `${epoch}.${last.count}`
+}
 
 /**
  * Returns the simulated clock of the ref's system, for code that measures time itself. Undefined outside simulations.

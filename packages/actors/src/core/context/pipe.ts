@@ -48,9 +48,10 @@ export function pipe(cell: Cell, promise: Promise<unknown>, then: string, args: 
     // Work that has taken the signal of a cancelled turn ends without a result, and without a fault.
     if (pipes.end(cell, number) !== undefined && !isCancellation(error)) cell.fault(error, then, undefined)
   }
-  void promise.then(deliver).catch(fail)
+  const ended = promise.then(deliver).catch(fail)
   const number = pipes.begin(cell, then)
   const work = beginWork(core, cell, 'piped promise', fail)
+  work.ended = ended
 }
 
 function asCut({ address: { id }, core }: Cell, method: string, cause: unknown): WorkCut {

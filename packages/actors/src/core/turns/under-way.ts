@@ -27,6 +27,8 @@ export interface Work {
   readonly cut: ((error: WorkCut) => void) | undefined
   /** Set if the work can move with the actor's state. */
   kept?: KeptWork | undefined
+  /** For a piped promise: resolves when that has settled, even after its actor has ended. */
+  ended?: Promise<void>
 }
 
 /** An actor's wait for the end of its work, so that it can move (core/supervision/settling.ts). */
