@@ -12,6 +12,7 @@ const INTERRUPTIBLE = new Set<Span['kind']>(['sleep', 'fetch', 'receive', 'selec
 
 const endOf = (span: Span): number => span.endedAt ?? Infinity
 const hasFailed = (span: Span): boolean => span.error !== undefined
+const wasCut = ({ error }: Span): boolean => causesOf(error).some(({ name }) => name === 'WorkCut')
 const isPlainTurn = ({ kind, step }: Span): boolean => kind === 'turn' && (step as StepOf<'ask'>).handler === 'plain'
 /** Returns the span of the handler, piped promise or goroutine that runs a step. */
 const codeOf = (span: Span): Span | undefined =>
@@ -55,6 +56,7 @@ function mayBeCancelled(span: Span | undefined): boolean {
 function mayFail(history: History, span: Span): boolean {
   const { step, kind, children, parent } = span
   if (kind === 'throw' || children.some(hasFailed) || mayBeCancelled(span) || history.losses.length > 0) return true
+  if (wasCut(span) && kind !== 'idle') return true
   if (kind === 'idle') return parent!.signalledAt !== undefined
   if ('on' in step && history.departingNodes.has(step.on[0]))
     return children.length < (step.do === 'goAll' ? step.body!.length : 1)
@@ -82,6 +84,29 @@ export function checkCompletion(history: History): void {
     } else if (children.length < expected || children.some(child => hasFailed(child) || endOf(child) > endOf(span)))
       history.violate('unfinished work counts as done', span)
   }
+}
+
+/** A move, a drain, a leave or an upgrade waits for half of its deadline before it cuts a wait that takes no signal. */
+export function checkCuts(history: History): void {
+  const earliest = Math.min(
+    ...history.spans.map(({ step, startedAt }) =>
+      'deadline' in step
+        ? startedAt + step.deadline / 2
+        : step.do === 'close'
+          ? startedAt
+          : step.do === 'join'
+            ? startedAt + 30_000
+            : Infinity,
+    ),
+  )
+  for (const span of history.spans)
+    if (
+      ['sleep', 'receive', 'select', 'send'].includes(span.kind) &&
+      wasCut(span) &&
+      !mayBeCancelled(span) &&
+      endOf(span) < earliest - PROPAGATION_MS
+    )
+      history.violate('work is cut early', span)
 }
 
 /** The goroutines of `started` exist once, however often that hook runs. */

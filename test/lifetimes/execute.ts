@@ -7,6 +7,7 @@ import {
   checkCancellation,
   checkChannels,
   checkCompletion,
+  checkCuts,
   checkLocks,
   checkRestart,
   checkStandingWork,
@@ -89,6 +90,7 @@ class Execution {
 
     if (await this.#settle()) {
       checkCompletion(history)
+      checkCuts(history)
       checkStandingWork(history)
       for (const error of this.#restarts) checkRestart(history, error)
       // Callers stop first, since a call would wake a key again.
@@ -178,10 +180,7 @@ class Execution {
     const states = history.statesOf(actor)
     for (const state of states) history.cancel(state)
     await this.#actors[actor]!.stop()
-    for (const state of this.#keys.has(actor) ? states : history.statesOf(actor)) {
-      history.cancel(state)
-      state.endedAt ??= this.#system.now()
-    }
+    for (const state of this.#keys.has(actor) ? states : history.statesOf(actor)) history.endState(state)
   }
 
   async #at({ ms, body = [] }: StepOf<'at'>, parent: Span): Promise<void> {

@@ -29,6 +29,8 @@ export interface Span {
   signalledAt?: number
   /** How often the actor has got its result. */
   deliveries: number
+  /** For a `state`: aborted at its end. */
+  readonly lifetime?: AbortController
 }
 
 export class History {
@@ -78,6 +80,11 @@ export class History {
   }
   cancel(span: Span): void {
     span.cancelledAt ??= this.clock.now()
+  }
+  endState(state: Span): void {
+    this.cancel(state)
+    state.endedAt ??= this.clock.now()
+    state.lifetime!.abort()
   }
   isRunning(span: Span): boolean {
     return span.endedAt === undefined && !this.endedNodes.has(span.node)

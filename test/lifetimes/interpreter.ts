@@ -28,7 +28,7 @@ export const LEASE_MS = 3_000
 export const ON_PURPOSE = 'thrown on purpose'
 
 export type Performer = Record<Handler, (ask: number, handles: Handles) => void> & {
-  rows(count: number, ms: number): Receiver<number>
+  rows(count: number, ms: number): { rows: Receiver<number>; state: number }
   finished(goroutine: number): void
   begin(step: number): void
   crash(): void
@@ -50,7 +50,9 @@ export interface Environment {
 }
 
 export const ignore = (): void => {}
-export const placeOf = ([name, number]: Location): Place => (name === '' ? thread(number) : node(name, number))
+/** A node has one worker thread, whose number changes for other nodes when an upgrade replaces it. */
+export const placeOf = ([name, number]: Location): Place =>
+  name === '' ? thread(number) : node(name, number === 0 ? 0 : undefined)
 
 /** Leaves out the channels that a step does not use, since an unused end changes what the end of a node does. */
 export function handlesFor(step: Step, { actors, locks, jobs, results }: Handles): Handles {
@@ -95,11 +97,8 @@ async function perform(env: Environment, step: Step, span: Span): Promise<void> 
   else if (step.do === 'lock') await lock(env, step, span)
   else if (step.do === 'finally') await runWithCleanup(env, step, span)
   else if (step.do === 'ask') await ask(env, step, span)
-  else if (step.do === 'stream') {
-    const rows = await Array.fromAsync(await handles.actors[step.actor]!.ask.rows(step.rows, step.ms))
-    if (rows.length !== step.rows || rows.some((row, index) => row !== index))
-      history.violate('a stream ends with wrong rows', span)
-  } else if (step.do === 'go') await go(env, step, span)
+  else if (step.do === 'stream') await readStream(env, step, span)
+  else if (step.do === 'go') await go(env, step, span)
   else if (step.do === 'goAll') {
     const members = step.body!.map(member => startOf(env, member, span))
     await ctx.goAll(members, { limit: step.limit, on: step.on && placeOf(step.on), ...abortOption(step, span) })
@@ -148,6 +147,19 @@ async function ask({ handles }: Environment, step: StepOf<'ask'>, span: Span): P
   sharedAsks.set(key, shared)
   if (shared.span !== span) span.children.push(shared.span)
   await shared.reply
+}
+
+/** As in Go, a channel stays open if its producer is stopped. So the reader gives up when that actor ends. */
+async function readStream({ handles }: Environment, step: StepOf<'stream'>, span: Span): Promise<void> {
+  const history = History.current
+  const { rows, state } = await handles.actors[step.actor]!.ask.rows(step.rows, step.ms)
+  const { signal } = history.spans[state]!.lifetime!
+  try {
+    for (let row = 0; row <= step.rows; row++)
+      if (((await rows.receive({ signal })).value ?? step.rows) !== row) history.violate('a stream loses a row', span)
+  } catch (error) {
+    if (!signal.aborted || !causesOf(error).includes(signal.reason)) throw error
+  }
 }
 
 async function go(env: Environment, step: StepOf<'go'>, span: Span): Promise<void> {

@@ -31,7 +31,7 @@ interface State extends Init {
   isFinished: boolean
   lock?: HeldLock
 }
-type Ctx = Context<State, 'delivered'>
+type Ctx = Context<State, keyof Performer | 'delivered'>
 
 const selfOf = (ctx: Ctx): Ref<Performer> => ctx.self as unknown as Ref<Performer>
 const nodeOf = (ctx: unknown): string => sites(ctx as Ctx)[0]!.name
@@ -73,11 +73,8 @@ async function started(ctx: Ctx, why: string): Promise<void> {
   const { state } = ctx
   const spawn = history.steps[state.step] as StepOf<'spawn'>
   if (why !== 'moved') {
-    for (const earlier of history.statesOf(spawn.actor)) {
-      history.cancel(earlier)
-      earlier.endedAt ??= history.clock.now()
-    }
-    state.span = history.begin('state', spawn, undefined).id
+    for (const earlier of history.statesOf(spawn.actor)) history.endState(earlier)
+    state.span = history.begin('state', spawn, undefined, { lifetime: new AbortController() }).id
   }
   const span = history.spans[state.span]!
   Object.assign(span, { node: nodeOf(ctx), version })
@@ -107,7 +104,11 @@ function handle(ctx: Ctx, ask: number, handles: Handles): Promise<void> {
   const history = History.current
   const parent = history.spans[ask]!
   const span = history.begin('turn', parent.step, parent, { node: nodeOf(ctx), state: history.spans[ctx.state.span] })
-  return history.run(span, () => runBody({ ctx, handles, routine, pipe: work => ctx.pipe(work, 'delivered') }, span))
+  const pipe = (work: Promise<number>): void => {
+    work.catch(() => {}) // `ctx.pipe` throws if the turn has been ended.
+    ctx.pipe(work, 'delivered')
+  }
+  return history.run(span, () => runBody({ ctx, handles, routine, pipe }, span))
 }
 
 const definition = {
@@ -129,7 +130,7 @@ const definition = {
     rows(ctx: Ctx, count: number, ms: number) {
       const rows = ctx.channel<number>({ capacity: count })
       ctx.go(produce(rows.sender, count, ms))
-      return rows.receiver
+      return { rows: rows.receiver, state: ctx.state.span }
     },
     crash() {
       throw new Error(ON_PURPOSE)
