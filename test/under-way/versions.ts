@@ -57,3 +57,19 @@ export const jobWorker = behavior(import.meta, {
   started: ctx => void ctx.go(work(ctx.state)),
   handlers: {},
 })
+/** Version 2 gives the goroutine a name. From version 7 on, only Troupe starts it again. */
+export const namingWorker = behavior(import.meta, {
+  name: `naming worker ${copy}`,
+  version,
+  state: (channels: Jobs) => channels,
+  upgrade: (_from, old: Jobs) => old,
+  started(ctx) {
+    if (version === 1) ctx.go(work(ctx.state))
+    else if (version < 7)
+      void ctx.go(work(ctx.state), { localName: 'work' }).done.then(
+        () => {},
+        () => {},
+      )
+  },
+  handlers: {},
+})

@@ -21,8 +21,8 @@ export interface GoContext<M = never> extends Scope {
   readonly mailbox: Receiver<M>
   /**
    * An AbortSignal. It is aborted when the goroutine is to stop; waits on its channels and `sleep` are then rejected.
-   * For a goroutine of `started` it is also aborted when a new one waits to take its place. Its waits then go on, so that it
-   * can finish its job and return.
+   * For a supervised goroutine, or one of `started`, it is also aborted when a new one waits to take its place. Its waits
+   * then go on, so that it can finish its job and return.
    */
   readonly signal: AbortSignal
   /** Writes lines for the system's `log` event. */
@@ -48,7 +48,7 @@ export interface Start<R, M = never> {
 
 /** The handle of a running goroutine, as returned by `go`. */
 export interface Task<R, M = never> {
-  /** The goroutine's unique id, which is never reused. */
+  /** The goroutine's unique id, which is never reused. For a supervised one: its actor's id and its `localName`. */
   readonly id: ActorId
   /**
    * Resolves with what the function returns, once all that it has spawned has stopped. Rejects with what it throws, or

@@ -99,9 +99,11 @@ export interface Scope {
   channel<T>(options?: ChannelOptions): Channel<T>
   /**
    * Starts a goroutine with copies of its arguments, and returns its task at once: `go(worker(jobs))`. Throws
-   * InvalidCall, NotSendable, MailboxFull or SystemClosed. Later errors reject `task.done`.
+   * InvalidCall, NotSendable, MailboxFull or SystemClosed. Later errors reject `task.done`. With a `localName`, an actor
+   * supervises the goroutine: it has at most one of that name, which follows it to other threads, nodes and versions.
+   * With `restart: true`, that goroutine starts again after it has thrown.
    */
-  go<R, M>(start: Start<R, M>, options?: SpawnOptions): Task<R, M>
+  go<R, M>(start: Start<R, M>, options?: SpawnOptions | { localName: string; restart?: boolean }): Task<R, M>
   go<A extends unknown[], R, M>(goroutine: Goroutine<A, R, M>, ...args: A): Task<R, M>
   /**
    * Runs goroutines that fail together, and resolves with their results in order: `await goAll([fetchUser(id),

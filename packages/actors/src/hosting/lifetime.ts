@@ -58,6 +58,7 @@ export function stopIfRenewable(ctx: Sends, ref: AnyRef): boolean {
     cell.context.suspend()
     cutContext(cell)
   }
+  cell.extra!.supervisor?.hold()
   const ended = startedGoroutines(cell).map(goroutine => core.calls.adoptGoroutine(goroutine, 'replace', []))
   Promise.all(ended)
     .then(() => core.stop(cell.address, true))

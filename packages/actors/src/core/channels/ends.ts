@@ -58,28 +58,28 @@ export class Sender extends End {
   send(value: unknown, options?: WaitOptions): Promise<unknown> {
     if (options !== undefined && limitsWait('send', options)) return performWithin(this.sending(value), options)
     const { chan, owner } = this
-    if (chan.core.turnTracker !== undefined) noteSend(chan, owner, value)
+    if (chan.core.turnTracker !== undefined || (owner?.status ?? 'running') !== 'running') noteSend(chan, owner, value)
     return chan.send(value, owner)
   }
   trySend(value: unknown): boolean {
     const { chan, owner } = this
-    if (chan.core.turnTracker !== undefined) noteSend(chan, owner, value)
+    if (chan.core.turnTracker !== undefined || (owner?.status ?? 'running') !== 'running') noteSend(chan, owner, value)
     return chan.trySend(value, owner)
   }
   sending(value: unknown): ChannelCase {
     const { chan, owner } = this
-    if (chan.core.turnTracker !== undefined) noteSend(chan, owner, value)
+    if (chan.core.turnTracker !== undefined || (owner?.status ?? 'running') !== 'running') noteSend(chan, owner, value)
     return new ChannelCase(chan, owner, true, value)
   }
   get closed(): boolean {
     return this.chan.closed
   }
   close(): void {
-    this.chan.core.turnTracker?.running?.cannotUndo('channel')
+    noteChange(this.chan, this.owner)
     this.chan.close()
   }
   fail(error: unknown): void {
-    this.chan.core.turnTracker?.running?.cannotUndo('channel')
+    noteChange(this.chan, this.owner)
     this.chan.ensureStream().fail(error)
   }
   get signal(): AbortSignal {
@@ -88,9 +88,13 @@ export class Sender extends End {
 }
 
 /** A value leaves at once, even from a persistent actor's turn, as that turn may await its receiver. */
-function noteSend({ core }: Chan, owner: Cell | undefined, value: unknown): void {
-  core.checkEarlyReply?.(owner, 'send', value)
-  core.turnTracker!.running?.cannotUndo('channel')
+function noteSend(chan: Chan, owner: Cell | undefined, value: unknown): void {
+  chan.core.checkEarlyReply?.(owner, 'send', value)
+  noteChange(chan, owner)
+}
+function noteChange(chan: Chan, owner: Cell | undefined): void {
+  chan.core.turnTracker?.running?.cannotUndo('channel')
+  if (owner !== undefined && owner.status !== 'running') chan.core.spawning.dismissReaders(owner, chan)
 }
 
 export class Receiver extends End {

@@ -6,6 +6,7 @@ import type { DeadLetters } from '../actors/dead-letters.ts'
 import type { ChannelState, ForwardingRecord } from './relocation.ts'
 import type { NodeInfo } from '../peers/node-settings.ts'
 import type { MessagingThread } from '../messaging/thread.ts'
+import type { Chan } from './channel.ts'
 
 type HandoverCall = 'takeChannel' | 'settleChannels' | 'findChannel' | 'openAsks'
 
@@ -32,6 +33,8 @@ export interface ChannelThread extends MessagingThread {
   /** `has` is true while this thread disconnects from a thread of a leaving node. */
   readonly retirements: MessagingThread['retirements'] & { has(thread: number): boolean }
   readonly stalls: MessagingThread['stalls'] & { isBlocked(thread: number): boolean }
+  /** Notes a send or a close by which a moving actor may end its goroutines (core/context/goroutine-adoption.ts). */
+  readonly spawning: { dismissReaders(cell: Cell, chan: Chan): void }
   readonly calls: MessagingThread['calls'] & {
     ask(thread: number, operation: HandoverCall, args: unknown): Promise<unknown>
     /** Sends a retiring thread's successor the current location of each channel that has moved away from here. */

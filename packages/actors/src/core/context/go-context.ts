@@ -19,6 +19,7 @@ import { TimerNode } from '../timers.ts'
 import { pendingStop, rejectAsEnded } from '../channels/waiter.ts'
 import { threadOf, scopeOwner } from './thread.ts'
 import type { WaitNode, Waits } from '../turns/waits.ts'
+import { goSupervised, type SupervisedTask } from './supervised-task.ts'
 
 export class GoContext extends ActorScope {
   readonly #context: Context
@@ -68,8 +69,10 @@ export class GoContext extends ActorScope {
     return slept
   }
 
-  override go(what: unknown, ...rest: unknown[]): Task {
-    return this.#running.go(this[scopeOwner](), what, rest)
+  override go(what: unknown, ...rest: unknown[]): Task | SupervisedTask {
+    const cell = this[scopeOwner]()
+    this.#running.checkNotStopping('go')
+    return goSupervised(cell, what, rest[0]) ?? this.#running.go(cell, what, rest)
   }
   override goAll(calls: Iterable<unknown>, options?: GroupOptions): Promise<unknown[]> {
     this[scopeOwner]()

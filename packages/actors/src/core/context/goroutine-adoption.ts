@@ -3,7 +3,8 @@
 //
 // Invariants:
 // - The two never run side by side, and Troupe does not interrupt the earlier one for the new one's sake.
-// - If the earlier one ends by itself, that is the task's outcome. If it is stopped, cut or lost, the new one starts.
+// - If the earlier one ends by itself, that is the task's outcome. If it makes way, or is stopped, cut or lost, the new
+//   one starts. The runs of a supervised goroutine (goroutine-supervisor.ts) follow each other by the same calls.
 // - An adopted goroutine whose thread or code must go is asked to end: its signal aborts, but its waits go on.
 import type { Address } from '../actors/address.ts'
 import type { Chan } from '../channels/channel.ts'
@@ -14,12 +15,13 @@ import { FIRST_REMOTE_THREAD } from '../platform.ts'
 import { describeArguments } from '../supervision/argument-text.ts'
 import { askGoroutineToEnd, cutGoroutine, reportCut } from '../supervision/cuts.ts'
 import { isAlive, requestStop } from '../supervision/lifecycle.ts'
-import { DEFAULT_WORK_LIMIT_MS, SETTLE_POLL_MS } from '../supervision/settling.ts'
-import { watchHookRun } from '../supervision/started-goroutines.ts'
+import { DEFAULT_WORK_LIMIT_MS } from '../supervision/settling.ts'
+import { startedGoroutines, watchHookRun } from '../supervision/started-goroutines.ts'
 import type { Cell } from '../turns/cell.ts'
 import { movedOnError } from '../turns/waits.ts'
 import type { GoroutineRunner } from './goroutine-run.ts'
-import { threadOf } from './thread.ts'
+import { type ContextThread, threadOf } from './thread.ts'
+import { statusChange } from '../turns/status.ts'
 
 /** What the new goroutine wants: to stand for the earlier one, to run in its place, or only to learn its outcome. */
 export type AdoptionWish = 'adopt' | 'replace' | 'await'
@@ -48,12 +50,11 @@ export async function adopt(cell: Cell, adoption: Adoption): Promise<unknown> {
   const { earlier, args, wish, isObserved, isStopped, mailboxTaken, begin } = adoption
   const core = threadOf(cell)
   const { address } = earlier
-  const context = cell.context!
   const channels = channelIdsIn(cell, args)
   const isLatest = watchHookRun(cell)
   const isCurrent = (): boolean => isLatest() && isAlive(cell) && !isStopped() && !core.phase.isStopping
   let answer: AdoptionAnswer = 'superseded'
-  if (address.home >= FIRST_REMOTE_THREAD && !supports(core.nodes.releaseOf(address.home), 'adoptedGoroutines')) {
+  if (!threadSupports(core, address.home, 'adoptedGoroutines')) {
     if (!core.peers.hasLost(address.home)) reportCut(cell, 'goroutine')
     answer = 'ended'
   }
@@ -61,8 +62,9 @@ export async function adopt(cell: Cell, adoption: Adoption): Promise<unknown> {
     const asked = core.calls.adoptGoroutine(address, isLatest() ? wish : 'await', channels)
     answer = await Promise.race([asked, mailboxTaken.then(() => 'different' as const)])
   }
-  // A `stopping` hook or a listener of `ctx.signal` may have told the earlier one to return, to make way for this one.
-  const mayBeDismissed = cell.loaded!.behavior.stopping !== undefined || context.isSignalTaken
+  // A node of 0.5.0 does not say whether the `stopping` hook has told its goroutine to return.
+  const mayBeDismissed =
+    cell.loaded!.behavior.stopping !== undefined && !threadSupports(core, address.home, 'supervisedGoroutines')
   if (typeof answer !== 'string' && !(mayBeDismissed && isCurrent())) {
     if (answer[0] === 'error') throw answer[1]
     return core.copyFor(answer[1], cell)
@@ -70,10 +72,27 @@ export async function adopt(cell: Cell, adoption: Adoption): Promise<unknown> {
   if (answer === 'different') earlier.giveBack()
   // The earlier one may run on an older node, or its start may still be on the way.
   if (answer === 'ended') core.stop(address, false).catch(() => {})
-  while (cell.status === 'leaving') await core.sleep(SETTLE_POLL_MS)
+  while (cell.status === 'leaving') await statusChange(cell)
   if (isCurrent()) return await begin()
   const cause = isStopped() ? undefined : movedOnError()
   throw new ActorStopped(`${address.id} was stopped`, { actor: address.id, method: 'body', ran: 'unknown', cause })
+}
+
+/**
+ * Called when an actor that is not running sends on a channel or closes it. Before a move, that is how a `stopping`
+ * hook or an abort listener tells a goroutine to return, which then has not completed its work.
+ */
+export function dismissReaders(cell: Cell, chan: Chan): void {
+  if (cell.extra?.origins === undefined || (cell.status !== 'leaving' && cell.turn?.method.name !== 'stopping')) return
+  for (const goroutine of startedGoroutines(cell)) threadOf(cell).calls.markUnfinished(goroutine, channelIdOf(chan))
+}
+
+export function threadSupports(
+  { nodes }: ContextThread,
+  thread: number,
+  feature: Parameters<typeof supports>[1],
+): boolean {
+  return thread < FIRST_REMOTE_THREAD || supports(nodes.releaseOf(thread), feature)
 }
 
 /** Numbers for the channels that have never left this thread, and so have no id of their own. */
@@ -81,39 +100,35 @@ const localNumbers = new WeakMap<Chan, number>()
 let lastLocalNumber = 0
 
 function channelIdsIn({ core }: Cell, args: readonly unknown[]): string[] {
-  return describeArguments(core, args).channels.map(chan => {
-    if (chan.key !== undefined) return chan.id
-    if (!localNumbers.has(chan)) localNumbers.set(chan, ++lastLocalNumber)
-    return `${chan.id} ${localNumbers.get(chan)}`
-  })
+  return describeArguments(core, args).channels.map(channelIdOf)
+}
+function channelIdOf(chan: Chan): string {
+  if (chan.key !== undefined) return chan.id
+  if (!localNumbers.has(chan)) localNumbers.set(chan, ++lastLocalNumber)
+  return `${chan.id} ${localNumbers.get(chan)}`
 }
 
 // ── on the thread of the earlier goroutine ─────────────────────────────────────────────────────────────────────
 
 /** Answers when the goroutine has ended. `channels`: the ids of those that the new one has. `from`: the actor's thread. */
 export function answerAdoption(
-  cell: Cell | undefined,
+  core: ContextThread,
+  address: Address,
   wish: AdoptionWish,
   channels: readonly string[],
   from: number,
 ): AdoptionAnswer | Promise<AdoptionAnswer> {
+  const cell = core.directory.at(core.routes.of(address))
   const runner = cell?.extra?.run as GoroutineRunner | undefined
-  if (cell === undefined || runner === undefined) return 'ended'
+  if (cell === undefined || runner === undefined) return core.spawning.unreportedEnds.get(address.id) ?? 'ended'
   if (channels.length > 0 && channelIdsIn(cell, runner.args).join() !== channels.join()) return 'different'
   const { promise, resolve } = Promise.withResolvers<AdoptionAnswer>()
-  const core = threadOf(cell)
-  const answerAfterSends = async (): Promise<void> => {
-    await flushSends(core.channels, cell)
-    resolve('ended')
-  }
-  runner.ended.then(
-    value => (runner.hasEndedByItself ? resolve(['value', value]) : answerAfterSends()),
-    (error: TroupeError) => (runner.hasEndedByItself ? resolve(['error', error]) : answerAfterSends()),
-  )
+  void endOf(runner).then(resolve)
   if (wish === 'await') return promise
   // A call is repeated after the loss of any thread, and must not supersede itself.
   if (runner.successor?.thread !== from) runner.successor?.supersede()
   runner.successor = { thread: from, supersede: () => resolve('superseded') }
+  if (runner.supervised !== undefined) askGoroutineToEnd(cell, 'its actor has moved, or has newer code')
   if (wish === 'replace' || core.upgrades.replaces(cell.loaded!)) {
     askGoroutineToEnd(cell, IS_REPLACED)
     const cancel = core.later(DEFAULT_WORK_LIMIT_MS, () => {
@@ -123,4 +138,25 @@ export function answerAdoption(
     runner.ended.then(cancel, cancel)
   }
   return promise
+}
+
+/** Resolves when the goroutine has ended. If another must go on with its work, its sends have arrived by then. */
+export async function endOf(runner: GoroutineRunner): Promise<AdoptionAnswer> {
+  const [end] = await Promise.allSettled([runner.ended])
+  if (runner.hasEndedByItself)
+    return end.status === 'fulfilled' ? ['value', end.value] : ['error', end.reason as TroupeError]
+  await flushSends(threadOf(runner.cell).channels, runner.cell)
+  return 'ended'
+}
+
+/**
+ * Notes that a goroutine's return will not complete its work, nor that of the goroutines above it. Unless `channel` is
+ * empty, this holds only for a goroutine that can receive from that channel.
+ */
+export function markUnfinished(cell: Cell | undefined, channel = ''): void {
+  const runner = cell?.extra?.run as GoroutineRunner | undefined
+  if (cell === undefined || runner === undefined || runner.isUnfinished) return
+  if (channel !== '' && !describeArguments(cell.core, runner.args).inputs.map(channelIdOf).includes(channel)) return
+  runner.isUnfinished = true
+  if (runner.owner !== undefined) threadOf(cell).calls.markUnfinished(cell.parent!, '')
 }

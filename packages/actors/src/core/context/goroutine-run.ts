@@ -4,7 +4,7 @@
 // - `ended` settles once, after the actor and its children have stopped, with the body's result or error.
 // - A stop aborts the signal, and rejects the body's current waits, or its next operation if it has none.
 // - The body then has a grace period to clean up. It may wait again, and an error that it throws is not a fault.
-// - A goroutine is never restarted.
+// - A goroutine is never restarted. A supervised one is followed by a new one (goroutine-supervisor.ts).
 // - A goroutine that ends leaves the goroutines that it started running, as in Go. One that is stopped stops them.
 // - All of them end with the actor whose turn started the first one, or with the system.
 import type { Address } from '../actors/address.ts'
@@ -35,6 +35,10 @@ import { Alarm } from '../timers.ts'
 import * as turns from '../turns/turns.ts'
 import { abandon, INCARNATION_ENDED } from '../turns/waits.ts'
 import { birthOf } from '../frames/channel-frame.ts'
+import { childrenOf } from '../supervision/started-goroutines.ts'
+import { TrackedAbort } from './abort-delivery.ts'
+import { markUnfinished } from './goroutine-adoption.ts'
+import type { SupervisedEntry } from './goroutine-supervisor.ts'
 
 /** Throws InvalidCall unless a received start request is consistent: `go` for a goroutine, `spawn` for an actor. */
 export function checkStart(call: 'spawn' | 'go', behavior: BehaviorValue, init: unknown): void {
@@ -44,6 +48,23 @@ export function checkStart(call: 'spawn' | 'go', behavior: BehaviorValue, init: 
     throw new InvalidCall(
       `${call}: ${behavior.name} cannot be started by this call: start goroutines with go(…), and actors with spawn(…)`,
     )
+}
+
+/** Delays the result of a supervised goroutine until the goroutines below it have ended, or it is stopped. */
+async function afterDescendants(cell: Cell, result: unknown): Promise<unknown> {
+  const value = await result
+  const signal = cell.context?.lifeSignal
+  const stopped = new Promise(resolve => signal?.addEventListener('abort', resolve))
+  for (let awaited = new Set<string>(); signal?.aborted === false;) {
+    const children = childrenOf(cell)
+    if (children.every(({ id }) => awaited.has(id))) break
+    awaited = new Set(children.map(({ id }) => id))
+    await Promise.race([
+      stopped,
+      Promise.all(children.map(child => threadOf(cell).calls.adoptGoroutine(child, 'await', []))),
+    ])
+  }
+  return value
 }
 
 const ABORTED_JOB =
@@ -60,6 +81,9 @@ export class GoroutineRunner {
   stopped: ActorStopped | undefined = undefined
   awaitLateChild: ((child: Address) => void) | undefined = undefined
   successor: { readonly thread: number; readonly supersede: () => void } | undefined = undefined
+  supervised: SupervisedEntry | undefined = undefined
+  /** True if the goroutine, or one below it, ends to make way for a successor. */
+  isUnfinished = false
   /** Set when the body begins. */
   mailbox: Channel | undefined = undefined
   /** The local actor that started the goroutine, if any. The result is copied for it. */
@@ -73,7 +97,7 @@ export class GoroutineRunner {
   readonly #servesMessage: boolean
   /** Set by `askToEnd`. It aborts only the body's own signal: its runs and its waits for locks go on. */
   #endRequest: TroupeError | undefined = undefined
-  #bodyAbort: AbortController | undefined = undefined
+  #bodyAbort: AbortController | TrackedAbort | undefined = undefined
   #args: readonly unknown[] | undefined = undefined
   #senders: readonly Sender[] | undefined = undefined
   #grace: Alarm | undefined = undefined
@@ -97,12 +121,12 @@ export class GoroutineRunner {
     return this.#args ?? (Array.isArray(this.cell.init) ? this.cell.init.slice(0, -1) : [])
   }
   get hasEndedByItself(): boolean {
-    return this.#senders !== undefined && (this.stopped ?? this.#cut ?? this.#endRequest) === undefined
+    return this.#senders !== undefined && (this.stopped ?? this.#cut) === undefined && !this.isUnfinished
   }
   /** Returns the body's `ctx.signal`, which follows that of its actor. */
   bodySignal(ofActor: AbortSignal): AbortSignal {
     if (this.#bodyAbort !== undefined) return this.#bodyAbort.signal
-    const abort = (this.#bodyAbort = new AbortController())
+    const abort = (this.#bodyAbort = this.cell.parent === undefined ? new AbortController() : new TrackedAbort())
     if (this.#endRequest !== undefined || ofActor.aborted) abort.abort(this.#endRequest ?? ofActor.reason)
     else ofActor.addEventListener('abort', () => abort.abort(ofActor.reason))
     return abort.signal
@@ -124,10 +148,16 @@ export class GoroutineRunner {
     turns.hook(
       cell,
       'body',
-      ctx => run(new GoContext(ctx as Context, this, mailbox), ...args),
+      ctx => {
+        const result = run(new GoContext(ctx as Context, this, mailbox), ...args)
+        return this.supervised === undefined ? result : afterDescendants(cell, result)
+      },
       (error, value) => {
-        // The successor of a goroutine that has not ended by itself goes on with its channels.
-        if (error !== undefined && (this.successor === undefined || this.hasEndedByItself)) {
+        const isAbortReceived = this.#bodyAbort instanceof TrackedAbort && this.#bodyAbort.isReceived
+        if (this.#endRequest !== undefined && (isAbortReceived || isCausedBy(error, WorkCut))) markUnfinished(cell)
+        // The next goroutine goes on with the channels of this one.
+        const restarts = this.supervised?.restarts === true && !(toRefusal(error) instanceof Refusal)
+        if (error !== undefined && !(this.hasEndedByItself ? restarts : this.successor !== undefined)) {
           this.#failCutStreams()
           producerDied(senders, error)
         }

@@ -24,6 +24,7 @@ import type { ThreadLocation } from '../peers/thread-ids.ts'
 import { childLabel, noteOrigin } from '../supervision/standing-work.ts'
 import type { Turn } from '../turns/turn.ts'
 import { awaited } from '../keep-alive.ts'
+import { goSupervised, type SupervisedTask } from './supervised-task.ts'
 
 type LogLevel = 'info' | 'warn' | 'error'
 
@@ -40,8 +41,9 @@ abstract class Scope {
     const by = this[scopeOwner]()
     return new Channel(threadOf(by).channels.make(options), by.cell)
   }
-  go(what: unknown, ...rest: unknown[]): Task {
-    return go(this[scopeOwner](), what, rest).task
+  go(what: unknown, ...rest: unknown[]): Task | SupervisedTask {
+    const by = this[scopeOwner]()
+    return goSupervised(by, what, rest[0]) ?? go(by, what, rest).task
   }
   goAll(calls: Iterable<unknown>, options?: GroupOptions): Promise<unknown[]> {
     return goAll(this[scopeOwner](), calls, options)
@@ -78,7 +80,7 @@ export abstract class SystemScope extends Scope {
   #refuseIfClosing(call: string): void {
     if (this.isClosing) throw new SystemClosed(`${call}: the system is closed`)
   }
-  override go(what: unknown, ...rest: unknown[]): Task {
+  override go(what: unknown, ...rest: unknown[]): Task | SupervisedTask {
     this.#refuseIfClosing('go')
     return super.go(what, ...rest)
   }

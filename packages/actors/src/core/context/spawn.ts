@@ -5,7 +5,7 @@
 // - A failed start rejects the promise of a top-level spawn, or emits an event in the parent's name.
 // - `init` is copied once for the actor, and kept unchanged for restarts.
 // - A goroutine's parent is the nearest actor among its starters. It may outlive a goroutine that started it, but not
-//   that actor. In a group, the parent is the group's anchor (goroutine-group.ts).
+//   that actor. In a group, the parent is the group's anchor (goroutine-group.ts). Below a supervised goroutine, it is that one.
 import { supports } from '../peers/release.ts'
 import { ownerOf } from '../supervision/cuts.ts'
 import { ActorRef } from '../actors/ref.ts'
@@ -41,6 +41,8 @@ import type { ContextThread } from './thread.ts'
 import { identify } from '../actors/keys.ts'
 import { free } from '../buffers.ts'
 import { setStatus } from '../turns/status.ts'
+import { type AdoptionAnswer, dismissReaders } from './goroutine-adoption.ts'
+import { GoroutineSupervisor } from './goroutine-supervisor.ts'
 
 export interface SpawnOptions {
   /** The thread to run the actor on. By default, the parent's thread, or the least loaded one. */
@@ -103,6 +105,8 @@ export class Spawning {
   readonly #pendingStarts: PendingStarts
   readonly #sourceNumbers = new SourceNumbers()
   readonly goroutines: GoroutineSpread
+  /** By the id of a supervised run: its end, until its actor has received that (goroutine-supervisor.ts). */
+  readonly unreportedEnds = new Map<string, Promise<AdoptionAnswer>>()
   constructor(core: ContextThread) {
     this.#core = core
     this.goroutines = new GoroutineSpread(core)
@@ -193,8 +197,9 @@ export class Spawning {
     anchor?: Address,
   ): { address: Address; outcome: Promise<unknown> } {
     const behavior = this.#core.upgrades.newest(known)
-    const parent = anchor ?? (by?.extra?.run === undefined ? by?.address : by.parent)
-    const owner = anchor === undefined ? by?.extra?.run?.owner : by && ownerOf(by)
+    const run = by?.extra?.run
+    const parent = anchor ?? (run === undefined || run.supervised !== undefined ? by?.address : by!.parent)
+    const owner = (anchor ?? run?.supervised) === undefined ? run?.owner : by && ownerOf(by)
     const started = this.#spawn({ call: 'go', behavior, init, options, by, parent, owner })
     const { address, outcome } = started
     if (by === undefined && options.on === undefined)
@@ -219,6 +224,11 @@ export class Spawning {
     }
     return started
   }
+
+  restoreSupervisor(cell: Cell, wire: unknown): void {
+    cell.extra!.supervisor = new GoroutineSupervisor(cell, wire as never)
+  }
+  readonly dismissReaders = dismissReaders
 
   /** Starts the anchor of a group of goroutines on this thread. It is a child of `by`, even if that is a goroutine. */
   anchor(by: Cell | undefined, behavior: GoroutineValue, init: unknown[]): { cell: Cell; ended: Promise<unknown> } {

@@ -12,8 +12,6 @@ import type { Chan } from '../channels/channel.ts'
 import { Channel, End, Receiver, Sender } from '../channels/ends.ts'
 import type { Outcome } from '../channels/stream.ts'
 import { type ActorId, ActorStopped, SystemClosed } from '../errors.ts'
-import { supports } from '../peers/release.ts'
-import { FIRST_REMOTE_THREAD } from '../platform.ts'
 import { isAlive } from '../supervision/lifecycle.ts'
 import { SETTLE_POLL_MS } from '../supervision/settling.ts'
 import type { Cell } from '../turns/cell.ts'
@@ -21,6 +19,8 @@ import { ownCodec } from '../values/sendable.ts'
 import type { GoroutineRunner } from './goroutine-run.ts'
 import { closeMailbox, newMailbox, reasonOf, Task } from './task.ts'
 import { type ContextThread, threadOf } from './thread.ts'
+import { threadSupports } from './goroutine-adoption.ts'
+import { SupervisedTask } from './supervised-task.ts'
 
 /** `mailbox` is missing if the goroutine has ended, or if the task stands for an earlier goroutine, whose it is not. */
 type PackedTask = [goroutine: ActorRef, end: Receiver | Outcome, mailbox?: Sender | undefined]
@@ -67,7 +67,7 @@ class TaskCopy {
     const core = this.#core
     const [{ address }, end] = this.#packed
     if (end instanceof Receiver && this.#outcome === undefined) {
-      if (canFollow(core, address)) void reportLoss(End.chanOf(end), address)
+      if (threadSupports(core, address.home, 'ownValues')) void reportLoss(End.chanOf(end), address)
       await End.chanOf(end).receive(undefined)
     }
     if (this.#by !== undefined) await core.calls.afterMessagesFrom(address.home, this.#by)
@@ -93,14 +93,13 @@ function packTask(task: Task): PackedTask {
     endChannels.set(task, { address, chan })
     // A value is being encoded, so no call can be sent now.
     core.later(0, () => {
-      if (canFollow(core, address)) core.calls.followGoroutine(address, new Sender(chan, undefined))
+      if (threadSupports(core, address.home, 'ownValues'))
+        core.calls.followGoroutine(address, new Sender(chan, undefined))
       reportEnd(chan, isAdopting ? endOfAdopted(task) : ended)
     })
   }
   return [goroutine, new Receiver(endChannels.get(task)!.chan, undefined), isAdopting ? undefined : mailbox]
 }
-const canFollow = ({ nodes }: ContextThread, { home }: Address): boolean =>
-  home < FIRST_REMOTE_THREAD || supports(nodes.releaseOf(home), 'ownValues')
 
 /** Settles when an adopted goroutine has ended. Its task may settle earlier, when the actor moves on, or never. */
 async function endOfAdopted(task: Task): Promise<unknown> {
@@ -158,6 +157,9 @@ async function relay(from: Channel, runner: GoroutineRunner | undefined): Promis
   }
 }
 
-const sendable = ownCodec('troupe task', (...packed: PackedTask) => new TaskCopy(packed))
+const sendable = ownCodec('troupe task', (...[ref, end, mailbox, name]: [...PackedTask, name?: string | undefined]) =>
+  name === undefined ? new TaskCopy([ref, end, mailbox]) : new SupervisedTask(ref, name, { mailbox }),
+)
+sendable(SupervisedTask, task => SupervisedTask.pack(task))
 sendable(Task, packTask)
 sendable(TaskCopy, task => TaskCopy.pack(task))

@@ -9,6 +9,7 @@
 import type { Address } from '../actors/address.ts'
 import { fromRefusal } from '../values/declared-refusals.ts'
 import {
+  noteIndirectGoroutine,
   noteMailboxInUse,
   noteStartedGoroutine,
   originOfCall,
@@ -54,7 +55,7 @@ export class Task {
     this.#by = by
     this.#address = address
     this.#mailbox = mailbox.sender
-    ended.catch((error: unknown) => this.#reportUnobserved(error))
+    ended.catch((error: unknown) => this.#done === undefined && reportUnobserved(core, this.id, error))
     this.#ended = ended.catch((error: unknown) => {
       throw reasonOf(core, this.#address, error)
     })
@@ -157,16 +158,14 @@ export class Task {
     outcome.resolve(adopt(cell, { earlier, args: copies, wish: isInPlace ? 'adopt' : 'replace', begin, ...use }))
     return { task, ended: task.#ended }
   }
+}
 
-  /** Emits a `fault` event for a failure if `done` was never read and the failure was not reported elsewhere. */
-  #reportUnobserved(error: unknown): void {
-    if (this.#done !== undefined) return
-    const { id } = this
-    if (error instanceof ActorStopped || isLoss(error) || error instanceof SystemClosed) return
-    if (error instanceof ActorFault && error.actor === id) return
-    const method = error instanceof Refusal || error instanceof NotSendable ? 'body' : 'go'
-    this.#core.emit('fault', { actor: id, method, error: this.#core.failures.portable(error), decision: 'stop' })
-  }
+/** Emits a `fault` event for a failure that no task waits for, unless it was reported elsewhere. */
+export function reportUnobserved(core: ContextThread, id: ActorId, error: unknown): void {
+  if (error instanceof ActorStopped || isLoss(error) || error instanceof SystemClosed) return
+  if (error instanceof ActorFault && error.actor === id) return
+  const method = error instanceof Refusal || error instanceof NotSendable ? 'body' : 'go'
+  core.emit('fault', { actor: id, method, error: core.failures.portable(error), decision: 'stop' })
 }
 
 /** Converts an internal failure into the error that `done` rejects with, such as the body's original exception. */
@@ -209,6 +208,7 @@ export function go(
   const { address, outcome } = core.spawning.goroutine(cell, goroutine, [...args, mailbox], options, anchor)
   const task = new Task(core, address, cell, outcome, mailbox)
   cell?.extra?.transactions?.ownTurn()?.started(address, task)
+  if (cell !== undefined && anchor === undefined) noteIndirectGoroutine(cell, address, args, outcome)
   return { task, ended: outcome }
 }
 

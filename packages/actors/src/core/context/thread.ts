@@ -10,6 +10,7 @@ import type { AdoptionAnswer, AdoptionWish } from './goroutine-adoption.ts'
 import type { SpawnCall, Spawning } from './spawn.ts'
 import type { TurnThread } from '../turns/thread.ts'
 import type { Turn } from '../turns/turn.ts'
+import type { SupervisorRequest } from './supervised-task.ts'
 
 /**
  * A thread's status as a target for moves and goroutines. `unavailable`: it is the main thread, is starting or retiring,
@@ -59,6 +60,10 @@ export interface ContextThread extends FailoverThread {
     afterMessagesFrom(thread: number, cell: Cell): Promise<void>
     /** Resolves when an earlier goroutine of `started` has ended, or cannot be adopted. Never rejects. */
     adoptGoroutine(goroutine: Address, wish: AdoptionWish, channels: readonly string[]): Promise<AdoptionAnswer>
+    /** Sends a request about the supervised goroutine `name` to its actor, wherever that is. */
+    supervise(actor: Address, name: string, request: SupervisorRequest): Promise<unknown>
+    /** Calls `markUnfinished` of goroutine-adoption.ts on the goroutine's thread. */
+    markUnfinished(goroutine: Address, channel: string): void
     /** Registers a goroutine as a child of `parent`, the parent of the goroutine that started it. */
     childAdopted(parent: Address, child: Cell): void
     /** Tells a parent on another thread of a goroutine that was started on a third one. `childLost` takes that back. */

@@ -156,7 +156,8 @@ export class RecordWriter {
     packing.calls = calls
     const { timerCount, restarts, origin } = extra
     const follows = extra.feed !== undefined || extra.subscriptions !== undefined
-    const has = timerCount > 0 || restarts.length > 0 || origin !== undefined || follows
+    const has =
+      timerCount > 0 || restarts.length > 0 || origin !== undefined || follows || extra.supervisor !== undefined
     const any = calls || has || (extra.watching?.size ?? 0) > 0
     const extras = (): StateExtras => ({ ...runtimeStateOf(cell), timersMade: timerCount, restarts })
     packing.runtimeState = any ? copyBytes(core.platform.codec.pack(extras())) : NOTHING

@@ -351,6 +351,8 @@ export class Departures {
       to: core.threadIds.place(request.to),
       ms,
     })
+    // Goroutines, tasks and channel ends that stay on this thread may refer to the cell for ever.
+    cell.state = cell.init = undefined
     request.done(undefined)
   }
 

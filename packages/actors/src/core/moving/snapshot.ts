@@ -186,7 +186,8 @@ export function runtimeStateOf(cell: Cell): RuntimeStateWire {
  */
 function feedOf(cell: Cell): CallData[] {
   const { extra, parent } = cell
-  const mayHaveStanding = extra?.hasRareFields === true && (parent !== undefined || extra.origins !== undefined)
+  const mayHaveStanding =
+    extra?.hasRareFields === true && (parent !== undefined || (extra.origins ?? extra.supervisor) !== undefined)
   const standing = mayHaveStanding ? standingWorkOf(cell) : undefined
   if (extra?.feed === undefined && extra?.subscriptions === undefined && standing === undefined) return []
   const data = [extra!.feed?.data(), [...(extra!.subscriptions ?? [])]]

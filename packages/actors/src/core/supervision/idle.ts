@@ -32,6 +32,7 @@ export function hasWork(cell: Cell, asking?: Turn): boolean {
     hasCalledItself ||
     hasOwnWork(cell, asking) ||
     hasWorkUnderWay(cell) ||
+    cell.extra?.supervisor?.hasWork === true ||
     Boolean(cell.extra?.pipes?.size)
   )
 }
@@ -39,7 +40,7 @@ export function hasWork(cell: Cell, asking?: Turn): boolean {
 /** True if the actor is between turns, and has goroutines of `started`, but no work that this hook has not begun. */
 export function hasOnlyStartedWork(cell: Cell): boolean {
   const { extra } = cell
-  if (extra?.origins === undefined || isInTurn(cell) || startedGoroutines(cell).length === 0) return false
+  if (extra?.hasRareFields !== true || isInTurn(cell) || startedGoroutines(cell).length === 0) return false
   const entries = [...(extra.underWay?.entries ?? [])]
   if (entries.length === 0 ? hasWorkUnderWay(cell) : entries.some(work => !work.isBegunByStarted)) return false
   const isAtWork = (child: Cell): boolean => !isStartedGoroutine(cell, child.address) && hasWork(child)

@@ -153,6 +153,7 @@ export function arrive(cell: Cell, runsHook: boolean): void {
   endLost(cell)
 }
 function runStartedHook(cell: Cell, why: 'moved' | 'revived'): void {
+  cell.extra?.supervisor?.onArrived()
   const { started } = cell.loaded!.behavior
   if (started === undefined) return hasStarted(cell, why)
   offerEarlierGoroutines(cell)
@@ -185,6 +186,7 @@ function running(cell: Cell): void {
     cell.onStart = undefined
   }
   cell.extra?.feed?.onStarted()
+  cell.extra?.supervisor?.onRunning()
   turns.proceed(cell)
 }
 
@@ -258,7 +260,8 @@ function decide(cell: Cell, error: unknown, method: string, ended: boolean): voi
   const isResumable = !ended && more.run === undefined && !(isWorker && method === '(child)')
   const { decision, restarts } = supervise(cell.loaded!.supervision, more.restarts, error, now, isResumable)
   more.restarts = restarts
-  core.emit('fault', { actor, ...keyed, method, error: core.failures.portable(error), decision: decision.kind })
+  const kind = more.run?.supervised?.restarts === true ? 'restart' : decision.kind
+  core.emit('fault', { actor, ...keyed, method, error: core.failures.portable(error), decision: kind })
   act(cell, decision, error, method)
 }
 
@@ -505,6 +508,7 @@ function endOwnCalls(cell: Cell): void {
   extra.systemQueue = extra.interleavedSystemQueue = extra.endNotices = undefined
   if (extra.hasRareFields) {
     cancelTimers(cell)
+    extra.supervisor?.end()
     deathWatch.forget(cell)
   }
   threadOf(cell).feeds.stopHearing(cell)

@@ -16,8 +16,12 @@ import { threadOf } from './thread.ts'
 
 const MAX_AWAKE_MS = 3_600_000
 
-/** What moves with an actor: the origins of its work, and the numbers of the timers that keep it awake. */
-export type StandingWorkData = [origins: [name: string, origin: WorkOrigin][], awaitedTimers: number[]]
+/** What moves with an actor: the origins of its work, the timers that keep it awake, and its supervised goroutines. */
+export type StandingWorkData = [
+  origins: [name: string, origin: WorkOrigin][],
+  awaitedTimers: number[],
+  supervised?: unknown,
+]
 
 export const childLabel = ({ protocol }: Address): string => `child '${layersIn(protocol).at(-1)!.name}'`
 
@@ -70,10 +74,15 @@ export function warnOfDropped(cell: Cell, why: string, only?: 'subscription'): v
 /** Returns undefined if there is nothing to carry. */
 export function standingWorkOf({ extra }: Cell): StandingWorkData | undefined {
   const awaited = [...(extra!.timers?.values() ?? [])].filter(({ isAwaited }) => isAwaited)
-  if (extra!.origins === undefined && awaited.length === 0) return undefined
-  return [[...(extra!.origins ?? [])], awaited.map(({ number }) => number)]
+  const { origins, supervisor } = extra!
+  if ((origins ?? supervisor) === undefined && awaited.length === 0) return undefined
+  const data: StandingWorkData = [[...(origins ?? [])], awaited.map(({ number }) => number)]
+  if (supervisor !== undefined) data[2] = supervisor.toWire()
+  return data
 }
-export function restoreStandingWork({ extra }: Cell, [origins, awaitedTimers]: StandingWorkData): void {
+export function restoreStandingWork(cell: Cell, [origins, awaitedTimers, supervised]: StandingWorkData): void {
+  const { extra } = cell
+  if (supervised !== undefined) threadOf(cell).spawning.restoreSupervisor(cell, supervised)
   extra!.origins = new Map(origins)
   for (const number of awaitedTimers) extra!.timers!.get(number)!.isAwaited = true
 }

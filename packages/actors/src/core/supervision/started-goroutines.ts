@@ -11,10 +11,15 @@ import type { Cell } from '../turns/cell.ts'
 import type { WorkOrigin } from '../turns/extra.ts'
 import { describeArguments } from './argument-text.ts'
 import { threadOf } from './thread.ts'
+import { handlesMessage } from './standing-work.ts'
 
 /** How long a goroutine may run beside its successor. It exceeds the time that a stopped one has to clean up. */
 const MAX_OVERLAP_MS = 10_000
 const LABEL_PREFIX = '~goroutine '
+/** The label of a goroutine that the hook may have caused, but has not started itself. It is never adopted. */
+const INDIRECT_PREFIX = '~goroutine via '
+/** Larger arguments of such a goroutine are not compared, as it may be one of many jobs. */
+const MAX_COMPARED_VALUES = 100
 
 /** The latest run of an actor's `started` hook. */
 interface HookRun {
@@ -51,11 +56,31 @@ export function noteStartedGoroutine(
   goroutine: Address,
   origin: WorkOrigin,
   ended: Promise<unknown>,
+  label = labelOf(goroutine),
 ): void {
   const origins = (cell.ensureExtra().origins ??= new Map())
-  const forget = (): void => void origins.delete(labelOf(goroutine))
-  origins.set(labelOf(goroutine), origin)
+  const forget = (): void => void origins.delete(label)
+  origins.set(label, origin)
   ended.then(forget, forget)
+}
+
+/** Records a goroutine that no caller has asked for: one of the hook's goroutines starts it, or the actor's call to itself. */
+export function noteIndirectGoroutine(
+  by: Cell,
+  goroutine: Address,
+  args: readonly unknown[],
+  ended: Promise<unknown>,
+): void {
+  const { core, parent, address, current } = by
+  const actor = by.extra?.run === undefined ? by : parent && core.directory.at(threadOf(by).routes.of(parent))
+  if (actor?.loaded?.behavior.started === undefined) return
+  const isIndirect =
+    actor === by
+      ? current !== undefined && (current.sender?.id === address.id || !handlesMessage(by, current))
+      : isStartedGoroutine(actor, address) || actor.extra?.origins?.has(INDIRECT_PREFIX + address.id)
+  if (!isIndirect) return
+  const { text = goroutine.id } = describeArguments(core, [goroutine.protocol.name, ...args], MAX_COMPARED_VALUES)
+  noteStartedGoroutine(actor, goroutine, `started as ${text}`, ended, INDIRECT_PREFIX + goroutine.id)
 }
 
 /** Finds a goroutine of an earlier run of the hook that has this origin. `giveBack` is for one that differs after all. */
@@ -74,8 +99,10 @@ export function noteMailboxInUse(cell: Cell, goroutine: Address): void {
   if (isStartedGoroutine(cell, goroutine)) cell.extra!.origins!.set(labelOf(goroutine), 'started')
 }
 
-export function isStartedGoroutine({ extra }: Cell, child: Address): boolean {
-  return extra?.origins?.has(labelOf(child)) === true
+export function isStartedGoroutine({ extra, core }: Cell, child: Address): boolean {
+  return (
+    extra?.origins?.has(labelOf(child)) || core.directory.at(child)?.extra?.run?.supervised?.isOfStartedHook === true
+  )
 }
 
 /** Called before `started` runs again. Offers it the earlier goroutines, and later warns of those that it has doubled. */
@@ -84,16 +111,25 @@ export function offerEarlierGoroutines(cell: Cell): void {
   const origins = cell.extra?.origins
   if (origins === undefined) return
   const earlier = new Map(startedGoroutines(cell).map(goroutine => [labelOf(goroutine), goroutine]))
-  for (const label of origins.keys()) if (label.startsWith(LABEL_PREFIX) && !earlier.has(label)) origins.delete(label)
-  if (earlier.size === 0) return
+  const indirect = new Set(
+    childrenOf(cell)
+      .map(({ id }) => INDIRECT_PREFIX + id)
+      .filter(label => origins.has(label)),
+  )
+  const isEarlier = (label: string): boolean => earlier.has(label) || indirect.has(label)
+  for (const label of origins.keys()) if (label.startsWith(LABEL_PREFIX) && !isEarlier(label)) origins.delete(label)
+  if (earlier.size + indirect.size === 0) return
   hookRuns.set((cell.context ??= core.contextOf(cell, undefined)), { earlier, counts: new Map() })
   core.later(MAX_OVERLAP_MS, () => {
     if (cell.status !== 'running') return
-    for (const [name, all] of Map.groupBy(startedGoroutines(cell), ({ protocol }) => protocol.name)) {
-      const old = all.filter(goroutine => earlier.has(labelOf(goroutine)))
-      if (old.length === 0 || old.length === all.length) continue
-      const what = `the goroutine '${name}' of '${layersIn(cell.address.protocol).at(-1)!.name}' runs twice`
-      const advice = "give it the same arguments each time, or do not begin it if the hook's second argument is 'moved'"
+    const kindOf = (child: Address) =>
+      isStartedGoroutine(cell, child) ? child.protocol.name : origins.get(INDIRECT_PREFIX + child.id)
+    for (const [kind, all] of Map.groupBy(childrenOf(cell), kindOf)) {
+      const old = all.filter(child => isEarlier(labelOf(child)) || isEarlier(INDIRECT_PREFIX + child.id))
+      if (kind === undefined || old.length === 0 || old.length === all.length) continue
+      const what = `the goroutine '${all[0]!.protocol.name}' of '${layersIn(cell.address.protocol).at(-1)!.name}' runs twice`
+      const advice =
+        "give it a localName in the options of ctx.go, or do not begin it if the hook's second argument is 'moved'"
       core.stateChecks.warnOnce(cell, `${what}, as started() runs again after a move; ${advice}`)
     }
   })

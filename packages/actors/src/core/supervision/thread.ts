@@ -38,7 +38,9 @@ export interface SupervisionThread extends ChannelThread {
     /** Frees a name. In a cluster, returns a promise that resolves once other nodes see the name as free. */
     release(name: string, address: Address): Promise<void> | undefined
   }
-  readonly spawning: {
+  readonly spawning: ChannelThread['spawning'] & {
+    /** Gives an actor the supervised goroutines of its snapshot or checkpoint. */
+    restoreSupervisor(cell: Cell, wire: unknown): void
     /** Notifies a parent that its child could not start. */
     reportFailedStart(parent: Address, error: unknown): void
   }

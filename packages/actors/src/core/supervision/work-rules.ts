@@ -35,7 +35,7 @@ export const WORK_RULES: Readonly<Record<RemainingKind, WorkRule>> = {
   goroutine: {
     atMove: 'cut',
     awaitedBy: 'leave',
-    advice: `${BEGIN_AGAIN}, in a loop that ends when its ctx.signal aborts`,
+    advice: 'or give the goroutine a localName, and pass its ctx.signal to the wait between two jobs',
   },
   turn: { atMove: 'cut', awaitedBy: 'leave', advice: 'as the state keeps what the handler had changed until then' },
   transaction: { atMove: 'goes on', awaitedBy: 'drain' },

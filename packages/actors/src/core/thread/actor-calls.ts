@@ -9,7 +9,12 @@ import type { Address } from '../actors/address.ts'
 import { fenceTo } from '../actors/gate.ts'
 import { moveFailure } from '../moving/snapshot.ts'
 import type { CalledThread } from './call-schemas.ts'
-import { type AdoptionAnswer, type AdoptionWish, answerAdoption } from '../context/goroutine-adoption.ts'
+import {
+  type AdoptionAnswer,
+  type AdoptionWish,
+  answerAdoption,
+  threadSupports,
+} from '../context/goroutine-adoption.ts'
 import { Calls } from '../messaging/calls.ts'
 import type { Cell } from '../turns/cell.ts'
 import { link, unlink } from '../turns/extra.ts'
@@ -28,6 +33,7 @@ import type { Ended } from '../turns/self-calls.ts'
 import { ended, lostWith, watched } from '../supervision/death-watch.ts'
 import { type CallName, callNames, calls } from './call-table.ts'
 import { hasStopped } from './calls/supervision-calls.ts'
+import { answerRequest, type SupervisorRequest } from '../context/supervised-task.ts'
 
 /** Wraps an address in a ref, so that it can be sent as an argument of a call. */
 const ref = (address: Address): ActorRef => new ActorRef(address, undefined)
@@ -145,12 +151,27 @@ export class ActorCalls extends Calls<CallName, CalledThread> {
   }
   async adoptGoroutine(address: Address, wish: AdoptionWish, channels: readonly string[]): Promise<AdoptionAnswer> {
     const { cell, gone } = this.#locate(address)
-    if (cell !== undefined || gone) return await answerAdoption(cell, wish, channels, this.core.platform.thread)
-    const { home } = address
-    if (home >= FIRST_REMOTE_THREAD && !supports(this.core.nodes.releaseOf(home), 'adoptedGoroutines')) return 'ended'
+    if (cell !== undefined || gone)
+      return await answerAdoption(this.core, address, wish, channels, this.core.platform.thread)
+    if (!threadSupports(this.core, address.home, 'adoptedGoroutines')) return 'ended'
     const retry = (): Promise<AdoptionAnswer> => this.adoptGoroutine(address, wish, channels)
     const answer = this.askActor(address, 'adoptGoroutine', [ref(address), wish, channels], false, retry)
     return (await answer.catch(() => 'ended')) as AdoptionAnswer
+  }
+  async supervise(actor: Address, name: string, request: SupervisorRequest): Promise<unknown> {
+    const { core } = this
+    const { cell, gone } = this.#locate(actor)
+    const retry = (): Promise<unknown> => this.supervise(actor, name, request)
+    if (cell === undefined && !gone && threadSupports(core, core.routes.threadIdOf(actor), 'supervisedGoroutines'))
+      return await this.askActor(actor, 'supervise', [ref(actor), name, request], false, retry)
+    return await new Promise(resolve => {
+      if (cell === undefined || !core.handoffs.departures.defers(cell, () => resolve(retry())))
+        resolve(answerRequest(ref(actor), cell, name, request))
+    })
+  }
+  markUnfinished(goroutine: Address, channel: string): void {
+    if (threadSupports(this.core, goroutine.home, 'supervisedGoroutines'))
+      this.#tell(goroutine, 'markUnfinished', channel)
   }
   followGoroutine(address: Address, end: object): void {
     this.#tell(address, 'followGoroutine', end)

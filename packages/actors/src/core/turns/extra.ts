@@ -92,6 +92,10 @@ interface Body {
   awaitLateChild: ((child: Address) => void) | undefined
   /** The actor whose work the goroutine is, if that is not its parent, but the starter of its group. */
   readonly owner: Address | undefined
+  /** Set if the goroutine has a `localName`. */
+  readonly supervised:
+    | { readonly name: string; readonly restarts: boolean; readonly isOfStartedHook: boolean }
+    | undefined
   /** Aborted when the goroutine's actor has stopped. */
   readonly endSignal: AbortSignal
   /** Set if a later run of `started` has adopted it: the thread of its actor (core/context/goroutine-adoption.ts). */
@@ -107,6 +111,18 @@ interface Body {
   cut(cause: TroupeError): boolean
   /** Called after the goroutine's actor has stopped. `error` is the cause of the stop, if there is one. */
   finish(error: TroupeError | undefined): void
+}
+
+/** An actor's goroutines that have a `localName` (core/context/goroutine-supervisor.ts). */
+interface Supervisor {
+  readonly hasWork: boolean
+  toWire(): unknown
+  /** Starts no more runs, until the actor has run `started` again. */
+  hold(): void
+  onArrived(): void
+  onRunning(): void
+  onMoved(to: number): void
+  end(): void
 }
 
 /**
@@ -146,6 +162,7 @@ class RareFields {
   stopsLast = false
   /** The goroutine's runner, if the actor is a goroutine. */
   run: Body | undefined = undefined
+  supervisor: Supervisor | undefined = undefined
   /** The actor's subscriptions to other actors' feeds. */
   subscriptions: ActorSubscriptions | undefined = undefined
   /** By sender: the number of the last numbered message received, for deduplication (core/messaging/once.ts). */

@@ -5,7 +5,7 @@
 // Invariants:
 // - An actor that cannot move stays alive, and keeps this thread alive.
 // - The work and the goroutines of an upgraded actor are cut at the limit. Those of other actors keep this thread alive,
-//   and the upgrade does not wait for them.
+//   and the upgrade does not wait for them. So does a goroutine of the program, unless its module has upgraded code.
 // - A goroutine that must end has its signal aborted, and is stopped after a grace period.
 // - A goroutine that `started` has adopted on another thread is asked to end at once, as its successor waits for that.
 // - The main thread cannot be replaced, so its actors are upgraded in place.
@@ -24,6 +24,7 @@ import { askGoroutineToEnd, type Cut, cutGoroutine, cutLeftWork } from '../super
 import { isSettling, settle, SETTLE_POLL_MS } from '../supervision/settling.ts'
 import { managesOwnWork } from '../turns/under-way.ts'
 import { reportLocations } from '../failover/revival.ts'
+import { defined, source } from '../behaviors/definition.ts'
 
 /** The poll interval while actors are leaving. */
 const POLL_INTERVAL_MS = 1
@@ -150,8 +151,15 @@ class Evacuation {
     if (this.#inPlace) return loaded !== undefined && extra?.run === undefined && this.#core.upgrades.replaces(loaded)
     if (isGroupProxy(cell)) return false
     if (this.#isUpgraded(address)) return true
-    if (extra?.run !== undefined) return parent === undefined || this.#isUpgraded(parent)
+    if (extra?.run !== undefined)
+      return parent === undefined ? this.#isOfUpgradedModule(cell) : this.#isUpgraded(parent)
     return !isSettling(cell) || settle(cell, Infinity)
+  }
+  #isOfUpgradedModule({ loaded }: Cell): boolean {
+    return (
+      loaded !== undefined &&
+      this.#limits.names.some(name => defined({ url: loaded.behavior[source].url, name }) !== undefined)
+    )
   }
   #hasUpgradedKeys(host: Cell): boolean {
     return this.#inPlace
@@ -172,10 +180,12 @@ class Evacuation {
     if (now < abortAt) return
     if (!this.#aborted.has(cell)) {
       this.#aborted.add(cell)
-      const cause = parent && cutGoroutine(cell, THREAD_ENDS)
+      const cause = parent !== undefined || this.#limits.isForced ? cutGoroutine(cell, THREAD_ENDS) : undefined
       cell.context?.abort(new ActorStopped(`${address.id}: ${THREAD_ENDS}`, { actor: address.id, cause }))
     }
-    if (now > stopAt) requestStop(cell, false)
+    if (now <= stopAt) return
+    cutGoroutine(cell, THREAD_ENDS)
+    requestStop(cell, false)
   }
 }
 
@@ -229,9 +239,11 @@ async function release(core: UpgradeThread): Promise<boolean> {
 }
 
 function isQuiet(core: UpgradeThread): boolean {
-  const { directory, handoffs, asks, routes, platform } = core
+  const { directory, handoffs, asks, routes, platform, spawning } = core
   if (!resourcesOf(core).isEmpty) return false
-  if (directory.size > 0 || handoffs.pending > 0 || asks.size > 0 || platform.stalled?.() === true) return false
+  if (directory.size > 0 || handoffs.pending > 0 || platform.stalled?.() === true) return false
+  // The task that a moved actor has left here may wait for an endless goroutine.
+  if (spawning.unreportedEnds.size > 0 || [...asks].some(({ method }) => method !== 'supervise')) return false
   for (const { held } of routes.all()) if (held.length > 0) return false
   return true
 }

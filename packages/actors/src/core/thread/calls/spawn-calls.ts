@@ -9,10 +9,30 @@ import {
   type SourceIndex,
 } from '../../behaviors/by-name.ts'
 import type { NamedSource, Source } from '../../behaviors/definition.ts'
-import { type AdoptionWish, answerAdoption } from '../../context/goroutine-adoption.ts'
+import { type AdoptionWish, answerAdoption, markUnfinished } from '../../context/goroutine-adoption.ts'
 import type { SpawnCall } from '../../context/spawn.ts'
 import { followGoroutine } from '../../context/task-copy.ts'
-import { byAll, byNode, endingCall, list, behaviorSchema, goSchemas, spawnSchemas, cellOf } from '../call-schemas.ts'
+import {
+  byAll,
+  type CallSchema,
+  byNode,
+  endingCall,
+  list,
+  behaviorSchema,
+  goSchemas,
+  spawnSchemas,
+  cellOf,
+} from '../call-schemas.ts'
+import { answerRequest, type SupervisorRequest } from '../../context/supervised-task.ts'
+
+const runEndSchema: CallSchema = { either: ['text', { items: [{ oneOf: ['value', 'error'] }, 'any'] }] }
+const supervisorRequestSchema: CallSchema = {
+  either: [
+    { items: [{ oneOf: ['go'] }, { items: ['text', list('any'), 'flag'] }] },
+    { items: [{ oneOf: ['ended'] }, 'text', runEndSchema] },
+    { items: [{ oneOf: ['await', 'stop', 'mailbox'] }] },
+  ],
+}
 
 export const spawnCalls = {
   spawn: byAll(spawnSchemas, (core, call: SpawnCall, from) => core.spawning.receive('spawn', call, from)),
@@ -37,8 +57,18 @@ export const spawnCalls = {
     byAll(
       ['ref', { oneOf: ['adopt', 'replace', 'await'] }, list('text')],
       (core, [ref, wish, channels]: [ActorRef, AdoptionWish, string[]], from) =>
-        answerAdoption(cellOf(core, ref), wish, channels, from),
+        answerAdoption(core, ref.address, wish, channels, from),
     ),
+  ),
+  supervise: endingCall(
+    byAll(
+      ['ref', 'text', supervisorRequestSchema],
+      (core, [ref, name, request]: [ActorRef, string, SupervisorRequest]) =>
+        answerRequest(ref, cellOf(core, ref), name, request),
+    ),
+  ),
+  markUnfinished: byAll(['ref', 'text'], (core, [ref, channel]: [ActorRef, string]) =>
+    markUnfinished(cellOf(core, ref), channel),
   ),
   followGoroutine: byAll(['ref', 'any'], (core, [ref, end]: [ActorRef, unknown]) =>
     followGoroutine(cellOf(core, ref), end),

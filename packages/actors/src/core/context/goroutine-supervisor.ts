@@ -1,0 +1,279 @@
+// Supervises the goroutines that an actor has given a `localName`. The list moves with the actor, and is part of its
+// checkpoints. One name has a series of **runs**, each an ordinary goroutine on the thread where the actor was then.
+//
+// Invariants:
+// - A name has at most one run. The next one starts when that has ended, or its thread is lost.
+// - A run that ends by itself settles its name, unless it has failed and may restart. After any other end, a new one starts.
+// - The end of a run reaches the actor wherever it is. Until then, the run's thread keeps it for those who ask.
+// - After a move, no run starts before `started` has had the chance to give it new arguments.
+import type { Address } from '../actors/address.ts'
+import { ActorRef } from '../actors/ref.ts'
+import { findSourceToHost } from '../behaviors/by-name.ts'
+import { allDefined, body } from '../behaviors/definition.ts'
+import { type Channel, End } from '../channels/ends.ts'
+import type { Outcome } from '../channels/stream.ts'
+import { ActorFault, ActorStopped, InvalidCall, SystemClosed } from '../errors.ts'
+import { originOfCall, takeEarlierGoroutine } from '../supervision/started-goroutines.ts'
+import { type Restarts, supervise } from '../supervision/strategy.ts'
+import type { Cell } from '../turns/cell.ts'
+import { type AdoptionAnswer, endOf, threadSupports } from './goroutine-adoption.ts'
+import type { GoroutineRunner } from './goroutine-run.ts'
+import type { GoroutineValue } from './goroutine.ts'
+import { closeMailbox, newMailbox, reasonOf, reportUnobserved } from './task.ts'
+import { type ContextThread, threadOf } from './thread.ts'
+
+/** How many outcomes an actor keeps, besides those of the names that its `started` hook uses. */
+const MAX_OUTCOMES = 100
+/** For this long after a move no outcome is dropped, as `started` and the waiting tasks have yet to ask for them. */
+const ARRIVAL_MS = 10_000
+
+/** What a call of `go` asks for. The goroutine is given by its name, as each node has its own modules. */
+export type GoroutineSpec = readonly [goroutine: string, args: readonly unknown[], restart: boolean]
+
+/** The record of one name. It is sent to other nodes as it is. Only `outcome` and `isStopped` remain at the end. */
+interface EntryWire {
+  spec?: GoroutineSpec
+  mailbox?: Channel
+  run?: ActorRef | undefined
+  isStopped?: boolean | undefined
+  /** True if `run` has been stopped, and the name was used again before it had ended. */
+  isRunObsolete?: boolean
+  outcome?: Outcome
+}
+
+export class SupervisedEntry {
+  readonly name: string
+  data: EntryWire
+  /** Undefined until this thread has found the goroutine by its name. */
+  code: GoroutineValue | undefined = undefined
+  /** True if the latest run of `started` has used the name. */
+  isOfStartedHook = false
+  /** True while no run may start, because the actor has just arrived or is about to go. */
+  isHeld = false
+  failures: Restarts = []
+  cancelBackoff: (() => void) | undefined = undefined
+  /** Set if a task waits. Resolves with undefined if the actor moves away first. */
+  awaited: PromiseWithResolvers<Outcome | undefined> | undefined = undefined
+
+  constructor(name: string, data: EntryWire) {
+    this.name = name
+    this.data = data
+  }
+  get restarts(): boolean {
+    return this.data.spec?.[2] === true
+  }
+}
+
+export class GoroutineSupervisor {
+  readonly entries = new Map<string, SupervisedEntry>()
+  readonly #cell: Cell
+  readonly #core: ContextThread
+  /** The names that have an outcome, oldest first. */
+  readonly #settled = new Set<string>()
+  #keepsOutcomesUntil = -Infinity
+
+  constructor(cell: Cell, wire: readonly [string, EntryWire][] = []) {
+    this.#cell = cell
+    this.#core = threadOf(cell)
+    for (const [name, data] of wire) {
+      this.entries.set(name, new SupervisedEntry(name, data))
+      if (data.outcome !== undefined) this.#settled.add(name)
+    }
+  }
+  static of(cell: Cell): GoroutineSupervisor {
+    return (cell.ensureExtra().supervisor ??= new GoroutineSupervisor(cell)) as GoroutineSupervisor
+  }
+  toWire(): [string, EntryWire][] {
+    return Array.from(this.entries, ([name, { data }]) => [name, data])
+  }
+  get hasWork(): boolean {
+    return this.entries.values().some(({ data }) => data.outcome === undefined)
+  }
+
+  // ── requests ────────────────────────────────────────────────────────────────────────────────────────────────
+
+  /** Starts the work of this name unless it is under way. `code` is missing if the call comes from another thread. */
+  declare(name: string, spec: GoroutineSpec, code?: GoroutineValue, isOfStartedHook = false): SupervisedEntry {
+    const cell = this.#cell
+    const known = this.entries.get(name)
+    const isNew = known === undefined || known.data.isStopped || (known.data.outcome !== undefined && !isOfStartedHook)
+    const entry = isNew ? this.#add(name, known) : known
+    entry.isOfStartedHook ||= isOfStartedHook
+    if (entry.data.outcome !== undefined) return entry
+    const before = { spec: entry.data.spec!, code: entry.code }
+    cell.extra!.transactions?.ownTurn()?.onRollback(() => {
+      if (isNew) void this.stop(entry)
+      else if (entry.data.outcome === undefined) [entry.data.spec, entry.code] = [before.spec, before.code]
+    })
+    entry.data.spec = spec
+    entry.code = code
+    entry.isHeld = false
+    cell.extra!.touch()
+    // The code from before an upgrade may have started the same goroutine without a name.
+    const unnamed = isOfStartedHook && !known && takeEarlierGoroutine(cell, originOfCall(cell, spec[0], spec[1]))
+    if (unnamed) this.#replace(entry, unnamed.address, 'replace')
+    void this.#start(entry)
+    return entry
+  }
+  #add(name: string, previous: SupervisedEntry | undefined): SupervisedEntry {
+    const run = previous?.data.run
+    const entry = new SupervisedEntry(name, { mailbox: newMailbox(this.#cell), run, isRunObsolete: run !== undefined })
+    entry.isOfStartedHook = previous?.isOfStartedHook === true
+    if (previous !== undefined) this.#settle(previous)
+    this.#settled.delete(name)
+    this.entries.set(name, entry)
+    return entry
+  }
+  async stop(entry: SupervisedEntry): Promise<void> {
+    const { data } = entry
+    if (data.outcome !== undefined) return
+    data.isStopped = true
+    this.#cell.extra!.touch()
+    if (data.run === undefined) this.#settle(entry)
+    else await this.#core.stop(data.run.address, false)
+  }
+
+  // ── the actor's life cycle ──────────────────────────────────────────────────────────────────────────────────
+
+  /** Before `started` runs again: asks each run to make way. */
+  onArrived(): void {
+    this.#keepsOutcomesUntil = this.#core.platform.now() + ARRIVAL_MS
+    this.hold()
+    for (const entry of this.entries.values()) {
+      entry.isOfStartedHook = false
+      if (entry.data.run !== undefined) this.#replace(entry, entry.data.run.address, 'adopt')
+    }
+  }
+  hold(): void {
+    for (const entry of this.entries.values()) entry.isHeld = true
+  }
+  onRunning(): void {
+    for (const entry of this.entries.values()) {
+      entry.isHeld = false
+      void this.#start(entry)
+    }
+  }
+  onMoved(to: number): void {
+    const core = this.#core
+    for (const entry of this.entries.values()) {
+      entry.awaited?.resolve(undefined)
+      entry.awaited = undefined
+      const { run, spec } = entry.data
+      if (spec === undefined || threadSupports(core, to, 'supervisedGoroutines')) continue
+      const why = 'its actor has moved to a node with a Troupe older than 0.6.0'
+      core.stateChecks.warnOnce(this.#cell, `the goroutine '${spec[0]}' ends, as ${why}; update that node`)
+      if (run !== undefined) void core.calls.adoptGoroutine(run.address, 'replace', [])
+    }
+  }
+  /** At the end of the actor's incarnation. The runs are its children, and stop as such. */
+  end(): void {
+    this.#cell.extra!.supervisor = undefined
+    for (const entry of this.entries.values()) this.#settle(entry)
+  }
+
+  // ── runs ────────────────────────────────────────────────────────────────────────────────────────────────────
+
+  #mayStart({ data, isHeld, cancelBackoff }: SupervisedEntry): boolean {
+    return (data.outcome ?? data.run ?? cancelBackoff) === undefined && !isHeld && !isDeparted(this.#cell)
+  }
+  /** Starts a run if one is due. That is synchronous if the code is known. */
+  async #start(entry: SupervisedEntry): Promise<void> {
+    if (!this.#mayStart(entry)) return
+    const [cell, core, { data }] = [this.#cell, this.#core, entry]
+    const spec = data.spec!
+    try {
+      const code = entry.code ?? (await findGoroutine(core, spec[0]))
+      if (data.spec !== spec || !this.#mayStart(entry)) return
+      entry.code = code
+      if (End.chanOf(data.mailbox!).broken !== undefined) data.mailbox = newMailbox(cell)
+      const { address } = core.spawning.goroutine(cell, code, [...spec[1], data.mailbox], {})
+      const runner = core.directory.at(address)!.extra!.run as GoroutineRunner
+      runner.supervised = entry
+      data.run = new ActorRef(address, undefined)
+      cell.extra!.touch()
+      void this.#reportEnd(entry.name, runner)
+    } catch (error) {
+      if (error instanceof SystemClosed) return // The actor is about to move or to stop.
+      core.spawning.reportFailedStart(cell.address, error)
+      this.#settle(entry, { error: core.failures.portable(error) })
+    }
+  }
+  #replace(entry: SupervisedEntry, run: Address, wish: 'adopt' | 'replace'): void {
+    entry.data.run = new ActorRef(run, undefined)
+    void this.#core.calls.adoptGoroutine(run, wish, []).then(answer => this.onRunEnded(entry.name, run.id, answer))
+  }
+  async #reportEnd(name: string, runner: GoroutineRunner): Promise<void> {
+    const { spawning, calls } = this.#core
+    const { id } = runner.cell.address
+    const ended = endOf(runner)
+    spawning.unreportedEnds.set(id, ended)
+    const answer = await ended
+    // This list needs the end even during a move, which may yet be undone.
+    this.onRunEnded(name, id, answer)
+    if (isDeparted(this.#cell))
+      await Promise.allSettled([calls.supervise(this.#cell.address, name, ['ended', id, answer])])
+    spawning.unreportedEnds.delete(id)
+  }
+  onRunEnded(name: string, runId: string, answer: AdoptionAnswer): void {
+    const entry = this.entries.get(name)
+    if (entry?.data.run?.id !== runId || answer === 'superseded') return
+    const [cell, core, { data }] = [this.#cell, this.#core, entry]
+    const { address } = data.run!
+    const end = typeof answer === 'string' || data.isRunObsolete ? undefined : answer
+    const mayGoOn = !data.isStopped && (!core.phase.isStopping || isDeparted(cell))
+    data.run = undefined
+    data.isRunObsolete = false
+    if (end === undefined) return mayGoOn ? void this.#start(entry) : this.#settle(entry)
+    if (end[0] === 'value') this.#settle(entry, { value: end[1] })
+    else if (mayGoOn && entry.restarts && end[1] instanceof ActorFault) return this.#restart(entry)
+    else {
+      if (entry.awaited === undefined && !isDeparted(cell)) reportUnobserved(core, address.id, end[1])
+      this.#settle(entry, { error: core.failures.portable(reasonOf(core, address, end[1])) })
+    }
+    // Without this, the actor of a lost thread would run the work again.
+    const { checkpoint } = cell.extra!
+    if (checkpoint !== undefined && checkpoint.slot < 0)
+      core.timers.set(checkpoint, core.platform.now() + checkpoint.within)
+  }
+  #restart(entry: SupervisedEntry): void {
+    const rules = { ...this.#cell.loaded!.supervision, onFault: 'restart' as const, max: Infinity }
+    const { decision, restarts } = supervise(rules, entry.failures, undefined, this.#core.platform.now())
+    entry.failures = restarts
+    entry.cancelBackoff = this.#core.later(decision.kind === 'restart' ? decision.delay : 0, () => {
+      entry.cancelBackoff = undefined
+      void this.#start(entry)
+    })
+  }
+  /** Ends the work of a name. Without an outcome, it counts as stopped. */
+  #settle(entry: SupervisedEntry, outcome?: Outcome): void {
+    const { name, data } = entry
+    if (data.outcome !== undefined) return
+    entry.data = { outcome: outcome ?? stoppedOutcome(this.#cell.address, name), isStopped: data.isStopped }
+    entry.cancelBackoff?.()
+    entry.awaited?.resolve(entry.data.outcome)
+    // A run that is about to be stopped must not take this for the end of its input.
+    if (!isDeparted(this.#cell)) void Promise.resolve(data.mailbox!).then(closeMailbox)
+    this.#cell.extra!.touch()
+    this.#settled.add(name)
+    for (const oldest of this.#settled) {
+      if (this.#settled.size <= MAX_OUTCOMES || this.#core.platform.now() < this.#keepsOutcomesUntil) break
+      this.#settled.delete(oldest)
+      if (!this.entries.get(oldest)!.isOfStartedHook) this.entries.delete(oldest)
+    }
+  }
+}
+
+/** True if the actor's list may have been sent to another thread. */
+export const isDeparted = ({ status }: Cell): boolean => status === 'leaving' || status === 'moved'
+
+export function stoppedOutcome({ id }: Address, name: string, how = 'was stopped'): Outcome {
+  const about = { actor: id, method: 'body', ran: 'unknown' as const }
+  return { error: new ActorStopped(`the goroutine '${name}' of ${id} ${how}`, about) }
+}
+
+async function findGoroutine(core: ContextThread, name: string): Promise<GoroutineValue> {
+  const loaded = allDefined().filter(one => one.name === name && body in one)
+  const found = loaded.length === 1 ? loaded[0]! : await core.platform.load(await findSourceToHost(core, { name }))
+  if (body in found) return found as GoroutineValue
+  throw new InvalidCall(`go: '${name}' is not a goroutine on this node`)
+}

@@ -1,0 +1,184 @@
+// `go` with a `localName`, and the task that it returns. Such a task and its copies stand for an actor and a name, so
+// they stay valid through all runs. They send their requests to that actor's supervisor (goroutine-supervisor.ts).
+//
+// Invariant: a request follows a moving actor, and waits for the `go` of its own task.
+import { flush } from '../actors/gate.ts'
+import { ActorRef } from '../actors/ref.ts'
+import { checkOptionKeys } from '../behaviors/definition.ts'
+import type { Channel, Sender } from '../channels/ends.ts'
+import type { Outcome } from '../channels/stream.ts'
+import { InvalidCall, SystemClosed } from '../errors.ts'
+import { awaited } from '../keep-alive.ts'
+import { checkFlag, checkOption } from '../option-checks.ts'
+import { ownerOf } from '../supervision/cuts.ts'
+import { isAlive } from '../supervision/lifecycle.ts'
+import type { Cell } from '../turns/cell.ts'
+import type { AdoptionAnswer } from './goroutine-adoption.ts'
+import {
+  type GoroutineSpec,
+  GoroutineSupervisor,
+  isDeparted,
+  stoppedOutcome,
+  type SupervisedEntry,
+} from './goroutine-supervisor.ts'
+import { GoroutineCall } from './goroutine.ts'
+import { closeMailbox, newMailbox } from './task.ts'
+import { type ContextThread, type ScopeOwner, threadOf } from './thread.ts'
+
+export type SupervisorRequest =
+  | ['go', GoroutineSpec]
+  | ['ended', run: string, AdoptionAnswer]
+  | ['await' | 'stop' | 'mailbox']
+
+const NEEDS_ACTOR =
+  'go: a goroutine with a localName belongs to an actor; call ctx.go in a behavior, or in its goroutines'
+
+/** Returns undefined unless the arguments of `go` ask for a supervised goroutine. Throws as `go` does. */
+export function goSupervised({ cell }: ScopeOwner, call: unknown, options: unknown): SupervisedTask | undefined {
+  if (!(call instanceof GoroutineCall) || typeof options !== 'object' || options === null) return undefined
+  if (!('localName' in options || 'restart' in options)) return undefined
+  const { localName: name, restart } = options as { localName: string; restart?: boolean }
+  checkOption('go', 'localName', name, typeof name === 'string' && name !== '', 'a string that is not empty')
+  checkFlag('go', 'restart', restart)
+  checkOptionKeys('go with a localName', options, ['localName', 'restart'])
+  if (cell === undefined) throw new InvalidCall(NEEDS_ACTOR)
+  const core = threadOf(cell)
+  const owner = new ActorRef(ownerOf(cell), cell)
+  const actor = cell.extra?.run === undefined ? cell : core.directory.at(core.routes.of(owner.address))
+  if (actor?.extra?.run !== undefined) throw new InvalidCall(NEEDS_ACTOR)
+  const { goroutine } = call
+  core.checkEarlyReply?.(cell, 'go', call.args)
+  const args = core.copyFor(call.args, actor, `${goroutine.name}: arguments`) as unknown[]
+  const spec = [goroutine.name, args, restart === true] as const
+  if (actor === cell || actor?.status === 'running') {
+    const entry = GoroutineSupervisor.of(actor).declare(name, spec, goroutine, cell.turn?.method.name === 'started')
+    return new SupervisedTask(owner, name, { entry })
+  }
+  const declared = core.calls.supervise(owner.address, name, ['go', spec])
+  declared.catch(
+    (error: unknown) => error instanceof InvalidCall && core.spawning.reportFailedStart(cell.address, error),
+  )
+  return new SupervisedTask(owner, name, { declared })
+}
+
+/** Answers a request on the actor's thread. `cell` is undefined if the actor has ended. */
+export function answerRequest(
+  actor: ActorRef,
+  cell: Cell | undefined,
+  name: string,
+  request: SupervisorRequest,
+): unknown {
+  const supervisor = cell?.extra?.supervisor as GoroutineSupervisor | undefined
+  const entry = supervisor?.entries.get(name)
+  switch (request[0]) {
+    case 'go':
+      if (!isAlive(cell) || cell.status === 'waiting') return undefined
+      if (cell.extra?.run !== undefined) throw new InvalidCall(NEEDS_ACTOR)
+      return void GoroutineSupervisor.of(cell).declare(name, cell.core.copyFor(request[1], cell) as GoroutineSpec)
+    case 'ended':
+      return supervisor?.onRunEnded(name, request[1], request[2])
+    case 'await':
+      if (entry === undefined)
+        return stoppedOutcome(actor.address, name, 'has ended, and its outcome is no longer known')
+      return entry.data.outcome ?? (entry.awaited ??= Promise.withResolvers()).promise
+    case 'stop':
+      return entry && supervisor!.stop(entry)
+    case 'mailbox':
+      return entry?.data.mailbox?.sender
+  }
+}
+
+interface Known {
+  /** The supervisor's record, if the task was made on the actor's thread. It outlasts its place in the list. */
+  entry?: SupervisedEntry | undefined
+  /** Settles when a `go` from another thread has reached the actor. */
+  declared?: Promise<unknown>
+  mailbox?: Sender | undefined
+}
+
+export class SupervisedTask {
+  readonly #core: ContextThread
+  readonly #by: Cell | undefined
+  readonly #actor: ActorRef
+  readonly #name: string
+  readonly #known: Known
+  #done: Promise<unknown> | undefined = undefined
+
+  constructor(actor: ActorRef, name: string, known: Known) {
+    this.#core = actor.address.protocol.core as ContextThread
+    const by = (this.#by = actor.owner as Cell | undefined)
+    this.#actor = actor
+    this.#name = name
+    this.#known = known
+    if (known.entry !== undefined || by?.address.id !== actor.id) return
+    // The state of a moving actor is restored just before its supervisor.
+    void Promise.resolve().then(
+      () => (known.entry = (by.extra?.supervisor as GoroutineSupervisor | undefined)?.entries.get(name)),
+    )
+  }
+  /** Without a name, the parts make an ordinary task that has ended. Nodes of 0.5.0 ignore the name. */
+  static pack(task: SupervisedTask): [ActorRef, Outcome, mailbox?: Sender | undefined, name?: string] {
+    const { entry, mailbox } = task.#known
+    if (entry?.data.outcome !== undefined) return [task.#actor, entry.data.outcome]
+    return [
+      task.#actor,
+      { error: 'this node has no supervised goroutines' },
+      entry?.data.mailbox?.sender ?? mailbox,
+      task.#name,
+    ]
+  }
+
+  get id(): string {
+    return `${this.#actor.id}/${this.#name}`
+  }
+  get mailbox(): Sender {
+    const known = this.#known
+    const mailbox = known.entry?.data.mailbox?.sender
+    if (mailbox !== undefined) return this.#core.copyFor(mailbox, this.#by) as Sender
+    if (known.mailbox !== undefined) return known.mailbox
+    const relay = newMailbox({ core: this.#core, cell: this.#by })
+    if (known.entry !== undefined) closeMailbox(relay)
+    else void Promise.allSettled([this.#relay(relay)]).then(() => closeMailbox(relay))
+    return (known.mailbox = relay.sender)
+  }
+  async #relay(from: Channel): Promise<void> {
+    const to = (await this.#request('mailbox')) as Sender | undefined
+    if (to === undefined) return
+    for await (const value of from) await to.send(value)
+    to.close()
+  }
+  get done(): Promise<unknown> {
+    flush(this.#by)
+    if (this.#done === undefined) {
+      const ended = this.#by === undefined ? awaited(this.#core, this.#awaitEnd(), true) : this.#awaitEnd()
+      this.#done = this.#core.noted(ended, `the end of ${this.id}`)
+      this.#done.catch(() => {}) // The caller may attach its handler later.
+    }
+    return this.#done
+  }
+  async #awaitEnd(): Promise<unknown> {
+    const [core, by] = [this.#core, this.#by]
+    let outcome = this.#known.entry?.data.outcome
+    try {
+      while (outcome === undefined) outcome = (await this.#request('await')) as Outcome | undefined
+    } catch (error) {
+      // This thread ends, and the actor that waited has left it. The goroutine goes on, so there is nothing to report.
+      if (error instanceof SystemClosed && by !== undefined && isDeparted(by)) await new Promise(() => {})
+      throw error
+    }
+    if (by !== undefined) await core.calls.afterMessagesFrom(core.routes.threadIdOf(this.#actor.address), by)
+    if ('error' in outcome) throw outcome.error
+    return core.copyFor(outcome.value, by)
+  }
+  async stop(): Promise<void> {
+    if (this.#known.entry?.data.outcome !== undefined) return
+    flush(this.#by)
+    this.#core.turnTracker?.running?.stops(this.id)
+    // A goroutine whose actor is lost has stopped with it.
+    await this.#core.noted(Promise.allSettled([this.#request('stop')]), `the end of ${this.id}`)
+  }
+  #request(what: 'await' | 'stop' | 'mailbox'): Promise<unknown> {
+    const send = (): Promise<unknown> => this.#core.calls.supervise(this.#actor.address, this.#name, [what])
+    return this.#known.declared?.then(send) ?? send()
+  }
+}
