@@ -94,11 +94,17 @@ const knownTime = (time: number): number | undefined => (time === Infinity ? und
 /** Returns one line for each group of equal waiters, as in Go's dumps. */
 export function describeWaiting(waiters: readonly Waiting[], nameOf: NameOf): string[] {
   const lineOf = (name: string, { cell, method, waitsFor }: Waiting): string =>
-    `${cell.extra?.run === undefined ? `${name}, in ${method},` : `goroutine ${name}`} for ${describeWaits(waitsFor)}`
+    `${cell.extra?.run === undefined ? `${name}, in ${method},` : `goroutine ${name}${localNameOf(cell)}`} for ${describeWaits(waitsFor)}`
   const groups = Map.groupBy(waiters, waiter => lineOf(waiter.cell.address.protocol.name, waiter))
   return Array.from(groups, ([line, [first, ...others]]) =>
     others.length > 0 ? `${others.length + 1} × ${line}` : lineOf(nameOf(first!.cell.address), first!),
   )
+}
+
+/** The suffix that shows the `localName` of a supervised goroutine. Empty for anything else. */
+export function localNameOf(cell: Cell | undefined): string {
+  const name = cell?.extra?.run?.supervised?.name
+  return name === undefined ? '' : ` '${name}'`
 }
 
 export function describeWaits(waitsFor: readonly string[]): string {

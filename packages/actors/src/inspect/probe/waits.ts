@@ -7,7 +7,7 @@ import { source, urlsOf } from '../../core/behaviors/definition.ts'
 import type { Chan } from '../../core/channels/channel.ts'
 import type { Wait } from '../../core/channels/waiter.ts'
 import type { Core } from '../../core/thread/core.ts'
-import { describeWaits, listWaiting, type Waiting, waitsOutsideActors } from '../../core/thread/waiting.ts'
+import { describeWaits, listWaiting, localNameOf, type Waiting, waitsOutsideActors } from '../../core/thread/waiting.ts'
 import { MAX_CHANNELS_OF_ROW } from '../format.ts'
 import type { ActorLabel } from '../views.ts'
 import { isInternal, labelOf, mentions } from './labels.ts'
@@ -53,9 +53,9 @@ export function waitsOn(core: Core, { search, limit }: { search: string; limit: 
   const found =
     search === ''
       ? all
-      : all.filter(({ cell }) => cell && (nameOf(cell.address).includes(search) || mentions(cell, search)))
+      : all.filter(({ cell }) => cell && ((nameOf(cell.address) + localNameOf(cell)).includes(search) || mentions(cell, search)))
   const ids = new ChannelIds(core)
-  const groups = Map.groupBy(found, one => `${one.cell?.address.protocol.name} ${one.method} ${one.waitsFor.join()}`)
+  const groups = Map.groupBy(found, one => `${one.cell?.address.protocol.name}${localNameOf(one.cell)} ${one.method} ${one.waitsFor.join()}`)
   const waits = Array.from(groups.values(), group => rowOf(core, group, ids))
     .toSorted(byWait)
     .slice(0, limit)
@@ -75,7 +75,7 @@ function rowOf({ platform }: Core, group: readonly Waiter[], ids: ChannelIds): W
   const { cell, method, waitsFor } = longest
   const channels = new Set(group.flatMap(({ operations }) => operations.map(({ chan }) => chan)))
   return {
-    behavior: cell === undefined ? null : displayBehavior(cell.address.protocol),
+    behavior: cell === undefined ? null : displayBehavior(cell.address.protocol) + localNameOf(cell),
     handler: cell === undefined || cell.extra?.run !== undefined ? null : method,
     waitsFor: describeWaits(waitsFor),
     count: group.length,
