@@ -265,7 +265,7 @@ test('a checkpoint brings back endless work after the loss of a thread, but not 
     cluster
       .system('b')
       .on('threadLost', () => {})
-      .kill(1)
+      .loseThread(1)
     await a.sleep(5_000)
     expect([starts, completed]).toEqual([3, 1])
   }))
