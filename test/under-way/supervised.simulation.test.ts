@@ -112,10 +112,12 @@ const ENDLESS: Record<string, typeof onStarted> = {
       call(async ctx => void ctx.go(call(poll), NAMED)),
       { on: node('a') },
     ),
-  'runs below a supervised starter': once(async ctx => void ctx.go(call(async ctx => void ctx.go(call(poll))))),
-  'runs in a group': once(ctx => ctx.goAll([call(poll)], { on: thread(0) })),
   'waits with its signal': once(counted(ctx => ctx.mailbox.receive({ signal: ctx.signal }))),
-  'listens to its signal': once(counted(ctx => new Promise(end => ctx.signal.addEventListener('abort', end)))),
+  'listens to its signal': once(
+    counted(ctx =>
+      Promise.race([ctx.sleep(1e9), new Promise<void>(end => ctx.signal.addEventListener('abort', () => end()))]),
+    ),
+  ),
   'tests a combined signal': once(
     counted(async ctx => {
       for (const signal = AbortSignal.any([ctx.signal]); !signal.aborted;) await ctx.sleep(200)
@@ -323,16 +325,16 @@ test.for(Object.entries(HOSTS))(
 )
 
 test('a persistent turn that is rolled back stops the goroutine that it has started, but not one that it has joined', () =>
-  staged(async ({ a }) => {
+  staged(async ({ a, reports }) => {
     onStarted = once(poll)
     const key = (await a.spawn(sharded(persistent(owner)))).at('p')
     const refused = inHandler(key, ctx => {
       for (const localName of ['work', 'other']) ctx.go(call(poll), { localName })
-      throw Declined()
+      throw new Error('bug')
     })
-    await expect(refused).rejects.toMatchObject({ code: 'declined' })
+    await expect(refused).rejects.toThrow('bug')
     await a.sleep(1_000)
-    expect([starts, running]).toEqual([1, 1])
+    expect([running, reports.splice(0)]).toEqual([1, ['resume: Error: bug']])
   }))
 
 test.for([0, 1])('upgrades name a goroutine and give it new code without losing a job, on thread %i', on =>

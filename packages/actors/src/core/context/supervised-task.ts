@@ -144,8 +144,11 @@ export class SupervisedTask {
   async #relay(from: Channel): Promise<void> {
     const to = (await this.#request('mailbox')) as Sender | undefined
     if (to === undefined) return
-    for await (const value of from) await to.send(value)
-    to.close()
+    void Promise.allSettled([this.#awaitEnd()]).then(() => closeMailbox(from))
+    // Ends without an owner go on when the goroutine that has sent the values ends.
+    const [source, target] = this.#core.copyFor([from, to], undefined) as [Channel, Sender]
+    for await (const value of source) await target.send(value)
+    target.close()
   }
   get done(): Promise<unknown> {
     flush(this.#by)

@@ -53,9 +53,14 @@ export function waitsOn(core: Core, { search, limit }: { search: string; limit: 
   const found =
     search === ''
       ? all
-      : all.filter(({ cell }) => cell && ((nameOf(cell.address) + localNameOf(cell)).includes(search) || mentions(cell, search)))
+      : all.filter(
+          ({ cell }) => cell && ((nameOf(cell.address) + localNameOf(cell)).includes(search) || mentions(cell, search)),
+        )
   const ids = new ChannelIds(core)
-  const groups = Map.groupBy(found, one => `${one.cell?.address.protocol.name}${localNameOf(one.cell)} ${one.method} ${one.waitsFor.join()}`)
+  const groups = Map.groupBy(
+    found,
+    one => `${one.cell?.address.protocol.name}${localNameOf(one.cell)} ${one.method} ${one.waitsFor.join()}`,
+  )
   const waits = Array.from(groups.values(), group => rowOf(core, group, ids))
     .toSorted(byWait)
     .slice(0, limit)
