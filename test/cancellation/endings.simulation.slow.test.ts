@@ -1,4 +1,5 @@
-// Measures what each way of ending does to each kind of wait.
+// Measures what each way of ending does to each kind of wait, and compares that with the manual.
+import { readFileSync } from 'node:fs'
 import { node, thread } from '@troupe/actors'
 import { persistent } from '@troupe/actors/persistent'
 import { type SimulatedNodes, simulateNodes, type Simulation } from '@troupe/actors/testing'
@@ -6,6 +7,8 @@ import { lockServer, mutex } from '@troupe/lock'
 import { sharded } from '@troupe/ring'
 import { expect, test } from 'vitest'
 import { failing, following, handling, outcomes, type Plan, slow, starter, waiting, WAITS } from './waits.ts'
+
+const PAGE = readFileSync(new URL('../../docs/actors/cancellation.md', import.meta.url), 'utf8')
 
 /** Begins the wait, and ends its code within a second. */
 type Ending = (sim: Simulation, plan: Plan, cluster: SimulatedNodes) => Promise<unknown>
@@ -76,7 +79,7 @@ async function outcomeOf(wait: string, end: Ending): Promise<string | undefined>
 test.for([
   ['goroutine', OF_GOROUTINES],
   ['actor', OF_ACTORS],
-] as const)('the table of what ends the waits of each %s is true', { timeout: 60_000 }, async ([who, endings]) => {
+] as const)('the table of what ends the waits of each %s is true', async ([who, endings]) => {
   const lines = [`| wait | ${Object.keys(endings).join(' | ')} |`, `|---|${'---|'.repeat(Object.keys(endings).length)}`]
   for (const wait of Object.keys(WAITS)) {
     if (who === 'actor' && wait === '`ctx.sleep`') continue
@@ -84,5 +87,5 @@ test.for([
     for (const end of Object.values(endings)) cells.push(await outcomeOf(wait, end))
     lines.push(`| ${wait} | ${cells.join(' | ')} |`)
   }
-  await expect(lines.join('\n')).toMatchFileSnapshot(`${who}-table.txt`)
+  expect(PAGE).toContain(`\n\n${lines.join('\n')}\n\n`)
 })

@@ -27,8 +27,11 @@ export interface GoContext<M = never> extends Scope {
   readonly signal: AbortSignal
   /** Writes lines for the system's `log` event. */
   readonly log: Log
-  /** Resolves after `ms` milliseconds. Rejects with ActorStopped if the goroutine is stopped meanwhile. */
-  sleep(ms: number): Promise<void>
+  /**
+   * Resolves after `ms` milliseconds. Rejects with ActorStopped if the goroutine is stopped meanwhile, and with Aborted if
+   * `signal` is aborted. Pass `ctx.signal` to a sleep between two jobs, so that it does not delay a leave or an upgrade.
+   */
+  sleep(ms: number, options?: { readonly signal?: AbortSignal | undefined }): Promise<void>
   /** The time of day, in ms since 1970. */
   now(): number
   /** A random number from 0 up to, but not including, 1. */

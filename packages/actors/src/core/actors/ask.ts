@@ -66,7 +66,8 @@ export interface KeyedTarget {
 
 /** Rarely used fields of an Ask. They are in a separate object because each field of Ask slows down every ask. */
 class AskHooks {
-  unfollow: (() => void) | undefined = undefined
+  onSettled: (() => void) | undefined = undefined
+  isDetached = false
   onLateReply: ((value: unknown) => void) | undefined = undefined
   /** Gets the receiver's answer after the ask has expired: its error, or undefined for a reply. */
   onLateAnswer: ((error: TroupeError | undefined) => void) | undefined = undefined
@@ -85,6 +86,10 @@ interface ExpiredAsk {
 }
 /** By its error: an ask that has expired in a backlog, without knowing whether its handler had begun. */
 const expiredInBacklog = new WeakMap<object, ExpiredAsk>()
+
+const expiredWithCaller = new WeakSet<object>()
+/** True for the error of a nested ask that has expired because the caller of its turn had no more time. */
+export const hasInheritedDeadline = (error: object): boolean => expiredWithCaller.has(error)
 
 /** A call that `Ask.record` has seen. It gets its `error` if it fails. */
 export interface RecordedCall {
@@ -163,21 +168,37 @@ export class Ask extends TimerNode implements Asker {
     const abort = (): void => this.abort(signal.reason, false)
     if (signal.aborted) return abort()
     signal.addEventListener('abort', abort, { once: true })
-    ;(this.#hooks ??= new AskHooks()).unfollow = () => signal.removeEventListener('abort', abort)
+    this.onSettled(() => signal.removeEventListener('abort', abort))
+  }
+  onSettled(listener: () => void): void {
+    if (this.settled) return listener()
+    const hooks = (this.#hooks ??= new AskHooks())
+    const earlier = hooks.onSettled
+    hooks.onSettled = () => {
+      earlier?.()
+      listener()
+    }
+  }
+  /** Keeps the ask out of its sender's scope. */
+  detach(): void {
+    ;(this.#hooks ??= new AskHooks()).isDetached = true
   }
 
-  /** Fails the ask with Aborted. `isNested`: its turn was cancelled, so its handler may never await it. */
+  /** Fails the ask with Aborted. `isNested`: its scope was cancelled, so its code may never await it. */
   abort(cause: unknown, isNested: boolean): void {
     this.#giveUp(false, () => {
       const { target, method, ran } = this
-      const why = isNested ? 'the turn that asked was cancelled' : "the ask's signal was aborted"
+      const why = isNested ? 'the code that asked was cancelled' : "the ask's signal was aborted"
       const error = new Aborted(`${inMessage(target.id, method)}: ${why}`, { actor: target.id, method, ran, cause })
       return isNested ? mayGoUnhandled(error) : error
     })
   }
-  addFollower(thread: number): void {
+  /** Returns true if the ask has thereby turned out to be one that its sender's stop must cancel. */
+  addFollower(thread: number): boolean {
     const hooks = (this.#hooks ??= new AskHooks())
-    if (!hooks.followers.includes(thread)) hooks.followers = [...hooks.followers, thread]
+    if (hooks.followers.includes(thread)) return false
+    hooks.followers = [...hooks.followers, thread]
+    return hooks.followers.length === 1 && !hooks.isDetached
   }
 
   /** Registers a listener for a reply that arrives after the deadline or the abort. */
@@ -267,12 +288,17 @@ export class Ask extends TimerNode implements Asker {
     const cause = this.core.shedder.causeOfExpiry()
     const error = new Expired(text + advice, { actor: this.target.id, method: this.method, ran: this.ran, cause })
     if (cause !== undefined && this.ran !== 'no') expiredInBacklog.set(error, { ask: this, number: this.number })
+    if (this.#outer()?.until === this.until) expiredWithCaller.add(error)
     return error
+  }
+  /** The ask that the asking turn handles. */
+  #outer(): Asker | undefined {
+    return this.chain?.actor.present?.openTurn(this.chain.turn)?.asker
   }
   /** Names the ask that the deadline comes from, unless the caller has set it on this very ask. */
   deadlineAdvice(isInherited = false): string {
     const { chain, until, target, method, core } = this
-    const outer = chain?.actor.present?.openTurn(chain.turn)?.asker
+    const outer = this.#outer()
     if (outer?.until === until) return outer instanceof Ask ? outer.deadlineAdvice(true) : NESTED_DEADLINE_ADVICE
     const asker = chain === undefined ? '' : ` in ${inMessage(chain.actor.id, chain.method)}`
     const origin = isInherited ? `the outer ask of ${inMessage(target.id, method)}${asker}` : 'this ask'
@@ -308,7 +334,7 @@ export class Ask extends TimerNode implements Asker {
     const core = this.core
     if (this.slot >= 0) core.timers.clear(this)
     if (this.number >= 0) core.asks.remove(this)
-    this.#hooks?.unfollow?.()
+    this.#hooks?.onSettled?.()
     core.platform.keepAlive?.countAsk(this, -1)
   }
   /** True if the reply goes on to another caller, who would miss it if this thread ended. */

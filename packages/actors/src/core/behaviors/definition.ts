@@ -42,7 +42,7 @@ export interface HandlerRules {
   interleave?: boolean
   /**
    * The handler follows its caller. An abort, the ask's deadline or an HTTP caller that hangs up aborts `ctx.signal`
-   * and the turn's asks and runs, and drops an ask that is still queued. If the handler then throws, the actor keeps its
+   * and the turn's own waits, and drops an ask that is still queued. If the handler then throws, the actor keeps its
    * state. Its `ctx` ends with the turn. `persistent`, `replicated` and `available` refuse this option.
    * @default `false`
    */

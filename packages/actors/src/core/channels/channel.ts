@@ -20,6 +20,9 @@ import { type HeldValue, hold, offer, takeOffered, WHOLE_VALUE_ONLY, VALUE_ROOT 
 import { checkNotStopped, pendingStop, END, Wait } from './waiter.ts'
 import type { ChannelThread } from './thread.ts'
 import { refusingMoved, MovedBytes } from '../values/transfer.ts'
+import { cancellationOf } from '../turns/cancellable-ask.ts'
+import { ChannelCase } from './cases.ts'
+import { performWithin } from './limited-wait.ts'
 
 // ── options ──────────────────────────────────────────────────────────────────────────────────────────────────
 
@@ -99,7 +102,7 @@ export class Chan {
   // ── send ────────────────────────────────────────────────────────────────────────────────────────────────────
 
   send(value: unknown, owner: Cell | undefined): Promise<unknown> {
-    const stopped = pendingStop(owner)
+    const stopped = pendingStop(owner, 'give')
     if (stopped !== undefined) return stopped
     this.core.scheduler.balancer?.usesChannel(owner)
     try {
@@ -195,6 +198,9 @@ export class Chan {
     } else if (this.proxy!.readiness?.isDrained === true) return this.#receiveEnd()
     // On a node that has left, the wait below ends as in a close.
     else if (this.broken !== undefined && this.broken !== this.core.channels.hasLeft) return Promise.reject(this.broken)
+    // Only a select can be withdrawn without losing a value that another thread has just handed to it.
+    if (owner?.loaded?.hasCancellable === true && cancellationOf(owner) !== undefined)
+      return performWithin(new ChannelCase(this, owner, false, undefined), {}) as Promise<Received>
     return this.#wait(undefined, owner, false, loops) as Promise<Received>
   }
   #receiveEnd(): Promise<Received> {

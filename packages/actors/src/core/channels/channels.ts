@@ -21,9 +21,10 @@ import { handleHoldRequest } from './remote-waiter.ts'
 import { discard, type HeldValue, retain, release, giveBack } from './value.ts'
 import { flush } from '../actors/gate.ts'
 import type { Wait } from './waiter.ts'
-import { Waits } from '../turns/waits.ts'
+import { CancelScope } from '../turns/cancel-scope.ts'
 import type { ChannelThread } from './thread.ts'
 import { wakeFlushes } from './send-order.ts'
+import { cancellationOf } from '../turns/cancellable-ask.ts'
 
 /** The number of channel operations between two checks of whether to yield, if the platform sets no pace. */
 const OPERATIONS_PER_YIELD_CHECK = 64
@@ -33,7 +34,7 @@ export class Channels {
   readonly entries: ChannelEntries
   readonly #tickets = new Map<number, Wait>()
   /** The waits of code that runs outside any actor. */
-  readonly waitsOutsideActors = new Waits()
+  readonly waitsOutsideActors = new CancelScope()
   readonly #message = new ChannelFrame()
   #lastIncarnation = 0
   #ticket = 0
@@ -87,7 +88,8 @@ export class Channels {
 
   // ── waits and tickets ───────────────────────────────────────────────────────────────────────────────────────
 
-  waitsOf(owner: Cell | undefined): Waits {
+  /** Returns the scope in which the running code of `owner` lists a new wait. */
+  waitsOf(owner: Cell | undefined): CancelScope {
     if (this.#ticks[0] !== this.#checkedTick) this.#noteTick()
     if (owner === undefined) {
       this.waitsOutsideActors.since = this.#coarseNow
@@ -95,15 +97,16 @@ export class Channels {
     }
     flush(owner) // flush the actor's outbox before it blocks, since the wait may depend on those messages
     const extra = owner.ensureExtra()
-    const waits = (extra.waits ??= new Waits())
+    const waits = extra.waits ?? CancelScope.of(owner)
     waits.since = this.#coarseNow
-    if (extra.transactions !== undefined) waits.owner = owner
-    return waits
+    if (owner.loaded?.hasCancellable === true) return cancellationOf(owner)?.scope ?? waits
+    const turn = extra.transactions?.ownTurn()
+    return turn === undefined ? waits : waits.ofTransaction(turn)
   }
   /** Notes the start of an actor's wait for something that is no channel, for the list of who waits. */
   noteWaitOf(owner: Cell): void {
     if (this.#ticks[0] !== this.#checkedTick) this.#noteTick()
-    ;(owner.ensureExtra().waits ??= new Waits()).since = this.#coarseNow
+    ;(owner.extra?.waits ?? CancelScope.of(owner)).since = this.#coarseNow
   }
   /** Converts a value from a channel into the receiving actor's own, decoding it and binding its refs if needed. */
   take(value: HeldValue, owner: Cell | undefined): unknown {

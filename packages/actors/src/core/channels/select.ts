@@ -21,8 +21,9 @@ import type { Received } from './channel.ts'
 import type { ClaimOutcome } from './claims.ts'
 import { offer, isDetached, takeOffered } from './value.ts'
 import { Alarm, type TimerNode } from '../timers.ts'
-import type { WaitNode, Waits } from '../turns/waits.ts'
+import type { WaitNode } from '../turns/waits.ts'
 import type { ChannelThread } from './thread.ts'
+import type { CancelScope } from '../turns/cancel-scope.ts'
 
 // ── the calls ────────────────────────────────────────────────────────────────────────────────────────────────
 // The entry points of `select` and `trySelect`.
@@ -46,12 +47,12 @@ function noClock(): never {
 }
 
 export function selectFrom(cases: Cases, options: { signal?: AbortSignal | undefined } | undefined): Promise<object> {
-  const signal = options === undefined ? undefined : signalOf(options)
-  if (signal?.aborted === true) return Promise.reject(aborted(signal))
+  const signal = options === undefined ? undefined : signalOf('select', options)
   const first = firstChannel('select', cases)
-  if (first === undefined) return selectWithoutChannels(cases, signal)
-  const stopped = pendingStop(first.owner)
+  const stopped = first && pendingStop(first.owner, first.sends && !hasReceive(cases) ? 'give' : 'take')
   if (stopped !== undefined) return stopped
+  if (signal?.aborted === true) return Promise.reject(aborted(signal))
+  if (first === undefined) return selectWithoutChannels(cases, signal)
   const { core } = first.chan
   core.scheduler.balancer?.usesChannel(first.owner)
   const names = Object.keys(cases)
@@ -59,11 +60,15 @@ export function selectFrom(cases: Cases, options: { signal?: AbortSignal | undef
   if (won !== undefined) return core.channels.shouldYield() ? core.channels.yieldThen(won) : Promise.resolve(won)
   return new Selection(core, first.owner).wait(names, cases, signal)
 }
-function signalOf(options: { signal?: AbortSignal | undefined }): AbortSignal | undefined {
-  checkOptionKeys('select', options, ['signal'])
+function hasReceive(cases: Cases): boolean {
+  for (const name in cases) if (cases[name] instanceof ChannelCase && !cases[name].sends) return true
+  return false
+}
+export function signalOf(call: string, options: { signal?: AbortSignal | undefined }): AbortSignal | undefined {
+  checkOptionKeys(call, options, ['signal'])
   const { signal } = options
   if (signal === undefined || typeof signal?.addEventListener === 'function') return signal
-  throw new InvalidCall('select: the signal must be an AbortSignal')
+  throw new InvalidCall(`${call}: the signal must be an AbortSignal`)
 }
 
 export function tryFrom(cases: Cases): object | undefined {
@@ -149,9 +154,10 @@ const MAX_TIMEOUT_DELAY_MS = 250
 type Candidate = Wait | object
 
 export class Selection implements WaitNode {
-  listed: Waits | undefined = undefined
+  listed: CancelScope | undefined = undefined
   prior: WaitNode | undefined = undefined
   later: WaitNode | undefined = undefined
+  turn: number | undefined = undefined
   readonly core: ChannelThread
   readonly owner: Cell | undefined
   readonly #names: string[] = []
@@ -368,6 +374,10 @@ export class Selection implements WaitNode {
   abandon(error: Error): void {
     this.#userPromise?.catch(() => {}) // avoids an unhandled rejection if no code awaits it
     this.lose(error)
+  }
+  /** Fails the select, unless a channel on another thread has chosen it already. */
+  cancel(reason: Error): void {
+    this.#chosenBy(() => this.abandon(reason))
   }
 
   #end(won: object): void {

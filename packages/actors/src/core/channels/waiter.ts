@@ -14,8 +14,10 @@ import { SystemClosed, TurnEnded } from '../errors.ts'
 import type { Selection } from './select.ts'
 import type { HeldValue } from './value.ts'
 import type { Claims, ClaimOutcome } from './claims.ts'
-import type { WaitNode, Waits } from '../turns/waits.ts'
+import type { WaitNode } from '../turns/waits.ts'
 import type { ChannelThread } from './thread.ts'
+import type { CancelScope, Operation } from '../turns/cancel-scope.ts'
+import { cancellationOf } from '../turns/cancellable-ask.ts'
 
 export abstract class Waiter {
   queue: WaitQueue | undefined = undefined
@@ -127,9 +129,10 @@ const TICK = Promise.resolve()
 
 /** A blocked operation of code on this thread: a send, a receive, or one case of a select. */
 export class Wait extends Waiter implements WaitNode {
-  listed: Waits | undefined = undefined
+  listed: CancelScope | undefined = undefined
   prior: WaitNode | undefined = undefined
   later: WaitNode | undefined = undefined
+  turn: number | undefined = undefined
   readonly chan: Chan
   readonly owner: Cell | undefined
   readonly sends: boolean
@@ -262,13 +265,12 @@ export class Wait extends Waiter implements WaitNode {
 /** The result of a receive on a closed and drained channel. */
 export const END: { readonly done: true; readonly value: undefined } = Object.freeze({ done: true, value: undefined })
 
-/**
- * Returns the rejection for a channel operation if its actor `owner` has stopped, or has a stop request that no
- * operation has reported yet. Otherwise returns undefined.
- */
-export function pendingStop(owner: Cell | undefined): Promise<never> | undefined {
+/** Returns the rejection for an operation whose actor has stopped, or whose scope has a pending cancellation. */
+export function pendingStop(owner: Cell | undefined, operation: Operation = 'take'): Promise<never> | undefined {
   if (owner === undefined) return undefined
-  return owner.status === 'stopped' ? rejectAsEnded(owner) : owner.extra?.waits?.takeDue()
+  if (owner.status === 'stopped') return rejectAsEnded(owner)
+  const scope = owner.loaded?.hasCancellable === true ? cancellationOf(owner)?.scope : owner.extra?.waits
+  return scope?.isPending === true ? scope.refuse(operation) : undefined
 }
 /**
  * Rejects an operation of a stopped actor with TurnEnded. It does so on a later event loop iteration, so that a retry

@@ -5,7 +5,7 @@
 // running.
 import { isStillRead } from '../channels/handover.ts'
 import { FIRST_REMOTE_THREAD } from '../platform.ts'
-import { askGoroutineToEnd, cutGoroutine, cutLeftWork, cutTurns, reportCut } from '../supervision/cuts.ts'
+import { askGoroutineToEnd, cutGoroutine, cutLeftWork, cutTurns, JOB_SHARE, reportCut } from '../supervision/cuts.ts'
 import { warnOfDropped } from '../supervision/standing-work.ts'
 import { type RemainingKind, WORK_RULES } from '../supervision/work-rules.ts'
 import type { Cell } from '../turns/cell.ts'
@@ -33,11 +33,13 @@ export class RemainingWork {
   readonly #earlier: ReadonlySet<Work>
   /** The pinned hosts that have data to give to other nodes. */
   readonly #hosts: readonly Cell[]
+  readonly #reachesAllAt: number
   #isHandingOver = false
 
   constructor(core: ClusterThread, order: DrainOrder) {
     this.#core = core
     this.#order = order
+    this.#reachesAllAt = core.platform.now() + JOB_SHARE * (order.cutAt - core.platform.now())
     this.#earlier = new Set(core.work.values().filter(({ kind }) => kind === 'transaction' && !core.phase.isLeaving))
     this.#hosts = [...core.directory].filter(({ extra }) => extra?.handover !== undefined)
     this.advance()
@@ -69,8 +71,10 @@ export class RemainingWork {
     const busy = this.#hosts.filter(host => host.status === 'running' && host.extra!.handover?.toOtherNodes() === false)
     this.#isHandingOver = busy.length > 0
     if (this.#order.stage === 'drain') return
+    const reachesAll = this.#core.platform.now() >= this.#reachesAllAt
     for (const cell of this.#core.directory)
-      if ((cell.extra?.run?.successor?.thread ?? 0) >= FIRST_REMOTE_THREAD) askGoroutineToEnd(cell, NODE_LEAVES)
+      if ((cell.extra?.run?.successor?.thread ?? 0) >= FIRST_REMOTE_THREAD)
+        askGoroutineToEnd(cell, NODE_LEAVES, reachesAll)
   }
 
   /** True if the drain should go on waiting, although no actor is left to move. */

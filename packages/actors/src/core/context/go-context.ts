@@ -3,13 +3,13 @@
 // Invariants:
 // - It is valid as long as its actor's context. Later use throws TurnEnded.
 // - A goroutine that has been asked to stop cannot start goroutines or actors.
-// - A sleep is both a timer and an entry in the actor's list of waits, so a stop interrupts it.
+// - A sleep is both a timer and a wait in the goroutine's scope, so a stop interrupts it.
 import type { ActorRef } from '../actors/ref.ts'
 import type { BehaviorValue } from '../behaviors/definition.ts'
 import type { Cell } from '../turns/cell.ts'
 import type { Channel } from '../channels/ends.ts'
 import type { Context } from './context.ts'
-import { InvalidCall, describeValue } from '../errors.ts'
+import { Aborted, InvalidCall, describeValue } from '../errors.ts'
 import type { GroupOptions } from './goroutine-group.ts'
 import type { GoroutineRunner } from './goroutine-run.ts'
 import { ActorScope } from './scope.ts'
@@ -18,8 +18,10 @@ import type { Task } from './task.ts'
 import { TimerNode } from '../timers.ts'
 import { pendingStop, rejectAsEnded } from '../channels/waiter.ts'
 import { threadOf, scopeOwner } from './thread.ts'
-import type { WaitNode, Waits } from '../turns/waits.ts'
 import { goSupervised, type SupervisedTask } from './supervised-task.ts'
+import type { WaitNode } from '../turns/waits.ts'
+import type { CancelScope } from '../turns/cancel-scope.ts'
+import { signalOf } from '../channels/select.ts'
 
 export class GoContext extends ActorScope {
   readonly #context: Context
@@ -49,7 +51,7 @@ export class GoContext extends ActorScope {
   get signal(): AbortSignal {
     return this.#running.bodySignal(this.#context.signal)
   }
-  sleep(ms: number): Promise<void> {
+  sleep(ms: number, options?: { signal?: AbortSignal | undefined }): Promise<void> {
     const { cell } = this.#running
     if (this.#context.isEnded) return rejectAsEnded(cell)
     if (typeof ms !== 'number' || !(ms >= 0 && ms < Infinity)) {
@@ -59,10 +61,11 @@ export class GoContext extends ActorScope {
         method: 'sleep',
       })
     }
-    const stopped = pendingStop(cell)
+    const signal = typeof options === 'object' ? signalOf('sleep', options) : undefined
+    const stopped = pendingStop(cell, signal?.aborted === true ? 'take' : 'sleep')
     if (stopped !== undefined) return stopped
     const slept = threadOf(cell).noted(
-      new Promise<void>((done, failed) => Sleep.begin(cell, ms, done, failed)),
+      new Promise<void>((done, failed) => Sleep.begin(cell, ms, signal, done, failed)),
       `${ms} ms`,
     )
     slept.catch(() => {}) // A stop may reject a sleep that is not awaited. Avoid an unhandled rejection.
@@ -87,12 +90,14 @@ export class GoContext extends ActorScope {
 }
 
 class Sleep extends TimerNode implements WaitNode {
-  listed: Waits | undefined = undefined
+  listed: CancelScope | undefined = undefined
   prior: WaitNode | undefined = undefined
   later: WaitNode | undefined = undefined
+  turn: number | undefined = undefined
   readonly #cell: Cell
   readonly #done: () => void
   readonly #failed: (error: Error) => void
+  #unfollow: (() => void) | undefined = undefined
 
   private constructor(cell: Cell, done: () => void, failed: (error: Error) => void) {
     super()
@@ -100,21 +105,33 @@ class Sleep extends TimerNode implements WaitNode {
     this.#done = done
     this.#failed = failed
   }
-  static begin(cell: Cell, ms: number, done: () => void, failed: (error: Error) => void): void {
+  static begin(
+    cell: Cell,
+    ms: number,
+    signal: AbortSignal | undefined,
+    done: () => void,
+    failed: (error: Error) => void,
+  ): void {
     const core = threadOf(cell)
     const sleep = new Sleep(cell, done, failed)
     core.channels.waitsOf(cell).add(sleep)
     core.timers.set(sleep, core.platform.now() + ms)
+    if (signal === undefined) return
+    const abort = (): void => sleep.abandon(new Aborted('sleep: its signal was aborted', { cause: signal.reason }))
+    if (signal.aborted) return abort()
+    signal.addEventListener('abort', abort)
+    sleep.#unfollow = () => signal.removeEventListener('abort', abort)
   }
 
   fire(): void {
     this.listed?.remove(this)
+    this.#unfollow?.()
     this.#cell.core.platform.timeSlice?.noteProgress()
     this.#done()
   }
-  /** Rejects the sleep because its goroutine is being stopped. */
   abandon(error: Error): void {
     this.listed?.remove(this)
+    this.#unfollow?.()
     this.#cell.core.timers.clear(this)
     this.#failed(error)
   }

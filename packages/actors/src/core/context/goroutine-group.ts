@@ -6,7 +6,7 @@
 // Invariants:
 // - The promise settles only after the anchor and all its children have ended.
 // - The first failure is the group's error. After it, nothing more is started.
-// - A group is one of its starter's waits. Whatever rejects those ends the group: a stop, a restart, a cut, a rollback.
+// - A group is one of its starter's waits. Whatever rejects those ends the group: a cancellation, a restart, a cut, a rollback.
 // - A signal that only asks its goroutine to end does the same to the members, so that each can finish its job.
 import type { Address } from '../actors/address.ts'
 import { checkOptionKeys } from '../behaviors/definition.ts'
@@ -16,13 +16,13 @@ import { checkOption } from '../option-checks.ts'
 import type { ThreadLocation } from '../peers/thread-ids.ts'
 import { harmlessEnds } from '../supervision/cuts.ts'
 import { requestStop } from '../supervision/lifecycle.ts'
-import { cancellationOf } from '../turns/cancellable-ask.ts'
 import type { Cell } from '../turns/cell.ts'
-import type { WaitNode, Waits } from '../turns/waits.ts'
+import type { WaitNode } from '../turns/waits.ts'
 import type { GoContext } from './go-context.ts'
 import { GoroutineCall, goroutineValue, notAGoroutine } from './goroutine.ts'
 import { go, newMailbox, Task } from './task.ts'
-import { type ScopeOwner, threadOf } from './thread.ts'
+import { type ScopeOwner, scopeOwner, threadOf } from './thread.ts'
+import type { CancelScope } from '../turns/cancel-scope.ts'
 
 export interface GroupOptions {
   readonly limit?: number | undefined
@@ -32,7 +32,8 @@ export interface GroupOptions {
 
 /** The anchor never leaves its thread, so no other thread has to find its definition. */
 const ANCHOR = goroutineValue('troupe:goAll', 'goAll', ctx => {
-  const { signal } = ctx as GoContext
+  // Not `ctx.signal`: a request to end must leave the members time for their jobs.
+  const signal = (ctx as GoContext)[scopeOwner]().context!.lifeSignal
   return new Promise<void>(stopped => signal.addEventListener('abort', () => stopped()))
 })
 
@@ -47,17 +48,17 @@ interface Placement {
 /** Runs the goroutines as a group, and resolves with their results. Throws InvalidCall or SystemClosed. */
 export function goAll(by: ScopeOwner, calls: Iterable<unknown>, options: GroupOptions = {}): Promise<unknown[]> {
   checkArguments(calls, options)
-  const ofCaller = by.cell?.loaded?.hasCancellable === true ? cancellationOf(by.cell)?.workSignal : undefined
-  const signal = options.signal && ofCaller ? AbortSignal.any([options.signal, ofCaller]) : (options.signal ?? ofCaller)
+  const { signal } = options
   if (signal?.aborted === true) return Promise.reject(abortedError(signal, 'no'))
-  return pendingStop(by.cell) ?? new GoroutineGroup(by, calls[Symbol.iterator](), { ...options, signal }).start()
+  return pendingStop(by.cell) ?? new GoroutineGroup(by, calls[Symbol.iterator](), options).start()
 }
 
 export class GoroutineGroup implements WaitNode {
-  listed: Waits | undefined = undefined
+  listed: CancelScope | undefined = undefined
   prior: WaitNode | undefined = undefined
   later: WaitNode | undefined = undefined
-  readonly isGroup = true
+  turn: number | undefined = undefined
+  readonly kind = 'group'
   readonly #by: ScopeOwner
   readonly #limit: number
   readonly #placements: readonly Placement[]
@@ -70,7 +71,7 @@ export class GoroutineGroup implements WaitNode {
   readonly #running = new Set<Address>()
   #hasAnchorEnded = false
   /** Set once the members are asked to end: the group's error, unless one of them fails for another reason. */
-  #endRequest: Aborted | undefined = undefined
+  #endRequest: Error | undefined = undefined
   #failure: { readonly error: unknown } | undefined = undefined
   /** The promise that the user holds. A simulation wraps that of `#outcome`. */
   #promise = this.#outcome.promise
@@ -83,6 +84,7 @@ export class GoroutineGroup implements WaitNode {
     this.#signal = signal
     const { cell, ended } = threadOf(by).spawning.anchor(by.cell, ANCHOR, [newMailbox(by)])
     this.#anchor = cell
+    by.cell?.extra?.run?.passRequestTo(cell.address)
     ended.then(this.#onAnchorEnded, this.#onAnchorEnded)
   }
 
@@ -135,6 +137,7 @@ export class GoroutineGroup implements WaitNode {
     placement.running++
     const member = Task.addressOf(task)
     this.#running.add(member)
+    this.#anchor.extra!.run!.passRequestTo(member)
     const onEnded = (): void => {
       placement.running--
       this.#running.delete(member)
@@ -149,10 +152,14 @@ export class GoroutineGroup implements WaitNode {
       (error: unknown) => {
         // If Troupe has stopped the group, as in a close, that is reported there.
         if (error instanceof ActorStopped && this.#isStoppedByTroupe) this.abandon(error)
-        else if (this.#endRequest === undefined || !isCausedBy(error, WorkCut)) this.#fail(error)
+        else if (this.#isAskedToEnd && isCausedBy(error, WorkCut)) this.#endRequest ??= error as Error
+        else this.#fail(error)
         onEnded()
       },
     )
+  }
+  get #isAskedToEnd(): boolean {
+    return this.#endRequest !== undefined || this.#anchor.extra!.run!.isAskedToEnd
   }
   get #isStoppedByTroupe(): boolean {
     const { phase } = threadOf(this.#by)

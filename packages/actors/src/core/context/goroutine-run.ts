@@ -2,7 +2,7 @@
 //
 // Invariants:
 // - `ended` settles once, after the actor and its children have stopped, with the body's result or error.
-// - A stop aborts the signal, and rejects the body's current waits, or its next operation if it has none.
+// - A stop cancels the body's scope, and aborts its signal. A request to end only aborts the signal.
 // - The body then has a grace period to clean up. It may wait again, and an error that it throws is not a fault.
 // - A goroutine is never restarted. A supervised one is followed by a new one (goroutine-supervisor.ts).
 // - A goroutine that ends leaves the goroutines that it started running, as in Go. One that is stopped stops them.
@@ -27,18 +27,21 @@ import {
 } from '../errors.ts'
 import { GoContext } from './go-context.ts'
 import { cutGoroutine, harmlessEnds } from '../supervision/cuts.ts'
-import { beginStopping } from '../supervision/lifecycle.ts'
+import { beginStopping, isAlive } from '../supervision/lifecycle.ts'
 import type { Context } from './context.ts'
 import { go, Task } from './task.ts'
 import { threadOf } from './thread.ts'
 import { Alarm } from '../timers.ts'
 import * as turns from '../turns/turns.ts'
-import { abandon, INCARNATION_ENDED } from '../turns/waits.ts'
+import { INCARNATION_ENDED } from '../turns/waits.ts'
 import { birthOf } from '../frames/channel-frame.ts'
-import { childrenOf } from '../supervision/started-goroutines.ts'
 import { TrackedAbort } from './abort-delivery.ts'
 import { markUnfinished } from './goroutine-adoption.ts'
 import type { SupervisedEntry } from './goroutine-supervisor.ts'
+import { CancelScope } from '../turns/cancel-scope.ts'
+import { TaskWait } from './task-wait.ts'
+import { childrenOf } from '../supervision/started-goroutines.ts'
+import { runUnnested } from '../supervision/trampoline.ts'
 
 /** Throws InvalidCall unless a received start request is consistent: `go` for a goroutine, `spawn` for an actor. */
 export function checkStart(call: 'spawn' | 'go', behavior: BehaviorValue, init: unknown): void {
@@ -97,6 +100,8 @@ export class GoroutineRunner {
   readonly #servesMessage: boolean
   /** Set by `askToEnd`. It aborts only the body's own signal: its runs and its waits for locks go on. */
   #endRequest: TroupeError | undefined = undefined
+  /** True if the request to end applies to all goroutines below this one, also to those that start later. */
+  #reachesAll = false
   #bodyAbort: AbortController | TrackedAbort | undefined = undefined
   #args: readonly unknown[] | undefined = undefined
   #senders: readonly Sender[] | undefined = undefined
@@ -157,7 +162,10 @@ export class GoroutineRunner {
         if (this.#endRequest !== undefined && (isAbortReceived || isCausedBy(error, WorkCut))) markUnfinished(cell)
         // The next goroutine goes on with the channels of this one.
         const restarts = this.supervised?.restarts === true && !(toRefusal(error) instanceof Refusal)
-        if (error !== undefined && !(this.hasEndedByItself ? restarts : this.successor !== undefined)) {
+        if (
+          error !== undefined &&
+          !(this.hasEndedByItself ? restarts : (this.successor ?? this.#endRequest) !== undefined)
+        ) {
           this.#failCutStreams()
           producerDied(senders, error)
         }
@@ -175,7 +183,10 @@ export class GoroutineRunner {
     scheduler.balancer?.goroutineEnded(cell)
     if (error !== undefined && this.#endRequest !== undefined && isCausedBy(error, WorkCut)) {
       // A wait that has had no effect leaves no job unfinished. Any other use of the signal may.
-      if (error instanceof Aborted && (error.ran === 'no' || harmlessEnds.has(error))) this.cut(this.#endRequest)
+      const isOfIdleWait = error instanceof Aborted && (error.ran === 'no' || harmlessEnds.has(error))
+      // A goroutine below this one reports its own unfinished job.
+      const isOfDescendant = this.#reachesAll && error instanceof ActorStopped && error.actor !== cell.address.id
+      if (isOfIdleWait || isOfDescendant) this.cut(this.#endRequest)
       else cutGoroutine(cell, 'it has failed with its signal', ABORTED_JOB)
     }
     if (error === undefined) this.#outcome = this.#result(value)
@@ -223,23 +234,36 @@ export class GoroutineRunner {
       ran: 'unknown',
       cause: this.#cut,
     })
+    const scope = CancelScope.of(cell)
     this.stopped = stopped
     this.#failCutStreams()
-    this.#grace = new Alarm(() => beginStopping(cell, 'stopped', undefined))
+    this.#grace = new Alarm(() => {
+      scope.cancelWaits()
+      beginStopping(cell, 'stopped', undefined)
+    })
     core.timers.set(this.#grace, core.platform.now() + CLOSE_GRACE_MS)
-    // A goroutine that awaits `ctx.run` or another goroutine will notice the stop, because the stop rejects those too.
-    const waits = core.offloads.has(cell) || this.#started.values().some(task => task.isObserved)
-    const notified = abandon(cell, stopped) || waits
+    scope.cancel(stopped)
+    if (core.offloads.has(cell)) scope.noteReported() // Runs follow the signal.
     for (const task of this.#started) void task.stop()
     cell.context?.abort(stopped)
-    if (!notified) core.channels.waitsOf(cell).due = stopped
   }
 
-  askToEnd(reason: TroupeError): void {
-    const { cell } = this
-    if (this.#endRequest !== undefined || this.stopped !== undefined || cell.status !== 'running') return
-    this.#endRequest = reason
-    this.#bodyAbort?.abort(reason)
+  /** A goroutine that has yet to begin finds its signal aborted. */
+  askToEnd(reason: TroupeError, reachesAll: boolean): void {
+    if (this.stopped !== undefined || !isAlive(this.cell)) return
+    this.#endRequest ??= reason
+    this.#bodyAbort?.abort(this.#endRequest)
+    if (!reachesAll || this.#reachesAll) return
+    this.#reachesAll = true
+    this.awaitLateChild ??= child => this.passRequestTo(child)
+    for (const task of this.#started) this.passRequestTo(Task.addressOf(task))
+    for (const child of childrenOf(this.cell)) this.passRequestTo(child)
+  }
+  passRequestTo(goroutine: Address): void {
+    if (this.#reachesAll) runUnnested(() => threadOf(this.cell).calls.askToEnd(goroutine))
+  }
+  get isAskedToEnd(): boolean {
+    return this.#endRequest !== undefined
   }
   cut(cause: TroupeError): boolean {
     return (this.#cut ??= cause) === cause
@@ -268,13 +292,14 @@ export class GoroutineRunner {
 
   // ── goroutines started by this one ─────────────────────────────────────────────────────────────────────────────
 
-  get awaitedTasks(): Address[] {
-    return [...this.#started].filter(task => task.isObserved).map(task => Task.addressOf(task))
+  trackDone(task: Task, done: Promise<unknown>): Promise<unknown> {
+    return this.#started.has(task) ? new TaskWait(done, Task.addressOf(task), CancelScope.of(this.cell)) : done
   }
   go(host: Cell, what: unknown, rest: readonly unknown[]): Task {
     this.checkNotStopping('go')
     const { task, ended } = go(host, what, rest)
     this.#started.add(task)
+    this.passRequestTo(Task.addressOf(task))
     const forget = (): void => void this.#started.delete(task)
     ended.then(forget, forget)
     return task

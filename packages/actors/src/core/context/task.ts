@@ -94,7 +94,8 @@ export class Task {
     flush(this.#by)
     if (this.#done === undefined) {
       const ended = this.#by === undefined ? awaited(this.#core, this.#ended, true) : this.#endedAfterMessages(this.#by)
-      this.#done = this.#core.noted(ended, `the end of ${this.id}`)
+      const done = this.#core.noted(ended, `the end of ${this.id}`)
+      this.#done = this.#by?.extra?.run?.trackDone(this, done) ?? done
       this.#done.catch(() => {}) // The caller may attach its handler later.
     }
     return this.#done

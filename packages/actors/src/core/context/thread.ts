@@ -58,6 +58,8 @@ export interface ContextThread extends FailoverThread {
      * goroutine's end cannot overtake them.
      */
     afterMessagesFrom(thread: number, cell: Cell): Promise<void>
+    /** Asks a goroutine, and all below it, to end. Does nothing for an actor. */
+    askToEnd(goroutine: Address): void
     /** Resolves when an earlier goroutine of `started` has ended, or cannot be adopted. Never rejects. */
     adoptGoroutine(goroutine: Address, wish: AdoptionWish, channels: readonly string[]): Promise<AdoptionAnswer>
     /** Sends a request about the supervised goroutine `name` to its actor, wherever that is. */

@@ -194,7 +194,8 @@ export abstract class Messaging implements RefReceiver {
     const outer = limits?.lasting === true ? undefined : turn?.asker
     const nested = outer !== undefined && outer.until < ask.until ? new NestedAsk(turn as Turn, ask) : undefined
     if (limits?.signal !== undefined) ask.follow(limits.signal)
-    if (owner?.loaded?.hasCancellable === true && limits?.lasting !== true) cancellationOf(owner as Cell)?.bind(ask)
+    if (limits?.lasting === true) ask.detach()
+    else if (owner?.loaded?.hasCancellable === true) cancellationOf(owner as Cell)?.scope.addAsk(ask)
     if (ask.via !== undefined && heldActors(this.core)?.includes(ask.via.id)) ask.fail(askOfHeldActor(ask.via.id, name))
     if (transactions?.isLateWork === true && limits?.lasting !== true)
       ask.fail(new TurnEnded(`${name}: the turn that has started this work was taken back`))

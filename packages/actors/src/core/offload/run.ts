@@ -33,6 +33,8 @@ export class Run implements JobClient, Linked<Run> {
   queued: QueuedRun | undefined = undefined
   /** The actor or goroutine that has started the run. */
   owner: Cell | undefined = undefined
+  /** The serial number of the owner's turn that has started the run. */
+  turn: number | undefined = undefined
   /** The ports, streams and handles among the arguments. If the run fails, it closes those that are still here. */
   transfers: readonly object[] | undefined = undefined
   /** False once the pool has reported that the function does not run. A cancelled run settles before that. */

@@ -96,6 +96,7 @@ export class Offloads {
     const job = jobOf(offload, args, deps.codec, listeners, expiresAt)
     const run = new Run(job.name, ++this.#lastNumber, deps, sets, signal)
     run.owner = owner
+    run.turn = turn?.serial
     run.transfers = job.transfers
     if (options !== undefined) this.#limit(run, options)
     if (turn !== undefined || options !== undefined)
@@ -214,6 +215,9 @@ export class Offloads {
   has({ context }: Cell): boolean {
     const runs = context && this.#runsByIncarnation.get(context)
     return runs !== undefined && runs.size > 0
+  }
+  of({ context }: Cell): Iterable<Run> {
+    return (context && this.#runsByIncarnation.get(context)) ?? []
   }
 
   #cancelRunsOf(owner: Cell, runs: ByNumber<Run>, cause: unknown): void {

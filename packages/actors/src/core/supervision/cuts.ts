@@ -81,11 +81,18 @@ export function cutLeftWork(core: SupervisionThread, why: string): void {
   }
 }
 
+/**
+ * For this share of the time until a cut, a request to end stays with an unnamed goroutine. Those that it has started may
+ * be parts of its job, and would drop that at their signal.
+ */
+export const JOB_SHARE = 0.8
+
 /** Aborts the signal of a goroutine whose successor waits, so that it can finish the job in its hands and return. */
-export function askGoroutineToEnd(cell: Cell, why: string): void {
+export function askGoroutineToEnd(cell: Cell, why: string, reachesAll = false): void {
   const { id } = cell.address
   cell.extra!.run!.askToEnd(
     new ActorStopped(`${id} should end, as ${why}`, { actor: id, cause: cutError(cell, 'goroutine', why) }),
+    reachesAll,
   )
 }
 

@@ -86,9 +86,7 @@ class Settling extends TimerNode implements PendingDeparture {
 
   /** Arranges a check for each event that can end the wait, besides those that call `onWorkEnded` themselves. */
   #watch(now: number): void {
-    const extra = this.#cell.extra!
-    const { entries } = extra.underWay!
-    if (extra.waits !== undefined) extra.waits.onEmpty ??= () => extra.underWay?.settling?.onWorkEnded()
+    const { entries } = this.#cell.extra!.underWay!
     if (entries.size > 0 && entries.values().every(({ kept }) => kept !== undefined)) this.#checkBy(now + LOCK_CHECK_MS)
     this.#checkBy(Math.min(this.#askedAt + ABANDONED_MS, now < this.#cutAt ? this.#cutAt : Infinity))
   }

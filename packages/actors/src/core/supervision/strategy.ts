@@ -6,10 +6,12 @@
 // - If `onFault` throws or returns an invalid value, the fault escalates.
 // - Work that Troupe has cut is not the actor's fault. It resumes, unless an `onFault` function decides otherwise.
 // - An actor that has met a refusal for overload always resumes. A restart would cost its state, and add to the load.
+// - An actor that has met a cancellation always resumes too, so that one caller cannot reset the state of all.
 import { isCut } from '../errors.ts'
 import { assertNever } from '../platform.ts'
 import { isCausedByOverload } from '../turns/overload/shedder.ts'
 import type { OnFault, Supervision } from '../behaviors/definition.ts'
+import { isCausedByCancellation } from '../turns/cancellable-ask.ts'
 
 export type SupervisionDecision =
   | { readonly kind: 'resume' }
@@ -41,7 +43,11 @@ export function supervise(
   now: number,
   resumable = true,
 ): { decision: SupervisionDecision; restarts: Restarts } {
-  const isExcused = resumable && (isCausedByOverload(error) || (typeof rules.onFault !== 'function' && isCut(error)))
+  const isExcused =
+    resumable &&
+    (isCausedByOverload(error) ||
+      isCausedByCancellation(error) ||
+      (typeof rules.onFault !== 'function' && isCut(error)))
   const requested = isExcused ? 'resume' : requestedAction(rules, error)
   const action = requested === 'resume' && !resumable ? 'restart' : requested
   switch (action) {

@@ -173,6 +173,12 @@ export class ActorCalls extends Calls<CallName, CalledThread> {
     if (threadSupports(this.core, goroutine.home, 'supervisedGoroutines'))
       this.#tell(goroutine, 'markUnfinished', channel)
   }
+  askToEnd(address: Address): void {
+    // All nodes must know the call, as it follows an actor that has moved. The older call reaches no descendants.
+    const isLocal = this.#locate(address).cell?.extra?.run !== undefined
+    if (isLocal || this.core.nodes.lacking('endRequests') === undefined) this.#tell(address, 'askToEnd')
+    else void this.adoptGoroutine(address, 'replace', [])
+  }
   followGoroutine(address: Address, end: object): void {
     this.#tell(address, 'followGoroutine', end)
   }

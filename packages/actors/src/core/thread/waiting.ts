@@ -6,17 +6,19 @@ import { Ask, type From } from '../actors/ask.ts'
 import { grantsLeases } from '../behaviors/traits.ts'
 import { Selection } from '../channels/select.ts'
 import { Wait } from '../channels/waiter.ts'
-import { GoroutineGroup, isAnchor } from '../context/goroutine-group.ts'
+import { isAnchor } from '../context/goroutine-group.ts'
 import type { Cell } from '../turns/cell.ts'
 import { openTurns } from '../turns/turn.ts'
-import type { WaitNode, Waits } from '../turns/waits.ts'
+import type { WaitNode } from '../turns/waits.ts'
 import type { Core } from './core.ts'
 import { isGroupProxy, isSettled } from '../groups/groups.ts'
+import type { CancelScope } from '../turns/cancel-scope.ts'
+import { TaskWait } from '../context/task-wait.ts'
 
 /** A goroutine, or an open turn of an actor. */
 export interface Waiting {
   readonly cell: Cell
-  /** The handler or hook. A goroutine's is `body`. */
+  /** The handler or hook. A goroutine's is `body`. `*` stands for the waits whose turn is not known. */
   readonly method: string
   /** What the actor waits for, such as `room in a channel`. Empty if it awaits a promise that Troupe does not know. */
   readonly waitsFor: readonly string[]
@@ -28,28 +30,43 @@ export interface Waiting {
 
 type NameOf = (actor: Address) => string
 
+/** One thing that some code waits for. `turn` is a serial number. */
+interface Entry {
+  readonly text: string
+  readonly since: number
+  readonly turn: number | undefined
+  readonly operations?: readonly Wait[]
+}
+
 const MAX_LISTED_WAITS = 4
+const UNCERTAIN = 'a promise of its own, or a wait of *'
 
 export function listWaiting(core: Core, nameOf: NameOf): Waiting[] {
   const asks = asksBySender(core)
   return [...core.directory].flatMap(cell => {
     const turns = openTurns(cell)
     if (turns.length === 0 || isAnchor(cell)) return []
-    const waits = waitsOf(cell.extra?.waits, asks.get(cell.address.id), nameOf)
-    if (core.offloads.has(cell)) {
-      waits.waitsFor.push('a run')
-      waits.since ??= knownTime(cell.extra!.waits!.since)
-    }
-    // Code that has read `done` may await something else first, so a task is listed only if nothing else is known.
-    if (waits.waitsFor.length === 0)
-      waits.waitsFor.push(...(cell.extra?.run?.awaitedTasks ?? []).map(task => `the end of ${nameOf(task)}`))
-    return turns.map(({ method }) => ({ cell, method: method.name, ...waits }))
+    const scope = cell.extra?.waits
+    const entries = entriesOf(scope, asks.get(cell.address.id), nameOf)
+    for (const { turn } of core.offloads.of(cell)) entries.push({ text: 'a run', since: scope!.since, turn })
+    if (cell.extra?.run !== undefined) return [{ cell, method: 'body', ...summarize(entries) }]
+    const open = new Set<number | undefined>(turns.map(({ serial }) => serial))
+    const byTurn = Map.groupBy(entries, ({ turn }) => (open.has(turn) ? turn : undefined))
+    const rows = turns.map(({ method, serial }) => ({ cell, method: method.name, ...summarize(byTurn.get(serial)) }))
+    if (!byTurn.has(undefined)) return rows
+    // After an await, the code of concurrent turns cannot be told apart. Nor can that of a turn and its pipes.
+    if (entries.some(({ turn }) => turn === undefined))
+      for (const { waitsFor } of rows) if (waitsFor.length === 0) waitsFor.push(UNCERTAIN)
+    return [...rows, { cell, method: '*', ...summarize(byTurn.get(undefined)) }]
   })
 }
 
 /** What the code that belongs to no actor waits for, such as the main program. */
 export function waitsOutsideActors(core: Core, nameOf: NameOf): Omit<Waiting, 'cell'> {
-  return { method: '', ...waitsOf(core.channels.waitsOutsideActors, asksBySender(core).get(undefined), nameOf) }
+  return {
+    method: '',
+    ...summarize(entriesOf(core.channels.waitsOutsideActors, asksBySender(core).get(undefined), nameOf)),
+  }
 }
 
 /** True if an actor of this thread has a message to handle, or waits for a run or a piped promise. Goroutines do not count. */
@@ -72,24 +89,30 @@ export function waitsForChannel({ channels, directory }: Core): boolean {
 
 /** True if a goroutine or a turn on this thread awaits a promise that Troupe does not know. */
 export function awaitsOwnPromise(core: Core): boolean {
-  return listWaiting(core, ({ id }) => id).some(({ waitsFor }) => waitsFor.length === 0)
+  return listWaiting(core, ({ id }) => id).some(({ waitsFor }) => waitsFor.length === 0 || waitsFor[0] === UNCERTAIN)
 }
 
-function waitsOf(
-  waits: Waits | undefined,
-  asks: readonly Ask[] = [],
-  nameOf: NameOf,
-): Pick<Waiting, 'operations'> & { waitsFor: string[]; since: number | undefined } {
-  const nodes = [...(waits ?? [])]
-  const starts = [nodes.length > 0 ? waits!.since : Infinity, ...asks.map(({ startedAt }) => startedAt)]
-  const since = starts.reduce((earliest, start) => Math.min(earliest, start))
+function entriesOf(scope: CancelScope | undefined, asks: readonly Ask[] = [], nameOf: NameOf): Entry[] {
+  const waits = [...(scope ?? [])].filter(({ kind }) => kind !== 'ask')
+  const since = scope?.since ?? Infinity
+  return [
+    ...waits.map(wait => ({
+      text: describeWait(wait, nameOf),
+      since,
+      turn: wait.turn,
+      operations: operationsOf(wait),
+    })),
+    ...asks.map(ask => ({ text: describeAsk(ask, nameOf), since: ask.startedAt, turn: ask.chain?.turn })),
+  ]
+}
+function summarize(entries: readonly Entry[] = []): Pick<Waiting, 'operations' | 'since'> & { waitsFor: string[] } {
+  const since = entries.reduce((earliest, entry) => Math.min(earliest, entry.since), Infinity)
   return {
-    waitsFor: [...nodes.map(describeWait), ...asks.map(ask => describeAsk(ask, nameOf))],
-    operations: nodes.flatMap(operationsOf),
-    since: knownTime(since),
+    waitsFor: entries.map(({ text }) => text),
+    operations: entries.flatMap(({ operations = [] }) => operations),
+    since: since === Infinity ? undefined : since,
   }
 }
-const knownTime = (time: number): number | undefined => (time === Infinity ? undefined : time)
 
 /** Returns one line for each group of equal waiters, as in Go's dumps. */
 export function describeWaiting(waiters: readonly Waiting[], nameOf: NameOf): string[] {
@@ -113,9 +136,10 @@ export function describeWaits(waitsFor: readonly string[]): string {
   return [...distinct.slice(0, MAX_LISTED_WAITS), ...(distinct.length > MAX_LISTED_WAITS ? ['…'] : [])].join(', ')
 }
 
-function describeWait(wait: WaitNode): string {
+function describeWait(wait: WaitNode, nameOf: NameOf): string {
+  if (wait instanceof TaskWait) return `the end of ${nameOf(wait.goroutine)}`
   if (wait instanceof Wait) return wait.sends ? 'room in a channel' : 'a value from a channel'
-  if (wait instanceof GoroutineGroup) return 'its goroutines'
+  if (wait.kind === 'group') return 'its goroutines'
   return wait instanceof Selection ? 'a select' : 'the end of a sleep'
 }
 function operationsOf(wait: WaitNode): readonly Wait[] {

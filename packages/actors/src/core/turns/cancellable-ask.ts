@@ -3,22 +3,38 @@
 //
 // Invariants:
 // - If it is cancelled while queued, it counts as settled, so it gets no turn and does not move with its actor.
-// - If it is cancelled in its turn, that turn's signal, nested asks and runs are aborted, and nothing else.
+// - If it is cancelled in its turn, that turn's signal and the waits of its scope are aborted, and nothing else.
 // - Code that may be background work is aborted only if it has taken the signal itself.
 import type { Address } from '../actors/address.ts'
-import type { Ask, Asker, Chain } from '../actors/ask.ts'
+import { type Asker, type Chain, hasInheritedDeadline } from '../actors/ask.ts'
 import { inMessage } from '../actors/display-names.ts'
-import { Aborted, Expired, hasCause, type TroupeError } from '../errors.ts'
+import { Aborted, ActorStopped, Expired, hasCause, isCut, type TroupeError } from '../errors.ts'
 import { mayGoUnhandled } from '../actors/harmless-rejections.ts'
 import { TimerNode } from '../timers.ts'
 import type { Cell } from './cell.ts'
 import type { Turn, TurnContext } from './turn.ts'
 import { runningCode } from '../actors/running-code.ts'
+import { CancelScope } from './cancel-scope.ts'
+
+const CALLER_EXPIRED = "its caller's deadline has passed"
+const CALLER_ABORTED = 'its caller has stopped waiting'
 
 const reasons = new WeakSet<object>()
 
 /** True if a cancelled turn's signal has caused the error. */
 export const isCancellation = (error: unknown): boolean => hasCause(error, cause => reasons.has(cause as object))
+
+/**
+ * True if the error goes back to a caller that has given up, or to a stopped goroutine. Such an error reaches other turns
+ * through a shared promise, and then their callers. A copy from another thread or release is known only by its text.
+ */
+export function isCausedByCancellation(error: unknown): boolean {
+  return hasCause(error, cause => {
+    if (cause instanceof Aborted) return cause.message.endsWith(CALLER_ABORTED)
+    if (cause instanceof Expired) return cause.message.endsWith(CALLER_EXPIRED) || hasInheritedDeadline(cause)
+    return cause instanceof ActorStopped && cause.method === 'body' && !isCut(cause)
+  })
+}
 
 /** Returns the ask whose cancellation applies to the running code of an actor, unless that may be background work. */
 export function cancellationOf(cell: Cell): CancellableAsk | undefined {
@@ -37,12 +53,12 @@ export class CancellableAsk extends TimerNode implements Asker {
   readonly key: string
   /** Set once the ask is cancelled: the reason of the turn's signal. */
   reason: TroupeError | undefined = undefined
-  /** True from the start of the turn until it ends or pipes. All its asks and runs are then taken to be awaited. */
+  /** True from the start of the turn until it ends or pipes. All its waits are then taken to be awaited. */
   ownsWork = false
   readonly #caller: Asker
   readonly #method: string
   #context: TurnContext | undefined = undefined
-  #nested: Ask[] = []
+  #scope: CancelScope | undefined = undefined
   #work: AbortController | undefined = undefined
 
   constructor(caller: Asker, cell: Cell, method: string, thread: number, key: string) {
@@ -108,16 +124,13 @@ export class CancellableAsk extends TimerNode implements Asker {
   }
   disownWork(): void {
     this.ownsWork = false
-    this.#nested = []
-    this.#work = undefined
+    if (this.#scope !== undefined) CancelScope.of(this.cell).closeChild(this)
+    this.#scope = this.#work = undefined
   }
 
-  /** Makes a nested ask end with this one. */
-  bind(ask: Ask): void {
-    if (this.reason !== undefined) return ask.abort(this.reason, true)
-    const nested = this.#nested
-    while (nested.at(-1)?.settled === true) nested.pop()
-    nested.push(ask)
+  /** The scope of the turn's waits. Use it only while the turn `ownsWork`. */
+  get scope(): CancelScope {
+    return (this.#scope ??= CancelScope.of(this.cell).openChild(this))
   }
   /** The signal for the turn's runs and its waits for locks. Undefined if they may be background work. */
   get workSignal(): AbortSignal | undefined {
@@ -133,11 +146,13 @@ export class CancellableAsk extends TimerNode implements Asker {
     const { id } = this.cell.address
     const about = { actor: id, method: this.#method, ran: this.#context === undefined ? 'no' : 'unknown' } as const
     const reason = isExpired
-      ? new Expired(`${inMessage(id, this.#method)}: its caller's deadline has passed`, about)
-      : new Aborted(`${inMessage(id, this.#method)}: its caller has stopped waiting`, about)
+      ? new Expired(`${inMessage(id, this.#method)}: ${CALLER_EXPIRED}`, about)
+      : new Aborted(`${inMessage(id, this.#method)}: ${CALLER_ABORTED}`, about)
     // A handler that awaits one of several calls leaves the rejections of the others unhandled.
     reasons.add((this.reason = mayGoUnhandled(reason)))
-    for (const ask of this.#nested.splice(0)) ask.abort(reason, true)
+    // An Expired would look like the deadline of the wait itself.
+    const ofWaits = isExpired ? mayGoUnhandled(new Aborted(reason.message, { ...about, cause: reason })) : reason
+    if (this.ownsWork) this.scope.cancel(ofWaits)
     this.#work?.abort(reason)
     this.#context?.abort(reason)
   }

@@ -16,6 +16,7 @@ import { withTimeout } from '../timeout.ts'
 import { CancellableAsk } from './cancellable-ask.ts'
 import type { Cell } from './cell.ts'
 import type { TurnThread } from './thread.ts'
+import { CancelScope } from './cancel-scope.ts'
 
 /** How long a caller that gives up waits to learn whether its handler had started. A busy thread cannot answer. */
 const MAX_ANSWER_WAIT_MS = 100
@@ -80,8 +81,11 @@ export class Cancellations {
   follow(thread: number, number: number): void {
     const { asks, calls, platform } = this.#core
     const ask = asks.find(number)
-    if (ask !== undefined) ask.addFollower(thread)
-    else if (thread === platform.thread) this.cancel(thread, number, false)
+    if (ask !== undefined) {
+      // A goroutine's ask joins its scope only now, as an ask to a plain handler must go on after a stop.
+      const sender = ask.sender?.present as Cell | undefined
+      if (ask.addFollower(thread) && sender?.extra?.run !== undefined) CancelScope.of(sender).addAsk(ask)
+    } else if (thread === platform.thread) this.cancel(thread, number, false)
     else calls.send(thread, 'cancelAsk', [number, false])
   }
   /**

@@ -22,7 +22,7 @@ import type { Congestion } from './overload/congestion.ts'
 import type { Pipe } from './pipes.ts'
 import type { KeyedGroup, RoutedRef } from '../actors/keyed-ref.ts'
 import type { Turn } from './turn.ts'
-import type { Waits } from './waits.ts'
+import type { CancelScope } from './cancel-scope.ts'
 import type { Watchers } from './watchers.ts'
 import type { UnderWay } from './under-way.ts'
 
@@ -100,10 +100,13 @@ interface Body {
   readonly endSignal: AbortSignal
   /** Set if a later run of `started` has adopted it: the thread of its actor (core/context/goroutine-adoption.ts). */
   readonly successor: { readonly thread: number } | undefined
-  /** Aborts its signal, and leaves the end to the goroutine. */
-  askToEnd(reason: TroupeError): void
-  /** The running goroutines that it has started, and whose `done` it has read. */
-  readonly awaitedTasks: readonly Address[]
+  /** Aborts its signal, and leaves the end to the goroutine. `reachesAll`: so do all goroutines below it. */
+  askToEnd(reason: TroupeError, reachesAll: boolean): void
+  /** Passes a request that reaches all on to a goroutine below this one. */
+  passRequestTo(goroutine: Address): void
+  readonly isAskedToEnd: boolean
+  /** Returns the promise for `task.done`. If this goroutine has started the task, awaiting it is one of its waits. */
+  trackDone(task: object, done: Promise<unknown>): Promise<unknown>
   begin(): void
   /** Asks the goroutine to stop. */
   interrupt(): void
@@ -288,8 +291,8 @@ export class Extra extends (WithRareFields as unknown as new () => RareFields & 
   touch(): void {
     if (this.checkpoint !== undefined) this.checkpoint.stale = true
   }
-  /** The channel operations and sleeps that the actor's code is waiting for. */
-  waits: Waits | undefined = undefined
+  /** The root of the scopes that list the waits of the actor's code. */
+  waits: CancelScope | undefined = undefined
   underWay: UnderWay | undefined = undefined
   statusChange: PromiseWithResolvers<void> | undefined = undefined
   stop: PendingStop | undefined = undefined

@@ -35,7 +35,7 @@ import type { SelfCall } from './self-calls.ts'
 import type { Method } from '../behaviors/protocol.ts'
 import { MAX_BATCH_TURNS, type Hook } from './scheduler.ts'
 import { Turn, type TurnContext, isPromise, openTurns } from './turn.ts'
-import { abandon, INCARNATION_ENDED } from './waits.ts'
+import { INCARNATION_ENDED } from './waits.ts'
 import { ASKED, MANY_ARGUMENTS, METHOD_SHIFT, ONE_ARGUMENT, PARCEL, TIMED, UNBOUND } from '../frames/message.ts'
 import type { Parcel } from '../frames/frame.ts'
 import { identify } from '../actors/keys.ts'
@@ -448,7 +448,7 @@ export function endContext(cell: Cell): void {
   cell.context?.revoke()
   cell.context = undefined
   if (cell.extra?.underWay !== undefined) forgetWork(cell)
-  if (cell.extra?.waits !== undefined) abandon(cell, new TurnEnded(INCARNATION_ENDED))
+  cell.extra?.waits?.abandon(new TurnEnded(INCARNATION_ENDED))
 }
 
 /**

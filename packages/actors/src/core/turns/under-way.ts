@@ -11,6 +11,7 @@ import type { Cell } from './cell.ts'
 import type { KeptWork } from './kept-work.ts'
 import type { TurnThread } from './thread.ts'
 import type { TurnContext } from './turn.ts'
+import { isOwnWork } from './waits.ts'
 
 /** A kind of work, as reports name it. */
 export type WorkKind = 'piped promise' | 'run' | 'channel wait' | 'lock' | 'transaction' | 'goroutine' | 'turn'
@@ -81,7 +82,8 @@ export function hasWorkUnderWay(cell: Cell): boolean {
 /** Returns the kinds of the work that `hasWorkUnderWay` finds. */
 export function workOf(cell: Cell): Set<WorkKind> {
   const kinds = new Set(Array.from(cell.extra?.underWay?.entries ?? [], ({ kind }) => kind))
-  for (const wait of cell.extra?.waits ?? []) kinds.add(wait.isGroup === true ? 'goroutine' : 'channel wait')
+  for (const wait of cell.extra?.waits ?? [])
+    if (isOwnWork(wait)) kinds.add(wait.kind === 'group' ? 'goroutine' : 'channel wait')
   if (cell.core.offloads.has(cell)) kinds.add('run')
   return kinds
 }

@@ -20,7 +20,7 @@ import { requestStop } from '../supervision/lifecycle.ts'
 import { RESOURCE_CLOSE_TIMEOUT_MS, resourcesOf } from '../resources.ts'
 import type { UpgradeThread } from './thread.ts'
 import { layersIn, type Named } from '../behaviors/traits.ts'
-import { askGoroutineToEnd, type Cut, cutGoroutine, cutLeftWork } from '../supervision/cuts.ts'
+import { askGoroutineToEnd, type Cut, cutGoroutine, cutLeftWork, JOB_SHARE } from '../supervision/cuts.ts'
 import { isSettling, settle, SETTLE_POLL_MS } from '../supervision/settling.ts'
 import { managesOwnWork } from '../turns/under-way.ts'
 import { reportLocations } from '../failover/revival.ts'
@@ -105,7 +105,8 @@ class Evacuation {
       const now = core.platform.now()
       for (const cell of this.#inPlace ? [] : core.directory) {
         const successor = cell.extra?.run?.successor
-        if (successor !== undefined && successor.thread !== core.platform.thread) askGoroutineToEnd(cell, THREAD_ENDS)
+        if (successor !== undefined && successor.thread !== core.platform.thread)
+          askGoroutineToEnd(cell, THREAD_ENDS, now >= this.#startedAt + JOB_SHARE * workMs && this.#mustGo(cell))
       }
       // Include actors that are leaving: they come back if their target is lost.
       const left = [...core.directory, ...core.handoffs.departures.leaving].filter(cell => this.#mustGo(cell))

@@ -12,6 +12,7 @@ import type { NamedSource, Source } from '../../behaviors/definition.ts'
 import { type AdoptionWish, answerAdoption, markUnfinished } from '../../context/goroutine-adoption.ts'
 import type { SpawnCall } from '../../context/spawn.ts'
 import { followGoroutine } from '../../context/task-copy.ts'
+import { askGoroutineToEnd } from '../../supervision/cuts.ts'
 import {
   byAll,
   type CallSchema,
@@ -70,6 +71,10 @@ export const spawnCalls = {
   markUnfinished: byAll(['ref', 'text'], (core, [ref, channel]: [ActorRef, string]) =>
     markUnfinished(cellOf(core, ref), channel),
   ),
+  askToEnd: byAll(['ref'], (core, [ref]: [ActorRef]) => {
+    const cell = cellOf(core, ref)
+    if (cell?.extra?.run !== undefined) askGoroutineToEnd(cell, 'the work that it is part of must end', true)
+  }),
   followGoroutine: byAll(['ref', 'any'], (core, [ref, end]: [ActorRef, unknown]) =>
     followGoroutine(cellOf(core, ref), end),
   ),
