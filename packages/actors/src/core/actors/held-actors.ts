@@ -12,7 +12,8 @@ export interface HeldActors {
 
 /** Returns the ids of the actors, if the running code is a transaction's function or one of its handlers. */
 export function heldActors(core: ActorThread): readonly string[] | undefined {
-  const held = runningCode(core.platform).transaction?.held
+  const { coordinator, transaction } = runningCode(core.platform)
+  const held = (coordinator ?? transaction)?.held
   return held?.core === core ? held.ids : undefined
 }
 

@@ -14,6 +14,8 @@ interface RunningCode {
   readonly cancellation?: Asker | undefined
   /** The turn of a persistent actor. Null for code that is certain to work for none, such as a system's listener. */
   readonly transaction?: RevocableTurn | null
+  /** Set in the function of a transaction over several actors, which runs in no turn. */
+  readonly coordinator?: Partial<Pick<RevocableTurn, 'held'>>
   /** The owner of the lock whose `using` has called the code. */
   readonly lock?: object
   /** Takes the unhandled rejections of a workflow's function, where a branch may fail days before it is awaited. */

@@ -21,7 +21,7 @@ import type { JointReceipt } from './joint-receipt.ts'
 import { PersistentThread } from '../thread.ts'
 import type { Outcome } from '../turn.ts'
 import { awaited } from '../../core/keep-alive.ts'
-import { runWith } from '../../core/actors/running-code.ts'
+import { runAs } from '../../core/actors/running-code.ts'
 
 /** How long a transaction at first waits for a further actor, whose handler may be asking one that is held. */
 const DEADLOCK_TIMEOUT_MS = 1_000
@@ -128,7 +128,7 @@ export class Coordinator {
     this.#origin.held = { core, ids }
     let value: unknown
     try {
-      value = await runWith(core.platform, { transaction: this.#origin }, work)
+      value = await runAs(core.platform, { coordinator: this.#origin }, work)
     } catch (thrown) {
       const error = toRefusal(thrown)
       if (receipt !== undefined && isAnswer(error)) await this.#commit(this.#held.slice(0, 1), { error })
