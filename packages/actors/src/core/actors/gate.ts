@@ -1,15 +1,40 @@
-// Decides whether an actor's outgoing message must be held back. Four things can hold it:
+// Decides whether an actor's outgoing message must be held back. Five things can hold it:
 // - Recorder: a host runs the actor's turns and performs their effects. Nothing is sent, and a turn cannot wait.
 // - Outbox: the turn ends with a checkpoint, which must be written first.
 // - Transaction: the actor is persistent, and its turn must be stored first. An ask does not flush this outbox.
 // - Fence: the actor has just moved here, and its earlier messages to the same target must arrive first.
+// - Nested ask: its handler may still pipe it, which changes the deadline in its frame (core/turns/background.ts).
 //
 // Invariant: no message overtakes an earlier one of the same actor, except that the asks of a persistent actor overtake
 // the tells of their own turn. `extra.holds` lets other actors skip these checks.
 import type { Address } from './address.ts'
 import { TroupeError } from '../errors.ts'
-import type { AskAnswer, LiveActor, SenderFenceView, ActorOutbox } from './live-actor.ts'
+import type { AskAnswer, FrameHolder, LiveActor, SenderFenceView, ActorOutbox } from './live-actor.ts'
 import type { ActorThread } from './thread.ts'
+
+/**
+ * Returns the queue in which a message of `owner` must wait, or undefined if it may leave now. It first sends the held
+ * messages that this one would overtake. A forwarded message counts as a tell, and a nested ask passes its own holder.
+ */
+export function queueFor(
+  thread: { readonly heldAsks: readonly unknown[]; sendHeldAsks(sender: LiveActor | undefined): void },
+  message: 'tell' | 'ask' | FrameHolder,
+  owner: LiveActor | undefined,
+  to: Address,
+): ActorOutbox | FrameHolder | undefined {
+  const extra = owner?.extra
+  const isAsk = message !== 'tell'
+  if (isAsk) extra?.checkpoint?.outbox?.release() // the turn may await the reply, and would never reach its checkpoint
+  // An outbox passes its messages on to the fence.
+  const queue = (extra && !isAsk ? outboxOf(owner) : undefined) ?? (extra?.senderFence && fenceTo(owner, to))
+  if (isAsk && queue === undefined) {
+    // Only asks for other threads are held, so a local one overtakes none.
+    if (to.cell !== undefined || (owner !== undefined && localReceiver(owner, to) !== undefined)) return undefined
+    if (message !== 'ask') return message
+  }
+  if (thread.heldAsks.length > 0) thread.sendHeldAsks(owner)
+  return queue
+}
 
 /** Returns the actor's outbox if its outgoing messages must wait for a checkpoint or a commit now. */
 export function outboxOf(owner: LiveActor | undefined): ActorOutbox | undefined {

@@ -8,11 +8,11 @@ import { argumentList } from '../actors/caller.ts'
 import { ActorRef, refCopier, type RefReceiver } from '../actors/ref.ts'
 import type { Address } from '../actors/address.ts'
 import { Ask, type Asker, type PendingAsks, type From } from '../actors/ask.ts'
-import type { DeadReason, Undelivered } from '../actors/dead-letters.ts'
+import type { Undelivered } from '../actors/dead-letters.ts'
 import { NotSendable, relocated, TurnEnded } from '../errors.ts'
 import type { Failures } from '../actors/failures.ts'
 import { askOfHeldActor, heldActors } from '../actors/held-actors.ts'
-import type { LiveActor, ActorOutbox } from '../actors/live-actor.ts'
+import type { LiveActor } from '../actors/live-actor.ts'
 import type { Outbound } from './outbound.ts'
 import type { Peers } from '../peers/peers.ts'
 import { FIRST_REMOTE_THREAD, type SystemLimits, type Platform } from '../platform.ts'
@@ -26,7 +26,7 @@ import type { Cell } from '../turns/cell.ts'
 import { checkCallChain } from '../turns/turns.ts'
 import { Copier } from '../values/copy.ts'
 import { ASKED, MANY_ARGUMENTS, METHOD_SHIFT, ONE_ARGUMENT, UNBOUND } from '../frames/message.ts'
-import { fenceTo, localReceiver, outboxOf, refuseToWait } from '../actors/gate.ts'
+import { fenceTo, localReceiver, queueFor, refuseToWait } from '../actors/gate.ts'
 import { MESSAGE_BYTES } from '../transit.ts'
 
 export abstract class Messaging implements RefReceiver {
@@ -41,7 +41,6 @@ export abstract class Messaging implements RefReceiver {
   abstract readonly nodes: MessagingThread['nodes']
   abstract readonly outbound: Outbound
   abstract readonly failures: Failures
-  abstract deadLetter(to: Address, method: string, reason: DeadReason, argument?: unknown): void
   abstract undeliverable(to: Address, head: number, from: From, reason: Undelivered, argument?: unknown): void
 
   /** Copies the messages of this thread. Its `bytes` field holds the size of the last copy. */
@@ -97,22 +96,6 @@ export abstract class Messaging implements RefReceiver {
     }
     cell.accept(head, owner === undefined ? undefined : owner.address, argument, bytes)
   }
-  /**
-   * Holds a tell to a local actor in the sender's outbox until the sender's checkpoint is written, so that no effect of
-   * a turn is seen before its state is saved.
-   */
-  #tellLater(
-    outbox: ActorOutbox,
-    to: Address,
-    cell: LiveActor,
-    method: number,
-    shape: number,
-    argument: unknown,
-  ): void {
-    const copy = this.#copyArgument(argument, cell, shape, to, method)
-    const head = (method << METHOD_SHIFT) | shape | this.#unbound()
-    outbox.send(to, cell, head, outbox.owner, copy, MESSAGE_BYTES + this.#copier.bytes)
-  }
 
   /** The slow path of a tell: the receiver is remote or moving, or the sender's messages may have to be held. */
   #tellIndirect(to: Address, owner: LiveActor | undefined, method: number, shape: number, argument: unknown): void {
@@ -121,22 +104,46 @@ export abstract class Messaging implements RefReceiver {
       const args = argumentList(shape, argument)
       return recorded.tell(new ActorRef(to, undefined), this.platform.methods.text(method), args)
     }
-    if (this.heldAsks.length > 0) sendHeldAsks(this.core, owner)
-    const outbox = outboxOf(owner)
-    const fence = fenceTo(owner, to)
+    this.#pass('tell', to, owner, (method << METHOD_SHIFT) | shape, owner?.address, argument)
+  }
+  /** Sends a tell or a forwarded message, or puts it into the queue in which it must wait. */
+  #pass(
+    kind: 'tell' | 'forward',
+    to: Address,
+    owner: LiveActor | undefined,
+    head: number,
+    from: From,
+    argument: unknown,
+    givenBytes?: number,
+  ): void {
+    const queue = queueFor(this, 'tell', owner, to)
     const cell = to.cell ?? (owner && localReceiver(owner, to))
-    if (cell !== undefined && outbox !== undefined) return this.#tellLater(outbox, to, cell, method, shape, argument)
-    if (cell !== undefined && fence === undefined) return this.#tellHere(to, cell, owner, method, shape, argument)
-    const { methods } = this.platform
-    const reason = fence === undefined ? this.unreachable(to) : undefined
-    if (reason !== undefined) return this.deadLetter(to, methods.text(method), reason, argument)
-    let sent: boolean
-    try {
-      sent = this.outbound.tell(to, owner?.address, method, shape, argument, outbox ?? fence)
-    } catch (error) {
-      throw unsendableArgument(this.failures, error, { to, method: methods.text(method), shape, argument })
+    const method = head >> METHOD_SHIFT
+    const shape = head & (ONE_ARGUMENT | MANY_ARGUMENTS)
+    if (cell !== undefined && queue === undefined && kind === 'tell')
+      return this.#tellHere(to, cell, owner, method, shape, argument)
+    // An outbox can keep a copy for a local receiver. The other queues keep only frames.
+    if (cell !== undefined && (queue === undefined || 'open' in queue)) {
+      const copy = givenBytes === undefined ? this.#copyArgument(argument, cell, shape, to, method) : argument
+      const bytes = givenBytes ?? MESSAGE_BYTES + this.#copier.bytes
+      head |= givenBytes === undefined ? this.#unbound() : UNBOUND
+      if ((head & ASKED) !== 0) (from as Asker).retarget(to)
+      if (queue === undefined) return this.deliver(cell, head, from, copy, bytes)
+      return queue.send(to, cell, head, from, copy, bytes)
     }
-    if (!sent) this.deadLetter(to, methods.text(method), 'full', argument)
+    const reason = queue && fenceTo(owner, to) ? undefined : this.unreachable(to)
+    if (reason !== undefined) return this.undeliverable(to, head, from, reason, argument)
+    let isSent: boolean
+    try {
+      if (kind === 'tell') isSent = this.outbound.tell(to, owner?.address, method, shape, argument, queue)
+      else isSent = this.outbound.forward(to, head, from, argument, queue)
+    } catch (error) {
+      throw this.#unsendable(error, to, method, shape, argument)
+    }
+    if (!isSent) this.undeliverable(to, head, from, 'full', argument)
+  }
+  #unsendable(error: unknown, to: Address, method: number, shape: number, argument: unknown): Error {
+    return unsendableArgument(this.failures, error, { to, method: this.platform.methods.text(method), shape, argument })
   }
 
   /** For an actor not hosted here: returns why a message cannot reach it, or undefined if the message can be sent. */
@@ -154,12 +161,7 @@ export abstract class Messaging implements RefReceiver {
     try {
       return this.#copy(argument, cell, shape)
     } catch (error) {
-      throw unsendableArgument(this.failures, error, {
-        to,
-        method: this.platform.methods.text(method),
-        shape,
-        argument,
-      })
+      throw this.#unsendable(error, to, method, shape, argument)
     }
   }
   #copy(argument: unknown, cell: LiveActor, shape: number): unknown {
@@ -236,18 +238,16 @@ export abstract class Messaging implements RefReceiver {
     nested?: NestedAsk,
   ): void {
     let { target: to } = ask
-    owner?.extra?.checkpoint?.outbox?.release()
     let head = (method << METHOD_SHIFT) | shape | ASKED
-    const fence = fenceTo(owner, to)
-    // The frame of a nested ask is held for a moment, in which the dispatcher could forward a later message.
-    if (to.cell?.loaded?.shortcut !== undefined && fence === undefined && nested === undefined)
+    // While an ask or an earlier message waits in a queue, the dispatcher could forward them in another order.
+    if (to.cell?.loaded?.shortcut !== undefined && nested === undefined && owner?.extra?.holds !== true)
       to = this.pastRouter(ask, method)
+    const queue = queueFor(this, nested ?? 'ask', owner, to)
     const cell = to.cell ?? (owner && localReceiver(owner, to))
-    if (cell === undefined || fence !== undefined) {
-      const reason = fence === undefined ? this.unreachable(to) : undefined
+    if (cell === undefined || queue !== undefined) {
+      const reason = queue === nested ? this.unreachable(to) : undefined // a fence checks that when it opens
       if (reason !== undefined) return this.undeliverable(to, head, ask, reason, argument)
-      if (this.heldAsks.length > 0 && (nested === undefined || fence !== undefined)) sendHeldAsks(this.core, owner)
-      if (!this.outbound.ask(ask, method, shape, argument, fence ?? nested))
+      if (!this.outbound.ask(ask, method, shape, argument, queue))
         return this.undeliverable(to, head, ask, 'full', argument)
       ask.ran = 'unknown'
       return
@@ -260,7 +260,7 @@ export abstract class Messaging implements RefReceiver {
     }
     this.deliver(cell, head, ask, argument, bytes)
   }
-  sendHeldAsks(sender: LiveActor): void {
+  sendHeldAsks(sender: LiveActor | undefined): void {
     sendHeldAsks(this.core, sender)
   }
   /**
@@ -303,35 +303,7 @@ export abstract class Messaging implements RefReceiver {
     const to = address.cell === undefined ? this.routes.of(address) : address
     const asker = (head & ASKED) === 0 ? undefined : (from as Asker)
     if (asker?.settled === true) return this.undeliverable(to, head, from, 'expired', argument)
-    if (this.heldAsks.length > 0) sendHeldAsks(this.core, owner)
-    const outbox = outboxOf(owner)
-    const fence = fenceTo(owner, to)
-    const cell = to.cell ?? (owner && localReceiver(owner, to))
-    const method = head >> METHOD_SHIFT
-    const shape = head & (ONE_ARGUMENT | MANY_ARGUMENTS)
-    if (cell !== undefined && (outbox !== undefined || fence === undefined)) {
-      const copy = givenBytes === undefined ? this.#copyArgument(argument, cell, shape, to, method) : argument
-      const bytes = givenBytes ?? MESSAGE_BYTES + this.#copier.bytes
-      head |= givenBytes === undefined ? this.#unbound() : UNBOUND
-      asker?.retarget(to)
-      if (outbox === undefined) this.deliver(cell, head, from, copy, bytes)
-      else outbox.send(to, cell, head, from, copy, bytes)
-      return
-    }
-    const reason = fence === undefined ? this.unreachable(to) : undefined
-    if (reason !== undefined) return this.undeliverable(to, head, from, reason, argument)
-    let isSent: boolean
-    try {
-      isSent = this.outbound.forward(to, head, from, argument, outbox ?? fence)
-    } catch (error) {
-      throw unsendableArgument(this.failures, error, {
-        to,
-        method: this.platform.methods.text(method),
-        shape,
-        argument,
-      })
-    }
-    if (!isSent) this.undeliverable(to, head, from, 'full', argument)
+    this.#pass('forward', to, owner, head, from, argument, givenBytes)
   }
   /**
    * Records that an ask made on this thread was forwarded to the actor `to`, so that it fails if that actor's thread is
