@@ -78,7 +78,7 @@ const output: OutputOptions = {
   // A group takes the files that match, with all their imports that no group of a higher priority, or above it, has taken.
   codeSplitting: {
     groups: [
-      { name: 'refusal', test: /client[\\/](refusal|tags|option-warnings)\.ts$/, priority: 4 },
+      { name: 'refusal', test: /client[\\/](refusal|tags|option-warnings|backoff)\.ts$/, priority: 4 },
       // it must run before any other code
       { name: 'node-version', test: /node-version\.ts$/, priority: 4 },
       { name: 'code-cache', test: /code-cache\.ts$/, priority: 4 },

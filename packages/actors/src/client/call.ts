@@ -12,6 +12,7 @@ import { type CallError, failure, failureOf } from './failure.ts'
 import type { Ran } from './refusal.ts'
 import type { Requests } from './requests.ts'
 import { fromJson, toJson } from './value.ts'
+import { backoffMs } from './backoff.ts'
 
 /** The encoded arguments of a call: the request body, its content type, and the query if the body is a file. */
 export type CallBody = readonly [body: NonNullable<RequestInit['body']>, type: string, query?: string]
@@ -106,7 +107,8 @@ export function retryDelayOf(error: CallError, tries: number, jitter: number): n
   // `behind` means that the replica lags the client's session token; the token is then reset, so a retry can succeed
   const isTransient = status === 503 || status === 429 || code === 'behind'
   if (code !== 'unreachable' && !(ran === 'no' && isTransient)) return undefined
-  return Math.max(retryAfter * 1_000, BASE_RETRY_DELAY_MS * 2 ** tries) + jitter * BASE_RETRY_DELAY_MS * 2 ** tries
+  const ms = backoffMs(BASE_RETRY_DELAY_MS, tries)
+  return Math.max(retryAfter * 1_000, ms) + jitter * ms
 }
 /** The first retry delay. It doubles with each attempt. */
 const BASE_RETRY_DELAY_MS = 50

@@ -17,6 +17,7 @@ import { diagnose } from './refusals.ts'
 import { FailureLog, Retries } from './retries.ts'
 import type { ReadInterruptions, OmittedMessage, EventSource } from './source.ts'
 import { senderOf, type StoredMessageWire, type StreamName, type Streams } from './streams.ts'
+import { backoffMs } from '../client/backoff.ts'
 
 /** The name of the hidden handler through which a subscribing actor receives a batch of durable events. */
 export const READ = '~read'
@@ -232,7 +233,7 @@ export class Feeder {
     this.#tries = number === this.#failing ? this.#tries + 1 : 1
     this.#failing = number
     if (this.#tries < MAX_ATTEMPTS && !isFinal && !wasOmitted) {
-      await sleep(RETRY_DELAY_MS * 2 ** (this.#tries - 1), undefined, { ref: false })
+      await sleep(backoffMs(RETRY_DELAY_MS, this.#tries - 1), undefined, { ref: false })
       return undefined
     }
     const { reader, handler, from } = this.#request

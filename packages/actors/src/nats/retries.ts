@@ -4,6 +4,7 @@
 // - A lasting failure is always logged: a refusal at once, and a missing response after a grace period.
 // - The same reason is logged again only every REMINDER_MS.
 import type { Diagnosis } from './refusals.ts'
+import { backoffMs } from '../client/backoff.ts'
 
 const FIRST_DELAY_MS = 50
 /** The backoff limits. A restored link is noticed within a second, whereas a refusal usually waits for an operator. */
@@ -52,7 +53,7 @@ export class Retries {
       this.#reported = text
       this.#log.report(text, now)
     }
-    const delay = Math.min(FIRST_DELAY_MS * 2 ** this.#failures++, MAX_DELAY_MS[kind])
+    const delay = backoffMs(FIRST_DELAY_MS, this.#failures++, MAX_DELAY_MS[kind])
     return delay * (1 - Math.random() / 4) // jitter, so that thousands of writers do not retry together
   }
   succeeded(): void {

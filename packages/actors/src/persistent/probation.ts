@@ -14,6 +14,7 @@ import type { Claimed, MessageChange, StoredMessage } from '../store/contract.ts
 import type { Activation } from './activation.ts'
 import { Changes } from './changes.ts'
 import type { CallBody } from './messages/message-body.ts'
+import { backoffMs } from '../client/backoff.ts'
 
 /** The name of the receipt. It sorts before those of calls, so it is in the claim's page. */
 const RECORD = '!crashes'
@@ -139,7 +140,7 @@ export class Probation {
   #putAside(name: string): void {
     const activation = this.#activation
     const { times = 0 } = this.#setAside.get(name) ?? {}
-    const until = activation.data.now() + Math.min(MAX_PAUSE_MS, FIRST_PAUSE_MS * 2 ** times)
+    const until = activation.data.now() + backoffMs(FIRST_PAUSE_MS, times, MAX_PAUSE_MS)
     const error = reasonFor(name)
     const changes: MessageChange[] = [{ kind: 'fail', name, tries: MAX_CRASHES + times, error, retryAt: until }]
     const body = JSON.stringify({ method: 'started', args: [] } satisfies CallBody)

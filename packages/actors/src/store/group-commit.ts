@@ -23,6 +23,7 @@ import { StoreUnavailable } from './errors.ts'
 import { type Entry, type Failed, Lane, type Submitted } from './lane.ts'
 import { idOf } from './names.ts'
 import { MAX_WRITER_IDLE_MS, Writers } from './writers.ts'
+import { backoffMs } from '../client/backoff.ts'
 
 export type { Failed }
 
@@ -295,7 +296,7 @@ export class GroupCommit {
 
   /** Waits before a retry, with exponential backoff, and jitter so that nodes do not retry together. */
   #pause(failures: number): Promise<void> {
-    const ms = Math.min(MAX_RETRY_DELAY_MS, FIRST_RETRY_DELAY_MS * 2 ** (failures - 1))
+    const ms = backoffMs(FIRST_RETRY_DELAY_MS, failures - 1, MAX_RETRY_DELAY_MS)
     return new Promise(resolve => {
       const end = (): void => {
         cancel()

@@ -7,6 +7,7 @@
 // - After branches that were too small to pay for their moves, late divisions pause, for longer each time.
 import type { Cell } from '../turns/cell.ts'
 import type { TurnCost } from './turn-costs.ts'
+import { backoffMs } from '../../client/backoff.ts'
 
 /** A tree is large once its actors have taken this long. The branches of a smaller one are not worth their moves. */
 const LARGE_TREE_MS = 25
@@ -40,7 +41,7 @@ export class BranchDealer {
   /** The threads that got the last branches. These have paid if no such thread is idle before `#paidAt`. */
   #targets: readonly number[] = []
   #paidAt = 0
-  #pauseMs = MIN_PAUSE_MS
+  #pauses = 0
   /** Large trees are not divided before this time. */
   pausedUntil = 0
 
@@ -61,8 +62,8 @@ export class BranchDealer {
   #judge(now: number): void {
     const hasPaid = now >= this.#paidAt
     this.#targets = []
-    if (!hasPaid) this.pausedUntil = now + this.#pauseMs
-    this.#pauseMs = hasPaid ? MIN_PAUSE_MS : Math.min(2 * this.#pauseMs, MAX_PAUSE_MS)
+    if (hasPaid) this.#pauses = 0
+    else this.pausedUntil = now + backoffMs(MIN_PAUSE_MS, this.#pauses++, MAX_PAUSE_MS)
   }
 }
 

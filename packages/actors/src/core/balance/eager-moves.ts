@@ -16,6 +16,7 @@ import { isWorthMoving } from './move-cost.ts'
 import type { Parting } from './notices.ts'
 import type { BalanceThread } from './thread.ts'
 import { hasWorkUnderWay } from '../turns/under-way.ts'
+import { backoffMs } from '../../client/backoff.ts'
 
 /**
  * The time limit of a move that a thread starts on its own, between balancing rounds. It limits how long the actor is
@@ -93,8 +94,7 @@ export class EagerMoves {
   isCoolingDown(cell: Cell, maxCooldownMs: number): boolean {
     const arrival = this.#arrivals.get(cell)
     if (arrival === undefined) return false
-    const cooldownMs = Math.min(FIRST_COOLDOWN_MS * 2 ** (arrival.epoch - 1), maxCooldownMs)
-    return this.#core.scheduler.now < arrival.at + cooldownMs
+    return this.#core.scheduler.now < arrival.at + backoffMs(FIRST_COOLDOWN_MS, arrival.epoch - 1, maxCooldownMs)
   }
 
   /** True if the actor may move, and `gainMs` exceeds the estimated cost of the move. */

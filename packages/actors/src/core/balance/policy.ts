@@ -12,6 +12,7 @@ import type { ActorId } from '../errors.ts'
 import { gatherFreely, gatherWherePossible, type PreferredThreads, findCandidates } from './gathering.ts'
 import { BalancePlan } from './plan.ts'
 import { shedLoad, type OverloadedRounds } from './load-shedding.ts'
+import { backoffMs } from '../../client/backoff.ts'
 
 /**
  * A thread's load over about the last two rounds: how busy it was, how full its heap is (both 0 to 1), how many actors
@@ -145,7 +146,11 @@ function cooldownsAfter(before: Cooldowns, moves: readonly BalanceMove[], cooldo
   for (const [actor, { since, until }] of before) if (now - until > until - since) after.delete(actor)
   for (const { actor } of moves) {
     const times = after.get(actor)?.times ?? 0
-    after.set(actor, { times: times + 1, since: now, until: now + cooldownMs * 2 ** Math.min(times, MAX_DOUBLINGS) })
+    after.set(actor, {
+      times: times + 1,
+      since: now,
+      until: now + backoffMs(cooldownMs, Math.min(times, MAX_DOUBLINGS)),
+    })
   }
   return after
 }

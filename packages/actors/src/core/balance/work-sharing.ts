@@ -17,6 +17,7 @@ import { BASE_MOVE_MS } from './move-cost.ts'
 import type { BalanceNotice } from './notices.ts'
 import type { BalanceThread } from './thread.ts'
 import { pendingQueue, type TurnCost, type TurnCosts } from './turn-costs.ts'
+import { backoffMs } from '../../client/backoff.ts'
 
 /**
  * A thread moves actors to idle threads only if its queued turns add up to this time, or if its run queue has been
@@ -81,7 +82,7 @@ export class WorkSharing {
   dueAt = 0
   /** The time since which the run queue has been non-empty; Infinity if the last batch emptied it. */
   busySince = Infinity
-  #intervalMs = MIN_PLAN_INTERVAL_MS
+  #failedPlans = 0
   /** For each thread that the last plan found idle: the time since which all plans have. */
   #idleSince = new Map<number, number>()
   #moving = 0
@@ -115,9 +116,9 @@ export class WorkSharing {
       const hasShared = this.#shareBacklog(current, waiting, idle) || this.#shareBranches(waiting, idle)
       const isInTheWay = waiting.length > 0 || (!cost.spawns && scheduler.now - otherRanAt < RECENT_TURN_MS)
       if (!hasShared && cost.ms >= LONG_TURN_MS && isInTheWay) this.#makeWay(current, waiting, idle[0]!)
-      this.#intervalMs = hasShared ? MIN_PLAN_INTERVAL_MS : Math.min(2 * this.#intervalMs, MAX_PLAN_INTERVAL_MS)
+      this.#failedPlans = hasShared ? 0 : this.#failedPlans + 1
     }
-    this.dueAt = scheduler.now + this.#intervalMs
+    this.dueAt = scheduler.now + backoffMs(MIN_PLAN_INTERVAL_MS, this.#failedPlans, MAX_PLAN_INTERVAL_MS)
   }
 
   /**

@@ -6,6 +6,7 @@
 // - A suspected peer is trusted again only after a probation without gaps, which doubles with each relapse. So a
 //   flapping connection causes one steady suspicion instead of many alarms.
 // - A minute without suspicion resets the probation.
+import { backoffMs } from '../../client/backoff.ts'
 
 export interface DetectorLimits {
   /** The expected interval between two heartbeats, in ms. */
@@ -75,7 +76,7 @@ export class FailureDetector {
   /** How long heartbeats must arrive without a gap before the peer is trusted again, in ms. */
   get probation(): number {
     const [first, max] = this.#limits.steady
-    return Math.min(max, first * 2 ** (this.lapses - 1))
+    return backoffMs(first, this.lapses - 1, max)
   }
 
   /**

@@ -12,12 +12,13 @@ import type { MembershipEffect, MembershipSettings, NotConnected } from './event
 import type { MemberPeer } from './peer/peer.ts'
 import { compareIds, nameOf, type NodeId } from './membership-view.ts'
 import type { MembershipTimes } from './times.ts'
+import { backoffMs } from '../../client/backoff.ts'
 
 interface Seed {
   id: NodeId | undefined
   dialing: boolean
   retryAt: number
-  backoff: number
+  retries: number
   /** True if no other node listened at the address on the last attempt. */
   absent: boolean
   /** True if the address is known not to be this node's own. */
@@ -76,7 +77,7 @@ export class Seeds {
         id: undefined,
         dialing: false,
         retryAt: now,
-        backoff: 0,
+        retries: 0,
         absent: false,
         isForeign: false,
         isSelf: false,
@@ -99,7 +100,7 @@ export class Seeds {
   }
   connected(address: string, id: NodeId): void {
     const seed = this.#seeds.get(address)
-    if (seed) Object.assign(seed, { id, dialing: false, absent: false, isForeign: true, isSelf: false, backoff: 0 })
+    if (seed) Object.assign(seed, { id, dialing: false, absent: false, isForeign: true, isSelf: false, retries: 0 })
   }
   failed(address: string, why: NotConnected, reason: string, now: number): void {
     const seed = this.#seeds.get(address)
@@ -111,8 +112,8 @@ export class Seeds {
     }
     const absent = why === 'refused'
     const [first, longest] = this.#times.retry
-    const backoff = Math.min(longest, seed.backoff === 0 ? first : 2 * seed.backoff)
-    Object.assign(seed, { id: undefined, dialing: false, absent, reason, backoff, retryAt: now + backoff })
+    const retryAt = now + backoffMs(first, seed.retries++, longest)
+    Object.assign(seed, { id: undefined, dialing: false, absent, reason, retryAt })
     seed.isForeign ||= why !== 'unreachable' // a refusal shows that the seed is not this node's own address
   }
 

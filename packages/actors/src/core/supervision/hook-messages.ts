@@ -8,6 +8,7 @@ import type { From } from '../actors/ask.ts'
 import type { Cell } from '../turns/cell.ts'
 import { KINDS } from '../turns/extra.ts'
 import type { SupervisionThread } from './thread.ts'
+import { backoffMs } from '../../client/backoff.ts'
 
 const MAX_CHECK_INTERVAL_MS = 64
 /**
@@ -46,9 +47,9 @@ export class HookMessages {
     // reach.
     const receivers = new Map(cells.map(cell => [cell, cell.turns + KINDS * waitingFor(cell)]))
     this.#receivers = receivers
-    for (let pause = 1; receivers.size > 0 && this.#receivers === receivers; pause = nextPause(pause)) {
+    for (let checks = 0; receivers.size > 0 && this.#receivers === receivers; checks++) {
       const before = [...receivers].map(([cell, lastTurn]) => ({ cell, lastTurn, turns: cell.turns }))
-      await this.#core.sleep(pause)
+      await this.#core.sleep(backoffMs(1, checks, MAX_CHECK_INTERVAL_MS))
       for (const { cell, lastTurn, turns } of before) {
         const isDone = !this.#hasMessageFrom(cell, senders, lastTurn)
         if (isDone) receivers.delete(cell)
@@ -68,8 +69,8 @@ export class HookMessages {
       status !== 'stopped' && extra?.group !== undefined && Boolean(extra.timers?.size || extra.pipes?.size)
     let busy = [...directory].filter(cell => isBusy(cell) && cell.turns > (this.#backlog.get(cell) ?? 0))
     let until = platform.now() + PROXY_TIMEOUT_MS
-    for (let pause = 1; busy.length > 0 && platform.now() < until; pause = nextPause(pause)) {
-      await this.#core.sleep(pause)
+    for (let checks = 0; busy.length > 0 && platform.now() < until; checks++) {
+      await this.#core.sleep(backoffMs(1, checks, MAX_CHECK_INTERVAL_MS))
       const left = busy.filter(isBusy)
       if (left.length === busy.length) continue
       this.#onProgress()
@@ -107,7 +108,6 @@ export class HookMessages {
   }
 }
 
-const nextPause = (ms: number): number => Math.min(2 * ms, MAX_CHECK_INTERVAL_MS)
 const waitingFor = ({ mailbox, extra }: Cell): number =>
   (mailbox?.count ?? 0) + (extra?.interleavedQueue?.count ?? 0) + (extra?.parked?.count ?? 0)
 const isIdle = ({ mailbox, turn, extra }: Cell): boolean =>

@@ -12,6 +12,7 @@ import { assertNever } from '../platform.ts'
 import { isCausedByOverload } from '../turns/overload/shedder.ts'
 import type { OnFault, Supervision } from '../behaviors/definition.ts'
 import { isCausedByCancellation } from '../turns/cancellable-ask.ts'
+import { backoffMs } from '../../client/backoff.ts'
 
 export type SupervisionDecision =
   | { readonly kind: 'resume' }
@@ -61,7 +62,7 @@ export function supervise(
       if (recent.length >= (rules.max ?? DEFAULT_MAX_RESTARTS))
         return { decision: { kind: 'escalate' }, restarts: recent }
       const { first, longest } = rules.backoff ?? DEFAULT_BACKOFF
-      const delay = Math.min(longest, first * 2 ** recent.length)
+      const delay = backoffMs(first, recent.length, longest)
       return { decision: { kind: 'restart', delay, times: recent.length + 1 }, restarts: [...recent, now] }
     }
     default:

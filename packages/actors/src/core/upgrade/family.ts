@@ -12,6 +12,7 @@ import { settle } from '../supervision/settling.ts'
 import type { Cell } from '../turns/cell.ts'
 import { Intake } from '../turns/intake.ts'
 import type { UpgradeThread } from './thread.ts'
+import { backoffMs } from '../../client/backoff.ts'
 
 const NO_METHOD = -1
 const POLL_INTERVAL_MS = 2
@@ -38,7 +39,7 @@ class Family {
   readonly #host: Cell
   #isMoving = false
   #retryAt = -Infinity
-  #retryDelayMs = FIRST_RETRY_DELAY_MS
+  #retries = 0
 
   constructor(core: UpgradeThread, host: Cell) {
     this.#core = core
@@ -63,8 +64,7 @@ class Family {
       const pauseEnd = now < cutAt ? now + MAX_PAUSE_MS : until
       while (!isQuiet() && this.#goesOn(pauseEnd)) await this.#core.sleep(POLL_INTERVAL_MS)
       if (isQuiet()) return await this.#move(to, Math.min(cutAt, this.#core.platform.now() + LATE_WORK_MS))
-      this.#retryAt = this.#core.platform.now() + this.#retryDelayMs
-      this.#retryDelayMs *= 2
+      this.#retryAt = this.#core.platform.now() + backoffMs(FIRST_RETRY_DELAY_MS, this.#retries++)
       return 0
     } finally {
       this.#setMoving(false)

@@ -17,6 +17,7 @@ import { publishEvent } from './durable-events.ts'
 import { type CallBody, callOf } from './message-body.ts'
 import { scheduleOf } from '../reminders/schedule.ts'
 import { dueCall } from '../reminders/stored-reminder.ts'
+import { backoffMs } from '../../client/backoff.ts'
 
 const FIRST_RETRY_DELAY_MS = 1_000
 const MAX_RETRY_DELAY_MS = 3_600_000
@@ -352,7 +353,7 @@ export class Inbox {
 }
 
 function retryTime(message: StoredMessage, now: number): number {
-  const afterPause = now + Math.min(MAX_RETRY_DELAY_MS, FIRST_RETRY_DELAY_MS * 2 ** message.tries)
+  const afterPause = now + backoffMs(FIRST_RETRY_DELAY_MS, message.tries, MAX_RETRY_DELAY_MS)
   if (message.rule === null) return afterPause
   try {
     return Math.min(afterPause, Math.max(now + FIRST_RETRY_DELAY_MS, scheduleOf(message).after(now)))

@@ -15,6 +15,7 @@ import type { ThreadTable } from '../lanes/thread-table.ts'
 import type { SharedSystem } from '../threads/shared-system.ts'
 import { QueueTime } from '../watchdog/queue-time.ts'
 import { RemoteThreads } from '../../core/remote-threads.ts'
+import { backoffMs } from '../../client/backoff.ts'
 
 export const BLOCKED_AFTER_MS = 500
 /** How long a survey waits for heartbeats. A thread that has had no processor in that time counts as healthy. */
@@ -88,13 +89,13 @@ export class ThreadSurvey {
       this.#table.nudge(this.#table.slotOf(id))
       await sleep(1)
     }
-    for (let interval = 2; heartbeat.beats === silence.beats; interval = Math.min(2 * interval, MAX_POLL_INTERVAL_MS)) {
+    for (let polls = 0; heartbeat.beats === silence.beats; polls++) {
       const now = performance.now()
       const queuedMs = this.#queueTime.of(heartbeat.native)
       silence.queuedMs ??= queuedMs
       if (now - silence.since - (queuedMs - silence.queuedMs) >= BLOCKED_AFTER_MS) return now - silence.since
       if (now - startedAt >= MAX_WAIT_MS) break
-      await sleep(interval)
+      await sleep(backoffMs(2, polls, MAX_POLL_INTERVAL_MS))
     }
     return undefined
   }

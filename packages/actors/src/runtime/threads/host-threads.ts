@@ -18,6 +18,7 @@ import { incarnationLimit, NO_REPLACEMENT } from '../lanes/thread-table.ts'
 import { BlockedReports } from './reports.ts'
 import { emptyVault, isVaultOf } from '../lanes/vault.ts'
 import { Watchdog } from '../watchdog/watchdog.ts'
+import { backoffMs } from '../../client/backoff.ts'
 export { hostWorker } from './workers.ts'
 
 // Invariant: each loss, replacement and report is emitted once, on the first thread.
@@ -282,7 +283,7 @@ export class HostThreads implements LogicalThreads {
   #replace(logicalThread: LogicalThread): void {
     if (this.#closing || !this.#deps.rules.replaceThreads) return this.#giveUpReplacing(logicalThread, undefined)
     const delay =
-      logicalThread.failures === 0 ? 0 : Math.min(MAX_BACKOFF_MS, FIRST_BACKOFF_MS * 2 ** (logicalThread.failures - 1))
+      logicalThread.failures === 0 ? 0 : backoffMs(FIRST_BACKOFF_MS, logicalThread.failures - 1, MAX_BACKOFF_MS)
     logicalThread.failures++
     if (delay === 0) this.#startReplacement(logicalThread)
     else logicalThread.timeout = setTimeout(() => this.#startReplacement(logicalThread), delay)

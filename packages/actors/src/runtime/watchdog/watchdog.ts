@@ -10,6 +10,7 @@ import { compileCache } from '../modules/compile-cache.ts'
 import { archiveOptions } from '../modules/plug-and-play.ts'
 import type { WatchTask } from './watchdog-worker.ts'
 import type { WatchLimits } from './watch.ts'
+import { backoffMs } from '../../client/backoff.ts'
 
 /** The watchdog starts at least this many ms after the system, so that it does not slow down the program's start. */
 const START_DELAY_MS = 500
@@ -21,7 +22,7 @@ export class Watchdog {
   readonly #task: WatchTask
   readonly #failed: (error: Error) => void
   #timeout: NodeJS.Timeout | undefined
-  #backoff = FIRST_BACKOFF_MS
+  #retries = 0
   #worker: Worker | undefined
   #ended: Promise<void> | undefined
 
@@ -53,10 +54,12 @@ export class Watchdog {
   }
 
   #scheduleRestart(cause: unknown): void {
-    if (this.#backoff === FIRST_BACKOFF_MS)
+    if (this.#retries === 0)
       this.#failed(new Error('threads are not watched: their watchdog failed, and is started again', { cause }))
-    this.#timeout = setTimeout(() => this.#start(), this.#backoff).unref()
-    this.#backoff = Math.min(MAX_BACKOFF_MS, 2 * this.#backoff)
+    this.#timeout = setTimeout(
+      () => this.#start(),
+      backoffMs(FIRST_BACKOFF_MS, this.#retries++, MAX_BACKOFF_MS),
+    ).unref()
   }
 
   /** Stops the watchdog thread, and resolves when it has exited. */

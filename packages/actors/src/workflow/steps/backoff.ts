@@ -2,6 +2,7 @@
 //
 // Invariant: the time is stored with the failure, so a replay needs neither the error nor the random number.
 import type { StepOptions } from '../context.ts'
+import { backoffMs } from '../../client/backoff.ts'
 
 const DEFAULT_BACKOFF_MS = { first: 1_000, longest: 60_000 }
 /** Rejections use up no attempts, so a `backoff` of 0 would repeat them in a tight loop. */
@@ -53,13 +54,12 @@ export function pauseAfter(
   const spread = jitter ? jitter * random() : 0
   const named = error instanceof RetryAfter ? error.after : undefined
   if (named !== undefined) return Math.max(0, named instanceof Date ? named.getTime() - now : named) * (1 + spread)
-  // the exponent is capped, because 0 times Infinity is NaN
-  return Math.min(longest, first * 2 ** Math.min(failed - 1, 64)) * (1 - spread)
+  return backoffMs(first, failed - 1, longest) * (1 - spread)
 }
 
 /** Returns the pause after the `count`th rejection for overload. It always has jitter, so that a burst spreads out. */
 export function overloadPause(count: number, { backoff }: StepOptions<never>, random: () => number): number {
   const first = Math.max(MIN_OVERLOAD_PAUSE_MS, backoff?.first ?? DEFAULT_BACKOFF_MS.first)
   const longest = Math.max(first, backoff?.longest ?? DEFAULT_BACKOFF_MS.longest)
-  return Math.min(longest, first * 2 ** (count - 1)) * (1 - random() / 2)
+  return backoffMs(first, count - 1, longest) * (1 - random() / 2)
 }

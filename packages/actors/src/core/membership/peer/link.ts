@@ -1,13 +1,14 @@
 // The connection to one other node, and when to dial it.
 import type { NotConnected } from '../events.ts'
 import type { MembershipTimes } from '../times.ts'
+import { backoffMs } from '../../../client/backoff.ts'
 
 export class PeerLink {
   readonly #retry: MembershipTimes['retry']
   #state: 'closed' | 'dialing' | 'connected' = 'closed'
   #wasConnected = false
   #retryAt: number
-  #backoffMs = 0
+  #retries = 0
 
   /** Only one of two nodes dials first, so that there is one connection. The other dials if none arrives. */
   constructor({ retry }: MembershipTimes, dialsFirst: boolean, now: number) {
@@ -32,7 +33,7 @@ export class PeerLink {
   connect(): void {
     this.#state = 'connected'
     this.#wasConnected = true
-    this.#backoffMs = 0
+    this.#retries = 0
   }
   close(now: number): void {
     if (this.#state === 'dialing') return
@@ -43,8 +44,7 @@ export class PeerLink {
   failed(now: number): void {
     const [first, longest] = this.#retry
     if (this.#state === 'dialing') this.#state = 'closed'
-    this.#backoffMs = Math.min(longest, this.#backoffMs === 0 ? first : 2 * this.#backoffMs)
-    this.#retryAt = now + this.#backoffMs
+    this.#retryAt = now + backoffMs(first, this.#retries++, longest)
   }
 
   /** Returns the reason for which a failed dial proves that the peer has ended, if it does. */

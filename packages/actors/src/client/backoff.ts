@@ -1,0 +1,6 @@
+// Exponential backoff. It is in this folder because the browser's client needs it too, and imports no other.
+
+/** Returns the pause after `retries` earlier ones: `firstMs`, doubled for each of them, and at most `maxMs`. */
+export function backoffMs(firstMs: number, retries: number, maxMs = Infinity): number {
+  return Math.min(maxMs, firstMs * 2 ** Math.min(retries, 64)) // without the cap, 0 times Infinity would be NaN
+}
