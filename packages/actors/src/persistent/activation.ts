@@ -152,7 +152,7 @@ export class Activation implements ActorTransactions, CommitOwner {
   // ── what the core and the commit queue call ───────────────────────────────────────────────────────────────────
 
   get hasWork(): boolean {
-    if (this.lifecycle.isClaimPutOff) return false
+    if (this.ownership.phase === 'putOff') return false
     return !this.isReady || !this.commits.isStored || this.inbox.hasWork || this.data.holds > 0
   }
   get isStored(): boolean {

@@ -62,7 +62,7 @@ export class Admission {
     if ((head & ASKED) !== 0 && name !== WAKE) this.askedUntil = (queue.peekFrom() as Asker).until
     this.#gated?.hurry()
     if (!activation.isReady) {
-      if (activation.lifecycle.isClaimPutOff) activation.lifecycle.resumeClaim()
+      if (activation.ownership.phase === 'putOff') activation.lifecycle.resumeClaim()
       return name === WAKE
     }
     if (!activation.thread.sharing.permits(activation, queue === cell.extra!.interleavedQueue && name !== WAKE))

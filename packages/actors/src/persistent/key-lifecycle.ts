@@ -29,8 +29,6 @@ const LEASE_POLL_MS = 50
 const ENDED = 'the activation has ended'
 
 export class KeyLifecycle {
-  /** True if the first claim was not sent, as the store is behind. Its gate, or the next message, submits it. */
-  isClaimPutOff = false
   readonly #activation: Activation
   readonly #ownership: Ownership
   readonly #why: Started
@@ -105,7 +103,7 @@ export class KeyLifecycle {
     if (!this.#activation.thread.gate.isActive || !this.#waitsAtGate()) return false
     this.#ownership.putOff()
     this.#wakes.onLoaded(this)
-    return (this.isClaimPutOff = true)
+    return true
   }
   /** Only a key that an ask has woken waits. Any other may have stored messages, or work to resume. */
   #waitsAtGate(): boolean {
@@ -115,9 +113,7 @@ export class KeyLifecycle {
     return thread.gate.isActive && !this.#activation.admission.gated.tryPass()
   }
   resumeClaim(): void {
-    if (this.#waitsAtGate()) return
-    this.isClaimPutOff = false
-    this.#claim()
+    if (!this.#waitsAtGate()) this.#claim()
   }
   #retry(): void {
     this.#activation.inbox.expect()

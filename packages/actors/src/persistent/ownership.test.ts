@@ -8,6 +8,7 @@ const EVENTS: Record<string, (key: Ownership) => string | undefined> = {
   unleased: key => key.leaseChecked(false),
   locked: key => key.locked(3),
   visit: key => key.visit(),
+  putOff: key => void key.putOff(),
   claimedNew: key => key.claimed(0, WELL),
   claimedStored: key => key.claimed(7, WELL),
   claimedUnleased: key => key.claimed(7, { ...WELL, isLeased: false }),
@@ -33,12 +34,15 @@ const claims = (claimedNew: string, claimedStored = claimedNew) => ({
   claimedNew,
   claimedStored,
   claimedUnleased: RETRY,
+  putOff: 'undefined putOff',
 })
 /** For each state: the events that lead to it, and the action and next phase of each event that it allows. */
 const STATES: [string, Record<string, string>][] = [
   ['unleased', WAITING],
   ['leased', { ...LOCKING, visit: 'start starting' }],
   ['leased locked', claims('load loading')],
+  ['leased locked putOff', WAITING],
+  ['leased locked putOff leased locked', claims('load loading')],
   ['leased locked claimedNew', { loaded: 'start starting', loadedUnstored: 'start starting' }],
   ['leased locked claimedNew loaded', { started: 'serve ready' }],
   [READY, { recheck: RETRY, reload: RETRY }],

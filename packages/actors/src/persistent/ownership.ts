@@ -3,7 +3,7 @@
 //   awaitingLease ⇄ awaitingLock ─▶ claiming ─▶ loading ─▶ starting ─▶ ready | visiting ─▶ stopping ─▶ ended
 //
 // A ready key goes back to `awaitingLease` for a recheck, which skips `loading` and `starting`, and for a reload, which
-// skips `starting`. A visit skips `claiming` and `loading`.
+// skips `starting`. A visit skips `claiming` and `loading`. Under overload, `claiming` may lead back through `putOff`.
 //
 // Invariants:
 // - A claim counts only if this node still has its lease after it. Any later owner's claim is then later, too.
@@ -15,6 +15,8 @@ export type OwnershipPhase =
   | 'awaitingLease'
   | 'awaitingLock'
   | 'claiming'
+  /** The first claim was not sent, as the store is behind. The store's gate, or the next message, begins it again. */
+  | 'putOff'
   | 'loading'
   | 'starting'
   | 'ready'
@@ -52,7 +54,7 @@ export type Verdict = 'serve' | keyof typeof LOSSES
 
 /** The phases in which each event may happen. `stop` and `end` may happen in all. */
 const EXPECTED_IN = {
-  leaseChecked: ['awaitingLease', 'awaitingLock'],
+  leaseChecked: ['awaitingLease', 'awaitingLock', 'putOff'],
   locked: ['awaitingLock'],
   visit: ['awaitingLock'],
   putOff: ['claiming'],
@@ -108,9 +110,8 @@ export class Ownership {
     this.epoch = VOID_EPOCH
     return this.#enterStarting()
   }
-  /** The claim was not sent, as the store is behind. */
   putOff(): void {
-    if (this.#accepts('putOff')) this.#retry(this.#purpose)
+    if (this.#accepts('putOff')) this.phase = 'putOff'
   }
   /** The store has answered the claim. */
   claimed(epoch: number, now: Conditions): 'retry' | 'load' | 'reload' | Verdict | undefined {

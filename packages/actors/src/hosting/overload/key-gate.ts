@@ -81,14 +81,14 @@ export class KeyGate implements RouterGate, ParkedMessages {
     queue.isEvictable ||= storage === 'evictable'
   }
 
-  /** True if a key that may wake has not started yet. */
-  get isSpawning(): boolean {
+  /** Ends the wait for the released keys. Returns false if one of them has not started yet. */
+  tryEndSpawning(): boolean {
     const { status, turns, mailbox, extra } = this.#cell
-    if (status !== 'running') return false
+    if (status !== 'running') return true
     const hasMessages = Boolean(mailbox?.count || extra!.interleavedQueue?.count)
-    if (hasMessages && this.#released.size > 0 && (turns - this.#turnsAtRelease) >>> 0 < this.#turnsNeeded) return true
+    if (hasMessages && this.#released.size > 0 && (turns - this.#turnsAtRelease) >>> 0 < this.#turnsNeeded) return false
     this.#turnsNeeded = 0
-    return extra!.firstChild?.status === 'placed'
+    return extra!.firstChild?.status !== 'placed'
   }
   get isCrowded(): boolean {
     const { memory } = this.#queue

@@ -96,7 +96,7 @@ export class WakeQueue {
     this.#cancelPoll = undefined
     this.#shed('begun')
     this.#shed('asks')
-    for (const gate of this.#spawning) if (!gate.isSpawning) this.#spawning.delete(gate)
+    for (const gate of this.#spawning) if (gate.tryEndSpawning()) this.#spawning.delete(gate)
     if (this.#spawning.size > 0) return this.#retry(memory.core.scheduler.ready > 0)
     const { pressure, heap, window } = memory.measure(this.awake - this.#loading.size)
     this.pressure = pressure

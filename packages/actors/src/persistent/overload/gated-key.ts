@@ -93,7 +93,7 @@ export class GatedKey implements Entrant {
     if (activation.isEnded) return
     if (hasPass) this.#takePass()
     activation.proceed()
-    if (activation.lifecycle.isClaimPutOff) activation.evict()
+    if (activation.ownership.phase === 'putOff') activation.evict()
   }
 
   #takePass(): void {
