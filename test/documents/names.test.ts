@@ -35,6 +35,15 @@ test('ARCHITECTURE.md maps every room, in the order of ROOMS', () => {
   expect(rooms.filter(room => order.includes(room))).toEqual(order)
 })
 
+test('test/README.md names every folder of tests, and only what exists', () => {
+  const named = Array.from(read('test/README.md').matchAll(/`([^`\n]+)`/g), ([, name]) => name!)
+  const folders = globSync('*/*.ts', { cwd: join(root, 'test') }).map(file => `${dirname(file)}/`)
+  expect([...new Set(folders)].filter(folder => !named.includes(folder))).toEqual([])
+  const isMissing = (name: string) =>
+    globSync([`test/${name}`, `packages/actors/test/${name}`], { cwd: root }).length === 0
+  expect(named.filter(name => /[*/]$/.test(name) && isMissing(name))).toEqual([])
+})
+
 // ── pages for those who change the code ─────────────────────────────────────────────────────────────────────────
 const inside = globSync(['ARCHITECTURE.md', 'docs/internals/decisions.md', 'packages/*/{src,test}/**/README.md'], {
   cwd: root,
