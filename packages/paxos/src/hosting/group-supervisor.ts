@@ -322,8 +322,8 @@ function canPassivate(ctx: SupervisorContext, { report: { replicas, decided } }:
  */
 async function passivate(ctx: SupervisorContext, group: string, { report: { replicas } }: GroupStatus): Promise<void> {
   await Promise.allSettled(replicas.map(({ ref }) => ref.stop()))
-  const ask = async ({ node }: { node: string }): Promise<unknown[]> =>
-    await askStore(await nodeReplicasOf(ctx, node), { for: 'schedule', group })
+  const ask = async ({ member }: { member: string }): Promise<unknown[]> =>
+    await askStore(await nodeReplicasOf(ctx, nodeOf(member)), { for: 'schedule', group })
   if ((await Promise.all(replicas.map(ask))).flat().length === 0) return ctx.stop()
   ctx.state.isOpened = true
   scheduleCheck(ctx, 0)

@@ -6,11 +6,11 @@
 // - An actor that cannot move stays alive here, and is reported with the reason.
 // - Actors that are pinned to this node stay, and are not reported.
 // - Actors that start during the drain move too. The drain ends when only immovable actors remain, or at the deadline.
-import { source, type Source } from '../behaviors/definition.ts'
 import type { Cell } from '../turns/cell.ts'
 import { type ActorId, MoveFailed, messageOf } from '../errors.ts'
 import { withTimeout } from '../timeout.ts'
 import { isGroupProxy } from '../groups/groups.ts'
+import { drainTargets, hasCodeOf } from '../moving/drain-targets.ts'
 import { moveAway } from '../moving/evacuation.ts'
 import { nameOf } from '../peers/thread-ids.ts'
 import type { ClusterThread } from './thread.ts'
@@ -121,7 +121,7 @@ export class Drain {
     const { moved, refused } = await moveAway(
       this.#core,
       cells,
-      cell => this.#pickTarget(cell),
+      cell => (drainTargets.has(cell) ? this.#askForTarget(cell) : this.#pickTarget(cell)),
       until,
       () => cutAt,
       this.#lastResorts,
@@ -135,8 +135,15 @@ export class Drain {
         this.#refusals.set(cell, new Map(this.#refusals.get(cell)).set(this.#core.threadIds.node(to), messageOf(error)))
     }
   }
-  /** Picks a target thread for an actor, round-robin among the nodes that can host it. */
-  #pickTarget(cell: Cell): number | undefined {
+  /** Lets an actor choose its node, but only in the first half of the drain's time, as any move is better than none. */
+  async #askForTarget(cell: Cell): Promise<number | undefined> {
+    const ms = (this.#startedAt + this.#order.until) / 2 - this.#core.platform.now()
+    const chosen =
+      ms > 0 ? await withTimeout(this.#core, ms, drainTargets.get(cell)!()).catch(() => undefined) : undefined
+    return cell.status === 'running' ? this.#pickTarget(cell, chosen) : undefined
+  }
+  /** Picks a target thread among the nodes that can host an actor: on the `chosen` one, or else round-robin. */
+  #pickTarget(cell: Cell, chosen?: string): number | undefined {
     const { nodes, platform } = this.#core
     if (cell.extra?.run !== undefined) {
       this.#staying.set(cell, 'a goroutine stays on its thread')
@@ -151,13 +158,12 @@ export class Drain {
       return undefined
     }
     const { behavior, protocol } = cell.loaded!
-    const name = `${baseName(behavior[source])}@`
     const refusals = this.#refusals.get(cell)
-    const capable = up.filter(node => !refusals?.has(node.id) && node.behaviors.some(known => known.startsWith(name)))
+    const capable = up.filter(node => !refusals?.has(node.id) && hasCodeOf(node, cell))
     if (capable.length === 0 && refusals !== undefined && !this.#lastResorts.has(cell)) {
       this.#lastResorts.add(cell)
-      for (const { id, behaviors } of up) if (behaviors.includes(`${name}${behavior.version}`)) refusals.delete(id)
-      return this.#pickTarget(cell)
+      for (const node of up) if (hasCodeOf(node, cell, behavior.version)) refusals.delete(node.id)
+      return this.#pickTarget(cell, chosen)
     }
     if (capable.length === 0) {
       const why = [...(refusals?.values() ?? [])].join('; ') || `no other node has the behavior '${protocol.name}'`
@@ -166,12 +172,9 @@ export class Drain {
     }
     const responsive = capable.filter(({ computes, threads }) => computes !== true || threads[0]?.[0] !== 0)
     const candidates = responsive.length > 0 ? responsive : capable
-    const sameVersion = candidates.filter(({ behaviors }) => behaviors.includes(`${name}${behavior.version}`))
+    if (candidates.some(({ id }) => nameOf(id) === chosen)) return nodes.threadOf(chosen!, undefined, 'drain')
+    const sameVersion = candidates.filter(node => hasCodeOf(node, cell, behavior.version))
     const best = sameVersion.length > 0 ? sameVersion : candidates
     return nodes.threadOf(nameOf(best[this.#nextTarget++ % best.length]!.id), undefined, 'drain')
   }
-}
-
-function baseName(from: Source): string {
-  return 'inner' in from ? baseName(from.inner) : from.name
 }

@@ -26,7 +26,7 @@ export interface RefusedMove {
 export async function moveAway(
   core: MovingThread,
   cells: readonly Cell[],
-  targetOf: (cell: Cell) => number | undefined,
+  targetOf: (cell: Cell) => number | undefined | Promise<number | undefined>,
   until: number,
   cutAtOf: (cell: Cell) => number,
   lastResorts?: ReadonlySet<Cell>,
@@ -39,8 +39,9 @@ export async function moveAway(
     while (next < free.length) {
       const cell = free[next++]!
       // The actor may have stopped or left while earlier actors were moved.
-      const to = cell.status === 'running' ? targetOf(cell) : undefined
-      if (to === undefined) continue
+      const target = cell.status === 'running' ? targetOf(cell) : undefined
+      const to = typeof target === 'object' ? await target : target
+      if (to === undefined || cell.status !== 'running') continue
       const terms = {
         isAutomatic: false,
         cutAt: cutAtOf(cell),

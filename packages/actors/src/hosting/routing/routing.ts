@@ -11,6 +11,7 @@ import { endChildren } from '../../core/supervision/dependents.ts'
 import type { KeyedRefs } from '../../core/actors/keyed-ref.ts'
 import { groupOf } from '../../core/groups/thread.ts'
 import { handlerIn } from '../../core/behaviors/built-in.ts'
+import { drainTargets, hasCodeOf } from '../../core/moving/drain-targets.ts'
 import { nameOf } from '../../core/peers/thread-ids.ts'
 import type { Site } from '../../core/peers/sites.ts'
 import type { Keyed } from '../hosted.ts'
@@ -28,6 +29,16 @@ export function sites(ctx: Sends, then?: string): Site[] {
   const { core, cell } = receiver(ctx)
   if (then !== undefined) core.sites.watch(cell!, cell!.methodNamed(then))
   return core.sites.all
+}
+/** Returns the nodes that could host the calling actor: those that are up, are not drained, and have its behavior. */
+export function sitesWithCode(ctx: Sends): Site[] {
+  const { core, cell } = receiver(ctx)
+  const others = core.nodes.hosting.filter(node => node.state === 'up' && hasCodeOf(node, cell!)).map(({ id }) => id)
+  return core.sites.all.filter(({ id, self }) => (self ? !core.phase.isLeaving : others.includes(id)))
+}
+/** Lets the calling actor name the node to which a drain should move it. Call it in each `started`. */
+export function chooseDrainTarget(ctx: Sends, choose: () => Promise<string | undefined>): void {
+  drainTargets.set(receiver(ctx).cell!, choose)
 }
 /**
  * Returns the names of the nodes that this process has seen leave or go down, and that have not come back, most

@@ -70,7 +70,7 @@ function judge(
   const { leader, report } = status
   if (report.voters.length === 0) return 'wait'
   if (leader !== undefined) {
-    const change = (request.wish ??= changeOf(ctx, group, leader.voters, request))
+    const change = (request.wish ??= changeOf(ctx, group, status, request))
     if (isDone(change, leader.voters)) return 'done'
     if (votersAfter(change, leader.voters).length === 0)
       throw new GroupRefused(`${group}: its last replica cannot be removed. Add another first, or use replace`)
@@ -104,15 +104,20 @@ function healthOf({ leader, members, report }: GroupStatus): GroupHealth {
 function changeOf(
   ctx: Supervisor,
   group: string,
-  voters: readonly string[],
+  { leader, report }: GroupStatus,
   { from, to }: ChangeRequestWire,
 ): MemberChange {
-  const on = (node: string): string | undefined => voters.find(voter => nodeOf(voter) === node)
+  const { voters } = leader!
+  const hostOf = (voter: string): string =>
+    report.replicas.find(({ member }) => member === voter)?.node ?? nodeOf(voter)
+  const homedOn = (node: string): string | undefined => voters.find(voter => nodeOf(voter) === node)
+  const on = (node: string): string | undefined => homedOn(node) ?? voters.find(voter => hostOf(voter) === node)
   const leaving = from === undefined ? undefined : on(from)
   if (from !== undefined && leaving === undefined)
-    throw new GroupRefused(`${group}: it has no replica on ${from}, but on ${voters.map(nodeOf).join(', ')}`)
+    throw new GroupRefused(`${group}: it has no replica on ${from}, but on ${voters.map(hostOf).join(', ')}`)
   if (to === undefined) return { leaving, joining: undefined }
   if (!nodesOf(ctx).includes(to)) throw new GroupRefused(`${group}: no node '${to}' is up`)
-  if (to !== from && on(to) !== undefined) throw new GroupRefused(`${group}: ${to} has a replica already`)
+  // A replica that is only a guest on `to` makes way for the new one (home-node.ts).
+  if (to !== from && homedOn(to) !== undefined) throw new GroupRefused(`${group}: ${to} has a replica already`)
   return { leaving, joining: newMember(to, ctx.random()) }
 }

@@ -1,24 +1,29 @@
-// Brings a replica without a disk back to its home node: the one that its member name stands for. The replica moves
-// away when that node leaves, often to a node that has another replica, whose loss would then end the majority.
+// Keeps a replica without a disk apart from the others of its group, so that one lost node does not end the majority.
+// Its home node is the one that its member name stands for. When that node leaves, the replica goes to a free node, at
+// once or when one joins (spread.ts). It returns when its home node is back.
 //
-// Invariant: the replica returns only to a later incarnation of its home node, so a move by the program stays in effect.
-import { type AnyRef, type Context, node } from '@troupe/actors'
-import { clock, sites } from '@troupe/actors/hosting'
+// Invariant: a move by the program stays in effect until the home node leaves or is down.
+import { type AnyRef, node, type Ref } from '@troupe/actors'
+import { clock, lastingScope, sites } from '@troupe/actors/hosting'
+import { chooseDrainTarget, sitesWithCode } from '@troupe/actors/internal'
+import { type GroupReport, statusOf } from '../group-status.ts'
+import type { ReplicaBehavior, ReplicaContext } from '../replica-actor.ts'
 import { nodeOf, type ReplicaSpec } from '../replica-spec.ts'
+import { planSpread } from './spread.ts'
 
-/** The delay before a move is first retried, as to a node whose program has not imported the behavior yet. */
+/** The delay before a move is first retried, as to a node that is busy. */
 const FIRST_RETRY_DELAY_MS = 2_000
 /** The delay between retries doubles up to this limit. */
 const MAX_RETRY_DELAY_MS = 300_000
-
-type ReplicaContext = Pick<Context, 'lookup'> & { readonly self: object }
 
 export class HomeNode {
   /** The id of the home node when the replica last ran there. */
   lastId: string | undefined
   /** The name of the home node, while the replica is away from it. */
   #awayFrom: string | undefined = undefined
-  /** The earliest time of the next move, in ms by `clock`. */
+  /** The nodes and voters at the last attempt to move. When they change, the next attempt is due at once. */
+  #membership = ''
+  /** The earliest time of the next attempt, in ms by `clock`. */
   #nextMoveAt = 0
   #retryDelayMs = FIRST_RETRY_DELAY_MS
 
@@ -32,14 +37,54 @@ export class HomeNode {
     const isHome = name === nodeOf(member)
     if (isHome) this.lastId = id
     this.#awayFrom = isHome || isDurable ? undefined : nodeOf(member)
+    if (!isDurable) chooseDrainTarget(ctx, async () => (await survey(ctx)).plan.get(member))
   }
-  /** Starts the move if the replica is away, and its home node has come back. */
+  /** If the replica is away: starts the move to its home node if that is back, or else to a node with fewer replicas. */
   returnIfBack(ctx: ReplicaContext): void {
     const home = this.#awayFrom
-    if (home === undefined || clock(ctx) < this.#nextMoveAt) return
-    if (!sites(ctx).some(({ name, id, state }) => name === home && id !== this.lastId && state === 'up')) return
+    if (home === undefined || sites(ctx).some(({ id, state }) => id === this.lastId && state !== 'leaving')) return
+    const targets = sitesWithCode(ctx)
+    const membership = [...targets.map(({ id }) => id), ...ctx.state.driver!.replica.voters].join()
+    if (membership !== this.#membership) this.#retryDelayMs = FIRST_RETRY_DELAY_MS
+    else if (clock(ctx) < this.#nextMoveAt) return
+    this.#membership = membership
     this.#nextMoveAt = clock(ctx) + this.#retryDelayMs
     this.#retryDelayMs = Math.min(2 * this.#retryDelayMs, MAX_RETRY_DELAY_MS)
-    void (ctx.self as AnyRef).move(node(home)) // a failure is a `moveFailed` event
+    if (targets.some(({ name }) => name === home)) void (ctx.self as AnyRef).move(node(home)) // a failure is a `moveFailed` event
+    else this.#spread(ctx, membership).catch(() => {}) // the replica has moved, or will try again
+  }
+  /** Moves other replicas too, as one that arrived on this node earlier has found no reason to move. */
+  async #spread(ctx: ReplicaContext, membership: string): Promise<void> {
+    const { replicas, plan, isComplete } = await survey(ctx)
+    const up = sitesWithCode(ctx).map(({ name }) => name)
+    const misplaced = replicas.filter(one => plan.get(one.member) !== one.node)
+    if (isComplete && misplaced.length === 0 && membership === this.#membership) this.#nextMoveAt = Infinity
+    const movable = misplaced.filter(one => up.includes(one.node) && !up.includes(nodeOf(one.member)))
+    await Promise.all(movable.map(({ ref, member }) => ref.move(node(plan.get(member)!))))
+  }
+}
+
+/** Asks the voters where they run, and plans where they should. `isComplete` is false if one has not answered. */
+async function survey(
+  ctx: ReplicaContext,
+): Promise<Pick<GroupReport, 'replicas'> & { plan: Map<string, string>; isComplete: boolean }> {
+  const [{ spec, driver, peers }, scope] = [ctx.state, lastingScope(ctx)]
+  const { voters } = driver!.replica
+  const reports = await Promise.all(
+    voters.map(async member => {
+      const ref = await scope.lookup(peers!.kind, member)
+      return ref === undefined ? 'ended' : await statusOf(ref as Ref<ReplicaBehavior>)
+    }),
+  )
+  const replicas = reports.filter(report => typeof report === 'object')
+  const targets = sitesWithCode(ctx)
+  // A voter that does not answer is taken to be at home, which is also where it would be replaced.
+  const silent = voters
+    .filter((member, at) => typeof reports[at] !== 'object' && targets.some(({ name }) => name === nodeOf(member)))
+    .map(member => ({ member, node: nodeOf(member) }))
+  return {
+    replicas,
+    plan: planSpread(spec.group, [...replicas, ...silent], targets),
+    isComplete: !reports.includes(undefined),
   }
 }
