@@ -3,4 +3,4 @@
 // Invariant: a name that @troupe/actors/hosting has released stays there too.
 export { ownCodec } from './core/values/sendable.ts'
 export { type LockHolder, lockHolderOf } from './hosting/detached.ts'
-export { chooseDrainTarget, sitesWithCode } from './hosting/routing/routing.ts'
+export { behaviorOfProxy, chooseDrainTarget, sitesWithCode } from './hosting/routing/routing.ts'

@@ -52,11 +52,20 @@ const MIN_MESSAGES_TO_MOVE = 1_000
 /** An idle group skips at most this many load measurements in a row. */
 const MAX_SKIPPED_MEASUREMENTS = 11
 
+/** The last result of `ownersByRing`. Building a ring is slow, and all singletons ask for the same one. */
+let lastAllocation = { input: '', owners: [] as readonly string[] }
+
 /** Returns the owning node of each shard according to the hash ring. */
-function ownersByRing(shards: number, nodes: readonly ShardNode[]): string[] {
-  const byRing = ring(nodes.map(({ name, threads }) => ({ id: name === '' ? '-' : name, weight: threads.length })))
+function ownersByRing(shards: number, nodes: readonly ShardNode[]): readonly string[] {
+  const weighted = nodes.map(({ name, threads }) => ({ id: name === '' ? '-' : name, weight: threads.length }))
+  const input = JSON.stringify([shards, weighted])
+  if (input === lastAllocation.input) return lastAllocation.owners
   const keys = Array.from({ length: shards }, (_, shard) => `shard ${shard}`)
-  return [...byRing.assign(keys, { bound: MAX_SHARD_FACTOR }).values()].map(id => (id === '-' ? '' : id))
+  const owners = [...ring(weighted).assign(keys, { bound: MAX_SHARD_FACTOR }).values()].map(id =>
+    id === '-' ? '' : id,
+  )
+  lastAllocation = { input, owners }
+  return owners
 }
 
 /**

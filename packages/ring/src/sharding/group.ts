@@ -2,7 +2,7 @@
 //
 // Invariant: a caller gets a handle to a group only if it asked for the same settings. Regions and the coordinator each
 // compare the requested settings with those that they were spawned with.
-import type { AnyBehavior, Ref } from '@troupe/actors'
+import type { AnyBehavior, Context, Ref } from '@troupe/actors'
 import { isHosted } from '@troupe/actors/hosting'
 import type { TableCopy } from './shard-coordinator.ts'
 
@@ -54,6 +54,15 @@ export function groupOf(inner: AnyBehavior, settings: GroupSettings): GroupWire 
 /** Returns the registered name of a group's actor on the node with this id: its region, or its replica host. */
 export function nameOnNode(node: string, group: string): string {
   return node === '' ? group : `${group} on ${node}`
+}
+
+/** Resolves with true if the node with this id has a region of the group. It needs no code of the group's behavior. */
+export async function hasRegion(
+  by: Pick<Context, 'lookup'>,
+  node: string,
+  { name, behavior }: Pick<GroupWire, 'name' | 'behavior'>,
+): Promise<boolean> {
+  return (await by.lookup({ name: `shard keeper(${behavior})` } as never, nameOnNode(node, name))) !== undefined
 }
 
 /** Describes how two groups' settings differ, for an error message. Returns undefined if they agree. */

@@ -15,9 +15,10 @@ import {
   stopOrphans,
   retryLog,
 } from '@troupe/actors/hosting'
-import { describeDifference, type GroupWire, nameOnNode } from './group.ts'
+import { describeDifference, type GroupWire, hasRegion } from './group.ts'
 import type { ShardReport } from './shard.ts'
 import { measureLoads, allocatedOwners, type ShardLoadsWire, ThreadAllocation } from './allocation.ts'
+import { paced } from './pacing.ts'
 import { rebalance } from './rebalance.ts'
 import { NO_TABLE, type Table } from './shard-table.ts'
 
@@ -127,7 +128,8 @@ export const shardCoordinator = behavior(import.meta, {
     sites(ctx, 'tend')
     ctx.self.tell.tend()
     // outside a cluster there are no nodes to compare, and the timer would cost a simulation steps for each idle hour
-    if (why === 'spawned' && sites(ctx)[0]!.id !== '') ctx.every(MEASURE_INTERVAL_MS, 'weigh')
+    const hasLoadsToCompare = sites(ctx)[0]!.id !== '' && !ctx.state.group.isSingleton
+    if (why === 'spawned' && hasLoadsToCompare) ctx.every(MEASURE_INTERVAL_MS, 'weigh')
   },
   handlers: {
     join(ctx, region: Ref<ShardRegion>, node: string, group: GroupWire, copy: Table): GroupWire | undefined {
@@ -180,8 +182,7 @@ export const shardCoordinator = behavior(import.meta, {
       const [retries, task] = [retryLog(ctx), `place the shards of '${state.group.name}'`]
       try {
         while (state.again) {
-          state.again = false
-          await reconcile(ctx)
+          await paced(ctx, 'reconcile', state.group.behavior, () => reconcile(ctx))
           retries.succeeded(task)
         }
       } catch (error) {
@@ -209,6 +210,7 @@ declareTraits(shardCoordinator, { label: 'shard coordinator', internal: true, ex
 
 async function reconcile(ctx: CoordinatorContext): Promise<void> {
   const { state } = ctx
+  state.again = false
   const admitted = sites(ctx).filter(site => site.state !== 'joining')
   removeDepartedNodes(state, admitted)
   const all = admitted.some(cannotRunActors) ? await withoutBlockedNodes(ctx, admitted) : admitted
@@ -262,11 +264,8 @@ function cannotRunActors({ blocked, threads }: Site): boolean {
 /** Filters out blocked nodes without a region. They cannot answer an invitation, and hold no shard and no table. */
 async function withoutBlockedNodes(ctx: CoordinatorContext, all: readonly Site[]): Promise<Site[]> {
   const { group, members } = ctx.state
-  const region = { name: `shard keeper(${group.behavior})` } as never
   const takesPart = async (site: Site): Promise<boolean> =>
-    !cannotRunActors(site) ||
-    members.has(site.id) ||
-    (await ctx.lookup(region, nameOnNode(site.id, group.name))) !== undefined
+    !cannotRunActors(site) || members.has(site.id) || (await hasRegion(ctx, site.id, group))
   const verdicts = await Promise.all(all.map(takesPart))
   return all.filter((_, at) => verdicts[at])
 }

@@ -5,8 +5,8 @@
 // - The proxy forwards messages in arrival order.
 // - A message for a lost shard waits here, with all behind it, until the shard is replaced. Other shards are reached
 //   directly meanwhile. The mailbox bounds the waiting messages, and an ask waits no longer than its deadline.
-// - If no coordinator is found for LOOKUP_TIMEOUT_MS, the proxy fails all waiting messages and stops. In a closing
-//   system it gives up earlier, which is not a fault.
+// - If no coordinator is found for LOOKUP_TIMEOUT_MS, and no node has a region, the proxy fails all waiting messages
+//   and stops. In a closing system it gives up earlier, which is not a fault.
 import {
   Aborted,
   after,
@@ -30,14 +30,17 @@ import {
   isGone,
   keyed,
   keyGate,
-  retry,
+  sites,
   slotOf,
 } from '@troupe/actors/hosting'
+import { behaviorOfProxy } from '@troupe/actors/internal'
 import { countActors } from './census.ts'
 import { closingError } from './closed.ts'
 import type { UntypedRef } from './keys/keyed-actor.ts'
 import { ANY, FIND_HOST, hostProxy, hostProxyName, NoShard, ONCE } from './host-proxy.ts'
-import { type Shard, shardCoordinator } from './shard-coordinator.ts'
+import { hasRegion } from './group.ts'
+import { paced } from './pacing.ts'
+import { type Shard, shardCoordinator, type ShardCoordinator } from './shard-coordinator.ts'
 import { NO_TABLE, type Table } from './shard-table.ts'
 
 interface State {
@@ -229,28 +232,37 @@ async function followTables(ctx: Ctx): Promise<void> {
     ctx.self.tell.learned(last?.table)
   } while (last !== undefined)
 }
-/** Waits for a table newer than `last`. Returns undefined if no coordinator is found. */
+/** Waits for a table newer than `last`. Returns undefined if the group does not exist. */
 async function nextTable(ctx: Ctx, last: ReceivedTable): Promise<ReceivedTable | undefined> {
-  const isClosing = closing(ctx)
-  const found = await retry({ every: RETRY_DELAY_MS, within: LOOKUP_TIMEOUT_MS, signal: ctx.signal }, async () => {
+  const [isClosing, { signal }] = [closing(ctx), ctx]
+  const group = { name: ctx.state.group, behavior: behaviorOfProxy(ctx) }
+  const pause = (): Promise<undefined> => select({ paused: after(RETRY_DELAY_MS) }, { signal }).then(() => undefined)
+  // the pause holds its place in the queue, which limits the rate of all proxies' lookups
+  const find = async () => (await ctx.lookup(shardCoordinator, group.name)) ?? (isClosing() ? undefined : await pause())
+  for (let attempt = 1; ; attempt++) {
     try {
-      const coordinator = await ctx.lookup(shardCoordinator, ctx.state.group)
-      if (coordinator !== undefined) {
-        const known = coordinator.id === last.by ? last.table.epoch : 0
-        const { promise: givenUp, reject: giveUp } = Promise.withResolvers<never>()
-        ctx.state.poll = { by: coordinator.id, giveUp } // throws if the proxy has ended, so it precedes the ask
-        ctx.watch(coordinator, 'learned', undefined) // a coordinator that stops never answers what it has deferred
-        // an open ask would keep a replaced thread alive. The signal is its own, as polls that were given up keep listening
-        const signal = AbortSignal.any([ctx.signal])
-        // no deadline: the table serves all messages, not only the ask that happens to be waiting
-        const asked = detached(coordinator).with({ deadline: Infinity, signal }).ask.table(known)
-        return { by: coordinator.id, table: await Promise.race([asked, givenUp]) }
-      }
+      const coordinator = await paced(ctx, 'find', group.behavior, find)
+      if (coordinator !== undefined) return await pollTable(ctx, coordinator, last)
     } catch (error) {
       // not SystemClosed, which the coordinator's node may send as it closes
-      if (error instanceof TurnEnded || error instanceof Aborted) return 'closing'
+      if (error instanceof TurnEnded || error instanceof Aborted || isClosing()) return undefined
+      await pause()
     }
-    return isClosing() ? 'closing' : undefined
-  })
-  return found === 'closing' ? undefined : found
+    if (isClosing()) return undefined
+    if (attempt % (LOOKUP_TIMEOUT_MS / RETRY_DELAY_MS) !== 0) continue
+    // a region spawns a coordinator in the end, but may wait behind many others
+    const regions = await Promise.all(sites(ctx).map(({ id }) => hasRegion(ctx, id, group).catch(() => false)))
+    if (!regions.includes(true)) return undefined
+  }
+}
+async function pollTable(ctx: Ctx, coordinator: Ref<ShardCoordinator>, last: ReceivedTable): Promise<ReceivedTable> {
+  const known = coordinator.id === last.by ? last.table.epoch : 0
+  const { promise: givenUp, reject: giveUp } = Promise.withResolvers<never>()
+  ctx.state.poll = { by: coordinator.id, giveUp } // throws if the proxy has ended, so it precedes the ask
+  ctx.watch(coordinator, 'learned', undefined) // a coordinator that stops never answers what it has deferred
+  // an open ask would keep a replaced thread alive. The signal is its own, as polls that were given up keep listening
+  const signal = AbortSignal.any([ctx.signal])
+  // no deadline: the table serves all messages, not only the ask that happens to be waiting
+  const asked = detached(coordinator).with({ deadline: Infinity, signal }).ask.table(known)
+  return { by: coordinator.id, table: await Promise.race([asked, givenUp]) }
 }

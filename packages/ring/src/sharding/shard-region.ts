@@ -46,6 +46,7 @@ import {
 } from './group.ts'
 import { regionInspection } from './inspection.ts'
 import { ASK_FOR_IDLE } from './keys/local-idle.ts'
+import { paced } from './pacing.ts'
 import { shard } from './shard.ts'
 import { type Shard, shardCoordinator, type ShardCoordinator } from './shard-coordinator.ts'
 import { type TableState, NO_TABLE, type Table, write } from './shard-table.ts'
@@ -109,23 +110,7 @@ export const shardRegion = composed<GroupSettings, Behavior<[], State, Handlers>
         const isClosing = closing(ctx)
         const [retries, task] = [retryLog(ctx), `reach the shard coordinator of '${group.name}'`]
         try {
-          const coordinator = await findOrSpawn(
-            () => ctx.lookup(shardCoordinator, group.name),
-            () => spawnOnWorker(ctx, shardCoordinator, group, group.name),
-          )
-          const { state } = ctx
-          state.by = coordinator.id
-          ctx.watch(coordinator, 'seek')
-          state.other = await coordinator.ask.join(ctx.self, state.node, group, state.table)
-          // a coordinator of protocol 9 compares `idle` too
-          if (state.other !== undefined && describeDifference(state.other, group) === undefined)
-            state.other = await coordinator.ask.join(
-              ctx.self,
-              state.node,
-              { ...group, idle: state.other.idle },
-              state.table,
-            )
-          if (state.other !== undefined) replyToOpeners(ctx, state.other)
+          await paced(ctx, 'join', inner.name, () => joinCoordinator(ctx, group))
           retries.succeeded(task)
         } catch (error) {
           // retry: the coordinator or the name registry may just have been lost
@@ -150,6 +135,7 @@ export const shardRegion = composed<GroupSettings, Behavior<[], State, Handlers>
       invite: (ctx, name, id): Later<boolean> =>
         invite(ctx, shardRegion(inner, localSettings(ctx, settings)), settings, name, id),
     },
+    options: { seek: { deadline: Infinity } }, // it may wait for thousands of other regions
     supervision: { onFault: 'resume' },
   }),
 )
@@ -160,6 +146,21 @@ declareTraits(shardRegion, {
   inspection: regionInspection,
   expendable: ['write', 'make', 'invite', 'opened', 'seek'],
 })
+
+async function joinCoordinator(ctx: Ctx, group: GroupWire): Promise<void> {
+  const coordinator = await findOrSpawn(
+    () => ctx.lookup(shardCoordinator, group.name),
+    () => spawnOnWorker(ctx, shardCoordinator, group, group.name),
+  )
+  const { state } = ctx
+  state.by = coordinator.id
+  ctx.watch(coordinator, 'seek')
+  state.other = await coordinator.ask.join(ctx.self, state.node, group, state.table)
+  // a coordinator of protocol 9 compares `idle` too
+  if (state.other !== undefined && describeDifference(state.other, group) === undefined)
+    state.other = await coordinator.ask.join(ctx.self, state.node, { ...group, idle: state.other.idle }, state.table)
+  if (state.other !== undefined) replyToOpeners(ctx, state.other)
+}
 
 function opened(ctx: Ctx, group: GroupWire, wanted: GroupWire, by?: LocalCaller): ReturnType<Handlers['opened']> {
   const { table, other, opening } = ctx.state

@@ -31,6 +31,7 @@ import {
 } from '@troupe/actors/hosting'
 import { isAvailable, openAvailableGroup } from '../available/available.ts'
 import { askElsewhere } from './ask-elsewhere.ts'
+import { paced } from './pacing.ts'
 import { hasCheckpoint } from './passivation.ts'
 import { type CacheSpec, readCache } from './read-cache.ts'
 import { describeConflict, groupOf, type GroupSettings, nameOnNode } from './group.ts'
@@ -145,10 +146,11 @@ export async function openGroup(
   const find = (node: string): Promise<Ref<OpenableRegion> | undefined> => system.lookup(kind, nameOnNode(node, group))
   // this node's region may exist already, because the coordinator has regions spawned on all nodes
   const spawn = (): Promise<Ref<OpenableRegion>> => spawnRoot(system, kind, undefined, { name: nameOnNode(id, group) })
-  const other =
+  const other = await paced(system, 'open', inner.name, async () =>
     hosts === false
       ? await askElsewhere(system, call, find, region => region.ask.opened(requested))
-      : await (await findOrSpawn(() => find(id), spawn)).with({ deadline: Infinity }).ask.opened(requested, 'program')
+      : await (await findOrSpawn(() => find(id), spawn)).with({ deadline: Infinity }).ask.opened(requested, 'program'),
+  )
   if (other !== undefined)
     throw new InvalidCall(
       `${call}: a group of this name exists, ${describeConflict(other, requested) ?? `with idle ${other.idle}; this one has ${requested.idle}`}`,

@@ -76,7 +76,7 @@ export function bindProtocol(protocol: Protocol, behavior: BehaviorValue): void 
 export const traitsOf = (behavior: Named): AllTraits | undefined => layersIn(behavior)[0]!.traits
 /** True if this module's behavior is a part of a host, and users see only its label, so they cannot avoid its name. */
 export const isInternalAt = (url: string, name: string): boolean =>
-  declarations.some(({ traits, ...one }) => one.url === url && one.name === name && !!traits.internal && !!traits.label)
+  declarations.some(one => one.name === name && one.url === url && !!one.traits.internal && !!one.traits.label)
 export const grantsLeases = (behavior: Named): boolean =>
   layersIn(behavior).some(({ traits }) => traits?.grantsLeases === true)
 export const isEssential = (behavior: Named, handler: string): boolean =>

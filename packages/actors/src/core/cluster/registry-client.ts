@@ -9,6 +9,8 @@ import type { RegistryOperation, ClusterThread } from './thread.ts'
 
 /** The delay before a call to the name registry is retried, after its node was lost or refused the call. */
 const RETRY_DELAY_MS = 20
+/** The delay is 1 ms for each waiting call, up to this limit, so that retries do not keep a new registry from filling. */
+const MAX_RETRY_DELAY_MS = 1_000
 export const TAKEN_OVER = 'another node has taken over the names of the cluster; try again'
 
 /**
@@ -37,6 +39,7 @@ export class RegistryClient {
   /** True once the node's networking thread has reported which thread hosts the name registry. */
   isKnown = false
   readonly #onChange = new Set<() => void>()
+  #waitingToRetry = 0
 
   constructor(core: ClusterThread) {
     this.#core = core
@@ -72,7 +75,9 @@ export class RegistryClient {
         if (!(isLoss(error) || error instanceof NodeRefused) || core.platform.now() > until) throw error
         setback = error
       }
-      await core.sleep(RETRY_DELAY_MS)
+      const delay = Math.min(++this.#waitingToRetry, MAX_RETRY_DELAY_MS, until - core.platform.now())
+      await core.sleep(Math.max(RETRY_DELAY_MS, delay))
+      this.#waitingToRetry--
     }
     return undefined
   }

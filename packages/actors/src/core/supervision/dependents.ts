@@ -79,10 +79,27 @@ function askForParent(cell: Cell, parent: Address): void {
   else core.calls.orphaned(parent, cell)
 }
 
-/** Stops the local children of the given ended parents. Resolves when they have stopped. */
+/** A search for orphans first waits for more requests, about as long as a pass over the thread's actors takes. */
+const [ACTORS_PER_MS, MAX_GATHER_MS] = [500, 50]
+/** The next search of each thread for orphans. It fills a list of children for each serial of an ended parent. */
+const orphanSearches = new WeakMap<SupervisionThread, Map<number, Cell[]>>()
+
+/**
+ * Stops the local children of the given ended parents. Resolves when they have stopped. Calls that arrive together share
+ * one pass over the thread's actors, because a lost node causes a call for each of its singletons.
+ */
 export async function endChildren(core: SupervisionThread, parents: readonly ActorRef[]): Promise<void> {
-  const isOrphan = ({ parent }: Cell): boolean =>
-    parent !== undefined && parents.some(({ address }) => address.equals(parent))
-  const left = [...core.directory].filter(isOrphan)
+  const search = orphanSearches.get(core) ?? new Map<number, Cell[]>()
+  orphanSearches.set(core, search)
+  for (const { address } of parents) search.set(address.serial, [])
+  const gatherMs = Math.min(Math.floor(core.directory.size / ACTORS_PER_MS), MAX_GATHER_MS)
+  if (gatherMs > 0) await core.sleep(gatherMs)
+  if (orphanSearches.get(core) === search) {
+    orphanSearches.delete(core)
+    for (const cell of core.directory) if (cell.parent !== undefined) search.get(cell.parent.serial)?.push(cell)
+  }
+  const left = parents.flatMap(({ address }) =>
+    search.get(address.serial)!.filter(cell => address.equals(cell.parent!)),
+  )
   await Promise.all(left.map(cell => new Promise<void>(done => core.lifecycle.requestStop(cell, false, done))))
 }

@@ -119,6 +119,11 @@ export function registerRouter(ctx: Sends, group: Keyed<AnyBehavior>): void {
   core.groups.serves(cell!.address, groupOf((group as unknown as KeyedRefs).group))
 }
 
+/** For a group's proxy: returns the name of the behavior that the group's refs have. */
+export function behaviorOfProxy(ctx: Sends): string {
+  return groupOf(receiver(ctx).cell!.extra!.group!).refsProtocol?.name ?? ''
+}
+
 /**
  * Discards the calling actor's pending `ctx.pipe` promises: they call no handler, and their loss is not a fault. Meant
  * for an actor that has moved and restarts its unfinished work.
