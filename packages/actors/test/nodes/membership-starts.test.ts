@@ -115,3 +115,26 @@ test('a node that founded a cluster apart, as it has no list, hears whom to join
     why: expect.stringMatching(/can be joined at \['at-n1'\]; this node started without join/),
   })
 })
+
+// The first row is a restart of all, in which `a` has no `join`, and lists the others because its folder remembers them.
+test.each([
+  { a: 'abc', b: 'a', c: 'a' },
+  { a: 'bc', b: 'a', c: 'a' },
+  { a: 'abc', b: 'ab', c: 'ac' },
+  { a: 'abc', b: 'ab', c: 'a' },
+])('nodes that know each other only through a third found one cluster, with the join lists %o', lists => {
+  for (const seed of seeds) {
+    const world = new World(new Random(seed))
+    const audit = new Audit(world)
+    for (const [name, list] of Object.entries(lists))
+      world.start(
+        name,
+        list.split('').map(other => `at-${other}`),
+      )
+    expectAgreement(world, audit, 5_000)
+    expect(
+      world.nodes.map(({ expelled }) => expelled),
+      `seed ${seed}`,
+    ).toEqual([false, false, false])
+  }
+})

@@ -472,7 +472,7 @@ export class Membership {
   }
   #mayFound(): void {
     if (this.#referee?.allowsFounding === false) return
-    if (!this.#seeds.mayFound(this.#peers, id => this.#members.ended(id), this.#now)) return
+    if (!this.#seeds.mayFound(this.#peers, id => this.#members.ended(id), this.#consensus.mayVote, this.#now)) return
     this.#adopt({ cluster: this.id, number: 1, members: [this.id], voters: [this.id], by: this.id })
     this.#heartbeats.spread(true)
   }

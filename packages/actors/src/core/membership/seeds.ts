@@ -5,6 +5,8 @@
 //
 // Invariants:
 // - A node founds a cluster only if its own address is a seed, or if it and a seed list each other.
+// - Two nodes that list only a third do not dial each other. So a node that is not its own seed needs its seeds' support,
+//   and every node first hears from those that its seeds have told it of.
 // - A node may recognize its own address only by dialing itself. Until all seeds are identified, it counts as a
 //   candidate.
 // - With an expected size, a node founds a cluster only while that many nodes support it.
@@ -48,8 +50,10 @@ export class Seeds {
   #addedAt = -Infinity
   /** The node that this node last supported as the founder, and when. */
   #supported: { readonly id: NodeId; readonly at: number } | undefined
-  /** True if this node is allowed to found a cluster. */
-  isEligible: boolean
+  /** True if this node may found a cluster without a seed's support. */
+  #isOwnSeed: boolean
+  /** True if this node and one of its seeds list each other. */
+  #isListedBySeed = false
   /** True if this node was started without seeds. */
   readonly isAlone: boolean
 
@@ -62,13 +66,17 @@ export class Seeds {
     this.#times = times
     this.#start = now
     this.isAlone = join.length === 0
-    this.isEligible = this.isAlone
+    this.#isOwnSeed = this.isAlone
     this.update(join, now)
   }
 
+  /** True if this node is allowed to found a cluster. */
+  get isEligible(): boolean {
+    return this.#isOwnSeed || this.#isListedBySeed
+  }
   /** Replaces the seed addresses, and keeps the state of those that remain. */
   update(join: readonly string[], now: number): void {
-    this.isEligible ||= join.some(address => this.#ownAddresses.includes(address))
+    this.#isOwnSeed ||= join.some(address => this.#ownAddresses.includes(address))
     for (const address of this.#seeds.keys()) if (!join.includes(address)) this.#seeds.delete(address)
     for (const address of join) {
       if (this.#ownAddresses.includes(address) || this.#seeds.has(address)) continue
@@ -91,12 +99,12 @@ export class Seeds {
   }
   /** Records that no other node exists, so this node may found a cluster. */
   alone(): void {
-    this.isEligible = true
+    this.#isOwnSeed = true
     for (const seed of this.#seeds.values()) seed.absent = true
   }
   /** Records that node `id` has this node among its seeds. */
   listedBy(id: NodeId): void {
-    this.isEligible ||= this.has(id)
+    this.#isListedBySeed ||= this.has(id)
   }
   connected(address: string, id: NodeId): void {
     const seed = this.#seeds.get(address)
@@ -106,7 +114,7 @@ export class Seeds {
     const seed = this.#seeds.get(address)
     if (seed === undefined) return
     if (why === 'self') {
-      this.isEligible = true
+      this.#isOwnSeed = true
       Object.assign(seed, { dialing: false, absent: true, isSelf: true, retryAt: now + this.#times.retry[1] })
       return
     }
@@ -138,13 +146,21 @@ export class Seeds {
     return now - this.#start < this.#times.found && [...this.#seeds.values()].some(({ isForeign }) => !isForeign)
   }
   /** True if this node may found a cluster now: no other node has founded one, and no older node is a candidate. */
-  mayFound(peers: ReadonlyMap<NodeId, MemberPeer>, ended: (id: NodeId) => boolean, now: number): boolean {
+  mayFound(
+    peers: ReadonlyMap<NodeId, MemberPeer>,
+    ended: (id: NodeId) => boolean,
+    mayVote: (id: NodeId) => boolean,
+    now: number,
+  ): boolean {
     if (!this.isEligible || !this.#mayVote) return false
     for (const peer of peers.values()) {
       if (ended(peer.id)) continue
       // A peer that has this node as a seed, and is a seed of this node, is about to learn that it may found a cluster.
       const founds = peer.last.founds || (peer.last.lists && this.has(peer.id))
       if (peer.last.cluster !== '' || (founds && compareIds(peer.id, this.#self) < 0)) return false
+      if (peer.last.at < 0 && peer.silence(now) < this.#times.found) return false
+      const needsSupport = !this.#isOwnSeed && this.has(peer.id) && mayVote(peer.id)
+      if (needsSupport && !peer.last.supports) return false
     }
     if (this.#expect > 1) {
       const supporters = [...peers.values()].filter(peer => peer.last.supports && isInTouch(peer))
