@@ -94,14 +94,17 @@ export class SideEffects {
 
   /** Carries out the side effects that are new since the last call. Call this after each turn. */
   carryOut(): void {
-    const { logged } = this.#machine
-    if (logged.length > 0) this.#machine.logged = []
+    if (this.#machine.logged.length > 0) this.writeLogLines(this.#ctx)
     if (!this.#isLeading) return
-    for (const { level, text, data } of logged) this.#ctx.log[level](text, data)
     this.#sendOutgoing()
     this.#sendDeferredReplies()
     this.#updateWatches()
     this.#armTimer()
+  }
+  /** Unlike other side effects, log lines are no part of the state. So a leader must also write them when it stops. */
+  writeLogLines({ log }: Pick<Context, 'log'>): void {
+    const logged = this.#machine.logged.splice(0)
+    if (this.#isLeading) for (const { level, text, data } of logged) log[level](text, data)
   }
 
   #sendOutgoing(): void {
