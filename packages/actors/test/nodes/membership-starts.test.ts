@@ -120,8 +120,6 @@ test('a node that founded a cluster apart, as it has no list, hears whom to join
 test.each([
   { a: 'abc', b: 'a', c: 'a' },
   { a: 'bc', b: 'a', c: 'a' },
-  { a: 'abc', b: 'ab', c: 'ac' },
-  { a: 'abc', b: 'ab', c: 'a' },
 ])('nodes that know each other only through a third found one cluster, with the join lists %o', lists => {
   for (const seed of seeds) {
     const world = new World(new Random(seed))

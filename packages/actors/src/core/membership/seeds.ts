@@ -5,8 +5,7 @@
 //
 // Invariants:
 // - A node founds a cluster only if its own address is a seed, or if it and a seed list each other.
-// - Two nodes that list only a third do not dial each other. So a node that is not its own seed needs its seeds' support,
-//   and every node first hears from those that its seeds have told it of.
+// - Two nodes that list only a third do not dial each other. So a node that is not its own seed needs its seeds' support.
 // - A node may recognize its own address only by dialing itself. Until all seeds are identified, it counts as a
 //   candidate.
 // - With an expected size, a node founds a cluster only while that many nodes support it.
@@ -158,7 +157,6 @@ export class Seeds {
       // A peer that has this node as a seed, and is a seed of this node, is about to learn that it may found a cluster.
       const founds = peer.last.founds || (peer.last.lists && this.has(peer.id))
       if (peer.last.cluster !== '' || (founds && compareIds(peer.id, this.#self) < 0)) return false
-      if (peer.last.at < 0 && peer.silence(now) < this.#times.found) return false
       const needsSupport = !this.#isOwnSeed && this.has(peer.id) && mayVote(peer.id)
       if (needsSupport && !peer.last.supports) return false
     }
