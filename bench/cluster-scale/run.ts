@@ -10,7 +10,7 @@ import { NODES, type Request, type RoundResult, type Settings, type Usage } from
 
 /** The calls in flight while the items are created. All later phases make their calls at once. */
 const CREATION_WIDTH = 64
-const OPEN_TIMEOUT_MS = 90_000
+const OPEN_TIMEOUT_MS = 180_000
 const REST_MS = 1_000
 
 /** Processor time and memory are sums over the running nodes. */

@@ -36,7 +36,6 @@ test('500 singletons open and fail over with few lookups at a time, and few pass
       const passes = vi.spyOn(Directory.prototype, Symbol.iterator as never)
       cluster.kill('a')
       expect(await askAll()).toEqual(INDEXES)
-      console.log('COUNTS', maxLookups, passes.mock.calls.length)
       expect(maxLookups).toBeLessThan(INDEXES.length / 2)
       expect(passes.mock.calls.length).toBeLessThan(INDEXES.length / 2)
     },

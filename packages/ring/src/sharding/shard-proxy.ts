@@ -30,6 +30,7 @@ import {
   isGone,
   keyed,
   keyGate,
+  perThread,
   sites,
   slotOf,
 } from '@troupe/actors/hosting'
@@ -81,6 +82,8 @@ const LOOKUP_TIMEOUT_MS = 4_000
 const RETRY_DELAY_MS = 20
 /** How often a message that waits for a table checks whether its shard has been found. */
 const CHECK_INTERVAL_MS = 500
+/** How many proxies of a thread wait for a table. The interval grows to 1 ms for each, which limits their checks. */
+const waitingProxiesOf = perThread(() => ({ count: 0 }))
 
 export const shardProxy = behavior(import.meta, {
   name: 'shard gateway',
@@ -169,7 +172,9 @@ async function waitAndForward(ctx: Ctx, key: string, toShard: ToShard, toHost: T
 async function waitForChange(ctx: Ctx): Promise<void> {
   const { state, signal } = ctx
   const news = state.news.promise
-  const first = await select({ news: settled(news), late: after(CHECK_INTERVAL_MS) }, { signal })
+  const waiting = waitingProxiesOf(ctx)
+  const late = after(Math.max(CHECK_INTERVAL_MS, ++waiting.count))
+  const first = await select({ news: settled(news), late }, { signal }).finally(() => waiting.count--)
   if (first.case === 'news') await news
 }
 function tryForward(ctx: Ctx, key: string, toShard: ToShard, toHost: ToHost | undefined): boolean {
