@@ -41,7 +41,7 @@ export async function moveAway(
       // The actor may have stopped or left while earlier actors were moved.
       const target = cell.status === 'running' ? targetOf(cell) : undefined
       const to = typeof target === 'object' ? await target : target
-      if (to === undefined || cell.status !== 'running') continue
+      if (to === undefined) continue
       const terms = {
         isAutomatic: false,
         cutAt: cutAtOf(cell),
