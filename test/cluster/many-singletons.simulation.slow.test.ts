@@ -2,7 +2,7 @@
 import { behavior } from '@troupe/actors'
 import { simulateNodes } from '@troupe/actors/testing'
 import { singleton } from '@troupe/ring'
-import { afterEach, expect, test, vi } from 'vitest'
+import { afterEach, expect, type MockInstance, test, vi } from 'vitest'
 import { Names } from '../../packages/actors/src/core/cluster/names.ts'
 import { Directory } from '../../packages/actors/src/core/turns/directory.ts'
 import { shardCoordinator } from '../../packages/ring/src/sharding/shard-coordinator.ts'
@@ -33,7 +33,7 @@ test('500 singletons open and fail over with few lookups at a time, and few pass
       const refs = await open('b')
       const askAll = () => Promise.all(refs.map((ref, n) => ref.with({ deadline: 60_000 }).ask.echo(n)))
       await askAll()
-      const passes = vi.spyOn(Directory.prototype, Symbol.iterator as never)
+      const passes = vi.spyOn(Directory.prototype, Symbol.iterator as never) as MockInstance
       cluster.kill('a')
       expect(await askAll()).toEqual(INDEXES)
       expect(maxLookups).toBeLessThan(INDEXES.length / 2)
