@@ -112,6 +112,8 @@ const ENDLESS: Record<string, typeof onStarted> = {
       call(async ctx => void ctx.go(call(poll), NAMED)),
       { on: node('a') },
     ),
+  'runs below a supervised starter': once(async ctx => void ctx.go(call(async ctx => void ctx.go(call(poll))))),
+  'runs in a group': once(ctx => ctx.goAll([call(poll)], { on: thread(0) })),
   'waits with its signal': once(counted(ctx => ctx.mailbox.receive({ signal: ctx.signal }))),
   'listens to its signal': once(
     counted(ctx =>

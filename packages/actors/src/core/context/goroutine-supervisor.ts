@@ -13,7 +13,7 @@ import { allDefined, body } from '../behaviors/definition.ts'
 import { type Channel, End } from '../channels/ends.ts'
 import type { Outcome } from '../channels/stream.ts'
 import { ActorFault, ActorStopped, InvalidCall, SystemClosed } from '../errors.ts'
-import { originOfCall, takeEarlierGoroutine } from '../supervision/started-goroutines.ts'
+import { hasEarlierGoroutines, originOfCall, takeEarlierGoroutine } from '../supervision/started-goroutines.ts'
 import { type Restarts, supervise } from '../supervision/strategy.ts'
 import type { Cell } from '../turns/cell.ts'
 import { type AdoptionAnswer, endOf, threadSupports } from './goroutine-adoption.ts'
@@ -110,7 +110,8 @@ export class GoroutineSupervisor {
     entry.isHeld = false
     cell.extra!.touch()
     // The code from before an upgrade may have started the same goroutine without a name.
-    const unnamed = isOfStartedHook && !known && takeEarlierGoroutine(cell, originOfCall(cell, spec[0], spec[1]))
+    const mayTakeOver = isOfStartedHook && known === undefined && hasEarlierGoroutines(cell)
+    const unnamed = mayTakeOver && takeEarlierGoroutine(cell, originOfCall(cell, spec[0], spec[1]))
     if (unnamed) this.#replace(entry, unnamed.address, 'replace')
     void this.#start(entry)
     return entry

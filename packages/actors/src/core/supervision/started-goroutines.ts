@@ -95,6 +95,8 @@ export function takeEarlierGoroutine(
   return { address: found[1], giveBack: () => void earlier.set(...found) }
 }
 
+export const hasEarlierGoroutines = (cell: Cell): boolean => hookRunOf(cell).earlier.size > 0
+
 export function noteMailboxInUse(cell: Cell, goroutine: Address): void {
   if (isStartedGoroutine(cell, goroutine)) cell.extra!.origins!.set(labelOf(goroutine), 'started')
 }
