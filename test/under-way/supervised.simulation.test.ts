@@ -14,7 +14,8 @@ import {
 import { sites } from '@troupe/actors/hosting'
 import { persistent } from '@troupe/actors/persistent'
 import { type SimulatedNodes, simulateNodes, type Simulation } from '@troupe/actors/testing'
-import { sharded, singleton } from '@troupe/ring'
+import { available, sharded, singleton } from '@troupe/ring'
+import { counter, mergeable } from '@troupe/ring/mergeable'
 import { expect, test } from 'vitest'
 import { UNRELATED_MODULE } from './columns.ts'
 import type * as Versions from './versions.ts'
@@ -178,6 +179,28 @@ test.for(['goroutine', 'handler'])(
     }),
 )
 
+test.for([NAMED, {}])('a job that completes although a leave has cut it is not repeated: %j', options =>
+  staged(async ({ a, cluster, spawn, reports }) => {
+    onCall = ctx => ctx.go(call(invoice, 2_300)).done
+    onStarted = () => {}
+    await a.spawn(owner, undefined, { name: 'biller' })
+    const bill: Body = async ctx => await (await ctx.lookup(owner, 'biller'))!.ask.call()
+    await spawn(ctx => ctx.go(call(bill), options))
+    await cluster.leave('b', { deadline: 4_000 })
+    await a.sleep(5_000)
+    expect([completed, reports.splice(0)]).toEqual([1, [expect.stringContaining('was cut')]])
+  }),
+)
+
+test('an unnamed goroutine starts again if it returns because its worker has made way', () =>
+  staged(async ({ a, cluster, spawn }) => {
+    const starter: Body = ctx => ctx.go(call(poll)).done
+    await spawn(ctx => ctx.go(call(starter)))
+    await cluster.leave('b', { deadline: 4_000 })
+    await a.sleep(1_000)
+    expect([starts, running]).toEqual([2, 1])
+  }))
+
 test('a second call joins the running goroutine, and starts a new one after its end or its stop', () =>
   staged(async ({ spawn, a }) => {
     const ref = await spawn()
@@ -325,6 +348,23 @@ test.for(Object.entries(HOSTS))(
       expect([running, mostRunning, completed, workNode]).toEqual([count, count, count, 'a'])
     }),
 )
+
+const tally = behavior(import.meta, {
+  name: 'tally',
+  state: () => mergeable({ calls: counter() }),
+  started: ctx => void ctx.go(call(poll), NAMED),
+  handlers: { add: ctx => ctx.state.calls.add(1) },
+})
+
+test('each available key has one goroutine after a leave and a join', () =>
+  staged(async ({ a, cluster }) => {
+    const group = await a.spawn(available(tally, { durable: false }))
+    for (const key of 'pqrstu') await group.at(key).ask.add()
+    await cluster.leave('b')
+    await cluster.join('d')
+    await a.sleep(30_000)
+    expect([starts > 6, running]).toEqual([true, 6])
+  }))
 
 test('a persistent turn that is rolled back stops the goroutine that it has started, but not one that it has joined', () =>
   staged(async ({ a, reports }) => {

@@ -13,7 +13,7 @@ import { ActorStopped, type TroupeError } from '../errors.ts'
 import { supports } from '../peers/release.ts'
 import { FIRST_REMOTE_THREAD } from '../platform.ts'
 import { describeArguments } from '../supervision/argument-text.ts'
-import { askGoroutineToEnd, cutGoroutine, reportCut } from '../supervision/cuts.ts'
+import { askGoroutineToEnd, cutGoroutine, JOB_SHARE, reportCut } from '../supervision/cuts.ts'
 import { isAlive, requestStop } from '../supervision/lifecycle.ts'
 import { DEFAULT_WORK_LIMIT_MS } from '../supervision/settling.ts'
 import { startedGoroutines, watchHookRun } from '../supervision/started-goroutines.ts'
@@ -129,15 +129,19 @@ export function answerAdoption(
   if (runner.successor?.thread !== from) runner.successor?.supersede()
   runner.successor = { thread: from, supersede: () => resolve('superseded') }
   if (runner.supervised !== undefined) askGoroutineToEnd(cell, 'its actor has moved, or has newer code')
-  if (wish === 'replace' || core.upgrades.replaces(cell.loaded!)) {
-    askGoroutineToEnd(cell, IS_REPLACED)
-    const cancel = core.later(DEFAULT_WORK_LIMIT_MS, () => {
+  if (wish === 'replace' || core.upgrades.replaces(cell.loaded!)) endInTime(runner)
+  return promise
+}
+function endInTime({ cell, ended }: GoroutineRunner): void {
+  askGoroutineToEnd(cell, IS_REPLACED)
+  const cancels = [
+    cell.core.later(DEFAULT_WORK_LIMIT_MS * JOB_SHARE, () => askGoroutineToEnd(cell, IS_REPLACED, true)),
+    cell.core.later(DEFAULT_WORK_LIMIT_MS, () => {
       cutGoroutine(cell, IS_REPLACED)
       requestStop(cell, false)
-    })
-    runner.ended.then(cancel, cancel)
-  }
-  return promise
+    }),
+  ]
+  void Promise.allSettled([ended]).then(() => cancels.forEach(cancel => cancel()))
 }
 
 /** Resolves when the goroutine has ended. If another must go on with its work, its sends have arrived by then. */

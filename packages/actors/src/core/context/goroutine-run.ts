@@ -6,6 +6,7 @@
 // - The body then has a grace period to clean up. It may wait again, and an error that it throws is not a fault.
 // - A goroutine is never restarted. A supervised one is followed by a new one (goroutine-supervisor.ts).
 // - A goroutine that ends leaves the goroutines that it started running, as in Go. One that is stopped stops them.
+//   A supervised one waits for them.
 // - All of them end with the actor whose turn started the first one, or with the system.
 import type { Address } from '../actors/address.ts'
 import { type BehaviorValue, body } from '../behaviors/definition.ts'
@@ -54,18 +55,18 @@ export function checkStart(call: 'spawn' | 'go', behavior: BehaviorValue, init: 
 }
 
 /** Delays the result of a supervised goroutine until the goroutines below it have ended, or it is stopped. */
-async function afterDescendants(cell: Cell, result: unknown): Promise<unknown> {
+async function afterDescendants(runner: GoroutineRunner, result: unknown): Promise<unknown> {
   const value = await result
+  const { cell } = runner
+  runner.awaitsDescendants = true
   const signal = cell.context?.lifeSignal
   const stopped = new Promise(resolve => signal?.addEventListener('abort', resolve))
   for (let awaited = new Set<string>(); signal?.aborted === false;) {
     const children = childrenOf(cell)
     if (children.every(({ id }) => awaited.has(id))) break
     awaited = new Set(children.map(({ id }) => id))
-    await Promise.race([
-      stopped,
-      Promise.all(children.map(child => threadOf(cell).calls.adoptGoroutine(child, 'await', []))),
-    ])
+    const ended = Promise.all(children.map(child => threadOf(cell).calls.adoptGoroutine(child, 'await', [])))
+    await Promise.race([stopped, ended])
   }
   return value
 }
@@ -87,6 +88,7 @@ export class GoroutineRunner {
   supervised: SupervisedEntry | undefined = undefined
   /** True if the goroutine, or one below it, ends to make way for a successor. */
   isUnfinished = false
+  awaitsDescendants = false
   /** Set when the body begins. */
   mailbox: Channel | undefined = undefined
   /** The local actor that started the goroutine, if any. The result is copied for it. */
@@ -94,6 +96,8 @@ export class GoroutineRunner {
   /** The goroutines that this one has started and that are still running. */
   readonly #started = new Set<Task>()
   #outcome: GoroutineOutcome | undefined = undefined
+  /** True if the body has returned after a cut that never reached its code. */
+  #hasOutrunCut = false
   /** Set if Troupe stops the goroutine, because its thread or its code is replaced. */
   #cut: TroupeError | undefined = undefined
   /** True if a handler has started the goroutine. What a hook starts, it may start again on the same channels. */
@@ -126,7 +130,8 @@ export class GoroutineRunner {
     return this.#args ?? (Array.isArray(this.cell.init) ? this.cell.init.slice(0, -1) : [])
   }
   get hasEndedByItself(): boolean {
-    return this.#senders !== undefined && (this.stopped ?? this.#cut) === undefined && !this.isUnfinished
+    const isUndisturbed = (this.stopped ?? this.#cut) === undefined || this.#hasOutrunCut
+    return this.#senders !== undefined && isUndisturbed && !this.isUnfinished
   }
   /** Returns the body's `ctx.signal`, which follows that of its actor. */
   bodySignal(ofActor: AbortSignal): AbortSignal {
@@ -155,17 +160,14 @@ export class GoroutineRunner {
       'body',
       ctx => {
         const result = run(new GoContext(ctx as Context, this, mailbox), ...args)
-        return this.supervised === undefined ? result : afterDescendants(cell, result)
+        return this.supervised === undefined ? result : afterDescendants(this, result)
       },
       (error, value) => {
-        const isAbortReceived = this.#bodyAbort instanceof TrackedAbort && this.#bodyAbort.isReceived
-        if (this.#endRequest !== undefined && (isAbortReceived || isCausedBy(error, WorkCut))) markUnfinished(cell)
+        this.#judgeEnd(error)
         // The next goroutine goes on with the channels of this one.
         const restarts = this.supervised?.restarts === true && !(toRefusal(error) instanceof Refusal)
-        if (
-          error !== undefined &&
-          !(this.hasEndedByItself ? restarts : (this.successor ?? this.#endRequest) !== undefined)
-        ) {
+        const isContinued = this.hasEndedByItself ? restarts : (this.successor ?? this.#endRequest) !== undefined
+        if (error !== undefined && !isContinued) {
           this.#failCutStreams()
           producerDied(senders, error)
         }
@@ -173,6 +175,14 @@ export class GoroutineRunner {
       },
       Infinity,
     )
+  }
+
+  /** Decides whether a body that was asked to end, or was cut, has ended because of that. */
+  #judgeEnd(error: unknown): void {
+    const isAbortReceived = this.#bodyAbort instanceof TrackedAbort && this.#bodyAbort.isReceived
+    const isStopReceived = this.stopped !== undefined && !CancelScope.of(this.cell).isPending
+    if (this.#endRequest !== undefined && (isAbortReceived || isCausedBy(error, WorkCut))) markUnfinished(this.cell)
+    this.#hasOutrunCut = this.#cut !== undefined && error === undefined && !isAbortReceived && !isStopReceived
   }
 
   /** Handles the end of the body. An undefined `error` means that the body returned `value`. */
@@ -236,6 +246,7 @@ export class GoroutineRunner {
     })
     const scope = CancelScope.of(cell)
     this.stopped = stopped
+    this.isUnfinished ||= this.#started.size > 0 || childrenOf(cell).length > 0
     this.#failCutStreams()
     this.#grace = new Alarm(() => {
       scope.cancelWaits()
@@ -253,14 +264,17 @@ export class GoroutineRunner {
     if (this.stopped !== undefined || !isAlive(this.cell)) return
     this.#endRequest ??= reason
     this.#bodyAbort?.abort(this.#endRequest)
-    if (!reachesAll || this.#reachesAll) return
+    if (this.#reachesAll || !(reachesAll || this.supervised !== undefined)) return
     this.#reachesAll = true
     this.awaitLateChild ??= child => this.passRequestTo(child)
     for (const task of this.#started) this.passRequestTo(Task.addressOf(task))
     for (const child of childrenOf(this.cell)) this.passRequestTo(child)
   }
   passRequestTo(goroutine: Address): void {
-    if (this.#reachesAll) runUnnested(() => threadOf(this.cell).calls.askToEnd(goroutine))
+    if (!this.#reachesAll) return
+    // Outside of groups and supervised goroutines, nobody tells a starter whether its goroutines have made way.
+    this.isUnfinished ||= (this.supervised ?? this.owner) === undefined && this.#started.size > 0
+    runUnnested(() => threadOf(this.cell).calls.askToEnd(goroutine))
   }
   get isAskedToEnd(): boolean {
     return this.#endRequest !== undefined

@@ -96,6 +96,8 @@ interface Body {
   readonly supervised:
     | { readonly name: string; readonly restarts: boolean; readonly isOfStartedHook: boolean }
     | undefined
+  /** True once the function of a supervised goroutine has returned. Its turn lasts until its own goroutines end. */
+  readonly awaitsDescendants: boolean
   /** Aborted when the goroutine's actor has stopped. */
   readonly endSignal: AbortSignal
   /** Set if a later run of `started` has adopted it: the thread of its actor (core/context/goroutine-adoption.ts). */

@@ -249,7 +249,7 @@ export class SimScheduler {
           continue
         }
         const another = cell.loaded!.interleaves && cell.status === 'running'
-        if (another || scope.waits.size > 0) continue
+        if (another || scope.waits.size > 0 || cell.extra?.run?.awaitsDescendants === true) continue
         found = true
         const name = turn.method.name
         const error = unsimulatedWaitError(cell, name)
