@@ -103,6 +103,10 @@ const once =
     why === 'spawned' && ctx.go(call(body), NAMED)
 const ENDLESS: Record<string, typeof onStarted> = {
   'started begins with changing arguments': ctx => ctx.go(call(poll, ctx.channel()), NAMED),
+  "is stopped with its actor's signal": ctx => {
+    const task = ctx.go(call(poll), NAMED)
+    ctx.signal.addEventListener('abort', () => void task.stop())
+  },
   'is begun only once': once(poll),
   'a handler begins': ctx => {
     onCall = ctx => void ctx.go(call(poll), NAMED)
@@ -358,7 +362,7 @@ const tally = behavior(import.meta, {
 
 test('each available key has one goroutine after a leave and a join', () =>
   staged(async ({ a, cluster }) => {
-    const group = await a.spawn(available(tally, { durable: false }))
+    const group = await a.spawn(sharded(available(tally, { durable: false, copies: 1 }), { shards: 6 }))
     for (const key of 'pqrstu') await group.at(key).ask.add()
     await cluster.leave('b')
     await cluster.join('d')
@@ -397,6 +401,20 @@ test.for([0, 1])('upgrades name a goroutine and give it new code without losing 
     ])
   }),
 )
+
+test('a replaced thread ends although the task of an earlier started still waits there', () =>
+  staged(async ({ a, cluster, spawn }) => {
+    const ends: unknown[] = []
+    await spawn(ctx => ctx.go(call(poll), NAMED).done.catch((error: unknown) => ends.push(error)))
+    const startedAt = a.now()
+    for (let upgrades = 0; upgrades < 6; upgrades++)
+      await cluster
+        .system('b')
+        .upgrade(UNRELATED_MODULE)
+        .then(() => a.sleep(500))
+    // An upgrade waits for 5 s if too many old threads are left.
+    expect([a.now() - startedAt < 5_000, running, ends]).toEqual([true, 1, []])
+  }))
 
 test('an upgrade of other code leaves a goroutine of the program running', () =>
   staged(async ({ a }) => {

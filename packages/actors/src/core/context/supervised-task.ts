@@ -174,7 +174,10 @@ export class SupervisedTask {
     return core.copyFor(outcome.value, by)
   }
   async stop(): Promise<void> {
-    if (this.#known.entry?.data.outcome !== undefined) return
+    const { entry } = this.#known
+    if (entry?.data.outcome !== undefined) return
+    // An abort listener of a moving actor means the present run, but its stop would reach the one that `started` begins next.
+    if (entry?.isOfStartedHook && this.#by?.status === 'leaving' && this.#by.context === undefined) return
     flush(this.#by)
     this.#core.turnTracker?.running?.stops(this.id)
     // A goroutine whose actor is lost has stopped with it.

@@ -49,6 +49,7 @@ export function listWaiting(core: Core, nameOf: NameOf): Waiting[] {
     const scope = cell.extra?.waits
     const entries = entriesOf(scope, asks.get(cell.address.id), nameOf)
     for (const { turn } of core.offloads.of(cell)) entries.push({ text: 'a run', since: scope!.since, turn })
+    if (cell.extra?.run?.awaitsDescendants) entries.push({ text: 'its goroutines', since: Infinity, turn: undefined })
     if (cell.extra?.run !== undefined) return [{ cell, method: 'body', ...summarize(entries) }]
     const open = new Set<number | undefined>(turns.map(({ serial }) => serial))
     const byTurn = Map.groupBy(entries, ({ turn }) => (open.has(turn) ? turn : undefined))
