@@ -362,10 +362,12 @@ const tally = behavior(import.meta, {
 
 test('each available key has one goroutine after a leave and a join', () =>
   staged(async ({ a, cluster }) => {
-    const group = await a.spawn(sharded(available(tally, { durable: false, copies: 1 }), { shards: 6 }))
-    for (const key of 'pqrstu') await group.at(key).ask.add()
+    const tallies = sharded(available(tally, { durable: false, copies: 1 }), { shards: 6 })
+    const [group] = await Promise.all(cluster.names.map(name => cluster.system(name).spawn(tallies)))
+    for (const key of 'pqrstu') await group!.at(key).ask.add()
     await cluster.leave('b')
     await cluster.join('d')
+    await cluster.system('d').spawn(tallies)
     await a.sleep(30_000)
     expect([starts > 6, running]).toEqual([true, 6])
   }))

@@ -13,7 +13,7 @@ import { Channel, End, Receiver, Sender } from '../channels/ends.ts'
 import type { Outcome } from '../channels/stream.ts'
 import { type ActorId, ActorStopped, SystemClosed } from '../errors.ts'
 import { isAlive } from '../supervision/lifecycle.ts'
-import { SETTLE_POLL_MS } from '../supervision/settling.ts'
+import { statusChange } from '../turns/status.ts'
 import type { Cell } from '../turns/cell.ts'
 import { ownCodec } from '../values/sendable.ts'
 import type { GoroutineRunner } from './goroutine-run.ts'
@@ -148,7 +148,7 @@ export function followGoroutine(cell: Cell | undefined, end: unknown): void {
 async function relay(from: Channel, runner: GoroutineRunner | undefined): Promise<void> {
   void Promise.allSettled([runner?.ended]).then(() => closeMailbox(from))
   if (runner === undefined) return
-  while (runner.mailbox === undefined && isAlive(runner.cell)) await threadOf(runner.cell).sleep(SETTLE_POLL_MS)
+  while (runner.mailbox === undefined && isAlive(runner.cell)) await statusChange(runner.cell)
   try {
     for await (const value of from) await runner.mailbox?.send(value)
     if (runner.mailbox !== undefined) closeMailbox(runner.mailbox)
