@@ -1,6 +1,7 @@
 // @troupe/actors/internal: what only Troupe's own packages need. Any release may change or remove these names.
 //
 // Invariant: a name that @troupe/actors/hosting has released stays there too.
+export { backoffMs } from './client/backoff.ts'
 export { ownCodec } from './core/values/sendable.ts'
 export { type LockHolder, lockHolderOf } from './hosting/detached.ts'
 export { behaviorOfProxy, chooseDrainTarget, sitesWithCode } from './hosting/routing/routing.ts'

@@ -5,7 +5,7 @@
 // Invariant: a move by the program stays in effect until the home node leaves or is down.
 import { type AnyRef, node, type Ref } from '@troupe/actors'
 import { clock, lastingScope, sites } from '@troupe/actors/hosting'
-import { chooseDrainTarget, sitesWithCode } from '@troupe/actors/internal'
+import { backoffMs, chooseDrainTarget, sitesWithCode } from '@troupe/actors/internal'
 import { type GroupReport, statusOf } from '../group-status.ts'
 import type { ReplicaBehavior, ReplicaContext } from '../replica-actor.ts'
 import { nodeOf, type ReplicaSpec } from '../replica-spec.ts'
@@ -25,7 +25,7 @@ export class HomeNode {
   #membership = ''
   /** The earliest time of the next attempt, in ms by `clock`. */
   #nextMoveAt = 0
-  #retryDelayMs = FIRST_RETRY_DELAY_MS
+  #retries = 0
 
   constructor(lastId: string | undefined) {
     this.lastId = lastId
@@ -45,11 +45,10 @@ export class HomeNode {
     if (home === undefined || sites(ctx).some(({ id, state }) => id === this.lastId && state !== 'leaving')) return
     const targets = sitesWithCode(ctx)
     const membership = [...targets.map(({ id }) => id), ...ctx.state.driver!.replica.voters].join()
-    if (membership !== this.#membership) this.#retryDelayMs = FIRST_RETRY_DELAY_MS
+    if (membership !== this.#membership) this.#retries = 0
     else if (clock(ctx) < this.#nextMoveAt) return
     this.#membership = membership
-    this.#nextMoveAt = clock(ctx) + this.#retryDelayMs
-    this.#retryDelayMs = Math.min(2 * this.#retryDelayMs, MAX_RETRY_DELAY_MS)
+    this.#nextMoveAt = clock(ctx) + backoffMs(FIRST_RETRY_DELAY_MS, this.#retries++, MAX_RETRY_DELAY_MS)
     if (targets.some(({ name }) => name === home)) void (ctx.self as AnyRef).move(node(home)) // a failure is a `moveFailed` event
     else this.#spread(ctx, membership).catch(() => {}) // the replica has moved, or will try again
   }
