@@ -10,6 +10,7 @@ import { checkChoice, checkOption } from '../option-checks.ts'
 import type { Cell } from '../turns/cell.ts'
 import { DRAINED, Home, NOTHING } from './home.ts'
 import type { ChannelKey } from '../frames/channel-frame.ts'
+import type { Holders } from './holders.ts'
 import type { Proxy } from './proxy.ts'
 import type { DeadReason } from '../actors/dead-letters.ts'
 import { closedError } from './errors.ts'
@@ -59,6 +60,8 @@ export class Chan {
   home: Home | undefined = undefined
   proxy: Proxy | undefined = undefined
   broken: TroupeError | undefined = undefined
+  /** The code on this thread that holds an end. Undefined outside a cluster. */
+  holders: Holders | undefined = undefined
   /**
    * Tracks the readers and the failure of a channel that streams a reply to an external client. Undefined until the
    * channel is used that way, or fails.
@@ -111,6 +114,7 @@ export class Chan {
       const readerLeft = this.stream?.sendError
       if (readerLeft !== undefined && isProducer(owner)) throw readerLeft
       if (proxy !== undefined && owner !== undefined) noteSend(core.channels, owner, proxy.key)
+      if (owner !== undefined && owner.turn === undefined) this.holders?.noteSendOutsideTurn(owner)
       if (proxy === undefined) {
         const held = hold(core, value)
         if (!this.#place(held, 'send')) return this.#wait(held, owner, true)
@@ -132,6 +136,7 @@ export class Chan {
     this.#checkOpen(call)
     const { home, proxy, core, key } = this
     if (key !== undefined && owner !== undefined) noteSend(core.channels, owner, key)
+    if (owner !== undefined && owner.turn === undefined) this.holders?.noteSendOutsideTurn(owner)
     if (home === undefined) {
       const put = call === 'send' ? 'put' : 'tryPut'
       if (typeof value === 'object' ? putWhole(proxy!, put, value) : proxy![put](value)) return true
@@ -273,7 +278,7 @@ export class Chan {
     const { core, home, proxy } = this
     const lostWith = proxy?.closed === false ? proxy.entry.lostWith : -1
     // A leave has ended the channel, and told whoever still waited. A close could do no more.
-    if (lostWith >= 0 && (mayHaveLeft(core, lostWith) || core.nodes.hasLeft(lostWith))) return proxy!.close()
+    if (lostWith >= 0 && mayHaveLeft(core, lostWith)) return proxy!.close()
     this.#checkOpen('close')
     if (home === undefined) return this.proxy!.close(mayBeClosed)
     if (home.peers?.hasOwnFramesInTransit !== true) return home.close()

@@ -13,9 +13,10 @@ import { type ChannelState, encoded, pack, type PackedValue, ship, unpack } from
 import { Proxy } from './proxy.ts'
 import type { Cell } from '../turns/cell.ts'
 import { type ActorId, InvalidCall, SystemClosed, unpackError } from '../errors.ts'
-import { closedError } from './errors.ts'
+import { closedError, leftError } from './errors.ts'
 import { lookUp, lookUpIfStale, mayHaveLeft } from './lookup.ts'
-import { awaitForwarded, breakOff, checkArrived, failWaitersOf, applyLoss } from './loss.ts'
+import { awaitForwarded, breakOff, checkArrived, applyLoss } from './loss.ts'
+import { checkSides, failWaitersOf } from './sides.ts'
 import { NO_TICKET, type StreamNotice, receiveNotice } from './stream.ts'
 import { handleHoldRequest } from './remote-waiter.ts'
 import { discard, type HeldValue, retain, release, giveBack } from './value.ts'
@@ -391,9 +392,12 @@ export class Channels {
     const home = (chan.home = unpack(chan, state, proxy, from))
     if (state.stream !== undefined) chan.ensureStream().update(state.stream)
     chan.stream?.publish()
+    const peers = home.peers!
+    if (state.lostSides !== undefined) peers.departedNode = this.core.threadIds.node(from)
     checkArrived(this, entry, home)
     home.reclaim(0) // a close may have waited for this thread's credit
-    if (state.lostSides) failWaitersOf(home, state.lostSides, from)
+    if (state.lostSides) failWaitersOf(home, state.lostSides, () => leftError(chan, peers.departedNode))
+    if ((peers.departedSides | peers.doubtedSides) !== 0) void checkSides(peers)
     home.peers?.begin()
     entry.releaseHeld()
     proxy?.readiness?.resumeAll()

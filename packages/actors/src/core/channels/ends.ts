@@ -8,7 +8,8 @@ import { ChannelCase, TimeCase } from './cases.ts'
 import type { Cell } from '../turns/cell.ts'
 import { type Chan, OVERFLOWS, type Received } from './channel.ts'
 import type { ChannelDescriptor } from './entries.ts'
-import { BOTH_SIDES, RECEIVES, SENDS } from './loss.ts'
+import { BOTH_SIDES, RECEIVES, SENDS } from './sides.ts'
+import { channelOfEnd, Holders } from './holders.ts'
 import { performWithin } from './limited-wait.ts'
 import { limitsWait, type WaitOptions } from './wait-options.ts'
 import { NotSendable } from '../errors.ts'
@@ -21,6 +22,7 @@ export abstract class End {
   constructor(chan: Chan, owner: Cell | undefined) {
     this.#chan = chan
     this.#owner = owner
+    if (chan.core.threadIds.self !== '') (chan.holders ??= new Holders()).add(owner, sidesOf(this))
   }
   protected get chan(): Chan {
     return this.#chan
@@ -33,6 +35,9 @@ export abstract class End {
   }
   static ownerOf(end: End): Cell | undefined {
     return end.#owner
+  }
+  [channelOfEnd](): Chan {
+    return this.#chan
   }
 
   toString(): string {
@@ -170,7 +175,7 @@ export function producerDied(senders: readonly Sender[], error: unknown): void {
 }
 
 const END_CLASSES = [Channel, Sender, Receiver]
-const SIDES_OF_CLASSES = [BOTH_SIDES, SENDS, RECEIVES]
+const sidesOf = (end: End): number => (end instanceof Channel ? BOTH_SIDES : end instanceof Sender ? SENDS : RECEIVES)
 
 /** Serializes a channel end as the index of its class, followed by the channel's descriptor. */
 export const endSerializer: Serializer<End> = {
@@ -194,14 +199,13 @@ export const endSerializer: Serializer<End> = {
     const index = END_CLASSES.indexOf(end.constructor as (typeof END_CLASSES)[number])
     const status = End.ownerOf(end)?.status
     const isMoving = status === 'leaving' || status === 'moved'
-    return [index, ...chan.core.channels.entries.give(chan, SIDES_OF_CLASSES[index]!, isMoving)]
+    return [index, ...chan.core.channels.entries.give(chan, sidesOf(end), isMoving)]
   },
   unpack(plain, to) {
     const [index, ...descriptor] = plain as [number, ...ChannelDescriptor]
     const { core, cell } = to as ChannelReceiver
-    const sides = SIDES_OF_CLASSES[index]!
-    const chan = core.channels.entries.meet(descriptor, sides)
-    if (cell?.status === 'arriving' && (sides & SENDS) !== 0) chan.proxy?.watchRoom()
+    const chan = core.channels.entries.meet(descriptor)
+    if (cell?.status === 'arriving' && END_CLASSES[index] !== Receiver) chan.proxy?.watchRoom()
     return new END_CLASSES[index]!(chan, cell)
   },
 }

@@ -3,6 +3,7 @@
 // Invariants:
 // - An error names the channel and the call, and says what to do.
 // - For a lost channel `ran` is 'unknown', because a value may have arrived before the thread was lost.
+import { nameOf } from '../peers/thread-ids.ts'
 import type { Chan } from './channel.ts'
 import { type ActorId, ChannelClosed, InvalidCall, NodeLost, type TroupeError, WorkCut } from '../errors.ts'
 
@@ -20,9 +21,10 @@ export function lostError({ core, id }: Chan, thread: number): TroupeError {
   return core.nodes.lossOf(thread, text, { actor: id, ran: 'unknown', cause })
 }
 
-/** The error for a waiter whose partners have all ended with the node of `thread`, which leaves. */
-export function leftError({ core, id }: Chan, thread: number): TroupeError {
-  const text = `${id}: the code at the other end has stopped with node ${core.threadIds.place(thread).node}, which has left`
+/** The error for a waiter whose partners have all ended with a node. `nodeId` is undefined if the home has moved since. */
+export function leftError({ id }: Chan, nodeId: string | undefined): TroupeError {
+  const node = nodeId === undefined ? 'its node' : `node ${nameOf(nodeId)}`
+  const text = `${id}: the code at the other end has stopped with ${node}, which has left`
   return new NodeLost(text, { actor: id, ran: 'unknown', cause: new WorkCut('only actors move to another node') })
 }
 

@@ -1,7 +1,7 @@
-// Hands the channels of a leaving node to the nodes that stay. Its actors have moved or stopped by then. All its threads
-// take each step together:
+// Hands the channels of a node that leaves or closes to the nodes that stay. Its actors have moved or stopped by then.
+// All its threads take each step together:
 //
-// 1. `ends`: each thread unregisters from the homes that it uses, and says what has become of its ends (loss.ts).
+// 1. `ends`: each thread unregisters from the homes that it uses, and says what has become of its ends (sides.ts).
 // 2. `homes`: each home goes to another node, with its values, waiters and credit. Only peers of an older release have to
 //    answer for that.
 // 3. `frames`, after the other threads have disconnected: each thread waits until what it has forwarded has arrived.
@@ -18,8 +18,8 @@ import { Sealed } from '../values/sealed.ts'
 import type { Channels } from './channels.ts'
 import type { ChannelEntry } from './entries.ts'
 import type { Home } from './home.ts'
-import { keyFromWire, keyToWire, type KeyWire, takesChannels } from './lookup.ts'
-import { farewellOf, RECEIVES, sidesLostWithHome } from './loss.ts'
+import { hasFeature, keyFromWire, keyToWire, type KeyWire, takesChannels } from './lookup.ts'
+import { departureOf, RECEIVES, sidesLostWithHome } from './sides.ts'
 import { type ChannelState, encoded, pack, type PackedValue, ship } from './relocation.ts'
 import type { ChannelThread } from './thread.ts'
 import { Carrier, type HeldValue } from './value.ts'
@@ -38,7 +38,10 @@ export async function handOver(channels: Channels, step: HandoverStep, until: nu
   if (step === 'ends') return await giveUpEnds(channels, until)
   if (step === 'frames') return await flush(core, forwardedTo)
   const hasOlderPeers = [...entries].some(entry => olderPeersOf(entry).length > 0)
+  const users = new Set([...entries].flatMap(({ known }) => known?.home?.peers?.all.map(({ thread }) => thread) ?? []))
   await Promise.all(Array.from(entries, entry => sendHome(channels, entry)))
+  // In a close no thread disconnects, so this waits for what they have sent before they learned of the new homes.
+  if (core.phase.isStoppingAll && forwardedTo.size > 0) await flush(core, users)
   if (hasOlderPeers) await Promise.allSettled(Array.from(forwardedTo, to => core.calls.ask(to, 'settleChannels', [])))
 }
 
@@ -62,16 +65,21 @@ async function giveUpEnds(channels: Channels, until: number): Promise<void> {
     const { proxy, known, homeThread } = entry
     // A home of an older release must see this thread as lost, or its waiters would not learn of the leave.
     if (proxy === undefined || (!takesChannels(core, homeThread) && entry.held === undefined)) continue
-    if (proxy.leave(farewellOf(entry))) entry.pendingByes++
+    if (proxy.leave(departureOf(entry, hasFeature(core, homeThread, 'channelHolders')))) entry.pendingByes++
     proxy.quit()
-    if (known !== undefined) known.broken ??= channels.hasLeft
-    entry.pins = 0
-    entry.proxy = undefined
-    entry.lose()
+    disown(channels, entry)
   }
   const isPending = ({ pendingByes, homeThread }: ChannelEntry): boolean =>
     pendingByes > 0 && !core.stalls.isBlocked(homeThread)
   while ([...entries].some(isPending) && core.platform.now() < until) await core.sleep(POLL_INTERVAL_MS)
+}
+
+function disown({ core, hasLeft }: Channels, entry: ChannelEntry): void {
+  // A program may close its channels after its system, which must not throw.
+  if (entry.known !== undefined && !core.phase.isStoppingAll) entry.known.broken ??= hasLeft
+  entry.pins = 0
+  entry.proxy = undefined
+  entry.lose()
 }
 
 /** Encodes the buffered values that may hold ends. Their homes then count those ends, and stay findable for them. */
@@ -102,7 +110,7 @@ export function isStillRead({ known, movedSides }: ChannelEntry): boolean {
   const home = known?.home
   const remote = home?.peers?.all.filter(({ thread }) => thread >= FIRST_REMOTE_THREAD) ?? []
   if (home === undefined || remote.length === 0) return false
-  const isReadHere = home.received > 0 && (movedSides & RECEIVES) === 0
+  const isReadHere = home.received > 0 && ((known!.holders?.inUse(known!) ?? 0) & ~movedSides & RECEIVES) !== 0
   if (remote.every(({ thread }) => takesChannels(home.core, thread))) return isReadHere && home.buffer.count > 0
   if (home.buffer.count > 0) return true
   return home.state !== 'open' && !home.peers!.hasSentEnd && remote.some(({ received }) => received)
@@ -133,7 +141,7 @@ async function sendHome(channels: Channels, entry: ChannelEntry): Promise<void> 
   if (chan === undefined || home === undefined || chan.broken !== undefined) return
   const peers = home.peers!
   const lostSides = sidesLostWithHome(home, entry)
-  if (peers.all.length === 0 && peers.strayEnds === 0) return
+  if ((peers.all.length === 0 && peers.strayEnds === 0) || isReadAfterClose(home)) return
   // Without a receiver the channel ends here, so that its senders fail instead of filling a buffer that nobody reads.
   if ((lostSides & RECEIVES) !== 0 && !mayGetReceiver(home, entry)) return
   const targets = targetsOf(home)
@@ -155,8 +163,7 @@ async function sendHome(channels: Channels, entry: ChannelEntry): Promise<void> 
   )
   home.room?.release()
   channels.vacate(home, entry, core.platform.thread).quit()
-  chan.broken = channels.hasLeft
-  entry.proxy = undefined
+  disown(channels, entry)
   try {
     entry.homeThread = await offer(core, state, targets)
     entry.epoch = state.epoch
@@ -167,6 +174,12 @@ async function sendHome(channels: Channels, entry: ChannelEntry): Promise<void> 
     if (!(error instanceof NodeRefused)) warnOfLoss(channels, entry, messageOf(error))
   }
   entry.releaseHeld()
+}
+
+/** A program can still read the values that it has collected when its system has closed. */
+function isReadAfterClose({ core, chan, buffer, sent, peers }: Home): boolean {
+  const isOnlyReader = ((chan.holders?.untracked ?? 0) & RECEIVES) !== 0 && !peers!.all.some(peer => peer.received)
+  return core.phase.isStoppingAll && buffer.count > 0 && sent === 0 && isOnlyReader
 }
 
 /** An end that has only sent so far may receive later. Only the creating thread knows if there is such an end. */
@@ -189,7 +202,10 @@ async function offer(core: ChannelThread, { values, ...state }: ChannelState, ta
       const parts = partsOf(values)
       const last = parts.pop()!
       for (const part of parts) await core.calls.ask(to, 'takeChannel', [key, part.map(seal)])
-      await core.calls.ask(to, 'takeChannel', [key, last.map(seal), rest])
+      const departures = hasFeature(core, to, 'channelHolders')
+        ? rest.departures
+        : { strayEnds: rest.departures.strayEnds, departedSides: 0, survivingSides: 0 }
+      await core.calls.ask(to, 'takeChannel', [key, last.map(seal), { ...rest, departures }])
       return to
     } catch (error) {
       if (!(error instanceof NodeRefused || (isLoss(error) && core.peers.hasEnded(to)))) throw error
@@ -210,7 +226,7 @@ function partsOf(values: readonly PackedValue[]): PackedValue[][] {
 
 function warnOfLoss(channels: Channels, { key }: ChannelEntry, why: string): void {
   const text = `a channel that other nodes use ends with this node, as ${why}; their ends fail with NodeLost, so make the channel again`
-  channels.warnOnce(key, text)
+  if (!channels.core.phase.isStoppingAll) channels.warnOnce(key, text)
 }
 
 type StateWithoutValues = Omit<ChannelState, 'values'>

@@ -13,6 +13,7 @@ import { discard, type HeldValue, isDetached, takeOffered } from './value.ts'
 import type { ChannelPeers } from './peers.ts'
 import { CAN_RECEIVE, CAN_SEND, IS_DRAINED } from './readiness.ts'
 import type { Room } from './room.ts'
+import { RECEIVES, SENDS } from './sides.ts'
 import { choose, choosePair, type Waiter, WaitQueue } from './waiter.ts'
 import type { ChannelThread } from './thread.ts'
 
@@ -338,9 +339,10 @@ export class Home {
     for (let waiter = this.#take(this.receivers); waiter !== undefined; waiter = this.#take(this.receivers))
       waiter.ended()
   }
-  /** Clears the "no sender left" and "no receiver left" errors, because a new holder of the channel may be either. */
-  joined(): void {
-    this.noSender = this.noReceiver = undefined
+  /** Clears the errors for the `sides` that have got a new holder. */
+  joined(sides: number): void {
+    if ((sides & SENDS) !== 0) this.noSender = undefined
+    if ((sides & RECEIVES) !== 0) this.noReceiver = undefined
   }
   /** Fails all current and future waiters, because the channel is lost. */
   break(error: Error): void {

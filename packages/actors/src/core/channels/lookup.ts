@@ -23,15 +23,19 @@ export const keyFromWire = ([birth, serial]: KeyWire): ChannelKey => keyOf(birth
 type Location = [home: ThreadNumber, epoch: number]
 
 /** True if the thread's node takes part in the hand-over of channels. */
-export function takesChannels({ nodes }: ChannelThread, thread: number): boolean {
-  return thread < FIRST_REMOTE_THREAD || supports(nodes.releaseOf(thread), 'channelHandover')
+export const takesChannels = (core: ChannelThread, thread: number): boolean =>
+  hasFeature(core, thread, 'channelHandover')
+export function hasFeature({ nodes }: ChannelThread, thread: number, feature: Parameters<typeof supports>[1]): boolean {
+  return thread < FIRST_REMOTE_THREAD || supports(nodes.releaseOf(thread), feature)
 }
 
-/** True if the thread's node leaves or has left in order. A node that is not known here may have left long ago. */
+/** True if the thread's node leaves, has left or has closed. A node that is not known here may have left long ago. */
 export function mayHaveLeft({ nodes, peers }: ChannelThread, thread: number): boolean {
   if (thread < FIRST_REMOTE_THREAD) return false
   const state = nodes.infoOf(thread)?.state
-  return state === undefined || state === 'leaving' || state === 'left' || peers.hasEnded(thread)
+  return (
+    state === undefined || state === 'leaving' || state === 'left' || peers.hasEnded(thread) || nodes.hasLeft(thread)
+  )
 }
 
 /** Looks for the home if frames may no longer reach the thread that the entry names. True while frames must be held. */

@@ -1,4 +1,4 @@
-// Handles the loss of a thread for channels, and the ends that a leaving node takes with it.
+// Handles the loss of a thread for channels.
 //
 // A channel is lost with its home, and with any thread through which the home or frames to it may have been in transit.
 // The channel then breaks for all threads that depended on the lost one: current and later operations fail. A home that
@@ -8,12 +8,12 @@
 // lost, unless the thread has left in order.
 import * as frame from '../frames/channel-frame.ts'
 import type { ChannelEntry } from './entries.ts'
-import { leftError, lostError } from './errors.ts'
+import { lostError } from './errors.ts'
 import type { Home } from './home.ts'
 import type { Channels } from './channels.ts'
 import { askLocation, lookUp, mayHaveLeft } from './lookup.ts'
 import { FIRST_REMOTE_THREAD } from '../platform.ts'
-import type { ChannelPeer } from './peers.ts'
+import { failWaitersOf, possibleSides, usedSides } from './sides.ts'
 
 /** What a node has forwarded before it left, and has not arrived this long after it, counts as lost. */
 const FORWARDING_TIMEOUT_MS = 5_000
@@ -109,68 +109,6 @@ function losePeers(home: Home, thread: number): void {
   const lostPeers = peers.all.filter(peer => peer.thread === thread)
   if (lostPeers.length === 0) return
   for (const peer of lostPeers) peers.leave(peer, true)
-  failWaitersOf(home, possibleSides(lostPeers) & ~(usedSides(home) | possibleSides(peers.all)), thread, lostError)
-}
-
-// ── the sides of a channel that no code is left for ──────────────────────────────────────────────────────────
-
-/** The two sides of a channel, as flags. */
-export const SENDS = 1
-export const RECEIVES = 2
-export const BOTH_SIDES: number = SENDS | RECEIVES
-
-function usedSides({ sent, received }: Home | ChannelPeer): number {
-  return (sent ? SENDS : 0) | (received ? RECEIVES : 0)
-}
-function possibleSides(peers: readonly ChannelPeer[]): number {
-  return peers.reduce((sides, peer) => sides | (usedSides(peer) || BOTH_SIDES), 0)
-}
-
-/** Fails the present and future waiters that only the `lost` sides could serve, which have ended with `thread`. */
-export function failWaitersOf(home: Home, lost: number, thread: number, errorOf = leftError): void {
-  if ((lost & SENDS) !== 0) home.noSender = errorOf(home.chan, thread)
-  if ((lost & RECEIVES) !== 0) home.noReceiver = errorOf(home.chan, thread)
-  home.settle()
-}
-
-// A thread of a leaving node knows more than that: which of its ends live on elsewhere. Its BYE has a farewell as the
-// ticket. From the lowest bit: 1, the sides that it never passed on, the sides that live on, and its pins.
-const UNSHARED_SHIFT = 1
-const SURVIVING_SHIFT = 3
-const PINS_SHIFT = 5
-
-export function farewellOf({ heldSides, givenSides, movedSides, pins }: ChannelEntry): number {
-  const surviving = movedSides | (pins > 0 ? givenSides : 0)
-  const unshared = heldSides & ~givenSides
-  return 1 | (unshared << UNSHARED_SHIFT) | (surviving << SURVIVING_SHIFT) | (Math.max(0, pins) << PINS_SHIFT)
-}
-function noteFarewell({ peers }: Home, user: Home | ChannelPeer, farewell: number): void {
-  peers!.departedSides |= usedSides(user) || (farewell >> UNSHARED_SHIFT) & BOTH_SIDES
-  peers!.survivingSides |= (farewell >> SURVIVING_SHIFT) & BOTH_SIDES
-  peers!.strayEnds += farewell >>> PINS_SHIFT
-}
-
-/** Unregisters a thread of a leaving node. After the node's last one, fails the waiters that only it could serve. */
-export function departed(home: Home, peer: ChannelPeer, farewell: number): void {
-  const { threadIds } = home.core
-  const peers = home.peers!
-  const node = threadIds.node(peer.thread)
-  noteFarewell(home, peer, farewell)
-  peers.leave(peer, true)
-  if (node === threadIds.self || peers.all.some(({ thread }) => threadIds.node(thread) === node)) return
-  const lost = peers.departedSides & ~(peers.survivingSides | usedSides(home) | possibleSides(peers.all))
-  peers.departedSides = peers.survivingSides = 0
-  failWaitersOf(home, lost, peer.thread)
-}
-
-/** Counts the home's own thread as departed, and returns the sides that no code on another node is left for. */
-export function sidesLostWithHome(home: Home, entry: ChannelEntry): number {
-  const peers = home.peers!
-  noteFarewell(home, home, farewellOf(entry))
-  entry.pins = 0
-  // All other ends are copies of those that the creating thread has passed on.
-  const existing = frame.birthOf(entry.key) === home.core.platform.thread ? entry.givenSides : BOTH_SIDES
-  const lost = peers.departedSides & ~((peers.survivingSides | possibleSides(peers.all)) & existing)
-  peers.departedSides = peers.survivingSides = 0
-  return lost | (home.noSender ? SENDS : 0) | (home.noReceiver ? RECEIVES : 0)
+  const lost = possibleSides(lostPeers) & ~(usedSides(home) | possibleSides(peers.all))
+  failWaitersOf(home, lost, () => lostError(home.chan, thread))
 }

@@ -7,12 +7,13 @@
 //   returns as values, when it stays unused (proxy.ts), or when it is revoked.
 // - A peer's first frame registers it (GREET), and its last unregisters it (BYE).
 // - The home is retained while it has a peer, even if no code on its own thread references the channel.
-import type { ChannelFrame } from '../frames/channel-frame.ts'
+import type { ChannelFrame, ChannelKey } from '../frames/channel-frame.ts'
 import { discard, type HeldValue } from './value.ts'
 import { FIRST_REMOTE_THREAD } from '../platform.ts'
 import * as frame from '../frames/channel-frame.ts'
 import type { Home } from './home.ts'
-import { departed, writeOffTries } from './loss.ts'
+import { writeOffTries } from './loss.ts'
+import { checkSides, departed, endArrived } from './sides.ts'
 import { WATCH_ROOM } from './room.ts'
 import { RemoteWaiters, waiterOf } from './remote-waiter.ts'
 import { CAN_RECEIVE, CAN_SEND, IS_DRAINED } from './readiness.ts'
@@ -67,6 +68,7 @@ const ALL_FLAGS = CAN_RECEIVE | CAN_SEND | IS_DRAINED
 
 export class ChannelPeers {
   readonly home: Home
+  readonly key: ChannelKey
   /** The other threads' proxies for this channel. A thread has two only briefly, while its old one unregisters. */
   readonly all: ChannelPeer[] = []
   readonly placement: HomePlacement
@@ -78,9 +80,16 @@ export class ChannelPeers {
   readonly dropped = new Set<string>()
   /** How many ends are in transit from threads that have left the cluster. The home is retained for them. */
   strayEnds = 0
-  /** While the threads of a leaving node unregister: the sides (loss.ts) that they had, and those that live on. */
+  /** Until `checkSides` has decided: the sides that `departedNode` has cut, that live on, and that it may have cut. */
   departedSides = 0
   survivingSides = 0
+  doubtedSides = 0
+  departedNode: string | undefined = undefined
+  /** The error of a lost side that is being checked again. */
+  earlierError: Error | undefined = undefined
+  /** Counts the calls of `checkSides`. Only one at a time waits for answers. */
+  checks = 0
+  isChecking = false
   /** Caches the last result of `find`. */
   #last: ChannelPeer | undefined = undefined
   /** True once a reader on another thread has got the channel's end. A leaving node waits for that. */
@@ -98,6 +107,7 @@ export class ChannelPeers {
 
   constructor(home: Home, placement: HomePlacement) {
     this.home = home
+    this.key = home.chan.key!
     this.placement = placement
     this.waiters = new RemoteWaiters(home.core)
   }
@@ -223,13 +233,15 @@ export class ChannelPeers {
     switch (message.op) {
       case frame.GREET:
         // The thread that sent a stray end has accounted for it.
-        if (!channels.entries.isStray(home, message.ticket)) home.joined()
+        if (!channels.entries.isStray(home, message.ticket)) endArrived(home)
+        this.changed()
         home.chan.stream?.publish(peer.thread)
         if (home.state !== 'open') this.#notifyClosed(peer)
         return channels.entries.registered(home.chan.key!, message.ticket)
       case frame.SEND:
         peer.sent = true
         peer.sends++
+        home.noSender = undefined
         this.placement.sent(peer.thread)
         // Credit goes ahead of the answer, so that a `trySend` right after this send has it.
         if (peer.sends < STEADY_SENDS) this.#noteSender(peer)
@@ -238,6 +250,7 @@ export class ChannelPeers {
         return this.#noteSender(peer)
       case frame.RECEIVE:
         peer.received = true
+        home.noReceiver = undefined
         this.placement.received(peer.thread)
         this.#wait(message, undefined, false)
         return this.#considerMove()
@@ -431,7 +444,12 @@ export class ChannelPeers {
     if (lost) this.waiters.leave(peer.thread)
     if (peer.credit > 0 || peer.revoking) home.reclaim(peer.credit)
     this.discardOutOfOrder(peer)
-    home.core.channels.entries.releaseIfUnshared(home)
+    this.changed()
+  }
+  /** Call this when a peer has gone, or an end has arrived somewhere. */
+  changed(): void {
+    if ((this.departedSides | this.doubtedSides) !== 0) void checkSides(this)
+    this.home.core.channels.entries.releaseIfUnshared(this.home)
   }
 
   forgetThreads(threads: ReadonlySet<number>): void {

@@ -4,6 +4,7 @@
 // - After `ship`, the old thread makes no decisions and forwards all frames for the channel.
 // - The new home has the effect of every applied frame, and the frames that arrived out of order.
 // - Sequence numbers continue across the move, except that the old home's new proxy starts at 0.
+import { type PackedError, packError, unpackError } from '../errors.ts'
 import type { Chan, ChannelOverflow } from './channel.ts'
 import { ChannelFrame, type ChannelFrameData, type ChannelKey } from '../frames/channel-frame.ts'
 import { Home } from './home.ts'
@@ -60,9 +61,11 @@ export interface ChannelState {
   readonly receivers: readonly PackedWaiter[]
   readonly peers: readonly PackedPeer[]
   readonly dropped: readonly (readonly [thread: number, incarnation: number])[]
-  readonly departures: Pick<ChannelPeers, 'strayEnds' | 'departedSides' | 'survivingSides'>
-  /** The sides of the channel (loss.ts) that end with the node that the home leaves. */
+  readonly departures: Pick<ChannelPeers, 'strayEnds' | 'departedSides' | 'survivingSides' | 'doubtedSides'>
+  /** The sides of the channel (sides.ts) that end with the node that the home leaves. */
   readonly lostSides?: number
+  /** Within a process: `noSender` and `noReceiver` of the home. */
+  readonly errors?: readonly (PackedError | undefined)[]
   /** Within a process: `known` of the home's Room, if it has a gauge. */
   readonly knownSlots?: number
   readonly isShared?: boolean
@@ -106,7 +109,7 @@ interface Packing {
  */
 export function ship(home: Home, { values, sent, peers, entry }: Packing, proxy: Proxy | undefined): ChannelState {
   const { senders, receivers, state } = home
-  const { dropped, strayEnds, departedSides, survivingSides } = home.peers!
+  const { dropped, strayEnds, departedSides, survivingSides, doubtedSides } = home.peers!
   const here = home.core.platform.thread
   if (proxy !== undefined)
     peers.unshift([here, [], { incarnation: proxy.incarnation, sent: home.sent > 0, received: home.received > 0 }])
@@ -123,7 +126,8 @@ export function ship(home: Home, { values, sent, peers, entry }: Packing, proxy:
     receivers: [...receivers].map(waiter => packWaiter(waiter, receivers, undefined, proxy)),
     peers,
     dropped: Array.from(dropped, text => text.split(' ').map(Number) as [number, number]),
-    departures: { strayEnds, departedSides, survivingSides },
+    departures: { strayEnds, departedSides, survivingSides, doubtedSides },
+    ...(proxy && { errors: [home.noSender, home.noReceiver].map(error => error && packError(error)) }),
     isShared: home.chan.isShared === true,
     ...(proxy && home.room?.gauge && { knownSlots: home.room.known }),
     ...(home.chan.stream && { stream: home.chan.stream.status }),
@@ -176,6 +180,7 @@ export function unpack(chan: Chan, shipped: ChannelState, proxy: Proxy | undefin
   const here = core.platform.thread
   const home = new Home(chan)
   home.state = shipped.state
+  ;[home.noSender, home.noReceiver] = shipped.errors?.map(error => error && (unpackError(error) as Error)) ?? []
   chan.isShared = shipped.isShared === true
   for (const value of shipped.values) home.buffer.push(unpackValue(value))
   const peers = shipped.peers.map(peer => unpackPeer(shipped.key, peer))

@@ -14,7 +14,7 @@ import { withTimeout } from '../timeout.ts'
 import type { NodeInfo } from '../peers/node-settings.ts'
 import { NOBODY } from '../peers/thread-ids.ts'
 import { Close, type Ending } from '../supervision/close.ts'
-import { MIN_STEP_MS, stageTimes } from '../supervision/stage-times.ts'
+import { type Deadline, MIN_STEP_MS, stageTimes } from '../supervision/stage-times.ts'
 import { threadNumbers } from '../values/local-numbers.ts'
 import type { ClusterThread } from './thread.ts'
 import { type Cut, listOf } from '../supervision/cuts.ts'
@@ -130,13 +130,8 @@ async function stopRemaining(
 async function retire(core: ClusterThread, threads: readonly number[], until: number): Promise<void> {
   const { calls, retirements, platform } = core
   const stepMs = (): number => stageTimes({ at: until, isFirm: true }, platform.now()).retirementStepMs
-  const handOverChannels = (step: HandoverStep): Promise<unknown> => {
-    const stepEnd = platform.now() + stepMs()
-    const others = threads.map(thread => calls.ask(thread, 'leaveChannels', [step, stepEnd]).catch(ignoreLoss))
-    return withTimeout(core, stepMs(), Promise.all([handOver(core.channels, step, stepEnd), ...others]))
-  }
-  await handOverChannels('ends')
-  await handOverChannels('homes')
+  await handOverChannels(core, threads, 'ends', stepMs())
+  await handOverChannels(core, threads, 'homes', stepMs())
   const replacement = await withTimeout(core, stepMs(), findReplacement(core, [platform.thread, ...threads]))
   if (replacement === undefined || replacement === NOBODY) return
   const partedBy = platform.now() + stepMs()
@@ -144,7 +139,28 @@ async function retire(core: ClusterThread, threads: readonly number[], until: nu
   // The replacement disconnects after all other threads, so it gets an extra `MIN_STEP_MS`.
   const parted = Promise.all([retirements.retire(replacement, partedBy), ...others])
   await withTimeout(core, partedBy + MIN_STEP_MS - platform.now(), parted)
-  await handOverChannels('frames')
+  await handOverChannels(core, threads, 'frames', stepMs())
+}
+
+/** Hands over the channels of a node that closes. If a thread does not answer in time, the rest are lost as in a crash. */
+export async function handOverAtClose(
+  core: ClusterThread,
+  threads: readonly number[],
+  deadline: Deadline,
+): Promise<void> {
+  const until = core.platform.now() + stageTimes(deadline, core.platform.now()).channelsMs
+  for (const step of ['ends', 'homes', 'frames'] as const)
+    if (core.platform.now() < until) await handOverChannels(core, threads, step, until - core.platform.now())
+}
+function handOverChannels(
+  core: ClusterThread,
+  threads: readonly number[],
+  step: HandoverStep,
+  ms: number,
+): Promise<unknown> {
+  const until = core.platform.now() + ms
+  const others = threads.map(thread => core.calls.ask(thread, 'leaveChannels', [step, until]).catch(ignoreLoss))
+  return withTimeout(core, ms, Promise.all([handOver(core.channels, step, until), ...others]))
 }
 
 /** Returns the first remote thread that agrees to replace the threads of this node; NOBODY if all refuse. */

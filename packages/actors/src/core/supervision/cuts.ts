@@ -5,6 +5,7 @@
 // - The log has one warning for each behavior and kind of work. A drain, a leave and an upgrade list all their cuts.
 // - What `started` has piped gets no warning. That hook runs again, and an error that it does not catch is a fault.
 // - A cut frees no lock. It aborts the lock's signal, and the code that has the lock releases it.
+import { noteCutHolder } from '../channels/holders.ts'
 import type { Address } from '../actors/address.ts'
 import { inMessage } from '../actors/display-names.ts'
 import { layersIn } from '../behaviors/traits.ts'
@@ -117,7 +118,8 @@ export function ownerOf({ address, parent, extra }: Cell): Address {
 
 export function reportCut(cell: Cell, work: WorkKind, isRenewed = false, warning?: string): void {
   if (managesOwnWork(cell)) return
-  const { cuts, stateChecks } = threadOf(cell)
+  const { cuts, stateChecks, phase } = threadOf(cell)
+  if (!phase.isStaying) noteCutHolder(cell, true)
   const owner = ownerOf(cell)
   cuts?.push({ actor: cell.extra?.as?.id ?? owner.id, work })
   if (isRenewed) return

@@ -9,6 +9,7 @@
 //   starts.
 // - `stopped` is reached once. Watchers, and callers that wait for a start, a stop or room, are notified by then.
 import { inMessage } from '../actors/display-names.ts'
+import { noteCutHolder } from '../channels/holders.ts'
 import { failDroppedSenders } from '../channels/kept-senders.ts'
 import { isReaderLeft } from '../channels/stream.ts'
 import { takeHarmless } from '../actors/harmless-rejections.ts'
@@ -430,7 +431,8 @@ export function waitForRoom({ id }: Address, cell: Cell | undefined): Promise<vo
 
 export function beginStopping(cell: Cell, why: 'stopped' | 'faulted', error: TroupeError | undefined): void {
   if (cell.status === 'stopping' || cell.status === 'stopped') return
-  const { handoffs, checkpoints } = threadOf(cell)
+  const { handoffs, checkpoints, phase } = threadOf(cell)
+  if (!phase.isStaying) noteCutHolder(cell, why === 'faulted')
   handoffs.departures.ended(cell)
   checkpoints.gone(cell)
   const hasBegun = cell.status !== 'placed' && cell.status !== 'expected'

@@ -53,6 +53,8 @@ export interface StageTimes {
   readonly retirementStepMs: number
   readonly resourcesMs: number
   readonly storeMs: number
+  /** What a close gets for handing its channels to other nodes. */
+  readonly channelsMs: number
 }
 
 /** Without a deadline, this bounds the steps of workflows, a time without progress, and the wait for the store. */
@@ -65,6 +67,7 @@ export const MIN_LAST_STAGE_MS = 500
 export const MIN_STEP_MS = 1_000
 /** The least time for the store, so that a batch in flight can end. */
 export const MIN_STORE_MS = 250
+const MAX_CHANNELS_MS = 2_000
 const OVERTIME_MS = 3_000
 const MAX_STEPS_RESERVE_MS = 2_000
 const MAX_EXIT_RESERVE_MS = 3_000
@@ -101,6 +104,7 @@ export function stageTimes({ at, isFirm }: Readonly<Deadline>, now: number): Sta
     retirementStepMs: Math.max(leftMs, MIN_STEP_MS),
     resourcesMs: Math.max(leftMs, isFirm ? MIN_LAST_STAGE_MS : RESOURCE_CLOSE_TIMEOUT_MS),
     storeMs: Math.max(leftMs, isFirm ? MIN_STORE_MS : STALL_TIMEOUT_MS),
+    channelsMs: Math.min(MAX_CHANNELS_MS, totalMs / 2),
   }
 }
 

@@ -147,7 +147,9 @@ const channelState: CallSchema = {
     ...{ capacity: 'whole', overflow: { oneOf: OVERFLOWS }, state: { oneOf: ['open', 'closing', 'closed'] } },
     ...{ epoch: 'whole', moves: 'whole', formers: list('thread'), senders: waiters, receivers: waiters },
     ...{ peers: list(items('thread', items(), channelPeer)), dropped: list(items('thread', 'whole')) },
-    departures: { fields: { strayEnds: 'whole', departedSides: 'whole', survivingSides: 'whole' } },
+    departures: {
+      fields: { strayEnds: 'whole', departedSides: 'whole', survivingSides: 'whole', doubtedSides: optional('whole') },
+    },
     ...{ lostSides: 'whole', isShared: 'flag', stream: 'any' },
   },
 }

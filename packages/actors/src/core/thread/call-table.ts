@@ -26,7 +26,7 @@ const NAMES = [
   'acquireSlots', 'releaseSlots', 'runProgress', 'lostBefore', 'checkEndedNodes', 'forgotNodes', 'serialsUsed',
   'runPatience', 'queryIndex', 'runOutcomes', 'leaveChannels', 'takeChannel', 'settleChannels', 'findChannel',
   'adoptGoroutine', 'followAsk', 'cancelAsk', 'followGoroutine', 'backlog',
-  'supervise', 'markUnfinished', 'askToEnd',
+  'supervise', 'markUnfinished', 'askToEnd', 'channelSides',
 ] as const
 export type CallName = (typeof NAMES)[number]
 export const callNames: readonly string[] = NAMES

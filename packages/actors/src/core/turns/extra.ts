@@ -98,6 +98,8 @@ interface Body {
     | undefined
   /** True once the function of a supervised goroutine has returned. Its turn lasts until its own goroutines end. */
   readonly awaitsDescendants: boolean
+  /** After the end of its function: true unless it was stopped, cut, or has returned early on request. */
+  readonly hasEndedByItself: boolean
   /** Aborted when the goroutine's actor has stopped. */
   readonly endSignal: AbortSignal
   /** Set if a later run of `started` has adopted it: the thread of its actor (core/context/goroutine-adoption.ts). */

@@ -1,14 +1,14 @@
 // The one sequence that ends a system, real or simulated: for `close`, `leave`, a signal and an expulsion.
 //
 //   leave:  steps end, actors move ─▶ hooks ─▶ all others stop ─▶ another node takes over ─▶ close
-//   close:  steps end ─▶ hooks ─▶ all others stop ─▶ resources ─▶ commits ─▶ threads ─▶ links, store
+//   close:  steps end ─▶ hooks ─▶ all others stop ─▶ resources ─▶ commits ─▶ channels ─▶ threads ─▶ links, store
 //
 // Invariants:
 // - The deadline becomes a point in time once, and all stages share it (core/supervision/stage-times.ts).
 // - A leave ends in a close, even if it fails. A close overtakes a leave, which then starts no further stage.
 // - Whatever a stage has cut off is reported once, by the close.
 import { warnOfOptions } from '../../client/option-warnings.ts'
-import { type Drained, drainNode, drainOrder, leaveNode } from '../../core/cluster/leave.ts'
+import { type Drained, drainNode, drainOrder, handOverAtClose, leaveNode } from '../../core/cluster/leave.ts'
 import { type CutOff, InvalidCall, SystemClosed } from '../../core/errors.ts'
 import { checkTimeout } from '../../core/option-checks.ts'
 import { checkCloseOptions, type CloseOptions, type Ending, stopActors } from '../../core/supervision/close.ts'
@@ -164,6 +164,8 @@ export class Shutdown {
       this.#ending(deadline, () => false),
     )
     if (process.usesStore()) incomplete = await drainStore(core, process.threads(), deadline, incomplete)
+    const isMember = this.cluster?.isExpelled === false && this.#handingOver === undefined
+    if (isMember && core.nodes.others.length > 0) await handOverAtClose(core, process.threads(), deadline)
     rejectAsks(core)
     await core.offloads.close()
     await process.endThreads(THREAD_EXIT_TIMEOUT_MS)

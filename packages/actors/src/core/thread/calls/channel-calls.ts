@@ -1,6 +1,7 @@
 // The control calls that move and find the homes of channels. Operations on channels have frames of their own.
 import { handOver, type HandoverStep, settleOlderPeers, type TakeCall, takeHome } from '../../channels/handover.ts'
 import { keyFromWire, type KeyWire, locationOf } from '../../channels/lookup.ts'
+import { holdingsOf } from '../../channels/sides.ts'
 import type { ChannelState, ForwardingRecord } from '../../channels/relocation.ts'
 import { byAll, byNode, channelSchemas } from '../call-schemas.ts'
 
@@ -17,4 +18,5 @@ export const channelCalls = {
   takeChannel: byAll(channelSchemas, (core, call: TakeCall, from) => takeHome(core.channels, call, from), 2),
   settleChannels: byAll([], (core, _: [], from) => settleOlderPeers(core.channels, from)),
   findChannel: byAll(['thread', 'whole'], (core, key: KeyWire) => locationOf(core.channels, keyFromWire(key))),
+  channelSides: byAll(['thread', 'whole'], (core, key: KeyWire) => holdingsOf(core.channels, keyFromWire(key))),
 }
