@@ -138,8 +138,8 @@ export class Chan {
     if (key !== undefined && owner !== undefined) noteSend(core.channels, owner, key)
     if (owner !== undefined && owner.turn === undefined) this.holders?.noteSendOutsideTurn(owner)
     if (home === undefined) {
-      const put = call === 'send' ? 'put' : 'tryPut'
-      if (typeof value === 'object' ? putWhole(proxy!, put, value) : proxy![put](value)) return true
+      const isTry = call === 'trySend'
+      if (typeof value === 'object' ? putWhole(proxy!, value, isTry) : proxy!.put(value, isTry)) return true
       this.#checkOpen(call) // the gauge may have shown a close
       return false
     }
@@ -293,6 +293,6 @@ export class Chan {
 }
 
 /** Refuses `moved` inside the value, as `offer` does, so that it makes no difference where the home is. */
-function putWhole(proxy: Proxy, put: 'put' | 'tryPut', value: unknown): boolean {
-  return refusingMoved(WHOLE_VALUE_ONLY, () => proxy[put](value))
+function putWhole(proxy: Proxy, value: unknown, isTry: boolean): boolean {
+  return refusingMoved(WHOLE_VALUE_ONLY, () => proxy.put(value, isTry))
 }

@@ -17,7 +17,7 @@ import { closedError, leftError } from './errors.ts'
 import { lookUp, lookUpIfStale, mayHaveLeft } from './lookup.ts'
 import { awaitForwarded, breakOff, checkArrived, applyLoss } from './loss.ts'
 import { checkSides, failWaitersOf } from './sides.ts'
-import { NO_TICKET, type StreamNotice, receiveNotice } from './stream.ts'
+import { type StreamNotice, receiveNotice } from './stream.ts'
 import { handleHoldRequest } from './remote-waiter.ts'
 import { discard, type HeldValue, retain, release, giveBack } from './value.ts'
 import { flush } from '../actors/gate.ts'
@@ -158,7 +158,7 @@ export class Channels {
   takeBack(wait: Wait): void {
     this.#tickets.delete(wait.ticket)
     wait.ticket = -1
-    if (wait.sends) wait.chan.proxy?.answered()
+    if (wait.sends && wait.chan.proxy !== undefined) wait.chan.proxy.slots.waiting--
   }
   /**
    * Removes and returns the blocked operation with this id (`ticket`). Its channel has moved to this thread, so no
@@ -191,8 +191,9 @@ export class Channels {
     const message = this.#message
     const { outbound, platform } = this.core
     const { entry } = proxy
+    const sends = (op & frame.CODE) === frame.PUT || op === frame.SEND
     if (entry.held !== undefined) value = encoded(this.core, value)
-    else outbound.value(op === frame.PUT || op === frame.SEND, wait !== undefined && wait.claimAt >= 0, value)
+    else outbound.value(sends, wait !== undefined && wait.claimAt >= 0, value)
     message.op = op
     message.key = proxy.key
     message.origin = platform.thread
@@ -202,7 +203,7 @@ export class Channels {
     message.claimAt = wait === undefined ? -1 : wait.claimAt
     message.claimWord = wait === undefined ? 0 : wait.claimWord
     // User code that ran while the value was encoded may have closed the channel.
-    if (proxy.closed && (op === frame.PUT || op === frame.SEND)) throw closedError(this.idOf(proxy.key), 'send')
+    if (proxy.closed && sends) throw closedError(this.idOf(proxy.key), 'send')
     if (entry.held !== undefined) return this.#hold(entry, message, value)
     // Only a PUT to a channel that drops on overflow may be refused by a full queue. Flow control bounds the rest.
     return outbound.channel(
@@ -226,7 +227,7 @@ export class Channels {
     const message = this.#message
     const { outbound, platform } = this.core
     if (thread === platform.thread) return this.#answer(op, key, ticket, seq, incarnation, value)
-    outbound.value(op === frame.VALUE || op === frame.FAILED, false, value)
+    outbound.value(op === frame.VALUE || op === frame.FAILED || op === frame.NOTICE, false, value)
     message.op = op
     message.key = key
     message.origin = platform.thread
@@ -264,7 +265,7 @@ export class Channels {
     if (lookUpIfStale(this, entry)) return void this.#hold(entry, message, value)
     const { homeThread, epoch } = entry
     if (homeThread === here || this.core.peers.hasLost(homeThread)) return this.#lost(message, value, homeThread)
-    this.core.outbound.value(op === frame.PUT || op === frame.SEND, message.claimAt >= 0, value)
+    this.core.outbound.value((op & frame.CODE) === frame.PUT || op === frame.SEND, message.claimAt >= 0, value)
     this.core.outbound.channel(homeThread, message, true, false)
     if (this.hasLeft !== undefined) this.forwardedTo.add(homeThread)
     this.sendToPeer(origin, key, frame.MOVED, homeThread, epoch, 0)
@@ -278,8 +279,8 @@ export class Channels {
   #lost({ op, key, origin, ticket }: ChannelFrame, value: HeldValue, thread: number): void {
     discard(this.core, value)
     if (op === frame.GREET) this.entries.registered(key, ticket)
-    if (op === frame.BYE) this.sendToPeer(origin, key, frame.GONE, 0, 0, 0)
-    if (op === frame.PUT) this.core.deadLetters.add(this.idOf(key), 'send', 'lost')
+    if (op === frame.BYE || op === frame.DEPART) this.sendToPeer(origin, key, frame.GONE, 0, 0, 0)
+    if ((op & frame.CODE) === frame.PUT) this.core.deadLetters.add(this.idOf(key), 'send', 'lost')
     if (op === frame.SEND || op === frame.RECEIVE || op === frame.GREET) {
       this.sendToPeer(origin, key, frame.BROKEN, ticket, thread, 0)
     }
@@ -296,7 +297,7 @@ export class Channels {
     // A channel user's unregistration (DROP) has bounced off a dead thread. If the channel has moved here meanwhile,
     // apply it here.
     if (op === frame.DROP) this.entries.get(key)?.known?.home?.peers?.receive(message, undefined)
-    if (op === frame.PUT || op === frame.VALUE) this.core.deadLetters.add(this.idOf(key), 'send', 'lost')
+    if ((op & frame.CODE) === frame.PUT || op === frame.VALUE) this.core.deadLetters.add(this.idOf(key), 'send', 'lost')
   }
 
   #answer(op: number, key: ChannelKey, ticket: number, seq: number, incarnation: number, value: HeldValue): void {
@@ -311,8 +312,9 @@ export class Channels {
       }
       case frame.ENDED:
         return this.#waitOn(key, ticket)?.ended()
+      case frame.NOTICE:
+        return receiveNotice(this, key, this.take(value, undefined) as StreamNotice)
       case frame.FAILED:
-        if (ticket === NO_TICKET) return receiveNotice(this, key, this.take(value, undefined) as StreamNotice)
         return this.#waitOn(key, ticket)?.fail(unpackError(this.take(value, undefined) as never) as Error)
       case frame.UNPIN:
         return this.entries.unpin(key)
@@ -327,13 +329,14 @@ export class Channels {
     if (op === frame.GONE) return this.entries.byeAcknowledged(entry)
     if (op === frame.FORGET) this.entries.clearForwarding(entry, this.successor)
     const { proxy } = entry
-    if (proxy === undefined || (incarnation !== proxy.incarnation && op !== frame.SETTLED)) return
+    if (op === frame.SETTLED) return proxy?.settled(ticket)
+    if (op === frame.FLUSHED) return proxy?.flushed()
+    if (proxy?.incarnation !== incarnation) return
     if (op === frame.CREDIT) proxy.credited(ticket)
     else if (op === frame.READY) proxy.readiness?.update(ticket, seq)
-    else if (op === frame.ROOM) proxy.roomReported(ticket, seq)
+    else if (op === frame.ROOM) proxy.slots.roomReported(ticket, seq)
     else if (op === frame.REVOKE) proxy.revoked()
     else if (op === frame.CLOSED) proxy.closed = true
-    else if (op === frame.SETTLED) proxy.settled(ticket)
   }
   /** Returns the wait that an answer is for. An answer about one channel cannot end a wait at the home of another. */
   #waitOn(key: ChannelKey, ticket: number): Wait | undefined {

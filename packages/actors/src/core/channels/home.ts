@@ -7,6 +7,7 @@
 // - Values and waiters are both served in FIFO order.
 // - A case of a select is chosen before it is completed (claims.ts). A case that another home has claimed is skipped
 //   and retried later. A case whose select has completed leaves the queue.
+import { RingQueue } from '../turns/ring-queue.ts'
 import type { Chan, ChannelOverflow } from './channel.ts'
 import { goneError } from './errors.ts'
 import { discard, type HeldValue, isDetached, takeOffered } from './value.ts'
@@ -32,7 +33,7 @@ export class Home {
   readonly core: ChannelThread
   readonly capacity: number
   readonly overflow: ChannelOverflow
-  readonly buffer = new Ring<HeldValue>()
+  readonly buffer = new RingQueue<HeldValue>(0)
   readonly senders = new WaitQueue()
   readonly receivers = new WaitQueue()
   /** In 'closing', new sends are refused, but values for buffer space reserved by other threads may still arrive. */
@@ -358,53 +359,5 @@ export class Home {
     this.granted -= amount
     this.#finishClosing()
     this.settle()
-  }
-}
-
-// ── the buffer ───────────────────────────────────────────────────────────────────────────────────────────────
-// A growable ring buffer for a channel's values. The caller checks the channel's capacity before `push`.
-//
-// Invariants:
-// - Slots outside [first, first + count) are undefined, so the ring keeps no value alive.
-// - A large ring releases its storage when it becomes empty.
-const MIN_RING_SLOTS = 8
-const LARGE_RING_SLOTS = 1024
-
-class Ring<T> {
-  #slots: (T | undefined)[] = []
-  #first = 0
-  #mask = -1
-  count = 0
-
-  push(value: T): void {
-    if (this.count > this.#mask) this.#grow()
-    this.#slots[(this.#first + this.count) & this.#mask] = value
-    this.count++
-  }
-
-  /** Removes and returns the oldest value. The ring must not be empty. */
-  shift(): T {
-    const value = this.#slots[this.#first] as T
-    this.#slots[this.#first] = undefined
-    this.#first = (this.#first + 1) & this.#mask
-    if (--this.count === 0 && this.#mask >= LARGE_RING_SLOTS) {
-      this.#slots = []
-      this.#first = 0
-      this.#mask = -1
-    }
-    return value
-  }
-
-  *[Symbol.iterator](): Iterator<T> {
-    for (let i = 0; i < this.count; i++) yield this.#slots[(this.#first + i) & this.#mask] as T
-  }
-
-  #grow(): void {
-    const size = Math.max(MIN_RING_SLOTS, (this.#mask + 1) * 2)
-    const grown = new Array<T | undefined>(size).fill(undefined)
-    for (let i = 0; i < this.count; i++) grown[i] = this.#slots[(this.#first + i) & this.#mask]
-    this.#slots = grown
-    this.#first = 0
-    this.#mask = size - 1
   }
 }

@@ -14,7 +14,6 @@ import * as frame from '../frames/channel-frame.ts'
 import type { Home } from './home.ts'
 import { writeOffTries } from './loss.ts'
 import { checkSides, departed, endArrived } from './sides.ts'
-import { WATCH_ROOM } from './room.ts'
 import { RemoteWaiters, waiterOf } from './remote-waiter.ts'
 import { CAN_RECEIVE, CAN_SEND, IS_DRAINED } from './readiness.ts'
 import type { Proxy } from './proxy.ts'
@@ -195,7 +194,7 @@ export class ChannelPeers {
     const { home } = this
     discard(home.core, value)
     if (op === frame.GREET) home.core.channels.entries.registered(home.chan.key!, ticket)
-    else if (op === frame.PUT) home.chan.dropped('lost')
+    else if ((op & frame.CODE) === frame.PUT) home.chan.dropped('lost')
   }
   /** Discards a peer's out-of-order frames, whose predecessors will never arrive. */
   discardOutOfOrder(peer: ChannelPeer): void {
@@ -224,7 +223,7 @@ export class ChannelPeers {
 
   #apply(peer: ChannelPeer, message: ChannelFrame, value: HeldValue): void {
     peer.next = (peer.next + 1) | 0
-    if (message.op === frame.PUT) this.#put(peer, value, message.ticket)
+    if ((message.op & frame.CODE) === frame.PUT) this.#put(peer, value, message.op)
     else this.#applyRequest(peer, message, value)
   }
   #applyRequest(peer: ChannelPeer, message: ChannelFrame, value: HeldValue): void {
@@ -257,44 +256,49 @@ export class ChannelPeers {
       case frame.WITHDRAW:
         return this.waiters.withdraw(peer.thread, message.ticket)
       case frame.CLOSE:
-        this.#takeBackCredit(peer, message.ticket < 0 ? ~message.ticket : message.ticket)
+      case frame.CLOSE_IF_OPEN:
+        this.#takeBackCredit(peer, message.ticket)
         if (home.state === 'open') home.close()
-        else if (message.ticket >= 0) channels.closedTwice(home.chan, peer.thread)
+        else if (message.op === frame.CLOSE) channels.closedTwice(home.chan, peer.thread)
         return
       case frame.RETURN:
         // This sender has just returned unused buffer space. Reserving more for it at once would loop for ever.
         if (this.#latestSender === peer) this.#latestSender = undefined
         this.#takeBackCredit(peer, message.ticket)
         return this.#considerMove()
+      case frame.WATCH_ROOM:
+        home.room?.watch(peer)
+        return home.room?.publish()
+      case frame.PROBE:
+        return this.#answerProbe(peer, message.ticket)
       case frame.WANT:
-        if (message.ticket === WATCH_ROOM) {
-          home.room?.watch(peer)
-          return home.room?.publish()
-        }
-        if (message.ticket !== 0) return this.#answerProbe(peer, message.ticket)
         this.placement.wanted(peer.thread)
         return this.#considerMove()
+      case frame.FLUSH:
+        channels.sendToPeer(peer.thread, this.key, frame.FLUSHED, 0, 0, peer.incarnation)
+        return this.#considerMove()
       case frame.SWITCHED:
-        if (message.ticket >= 0) this.placement.settled(peer.thread)
+        this.placement.settled(peer.thread)
         channels.sendToPeer(peer.thread, home.chan.key!, frame.SETTLED, message.ticket, 0, peer.incarnation)
         return this.#considerMove()
       case frame.HELD:
       case frame.BUSY:
         return this.waiters.answered(peer.thread, message.ticket, message.op === frame.HELD)
       case frame.BYE:
+      case frame.DEPART:
         channels.sendToPeer(peer.thread, home.chan.key!, frame.GONE, 0, 0, 0)
-        return message.ticket === 0 ? this.leave(peer, false) : departed(home, peer, message.ticket)
+        return message.op === frame.BYE ? this.leave(peer, false) : departed(home, peer, message.ticket)
     }
   }
 
-  #put(peer: ChannelPeer, value: HeldValue, ticket: number): void {
+  #put(peer: ChannelPeer, value: HeldValue, op: number): void {
     const { home } = this
     peer.sent = true
     this.placement.sent(peer.thread)
-    if (home.overflow !== 'wait' || ticket !== 0) {
-      home.room?.arrived(peer, ticket)
+    if (home.overflow !== 'wait' || op !== frame.PUT) {
+      home.room?.arrived(peer, op)
       const isClosed = home.state === 'closed'
-      if (!isClosed && (ticket === 0 || !this.#isOverfilled)) return home.accept(value)
+      if (!isClosed && (op === frame.PUT || !this.#isOverfilled)) return home.accept(value)
       discard(home.core, value)
       home.chan.dropped(isClosed ? 'stopped' : 'overflow')
       return isClosed ? this.#notifyClosed(peer) : home.reclaim(0)

@@ -2,8 +2,7 @@
 //
 // Invariants:
 // - Frames have sequence numbers, so the home applies them in order even if they take different routes during a move.
-// - Credit is buffer space that the home has reserved for this thread. A send with credit completes at once. A send
-//   without credit waits for the home's answer, and so do all later sends.
+// - A send that gets a slot (send-slots.ts) completes at once. Any other waits for the home's answer.
 // - Credit that stays unused is returned, because other threads may need it.
 // - `routes` lists the earlier homes that may still be forwarding frames. If one of them is lost, the frames may be
 //   too.
@@ -17,9 +16,8 @@ import { TimerNode } from '../timers.ts'
 import type { ChannelOverflow } from './channel.ts'
 import { FIRST_REMOTE_THREAD } from '../platform.ts'
 import { CAN_RECEIVE, CAN_SEND, RemoteReadiness } from './readiness.ts'
-import { Gauge, wrapped } from './gauge.ts'
 import { takesChannels } from './lookup.ts'
-import { BY_GAUGE, BY_REPORT, MAX_ROOM, WATCH_ROOM } from './room.ts'
+import { SendSlots } from './send-slots.ts'
 import type { Wait } from './waiter.ts'
 import type { ChannelThread } from './thread.ts'
 import { wakeFlushes } from './send-order.ts'
@@ -28,8 +26,6 @@ import { wakeFlushes } from './send-order.ts'
 const CREDIT_IDLE_MS = 1
 /** The minimum interval between two requests by a polling thread that a channel's buffer move to it. */
 const MOVE_REQUEST_INTERVAL_MS = 1
-/** The ticket of a SWITCHED that only asks for its answer. */
-const FLUSH = -1
 const BLIND_POLL =
   'a try cannot reach a channel on another node, except to send into the buffer of Troupe 0.5 or later; use send or receive with a deadline, or select with after(1)'
 
@@ -47,18 +43,9 @@ export class Proxy extends TimerNode {
   routes: number[] = []
   /** Undefined until a select or a poll needs it. */
   readiness: RemoteReadiness | undefined = undefined
-  #credit = 0
-  #used = false
-  /**
-   * The number of this thread's sends that the channel's thread has yet to accept. Later sends must not overtake them.
-   */
-  #sending = 0
+  readonly slots: SendSlots
+  #hasUsedCredit = false
   #lastMoveRequestAt = -Infinity
-  #gauge: Gauge | undefined = undefined
-  /** Without a gauge: the values sent by `tryPut`, and how many the home of `#limitEpoch` has last allowed in all. */
-  #tries = 0
-  #limit: number
-  #limitEpoch = -1
   #isWatchingRoom = false
   /** The value of `sent` after the latest flush, and the start of each flush that has no answer yet. */
   #flushedTo = 0
@@ -72,7 +59,7 @@ export class Proxy extends TimerNode {
     this.key = entry.key
     this.overflow = entry.overflow
     this.entry = entry
-    this.#limit = Math.min(entry.capacity, MAX_ROOM)
+    this.slots = new SendSlots(this.core, entry)
     this.incarnation = channels.nextIncarnation()
   }
 
@@ -90,101 +77,56 @@ export class Proxy extends TimerNode {
   }
   /**
    * Tells the channel's thread that this thread no longer uses it (BYE). Returns false, and sends nothing, if the
-   * channel was lost with a thread. Only a thread of a leaving node has a `farewell` (loss.ts).
+   * channel was lost with a thread. Only a thread of a node that ends has a `report` (sides.ts).
    */
-  leave(farewell = 0): boolean {
+  leave(report?: number): boolean {
     if (this.slot >= 0) this.core.timers.clear(this)
-    this.#credit = 0 // BYE gives back all reserved buffer space
-    return this.#post(frame.BYE, farewell)
+    this.slots.credit = 0 // BYE gives back all reserved buffer space
+    return report === undefined ? this.#post(frame.BYE, 0) : this.#post(frame.DEPART, report)
   }
 
   /** Stops the proxy because the channel is broken for this thread. */
   quit(): void {
     if (this.slot >= 0) this.core.timers.clear(this)
-    this.#credit = 0
+    this.slots.credit = 0
     this.#isBroken = true
     wakeFlushes(this.core.channels)
   }
 
   // ── send ────────────────────────────────────────────────────────────────────────────────────────────────────
 
-  /**
-   * Sends a value to a remote channel without waiting, if this thread has buffer space reserved or the channel drops on
-   * overflow. Returns false otherwise. Throws NotSendable.
-   */
-  put(value: unknown): boolean {
-    if (this.overflow !== 'wait') {
-      if (!this.#post(frame.PUT, 0, this.#unwrapBytes(value))) {
-        this.core.deadLetters.add(this.core.channels.idOf(this.key), 'send', 'full')
-      }
-      return true
-    }
-    if (this.#sending > 0) return false
-    if (this.#credit === 0) return this.#findGauge()?.isPolled === true && this.#putByGauge(value)
-    this.#credit-- // use up the reserved slot before encoding, which may run user code that also sends
-    try {
-      this.#post(frame.PUT, 0, this.#unwrapBytes(value))
-    } catch (error) {
-      this.#credit++
-      throw error
-    }
-    this.#used = true
-    return true
-  }
-  /** Like `put`, but also uses the room that this thread has no credit for (room.ts). */
-  tryPut(value: unknown): boolean {
-    const gauge = this.#findGauge()
-    gauge?.markPolled()
-    if (this.put(value)) return true
-    if (gauge !== undefined) return this.#sending > 0 && this.#putByGauge(value)
-    if (!this.knowsRoom) return false
-    if (wrapped(this.#limit - this.#tries) <= this.#sending) return false
-    this.#post(frame.PUT, BY_REPORT, this.#unwrapBytes(value))
-    this.#tries = wrapped(this.#tries + 1)
-    return (this.#isWatchingRoom = true)
-  }
-  #putByGauge(value: unknown): boolean {
-    const gauge = this.#gauge!
-    if (!gauge.take(1, this.entry.capacity - this.#sending)) {
-      this.closed ||= gauge.isClosed
+  /** Sends a value without waiting, if it gets a slot or the channel drops on overflow. Throws NotSendable. */
+  put(value: unknown, isTry = false): boolean {
+    const { slots, core } = this
+    const drops = this.overflow !== 'wait'
+    // The slot is taken before the value is encoded, which may run user code that also sends.
+    const op = drops ? frame.PUT : slots.tryReserve(isTry)
+    if (op === undefined) {
+      this.closed ||= slots.gauge?.isPolled === true && slots.gauge.isClosed
       return false
     }
     try {
-      this.#post(frame.PUT, BY_GAUGE, this.#unwrapBytes(value))
+      // Other values than transferred bytes need no copy, because they are encoded at once.
+      const isPosted = this.#post(
+        op,
+        0,
+        typeof value === 'object' && value instanceof MovedBytes ? value.take() : value,
+      )
+      if (!isPosted && drops && !this.#isBroken) core.deadLetters.add(core.channels.idOf(this.key), 'send', 'full')
     } catch (error) {
-      gauge.giveBack()
-      this.revoked() // a sender or a close may wait for the slot
+      if (!drops) slots.giveBack(op)
+      if (op === frame.PUT_BY_GAUGE) this.revoked() // a sender or a close may wait for the slot
       throw error
     }
+    if (op === frame.PUT) this.#hasUsedCredit = true
+    else if (op === frame.PUT_BY_REPORT) this.#isWatchingRoom = true
     return true
   }
-  #findGauge(): Gauge | undefined {
-    const { capacity, homeThread } = this.entry
-    if (this.#gauge !== undefined || capacity === 0 || homeThread >= FIRST_REMOTE_THREAD) return this.#gauge
-    return this.overflow === 'wait' ? (this.#gauge = Gauge.find(this.core.platform.gauges, this.key)) : undefined
-  }
-  /** True if a `tryPut` that fails has found the buffer full. Otherwise only the home can tell. */
-  get knowsRoom(): boolean {
-    const { core, entry } = this
-    if (entry.capacity === 0 || this.overflow !== 'wait') return false
-    // A home that is being looked for may be on any node.
-    const homes = entry.held === undefined ? [entry.homeThread] : core.nodes.everywhere
-    return homes.every(thread => takesChannels(core, thread))
-  }
-  /** Asks a home on another node for reports, so that even the first `tryPut` knows of the values in its buffer. */
+  /** Asks a home on another node for reports, so that even the first `trySend` knows of the values in its buffer. */
   watchRoom(): void {
-    if (this.#isWatchingRoom || this.entry.homeThread < FIRST_REMOTE_THREAD || !this.knowsRoom) return
+    if (this.#isWatchingRoom || this.entry.homeThread < FIRST_REMOTE_THREAD || !this.slots.knowsRoom) return
     this.#isWatchingRoom = true
-    this.#post(frame.WANT, WATCH_ROOM)
-  }
-  roomReported(limit: number, epoch: number): void {
-    if (epoch < this.#limitEpoch) return
-    this.#limit = limit
-    this.#limitEpoch = epoch
-  }
-  /** Unwraps transferred bytes. Other values need no copy, because they are encoded immediately. */
-  #unwrapBytes(value: unknown): unknown {
-    return typeof value === 'object' && value instanceof MovedBytes ? value.take() : value
+    this.#post(frame.WATCH_ROOM, 0)
   }
 
   /** Queues a blocked send or receive on the other thread, which holds the channel's buffer. Throws NotSendable. */
@@ -197,13 +139,9 @@ export class Proxy extends TimerNode {
   /** Gives a blocked send or receive a ticket: the id by which the reply from the channel's thread finds it. */
   await(wait: Wait): void {
     this.core.channels.ticket(wait)
-    if (wait.sends) this.#sending++
+    if (wait.sends) this.slots.waiting++
     // The value of a plain send waits at the home, and comes back with it (`Channels.redeem`). A select may enter again.
     if (wait.selection === undefined) wait.value = undefined
-  }
-  /** Records that a waiting send was answered or cancelled. */
-  answered(): void {
-    this.#sending--
   }
   withdraw(ticket: number): void {
     this.#post(frame.WITHDRAW, ticket)
@@ -215,17 +153,17 @@ export class Proxy extends TimerNode {
 
   close(mayBeClosed = false): void {
     this.closed = true
-    const credit = this.#takeCredit()
-    this.#post(frame.CLOSE, mayBeClosed && takesChannels(this.core, this.entry.homeThread) ? ~credit : credit)
+    const isLenient = mayBeClosed && takesChannels(this.core, this.entry.homeThread)
+    this.#post(isLenient ? frame.CLOSE_IF_OPEN : frame.CLOSE, this.slots.takeCredit())
   }
 
   /** Handles a poll that has not sent or received. If later ones cannot succeed either, it warns. */
   missed(sends: boolean): void {
-    if (sends && this.knowsRoom) return
+    if (sends && this.slots.knowsRoom) return
     this.requestHome()
     const { readiness } = this
     if (this.entry.homeThread < FIRST_REMOTE_THREAD || readiness === undefined || readiness.isDrained) return
-    if (sends && (this.closed || this.#credit > 0 || this.overflow !== 'wait')) return
+    if (sends && (this.closed || this.slots.credit > 0 || this.overflow !== 'wait')) return
     if (readiness.isReportedReady(sends ? CAN_SEND : CAN_RECEIVE)) this.core.channels.warnOnce(this.key, BLIND_POLL)
   }
   /**
@@ -239,33 +177,28 @@ export class Proxy extends TimerNode {
     this.#post(frame.WANT, 0)
   }
   ensureReadiness(): RemoteReadiness {
-    return (this.readiness ??= new RemoteReadiness(this.core, probe => void this.#post(frame.WANT, probe)))
+    return (this.readiness ??= new RemoteReadiness(this.core, probe => void this.#post(frame.PROBE, probe)))
   }
 
   // ── credit ──────────────────────────────────────────────────────────────────────────────────────────────────
 
   credited(amount: number): void {
-    this.#credit += amount
-    this.#used = true
+    this.slots.credit += amount
+    this.#hasUsedCredit = true
     if (this.slot < 0) this.core.timers.set(this, this.core.platform.now() + CREDIT_IDLE_MS)
   }
   revoked(): void {
-    this.#post(frame.RETURN, this.#takeCredit())
-  }
-  #takeCredit(): number {
-    const credit = this.#credit
-    this.#credit = 0
-    return credit
+    this.#post(frame.RETURN, this.slots.takeCredit())
   }
   /**
    * Timer callback: gives back the buffer space reserved in a remote channel if no send has used it since the last
    * check.
    */
   fire(): void {
-    if (this.#credit === 0) return
-    if (this.#used) this.core.timers.set(this, this.core.platform.now() + CREDIT_IDLE_MS)
-    else this.#post(frame.RETURN, this.#takeCredit())
-    this.#used = false
+    if (this.slots.credit === 0) return
+    if (this.#hasUsedCredit) this.core.timers.set(this, this.core.platform.now() + CREDIT_IDLE_MS)
+    else this.#post(frame.RETURN, this.slots.takeCredit())
+    this.#hasUsedCredit = false
   }
 
   /** Returns a function that is true once the home has applied all frames so far, or never will. */
@@ -274,10 +207,14 @@ export class Proxy extends TimerNode {
     const flushes = this.#flushes
     // A home of an earlier release would take the frame for a real switch.
     const isNeeded = this.sent !== this.#flushedTo && takesChannels(this.core, this.entry.homeThread)
-    if (isNeeded && this.#post(frame.SWITCHED, FLUSH)) flushes.push({ at: platform.now() })
+    if (isNeeded && this.#post(frame.FLUSH, 0)) flushes.push({ at: platform.now() })
     this.#flushedTo = this.sent
     const latest = flushes.at(-1)!
     return () => this.#isBroken || !flushes.includes(latest)
+  }
+  flushed(): void {
+    this.#flushes.shift()
+    wakeFlushes(this.core.channels)
   }
   /** When the oldest flush without an answer was sent. */
   get unansweredSince(): number | undefined {
@@ -302,8 +239,6 @@ export class Proxy extends TimerNode {
    * threads no longer breaks the channel.
    */
   settled(epoch: number): void {
-    if (epoch === FLUSH) this.#flushes.shift()
-    wakeFlushes(this.core.channels)
     if (epoch === this.entry.epoch) this.routes.length = 0
   }
 }

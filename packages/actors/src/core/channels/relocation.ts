@@ -87,7 +87,7 @@ export function pack(home: Home, entry: ChannelEntry, maxValues = MAX_VALUES_TO_
     for (const queue of [senders, receivers]) {
       for (const waiter of queue) if (waiter instanceof Wait) waiter.selection?.publish()
     }
-    const values = [...buffer].map(value => packed(core, value, exportedKeys))
+    const values = Array.from({ length: buffer.count }, (_, index) => packed(core, buffer.at(index), exportedKeys))
     const sent = [...senders].map(({ value }) => packed(core, value, exportedKeys))
     return { values, sent, peers: home.peers!.all.map(peer => packPeer(core, peer, exportedKeys)), entry }
   } catch {

@@ -7,16 +7,11 @@
 // Invariants:
 // - A value that `trySend` has accepted enters the buffer, within that bound. So a close waits for those on their way.
 // - A thread that goes by reports gets one whenever its room has changed, ahead of whatever that change causes.
-import { REVOKE, ROOM } from '../frames/channel-frame.ts'
+import { PUT_BY_GAUGE, REVOKE, ROOM } from '../frames/channel-frame.ts'
 import { Gauge, wrapped } from './gauge.ts'
 import type { Home } from './home.ts'
 import type { ChannelPeer } from './peers.ts'
 
-/** The tickets of a PUT without credit: its sender has taken a slot from the gauge, or has gone by a report. */
-export const BY_GAUGE = 1
-export const BY_REPORT = 2
-/** The ticket of a WANT that asks for reports. */
-export const WATCH_ROOM = -1
 /** A gauge counts up to 2^29, and a report has 31 bits. No buffer holds that many values. */
 export const MAX_ROOM: number = 2 ** 28
 
@@ -91,8 +86,8 @@ export class Room {
   }
 
   /** Counts a value that `peer` has sent without credit, before the home takes it. */
-  arrived(peer: ChannelPeer, ticket: number): void {
-    if (ticket === BY_GAUGE) {
+  arrived(peer: ChannelPeer, op: number): void {
+    if (op === PUT_BY_GAUGE) {
       if (this.#inTransit > 0) this.known = wrapped(this.known + 1)
       return
     }

@@ -7,19 +7,12 @@
 // - Only the home changes the status. It sends the status to its peers on each change, when a peer registers, and after
 //   a move. A receiver therefore has the failure before it learns that the channel has ended.
 // - Each thread rejects its own sends. The home treats sends as usual.
-// - Notices are FAILED frames with an unused ticket.
 import { ChannelClosed, type PackedError, packError, unpackError } from '../errors.ts'
-import { type ChannelKey, FAILED } from '../frames/channel-frame.ts'
+import { type ChannelKey, NOTICE } from '../frames/channel-frame.ts'
 import type { Cell } from '../turns/cell.ts'
 import type { Chan, Received } from './channel.ts'
 import type { Channels } from './channels.ts'
 import { Wait } from './waiter.ts'
-
-/**
- * A FAILED channel frame normally names the blocked operation that failed. With this id instead, it carries a status
- * update of a streamed reply.
- */
-export const NO_TICKET = -1
 
 /**
  * The status of a channel that streams a reply to an external client. The thread that holds the channel sends it to the
@@ -168,7 +161,7 @@ export class Stream {
 }
 
 function sendNotice(channels: Channels, thread: number, key: ChannelKey, notice: StreamNotice): void {
-  if (!channels.core.peers.hasLost(thread)) channels.sendToPeer(thread, key, FAILED, NO_TICKET, 0, 0, notice)
+  if (!channels.core.peers.hasLost(thread)) channels.sendToPeer(thread, key, NOTICE, 0, 0, 0, notice)
 }
 /**
  * Handles another thread's notice about a streamed reply: stores a new status, or passes a requested change to the

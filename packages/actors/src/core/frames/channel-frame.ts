@@ -17,17 +17,15 @@
 //
 // To the home, applied in the order of seq:
 //   GREET     the sender now holds an end. ticket: the thread that it got the end from
-//   PUT       a value that uses up one credit. With a ticket, the value of a `trySend` (core/channels/room.ts)
+//   PUT       a value that uses up one credit
 //   SEND      a value; the sender waits for TAKEN
 //   RECEIVE   the sender waits for VALUE or ENDED
 //   WITHDRAW  cancels the operation with this ticket
-//   CLOSE     closes the channel. ticket: the unused credit, inverted (`~`) if the channel may be closed already
+//   CLOSE     closes the channel. ticket: the unused credit
 //   RETURN    ticket: the unused credit that the sender gives back
-//   WANT      the sender polls without waiting, and invites the home to move to its thread. With a ticket other
-//             than 0 it is a probe instead, which asks for READY. A home of release 9 does not answer probes.
-//             The ticket -1 asks for ROOM
-//   SWITCHED  the sender now writes to the home of epoch `ticket`. The ticket -1 only asks for SETTLED
-//   BYE       the sender holds no more ends. ticket: 0, or the farewell of a leaving node (core/channels/loss.ts)
+//   WANT      the sender polls without waiting, and invites the home to move to its thread
+//   SWITCHED  the sender now writes to the home of epoch `ticket`
+//   BYE       the sender holds no more ends
 //   DROP      like BYE, but out of sequence, because earlier frames may be lost
 //   HELD      the ticket's select is reserved for this home (core/channels/remote-waiter.ts)
 //   BUSY      the ticket's select is claimed by another channel
@@ -79,6 +77,47 @@ export const LET_GO = 30
 export const READY = 31
 export const ROOM = 32
 
+// The following operations have no code of their own on the wire. Each is sent with the code of an operation above, and a
+// ticket that this one never has. Only `wireTicketOf` and `readVariant` know those tickets.
+/** The bits of an operation that are sent. */
+export const CODE = 0xff
+const variantOf = (op: number, variant = 1): number => op | (variant << 8)
+
+/** A value without credit. Its sender has taken a slot from the gauge, or has gone by ROOM (core/channels/room.ts). */
+export const PUT_BY_GAUGE: number = variantOf(PUT)
+export const PUT_BY_REPORT: number = variantOf(PUT, 2)
+/** Like CLOSE, but it is no mistake if the channel is closed already. */
+export const CLOSE_IF_OPEN: number = variantOf(CLOSE)
+/** Asks for READY. ticket: the number of the probe, from 1. A home of release 9 does not answer. */
+export const PROBE: number = variantOf(WANT)
+/** Asks for ROOM. */
+export const WATCH_ROOM: number = variantOf(WANT, 2)
+/** The home answers FLUSH with FLUSHED, which shows that it has applied all earlier frames. */
+export const FLUSH: number = variantOf(SWITCHED)
+export const FLUSHED: number = variantOf(SETTLED)
+/** Like BYE, from a node that leaves or closes. ticket: what has become of its ends (core/channels/sides.ts). */
+export const DEPART: number = variantOf(BYE)
+/** In either direction: the value is a notice about a streamed reply (core/channels/stream.ts). */
+export const NOTICE: number = variantOf(FAILED)
+
+/** Returns the ticket with which an operation greater than CODE is sent. */
+export function wireTicketOf({ op, ticket }: ChannelFrame): number {
+  if (op === PUT_BY_GAUGE) return 1
+  if (op === PUT_BY_REPORT) return 2
+  if (op === CLOSE_IF_OPEN) return ~ticket
+  return op === PROBE || op === DEPART ? ticket : -1
+}
+function readVariant(frame: ChannelFrame): void {
+  const { op, ticket } = frame
+  if (op === PUT) frame.op = ticket === 1 ? PUT_BY_GAUGE : PUT_BY_REPORT
+  else if (op === WANT) frame.op = ticket === -1 ? WATCH_ROOM : PROBE
+  else if (op === BYE) frame.op = DEPART
+  else if (op === SWITCHED) frame.op = FLUSH
+  else if (op === SETTLED) frame.op = FLUSHED
+  else if (op === FAILED) frame.op = NOTICE
+  else if (op === CLOSE) [frame.op, frame.ticket] = [CLOSE_IF_OPEN, ~ticket]
+}
+
 /**
  * Replaces the value of a claim that has come from another node. A home never writes to the word that such a claim
  * names, which could be that of any select. It asks the select's thread instead (HOLD). No waiting select has this value.
@@ -87,7 +126,7 @@ export const UNTRUSTED_CLAIM = 0
 
 /** True if the operation goes to the thread that holds the channel's buffer, and false if that thread sends it. */
 export function isToHome(op: number): boolean {
-  return op < TAKEN
+  return (op & CODE) < TAKEN
 }
 
 /**
@@ -166,4 +205,5 @@ export function readChannelFrame(words: Int32Array, base: number, claims: boolea
   into.ticket = words[base + 7]!
   into.claimAt = claims ? words[base + 8]! : -1
   into.claimWord = claims ? words[base + 9]! : 0
+  if (into.op === PUT || into.op === WANT || into.op === BYE ? into.ticket !== 0 : into.ticket < 0) readVariant(into)
 }

@@ -1,16 +1,21 @@
 // A FIFO queue in a growing ring buffer, so that `push` and `shift` normally allocate nothing.
 //
 // Invariants:
-// - The buffer's length is a power of two.
+// - The buffer's length is 0 or a power of two.
 // - Unused slots are undefined, so the queue keeps no removed item alive.
+
+const MIN_SLOTS = 8
+const MAX_IDLE_SLOTS = 1024
 
 export class RingQueue<T> {
   #slots: (T | undefined)[]
+  readonly #shrinks: boolean
   #first = 0
   count = 0
 
-  /** `capacity` must be a power of two. */
+  /** `capacity` is a power of two, or 0 for a queue that starts without a buffer and frees a large one when it is empty. */
   constructor(capacity: number) {
+    this.#shrinks = capacity === 0
     this.#slots = new Array<T | undefined>(capacity).fill(undefined)
   }
 
@@ -30,7 +35,7 @@ export class RingQueue<T> {
     const item = slots[this.#first]!
     slots[this.#first] = undefined
     this.#first = (this.#first + 1) & (slots.length - 1)
-    this.count--
+    if (--this.count === 0 && slots.length > MAX_IDLE_SLOTS && this.#shrinks) this.#slots = []
     return item
   }
 
@@ -40,7 +45,7 @@ export class RingQueue<T> {
   }
 
   #grow(): void {
-    const grown = new Array<T | undefined>(this.#slots.length * 2).fill(undefined)
+    const grown = new Array<T | undefined>(this.#slots.length * 2 || MIN_SLOTS).fill(undefined)
     for (let index = 0; index < this.count; index++) grown[index] = this.at(index)
     this.#slots = grown
     this.#first = 0
