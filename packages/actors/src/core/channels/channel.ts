@@ -60,6 +60,8 @@ export class Chan {
   home: Home | undefined = undefined
   proxy: Proxy | undefined = undefined
   broken: TroupeError | undefined = undefined
+  /** This thread's waits that have a ticket, as the home is elsewhere. */
+  remoteWaits: Set<Wait> | undefined = undefined
   /** The code on this thread that holds an end. Undefined outside a cluster. */
   holders: Holders | undefined = undefined
   /**

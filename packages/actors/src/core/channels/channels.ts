@@ -154,9 +154,11 @@ export class Channels {
     while (this.#tickets.has(this.#ticket))
     wait.ticket = this.#ticket
     this.#tickets.set(wait.ticket, wait)
+    ;(wait.chan.remoteWaits ??= new Set()).add(wait)
   }
   takeBack(wait: Wait): void {
     this.#tickets.delete(wait.ticket)
+    wait.chan.remoteWaits!.delete(wait)
     wait.ticket = -1
     if (wait.sends && wait.chan.proxy !== undefined) wait.chan.proxy.slots.waiting--
   }
@@ -173,8 +175,7 @@ export class Channels {
     }
     if (wait.selection === undefined) giveBack(this.core, wait, value)
     else discard(this.core, value) // a select has kept its own copy
-    this.#tickets.delete(ticket)
-    wait.ticket = -1
+    this.takeBack(wait)
     return wait
   }
   nextIncarnation(): number {
@@ -384,7 +385,7 @@ export class Channels {
     const chan = this.entries.chanOf(entry)
     const { proxy } = entry
     entry.proxy = chan.proxy = undefined
-    wakeFlushes(this)
+    wakeFlushes(entry)
     entry.chan = chan
     entry.epoch = epoch
     entry.isFormerHome = false

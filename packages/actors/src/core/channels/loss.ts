@@ -20,7 +20,8 @@ const FORWARDING_TIMEOUT_MS = 5_000
 
 export function loseThread(channels: Channels, thread: number): void {
   // Fail the selects that the lost thread had chosen or claimed, as no other thread would complete them.
-  for (const { selection, chan } of channels.waits) selection?.lostChooser(thread, lostError(chan, thread))
+  if (thread < FIRST_REMOTE_THREAD)
+    for (const { selection, chan } of channels.waits) selection?.lostChooser(thread, lostError(chan, thread))
   channels.arrivingValues.delete(thread)
   for (const entry of channels.entries) applyLoss(channels, entry, thread)
 }
@@ -73,7 +74,7 @@ export function breakOff(channels: Channels, entry: ChannelEntry, thread: number
   if (chan === undefined || chan.broken !== undefined || chan.home !== undefined) return
   chan.broken = lostError(chan, thread)
   entry.lostWith = thread
-  for (const wait of channels.waits) if (wait.chan === chan) wait.breakOff(thread, chan.broken)
+  for (const wait of [...(chan.remoteWaits ?? [])]) wait.breakOff(thread, chan.broken)
   const { proxy, key, homeThread } = entry
   if (!channels.core.peers.hasLost(homeThread))
     channels.sendToPeer(homeThread, key, frame.DROP, 0, 0, proxy!.incarnation)
@@ -85,7 +86,7 @@ function breakHome(channels: Channels, entry: ChannelEntry, home: Home, thread: 
   const { chan, peers } = home
   chan.broken ??= lostError(chan, thread)
   entry.lostWith = thread
-  for (const wait of channels.waits) if (wait.chan === chan) wait.breakOff(thread, chan.broken)
+  for (const wait of [...(chan.remoteWaits ?? [])]) wait.breakOff(thread, chan.broken)
   const all = peers!.disband()
   home.break(chan.broken)
   for (const peer of all) {

@@ -7,10 +7,11 @@
 //   returns as values, when it stays unused (proxy.ts), or when it is revoked.
 // - A peer's first frame registers it (GREET), and its last unregisters it (BYE).
 // - The home is retained while it has a peer, even if no code on its own thread references the channel.
-import type { ChannelFrame, ChannelKey } from '../frames/channel-frame.ts'
+import type { ChannelFrame } from '../frames/channel-frame.ts'
 import { discard, type HeldValue } from './value.ts'
 import { FIRST_REMOTE_THREAD } from '../platform.ts'
 import * as frame from '../frames/channel-frame.ts'
+import type { ChannelEntry } from './entries.ts'
 import type { Home } from './home.ts'
 import { writeOffTries } from './loss.ts'
 import { checkSides, departed, endArrived } from './sides.ts'
@@ -67,7 +68,7 @@ const ALL_FLAGS = CAN_RECEIVE | CAN_SEND | IS_DRAINED
 
 export class ChannelPeers {
   readonly home: Home
-  readonly key: ChannelKey
+  readonly entry: ChannelEntry
   /** The other threads' proxies for this channel. A thread has two only briefly, while its old one unregisters. */
   readonly all: ChannelPeer[] = []
   readonly placement: HomePlacement
@@ -106,7 +107,7 @@ export class ChannelPeers {
 
   constructor(home: Home, placement: HomePlacement) {
     this.home = home
-    this.key = home.chan.key!
+    this.entry = home.core.channels.entries.get(home.chan.key!)!
     this.placement = placement
     this.waiters = new RemoteWaiters(home.core)
   }
@@ -131,7 +132,7 @@ export class ChannelPeers {
     }
     this.formerProxy = peer
     this.#formerProxySent = sent
-    this.#afterFormerProxy.push(() => wakeFlushes(this.home.core.channels))
+    this.#afterFormerProxy.push(() => wakeFlushes(this.entry))
   }
   /**
    * Calls `run` once all operations that this thread sent to the channel's previous thread have been forwarded back
@@ -275,7 +276,7 @@ export class ChannelPeers {
         this.placement.wanted(peer.thread)
         return this.#considerMove()
       case frame.FLUSH:
-        channels.sendToPeer(peer.thread, this.key, frame.FLUSHED, 0, 0, peer.incarnation)
+        channels.sendToPeer(peer.thread, this.entry.key, frame.FLUSHED, 0, 0, peer.incarnation)
         return this.#considerMove()
       case frame.SWITCHED:
         this.placement.settled(peer.thread)
@@ -427,7 +428,7 @@ export class ChannelPeers {
     if (to === undefined || to === home.core.platform.thread || !this.has(to) || home.core.peers.hasLost(to)) return
     // Only a leave moves a home to another node: it would be lost with that node, which its creator does not expect.
     if (to >= FIRST_REMOTE_THREAD || home.core.channels.hasLeft !== undefined) return placement.stay()
-    if (home.core.channels.entries.get(home.chan.key!)!.epoch >= MAX_MOVES) return placement.stay()
+    if (this.entry.epoch >= MAX_MOVES) return placement.stay()
     if (home.granted > 0) {
       placement.leaving = true
       return this.revoke()

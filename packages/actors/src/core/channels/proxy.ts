@@ -90,7 +90,7 @@ export class Proxy extends TimerNode {
     if (this.slot >= 0) this.core.timers.clear(this)
     this.slots.credit = 0
     this.#isBroken = true
-    wakeFlushes(this.core.channels)
+    wakeFlushes(this.entry)
   }
 
   // ── send ────────────────────────────────────────────────────────────────────────────────────────────────────
@@ -214,7 +214,7 @@ export class Proxy extends TimerNode {
   }
   flushed(): void {
     this.#flushes.shift()
-    wakeFlushes(this.core.channels)
+    wakeFlushes(this.entry)
   }
   /** When the oldest flush without an answer was sent. */
   get unansweredSince(): number | undefined {

@@ -71,18 +71,11 @@ export class Room {
     this.#report(peer, 0)
   }
   #report(peer: ChannelPeer, used = this.#used): void {
-    const { core, chan, capacity } = this.#home
+    const { core, chan, capacity, peers } = this.#home
     const limit = wrapped(peer.tries + Math.min(MAX_ROOM, Math.max(0, capacity - used)))
     if (limit === peer.reportedLimit) return
     peer.reportedLimit = limit
-    core.channels.sendToPeer(
-      peer.thread,
-      chan.key!,
-      ROOM,
-      limit,
-      core.channels.entries.get(chan.key!)!.epoch,
-      peer.incarnation,
-    )
+    core.channels.sendToPeer(peer.thread, chan.key!, ROOM, limit, peers!.entry.epoch, peer.incarnation)
   }
 
   /** Counts a value that `peer` has sent without credit, before the home takes it. */

@@ -6,6 +6,7 @@
 import type { ChannelKey } from '../frames/channel-frame.ts'
 import type { Cell } from '../turns/cell.ts'
 import type { Channels } from './channels.ts'
+import type { ChannelEntry } from './entries.ts'
 import type { Proxy } from './proxy.ts'
 
 /** A home that is silent for longer must not keep its senders on a node that leaves. */
@@ -13,10 +14,10 @@ const FLUSH_TIMEOUT_MS = 2_000
 
 /** By actor: the shared channels that it has sent to from this thread. */
 const sentTo = new WeakMap<Cell, Set<ChannelKey>>()
-/** By thread: the proxies whose flush may still lack its answer, oldest first. */
-const flushing = new WeakMap<Channels, Set<Proxy>>()
-/** By thread: resolves at the next `wakeFlushes`. */
-const wakeUps = new WeakMap<Channels, PromiseWithResolvers<void>>()
+/** By thread, and by the thread of their home: the proxies whose flush may still lack its answer, oldest first. */
+const flushing = new WeakMap<Channels, Map<number, Set<Proxy>>>()
+/** By channel: resolves at the next `wakeFlushes`. */
+const wakeUps = new WeakMap<ChannelEntry, PromiseWithResolvers<void>>()
 
 export function noteSend({ entries }: Channels, cell: Cell, key: ChannelKey): void {
   let keys = sentTo.get(cell)
@@ -41,38 +42,40 @@ export function flushSends(channels: Channels, cell: Cell, maxSilenceMs = Infini
       proxy !== undefined && entry!.proxy === proxy
         ? isAnswered!()
         : entry?.known?.home?.peers?.hasOwnFramesInTransit !== true
-    return { hasArrived, until: since + Math.min(maxSilenceMs, FLUSH_TIMEOUT_MS) }
+    return { entry: entry!, hasArrived, until: since + Math.min(maxSilenceMs, FLUSH_TIMEOUT_MS) }
   })
   return flushes.every(({ hasArrived }) => hasArrived()) ? undefined : awaitFlushes(channels, flushes)
 }
 async function awaitFlushes(
-  channels: Channels,
-  flushes: { hasArrived: () => boolean; until: number }[],
+  { core }: Channels,
+  flushes: { entry: ChannelEntry; hasArrived: () => boolean; until: number }[],
 ): Promise<void> {
-  const { core } = channels
-  for (const { hasArrived, until } of flushes) {
+  for (const { entry, hasArrived, until } of flushes) {
     while (!hasArrived() && core.platform.now() < until) {
-      const cancel = core.later(until - core.platform.now(), () => wakeFlushes(channels))
-      if (!wakeUps.has(channels)) wakeUps.set(channels, Promise.withResolvers())
-      await wakeUps.get(channels)!.promise
+      const cancel = core.later(until - core.platform.now(), () => wakeFlushes(entry))
+      if (!wakeUps.has(entry)) wakeUps.set(entry, Promise.withResolvers())
+      await wakeUps.get(entry)!.promise
       cancel()
     }
   }
 }
 /** Call this when a flush may have ended: it is answered, its channel is broken, or its home has come to this thread. */
-export function wakeFlushes(channels: Channels): void {
-  wakeUps.get(channels)?.resolve()
-  wakeUps.delete(channels)
+export function wakeFlushes(entry: ChannelEntry): void {
+  wakeUps.get(entry)?.resolve()
+  wakeUps.delete(entry)
 }
 
 /** Returns the time of the oldest flush that the thread of the proxy's home has not answered. */
 function silentSince(channels: Channels, proxy: Proxy): number {
-  const proxies = flushing.get(channels) ?? new Set()
-  flushing.set(channels, proxies.add(proxy))
-  for (const other of proxies) {
-    const { entry, unansweredSince } = other
-    if (unansweredSince === undefined || entry.proxy !== other) proxies.delete(other)
-    else if (entry.homeThread === proxy.entry.homeThread) return unansweredSince
+  const { homeThread } = proxy.entry
+  const byHome = flushing.get(channels) ?? new Map<number, Set<Proxy>>()
+  flushing.set(channels, byHome.set(homeThread, (byHome.get(homeThread) ?? new Set<Proxy>()).add(proxy)))
+  for (const [thread, proxies] of byHome) {
+    for (const other of proxies) {
+      if (other.unansweredSince !== undefined && other.entry.proxy === other && other.entry.homeThread === thread) break
+      proxies.delete(other)
+    }
+    if (proxies.size === 0) byHome.delete(thread)
   }
-  return channels.core.platform.now()
+  return byHome.get(homeThread)?.values().next().value?.unansweredSince ?? channels.core.platform.now()
 }

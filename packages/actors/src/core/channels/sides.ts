@@ -102,7 +102,7 @@ const inUseHere = (chan: Chan | undefined): number => chan?.holders?.inUse(chan)
 
 /** Decides on the sides that departed threads have reported. Call this whenever the peers or their ends have changed. */
 export async function checkSides(peers: ChannelPeers): Promise<void> {
-  const { home, all, departedNode } = peers
+  const { home, entry, all, departedNode } = peers
   const { core, chan } = home
   const { threadIds, channels } = core
   const isDeparting = ({ thread }: ChannelPeer): boolean => threadIds.node(thread) === departedNode
@@ -110,7 +110,7 @@ export async function checkSides(peers: ChannelPeers): Promise<void> {
   if (peers.isChecking || all.some(isDeparting)) return
   const ask = async ({ thread }: ChannelPeer): Promise<Holdings> => {
     if (thread === core.platform.thread || !hasFeature(core, thread, 'channelHolders')) return UNKNOWN
-    return (await core.calls.ask(thread, 'channelSides', keyToWire(peers.key)).catch(() => UNKNOWN)) as Holdings
+    return (await core.calls.ask(thread, 'channelSides', keyToWire(entry.key)).catch(() => UNKNOWN)) as Holdings
   }
   if (home.state !== 'open' || channels.closed !== undefined) return
   peers.isChecking = true
@@ -122,8 +122,8 @@ export async function checkSides(peers: ChannelPeers): Promise<void> {
 
   // The creator has both sides whether it needs them or not, so only its operations show its role.
   const roleOf = (user: Home | ChannelPeer, thread: number): number =>
-    usedSides(user) || (thread === birthOf(peers.key) ? 0 : BOTH_SIDES)
-  let held = holdingsOf(channels, chan.key ?? peers.key)[0] | (chan.holders?.held() ?? 0)
+    usedSides(user) || (thread === birthOf(entry.key) ? 0 : BOTH_SIDES)
+  let held = holdingsOf(channels, chan.key ?? entry.key)[0] | (chan.holders?.held() ?? 0)
   let inUse = inUseHere(chan) & roleOf(home, core.platform.thread)
   for (const [index, peer] of all.entries()) {
     const [heldThere, inUseThere] = answers[index] ?? UNKNOWN

@@ -133,9 +133,8 @@ export class Stream {
     })
     readerLeftErrors.add(error)
     this.#left.abort(error)
-    for (const wait of [...(chan.home?.senders ?? []), ...chan.core.channels.waits])
-      if (wait instanceof Wait && wait.chan === chan && wait.sends && !wait.hasEnded)
-        wait.abandon(this.signal.reason as Error)
+    for (const wait of [...(chan.home?.senders ?? []), ...(chan.remoteWaits ?? [])])
+      if (wait instanceof Wait && wait.sends && !wait.hasEnded) wait.abandon(this.signal.reason as Error)
   }
 
   fail(error: unknown): void {
