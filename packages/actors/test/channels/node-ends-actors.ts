@@ -1,4 +1,4 @@
-// The users of channels in node-ends.simulation.test.ts.
+// The users of channels in node-ends.simulation.slow.test.ts.
 import { after, behavior, goroutine, type Receiver, select, type Sender, type Task } from '@troupe/actors'
 
 const NEVER_MS = 1e8
@@ -50,6 +50,7 @@ export const service = behavior(import.meta, {
     keep: (ctx, out: Sender<number>) => void (ctx.state.kept = out),
     close: ctx => ctx.state.kept!.close(),
     job: async (ctx, out: Sender<number>) => void (await ctx.go(produce(out, 1, 0, 'return')).done),
+    supervise: (ctx, out: Sender<number>) => void ctx.go(produce(out, 1, 0, 'stay'), { localName: 'produce' }),
     rows(ctx, capacity: number, count: number) {
       const rows = ctx.channel<number>({ capacity })
       ctx.go(produce(rows.sender, count, 0, 'stay'))

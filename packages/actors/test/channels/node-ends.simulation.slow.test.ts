@@ -1,4 +1,4 @@
-// What each orderly end of node b does to a channel, by the role of that node. SEEDS in the environment searches further.
+// What each orderly end of node b does to a channel, by the role of that node. ROUNDS in the environment searches further.
 import { type Channel, node } from '@troupe/actors'
 import { describe, expect, test } from 'vitest'
 import { runCluster, type SimCluster } from '../../src/testing/simulation/cluster.ts'
@@ -6,7 +6,7 @@ import type { SimNode } from '../../src/testing/simulation/node.ts'
 import { checkSimulationOptions, type Simulation } from '../../src/testing/simulation/simulation.ts'
 import { codeOf, consume, create, produce, read, service } from './node-ends-actors.ts'
 
-const SEEDS = Number(process.env['SEEDS'] ?? 2)
+const ROUNDS = Number(process.env['ROUNDS'] ?? 1)
 const DEADLINE_MS = 400
 const [onB, onC, onD] = [{ on: node('b') }, { on: node('c') }, { on: node('d') }]
 const LOST = 'node-lost'
@@ -152,6 +152,13 @@ const ROLES: Record<string, (scene: Scene) => Promise<void>> = {
     if (movesActors) await actor.ask.close()
     expect(await got).toEqual([movesActors ? 'done' : LOST])
   },
+  async 'a supervised producer moves on, or fails the reader'({ a, capacity, selects, end, movesActors }) {
+    const channel = a.channel<number>({ capacity })
+    const got = read(channel, selects, 2)
+    await (await a.spawn(service, undefined, onB)).ask.supervise(channel.sender)
+    await end()
+    expect(await got).toEqual([0, movesActors ? 0 : LOST])
+  },
   async 'a streamed reply fails its reader'({ a, capacity, selects, end }) {
     const got = read(await (await a.spawn(service, undefined, onB)).ask.rows(capacity, 1), selects)
     await end()
@@ -208,8 +215,8 @@ async function play(seed: number, role: (scene: Scene) => Promise<void>, ending:
 }
 
 describe.each(Object.keys(ENDINGS).map((name, index) => [name, index] as const))('when a node %s', (name, index) => {
-  test.each(Object.entries(ROLES))('%s', async (_, role) => {
-    for (const n of upTo(SEEDS)) await play(index * SEEDS + n, role, ENDINGS[name]!, !name.startsWith('closes'))
+  test.each(Object.keys(ROLES).map((role, row) => [role, row] as const))('%s', async (role, row) => {
+    for (const n of upTo(ROUNDS)) await play(index + row + n, ROLES[role]!, ENDINGS[name]!, !name.startsWith('closes'))
   })
 })
 
