@@ -1,4 +1,5 @@
-// What each orderly end of node b does to a channel, by the role of that node. ROUNDS in the environment searches further.
+// What each orderly end of node b does to a channel, by the role of that node.
+// NODE_END_SEEDS in the environment searches further.
 import { type Channel, node } from '@troupe/actors'
 import { describe, expect, test } from 'vitest'
 import { runCluster, type SimCluster } from '../../src/testing/simulation/cluster.ts'
@@ -6,7 +7,7 @@ import type { SimNode } from '../../src/testing/simulation/node.ts'
 import { checkSimulationOptions, type Simulation } from '../../src/testing/simulation/simulation.ts'
 import { codeOf, consume, create, produce, read, service } from './node-ends-actors.ts'
 
-const ROUNDS = Number(process.env['ROUNDS'] ?? 1)
+const SEEDS = Number(process.env['NODE_END_SEEDS'] ?? 1)
 const DEADLINE_MS = 400
 const [onB, onC, onD] = [{ on: node('b') }, { on: node('c') }, { on: node('d') }]
 const LOST = 'node-lost'
@@ -216,7 +217,7 @@ async function play(seed: number, role: (scene: Scene) => Promise<void>, ending:
 
 describe.each(Object.keys(ENDINGS).map((name, index) => [name, index] as const))('when a node %s', (name, index) => {
   test.each(Object.keys(ROLES).map((role, row) => [role, row] as const))('%s', async (role, row) => {
-    for (const n of upTo(ROUNDS)) await play(index + row + n, ROLES[role]!, ENDINGS[name]!, !name.startsWith('closes'))
+    for (const n of upTo(SEEDS)) await play(index + row + n, ROLES[role]!, ENDINGS[name]!, !name.startsWith('closes'))
   })
 })
 
