@@ -301,6 +301,24 @@ test('a checkpoint brings back endless work after the loss of a thread, but not 
     expect([starts, completed]).toEqual([3, 1])
   }))
 
+test('a goroutine whose mailbox is lost with a thread during a move starts again with a new one', async () => {
+  for (let seed = 1; seed <= 12; seed++)
+    await staged(async ({ spawn, a, cluster, reports }) => {
+      const ref = await spawn(
+        once(ctx => ctx.mailbox.receive({ signal: ctx.signal })),
+        saved,
+      )
+      await ref.move(node('b', 0))
+      await a.sleep(seed - 1)
+      cluster
+        .system('b')
+        .on('threadLost', () => {})
+        .loseThread(1)
+      await a.sleep(4_000)
+      expect([a.waiting().length, reports.splice(0).filter(text => text.startsWith('stop'))]).toEqual([1, []])
+    }, seed)
+})
+
 test('an actor forgets old outcomes, except for the tasks in its state and the names of started', () =>
   staged(async ({ spawn, a }) => {
     const ref = await spawn(ctx => ctx.go(call(invoice, 1), NAMED))

@@ -59,8 +59,12 @@ export class SupervisedEntry {
     this.name = name
     this.data = data
   }
+  /** A run may learn only after its start that the mailbox was lost with a thread. That is no failure of its own. */
   get restarts(): boolean {
-    return this.data.spec?.[2] === true
+    return this.data.spec?.[2] === true || this.hasLostMailbox
+  }
+  get hasLostMailbox(): boolean {
+    return this.data.mailbox !== undefined && End.chanOf(this.data.mailbox).broken !== undefined
   }
 }
 
@@ -186,7 +190,7 @@ export class GoroutineSupervisor {
       const code = entry.code ?? (await findGoroutine(core, spec[0]))
       if (data.spec !== spec || !this.#mayStart(entry)) return
       entry.code = code
-      if (End.chanOf(data.mailbox!).broken !== undefined) data.mailbox = newMailbox(cell)
+      if (entry.hasLostMailbox) data.mailbox = newMailbox(cell)
       const { address } = core.spawning.goroutine(cell, code, [...spec[1], data.mailbox], {})
       const runner = core.directory.at(address)!.extra!.run as GoroutineRunner
       runner.supervised = entry
