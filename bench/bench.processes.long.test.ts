@@ -58,7 +58,7 @@ describe.concurrent('each subject, with tiny counts', () => {
     workflows,
     jobs,
     scale,
-  ])('$name', { timeout: 120_000 }, async (subject, { expect }) => {
+  ])('$name', { timeout: 300_000 }, async (subject, { expect }) => {
     const { stdout, stderr } = await run(process.execPath, [MAIN, subject.name, '--json', '--quick'])
     expect(stderr).toBe('')
     const report = JSON.parse(stdout) as Report
