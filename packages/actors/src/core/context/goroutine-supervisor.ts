@@ -64,7 +64,8 @@ export class SupervisedEntry {
     return this.data.spec?.[2] === true || this.hasLostMailbox
   }
   get hasLostMailbox(): boolean {
-    return this.data.mailbox !== undefined && End.chanOf(this.data.mailbox).broken !== undefined
+    const chan = this.data.mailbox && End.chanOf(this.data.mailbox)
+    return chan?.broken !== undefined || (chan?.home?.noSender !== undefined && chan.home.buffer.count === 0)
   }
 }
 
@@ -190,7 +191,10 @@ export class GoroutineSupervisor {
       const code = entry.code ?? (await findGoroutine(core, spec[0]))
       if (data.spec !== spec || !this.#mayStart(entry)) return
       entry.code = code
-      if (entry.hasLostMailbox) data.mailbox = newMailbox(cell)
+      if (entry.hasLostMailbox) {
+        closeMailbox(data.mailbox!)
+        data.mailbox = newMailbox(cell)
+      }
       const { address } = core.spawning.goroutine(cell, code, [...spec[1], data.mailbox], {})
       const runner = core.directory.at(address)!.extra!.run as GoroutineRunner
       runner.supervised = entry
