@@ -5,3 +5,10 @@ export { backoffMs } from './client/backoff.ts'
 export { ownCodec } from './core/values/sendable.ts'
 export { type LockHolder, lockHolderOf } from './hosting/detached.ts'
 export { behaviorOfProxy, chooseDrainTarget, sitesWithCode } from './hosting/routing/routing.ts'
+export {
+  cachedLookup,
+  forwardsToKey,
+  keyForwarderOf,
+  type KeyHostOptions,
+  threadIdOf,
+} from './hosting/keys/key-hosts.ts'

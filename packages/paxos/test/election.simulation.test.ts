@@ -1,5 +1,6 @@
 // Partial partitions (Ng, Haridi, Carbone: Omni-Paxos, EuroSys 2023, section 2): in each of them one replica at least
-// reaches a quorum directly, and something is decided again within four election timeouts.
+// reaches a quorum directly, and something is decided again within four election timeouts. Seeds from 60 on have
+// replicas that send heartbeats only on demand, as those of keys do.
 import { expect, test } from 'vitest'
 import { type Host, World } from './simulation/world.ts'
 
@@ -10,11 +11,12 @@ function settled(
   count: number,
   electionTimeout = TIMEOUT,
   slowness = 0,
+  isQuiescent = false,
 ): { world: World; hosts: Host[]; leader: Host; first: number; decide: (within: number) => number } {
   const world = new World({
     seed,
     founders: ['a', 'b', 'c', 'd', 'e'].slice(0, count),
-    options: { electionTimeout },
+    options: { electionTimeout, ...(isQuiescent && { silenceOf: () => Infinity }) },
     broken: {},
     drift: 0,
   })
@@ -31,6 +33,7 @@ function settled(
     last = 0
     while (last === 0 && world.agenda.now < begin + within) {
       for (const host of hosts) if (host.replica?.isLeading === true) host.step({ on: 'open', id: ++ids })
+      if (isQuiescent) for (const host of hosts) host.step({ on: 'wanted' })
       world.agenda.runTo(world.agenda.now + 5)
     }
     return last === 0 ? Infinity : last - begin
@@ -54,8 +57,8 @@ test.each<[string, number, (leader: Host, hub: Host) => (a: Host, b: Host) => bo
   ],
   ['chained: the leader and another one do not hear each other', 3, (_, hub) => (a, b) => a === hub || b === hub],
 ])('%s', (_, count, kept) => {
-  for (let seed = 0; seed < 60; seed++) {
-    const { world, hosts, leader, decide } = settled(seed, count)
+  for (let seed = 0; seed < 120; seed++) {
+    const { world, hosts, leader, decide } = settled(seed, count, TIMEOUT, 0, seed >= 60)
     const hub = world.random.pick(hosts.filter(host => host !== leader))
     cutAllBut(world, hosts, kept(leader, hub))
     // what was on its way is there by now, so that it is not taken for news
@@ -84,8 +87,8 @@ test('a leader that nobody hears any more is replaced after two rounds in which 
 })
 
 test('a network slower than the election timeout: a leader is found, and stays', () => {
-  for (let seed = 0; seed < 60; seed++) {
-    const { world, hosts, decide } = settled(seed, 3)
+  for (let seed = 0; seed < 120; seed++) {
+    const { world, hosts, decide } = settled(seed, 3, TIMEOUT, 0, seed >= 60)
     world.slowness = TIMEOUT
     expect(decide(60 * TIMEOUT), `seed ${seed}`).toBeLessThan(30 * TIMEOUT)
     world.agenda.runTo(world.agenda.now + 30 * TIMEOUT)
@@ -100,8 +103,8 @@ test('a network slower than the election timeout: a leader is found, and stays',
 
 // Rounds were shorter than answers took, so an attempt was given up while the promises were on their way
 test('answers that are slow, but in time: the first leader is found by its first attempt, and so is the next one', () => {
-  for (let seed = 0; seed < 60; seed++) {
-    const { world, hosts, leader, first, decide } = settled(seed, 3, 1_000, 80)
+  for (let seed = 0; seed < 120; seed++) {
+    const { world, hosts, leader, first, decide } = settled(seed, 3, 1_000, 80, seed >= 60)
     expect(first, `seed ${seed}`).toBeLessThan(1_000)
     leader.crash()
     world.agenda.runTo(world.agenda.now + 100) // what it has said last is there by now

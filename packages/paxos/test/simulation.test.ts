@@ -25,6 +25,10 @@ test('a log under faults: one value a slot, nothing lost or done twice, lineariz
   expect(sums.troubles).toBeGreaterThan(SEEDS / 20)
 })
 
+test('the same holds for replicas that send heartbeats only on demand', () => {
+  for (let seed = 0; seed < SEEDS; seed++) expect(() => run(seed, { isQuiescent: true }), `seed ${seed}`).not.toThrow()
+})
+
 test('the same seed is the same run', () => expect(run(7)).toEqual(run(7)))
 
 test.each<[string, RunOptions]>([

@@ -83,13 +83,16 @@ export async function groupStatus(
   const nodes = nodesOf(by)
   const found = await Promise.all(nodes.map(name => specsOf(by, name, group, waits, deadline)))
   const silent = nodes.filter((_, at) => found[at] === undefined)
-  const specs = new Map(found.flatMap(one => one ?? []).map(spec => [spec.member, spec]))
+  const all = found.flatMap(one => one ?? [])
+  const specs = new Map(all.map(({ seat }) => [seat.member, seat]))
   const refs = new Map<string, Ref<ReplicaBehavior>>()
+  // spare the name registry, which all keys share: a durable replica stays on the node that has reported it
+  for (const { seat, ref } of all) if (ref && seat.isDurable && seat.options.isKeyed) refs.set(seat.member, ref)
   const lookUp = async (member: string): Promise<void> => {
     const ref = await by.lookup(kind, member)
     if (ref !== undefined) refs.set(member, ref)
   }
-  await Promise.all([...specs.keys()].map(lookUp))
+  await Promise.all([...specs.keys()].filter(member => !refs.has(member)).map(lookUp))
   const reports = await Promise.all([...refs].map(async ([member, ref]) => ({ member, status: await statusOf(ref) })))
   // a replica that failed to start does not count as running; the next attempt to start it gets the error
   for (const { member, status } of reports) if (status === 'ended') refs.delete(member)
@@ -141,7 +144,8 @@ function distinct(replicas: readonly RunningReplica[]): RunningReplica[] {
 }
 /**
  * Like `findReplicas`, but if no replica runs, starts those that are stored on the nodes' disks. After a power failure
- * of all nodes, nothing else may start them.
+ * of all nodes, nothing else may start them. A key's are also started if too few run, as its supervisor may wait
+ * behind thousands of others.
  */
 export async function findOrStartReplicas(
   by: By,
@@ -149,10 +153,11 @@ export async function findOrStartReplicas(
   wanted?: 'all' | 'a majority',
 ): Promise<readonly RunningReplica[]> {
   const running = await findReplicas(by, group, wanted)
-  if (running.length > 0) return running
+  if (running.length > 0 && (running[0]!.seat.options.isKeyed !== true || isMajority(running))) return running
   const all = nodesOf(by).map(async name => {
     const onNode = await findNodeReplicas(by, name)
-    const stored = (await onNode?.with({ deadline: deadlineFor(by) }).ask.seats(group)) ?? []
+    const specs = (await onNode?.with({ deadline: deadlineFor(by) }).ask.seats(group)) ?? []
+    const stored = specs.filter(({ member }) => !running.some(({ seat }) => seat.member === member))
     await Promise.allSettled(stored.map(spec => startStored(by, spec)))
     return stored.length
   })
@@ -168,14 +173,14 @@ async function specsOf(
   group: string,
   waits: boolean,
   deadline: number,
-): Promise<readonly ReplicaSpec[] | undefined> {
+): Promise<readonly { seat: ReplicaSpec; ref?: Ref<ReplicaBehavior> }[] | undefined> {
   try {
     const registry = await findNodeReplicas(by, name)
     if (registry === undefined && !waits) return undefined
     const onNode = (registry ?? (await startRegistryInTime(by, name)))?.with({ deadline })
     if (onNode === undefined) return undefined
     const [running, specs] = await Promise.all([onNode.ask.running(group), onNode.ask.seats(group)])
-    return [...running.map(({ seat: spec }) => spec), ...specs]
+    return [...running, ...specs.map(seat => ({ seat }))]
   } catch (error) {
     // a permanent failure, such as a data folder that is in use
     if (error instanceof SpawnFailed) throw new GroupRefused(`${group}: ${error.message}`)

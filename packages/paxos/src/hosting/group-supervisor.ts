@@ -6,7 +6,9 @@
 // - It founds a group only if every node that is up reports having no data of it, and enough are up (founders.ts).
 // - It never removes a replica of another founding, whose data exists nowhere else.
 // - It keeps only what callers wait for. Each replica watches it, and spawns another supervisor if it is lost.
-// - The supervisor of a key that was only woken by its nodes stops once that key has nothing to do.
+// - The supervisor of a key that was only woken by its nodes stops once that key has nothing to do. That of a
+//   called key stops after the key's `idle` time (sleeping-keys.ts).
+// - Only a few keys of a thread are checked or repaired at a time (admission.ts).
 import {
   type AnyBehavior,
   type Behavior,
@@ -18,15 +20,20 @@ import {
   TroupeError,
 } from '@troupe/actors'
 import {
+  allSupport,
   clock,
   composed,
   declareTraits,
+  detached,
   findOrSpawn,
   registeredName,
   remainingTime,
+  retry,
   sites,
   spawnOnWorker,
 } from '@troupe/actors/hosting'
+import { inBackground } from './admission.ts'
+import { sleepingKeysOf } from './sleeping-keys.ts'
 import { foundGroup, noteDataNode, resumeFounding } from './placement/founding.ts'
 import { GroupRefused, isTransient } from './group-errors.ts'
 import { nodeReplicasOf, nodesOf } from './node-replicas.ts'
@@ -80,13 +87,24 @@ interface State {
   calmLooks?: number
   /** True if the error about two groups with this name has been logged. */
   isTwinTold?: boolean
+  /** The `idle` option of the latest `open` call for a key. */
+  idle?: number
+  /** How many checks have found a key asleep. */
+  emptyLooks?: number
+  /** True while a key's check waits behind those of other keys. */
+  isQueued?: boolean
+  /** True if the last check has found a reconfiguration in progress. */
+  isRepairing?: boolean
+  /** True if the last check has found at least half of the voters on nodes that are down. */
+  lacksMajority?: boolean
   /** The timer of the next `glance`, which runs a check if one is due. A membership change also causes a `glance`. */
   next: Timer | undefined
 }
 type SupervisorContext = Context<State, 'look' | 'glance' | 'heard'>
+type Opened = 'no majority' | undefined
 interface Handlers extends Record<string, (ctx: SupervisorContext, ...args: never[]) => unknown> {
-  open(ctx: SupervisorContext, requested: GroupSpec): Promise<Later<void>>
-  look(ctx: SupervisorContext): Promise<void>
+  open(ctx: SupervisorContext, requested: GroupSpec): Promise<Later<Opened>>
+  look(ctx: SupervisorContext, step?: unknown): void | Promise<boolean | void>
   glance(ctx: SupervisorContext): void | Promise<void>
   heard(ctx: SupervisorContext, isThere: boolean): void
   inspect(ctx: SupervisorContext): Promise<GroupReport>
@@ -109,18 +127,29 @@ const KEY_CHECK_INTERVAL_MS = 300_000
  * data of it, and they may only be busy.
  */
 const FOUNDING_DEADLINE_MS = 10_000
+/** How many checks in a row a key's repair may take before other keys have their turn. */
+const MAX_REPAIR_STEPS = 20
+/** After this many checks, the supervisor of a sleeping key expects no `open` any more. */
+const MAX_EMPTY_LOOKS = 5
+/** How long `inspect` waits for a key that has just woken to elect a leader. */
+const ELECTION_WAIT_MS = 1_000
 
 /**
- * The supervisor's behavior, called 'warden' on the wire. `inner` is the behavior of the group's replicas. It ignores
- * its options: a move between two nodes of 0.1.0 may have replaced them with those of another group.
+ * The supervisor's behavior, called 'warden' on the wire. `inner` is the behavior of the group's replicas. It takes
+ * only `isKeyed` from its options: a move between two nodes of 0.1.0 may have replaced them with those of another group.
  */
-const groupSupervisor = composed<GroupSpec, GroupSupervisor>(import.meta, 'warden', inner => {
+const groupSupervisor = composed<GroupSpec, GroupSupervisor>(import.meta, 'warden', (inner, { options }) => {
   const kind = inner as ReplicaKind
+  const isKey = options.isKeyed === true
+  const check = (ctx: SupervisorContext): void | Promise<void> =>
+    isKey && ctx.state.wanted.length === 0 ? queueCheck(ctx) : checkGroup(ctx, kind)
   return {
     state: () => ({ wanted: [], hasRun: false, missed: [], due: 0, nodes: '', next: undefined }),
     upgrade: (_from, old: State) => old, // it has the version of the user's behavior, but none of its state
     started(ctx) {
       sites(ctx, 'glance')
+      ctx.state.isQueued = false
+      ctx.state.emptyLooks = 0
       scheduleCheck(ctx, BUSY_CHECK_INTERVAL_MS) // the previous supervisor may have been lost with a node whose replicas need a restart
     },
     handlers: {
@@ -129,10 +158,12 @@ const groupSupervisor = composed<GroupSpec, GroupSupervisor>(import.meta, 'warde
        * failed attempt may be invalid.
        */
       async open(ctx, requested) {
-        const reply = ctx.later<void>()
+        const reply = ctx.later<Opened>()
         try {
           await open(ctx, kind, requested)
-          reply.resolve()
+          // a check before the election has ended would have to be repeated
+          if (isKey && !ctx.state.hasRun) scheduleCheck(ctx, DEGRADED_CHECK_INTERVAL_MS)
+          reply.resolve(ctx.state.lacksMajority === true ? 'no majority' : undefined)
         } catch (error) {
           const { cause } = error as Error
           // `cause` is why a replica could not start; neither that nor a lost node is a fault of the supervisor
@@ -142,13 +173,14 @@ const groupSupervisor = composed<GroupSpec, GroupSupervisor>(import.meta, 'warde
         }
         return reply
       },
-      look: ctx => checkGroup(ctx, kind),
+      /** Handles the end of a replica. With a number, runs that step of a queued check. */
+      look: (ctx, step) => (typeof step === 'number' ? runQueuedCheck(ctx, kind, step) : check(ctx)),
       /**
        * Runs a check only if it is due or the nodes have changed: a check queries all nodes, for each of many groups.
        */
       glance(ctx) {
         const { due, nodes } = ctx.state
-        if (clock(ctx) >= due || nodes !== nodesOf(ctx).join()) return checkGroup(ctx, kind)
+        if (clock(ctx) >= due || nodes !== nodesOf(ctx).join()) return check(ctx)
       },
       /**
        * Receives the result of starting the replica registry on a node that did not answer. On success, schedules a
@@ -159,7 +191,12 @@ const groupSupervisor = composed<GroupSpec, GroupSupervisor>(import.meta, 'warde
         if (isThere && clock(ctx) + delay < ctx.state.due) scheduleCheck(ctx, delay)
       },
       async inspect(ctx) {
-        return (await groupStatus(ctx, kind, groupNameOf(ctx))).report
+        const until = clock(ctx) + ELECTION_WAIT_MS
+        const report = await retry({ every: BUSY_CHECK_INTERVAL_MS }, async () => {
+          const status = await groupStatus(ctx, kind, groupNameOf(ctx))
+          return (!isKey || status.leader !== undefined || clock(ctx) > until) && status.report
+        })
+        return report!
       },
       /** Removes the replica on node `from`, and adds one on node `to`. Either may be undefined. */
       exchange(ctx, from, to) {
@@ -174,7 +211,7 @@ const groupSupervisor = composed<GroupSpec, GroupSupervisor>(import.meta, 'warde
     supervision: { onFault: 'resume' },
   }
 })
-declareTraits(groupSupervisor, { label: 'replica supervisor', internal: true })
+declareTraits(groupSupervisor, { label: 'replica supervisor', internal: true, expendable: ['look', 'open'] })
 
 const groupNameOf = (ctx: SupervisorContext): string => registeredName(ctx)!
 
@@ -182,16 +219,23 @@ async function open(ctx: SupervisorContext, kind: ReplicaKind, requested: GroupS
   const { group } = requested
   ctx.state.isOpened = true
   ctx.state.allowedNodes = requested.nodes
+  const { isKeyed, idle = Infinity } = requested.options
+  if (isKeyed === true) {
+    ctx.state.idle = idle
+    if (clock(ctx) + idle < ctx.state.due && ctx.state.isCalm === true) scheduleCheck(ctx, idle)
+  }
   // skip the health check if all replicas are known to run, as most callers only want to find the group
   if (ctx.state.isCalm === true) return
   let status = await groupStatus(ctx, kind, group, true)
   if (status.members.length === 0 && status.silent.length > 0)
     status = await groupStatus(ctx, kind, group, true, FOUNDING_DEADLINE_MS)
   if (status.members.length > 0) {
-    const { isKeyed } = requested.options // specs stored by older releases lack this option
-    const members = status.members.map(spec => ({ ...spec, options: { ...spec.options, ...(isKeyed && { isKeyed }) } }))
+    const current = isKeyed && { isKeyed, idle: requested.options.idle } // specs of older releases lack these options
+    const members = status.members.map(spec => ({ ...spec, options: { ...spec.options, ...current } }))
     const hasStarted = await startStopped(ctx, kind, { ...status, members })
-    return await resumeFounding(ctx, kind, hasStarted ? await groupStatus(ctx, kind, group) : status)
+    if (hasStarted) status = await groupStatus(ctx, kind, group)
+    ctx.state.lacksMajority = lacksMajority(status)
+    return await resumeFounding(ctx, kind, status)
   }
   const unreachable = [...status.silent, ...nodesOf(ctx).filter(name => !status.asked.includes(name))]
   if (unreachable.length > 0)
@@ -227,11 +271,30 @@ function scheduleCheck(ctx: SupervisorContext, ms: number): void {
   ctx.cancel(ctx.state.next)
   ctx.state.next = ctx.after(ms, 'glance')
 }
+/** Checks a key once it is its turn. The supervisor holds no turn meanwhile, so it can still answer and move. */
+function queueCheck(ctx: SupervisorContext): void {
+  ctx.state.isCalm = false
+  if (ctx.state.isQueued === true) return
+  ctx.state.isQueued = true
+  const self = detached(ctx.self as unknown as Ref<{ look(step: number): boolean }>).with({ deadline: Infinity })
+  let step = 0
+  // a repair keeps its permit between steps, or thousands of new replicas would run beside those that they replace
+  const run = (): Promise<unknown> =>
+    retry({ every: BUSY_CHECK_INTERVAL_MS }, async () => !(await self.ask.look(step++)))
+  inBackground(ctx, 'check', run).catch(() => {}) // the supervisor has stopped
+}
+/** Returns true if another step must follow. */
+async function runQueuedCheck(ctx: SupervisorContext, kind: ReplicaKind, step: number): Promise<boolean> {
+  const { state } = ctx
+  state.isQueued = false
+  await checkGroup(ctx, kind)
+  return (state.isQueued = state.isRepairing === true && step < MAX_REPAIR_STEPS)
+}
 async function checkGroup(ctx: SupervisorContext, kind: ReplicaKind): Promise<void> {
   const nodes = nodesOf(ctx).join()
   if (nodes !== ctx.state.nodes) ctx.state.unanswered = 0
   ctx.state.nodes = nodes
-  ctx.state.isCalm = false
+  ctx.state.isCalm = ctx.state.isRepairing = false
   scheduleCheck(ctx, DEGRADED_CHECK_INTERVAL_MS)
   try {
     await supervise(ctx, kind, groupNameOf(ctx))
@@ -245,7 +308,11 @@ async function supervise(ctx: SupervisorContext, kind: ReplicaKind, group: strin
   const requests = state.wanted.length
   const status = await groupStatus(ctx, kind, group)
   state.hasRun ||= status.running.length > 0
-  if (!state.hasRun) return
+  const isKey = status.members[0]?.options.isKeyed === true
+  // a replica may have spawned this supervisor just before its key went to sleep
+  if (!state.hasRun)
+    return isKey && state.isOpened !== true && ++state.emptyLooks! > MAX_EMPTY_LOOKS ? ctx.stop() : undefined
+  state.lacksMajority = lacksMajority(status)
   const isAnswered = status.silent.length === 0 && status.report.replicas.length === status.running.length
   state.unanswered = isAnswered ? 0 : (state.unanswered ?? 0) + 1
   if (retryDelay(state) > DEGRADED_CHECK_INTERVAL_MS && state.wanted.length === 0) scheduleCheck(ctx, retryDelay(state))
@@ -258,20 +325,27 @@ async function supervise(ctx: SupervisorContext, kind: ReplicaKind, group: strin
   const change = nextChange(ctx, group, status, requests)
   if (change === undefined && state.wanted.length > 0) return scheduleCheck(ctx, BUSY_CHECK_INTERVAL_MS)
   const { leader } = status
-  if (leader === undefined) return
+  if (leader === undefined) {
+    // only the return of a node can help, and that causes a check
+    if (isKey && state.lacksMajority && isComplete(status) && state.wanted.length === 0)
+      scheduleCheck(ctx, KEY_CHECK_INTERVAL_MS)
+    return
+  }
   const { voters } = leader
   const foreign = foreignMembers(ctx, leader.spec, status.members)
   const running = status.running.filter(member => !foreign.includes(member))
   const growsOn = leader.isGrowing ? await growthCandidates(ctx, leader.spec, voters) : []
   const step = nextStep({ voters, running, lost, growsOn }, change === undefined ? [] : [change])
   if (!isSure || step !== undefined) {
+    state.isRepairing = true
     state.unanswered = 0 // a repair takes several checks, and must not wait for the backoff between them
     scheduleCheck(ctx, BUSY_CHECK_INTERVAL_MS)
   } else if (isComplete(status) && state.wanted.length === 0) {
     if (canPassivate(ctx, status)) return await passivate(ctx, group, status)
     for (const { ref } of status.report.replicas) ctx.watch(ref, 'look')
     state.isCalm = true
-    scheduleCheck(ctx, leader.spec.options.isKeyed === true ? keyCheckDelay(state) : HEALTHY_CHECK_INTERVAL_MS)
+    if (status.report.replicas.some(one => one.isCalled === true)) state.isOpened = true
+    scheduleCheck(ctx, leader.spec.options.isKeyed === true ? keyCheckDelay(state, status) : HEALTHY_CHECK_INTERVAL_MS)
   }
   if (!isSure || step === undefined) return
   if (change !== undefined && step.do === 'change') state.wanted[0]!.isProposed = true
@@ -305,26 +379,41 @@ async function growthCandidates(
  * Returns the ms until the next check of a healthy keyed actor. If it was started only for pending work, not by a
  * caller, it is checked sooner, so that it can be passivated when done.
  */
-function keyCheckDelay(state: State): number {
-  state.calmLooks = (state.calmLooks ?? 0) + 1
-  return state.isOpened === true
-    ? KEY_CHECK_INTERVAL_MS
-    : Math.min(DEGRADED_CHECK_INTERVAL_MS * 2 ** (state.calmLooks - 1), KEY_CHECK_INTERVAL_MS)
+function keyCheckDelay(state: State, status: GroupStatus): number {
+  const looks = (state.calmLooks = (state.calmLooks ?? 0) + 1)
+  const uncalled = state.isOpened === true ? Infinity : DEGRADED_CHECK_INTERVAL_MS * 2 ** (looks - 1)
+  // a key that stays busy is checked less and less often, however short its idle time is
+  const idle = Math.max(idleOf(state, status) - idleTimeOf(status), DEGRADED_CHECK_INTERVAL_MS * looks)
+  return Math.min(uncalled, idle, KEY_CHECK_INTERVAL_MS)
 }
-/** True if a sharded entity that no program has spawned or called is idle on all replicas. */
-function canPassivate(ctx: SupervisorContext, { report: { replicas, decided } }: GroupStatus): boolean {
-  if (ctx.state.isOpened === true) return false
-  return replicas.every(one => one.isIdle === true && one.decided === decided)
+function idleOf({ idle }: State, { leader }: GroupStatus): number {
+  return leader!.spec.isDurable ? (idle ?? leader!.spec.options.idle ?? Infinity) : Infinity
+}
+const idleTimeOf = ({ report }: GroupStatus): number => Math.min(...report.replicas.map(({ idleFor = 0 }) => idleFor))
+
+/** True if a key has been idle for long enough on all replicas, or has nothing to do and was never called. */
+function canPassivate({ state, self }: SupervisorContext, status: GroupStatus): boolean {
+  const { replicas, decided } = status.report
+  if (replicas.some(one => one.decided !== decided)) return false
+  if (idleTimeOf(status) >= idleOf(state, status) && allSupport(self, 'sleepingKeys')) return true
+  // at the first check, the call that has woken the key may still be on its way
+  return state.isOpened !== true && state.calmLooks !== undefined && replicas.every(one => one.isIdle === true)
 }
 /**
  * Stops an idle keyed actor's replicas and this supervisor. Each replica stores when it must next run, and the next
- * call restarts them. If a last-moment call has set a timer, the supervisor stays and restarts them.
+ * call restarts them. If a last-moment call has left work, the supervisor stays and restarts them.
  */
-async function passivate(ctx: SupervisorContext, group: string, { report: { replicas } }: GroupStatus): Promise<void> {
-  await Promise.allSettled(replicas.map(({ ref }) => ref.stop()))
-  const ask = async ({ member }: { member: string }): Promise<unknown[]> =>
-    await askStore(await nodeReplicasOf(ctx, nodeOf(member)), { for: 'schedule', group })
-  if ((await Promise.all(replicas.map(ask))).flat().length === 0) return ctx.stop()
+async function passivate(ctx: SupervisorContext, group: string, status: GroupStatus): Promise<void> {
+  const idle = idleOf(ctx.state, status)
+  const sleep = async ({ member, ref }: GroupReport['replicas'][number]): Promise<boolean> => {
+    const node = nodeOf(member)
+    if (allSupport(ref, 'sleepingKeys'))
+      return await (await sleepingKeysOf(ctx, node)).ask.sleep(group, idle < Infinity ? idle : undefined)
+    await ref.stop()
+    return (await askStore(await nodeReplicasOf(ctx, node), { for: 'schedule', group })).length === 0
+  }
+  const asleep = await Promise.all(status.report.replicas.map(sleep))
+  if (!asleep.includes(false) && ctx.state.wanted.length === 0) return ctx.stop()
   ctx.state.isOpened = true
   scheduleCheck(ctx, 0)
 }
@@ -356,6 +445,11 @@ const ensureRegistry = (ctx: SupervisorContext, node: string): Promise<boolean> 
 function isComplete({ asked, silent, report: { voters, replicas } }: GroupStatus): boolean {
   const expected = voters.filter(voter => asked.includes(nodeOf(voter)))
   return silent.length === 0 && expected.every(voter => replicas.some(({ member }) => member === voter))
+}
+function lacksMajority({ asked, members, report: { voters } }: GroupStatus): boolean {
+  const present = voters.filter(voter => asked.includes(nodeOf(voter)))
+  // a replica without a disk may have moved away from the node in its name
+  return members[0]?.isDurable === true && voters.length > 0 && present.length * 2 <= voters.length
 }
 /**
  * Starts the members that exist but do not run, and returns whether there were any. Rejects if no replica runs

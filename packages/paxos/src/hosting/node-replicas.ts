@@ -22,6 +22,7 @@ import {
   StoreError,
   sites,
 } from '@troupe/actors/hosting'
+import { cachedLookup } from '@troupe/actors/internal'
 import { openStore } from '../disk/open-store.ts'
 import type { Store } from '../disk/store.ts'
 import { emptyStore, type Stored } from '../log/storage.ts'
@@ -202,11 +203,18 @@ export const nodeReplicas = behavior(import.meta, {
       { interleave: true },
     ]),
   ),
+  // a refused write would stop its replica. Each replica has one write at a time, and each search one query.
+  mailbox: { capacity: 2 ** 24, bytes: 2 ** 30 },
   supervision: { onFault: 'resume' },
 })
 export type NodeReplicas = typeof nodeReplicas
 // the expendable calls may be dropped: the caller then looks for the other replicas
-declareTraits(nodeReplicas, { label: 'replica registry', internal: true, expendable: ['running', 'seats', 'thread'] })
+declareTraits(nodeReplicas, {
+  label: 'replica registry',
+  internal: true,
+  expendable: ['running', 'seats', 'thread'],
+  essential: ['write', 'begins'],
+})
 
 export function stateOf(store: Store | undefined, folder = ''): RegistryState {
   const seats: ByGroup<ReplicaSpec> = new Map()
@@ -235,7 +243,8 @@ function put<T>(all: ByGroup<T>, { group, member }: ReplicaSpec, one: T): void {
 }
 /** True if the stored spec is up to date. Specs stored by older releases may lack `of` and `isKeyed`. */
 function isSpecCurrent(stored: ReplicaSpec | undefined, spec: ReplicaSpec): boolean {
-  return stored?.of === spec.of && stored?.options.isKeyed === spec.options.isKeyed
+  const { isKeyed, idle } = spec.options
+  return stored?.of === spec.of && stored?.options.isKeyed === isKeyed && stored?.options.idle === idle
 }
 /** Removes a member from the map. If its group is not `known`, searches all groups. */
 function remove<T>(all: ByGroup<T>, member: string, known?: string): void {
@@ -323,7 +332,7 @@ export const localNode = (by: Pick<Context, 'lookup'>): string => environmentOf(
 
 /** Returns a node's replica registry, or undefined if the node has none. */
 export function findNodeReplicas(by: Pick<Opener, 'lookup'>, name: string): Promise<Ref<NodeReplicas> | undefined> {
-  return by.lookup(nodeReplicas, nameFor(name))
+  return cachedLookup(by, nodeReplicas, nameFor(name))
 }
 /** Returns a node's replica registry, and spawns it if there is none. Rejects as a spawn does. */
 export async function nodeReplicasOf(by: By, name = localNode(by)): Promise<Ref<NodeReplicas>> {

@@ -1,8 +1,10 @@
 // What spawning `replicated(behavior)` does: it finds or starts the group's replicas, and creates the state once.
 //
 // Invariant: each step can be repeated, so an attempt that the loss of a node interrupts starts again from the top.
-import { ActorStopped, type AnyBehavior, type AnyRef, InvalidCall, type Ref } from '@troupe/actors'
+import { ActorStopped, type AnyBehavior, type AnyRef, Expired, InvalidCall, type Ref } from '@troupe/actors'
 import { clock, copyValue, type HostOptions, keyed, type Opener, retry } from '@troupe/actors/hosting'
+import type { KeyHostOptions } from '@troupe/actors/internal'
+import { OVERLOAD } from './client/overload.ts'
 import { isTransient } from './group-errors.ts'
 import { findReplicas, type ReplicaKind } from './group-status.ts'
 import { supervisorOf } from './group-supervisor.ts'
@@ -25,7 +27,7 @@ export async function openGroup(
   b: AnyBehavior,
   spec: Opening,
   init: unknown,
-  { name: group = spec.group, on, key }: HostOptions,
+  { name: group = spec.group, on, key, idle = Infinity, onStalled }: HostOptions & KeyHostOptions,
 ): Promise<AnyRef> {
   if (on !== undefined)
     throw new InvalidCall(
@@ -33,11 +35,17 @@ export async function openGroup(
     )
   const ownInit = copyValue(system, init) // `moved` bytes can be sent only once
   const until = clock(system) + OPEN_DEADLINE_MS
-  const options = { ...spec.options, ...(key !== undefined && { isKeyed: true as const }) }
+  const options = {
+    ...spec.options,
+    ...(key !== undefined && { isKeyed: true as const }),
+    ...(idle < Infinity && { idle }),
+  }
   const opened = await retry({ every: OPEN_RETRY_DELAY_MS }, async () => {
     try {
-      return await attempt(system, kind, b, { ...spec, group, options }, ownInit, key)
+      return await attempt(system, kind, b, { ...spec, group, options }, ownInit, key, onStalled)
     } catch (error) {
+      // a key has only waited behind other keys, and its callers have deadlines of their own
+      if (key !== undefined && error instanceof Expired && error.cause === OVERLOAD) return undefined
       // retry if a node was lost meanwhile, as others take over, or if this key's replicas have just been stopped as
       // idle
       const mayRetry = isTransient(error) || (key !== undefined && error instanceof ActorStopped)
@@ -54,9 +62,10 @@ async function attempt(
   { acceptReplay, ...spec }: Opening,
   init: unknown,
   key: string | undefined,
+  onStalled: (() => void) | undefined,
 ): Promise<AnyRef> {
   const supervisor = await supervisorOf(system, kind, spec)
-  await supervisor.with({ deadline: OPEN_DEADLINE_MS }).ask.open(spec)
+  if ((await supervisor.with({ deadline: OPEN_DEADLINE_MS }).ask.open(spec)) === 'no majority') onStalled?.()
   if (acceptReplay) await allowReplay(system, spec.group)
   const refs = keyed(system, b, groupProxy, spec.group)
   const first = refs.at(BEGIN) as unknown as Ref<{ begin(init: unknown, key?: string): boolean }>

@@ -12,18 +12,23 @@ import {
   clock,
   declareTraits,
   handlerOf,
+  isPlaceGone,
+  isWorking,
   type NumberedTell,
   ONCE,
   readCall,
   remainingTime,
+  retry,
   seal,
   type Sealed,
   sites,
+  stopIfIdle,
   supports,
   TELL_BATCH,
   unseal,
   writeCall,
 } from '@troupe/actors/hosting'
+import { keyForwarderOf } from '@troupe/actors/internal'
 import type { Ballot } from '../ballot.ts'
 import type { Outcome } from '../log/replica-events.ts'
 import {
@@ -31,16 +36,26 @@ import {
   countWaiting,
   type ProxyState,
   type ProxyContext,
+  isDormant,
   isIdle,
   initialProxyState,
   type PendingWrite,
   scheduleFlush,
   type WaitingCall,
 } from './client/calls.ts'
-import { DEADLINE_MARGIN_MS, expireCalls, fail, LEADER_TIMEOUT_MS, TICK_INTERVAL_MS } from './client/expiry.ts'
+import {
+  DEADLINE_MARGIN_MS,
+  expireCalls,
+  fail,
+  LEADER_TIMEOUT_MS,
+  nextExpiry,
+  TICK_INTERVAL_MS,
+} from './client/expiry.ts'
 import type { CallResult, Command } from './machine/command.ts'
 import { GroupRefused } from './group-errors.ts'
-import { findReplicas } from './group-status.ts'
+import { findOrStartReplicas } from './group-status.ts'
+import { noteContact, threadSilence } from './liveness.ts'
+import { noteRoundTrip, releasePermit, tryPermit, yieldPermit } from './client/permits.ts'
 import {
   followLeader,
   idOf,
@@ -48,6 +63,7 @@ import {
   isBetterLeader,
   isRuledOut,
   knowsAllReplicas,
+  lacksMajority,
   updateContacts,
   ruleOut,
   searchReplicas,
@@ -89,11 +105,18 @@ const SOLE_LEADER_TIMEOUT_MS = 3_000
  * directly again.
  */
 const DIRECT_RETRY_INTERVAL_MS = 5_000
+/** How much longer a key's leader may be silent while its thread answers other keys. */
+const BUSY_LEADER_GRACE_MS = 3_000
+/** The longest time between two ticks of a key's proxy that waits for a permit. */
+const QUEUED_TICK_INTERVAL_MS = 5_000
+/** How long a management call waits for a replica that has just started to find its supervisor. */
+const SUPERVISOR_WAIT = { every: 50, within: 1_000 }
 
 export const groupProxy = behavior(import.meta, {
   name: 'way to replicas',
   state: initialProxyState,
   stopping(ctx) {
+    releasePermit(ctx)
     for (const call of [...ctx.state.pending.values(), ...ctx.state.backlog]) reportStopped(ctx, call)
   },
   handlers: {
@@ -109,6 +132,7 @@ export const groupProxy = behavior(import.meta, {
       const isRead = asked && (key === STALE || (key === CALL && state.readonly.has(handler)))
       admit(ctx)
       if (isIdle(state)) state.lastContactAt = clock(ctx)
+      if (key === BEGIN && args[1] !== undefined) state.isKeyed = true
       // log the entity key before the command that creates the state, as the initial state may depend on it
       if (key === BEGIN && args[1] !== undefined) enqueueOwn(ctx, ['key', args[1] as string])
       if (method === FOLLOW && allReplicasFollowReadonly(ctx)) args.push(true)
@@ -181,6 +205,7 @@ export const groupProxy = behavior(import.meta, {
     ): void {
       const { state } = ctx
       const from = ctx.sender?.id
+      if (state.isKeyed && !isRelayed && from !== undefined) noteContact(ctx, ctx.sender!)
       const isItself = from === idOf(leader)
       const isAsked = from === idOf(state.leader)
       // switch if a better leader is offered, or if the leader has restarted and so has lost the calls sent to it
@@ -188,6 +213,7 @@ export const groupProxy = behavior(import.meta, {
         all.length === 0 && leader !== undefined && isBetterLeader(ctx, leader, isItself, isRelayed, ballot)
       if (isAsked ? state.incarnation !== 0 && state.incarnation !== incarnation : isOffered)
         followLeader(ctx, leader, isRelayed && isItself)
+      if (isOffered && isItself && !isAsked) state.isStalled = false
       if (from === idOf(state.leader)) {
         state.incarnation = incarnation
         if (!isRelayed) state.isCutOff = false
@@ -198,9 +224,16 @@ export const groupProxy = behavior(import.meta, {
         state.lastContactAt = clock(ctx)
         state.window.fit(writeCost, readCost)
       }
+      const { session, answeredAt } = state
       let isLost = false
       for (const response of all) isLost = handleResponse(ctx, response) || isLost
       paceTells(ctx)
+      if (state.isKeyed) {
+        if (isAsked && session === 0 && state.session !== 0)
+          noteRoundTrip(ctx, ctx.sender!, clock(ctx) - state.openingAt)
+        if (state.answeredAt !== answeredAt || countWaiting(state) === 0) yieldPermit(ctx)
+        if (isIdle(state)) cancelTick(ctx)
+      }
       if (isLost && isAsked) handleRedirect(ctx, ctx.sender as unknown as Ref<ReplicaEndpoint>, leader)
       else if (state.isHeld) scheduleFlush(ctx)
     },
@@ -217,15 +250,19 @@ export const groupProxy = behavior(import.meta, {
     /** The periodic tick while calls wait: expires calls, and detects a silent leader. */
     look(ctx): void {
       const { state } = ctx
-      state.isTickScheduled = false
+      cancelTick(ctx)
       expireCalls(ctx)
       if (state.receivedReplies.length > 0) enqueueOwn(ctx, ['heard', state.receivedReplies.splice(0)])
       const now = clock(ctx)
       state.refusal = undefined
       paceTells(ctx)
-      if (isIdle(state)) return
-      const silence = now - state.lastContactAt
+      if (isIdle(state) || isDormant(state)) return releasePermit(ctx)
       retryStaleReads(state, now)
+      if (!tryPermit(ctx)) {
+        sendStaleReads(state)
+        return scheduleTick(ctx, Math.max(TICK_INTERVAL_MS, Math.min(nextExpiry(state) - now, QUEUED_TICK_INTERVAL_MS)))
+      }
+      const silence = leaderSilence(ctx, now)
       searchMissingReplicas(ctx, now)
       if (state.leader !== undefined && silence > (state.size === 1 ? SOLE_LEADER_TIMEOUT_MS : LEADER_TIMEOUT_MS)) {
         state.isCutOff = true
@@ -234,8 +271,9 @@ export const groupProxy = behavior(import.meta, {
       else if (silence > LEADER_INQUIRY_MS && countWaiting(state) > 0) {
         // ask who leads less often as the silence grows: replicas announce a new leader anyway, and may only be busy
         if (now - state.inquiredAt > silence / 2) askForLeader(ctx, now)
-      } else if (silence > LEADER_TIMEOUT_MS / 2 && state.deferred.size > 0)
+      } else if (now - state.lastContactAt > LEADER_TIMEOUT_MS / 2 && state.deferred.size > 0)
         state.leader?.tell.waits([...state.deferred.keys()])
+      if (state.isKeyed && state.permit === undefined) return scheduleTick(ctx, LEADER_TIMEOUT_MS / 3) // only deferred replies wait
       scheduleFlush(ctx) // resend the calls that the leader refused because its queue was full
       scheduleTick(ctx)
     },
@@ -244,20 +282,30 @@ export const groupProxy = behavior(import.meta, {
       state.isSearching = false
       const fresh = updateContacts(ctx, found)
       if (found.length === 0) return
+      state.isKeyed ||= found[0]!.seat.options.isKeyed === true
       state.readonly = new Set(found[0]!.readonly)
-      if (hasUnsentStaleRead(state)) scheduleFlush(ctx)
+      if (state.isKeyed || hasUnsentStaleRead(state)) scheduleFlush(ctx)
       if (state.leader !== undefined) {
         for (const replica of fresh) replica.tell.leads()
         return
       }
       const now = clock(ctx)
-      // if the proxy cannot reach the leader, trying a follower is useless, as it would redirect to that same leader
-      const untried = state.isCutOff ? [] : found.filter(({ ref }) => !isRuledOut(ctx, ref))
+      // if the proxy cannot reach the leader, trying a follower is useless, as it would redirect to that same leader;
+      // a key saves the messages of a wrong guess
+      const untried = state.isCutOff || state.isKeyed ? [] : found.filter(({ ref }) => !isRuledOut(ctx, ref))
       if (untried.length > 0) followLeader(ctx, untried[Math.floor(ctx.random() * untried.length)]!.ref)
       // a newly found replica does not know this proxy yet, so subscribe to its leader announcements
       else if (fresh.length > 0 || now - state.inquiredAt > LEADER_TIMEOUT_MS) askForLeader(ctx, now)
     },
     ended(ctx, id: string, _how: Ended): void {
+      const { state } = ctx
+      const isUnused = state.isKeyed && isIdle(state) && idOf(state.leader) === id && !isWorking(ctx)
+      // the key has probably gone to sleep, and the next call spawns its proxies again
+      if (isUnused && !isPlaceGone(ctx, state.leader!)) {
+        const forwarder = keyForwarderOf(ctx)
+        if (forwarder !== undefined) stopIfIdle(ctx, forwarder).catch(() => {}) // the system is closing
+        return ctx.stop()
+      }
       ruleOut(ctx, id)
       if (idOf(ctx.state.leader) === id) followLeader(ctx, undefined)
     },
@@ -278,6 +326,14 @@ declareTraits(groupProxy, {
   expendable: ['answers', 'settled'],
 })
 
+/** Returns the ms for which the leader has been silent. That of a key is judged by its whole thread, for a while. */
+function leaderSilence(ctx: ProxyContext, now: number): number {
+  const { isKeyed, isRelayed, leader, lastContactAt } = ctx.state
+  const silence = now - lastContactAt
+  if (!isKeyed || isRelayed) return silence
+  return Math.max(Math.min(silence, threadSilence(ctx, leader)), silence - BUSY_LEADER_GRACE_MS)
+}
+
 /** A replica of release 0.4 would report a change, and so diverge. One that is away may come back with that release. */
 function allReplicasFollowReadonly(ctx: ProxyContext): boolean {
   if (ctx.state.size === 0 || !knowsAllReplicas(ctx)) return false
@@ -295,8 +351,8 @@ function callSupervisor(ctx: ProxyContext, method: string, args: readonly unknow
   const end = clock(ctx) + remainingTime(ctx)
   const { group } = ctx.state
   const go = async (): Promise<unknown> => {
-    for (const { ref } of await findReplicas(ctx, group)) {
-      const supervisor = await ref.ask.warden().catch(() => undefined)
+    for (const { ref } of await findOrStartReplicas(ctx, group)) {
+      const supervisor = await retry(SUPERVISOR_WAIT, () => ref.ask.warden()).catch(() => undefined)
       const asks = supervisor?.with({ deadline: end - clock(ctx) }).ask as Methods | undefined
       if (asks !== undefined) return await asks[method]!(...args)
     }
@@ -310,10 +366,17 @@ function callSupervisor(ctx: ProxyContext, method: string, args: readonly unknow
 }
 
 // ── the queue ───────────────────────────────────────────────────────────────────────────────────────────────────
-function scheduleTick(ctx: ProxyContext): void {
-  if (ctx.state.isTickScheduled) return
-  ctx.state.isTickScheduled = true
-  ctx.after(TICK_INTERVAL_MS, 'look')
+/** Schedules a tick in `ms`, unless one is due sooner. */
+function scheduleTick(ctx: ProxyContext, ms = TICK_INTERVAL_MS): void {
+  const { state } = ctx
+  if (state.tick !== undefined && (!state.isKeyed || state.tickAt <= clock(ctx) + ms)) return
+  ctx.cancel(state.tick)
+  state.tick = ctx.after(ms, 'look')
+  state.tickAt = clock(ctx) + ms
+}
+function cancelTick(ctx: ProxyContext): void {
+  ctx.cancel(ctx.state.tick)
+  ctx.state.tick = undefined
 }
 function enqueue(
   ctx: ProxyContext,
@@ -349,22 +412,34 @@ function enqueueOwn(ctx: ProxyContext, command: Command): void {
 
 function send(ctx: ProxyContext): void {
   const { state } = ctx
-  const { leader, pending, reading, contacts } = state
-  for (const [number, read] of reading) {
-    if (!read.isStale || read.isSent || contacts.length === 0) continue
-    read.isSent = true
-    contacts[read.tries % contacts.length]!.tell.read(number, read.query, true)
+  const { leader, pending } = state
+  sendStaleReads(state)
+  if (state.size === 0) state.isKeyed ||= keyForwarderOf(ctx) !== undefined
+  if (state.isKeyed) {
+    if (isDormant(state)) return releasePermit(ctx)
+    if (!tryPermit(ctx)) return
+    if (lacksMajority(ctx)) searchMissingReplicas(ctx, clock(ctx))
+    if (state.owesInquiry) askForLeader(ctx, clock(ctx))
+    scheduleTick(ctx)
   }
   if (leader === undefined) return searchReplicas(ctx)
   numberWrites(ctx)
   if (pending.size > 0 && state.session === 0) {
     if (state.isOpening) return
     state.isOpening = true
+    state.openingAt = clock(ctx)
     return leader.tell.open(0)
   }
   const held = sendWrites(ctx, leader)
   const hasMoreReads = sendReads(ctx, leader, held)
   state.isHeld = held < Infinity || hasMoreReads
+}
+function sendStaleReads({ reading, contacts }: ProxyState): void {
+  for (const [number, read] of reading) {
+    if (!read.isStale || read.isSent || contacts.length === 0) continue
+    read.isSent = true
+    contacts[read.tries % contacts.length]!.tell.read(number, read.query, true)
+  }
 }
 /** Gives numbers to the writes of the backlog for which the window has room. */
 function numberWrites(ctx: ProxyContext): void {

@@ -19,6 +19,8 @@ export interface GroupOptions {
    * replicas restart only when they are called or have work to do.
    */
   readonly isKeyed?: true | undefined
+  /** For a key: after how many ms without a call it sleeps. The latest spawn sets it, so it can change. */
+  readonly idle?: number | undefined
 }
 export interface ReplicaSpec {
   readonly group: string

@@ -21,6 +21,8 @@ import { startStored } from './group-status.ts'
 import { nodeReplicasOf, STARTER_NAME } from './node-replicas.ts'
 import { regrowthWatch } from './regrowth-watch.ts'
 import type { ReplicaSpec } from './replica-spec.ts'
+import { sleepingKeysOf } from './sleeping-keys.ts'
+import { WAKE_AHEAD_MS } from './storage/wake-notes.ts'
 import { askStore, type ScheduledStart } from './storage/store-queries.ts'
 
 interface State {
@@ -41,10 +43,6 @@ const MAX_RETRY_DELAY_MS = 30_000
  * The actor that starts stored replicas on schedule wakes at least this often, as the wall clock may jump meanwhile.
  */
 const MAX_SLEEP_MS = 30_000
-/**
- * A stopped replica is started this long before its actor's next timer is due, so that the group has a leader by then.
- */
-const WAKE_AHEAD_MS = 1_000
 /** Limits concurrent starts, so that a group that is opened now does not wait behind thousands of others. */
 const MAX_CONCURRENT_STARTS = 8
 
@@ -84,6 +82,7 @@ startsWithNode(replicaStarter)
 
 async function loadSchedule(ctx: StarterContext): Promise<ScheduledStart[]> {
   const onNode = await nodeReplicasOf(ctx)
+  if (await askStore(onNode, { for: 'shares keys' })) await sleepingKeysOf(ctx)
   return (await askStore(onNode, { for: 'schedule' })).toSorted((a, b) => b.at - a.at)
 }
 const startTime = (start: ScheduledStart | undefined): number => (start?.at ?? Infinity) - WAKE_AHEAD_MS

@@ -103,6 +103,21 @@ export class Election {
   won(): void {
     this.#leadsOn = true
   }
+  /**
+   * Follows a ballot that a quorum has promised, without waiting for the end of the round, and gives up any other
+   * candidacy. Returns false if this replica follows it already.
+   */
+  follow(ballot: Ballot): boolean {
+    const isNew = compareBallots(ballot, this.#follows) !== 0
+    if (isNew && ballot.node !== this.#member) this.#ballot = { ...this.#ballot, round: 0 }
+    this.#known = this.#follows = ballot
+    this.#ended = undefined
+    return isNew
+  }
+  /** Returns a member's answer in this round. */
+  answerOf(member: string): Alive | undefined {
+    return this.#answers.get(member)
+  }
   /** True if this heartbeat round needs no more answers: a quorum has answered, and so has the current leader. */
   isSettled({ members, leads }: ElectionView): boolean {
     if (!isVoter(members, this.#member)) return true

@@ -51,6 +51,10 @@ export class Leadership<Command, Reply> {
   get isCatchingUp(): boolean {
     return this.#proposer?.isLeading === true && this.#decided < this.#proposer.recovered
   }
+  /** True if this replica leads, and an entry or a read waits for a quorum. */
+  get awaitsQuorum(): boolean {
+    return this.#proposer?.isLeading === true && (this.#decided < this.#proposer.last || this.#reads.size > 0)
+  }
   get acked(): ReadonlyMap<string, number> {
     return this.#proposer?.acked ?? new Map()
   }

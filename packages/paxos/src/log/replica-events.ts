@@ -131,6 +131,12 @@ export interface ReplicaOptions<Command, Reply> {
   readonly storedAge?: StampAge | undefined
   /** After how many ms of silence a leader is replaced. @default 1,000 */
   readonly electionTimeout?: number
+  /**
+   * For a host of many logs: returns the ms since the host last received a message from a member's host, in any log.
+   * With this option, the replica sends heartbeats only after `wanted` or `gone`, or if a request makes no progress.
+   * @default none: heartbeats run during requests, and for ten election timeouts after them
+   */
+  readonly silenceOf?: (member: string) => number
   /** How a leader makes sure that it still leads before it answers a read. @default `'quorum'` */
   readonly reads?: ReadMode
   /** The limits of client sessions. @default 10,000 sessions, one hour */

@@ -8,7 +8,7 @@
 // - A replica that gives up a ballot leads again only with a later one.
 import { type Ballot, compareBallots } from '../ballot.ts'
 import { PeerProgress, RollbackCheck } from './rollback.ts'
-import { Election, type ElectionView } from './election.ts'
+import { Election, type ElectionView, type Verdict } from './election.ts'
 import { Leadership } from './leadership.ts'
 import { Learner } from './learner.ts'
 import { LogAcceptor } from './acceptor.ts'
@@ -28,6 +28,7 @@ import { founders, isVoter } from '../membership.ts'
 import type { Vote } from '../decree/messages.ts'
 import { Outbox } from './outbox.ts'
 import { unknownMessage } from '../paxos-error.ts'
+import { Quiescence } from './quiescence.ts'
 import { Freshness, Lease } from './reads.ts'
 import {
   DEFAULTS,
@@ -35,10 +36,14 @@ import {
   type ReplicaEvent,
   type ReplicaOptions,
   type ReplicaStatus,
+  type RequestId,
 } from './replica-events.ts'
 import { Rounds } from './rounds.ts'
 import { type Snapshot, StateMachine } from './state-machine.ts'
 import { emptyStore, type Stored } from './storage.ts'
+
+/** How long a quiescent replica holds a stale read while it asks the leader whether its state is current. */
+const STALE_READ_WAIT_MS = 20
 
 /**
  * One replica of a log that several nodes agree on (Multi-Paxos). It has no network, disk or clock: the host calls
@@ -56,6 +61,10 @@ export class Replica<Command, Reply> {
   readonly #outbox = new Outbox<Command, Reply>()
   readonly #leadership: Leadership<Command, Reply>
   readonly #rounds: Rounds
+  /** Set if the replica is one of many, and runs rounds of heartbeats only on demand. */
+  readonly #quiescence: Quiescence | undefined
+  /** The stale reads that a quiescent replica holds, oldest first. */
+  readonly #staleReads: { readonly id: RequestId; readonly query: Command; readonly until: number }[] = []
   readonly #rollback: RollbackCheck
   readonly #progress = new PeerProgress()
   /** If the replica started from a copied disk or a restored backup, the last decided slot on that disk. */
@@ -117,13 +126,21 @@ export class Replica<Command, Reply> {
       outbox: this.#outbox,
       limits: this.#options,
     })
+    this.#quiescence = options.silenceOf && new Quiescence(this.#options.electionTimeout, now)
+    const mayIdle = reads === 'quorum' && this.#quiescence === undefined
     // in a new log, the other replicas wait for the first founder, which may start a little later
-    this.#rounds = new Rounds(this.#options.electionTimeout, now, isFirst || !isNew, reads === 'quorum')
+    this.#rounds = new Rounds(this.#options.electionTimeout, now, isFirst || !isNew, mayIdle)
   }
 
   /** When to call `step` with a `tick` next, by the same clock as `now`. */
   get deadline(): number {
-    return this.#rounds.next
+    if (this.#quiescence === undefined) return this.#rounds.next
+    const { until = this.#rounds.next, checkAt } = this.#quiescence
+    return Math.min(until, checkAt, this.#staleReads[0]?.until ?? Infinity)
+  }
+  /** Whether the log has entries that this replica does not know to be decided. */
+  get hasUndecided(): boolean {
+    return this.#decided < this.#learner.log.end
   }
   /** Whether this replica leads. */
   get isLeading(): boolean {
@@ -135,7 +152,7 @@ export class Replica<Command, Reply> {
   }
   /** Whether this replica is a voter that reached neither a quorum nor a leader in the last round of heartbeats. */
   get lacksQuorum(): boolean {
-    return this.#isVoter && !this.#election.reachesQuorum && !this.#wasLed
+    return this.#isVoter && !this.#election.reachesQuorum && !this.#wasLed && !this.#election.isFollowing
   }
   /** The replica that leads, as far as this one knows. */
   get leader(): string | undefined {
@@ -199,17 +216,24 @@ export class Replica<Command, Reply> {
    * incarnation. A jump costs time; with a lease it can make reads stale (`ReadMode`).
    */
   step(event: ReplicaEvent<Command>, now: number): ReplicaEffect<Command, Reply>[] {
-    if (wantsLog(event)) this.#wake(now)
+    const quiescence = this.#quiescence
+    if (quiescence !== undefined) this.#requestRounds(quiescence, event, now)
+    else if (wantsLog(event)) this.#wake(now)
     if (event.on === 'message') this.#receive(event.from, event.message, now)
     else if (event.on === 'tick') this.#tick(now)
     else if (event.on === 'gone') this.#gone(event.member, now)
     else if (event.on === 'read' && event.isStale === true) {
-      const reply = this.#learner.query(event.query, this.#clock.timeAt(now))
-      this.#outbox.reply(event.id, { kind: 'read', reply, age: this.#freshness.age(now) })
+      if (quiescence === undefined) this.#answerStale(event, now)
+      else this.#staleReads.push({ ...event, until: now + (this.#election.isFollowing ? STALE_READ_WAIT_MS : 0) })
     } else if (event.on !== 'wanted') this.#leadership.handleRequest(event, now)
     if (!this.#rollback.isSure) this.#checkRollback()
     this.#leadership.propose(now)
+    if (quiescence !== undefined) this.#runTimers(quiescence, now)
     return this.#outbox.take()
+  }
+  #answerStale({ id, query }: { readonly id: RequestId; readonly query: Command }, now: number): void {
+    const reply = this.#learner.query(query, this.#clock.timeAt(now))
+    this.#outbox.reply(id, { kind: 'read', reply, age: this.#freshness.age(now) })
   }
 
   /** Takes a snapshot now, if anything has been decided since the last one. Returns the effects to carry out. */
@@ -307,6 +331,7 @@ export class Replica<Command, Reply> {
     this.#isLed ||= from !== this.#member
     this.#lease.hold(ballot, now)
     this.#outbox.setLeader(ballot.node)
+    if (this.#quiescence !== undefined && this.#mayQuiesce && this.#election.follow(ballot)) this.#quiesce(true, now)
     const { record, upTo, isMissing } = answer
     // entries may be hours old if they are decided already, or if a new leader repeats them before its first probe
     if (record?.votes !== undefined && upTo > decided && probe > 0) this.#clock.observe(timeAfter(entries.at(-1)!), now)
@@ -374,6 +399,7 @@ export class Replica<Command, Reply> {
     this.#leadership.broadcastProbe()
     this.#outbox.add({ do: 'members', members: this.#learner.state.members })
     this.#lease.release()
+    this.#quiescence?.requestLeader(now)
     this.#clock.forgetNonVoters()
     this.#progress.keep(this.#learner.state.members)
     if (!this.#rollback.isSure) this.#rollback.begin()
@@ -386,9 +412,18 @@ export class Replica<Command, Reply> {
   #tick(now: number): void {
     // the check whether this replica's disk is an old copy needs every voter's heartbeat answer, so leave idle mode
     if (this.#rollback.asks) this.#rounds.wake(now)
-    if (!this.#rounds.isOver(now, this.#election.isSettled(this.#view))) return
+    if (this.#quiescence?.until !== undefined) return
+    const isSettled = this.#election.isSettled(this.#view)
+    const isDue = now >= this.#rounds.next
+    if (!this.#rounds.isOver(now, isSettled, !isSettled && this.#awaitsBusyHost)) {
+      if (isDue && this.#quiescence !== undefined) this.#rounds.awaitAnswer(now)
+      return
+    }
     this.#endRound(now)
     this.#leadership.adjustClock(now)
+    if (this.#quiescence?.until === undefined) this.#startRound(now)
+  }
+  #startRound(now: number): void {
     this.#wasLed = this.#isLed
     this.#isLed = false
     this.#fetched = -1
@@ -408,7 +443,11 @@ export class Replica<Command, Reply> {
   }
   #gone(member: string, now: number): void {
     // a leader of less than one round is known from its `accept` messages, but the election does not follow it yet
-    if (this.#election.gone(member, this.#outbox.leader === member)) this.#rounds.hurry(now)
+    if (this.#election.gone(member, this.#outbox.leader === member)) {
+      this.#rounds.hurry(now)
+      // judge by the answers of the last round, however old, so that the next leader campaigns at once
+      if (this.#quiescence !== undefined) this.#quiescence.until = undefined
+    }
     this.#tick(now)
   }
   #endRound(now: number): void {
@@ -419,6 +458,7 @@ export class Replica<Command, Reply> {
     if (ballot !== undefined && !goesOn) this.#leadership.stepDown()
     const isMissedAgain = this.#isMissed && verdict.kind === 'none'
     this.#isMissed = isFollowing && verdict.kind === 'none'
+    if (this.#quiescence !== undefined && this.#tryQuiesce(this.#quiescence, verdict, now)) return
     // a leader that misses one heartbeat round may only be busy; after two, hurry the election of the next
     if (isMissedAgain) return this.#rounds.hurry(now)
     if (verdict.kind === 'none') return void this.#rounds.wake(now)
@@ -449,6 +489,78 @@ export class Replica<Command, Reply> {
       ...(this.#copied === this.#decided ? { isCopy: true } : {}),
       ...(heard && { heard }),
     }
+  }
+
+  // ── rounds on demand (quiescence.ts) ──────────────────────────────────────────────────────────────────────────
+  /** A learner, and a replica that lacks data or must give up leading, depend on their rounds. */
+  get #mayQuiesce(): boolean {
+    return this.#isVoter && this.isWhole && !this.abstains
+  }
+  /** True if the round lacks an answer that the leader's term depends on, from a host that answers in other logs. */
+  get #awaitsBusyHost(): boolean {
+    if (this.#quiescence === undefined || !this.#election.isFollowing) return false
+    const needed = this.#leadership.ballot === undefined && this.leader !== undefined ? [this.leader] : this.voters
+    return needed.some(member => this.#election.answerOf(member) === undefined && this.#isHostAlive(member, 0.5))
+  }
+  #isHostAlive(member: string | undefined, withinTimeouts: number): boolean {
+    const { silenceOf, electionTimeout } = this.#options
+    return member !== undefined && member !== this.#member && silenceOf!(member) < withinTimeouts * electionTimeout
+  }
+  #requestRounds(quiescence: Quiescence, event: ReplicaEvent<Command>, now: number): void {
+    const { electionTimeout, reads = 'quorum' } = this.#options
+    if (event.on === 'tick') return
+    if (event.on === 'message') {
+      if (event.message.kind === 'prepare') quiescence.requestLeader(now)
+      else if (event.message.kind === 'heartbeat' && event.message.stirs === true) quiescence.requestRound(now)
+    } else if (event.on === 'gone' || event.on === 'reconfigure') {
+      this.#wakesOthers = true // a change of members needs a recent heartbeat from each voter
+      quiescence.requestLeader(now)
+    } else if (event.on === 'read' && (event.isStale === true || (reads !== 'quorum' && this.isLeading))) {
+      // a round renews the age of the state, and the lease
+      if (now - this.#rounds.at >= electionTimeout / 2) quiescence.requestRound(now)
+    } else if (!this.isLeading && !(this.#election.isFollowing && this.#isHostAlive(this.leader, 0.1)))
+      quiescence.requestLeader(now)
+  }
+  #runTimers(quiescence: Quiescence, now: number): void {
+    const leadership = this.#leadership
+    if (now >= quiescence.checkAt) {
+      quiescence.checkAt = Infinity
+      if (leadership.awaitsQuorum && this.#decided === quiescence.decidedBefore) quiescence.requestLeader(now)
+      else if (this.#decided > quiescence.announced) {
+        quiescence.announced = this.#decided
+        leadership.afterRound(now)
+      }
+    }
+    const mustCheck = leadership.awaitsQuorum || (this.isLeading && this.#decided > quiescence.announced)
+    if (mustCheck && quiescence.checkAt === Infinity) quiescence.scheduleCheck(this.#decided, now)
+    if (quiescence.until !== undefined && (now >= quiescence.until || !this.#mayQuiesce)) {
+      quiescence.until = undefined
+      leadership.afterRound(now)
+      this.#startRound(now)
+    }
+    const isFresh = this.#freshness.age(now) <= this.#options.electionTimeout
+    if (this.#staleReads.length > 0 && (isFresh || now >= this.#staleReads[0]!.until))
+      for (const read of this.#staleReads.splice(0)) this.#answerStale(read, now)
+  }
+  /** After a round: stops the rounds if the log has a leader, or nobody needs one. Otherwise asks the others to join in. */
+  #tryQuiesce(quiescence: Quiescence, { kind, ballot }: Verdict, now: number): boolean {
+    if (this.#isMissed) quiescence.requestLeader(now)
+    const isLed =
+      kind === 'follow'
+        ? this.leader === ballot.node &&
+          compareBallots(ballot, this.#acceptor.promised) === 0 &&
+          this.#decided >= this.#election.answerOf(ballot.node)!.decided
+        : this.isLeading
+    if (!isLed && (kind === 'lead' || quiescence.needsLeader(this.#election.reachesQuorum, now)))
+      this.#wakesOthers = this.#isVoter
+    else if (!this.#mayQuiesce) this.#wakesOthers = this.#isVoter && this.#election.reachesQuorum
+    else if (!this.#wakesOthers) this.#quiesce(isLed, now)
+    return quiescence.until !== undefined
+  }
+  #quiesce(hasLeader: boolean, now: number): void {
+    this.#isMissed = false
+    this.#rounds.endShortRounds()
+    this.#quiescence!.enter(hasLeader, now)
   }
 
   // ── detecting a disk that was rolled back ─────────────────────────────────────────────────────────────────────

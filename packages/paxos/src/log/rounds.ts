@@ -47,6 +47,8 @@ export class Rounds {
    */
   #quietRounds = 0
   readonly #mayIdle: boolean
+  /** While a round waits for answers without polling: when it began to wait. The next answer makes it due again. */
+  #waitsSince = Infinity
 
   constructor(electionTimeout: number, now: number, hurries: boolean, mayIdle = false) {
     this.#mayIdle = mayIdle
@@ -82,18 +84,25 @@ export class Rounds {
   get next(): number {
     return this.#next
   }
-  /** True if the current round has ended. `isSettled` means that no answer is missing. */
-  isOver(now: number, isSettled: boolean): boolean {
+  /** True if the current round has ended. `isSettled` means that no answer is missing, `isBusy` that one will come. */
+  isOver(now: number, isSettled: boolean, isBusy = false): boolean {
     // a clock that has gone back would otherwise prolong the round
     if (now < this.at) return true
     if (now < this.#next) return false
-    const needed = Math.min(2 * Math.max(this.#slowest, this.#slowestBefore), MAX_SLOW_FACTOR * this.#normalMs)
+    const expected = isBusy ? Infinity : 2 * Math.max(this.#slowest, this.#slowestBefore)
+    const needed = Math.min(expected, MAX_SLOW_FACTOR * this.#normalMs)
     const end = this.at + Math.max(this.#normalMs, needed)
     if (isSettled || now >= end) return true
     this.#next = Math.min(now + (this.#short > 0 ? this.#normalMs / SHORT_ROUNDS : this.#normalMs / 4), end)
     return false
   }
+  /** After `isOver` has returned false: asks for no tick until an answer arrives, or the normal length has passed. */
+  awaitAnswer(now: number): void {
+    this.#waitsSince = now
+    this.#next = Math.max(this.#next, this.at + this.#normalMs)
+  }
   begin(now: number): void {
+    this.#waitsSince = Infinity
     this.#slowestBefore = Math.max(this.#slowest, this.#slowestBefore / 2)
     this.#slowest = 0
     this.#startTimes = [now, ...this.#startTimes.slice(0, TRACKED_ROUNDS - 1)]
@@ -107,6 +116,7 @@ export class Rounds {
   }
   /** Records the latency of an answer to the heartbeat of `ago` rounds ago. */
   answered(ago: number, now: number): void {
+    this.#next = Math.min(this.#next, Math.max(now, this.#waitsSince))
     const begun = this.#startTimes[ago]
     if (begun !== undefined) this.#slowest = Math.max(this.#slowest, now - begun)
   }

@@ -16,6 +16,8 @@ export interface RunOptions {
   readonly drift?: number
   /** Whether hosts have the real store; three in ten runs do by themselves. */
   readonly hasStore?: boolean
+  /** Whether replicas send heartbeats only on demand, as those of keys do. */
+  readonly isQuiescent?: boolean
 }
 export interface Ran {
   readonly operations: number
@@ -28,7 +30,7 @@ export interface Ran {
   readonly restored: number
 }
 
-export function run(seed: number, { broken = {}, reads, drift, hasStore }: RunOptions = {}): Ran {
+export function run(seed: number, { broken = {}, reads, drift, hasStore, isQuiescent }: RunOptions = {}): Ran {
   const chance = new Random(seed ^ 0x5bd1e995)
   const mode: ReadMode = reads ?? (chance.chance(0.5) ? 'quorum' : { lease: 80, drift: 0.1 })
   const founders = ['a', 'b', 'c', 'd', 'e'].slice(0, chance.chance(0.6) ? 3 : 5)
@@ -44,11 +46,18 @@ export function run(seed: number, { broken = {}, reads, drift, hasStore }: RunOp
       reads: mode,
       sessions: { most: chance.chance(0.1) ? 2 : 100, idle: chance.chance(0.1) ? 200 : 1e9 },
       ...flexible,
+      ...(isQuiescent && { silenceOf: () => (chance.chance(0.2) ? 0 : Infinity) }),
     },
   })
   const clients = new Clients(world, 2)
   const faults = new Faults(world, clients, chance, mode === 'quorum')
   faults.begin()
+  // a client that gets no answer asks all replicas who leads
+  const inquire = (): void => {
+    for (const host of world.hosts.values()) host.step({ on: 'wanted' })
+    world.agenda.after(chance.below(world.isFaulty ? 600 : 100), inquire)
+  }
+  if (isQuiescent) inquire()
   world.agenda.runTo(FAULTY)
   faults.end()
   world.agenda.runTo(FAULTY + CALM * 0.7)

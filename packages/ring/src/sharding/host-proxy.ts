@@ -14,6 +14,7 @@ import {
   type Later,
   MailboxFull,
   NodeLost,
+  Refusal,
   refusal,
   ThreadLost,
 } from '@troupe/actors'
@@ -33,6 +34,7 @@ import {
   writeCall,
   retryLog,
 } from '@troupe/actors/hosting'
+import { forwardsToKey } from '@troupe/actors/internal'
 import { closingError } from './closed.ts'
 import { deferReply } from './deferred-reply.ts'
 import type { UntypedRef } from './keys/keyed-actor.ts'
@@ -56,6 +58,8 @@ export const ONCE = 'once'
 export const NoShard = refusal('no-shard')
 /** The delay between two attempts to get the ref of a key's replicated actor from its shard. */
 const RETRY_DELAY_MS = 20
+/** A deadline that is further away than this counts as none. */
+const MAX_DEADLINE_MS = 86_400_000
 
 interface State {
   readonly group: string
@@ -99,6 +103,7 @@ async function findHostAndForward(ctx: Ctx, how: string, method: string, args: u
   const isClosing = closing(ctx)
   try {
     state.to = await findHost(ctx)
+    forwardsToKey(ctx, state.to)
   } catch (error) {
     if (remainingTime(ctx) < Infinity && error instanceof MailboxFull)
       return deferReply(ctx, Promise.reject<void>(error))
@@ -137,6 +142,9 @@ async function findHost(ctx: Ctx): Promise<UntypedRef> {
       return (await detached(shard).with({ deadline: Infinity }).ask[FIND_HOST]!()) as UntypedRef
     } catch (error) {
       if (isClosing()) throw closingError(group)
+      const ms = remainingTime(ctx)
+      // the opening has given up waiting for the key's replicas, but the caller's deadline has not passed
+      if (error instanceof Refusal && error.code === 'no-quorum' && ms > 0 && ms <= MAX_DEADLINE_MS) return undefined
       // the shard was lost, possibly while starting the key's replicated actor: retry, as its replacement starts or
       // finds it
       if (!(error instanceof NodeLost || error instanceof ThreadLost || error instanceof Expired || NoShard.is(error)))

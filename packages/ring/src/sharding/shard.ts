@@ -327,6 +327,9 @@ async function followLocalIdle(ctx: Ctx, inner: AnyBehavior, settings: GroupSett
   if (idle !== undefined) retries.succeeded(task)
   if (idle === undefined || idle === (state.idle ?? settings.idle)) return
   state.idle = idle
+  // a replicated key learns the new value when it is opened again
+  for (const [key, actor] of state.live)
+    if (actor.isHosted && !actor.ending && actor.waiting === 0) state.live.delete(key)
   for (const actor of state.live.values()) actor.used = Math.min(actor.used, ctx.now())
   const timer = persistentName(inner) === undefined ? 'idleTimer' : 'sweepTimer'
   ctx.cancel(state[timer])
@@ -423,11 +426,13 @@ function spawnActor(ctx: Ctx, inner: AnyBehavior, settings: GroupSettings, key: 
  */
 function hostActor(ctx: Ctx, inner: AnyBehavior, settings: GroupSettings, key: string): KeyedActor {
   const logFailure = failureLogger(ctx, `${settings.group}/${key}`)
-  const opened = openHost(ctx, inner, settings, key).catch((error: unknown) => {
-    logFailure(error)
-    // a Refusal (an expected error) is passed on to the callers, as it says why the actor cannot start
-    return error instanceof Refusal ? error : undefined
-  })
+  const opened = openHost(ctx, inner, { ...settings, idle: ctx.state.idle ?? settings.idle }, key).catch(
+    (error: unknown) => {
+      logFailure(error)
+      // a Refusal (an expected error) is passed on to the callers, as it says why the actor cannot start
+      return error instanceof Refusal ? error : undefined
+    },
+  )
   ctx.pipe(opened, 'opened', key)
   const none = { child: undefined!, waiting: 0, gone: undefined }
   return { ...none, isHosted: true, used: ctx.now(), ending: true }

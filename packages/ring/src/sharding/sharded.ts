@@ -52,8 +52,8 @@ export interface ShardOptions {
   /** How many shards the group has, 1 to 4,096. It cannot change while any node runs the group. @default 64 */
   shards?: number
   /**
-   * After how many ms without a message an actor ends. Its state ends with it, unless the behavior is persistent or
-   * has a `checkpoint`. The next message starts the actor again. Each node follows its own value.
+   * After how many ms without a message an actor ends. Its state ends with it, unless the behavior is persistent,
+   * replicated, or has a `checkpoint`. The next message starts the actor again. Each node follows its own value.
    * @default never; 60,000 for a persistent behavior
    */
   idle?: number

@@ -268,6 +268,7 @@ export class Core extends Messaging implements BalanceThread {
     this.closeStages.untrack(cell)
     this.directory.remove(cell)
     this.routes.finished(cell.address)
+    if (cell.extra !== undefined) this.sites.unwatch(cell)
     this.checkClosed()
   }
   /** Removes an actor that has moved to another thread, and updates its local parent and children. */

@@ -4,9 +4,10 @@
 // - Writes are numbered in arrival order, and their numbers have no gaps. So a write gets its number only when there is
 //   room for it in the window. Until then it can expire or be refused without a trace.
 // - A call that has not been sent to the current leader is sent soon.
-import type { Context, Later, Ref } from '@troupe/actors'
+import type { Context, Later, Ref, Timer } from '@troupe/actors'
 import type { CallKey, congestion, Sealed } from '@troupe/actors/hosting'
 import type { Ballot } from '../../ballot.ts'
+import type { Permit } from '../admission.ts'
 import type { GroupRefused } from '../group-errors.ts'
 import type { ReplicaEndpoint } from '../replica-messages.ts'
 import { Window } from './window.ts'
@@ -89,6 +90,8 @@ export interface ProxyState {
   /** The session's id; 0 until one is open. `isOpening` keeps the proxy from requesting a second one. */
   session: number
   isOpening: boolean
+  /** When the proxy last requested a session, in ms by `clock`. */
+  openingAt: number
   next: number
   /** The writes that have a number, and those that wait for one, oldest first. `writes` counts all that have arrived. */
   readonly pending: Map<number, PendingWrite>
@@ -116,7 +119,20 @@ export interface ProxyState {
   writtenAt: number
   /** When the proxy last asked all replicas who leads, in ms by `clock`. */
   inquiredAt: number
-  isTickScheduled: boolean
+  /** The timer of the next tick, and when it fires, in ms by `clock`. */
+  tick: Timer | undefined
+  tickAt: number
+  /** True if the group is one key of a sharded group. Only then are the next five fields used (permits.ts). */
+  isKeyed: boolean
+  /** The permit that the proxy holds or waits for, and since when it has held it. */
+  permit: Permit | undefined
+  permittedAt: number | undefined
+  /** True while the proxy waits behind other keys, and knows of nothing that is wrong with its own. */
+  isQueued: boolean
+  /** True if the proxy has held a permit for long without an answer. */
+  isStalled: boolean
+  /** True if the proxy must ask the replicas who leads as soon as it may send. */
+  owesInquiry: boolean
   /** Names of the readonly handlers. Calls to them need no log entry. */
   readonly: ReadonlySet<string>
   reads: number
@@ -163,6 +179,7 @@ export function initialProxyState(group: string): ProxyState {
     incarnation: 0,
     session: 0,
     isOpening: false,
+    openingAt: 0,
     next: 1,
     pending: new Map(),
     backlog: new Set(),
@@ -173,14 +190,21 @@ export function initialProxyState(group: string): ProxyState {
     isFlushScheduled: false,
     isHeld: false,
     isSearching: false,
-    searchedAt: 0,
+    searchedAt: -Infinity,
     searchDelayMs: 0,
     size: 0,
     lastContactAt: 0,
     answeredAt: -Infinity,
     writtenAt: -Infinity,
     inquiredAt: 0,
-    isTickScheduled: false,
+    tick: undefined,
+    tickAt: Infinity,
+    isKeyed: false,
+    permit: undefined,
+    permittedAt: undefined,
+    isQueued: false,
+    isStalled: false,
+    owesInquiry: false,
     readonly: new Set(),
     reads: 0,
     window: new Window(),
@@ -199,6 +223,11 @@ export function countWaiting({ pending, backlog, reading }: ProxyState): number 
 export function isIdle(state: ProxyState): boolean {
   const { deferred, receivedReplies, isOpening } = state
   return countWaiting(state) === 0 && deferred.size === 0 && receivedReplies.length === 0 && !isOpening
+}
+/** True if a key's proxy has nothing to send but the numbers of abandoned writes, which can wait for the next call. */
+export function isDormant({ isKeyed, pending, backlog, reading, deferred, receivedReplies }: ProxyState): boolean {
+  if (!isKeyed || backlog.size + reading.size + deferred.size + receivedReplies.length > 0) return false
+  return pending.values().every(({ command }) => command === undefined)
 }
 /** Queues a write. It gets its number at once if it fits into the window, and no other waits for one. */
 export function addWrite(state: ProxyState, call: PendingWrite): void {

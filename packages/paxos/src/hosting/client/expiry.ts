@@ -16,15 +16,17 @@ export const TICK_INTERVAL_MS = 50
 export const LEADER_TIMEOUT_MS = 750
 /** An ask fails this long before its deadline. */
 export const DEADLINE_MARGIN_MS = 2 * TICK_INTERVAL_MS
-/** The proxy gives up a write, whatever its deadline, once the group has completed none for this long. */
+/** The proxy gives up a write without a deadline once the group has completed none for this long. */
 const STALL_TIMEOUT_MS = 30_000
+/** A deadline that is further away than this counts as none. */
+const MAX_DEADLINE_MS = 86_400_000
 const NO_LEADER = 'none can win an election; if most have lost their data for good, see docs/operate/recovery.md'
 
 function giveUpAt(
   { writtenAt }: ProxyState,
   { startedAt, until, isNumbered }: WaitingCall & Partial<PendingWrite>,
 ): number {
-  if (isNumbered === true) return until
+  if (isNumbered === true || until - startedAt <= MAX_DEADLINE_MS) return until
   return Math.min(until, Math.max(startedAt, writtenAt) + STALL_TIMEOUT_MS - DEADLINE_MARGIN_MS)
 }
 
@@ -52,6 +54,16 @@ function logStall({ state, log }: ProxyContext): void {
   log.warn(`${state.group}: it has no majority, or no state yet; tells of other replicated actors wait until it has`)
 }
 
+/** Returns when the first waiting call expires, in ms by `clock`. */
+export function nextExpiry(state: ProxyState): number {
+  let next = Infinity
+  for (const call of [...state.pending.values(), ...state.backlog])
+    if (call.command !== undefined) next = Math.min(next, giveUpAt(state, call))
+  // a stale read moves on to the next replica with each tick
+  for (const { isStale, isSent, until } of state.reading.values()) next = Math.min(next, isStale && isSent ? 0 : until)
+  return next
+}
+
 /** Fails the calls whose deadline is near. */
 export function expireCalls(ctx: ProxyContext): void {
   const { state } = ctx
@@ -60,7 +72,8 @@ export function expireCalls(ctx: ProxyContext): void {
   for (const [number, { until }] of deferred) if (until + DEADLINE_MARGIN_MS < now) deferred.delete(number)
   let expired: Expired | undefined // an error costs more than a call, so the calls of one tick get copies of one
   const failQueued = (call: WaitingCall): void => {
-    if (call.reply === undefined || now - state.answeredAt > LEADER_TIMEOUT_MS) return fail(ctx, call)
+    const isGroupSilent = !state.isQueued && now - state.answeredAt > LEADER_TIMEOUT_MS
+    if (call.reply === undefined || isGroupSilent) return fail(ctx, call)
     call.reply.reject((expired ??= expiredInQueue(ctx)))
   }
   for (const call of backlog) {
@@ -75,7 +88,8 @@ export function expireCalls(ctx: ProxyContext): void {
   for (const [number, call] of pending) {
     if (call.isNumbered === true && call.startedAt + STALL_TIMEOUT_MS < now) logStall(ctx)
     if (giveUpAt(state, call) > now || call.command === undefined) continue
-    fail(ctx, call)
+    if (call.open === undefined && state.isQueued) failQueued(call)
+    else fail(ctx, call)
     pending.set(number, {
       ...call,
       reply: undefined,

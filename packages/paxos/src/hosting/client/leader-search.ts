@@ -20,6 +20,8 @@ const FIRST_SEARCH_DELAY_MS = 1_000
 const MAX_SEARCH_DELAY_MS = 30_000
 /** A search that takes longer than this may be waiting for a stalled node, so another search may start. */
 const SEARCH_TIMEOUT_MS = 250
+/** The same for a key, whose search may be starting its replicas. */
+const KEY_SEARCH_TIMEOUT_MS = 2_000
 /**
  * How long the proxy avoids a replica that denied leading, unless that replica itself claims to lead. Followers name
  * their last leader until there is a new one, and repeated tries would take CPU time from the election.
@@ -31,6 +33,10 @@ export function idOf(ref: Ref<ReplicaEndpoint> | undefined): string | undefined 
 }
 /** Asks all known replicas who leads. If this client cannot reach the leader, also asks them to forward its calls. */
 export function askForLeader({ state }: ProxyContext, now: number): void {
+  // an inquiry can start an election, so a key needs a permit for it
+  state.owesInquiry =
+    state.isKeyed && state.permittedAt === undefined && (state.leader === undefined || state.deferred.size === 0)
+  if (state.owesInquiry) return
   state.inquiredAt = now
   const needsRelay = state.isCutOff && state.leader === undefined
   for (const contact of state.contacts) contact.tell.leads(needsRelay)
@@ -73,9 +79,10 @@ export function followLeader(ctx: ProxyContext, named: Ref<ReplicaEndpoint> | un
   state.lastContactAt = clock(ctx)
   for (const call of state.pending.values()) call.isSent = false
   for (const read of state.reading.values()) read.isSent = false
-  // subscribe, so that the proxy learns of the next leader as soon as there is one
-  askForLeader(ctx, state.lastContactAt)
-  if (leader === undefined) return
+  // subscribe, so that the proxy learns of the next leader as soon as there is one; a key's has done so
+  // to find this one
+  if (!state.isKeyed || leader === undefined) askForLeader(ctx, state.lastContactAt)
+  if (leader === undefined) return state.isKeyed ? scheduleFlush(ctx) : undefined
   ctx.watch(leader, 'ended', (leader as unknown as AnyRef).id)
   if (state.deferred.size > 0) leader.tell.waits([...state.deferred.keys()])
   scheduleFlush(ctx)
@@ -112,6 +119,7 @@ export function searchReplicas(ctx: ProxyContext): void {
   const now = clock(ctx)
   const isLost = state.leader === undefined && state.size > 0
   if (state.isSearching && !(isLost && state.size > 1 && now - state.searchedAt > SEARCH_TIMEOUT_MS)) return
+  if (state.isKeyed && now - state.searchedAt < (state.isSearching ? KEY_SEARCH_TIMEOUT_MS : SEARCH_TIMEOUT_MS)) return
   state.isSearching = true
   state.searchedAt = now
   ctx.pipe(findOrStartReplicas(ctx, state.group, isLost ? 'a majority' : 'all'), 'sought')
@@ -128,6 +136,11 @@ export function updateContacts(ctx: ProxyContext, found: readonly RunningReplica
   const silent = state.contacts.filter(contact => !seen.has(idOf(contact)) && !isPlaceGone(ctx, contact))
   state.contacts = [...refs, ...silent.slice(0, Math.max(0, state.size - refs.length))]
   return refs.filter(ref => !known.has(idOf(ref)))
+}
+/** True if the proxy has found the group, but knows no majority of its replicas on nodes that are up. */
+export function lacksMajority(ctx: ProxyContext): boolean {
+  const { contacts, size } = ctx.state
+  return size > 0 && contacts.filter(contact => !isPlaceGone(ctx, contact)).length * 2 <= size
 }
 export function knowsAllReplicas(ctx: ProxyContext): boolean {
   const { contacts, size } = ctx.state

@@ -15,7 +15,7 @@ const MAX_WAITING_CALLS = 65_536
 /** The longest pause of the mailbox without an answer. It outlasts an election, and then lets calls for repair through. */
 const MAX_PAUSE_MS = 5_000
 /** The cause that marks a refusal for overload. An actor that lets one escape is not restarted. */
-const OVERLOAD = 'overload'
+export const OVERLOAD = 'overload'
 
 /** Throws GroupRefused if the proxy holds as many calls as it may. */
 export function admit(ctx: ProxyContext): void {

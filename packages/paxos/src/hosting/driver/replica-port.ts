@@ -13,6 +13,8 @@ export interface ReplicaPort {
   now(): number
   readonly wall: WallClock
   peer(member: string): Ref<ReplicaPeer> | undefined
+  /** For a key: returns the ms since any replica on a member's thread has sent a message to this thread. */
+  readonly silenceOf?: ((member: string) => number) | undefined
   /** True if a client's node has ended. */
   isGone?(client: AnyRef): boolean
   /** Writes records, and calls the driver's `written` when they are on disk. */

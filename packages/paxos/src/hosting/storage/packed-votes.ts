@@ -44,16 +44,19 @@ const LENGTH_BYTES = 5
 const float = [FLOAT_TAG, 0, 0, 0, 0, 0, 0, 0, 0]
 const pairs = (count: number): readonly number[] => [MAP_TAG | count]
 
-/** The cached encoding of a vote up to its command's bytes. It depends only on the ballot, which rarely changes. */
+/** The encoding of a vote before its ballot, and from there up to its command's bytes. */
+const BEFORE_BALLOT = Uint8Array.from([...pairs(2), ...packStored('ballot')])
+const AFTER_BALLOT = Uint8Array.from([
+  ...[...packStored('value'), ...pairs(6), ...packStored('kind'), ...packStored('command')],
+  ...['time', 'session', 'answered', 'number'].flatMap(name => [...packStored(name), ...float]),
+  ...[...packStored('command'), ...pairs(1), ...packStored('bytes'), BYTES_TAG, 0, 0, 0, 0],
+])
+
+/** The cached encoding of a vote up to its command's bytes. It depends only on the ballot. */
 let template: { readonly ballot: Ballot; readonly bytes: Uint8Array } | undefined
 function templateOf(ballot: Ballot): Uint8Array {
-  if (template === undefined || compareBallots(template.ballot, ballot) !== 0) {
-    const names = ['time', 'session', 'answered', 'number'].flatMap(name => [...packStored(name), ...float])
-    const entry = [...pairs(6), ...packStored('kind'), ...packStored('command'), ...names]
-    const command = [...packStored('command'), ...pairs(1), ...packStored('bytes'), BYTES_TAG, 0, 0, 0, 0]
-    const vote = [...pairs(2), ...packStored('ballot'), ...packStored(ballot), ...packStored('value')]
-    template = { ballot, bytes: Uint8Array.from([...vote, ...entry, ...command]) }
-  }
+  if (template === undefined || compareBallots(template.ballot, ballot) !== 0)
+    template = { ballot, bytes: Buffer.concat([BEFORE_BALLOT, packStored(ballot), AFTER_BALLOT]) }
   return template.bytes
 }
 /**

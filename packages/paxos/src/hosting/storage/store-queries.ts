@@ -7,8 +7,8 @@ import type { Store } from '../../disk/store.ts'
 import type { Stored } from '../../log/storage.ts'
 import { type DataNodes, isSameList, readDataNodes, unionOf, withoutNode, writeDataNodes } from './data-nodes.ts'
 import type { RegistryState } from '../node-replicas.ts'
-import type { ReplicaSpec } from '../replica-spec.ts'
-import { resealedLog } from './stored-values.ts'
+import { nodeOf, type ReplicaSpec } from '../replica-spec.ts'
+import { resealedLog, specName, specRecord } from './stored-values.ts'
 import { applyPause, type PauseRequest, remainingPauseMs } from '../effects/tell-pause.ts'
 import { storedWakeNote, type WakeNote, wakeTime } from './wake-notes.ts'
 
@@ -28,13 +28,27 @@ export interface NodeData {
   readonly hasReplicas: boolean
   readonly recovery?: RecoveryRole
 }
+/** The group of a key, and a slot that it has decided. */
+export type KeyProgress = readonly [group: string, slot: number]
 export type StoreQuery =
+  | { readonly for: 'sleep'; readonly group: string; readonly idle: number | undefined }
+  | { readonly for: 'shares keys' }
+  | { readonly for: 'keys'; readonly sharedWith: string }
+  | { readonly for: 'lagging'; readonly keys: readonly KeyProgress[] }
   | { readonly for: 'schedule'; readonly group?: string }
   | { readonly for: 'logs'; readonly group: string }
   | { readonly for: 'data nodes'; readonly add?: DataNodes; readonly remove?: string }
   | ({ readonly for: 'pause' } & PauseRequest)
   | { readonly for: 'remaining pause' }
 interface Answers {
+  /** When a key that has just stopped must start again, in ms since 1970. The query also stores the key's `idle`. */
+  sleep: number
+  /** True if this node has a key that has a voter on another node. */
+  'shares keys': boolean
+  /** The keys on this node that have a voter on the given node. */
+  keys: KeyProgress[]
+  /** Those of the given keys whose log on this node is missing or ends earlier. */
+  lagging: KeyProgress[]
   schedule: ScheduledStart[]
   /** The group's stored replicas. Undefined if one of them runs, is damaged, or is too large to send. */
   logs: StoredReplica[] | undefined
@@ -62,9 +76,31 @@ export async function answerQuery(
 ): Promise<Answers[keyof Answers]> {
   const { store, seats } = registryState
   const specs = (): ReplicaSpec[] => [...seats.values()].flatMap(members => [...members.values()])
+  const specsOf = (group: string): ReplicaSpec[] => [...(seats.get(group)?.values() ?? [])]
+  const keys = (): ReplicaSpec[] => specs().filter(({ options }) => options.isKeyed === true)
+  const votersOf = (spec: ReplicaSpec): readonly string[] =>
+    storedWakeNote(store!, spec.member)?.voters ?? spec.founders
   switch (query.for) {
+    case 'sleep':
+      for (const old of specsOf(query.group).filter(({ options }) => options.idle !== query.idle)) {
+        const spec = { ...old, options: { ...old.options, idle: query.idle } }
+        store!.write(specName(spec.member), [specRecord(spec)])
+        seats.get(spec.group)!.set(spec.member, spec)
+      }
+      await store!.sync() // the replica's last vote may be on its way to the disk
+      return Math.min(...specsOf(query.group).map(spec => wakeTime(store!, spec)))
+    case 'shares keys':
+      return keys().some(spec => votersOf(spec).length > 1)
+    case 'keys':
+      return keys()
+        .filter(spec => votersOf(spec).some(voter => nodeOf(voter) === query.sharedWith))
+        .map(({ group, member }): KeyProgress => [group, storedWakeNote(store!, member)?.slot ?? 0])
+    case 'lagging':
+      return query.keys.filter(([group, slot]) =>
+        specsOf(group).every(({ member }) => (store!.outline(member)?.last ?? -1) < slot),
+      )
     case 'schedule':
-      return (query.group === undefined ? specs() : [...(seats.get(query.group)?.values() ?? [])])
+      return (query.group === undefined ? specs() : specsOf(query.group))
         .map(spec => ({ spec, at: wakeTime(store!, spec) }))
         .filter(({ at }) => at < Infinity)
     case 'logs':

@@ -15,7 +15,12 @@ export interface WakeNote {
   readonly slot: number
   /** When to start the stopped replica, in ms since 1970. 0 means at once, and Infinity means only when called. */
   readonly at: number
+  /** The voters, if they are not the founders. Releases before 0.6 leave them out. */
+  readonly voters?: readonly string[]
 }
+/** A stopped replica is started this long before its timer is due, so that the group has a leader by then. */
+export const WAKE_AHEAD_MS = 1_000
+
 interface Progress {
   readonly decided: number
   readonly voters: readonly string[]
@@ -30,7 +35,7 @@ export const wakeName = (member: string): string => `wake of ${member}`
  * Undefined for an actor without a key. `skewMs` is clock minus log time.
  */
 export function wakeNoteOf(
-  { options, vacancies }: ReplicaSpec,
+  { options, vacancies, founders }: ReplicaSpec,
   machine: Pick<GroupMachine, 'due' | 'outgoing' | 'watched'>,
   { decided, voters, growsTo }: Progress,
   skewMs: number,
@@ -38,7 +43,8 @@ export function wakeNoteOf(
   if (options.isKeyed !== true) return undefined
   const lacksReplica = growsTo !== undefined || vacancies?.some(member => voters.includes(member)) === true
   const hasWork = lacksReplica || machine.outgoing.length > 0 || machine.watched.length > 0
-  return { slot: decided, at: hasWork ? 0 : machine.due + skewMs }
+  const hasChanged = String(voters.toSorted()) !== String(founders.toSorted())
+  return { slot: decided, at: hasWork ? 0 : machine.due + skewMs, ...(hasChanged && { voters }) }
 }
 
 export function writeWakeNote(store: Store, member: string, note: WakeNote): void {

@@ -1,7 +1,8 @@
 // Opens the host of a key's actor for a shard, as in `sharded(replicated(counter))`, and passes the key to it. Handlers
 // see the key as `ctx.key`.
 import type { AnyBehavior, AnyRef, Context } from '@troupe/actors'
-import { closing, keyGate, openHosted, perThread } from '@troupe/actors/hosting'
+import { closing, type HostOptions, keyGate, openHosted, perThread } from '@troupe/actors/hosting'
+import type { KeyHostOptions } from '@troupe/actors/internal'
 import type { GroupSettings } from '../group.ts'
 import { OpeningQueue } from './opening-queue.ts'
 
@@ -9,17 +10,23 @@ type Ctx = Context<object>
 
 const LOG_REPEAT_MS = 600_000
 const MAX_LOGGED_FAILURES = 1_000
+const MAX_OPENING_KEYS = 16
 const loggedFailuresOf = perThread(() => new Map<string, number>())
-const openingQueueOf = perThread(() => new OpeningQueue())
+const openingQueueOf = perThread(() => new OpeningQueue(MAX_OPENING_KEYS))
 
 /**
  * Starts or finds a key's actor through the wrapper that runs it, such as `replicated`. The calling turn stays open
  * until the promise settles.
  */
-export function openHost(ctx: Ctx, inner: AnyBehavior, { group, init }: GroupSettings, key: string): Promise<AnyRef> {
-  const options = { name: `${group}/${key}`, key }
+export function openHost(
+  ctx: Ctx,
+  inner: AnyBehavior,
+  { group, init, idle }: GroupSettings,
+  key: string,
+): Promise<AnyRef> {
   const endReservation = keyGate(ctx, group).reserve()
-  return openingQueueOf(ctx).run(() => {
+  return openingQueueOf(ctx).run(onStalled => {
+    const options: HostOptions & KeyHostOptions = { name: `${group}/${key}`, key, idle, onStalled }
     endReservation()
     return openHosted(ctx, inner, init, options)!
   })

@@ -2,6 +2,14 @@ import { simulate } from '@troupe/actors/testing'
 import { expect, test } from 'vitest'
 import { OpeningQueue } from './opening-queue.ts'
 
+test('an opening that reports a stall makes room at once', async () => {
+  await simulate(1, async sim => {
+    const [queue, start] = [new OpeningQueue(1), sim.now()]
+    void queue.run(onStalled => new Promise(() => onStalled()))
+    expect(await queue.run(() => Promise.resolve(sim.now() - start))).toBeLessThan(1_000)
+  })
+})
+
 test('openings start in order, a few at a time; one that fails or hangs makes room', async () => {
   await simulate(1, async sim => {
     const queue = new OpeningQueue()

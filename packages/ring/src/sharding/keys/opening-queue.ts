@@ -11,15 +11,24 @@ const MAX_OPENINGS = 48
 const MAX_HOLD_MS = 5_000
 
 export class OpeningQueue {
+  readonly #limit: number
   #running = 0
   readonly #waiting = new Set<() => void>()
 
-  async run<T>(open: () => Promise<T>): Promise<T> {
-    if (this.#running < MAX_OPENINGS) this.#running++
+  constructor(limit = MAX_OPENINGS) {
+    this.#limit = limit
+  }
+  /** `open` may call `onStalled` to release its slot early. */
+  async run<T>(open: (onStalled: () => void) => Promise<T>): Promise<T> {
+    if (this.#running < this.#limit) this.#running++
     else await new Promise<void>(start => this.#waiting.add(start))
-    const opened = new Promise<T>(resolve => resolve(open()))
+    const stalled = Promise.withResolvers<void>()
+    const opened = new Promise<T>(resolve => resolve(open(stalled.resolve)))
     const release = (): void => this.#release()
-    select({ opened: settled(opened), slow: after(MAX_HOLD_MS) }).then(release, release)
+    select({ opened: settled(Promise.race([opened, stalled.promise])), slow: after(MAX_HOLD_MS) }).then(
+      release,
+      release,
+    )
     return await opened
   }
   #release(): void {
