@@ -440,3 +440,16 @@ test('damage is found wherever it is, and says which votes are lost; those that 
   expect(sums.whole).toBeGreaterThan(SEEDS)
   expect(sums.lost).toBeLessThan(SEEDS / 10)
 })
+
+test('a store whose logs have more metadata than fits a segment does not start a file for each write', () => {
+  const course = new Course(1)
+  const write = (log: number): void => course.store.write(`log ${log}`, [{ do: 'persist', record: { decided: 0 } }])
+  for (let log = 0; log < 200; log++) write(log)
+  const files = new Set<string>()
+  for (let log = 0; log < 20; log++) {
+    write(log)
+    course.drain()
+    for (const name of course.disk.list()) if (name.endsWith('.log')) files.add(name)
+  }
+  expect(files.size).toBeLessThan(4)
+})

@@ -8,21 +8,21 @@
 import type { ReplicaEntry, Segment } from './catalog.ts'
 import { clear } from './catalog.ts'
 import type { Segments } from './segments.ts'
-import type { JournalItem } from './journal.ts'
+import type { Journal, JournalItem } from './journal.ts'
 
 /** The bytes of live values that compaction rewrites with each batch, so that it delays other writes little. */
 const REWRITE_BYTES_PER_BATCH = 1 << 18
 
 export class Cleaner {
   readonly #segments: Segments
-  readonly #limit: number
+  readonly #journal: Journal
   #victim: Segment | undefined = undefined
   /** The number of the newest segment at the last check that found nothing to compact. */
   #lastCheckedSegment = 0
 
-  constructor(segments: Segments, limit: number) {
+  constructor(segments: Segments, journal: Journal) {
     this.#segments = segments
-    this.#limit = limit
+    this.#journal = journal
   }
   /**
    * Returns the next live records that compaction must rewrite, and deletes the oldest segment once it has none. All
@@ -46,7 +46,7 @@ export class Cleaner {
   #choose(): Segment | undefined {
     const { oldest, last, size, catalog } = this.#segments
     if (oldest === undefined || oldest === last || last?.number === this.#lastCheckedSegment) return undefined
-    if (size > 2 * (catalog.liveBytes + this.#limit)) return oldest
+    if (size > 2 * (catalog.liveBytes + this.#journal.limit)) return oldest
     this.#lastCheckedSegment = last!.number
     return undefined
   }

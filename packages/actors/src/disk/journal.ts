@@ -39,18 +39,23 @@ type Done = (error?: Error) => void
 const MAX_PREALLOCATED_BATCH_BYTES = 1 << 14
 /** The number of steps in which a segment is preallocated. */
 const PREALLOCATIONS_PER_SEGMENT = 16
+/**
+ * The greatest share of a segment that the restated metadata of all logs may take. If it filled a segment, each batch
+ * would start another one, and compaction would never end.
+ */
+const MAX_METADATA_SHARE = 0.25
 
 export class Journal {
   readonly #segments: Segments
-  readonly #limit: number
+  /** The size in bytes at which a segment is full. It grows with the number of logs. */
+  limit: number
   /** True if a commit marker, an empty batch that proves the previous one was synced, follows the last batch. */
   hasCommitMarker = false
   #markerEnd = 0
 
-  /** `limit` is the size in bytes at which a segment is full. */
   constructor(segments: Segments, limit: number) {
     this.#segments = segments
-    this.#limit = limit
+    this.limit = limit
   }
 
   /**
@@ -91,7 +96,7 @@ export class Journal {
   }
   append(items: readonly JournalItem[], done: Done): void {
     const { last, catalog, mark, isClosed } = this.#segments
-    const isFull = last === undefined || last.size >= this.#limit || (last.size > 0 && isClosed)
+    const isFull = last === undefined || last.size >= this.limit || (last.size > 0 && isClosed)
     const segment = isFull ? this.#segments.begin() : last
     const isNew = segment.size === 0
     if (isNew) {
@@ -103,6 +108,10 @@ export class Journal {
     // A new segment restates the metadata of all replicas, so that older files can be deleted.
     const restated = isNew ? catalog.replicas.map(replica => recordOf({ replica, kind: 'state' }, catalog)) : []
     const { front, back } = frame(mark, [...records, ...restated], isNew)
+    if (restated.length > 0) {
+      const metadataBytes = ((front.length + back.length) * restated.length) / (records.length + restated.length)
+      this.limit = Math.max(this.limit, Math.ceil(metadataBytes / MAX_METADATA_SHARE))
+    }
     const values = items.flatMap(({ value }) => (value === undefined ? [] : [value]))
     const chunks = [front, ...values, back]
     // The header is encoded on each access, so read it only for a new file.
@@ -124,8 +133,8 @@ export class Journal {
   #write({ file, size: end }: Segment, chunks: readonly Uint8Array[], at: number, done: Done): void {
     const write = (): void => file.write(chunks, at, true, done)
     const isSmall = end - at <= MAX_PREALLOCATED_BATCH_BYTES
-    if (end <= file.size || end >= this.#limit || !isSmall) return write()
-    const room = Math.min(end + Math.ceil(this.#limit / PREALLOCATIONS_PER_SEGMENT), this.#limit) - file.size
+    if (end <= file.size || end >= this.limit || !isSmall) return write()
+    const room = Math.min(end + Math.ceil(this.limit / PREALLOCATIONS_PER_SEGMENT), this.limit) - file.size
     // Ignore an error of the preallocation: the disk may still have room for the batch itself.
     file.write([new Uint8Array(room)], file.size, false, write)
   }
@@ -138,7 +147,7 @@ export class Journal {
     const { front, back } = frame(this.#segments.mark, [], false)
     this.hasCommitMarker = true
     this.#markerEnd = last.size + front.length + back.length
-    last.file.write([front, back], last.size, isSynced || last.size >= this.#limit, done)
+    last.file.write([front, back], last.size, isSynced || last.size >= this.limit, done)
   }
 }
 

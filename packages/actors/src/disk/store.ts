@@ -18,7 +18,7 @@ import type { LogEffect, LogRemains } from './stored-log.ts'
 
 /** The options of `openStore`. */
 export interface StoreOptions {
-  /** After how many bytes a new file begins. @default 16 MiB */
+  /** After how many bytes a new file begins. A store of very many logs uses larger files. @default 16 MiB */
   readonly segment?: number
   /**
    * The bytes reserved in a placeholder file, so that compaction can run when the disk is full.
@@ -68,7 +68,7 @@ export class Store {
     this.#closed = closed
     this.#segments = new Segments(disk)
     this.#journal = new Journal(this.#segments, segment)
-    this.#cleaner = new Cleaner(this.#segments, segment)
+    this.#cleaner = new Cleaner(this.#segments, this.#journal)
     this.#reserve = new Reserve(disk, reserve)
     this.#run(done => this.#journal.begin(done))
     if (disk.isCopy === true) this.doubt()
