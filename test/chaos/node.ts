@@ -5,6 +5,7 @@ import { LEFT } from './processes.ts'
 import './node-actors.ts'
 import './paxos-actors.ts'
 import '@troupe/paxos'
+import '@troupe/ring'
 
 const { system } = await member()
 process.once('message', () => void system.leave({ deadline: 2_000 }).then(() => process.exit(LEFT)))

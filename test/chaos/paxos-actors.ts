@@ -3,7 +3,7 @@
 //
 // Invariants: each value is written once, so whoever reads it knows by whom. A client that does not know what came of
 // an operation goes on as another one. Times are of this machine's monotonic clock, which all its processes share.
-import { behavior, type Ref } from '@troupe/actors'
+import { behavior, type Keyed, type Ref } from '@troupe/actors'
 import type { Operation } from '@troupe/actors/testing'
 
 export const registers = behavior(import.meta, {
@@ -43,11 +43,18 @@ const ways = ['read', 'read', 'read', 'write', 'write', 'cas', 'cas', 'append', 
 /** Operations that a report holds at most. */
 const AT_ONCE = 5_000
 
+/** The keys of the sharded registers. A client of these pauses between operations, so that they sleep and wake. */
+export const SHARDED_KEYS = 24
+const SHARDED_PAUSE_MS = 500
+/** Returns the sharded key that holds a register, or undefined for a register of the plain group. */
+export const shardedKeyOf = (register: string): string | undefined => register.split('@')[1]
+
 export const client = behavior(import.meta, {
   name: 'client',
-  state: ({ number, to }: { number: number; to: Registers }) => ({
+  state: ({ number, to, keys }: { number: number; to: Registers; keys?: Keyed<typeof registers> }) => ({
     number,
     to,
+    keys,
     /** Which client it is to the history. */
     as: number,
     done: 0,
@@ -63,12 +70,14 @@ export const client = behavior(import.meta, {
     async go(ctx) {
       const { state } = ctx
       if (state.stopped) return
-      const era = Math.floor(state.done / ON_A_KEY)
-      const [op, key, input] = next({ ...state, era }, n => Math.floor(ctx.random() * n))
+      const era = state.keys ? 0 : Math.floor(state.done / ON_A_KEY)
+      const [op, name, input] = next({ ...state, era }, n => Math.floor(ctx.random() * n))
+      const key = state.keys ? `${name}@${Math.floor(ctx.random() * SHARDED_KEYS)}` : name
+      const to = state.keys?.at(shardedKeyOf(key)!) ?? state.to
       const call = nanoseconds()
       const about = { client: state.as, call, op, key, input }
       try {
-        const ask = state.to.ask as unknown as Record<string, (...args: unknown[]) => Promise<unknown>>
+        const ask = to.ask as unknown as Record<string, (...args: unknown[]) => Promise<unknown>>
         const output = (await ask[op]!(key, ...(input === undefined ? [] : [input]))) ?? null
         state.history.push({ ...about, return: nanoseconds(), output, status: 'ok' })
         if (op === 'read') state.seen[key] = output
@@ -78,7 +87,7 @@ export const client = behavior(import.meta, {
         if (status === 'info') state.as += 1_000
       }
       state.done++
-      ctx.after(0, 'go')
+      ctx.after(state.keys ? ctx.random() * SHARDED_PAUSE_MS : 0, 'go')
     },
     stop(ctx) {
       ctx.state.stopped = true

@@ -1,6 +1,6 @@
 // A replicated behavior under load, whose replicas' processes are killed (SIGKILL) and stopped (SIGSTOP), above all
 // that of the leader, and started again. What must hold is in paxos-verdict.ts; and that clients get on with it soon
-// after the last fault.
+// after the last fault. With disks, further clients call the keys of a sharded group, which sleep and wake.
 //
 // Invariants: the replicas stand on VICTIMS, the clients on nodes to which nothing happens. What is on disk outlives
 // the loss of all of them, so anybody may be struck at any time. In the subject `volatile` nothing is, and the next one
@@ -8,13 +8,14 @@
 import { writeFileSync } from 'node:fs'
 import { setTimeout as sleep } from 'node:timers/promises'
 import { type Operation, writeHistory } from '@troupe/actors/testing'
-import { createSystem, node, type Ref, type System } from '@troupe/actors'
+import { createSystem, type Keyed, node, type Ref, type System } from '@troupe/actors'
 import { type GroupReport, replicas, replicated } from '@troupe/paxos'
+import { sharded } from '@troupe/ring'
 import { add, generator } from './chance.ts'
 import { becomes, isLed, isWhole } from './group.ts'
 import { witness } from './witness.ts'
 import type { Options, Outcome } from './main.ts'
-import { client, nanoseconds, registers, type Registers } from './paxos-actors.ts'
+import { client, nanoseconds, registers, type Registers, SHARDED_KEYS, shardedKeyOf } from './paxos-actors.ts'
 import { judge } from './paxos-verdict.ts'
 import { type Outage, Processes } from './processes.ts'
 
@@ -65,6 +66,7 @@ class Run {
   #strikes = 0
   #system!: System
   #registers!: Registers
+  #keys!: Keyed<typeof registers>
 
   constructor(random: () => number, signal: AbortSignal, durable: boolean) {
     this.#random = random
@@ -86,6 +88,15 @@ class Run {
       const on = node(SAFE[number % SAFE.length]!)
       this.#clients.push(await system.spawn(client, { number, to: this.#registers }, { on }))
     }
+    if (!this.#durable) return
+    const keys = (this.#keys = await system.spawn(
+      sharded(replicated(registers, options), { name: 'keys', idle: 300, shards: 5 }),
+    ))
+    for (let key = 0; key < SHARDED_KEYS; key++) await keys.at(String(key)).with({ deadline: 30_000 }).ask.read('')
+    for (const [at, name] of SAFE.entries())
+      this.#clients.push(
+        await system.spawn(client, { number: clients + 1 + at, to: this.#registers, keys }, { on: node(name) }),
+      )
   }
   #areUp(): boolean {
     return this.#system.nodes().filter(({ state }) => state === 'up').length === SAFE.length + VICTIMS.length
@@ -153,7 +164,8 @@ class Run {
     const last = new Map<string, unknown>()
     for (const key of new Set(this.#history.map(({ key }) => key!))) {
       const call = nanoseconds()
-      const output = await this.#registers.ask.read(key)
+      const holder = shardedKeyOf(key)
+      const output = await (holder === undefined ? this.#registers : this.#keys.at(holder)).ask.read(key)
       last.set(key, output)
       this.#history.push({ client: 0, call, return: nanoseconds(), op: 'read', key, output, status: 'ok' })
     }
@@ -177,9 +189,10 @@ class Run {
   }
   /** From each kill of a leader to the first operation that was called after it and came to an end. */
   #recovery(): Record<string, number> {
+    const plain = this.#history.filter(({ key }) => shardedKeyOf(key!) === undefined)
     const all = this.#struck
       .map(at => {
-        const ends = this.#history.flatMap(one => (one.call > at && one.status === 'ok' ? [one.return!] : []))
+        const ends = plain.flatMap(one => (one.call > at && one.status === 'ok' ? [one.return!] : []))
         return Math.round((ends.reduce((a, b) => Math.min(a, b), Infinity) - at) / 1e6)
       })
       .sort((a, b) => a - b)
