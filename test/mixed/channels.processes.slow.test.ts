@@ -1,9 +1,9 @@
-// The node of an actor with a channel of its own leaves, beside 0.4.0. Node a has made the channel, the program
-// of node b sends to it, and the actor goes to b or c.
+// The node of an actor with a channel of its own leaves, beside 0.4.0 ('old') or 0.5.0. Node a has made the
+// channel, the program of node b sends to it, and the actor goes to b or c.
 import { join } from 'node:path'
 import { expect, onTestFinished, test } from 'vitest'
 import { MixedCluster } from './cluster.ts'
-import { checkOut, missing, programs, V0_4_0 } from './releases.ts'
+import { checkOut, missing, programs, V0_4_0, V0_5_0 } from './releases.ts'
 
 const CASES = [
   { a: 'new', b: 'new', to: 'b' },
@@ -11,6 +11,8 @@ const CASES = [
   { a: 'old', b: 'new', to: 'b' },
   { a: 'new', b: 'old', c: 'new', to: 'c' },
   { a: 'new', b: 'new', c: 'old', to: 'c' },
+  { a: 'new', b: '0.5.0', to: 'b' },
+  { a: '0.5.0', b: 'new', to: 'b' },
 ] as const
 
 test.for(CASES)('a channel outlives the leave, or its loss is reported: %j', async ({ to, ...nodes }, { skip }) => {
@@ -18,9 +20,12 @@ test.for(CASES)('a channel outlives the leave, or its loss is reported: %j', asy
   if (why !== undefined) skip(why)
   const cluster = new MixedCluster()
   onTestFinished(() => cluster.end())
-  const releases = { new: programs, old: await checkOut(join(cluster.folder, 'old'), V0_4_0) }
+  const earlier = await checkOut(
+    join(cluster.folder, 'old'),
+    Object.values<string>(nodes).includes('0.5.0') ? V0_5_0 : V0_4_0,
+  )
   for (const [name, release] of Object.entries(nodes))
-    await (await cluster.start(name, releases[release])).do('loadChannels')
+    await (await cluster.start(name, release === 'new' ? programs : earlier)).do('loadChannels')
   const [a, b] = [cluster.member('a'), cluster.member('b')]
   // Only between updated nodes does a try know of the room. Otherwise it needs credit, which comes and goes.
   const sent = (...ends: string[]): unknown => (ends.includes('old') ? expect.stringMatching(/tried|waited/) : 'tried')
@@ -32,8 +37,10 @@ test.for(CASES)('a channel outlives the leave, or its loss is reported: %j', asy
   await a.do('leave', 6_000) // beside an old node, it waits half of that for the buffer to be read
   await cluster.kill('a')
 
-  const hasHeir = Object.values(nodes).slice(1).includes('new')
-  if (nodes.a === 'new' && hasHeir) {
+  const hasHeir = Object.values(nodes)
+    .slice(1)
+    .some(release => release !== 'old')
+  if (nodes.a !== 'old' && hasHeir) {
     expect(await b.do('offer', [3])).toEqual([sent(nodes.b)])
     expect(await b.do('offerByActor', [4, 5])).toEqual([sent(nodes[to as 'b']), 'full'])
     expect(await b.do('readInbox')).toEqual([1, 2, 3, 4])

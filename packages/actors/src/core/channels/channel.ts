@@ -162,7 +162,7 @@ export class Chan {
     const home = this.home!
     home.sent++
     home.noSender = undefined
-    if (home.peers?.hasOwnFramesInTransit !== true) return home.place(held)
+    if (home.peers?.hasOwnFramesInTransit !== true) return home.place(held, false, call === 'trySend')
     // The channel has just moved here. Do not overtake values that this thread sent to its previous thread.
     if (call === 'send' || !home.reserve()) return false
     const taken = takeOffered(held)
@@ -221,7 +221,7 @@ export class Chan {
     if (home === undefined) return this.proxy!.readiness?.isDrained ? this.#received(DRAINED, owner) : undefined
     home.received++
     home.noReceiver = undefined
-    const value = home.get()
+    const value = home.get(true)
     return value === NOTHING ? undefined : this.#received(value, owner)
   }
 

@@ -91,11 +91,11 @@ export class Home {
    * Sends a value without waiting: hands it to a receiver, buffers it, or applies the overflow policy. Returns false if
    * the sender must wait.
    */
-  place(value: HeldValue, hasSlot = false): boolean {
+  place(value: HeldValue, hasSlot = false, isTry = false): boolean {
     // Hand the value straight to a receiver only if no earlier value waits. One can wait despite queued receivers, if
     // those are selects that other channels have locked.
     const isNext = this.senders.first === undefined && this.buffer.count === 0
-    const receiver = isNext ? this.#take(this.receivers) : undefined
+    const receiver = isNext ? this.#take(this.receivers, isTry) : undefined
     if (receiver !== undefined) {
       if (hasSlot) this.room?.publish()
       receiver.deliver(takeOffered(value))
@@ -143,7 +143,7 @@ export class Home {
   }
 
   /** Takes the next value without waiting, or returns NOTHING or DRAINED. */
-  get(): HeldValue | typeof NOTHING | typeof DRAINED {
+  get(isTry = false): HeldValue | typeof NOTHING | typeof DRAINED {
     const { buffer } = this
     if (buffer.count > 0) {
       const value = buffer.shift()
@@ -154,7 +154,7 @@ export class Home {
       return value
     }
     if (this.state === 'closed') return DRAINED
-    const sender = this.state === 'open' ? this.#takeSender() : undefined
+    const sender = this.state === 'open' ? this.#takeSender(isTry) : undefined
     if (sender === undefined) return NOTHING
     const value = takeOffered(sender.value)
     sender.accepted()
@@ -230,14 +230,15 @@ export class Home {
 
   /**
    * Dequeues the first blocked send or receive that this channel may complete. Skips cases of selects that another
-   * channel has locked.
+   * channel has locked. A try cannot wait, so it also skips a select that holds up the queue.
    */
-  #take(queue: WaitQueue): Waiter | undefined {
+  #take(queue: WaitQueue, isTry = false): Waiter | undefined {
     let next: Waiter | undefined
     for (let waiter = queue.first; waiter !== undefined; waiter = next) {
       next = waiter.next
       const outcome = choose(waiter, this.core)
       if (outcome === 'busy') {
+        if (waiter.holdsUpQueue && !isTry) return undefined
         if (!waiter.asked) this.scheduleRetry()
         continue
       }
@@ -252,9 +253,9 @@ export class Home {
    * Dequeues the first blocked sender that still has its value. A sender fails if its zero-copy bytes were given away
    * while it waited.
    */
-  #takeSender(): Waiter | undefined {
+  #takeSender(isTry = false): Waiter | undefined {
     for (;;) {
-      const sender = this.#take(this.senders)
+      const sender = this.#take(this.senders, isTry)
       if (sender === undefined || !isDetached(sender.value)) return sender
       sender.fail(goneError())
     }
@@ -270,6 +271,7 @@ export class Home {
         continue
       }
       const receiver = this.#partner(sender)
+      if (receiver === undefined && sender.claimAt >= 0 && sender.holdsUpQueue) return
       if (receiver === undefined) continue
       this.senders.remove(sender)
       this.receivers.remove(receiver)
@@ -288,6 +290,7 @@ export class Home {
       const outcome = choosePair(sender, receiver, this.core)
       if (outcome === 'won') return receiver
       if (outcome === 'busy') {
+        if (receiver.holdsUpQueue) return undefined
         if (!sender.asked && !receiver.asked) this.scheduleRetry()
       } else if (outcome === sender) {
         this.senders.remove(sender)

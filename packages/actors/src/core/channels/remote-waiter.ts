@@ -116,6 +116,7 @@ function key(thread: number, ticket: number): number {
 //
 // Invariants:
 // - Other operations skip an asked or held select as busy. If its match is gone once it is held, it is released.
+// - A select that has been skipped for long is not skipped again, or waiters that need no HOLD would take every match.
 // - Of two selects that match each other, the earlier in the global order is held first, and stays held while the other
 //   is busy. The later one is released.
 // - A home that leaves its node takes these states with it. Otherwise it does not move while it has such a select.
@@ -124,6 +125,9 @@ function key(thread: number, ticket: number): number {
  * retry delay of other channels (home.ts), so that they get a chance to claim the select.
  */
 const HOLD_RETRY_DELAY_MS = 2.5
+/** How long later waiters may overtake a select on another node, and how long they then wait for its answer at most. */
+const MAX_OVERTAKING_MS = 100
+const MAX_HOLD_UP_MS = 250
 
 export type HoldState = 'free' | 'asked' | 'held'
 
@@ -133,6 +137,9 @@ export class RemoteNodeWaiter extends RemoteWaiter {
   #kept = false
   /** The earliest time at which this channel may again ask another node to lock a waiting select for it. */
   #notBefore = 0
+  #overtakenSince: number | undefined = undefined
+  /** Set while the select holds up its queue: cancels the timer that ends this. */
+  #cancelHoldUp: (() => void) | undefined = undefined
 
   override get needsHold(): boolean {
     return true
@@ -140,26 +147,41 @@ export class RemoteNodeWaiter extends RemoteWaiter {
   override get asked(): boolean {
     return this.hold === 'asked'
   }
+  override get holdsUpQueue(): boolean {
+    return this.#cancelHoldUp !== undefined
+  }
   override claim(): ClaimOutcome {
     if (this.hold === 'held') return 'won'
-    if (this.hold === 'free' && this.home.core.platform.now() >= this.#notBefore) {
+    const { core, overflow } = this.home
+    const now = core.platform.now()
+    if (this.hold === 'free' && now >= this.#notBefore) {
+      if (now - (this.#overtakenSince ??= now) >= MAX_OVERTAKING_MS && overflow === 'wait')
+        this.#cancelHoldUp = core.later(MAX_HOLD_UP_MS, () => this.#endHoldUp())
       this.hold = 'asked'
       this.home.peers!.waiters.onRemoteNodes.add(this)
       this.tell(frame.HOLD)
     }
     return 'busy'
   }
+  #endHoldUp(): void {
+    if (this.#cancelHoldUp === undefined) return
+    this.#cancelHoldUp()
+    this.#cancelHoldUp = this.#overtakenSince = undefined
+    this.home.scheduleRetry()
+  }
   override keep(): void {
     this.#kept = true
   }
   override removed(): void {
     super.removed()
+    this.#endHoldUp()
     const { onRemoteNodes } = this.home.peers!.waiters
     // A remote select may still be locked only to be paired with this removed one. The retry unlocks it.
     if (onRemoteNodes.delete(this) && onRemoteNodes.size > 0) this.home.scheduleRetry()
   }
   held(): void {
     this.hold = 'held'
+    this.#endHoldUp()
     this.home.settle()
   }
   /** Handles the BUSY answer to a reservation request: another channel has claimed the select, so retry later. */
@@ -179,6 +201,7 @@ export class RemoteNodeWaiter extends RemoteWaiter {
     this.tell(frame.LET_GO)
   }
   #free(): void {
+    this.#endHoldUp()
     this.hold = 'free'
     this.#notBefore = this.home.core.platform.now() + HOLD_RETRY_DELAY_MS
     this.home.peers!.waiters.onRemoteNodes.delete(this)

@@ -64,6 +64,10 @@ export abstract class Waiter {
   get asked(): boolean {
     return false
   }
+  /** True if the waiters behind this one must wait for the answer to that request. */
+  get holdsUpQueue(): boolean {
+    return false
+  }
   /**
    * Keeps the lock on this waiter's select on another node, while the select that it pairs with cannot be locked yet.
    */
