@@ -221,6 +221,14 @@ describe.each(Object.keys(ENDINGS).map((name, index) => [name, index] as const))
   })
 })
 
+test('a goroutine that the program stops during a leave fails nothing', async () => {
+  const role = formerProducer(async (a, out) => {
+    const task = a.go(produce(out, 1, 0, 'stay'), onB)
+    void a.sleep(500).then(() => task.stop())
+  })
+  await play(1, role, (b, _, cluster) => cluster.leave(b))
+})
+
 test('a close without time for a handover fails the reader of a streamed reply', async () => {
   for (const seed of [1, 2, 4, 5, 7, 8])
     await play(seed, ROLES['a streamed reply fails its reader']!, b => b.system.close({ deadline: 0 }))

@@ -66,11 +66,14 @@ export class Holders {
 }
 
 /** Call this when a node that leaves or closes begins to stop an actor, or has cut its work. */
-export function noteCutHolder(cell: Cell, isWorkCut: boolean): void {
+export function noteCutHolder(cell: Cell, why: 'stopped' | 'faulted' | 'cut'): void {
   const holder = holderOf.get(cell)
-  const hasReturned = cell.extra?.run?.hasEndedByItself === true && !isWorkCut && !cell.core.phase.isStoppingAll
-  if (holder === undefined || hasReturned) return
-  holder.cut ??= isWorkCut ? ALL_CHANNELS : channelsInUse(holder)
+  const { isRetired, isStopping, isStoppingAll } = cell.core.phase
+  // While a node drains, a stop is the program's own doing, except that hosts stop their keys.
+  const isByNode = why === 'cut' || isRetired || isStopping || cell.extra?.as !== undefined
+  const hasReturned = cell.extra?.run?.hasEndedByItself === true && why === 'stopped' && !isStoppingAll
+  if (holder !== undefined && isByNode && !hasReturned)
+    holder.cut ??= why === 'cut' ? ALL_CHANNELS : channelsInUse(holder)
 }
 
 function isRunning(holder: Holder): boolean {

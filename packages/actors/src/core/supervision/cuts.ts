@@ -119,7 +119,7 @@ export function ownerOf({ address, parent, extra }: Cell): Address {
 export function reportCut(cell: Cell, work: WorkKind, isRenewed = false, warning?: string): void {
   if (managesOwnWork(cell)) return
   const { cuts, stateChecks, phase } = threadOf(cell)
-  if (!phase.isStaying) noteCutHolder(cell, true)
+  if (!phase.isStaying) noteCutHolder(cell, 'cut')
   const owner = ownerOf(cell)
   cuts?.push({ actor: cell.extra?.as?.id ?? owner.id, work })
   if (isRenewed) return

@@ -432,7 +432,7 @@ export function waitForRoom({ id }: Address, cell: Cell | undefined): Promise<vo
 export function beginStopping(cell: Cell, why: 'stopped' | 'faulted', error: TroupeError | undefined): void {
   if (cell.status === 'stopping' || cell.status === 'stopped') return
   const { handoffs, checkpoints, phase } = threadOf(cell)
-  if (!phase.isStaying) noteCutHolder(cell, why === 'faulted')
+  if (!phase.isStaying) noteCutHolder(cell, why)
   handoffs.departures.ended(cell)
   checkpoints.gone(cell)
   const hasBegun = cell.status !== 'placed' && cell.status !== 'expected'
