@@ -39,7 +39,7 @@ test('messages, inits, pools, goroutines, channels and runs get the same memory'
     await ref.move(thread(2))
     expect(isSameMemory(table, await ref.ask.kept())).toBe(true)
     expect(isSameMemory(table, (await ref.ask.handBack()).bytes)).toBe(true)
-    expect(isSameMemory(table, await system.go(same(table), on(number)).done)).toBe(true)
+    expect(isSameMemory(table, (await system.go(same(table), on(number)).done) as Uint8Array)).toBe(true)
 
     const { sender, receiver } = system.channel<unknown>({ capacity: 4 })
     const received = system.go(receiveAll(receiver), on(number)).done
