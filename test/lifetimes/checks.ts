@@ -12,6 +12,7 @@ const INTERRUPTIBLE = new Set<Span['kind']>(['sleep', 'fetch', 'receive', 'selec
 
 const endOf = (span: Span): number => span.endedAt ?? Infinity
 const hasFailed = (span: Span): boolean => span.error !== undefined
+const hasFailedInJob = ({ children }: Span): boolean => children.some(step => step.kind !== 'idle' && hasFailed(step))
 const wasCut = ({ error }: Span): boolean => causesOf(error).some(({ name }) => name === 'WorkCut')
 const isPlainTurn = ({ kind, step }: Span): boolean => kind === 'turn' && (step as StepOf<'ask'>).handler === 'plain'
 /** Returns the span of the handler, piped promise or goroutine that runs a step. */
@@ -50,13 +51,20 @@ function mayBeCancelled(span: Span | undefined): boolean {
     ownersOf(span).some(({ kind }) => kind === 'goAll')
   )
     return true
+  if (span.kind === 'go' && ancestorsOf(span).some(one => 'isNamed' in one.step && hasFailedInJob(one))) return true
   return !isPlainTurn(span) && mayBeCancelled(span.parent)
+}
+/** Any upgrade aborts the signals of goroutines that belong to no actor. Only one of their own module stops them. */
+function isEndedByUpgrade({ steps }: History, { error }: Span): boolean {
+  if (String(error).includes('about to end, for an upgrade')) return true
+  return String(error).includes('was stopped') && steps.some(step => step.do === 'upgrade' && !step.isUnrelated)
 }
 /** True if something that the program has done, or has been told of, accounts for the span's failure. */
 function mayFail(history: History, span: Span): boolean {
   const { step, kind, children, parent } = span
   if (kind === 'throw' || children.some(hasFailed) || mayBeCancelled(span) || history.losses.length > 0) return true
   if (wasCut(span) && kind !== 'idle') return true
+  if (span.state === undefined && isEndedByUpgrade(history, span)) return true
   if (kind === 'idle') return parent!.signalledAt !== undefined
   if ('on' in step && history.departingNodes.has(step.on[0]))
     return children.length < (step.do === 'goAll' ? step.body!.length : 1)
@@ -116,19 +124,22 @@ export function checkStandingWork(history: History): void {
       const runs = state.children.filter(run => run.step === step)
       const last = runs.at(-1)
       for (const [index, run] of runs.entries())
-        if (runs.slice(0, index).some(earlier => history.lastMomentOf(earlier) > run.startedAt))
+        if (
+          runs
+            .slice(0, index)
+            .some(earlier => history.lastMomentOf(earlier) > run.startedAt && !wasAbandoned(history, earlier))
+        )
           history.violate('a goroutine of started runs beside its predecessor', run)
       if (runs.filter(run => run.deliveries > 0 && !hasFailed(run)).length > 1)
         history.violate('a finished job runs again', last!)
       if (mayBeCancelled(state) || !history.isRunning(state) || history.closedNodes.size > 0) continue
-      const hasFailedInJob = last?.children.some(child => child.kind !== 'idle' && hasFailed(child))
       const isAlive = step.do === 'once' ? runs.some(run => run.deliveries > 0) : last && history.isRunning(last)
-      if (!isAlive && !hasFailedInJob) history.violate('a goroutine of started is lost', last ?? state)
+      if (!isAlive && !(last && hasFailedInJob(last))) history.violate('a goroutine of started is lost', last ?? state)
       if (
         step.do === 'worker' &&
         step.isNamed &&
         isAlive &&
-        (last!.node !== state.node || last!.version !== state.version)
+        (last!.node !== state.node || last!.version! < state.version!)
       )
         history.violate('a named goroutine does not follow its actor', last!)
       if ('restarts' in step && last && endOf(last) + MAX_BACKOFF_MS < history.clock.now())
@@ -136,12 +147,18 @@ export function checkStandingWork(history: History): void {
     }
 }
 
+/** JavaScript cannot end a goroutine that outlasts a reported cut. Troupe goes on without it, and it cannot finish. */
+const wasAbandoned = ({ losses }: History, { error, endedAt }: Span): boolean =>
+  losses.length > 0 && (endedAt === undefined || /^(SystemClosed|TurnEnded)/.test(String(error)))
+
 /** A request to end reaches each wait below it, cleanup works, and no goroutine outlives its owner. */
 export function checkCancellation(history: History): void {
   for (const span of history.spans) {
     const { kind, parent, startedAt } = span
     const end = history.lastMomentOf(span)
-    if (INTERRUPTIBLE.has(kind) && end > Math.max(startedAt, cancelledSince(span)) + PROPAGATION_MS)
+    // A stopped goroutine may take locks, to clean up.
+    const mayWait = kind === 'acquire' && codeOf(span)!.kind === 'goroutine' && startedAt >= cancelledSince(span)
+    if (INTERRUPTIBLE.has(kind) && !mayWait && end > Math.max(startedAt, cancelledSince(span)) + PROPAGATION_MS)
       history.violate('a cancelled wait goes on', span)
     else if (kind === 'receive' && !hasFailed(span) && span.endedAt! > cancelledSince(span) + PROPAGATION_MS)
       history.violate('cancelled code takes a value', span)

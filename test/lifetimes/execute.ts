@@ -1,5 +1,5 @@
 // The main program: runs a generated program in a simulation, disturbs it, stops it, and has its history checked.
-import { type Channel, MoveFailed, type Ref, thread } from '@troupe/actors'
+import { type Channel, MoveFailed, type Ref, thread, UpgradeFailed } from '@troupe/actors'
 import { simulate, type SimulatedNodes, simulateNodes, type Simulation } from '@troupe/actors/testing'
 import { lockServer } from '@troupe/lock'
 import { sharded } from '@troupe/ring'
@@ -142,6 +142,7 @@ class Execution {
     const since = this.#system.now()
     const isEndless = (span: Span): boolean =>
       span.kind === 'state' ||
+      history.hasLostThread(span) ||
       (span.step.do === 'worker' && (span.kind === 'idle' || span.signalledAt === undefined)) ||
       (span.startedAt > since + 5_000 && ancestorsOf(span).some(({ step }) => step.do === 'worker'))
     for (let quiet = 0; quiet < 2;) {
@@ -211,15 +212,18 @@ class Execution {
     const system = cluster?.system(node) ?? this.#system
     const noteCuts = ({ cut = [], left = [] }: { cut?: readonly unknown[]; left?: readonly unknown[] }): void =>
       void history.losses.push(...[...cut, ...left].map(one => JSON.stringify(one)))
-    const unlessEnding = (error: unknown): void => {
-      if (!this.#ending.has(node)) throw error
+    const startedAt = system.now()
+    const rethrowUnexpected = (error: unknown): void => {
+      // An upgrade fails if an actor's turn outlasts its deadline.
+      const isLate = error instanceof UpgradeFailed && 'deadline' in step && system.now() >= startedAt + step.deadline
+      if (!isLate && !this.#ending.has(node)) throw error
     }
     if (step.do === 'upgrade') {
       const module = step.isUnrelated ? UNRELATED : cluster ? ON_NODES : SECOND
-      return await system.upgrade(module, { deadline: step.deadline }).then(noteCuts, unlessEnding)
+      return await system.upgrade(module, { deadline: step.deadline }).then(noteCuts, rethrowUnexpected)
     }
     history.departingNodes.add(node)
-    if (step.do === 'drain') return await system.drain({ deadline: step.deadline }).then(noteCuts, unlessEnding)
+    if (step.do === 'drain') return await system.drain({ deadline: step.deadline }).then(noteCuts, rethrowUnexpected)
     this.#ending.add(node)
     if (step.do === 'leave') noteCuts(await cluster!.leave(node, { deadline: step.deadline }))
     else {

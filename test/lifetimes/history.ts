@@ -93,6 +93,10 @@ export class History {
   lastMomentOf(span: Span): number {
     return span.endedAt ?? this.endedNodes.get(span.node) ?? this.clock.now()
   }
+  /** An upgrade ends a thread without waiting for the handlers and piped promises of an actor that has ended. */
+  hasLostThread({ state, node }: Span): boolean {
+    return state?.endedAt !== undefined && this.steps.some(step => step.do === 'upgrade' && step.node === node)
+  }
   statesOf(actor: number): Span[] {
     return this.spans.filter(({ kind, step }) => kind === 'state' && step.do === 'spawn' && step.actor === actor)
   }

@@ -104,11 +104,16 @@ function handle(ctx: Ctx, ask: number, handles: Handles): Promise<void> {
   const history = History.current
   const parent = history.spans[ask]!
   const span = history.begin('turn', parent.step, parent, { node: nodeOf(ctx), state: history.spans[ctx.state.span] })
+  const noteFault = (error: unknown): void => {
+    if (String(error).includes(ON_PURPOSE)) history.cancel(span.state!)
+  }
   const pipe = (work: Promise<number>): void => {
-    work.catch(() => {}) // `ctx.pipe` throws if the turn has been ended.
+    work.catch(noteFault)
     ctx.pipe(work, 'delivered')
   }
-  return history.run(span, () => runBody({ ctx, handles, routine, pipe }, span))
+  const turn = history.run(span, () => runBody({ ctx, handles, routine, pipe }, span))
+  turn.catch(noteFault)
+  return turn
 }
 
 const definition = {

@@ -1,0 +1,63 @@
+// Each check of the search fails on a history in which one fact is falsified, or on a program that is wrong.
+import { expect, test } from 'vitest'
+import {
+  checkCancellation,
+  checkChannels,
+  checkCompletion,
+  checkCuts,
+  checkLocks,
+  checkRestart,
+  checkStandingWork,
+} from './checks.ts'
+import { execute } from './execute.ts'
+import type { History, Span } from './history.ts'
+import type { Program, Step } from './program.ts'
+import { explain, rulesBrokenIn } from './search.ts'
+
+const programOf = (...steps: Step[]): Program => ({
+  seed: 1,
+  nodes: 0,
+  capacity: 1,
+  body: [
+    { do: 'spawn', actor: 0, on: ['', 1], hasStopping: false, body: [{ do: 'once', body: [] }] },
+    ...steps.map((step): Step => ({ do: 'at', ms: 0, body: [step] })),
+  ],
+})
+const locked = (...body: Step[]): Step => ({ do: 'lock', kind: 'mutex', form: 'using', body })
+const group = (...body: Step[]): Step => ({ do: 'goAll', body: [{ do: 'member', body }] })
+const SOUND = programOf(group(locked({ do: 'sleep', ms: 900 }), locked({ do: 'send' })))
+
+type Falsify = (first: (kind: Span['kind']) => Span, history: History) => unknown
+const CASES: [rule: string, check: (history: History) => void, falsify: Falsify][] = [
+  ['work fails without a reason', checkCompletion, first => (first('sleep').error = new Error('lost'))],
+  ['work runs twice', checkCompletion, first => first('goAll').children.push(first('goAll').children[0]!)],
+  ['work is cut early', checkCuts, first => (first('sleep').error = new DOMException('cut', 'WorkCut'))],
+  ['a cancelled wait goes on', checkCancellation, first => (first('goAll').cancelledAt = 0)],
+  ['a goroutine outlives its owner', checkCancellation, first => (first('goAll').endedAt = 500)],
+  ['a finished job runs again', checkStandingWork, first => first('state').children.push(first('state').children[0]!)],
+  ['a lock has too many holders', checkLocks, first => (first('held').endedAt = 2_000)],
+  ['a value is lost', checkChannels, (_first, history) => history.received.clear()],
+  ['a cancellation restarts an actor', history => checkRestart(history, AbortSignal.abort().reason), () => {}],
+]
+
+test.for(CASES)('the search notices that %s', async ([rule, check, falsify]) => {
+  const history = await execute(SOUND)
+  expect(history.violations).toEqual([])
+  falsify(kind => history.spans.find(span => span.kind === kind)!, history)
+  check(history)
+  expect(rulesBrokenIn(history)).toContain(rule)
+})
+
+test('the search prints the smallest part of a program that hangs', async () => {
+  const program = programOf(group({ do: 'send' }), group({ do: 'sleep', ms: 20 }, locked(group(locked()))))
+  expect((await explain(program, 'a wait hangs')).split('\n').slice(1, 9)).toEqual([
+    '  1  at ms=0',
+    '  2    goAll',
+    '  3      member',
+    '  4        lock kind=mutex form=using',
+    '  5          goAll',
+    '  6            member',
+    '  7              lock kind=mutex form=using',
+    expect.stringContaining('✗ a wait hangs: acquire of line 7'),
+  ])
+})
