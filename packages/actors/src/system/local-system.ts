@@ -114,7 +114,7 @@ export class LocalSystem extends SystemScope implements Methods<System> {
 
   async upgrade(module: string | URL, options?: UpgradeOptions): Promise<Upgraded> {
     const rollout = await (this.#rollout ??= this.#loadRollout())
-    return await awaited(this.#main.core, rollout.upgrade(module, options))
+    return await this.#main.shutdown.untilClose('upgrade', () => rollout.upgrade(module, options))
   }
   async #loadRollout(): Promise<Rollout> {
     let loaded = await import('../core/upgrade/rollout.ts')

@@ -9,7 +9,7 @@
 // - A thread of this node that is blocked or lost neither fails the leave, nor holds it up long past the deadline.
 import { handOver, type HandoverStep } from '../channels/handover.ts'
 import { Drain, type ThreadDrainResult, type Left } from './drain.ts'
-import { type ActorId, isLoss, NodeRefused } from '../errors.ts'
+import { type ActorId, isLoss, NodeRefused, SystemClosed } from '../errors.ts'
 import { withTimeout } from '../timeout.ts'
 import type { NodeInfo } from '../peers/node-settings.ts'
 import { NOBODY } from '../peers/thread-ids.ts'
@@ -159,7 +159,9 @@ function handOverChannels(
   ms: number,
 ): Promise<unknown> {
   const until = core.platform.now() + ms
-  const others = threads.map(thread => core.calls.ask(thread, 'leaveChannels', [step, until]).catch(ignoreLoss))
+  // During a close, a call to a thread that has ended, as for an upgrade, fails with SystemClosed.
+  const ignoreEnd = (error: unknown): unknown => error instanceof SystemClosed || ignoreLoss(error)
+  const others = threads.map(thread => core.calls.ask(thread, 'leaveChannels', [step, until]).catch(ignoreEnd))
   return withTimeout(core, ms, Promise.all([handOver(core.channels, step, until), ...others]))
 }
 

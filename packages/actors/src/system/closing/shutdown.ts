@@ -55,7 +55,7 @@ export class Shutdown {
   readonly #core: Core
   readonly #process: ClosingProcess
   readonly #cutOff: CutOff[] = []
-  /** Rejects the drains and the leave that are under way. */
+  /** Rejects the drains, upgrades and the leave that are under way. */
   readonly #onClose = new Set<() => void>()
   #handingOver: Promise<Drained> | undefined
   #leaving: Promise<Drained> | undefined
@@ -136,17 +136,22 @@ export class Shutdown {
     }))
   }
 
-  /** Rejects as soon as the system closes, because `work` might then never finish. */
   #asLeavingNode(call: string, work: (cluster: ClusterMember) => Promise<Drained>): Promise<Drained> {
+    const { cluster } = this
+    if (cluster === undefined)
+      return Promise.reject(new InvalidCall(`${call}: this process is not a node of a cluster (createSystem: node)`))
+    return this.untilClose(call, () => {
+      cluster.announceLeaving()
+      return work(cluster)
+    })
+  }
+  /** Rejects as soon as the system closes, because `work` might then never finish. */
+  untilClose<T>(call: string, work: () => Promise<T>): Promise<T> {
     return new Promise((resolve, reject) => {
-      const { cluster } = this
-      if (cluster === undefined)
-        throw new InvalidCall(`${call}: this process is not a node of a cluster (createSystem: node)`)
       const closed = (): void => reject(new SystemClosed(`${call}: the system is closed`))
       if (this.isClosing || this.#core.phase.isClosed) return closed()
       this.#onClose.add(closed)
-      cluster.announceLeaving()
-      void awaited(this.#core, work(cluster))
+      void awaited(this.#core, work())
         .finally(() => this.#onClose.delete(closed))
         .then(resolve, reject)
     })

@@ -315,7 +315,8 @@ export class SimulatedSystem extends SystemScope implements Methods<Simulation> 
   }
 
   upgrade(module: string | URL, options?: UpgradeOptions): Promise<Upgraded> {
-    const upgrade = (): Promise<Upgraded> => this.#rollout.upgrade(module, options)
+    const upgrade = (): Promise<Upgraded> =>
+      this.#shutdown.untilClose('upgrade', () => this.#rollout.upgrade(module, options))
     return trackWait('the upgrade', this.#world.scheduler.disturber?.dismissGuests().then(upgrade) ?? upgrade())
   }
 
