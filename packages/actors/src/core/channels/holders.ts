@@ -72,7 +72,8 @@ export function noteCutHolder(cell: Cell, why: 'stopped' | 'faulted' | 'cut'): v
   // While a node drains, a stop is the program's own doing, except that hosts stop their keys.
   const isByNode = why === 'cut' || isRetired || isStopping || cell.extra?.as !== undefined
   const hasReturned = cell.extra?.run?.hasEndedByItself === true && why === 'stopped' && !isStoppingAll
-  if (holder !== undefined && isByNode && !hasReturned)
+  // The proxy of a group only passes ends on.
+  if (holder !== undefined && isByNode && !hasReturned && cell.extra?.group === undefined)
     holder.cut ??= why === 'cut' ? ALL_CHANNELS : channelsInUse(holder)
 }
 
