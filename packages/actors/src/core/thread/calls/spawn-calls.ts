@@ -24,6 +24,8 @@ import {
   spawnSchemas,
   cellOf,
 } from '../call-schemas.ts'
+import type { Cell } from '../../turns/cell.ts'
+import { statusChange } from '../../turns/status.ts'
 import { answerRequest, type SupervisorRequest } from '../../context/supervised-task.ts'
 
 const runEndSchema: CallSchema = { either: ['text', { items: [{ oneOf: ['value', 'error'] }, 'any'] }] }
@@ -58,7 +60,7 @@ export const spawnCalls = {
     byAll(
       ['ref', { oneOf: ['adopt', 'replace', 'await'] }, list('text')],
       (core, [ref, wish, channels]: [ActorRef, AdoptionWish, string[]], from) =>
-        answerAdoption(core, ref.address, wish, channels, from),
+        onceSpawned(cellOf(core, ref), () => answerAdoption(core, ref.address, wish, channels, from)),
     ),
   ),
   supervise: endingCall(
@@ -73,9 +75,17 @@ export const spawnCalls = {
   ),
   askToEnd: byAll(['ref'], (core, [ref]: [ActorRef]) => {
     const cell = cellOf(core, ref)
-    if (cell?.extra?.run !== undefined) askGoroutineToEnd(cell, 'the work that it is part of must end', true)
+    void onceSpawned(
+      cell,
+      () => cell?.extra?.run && askGoroutineToEnd(cell, 'the work that it is part of must end', true),
+    )
   }),
   followGoroutine: byAll(['ref', 'any'], (core, [ref, end]: [ActorRef, unknown]) =>
     followGoroutine(cellOf(core, ref), end),
   ),
+}
+
+/** A call about a goroutine can overtake the request that starts it. */
+function onceSpawned(cell: Cell | undefined, handle: () => unknown): unknown {
+  return cell?.status === 'expected' && cell.extra?.run === undefined ? statusChange(cell).then(handle) : handle()
 }
