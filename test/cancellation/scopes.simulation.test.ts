@@ -14,6 +14,7 @@ import {
 import { type SimulatedNodes, simulateNodes, type Simulation } from '@troupe/actors/testing'
 import { lockServer, mutex } from '@troupe/lock'
 import { describe, expect, test } from 'vitest'
+import type * as Versions from '../under-way/versions.ts'
 import { HOUR_MS, type Plan, slow, WAITS } from './waits.ts'
 import { worker } from './workers.ts'
 
@@ -44,7 +45,7 @@ const borrower = goroutine(import.meta, 'borrower', async (ctx, tokens: Channel<
     await (plan.wait in WAITS ? WAITS[plan.wait as keyof typeof WAITS](ctx, plan) : pause(1_000))
   } finally {
     await tokens.send(1)
-    await tokens.send(2, { deadline: 1_000 })
+    if (ctx.signal.aborted) await tokens.send(2, { deadline: 1_000 })
   }
 })
 
@@ -225,13 +226,13 @@ const poller = goroutine(import.meta, 'poller', async ctx => {
   for (;;) await ctx.sleep(HOUR_MS, { signal: ctx.signal })
 })
 const pair = goroutine(import.meta, 'pair', ctx => ctx.goAll([poller(), poller()], { on: [node('a'), thread(1)] }))
-const download = goroutine(import.meta, 'download', ctx => ctx.sleep(2_000, { signal: ctx.signal }))
+const download = goroutine(import.meta, 'download', ctx => ctx.sleep(14_000, { signal: ctx.signal }))
 const TREES = {
   'a sleep with its signal': ctx => ctx.sleep(HOUR_MS, { signal: ctx.signal }),
   'a group without its signal': ctx => ctx.goAll([pair(), poller()]),
   'a task on another node': ctx => ctx.go(pair(), { on: node('a') }).done,
   'goroutines that start after the request': ctx =>
-    ctx.sleep(13_500).then(() => ctx.go(pair(), { on: node('a') }).done),
+    ctx.go(poller()).done.catch(() => ctx.go(pair(), { on: node('a') }).done),
   'a job that is a group': ctx => ctx.goAll([download()]).then(() => notes.push('done')),
 } satisfies Record<string, (ctx: GoContext) => Promise<unknown>>
 type Tree = keyof typeof TREES
@@ -248,7 +249,34 @@ test.for(Object.keys(TREES) as Tree[])('a leave cuts nothing of %s', tree =>
     await sim.spawn(owner, tree, { on: node('b') })
     await sim.sleep(500)
     const left = cluster.leave('b')
-    expect(await msOf(sim, left)).toBeLessThan(tree === 'a sleep with its signal' ? 2_000 : 15_000)
+    expect(await msOf(sim, left)).toBeLessThan(tree === 'a sleep with its signal' ? 2_000 : 18_000)
     expect([(await left).cut, notes]).toEqual([undefined, tree === 'a job that is a group' ? ['done'] : []])
+  }),
+)
+
+test.for([0, 1])('an upgrade lets the busy members of a group finish their jobs, on thread %i', on =>
+  staged(async sim => {
+    const urlOf = (version: number): URL =>
+      new URL(`../under-way/versions.ts?copy=team${on}&version=${version}`, import.meta.url)
+    const { teamOwner } = (await import(urlOf(1).href)) as typeof Versions
+    const [jobs, finished] = [sim.channel<number>({ capacity: 400 }), sim.channel<number[]>({ capacity: 400 })]
+    for (let job = 0; job < 400; job++) await jobs.send(job)
+    await sim.spawn(teamOwner, { jobs: jobs.receiver, finished: finished.sender }, { on: thread(on) })
+    await sim.sleep(100)
+    const [{ cut }] = await Promise.all([sim.upgrade(urlOf(2)), sim.sleep(45_000)])
+    finished.close()
+    const all = await Array.fromAsync(finished)
+    expect([cut, notes, all.length, all.at(-1)![1]]).toEqual([undefined, [], 400, 2])
+  }),
+)
+
+test.for([0, 3, 15_000])('a request to end is not lost if the actor moves %i ms into a leave', ms =>
+  staged(async (sim, cluster) => {
+    const ref = await sim.spawn(owner, 'a task on another node', { on: node('b') })
+    await sim.sleep(500)
+    const [{ cut }] = await Promise.all([cluster.leave('b'), sim.sleep(ms).then(() => ref.move(thread(0)))])
+    await sim.sleep(500)
+    expect([cut, notes]).toEqual([undefined, []])
+    expect(sim.waiting().filter(line => line.startsWith('goroutine root'))).toHaveLength(1)
   }),
 )

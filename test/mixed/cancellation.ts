@@ -1,7 +1,7 @@
-// An actor that waits until its signal aborts, and a caller that gives up.
+// An actor that waits until its signal aborts, and a caller that gives up. Also a goroutine whose child is on node a.
 //
 // Invariant: the last release loads this file too. It refuses the option `cancellable`, and so goes without it.
-import { after, behavior, type Context, node, select, type System } from '@troupe/actors'
+import { after, behavior, type Context, goroutine, node, select, type System } from '@troupe/actors'
 
 const WORK_MS = 1_500
 const GIVE_UP_MS = 300
@@ -37,4 +37,21 @@ export async function giveUp(system: System, on: string): Promise<string[]> {
     outcomes.push(await ref.ask.outcome())
   }
   return outcomes
+}
+
+export const leaf = goroutine(import.meta, 'mixed.leaf', async ({ signal }) => {
+  await select({ never: after(3_600_000) }, { signal }).catch(() => {})
+})
+export const root = goroutine(import.meta, 'mixed.root', ctx => ctx.go(leaf(), { on: node('a') }).done)
+export const treeOwner = behavior(import.meta, {
+  name: 'mixed.treeOwner',
+  state: () => ({}),
+  started: ctx => void ctx.go(root()),
+  handlers: {},
+})
+
+/** Leaves the cluster while a goroutine waits for its child. Returns the number of cuts. */
+export async function leaveWithTree(system: System): Promise<number> {
+  await system.spawn(treeOwner)
+  return (await system.leave({ deadline: 10_000 })).cut?.length ?? 0
 }

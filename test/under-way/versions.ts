@@ -73,3 +73,14 @@ export const namingWorker = behavior(import.meta, {
   },
   handlers: {},
 })
+
+const team = goroutine(import.meta, `team ${copy}`, (ctx, jobs: Jobs) => ctx.goAll([work(jobs), work(jobs)]))
+/** Its workers are a group that has not been given the signal. */
+export const teamOwner = behavior(import.meta, {
+  name: `team owner ${copy}`,
+  version,
+  state: (jobs: Jobs) => jobs,
+  upgrade: (_from, old: Jobs) => old,
+  started: ctx => void ctx.go(team(ctx.state)),
+  handlers: {},
+})

@@ -137,6 +137,7 @@ export class Acquisition {
       return this.#toHeldLock(answer, isScoped)
     } catch (error) {
       this.#owner?.onEnded()
+      if (this.#goroutineSignal?.aborted === true) holder!.noteStopSeen()
       throw this.#withdraw(error)
     } finally {
       place?.leave(answer !== undefined)

@@ -83,6 +83,8 @@ export interface LockHolder extends Holder {
   readonly incarnation: string | undefined
   /** When `endSignal` aborts: the ends of the actor's piped promises. Undefined if a handler may still be running. */
   pipeEnds(): Promise<void>[] | undefined
+  /** Notes that a goroutine's stop has failed the request, so that the goroutine may clean up. */
+  noteStopSeen(): void
 }
 
 /** Describes the actor or goroutine that holds the ref, and its code that runs now. Undefined for other code. */
@@ -113,6 +115,7 @@ export function lockHolderOf(ref: AnyRef): LockHolder | undefined {
     solePipe: () => (owner.extra?.pipes?.size === 1 && openTurns(owner).length === 0 ? pipe() : undefined),
     mayStillRun: () => contextsOfCutTurns.has(context) || pipe() !== undefined,
     pipeEnds: () => (contextsOfCutTurns.has(context) ? undefined : Array.from(pipes(), ({ ended }) => ended!)),
+    noteStopSeen: () => owner.extra?.waits?.noteSeen(),
     deferRelease: (resource, release) => deferRelease(owner, resource, release),
     reclaim: resource => releaseFor(owner, resource),
     cancelledRuns: (core as Core).offloads.watchCancelled(owner),

@@ -107,7 +107,7 @@ export class Chan {
   // ── send ────────────────────────────────────────────────────────────────────────────────────────────────────
 
   send(value: unknown, owner: Cell | undefined): Promise<unknown> {
-    const stopped = pendingStop(owner, 'give')
+    const stopped = pendingStop(owner, 'send', this)
     if (stopped !== undefined) return stopped
     this.core.scheduler.balancer?.usesChannel(owner)
     try {
@@ -185,6 +185,9 @@ export class Chan {
 
   /** Receives the next value. `loops` is true for a `for await` loop, which ends normally when the system closes. */
   receive(owner: Cell | undefined, loops = false): Promise<Received> {
+    // Only a select can be withdrawn without losing a value that another thread has just handed to it.
+    if (owner?.loaded?.hasCancellable === true && cancellationOf(owner) !== undefined)
+      return performWithin(new ChannelCase(this, owner, false, undefined), {}) as Promise<Received>
     const { home } = this
     const stopped = pendingStop(owner)
     if (stopped !== undefined) return stopped
@@ -205,9 +208,6 @@ export class Chan {
     } else if (this.proxy!.readiness?.isDrained === true) return this.#receiveEnd()
     // On a node that has left, the wait below ends as in a close.
     else if (this.broken !== undefined && this.broken !== this.core.channels.hasLeft) return Promise.reject(this.broken)
-    // Only a select can be withdrawn without losing a value that another thread has just handed to it.
-    if (owner?.loaded?.hasCancellable === true && cancellationOf(owner) !== undefined)
-      return performWithin(new ChannelCase(this, owner, false, undefined), {}) as Promise<Received>
     return this.#wait(undefined, owner, false, loops) as Promise<Received>
   }
   #receiveEnd(): Promise<Received> {

@@ -49,7 +49,7 @@ function noClock(): never {
 export function selectFrom(cases: Cases, options: { signal?: AbortSignal | undefined } | undefined): Promise<object> {
   const signal = options === undefined ? undefined : signalOf('select', options)
   const first = firstChannel('select', cases)
-  const stopped = first && pendingStop(first.owner, first.sends && !hasReceive(cases) ? 'give' : 'take')
+  const stopped = first && pendingStop(first.owner, first.sends && !hasReceive(cases) ? 'send' : 'take', first.chan)
   if (stopped !== undefined) return stopped
   if (signal?.aborted === true) return Promise.reject(aborted(signal))
   if (first === undefined) return selectWithoutChannels(cases, signal)

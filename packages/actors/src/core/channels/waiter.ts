@@ -270,11 +270,16 @@ export class Wait extends Waiter implements WaitNode {
 export const END: { readonly done: true; readonly value: undefined } = Object.freeze({ done: true, value: undefined })
 
 /** Returns the rejection for an operation whose actor has stopped, or whose scope has a pending cancellation. */
-export function pendingStop(owner: Cell | undefined, operation: Operation = 'take'): Promise<never> | undefined {
+export function pendingStop(
+  owner: Cell | undefined,
+  operation: Operation = 'take',
+  chan?: Chan,
+): Promise<never> | undefined {
   if (owner === undefined) return undefined
   if (owner.status === 'stopped') return rejectAsEnded(owner)
-  const scope = owner.loaded?.hasCancellable === true ? cancellationOf(owner)?.scope : owner.extra?.waits
-  return scope?.isPending === true ? scope.refuse(operation) : undefined
+  if (owner.loaded?.hasCancellable === true) return cancellationOf(owner)?.scope.refuseInTurn(operation, chan)
+  const scope = owner.extra?.waits
+  return scope?.isPending === true ? scope.refuse(operation, chan) : undefined
 }
 /**
  * Rejects an operation of a stopped actor with TurnEnded. It does so on a later event loop iteration, so that a retry

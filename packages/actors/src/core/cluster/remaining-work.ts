@@ -5,7 +5,7 @@
 // running.
 import { isStillRead } from '../channels/handover.ts'
 import { FIRST_REMOTE_THREAD } from '../platform.ts'
-import { askGoroutineToEnd, cutGoroutine, cutLeftWork, cutTurns, JOB_SHARE, reportCut } from '../supervision/cuts.ts'
+import { askGoroutineToEnd, cutGoroutine, cutLeftWork, cutTurns, overtimeMs, reportCut } from '../supervision/cuts.ts'
 import { warnOfDropped } from '../supervision/standing-work.ts'
 import { type RemainingKind, WORK_RULES } from '../supervision/work-rules.ts'
 import type { Cell } from '../turns/cell.ts'
@@ -33,13 +33,12 @@ export class RemainingWork {
   readonly #earlier: ReadonlySet<Work>
   /** The pinned hosts that have data to give to other nodes. */
   readonly #hosts: readonly Cell[]
-  readonly #reachesAllAt: number
+  #hasOvertime = false
   #isHandingOver = false
 
   constructor(core: ClusterThread, order: DrainOrder) {
     this.#core = core
     this.#order = order
-    this.#reachesAllAt = core.platform.now() + JOB_SHARE * (order.cutAt - core.platform.now())
     this.#earlier = new Set(core.work.values().filter(({ kind }) => kind === 'transaction' && !core.phase.isLeaving))
     this.#hosts = [...core.directory].filter(({ extra }) => extra?.handover !== undefined)
     this.advance()
@@ -71,16 +70,18 @@ export class RemainingWork {
     const busy = this.#hosts.filter(host => host.status === 'running' && host.extra!.handover?.toOtherNodes() === false)
     this.#isHandingOver = busy.length > 0
     if (this.#order.stage === 'drain') return
-    const reachesAll = this.#core.platform.now() >= this.#reachesAllAt
-    for (const cell of this.#core.directory)
-      if ((cell.extra?.run?.successor?.thread ?? 0) >= FIRST_REMOTE_THREAD)
-        askGoroutineToEnd(cell, NODE_LEAVES, reachesAll)
+    const replaced = [...this.#core.directory].filter(
+      ({ extra }) => (extra?.run?.successor?.thread ?? 0) >= FIRST_REMOTE_THREAD,
+    )
+    this.#hasOvertime = replaced.some(({ extra }) => extra!.run!.needsOvertime)
+    const reachesAll = this.#core.platform.now() >= this.#order.cutAt
+    for (const cell of replaced) askGoroutineToEnd(cell, NODE_LEAVES, reachesAll)
   }
 
   /** True if the drain should go on waiting, although no actor is left to move. */
   get isAwaited(): boolean {
     const { until, cutAt, lastCall, stage } = this.#order
-    const leaveEnd = stage === 'drain' ? -Infinity : cutAt
+    const leaveEnd = stage === 'drain' ? -Infinity : cutAt + (this.#hasOvertime ? overtimeMs(until - cutAt) : 0)
     const ends = { drain: lastCall, 'any leave': leaveEnd, leave: this.#clusterGoesOn ? leaveEnd : -Infinity }
     const now = this.#core.platform.now()
     // Data is never given up for a deadline that the program has not set.

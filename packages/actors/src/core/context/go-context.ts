@@ -62,7 +62,7 @@ export class GoContext extends ActorScope {
       })
     }
     const signal = typeof options === 'object' ? signalOf('sleep', options) : undefined
-    const stopped = pendingStop(cell, signal?.aborted === true ? 'take' : 'sleep')
+    const stopped = pendingStop(cell, signal?.aborted === true ? 'take' : { sleepMs: ms })
     if (stopped !== undefined) return stopped
     const slept = threadOf(cell).noted(
       new Promise<void>((done, failed) => Sleep.begin(cell, ms, signal, done, failed)),

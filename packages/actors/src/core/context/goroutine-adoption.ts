@@ -13,7 +13,7 @@ import { ActorStopped, type TroupeError } from '../errors.ts'
 import { supports } from '../peers/release.ts'
 import { FIRST_REMOTE_THREAD } from '../platform.ts'
 import { describeArguments } from '../supervision/argument-text.ts'
-import { askGoroutineToEnd, cutGoroutine, JOB_SHARE, reportCut } from '../supervision/cuts.ts'
+import { askGoroutineToEnd, cutGoroutine, overtimeMs, reportCut } from '../supervision/cuts.ts'
 import { isAlive, requestStop } from '../supervision/lifecycle.ts'
 import { DEFAULT_WORK_LIMIT_MS } from '../supervision/settling.ts'
 import { startedGoroutines, watchHookRun } from '../supervision/started-goroutines.ts'
@@ -132,11 +132,11 @@ export function answerAdoption(
   if (wish === 'replace' || core.upgrades.replaces(cell.loaded!)) endInTime(runner)
   return promise
 }
-function endInTime({ cell, ended }: GoroutineRunner): void {
+function endInTime({ cell, ended, needsOvertime }: GoroutineRunner): void {
   askGoroutineToEnd(cell, IS_REPLACED)
   const cancels = [
-    cell.core.later(DEFAULT_WORK_LIMIT_MS * JOB_SHARE, () => askGoroutineToEnd(cell, IS_REPLACED, true)),
-    cell.core.later(DEFAULT_WORK_LIMIT_MS, () => {
+    cell.core.later(DEFAULT_WORK_LIMIT_MS, () => askGoroutineToEnd(cell, IS_REPLACED, true)),
+    cell.core.later(DEFAULT_WORK_LIMIT_MS + (needsOvertime ? overtimeMs(Infinity) : 0), () => {
       cutGoroutine(cell, IS_REPLACED)
       requestStop(cell, false)
     }),

@@ -104,6 +104,10 @@ export class GoroutineGroup implements WaitNode {
     if (this.#failure === undefined) this.#promise.catch(() => {})
     this.#fail(error)
   }
+  /** A group that has failed already rejects with its own error, so the cancellation must stay pending. */
+  cancel(reason: Error): void {
+    if (this.#failure === undefined) this.abandon(reason)
+  }
   readonly #onAbort = (): void => {
     const error = abortedError(this.#signal!, 'unknown')
     const isRequest = this.#by.cell?.extra?.run !== undefined && isCausedBy(error, WorkCut)

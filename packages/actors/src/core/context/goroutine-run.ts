@@ -89,6 +89,7 @@ export class GoroutineRunner {
   /** True if the goroutine, or one below it, ends to make way for a successor. */
   isUnfinished = false
   awaitsDescendants = false
+  needsOvertime = false
   /** Set when the body begins. */
   mailbox: Channel | undefined = undefined
   /** The local actor that started the goroutine, if any. The result is copied for it. */
@@ -106,7 +107,7 @@ export class GoroutineRunner {
   #endRequest: TroupeError | undefined = undefined
   /** True if the request to end applies to all goroutines below this one, also to those that start later. */
   #reachesAll = false
-  #bodyAbort: AbortController | TrackedAbort | undefined = undefined
+  #bodyAbort: TrackedAbort | undefined = undefined
   #args: readonly unknown[] | undefined = undefined
   #senders: readonly Sender[] | undefined = undefined
   #grace: Alarm | undefined = undefined
@@ -136,10 +137,13 @@ export class GoroutineRunner {
   /** Returns the body's `ctx.signal`, which follows that of its actor. */
   bodySignal(ofActor: AbortSignal): AbortSignal {
     if (this.#bodyAbort !== undefined) return this.#bodyAbort.signal
-    const abort = (this.#bodyAbort = this.cell.parent === undefined ? new AbortController() : new TrackedAbort())
+    const abort = (this.#bodyAbort = new TrackedAbort())
     if (this.#endRequest !== undefined || ofActor.aborted) abort.abort(this.#endRequest ?? ofActor.reason)
     else ofActor.addEventListener('abort', () => abort.abort(ofActor.reason))
     return abort.signal
+  }
+  get isAbortReceived(): boolean {
+    return this.#bodyAbort?.isReceived === true
   }
   get endSignal(): AbortSignal {
     return (this.#end ??= new AbortController()).signal
@@ -179,10 +183,9 @@ export class GoroutineRunner {
 
   /** Decides whether a body that was asked to end, or was cut, has ended because of that. */
   #judgeEnd(error: unknown): void {
-    const isAbortReceived = this.#bodyAbort instanceof TrackedAbort && this.#bodyAbort.isReceived
-    const isStopReceived = this.stopped !== undefined && !CancelScope.of(this.cell).isPending
-    if (this.#endRequest !== undefined && (isAbortReceived || isCausedBy(error, WorkCut))) markUnfinished(this.cell)
-    this.#hasOutrunCut = this.#cut !== undefined && error === undefined && !isAbortReceived && !isStopReceived
+    if (this.#endRequest !== undefined && (this.isAbortReceived || isCausedBy(error, WorkCut)))
+      markUnfinished(this.cell)
+    this.#hasOutrunCut = this.#cut !== undefined && error === undefined && !CancelScope.of(this.cell).isSeen
   }
 
   /** Handles the end of the body. An undefined `error` means that the body returned `value`. */
@@ -253,10 +256,12 @@ export class GoroutineRunner {
       beginStopping(cell, 'stopped', undefined)
     })
     core.timers.set(this.#grace, core.platform.now() + CLOSE_GRACE_MS)
-    scope.cancel(stopped)
-    if (core.offloads.has(cell)) scope.noteReported() // Runs follow the signal.
-    for (const task of this.#started) void task.stop()
-    cell.context?.abort(stopped)
+    const hasRuns = core.offloads.has(cell)
+    scope.cancel(stopped, () => {
+      for (const task of this.#started) void task.stop()
+      cell.context?.abort(stopped)
+    })
+    if (hasRuns) scope.noteReported() // Runs follow the signal.
   }
 
   /** A goroutine that has yet to begin finds its signal aborted. */
@@ -271,6 +276,7 @@ export class GoroutineRunner {
     for (const child of childrenOf(this.cell)) this.passRequestTo(child)
   }
   passRequestTo(goroutine: Address): void {
+    this.needsOvertime = this.supervised === undefined
     if (!this.#reachesAll) return
     // Outside of groups and supervised goroutines, nobody tells a starter whether its goroutines have made way.
     this.isUnfinished ||= (this.supervised ?? this.owner) === undefined && this.#started.size > 0
@@ -321,6 +327,7 @@ export class GoroutineRunner {
   /** Throws ActorStopped if the goroutine is being stopped, because nothing would stop what it starts now. */
   checkNotStopping(call: 'go' | 'goAll' | 'spawn'): void {
     if (this.stopped === undefined) return
+    CancelScope.of(this.cell).noteSeen()
     const { id } = this.cell.address
     throw new ActorStopped(`${call}: ${id} is being stopped, and can start nothing any more`, {
       actor: id,

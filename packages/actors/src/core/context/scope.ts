@@ -53,6 +53,7 @@ abstract class Scope {
     const turn = this[scopeTurn]?.()
     const cancellation = by.cell?.loaded?.hasCancellable === true ? cancellationOf(by.cell) : undefined
     const signal = by.cell?.extra?.transactions?.ownTurn()?.signal ?? cancellation?.workSignal
+    by.cell?.extra?.waits?.noteSeen() // The run of a stopped goroutine fails.
     // Return this exact promise. It is marked as handled, so its actor's end causes no unhandled rejection.
     return threadOf(by).offloads.run(work, args, by.cell, signal, turn)
   }

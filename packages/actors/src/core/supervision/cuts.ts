@@ -83,10 +83,10 @@ export function cutLeftWork(core: SupervisionThread, why: string): void {
 }
 
 /**
- * For this share of the time until a cut, a request to end stays with an unnamed goroutine. Those that it has started may
- * be parts of its job, and would drop that at their signal.
+ * The goroutines below an unnamed one may be parts of its job, and would drop that at their signal. So they get a request
+ * to end only when its time is over, and then have this long. `leftMs` is the time from then until the deadline.
  */
-export const JOB_SHARE = 0.8
+export const overtimeMs = (leftMs: number): number => Math.min(5_000, leftMs / 3)
 
 /** Aborts the signal of a goroutine whose successor waits, so that it can finish the job in its hands and return. */
 export function askGoroutineToEnd(cell: Cell, why: string, reachesAll = false): void {

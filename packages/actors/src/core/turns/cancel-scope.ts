@@ -4,34 +4,37 @@
 // Invariants:
 // - A wait is in one scope from its start until its end. A child that closes leaves its waits to its parent.
 // - A cancellation is pending until a wait has reported it. That of a turn stays pending until the turn ends.
-// - A pending cancellation rejects each operation that could take new work. It spares the others for a moment, because
-//   cleanup in `finally` cannot be told from a loop that goes on.
+// - A pending cancellation keeps the code from taking new work. It spares some other operations, because cleanup in
+//   `finally` cannot be told from a loop that goes on. test/cancellation/cleanup.simulation.test.ts has such pairs.
 import type { Ask } from '../actors/ask.ts'
 import type { RevocableTurn } from '../actors/revocable-turn.ts'
 import { TurnEnded } from '../errors.ts'
 import type { Cell } from './cell.ts'
 import { isOwnWork, type WaitNode } from './waits.ts'
 
-/** A pending cancellation spares operations for this long from the first one, and only this many. */
+/** How long an operation that a pending stop has spared may wait. */
 const SPARED_MS = 500
-const MAX_SPARED_OPERATIONS = 64
+/** Ends a producer that catches the errors of its aborted signal, and sends them on. */
+const MAX_REPEATED_SENDS = 64
 
-/** `take` is a receive, a select with one, a `goAll`, or a sleep that must fail anyway. `give` is a send or an ask. */
-export type Operation = 'take' | 'give' | 'sleep'
+/** `take` is a receive, a select with one, a `goAll`, or a sleep that must fail anyway. */
+export type Operation = 'take' | 'send' | { readonly sleepMs: number }
 
 interface Cancellation {
   readonly reason: Error
   readonly at: number
-  operationsLeft: number
+  /** What a pending stop has spared so far: the channels of sends, and other kinds of operation. */
+  readonly spared: Set<object | 'sleep' | 'ask'>
+  repeatsLeft: number
   sparedMs: number
-  sparesSleeps: boolean
+  isSeen: boolean
   clearTimer?: () => void
 }
 
 export class CancelScope {
   /** When the latest wait began, to about a second. Infinity if that is not known. */
   since = Infinity
-  /** True while operations must pass `refuse`. */
+  /** True while a cancellation has yet to be reported. */
   isPending = false
   /** Undefined for the code outside actors. */
   readonly #cell: Cell | undefined
@@ -40,6 +43,8 @@ export class CancelScope {
   #children: Map<object, CancelScope> | undefined = undefined
   #first: WaitNode | undefined = undefined
   #hasWaitEnded = false
+  /** For a turn, by channel: its sends less its receives. In a semaphore, these are the slots that it holds. */
+  #balances: WeakMap<object, number> | undefined = undefined
   #cancellation: Cancellation | undefined = undefined
 
   constructor(cell?: Cell, parent?: CancelScope) {
@@ -87,8 +92,10 @@ export class CancelScope {
     ask.onSettled(() => wait.listed?.remove(wait))
     if (this.#cancellation === undefined) return
     const { at, reason } = this.#cancellation
-    const isCleanup = this.#parent === undefined && ask.startedAt >= at && (!this.isPending || this.#trySpare())
-    if (!isCleanup) ask.abort(reason, true)
+    const isLater = this.#parent === undefined && ask.startedAt >= at
+    if (isLater && (this.isSeen || this.#spareOnce('ask'))) return
+    this.noteSeen()
+    ask.abort(reason, true)
   }
   /** Removes a wait. Returns false if it was not in this scope. */
   remove(wait: WaitNode): boolean {
@@ -120,7 +127,6 @@ export class CancelScope {
     const child = this.#children?.get(key)
     if (child === undefined) return
     this.#children!.delete(key)
-    child.#cancellation?.clearTimer?.()
     for (const wait of [...child]) if (child.remove(wait)) this.add(wait)
   }
   /** Returns the scope of a persistent actor's turn, whose waits end with its rollback. */
@@ -139,51 +145,81 @@ export class CancelScope {
 
   // ── cancellation ────────────────────────────────────────────────────────────────────────────────────────────
 
-  /** Interrupts the code, which may then clean up. Call it before aborting the code's signal. */
-  cancel(reason: Error): void {
+  /** Interrupts the code, which may then clean up. What the listeners of its signal begin is part of that cleanup. */
+  cancel(reason: Error, abortSignal?: () => void): void {
     const at = this.#cell!.core.platform.now()
-    const cancellation = { reason, at, operationsLeft: MAX_SPARED_OPERATIONS, sparedMs: 0, sparesSleeps: false }
+    this.#cancellation = { reason, at, spared: new Set(), repeatsLeft: MAX_REPEATED_SENDS, sparedMs: 0, isSeen: false }
     // Code that runs before this microtask was about to run anyway, as a producer between two sends is. It gets no time.
-    void Promise.resolve().then(() => (cancellation.sparedMs = SPARED_MS))
-    this.#cancellation = cancellation
-    this.isPending = true
-    this.cancelWaits()
+    void Promise.resolve().then(() => (this.#cancellation!.sparedMs = SPARED_MS))
+    const isReported = this.cancelWaits()
+    abortSignal?.()
+    this.isPending = !isReported || this.#parent !== undefined
   }
-  /** Interrupts the present waits of a cancelled scope. */
-  cancelWaits(): void {
-    const cancellation = this.#cancellation!
-    for (const wait of [...this]) {
-      if (wait.cancel === undefined) wait.abandon(cancellation.reason)
-      else wait.cancel(cancellation.reason)
-      // A worker may catch the error of one job's ask, and must still take no other job.
-      if (wait.kind === 'ask') cancellation.sparesSleeps = true
-      else if (wait.listed === undefined) this.noteReported()
+  /** Interrupts the present waits of a cancelled scope. Returns true if one of them reports the cancellation. */
+  cancelWaits(keepsAsks = false): boolean {
+    const { reason } = this.#cancellation!
+    const waits = [...this].filter(({ kind }) => !keepsAsks || kind !== 'ask')
+    for (const wait of waits) {
+      if (wait.sends === true) this.#balances?.delete(wait.chan!)
+      if (wait.cancel === undefined) wait.abandon(reason)
+      else wait.cancel(reason)
+      this.noteSeen()
     }
+    // A worker may catch the error of one job's ask, and must still take no other job.
+    return waits.some(({ kind, listed }) => kind !== 'ask' && listed === undefined)
   }
-  /** Notes that the code has got the cancellation as an error. A goroutine may then wait as usual. */
+  /** True if a stop has reached the goroutine's code in any way: as an error, or through its signal. */
+  get isSeen(): boolean {
+    return this.#cancellation?.isSeen === true || this.#cell!.extra!.run!.isAbortReceived
+  }
+  /** Notes that the cancellation, if there is one, has failed an operation. */
+  noteSeen(): void {
+    if (this.#cancellation !== undefined) this.#cancellation.isSeen = true
+  }
+  /** Notes that a goroutine has got its stop as the error of a wait. It may then wait as usual. */
   noteReported(): void {
-    if (this.#parent !== undefined) return
+    this.noteSeen()
     this.isPending = false
     this.#cancellation!.clearTimer?.()
   }
-  /** Returns the rejection for an operation that meets a pending cancellation, unless that spares it. */
-  refuse(operation: Operation): Promise<never> | undefined {
-    const { reason, sparesSleeps } = this.#cancellation!
-    if ((operation === 'give' || (operation === 'sleep' && sparesSleeps)) && this.#trySpare()) return undefined
-    this.noteReported()
-    const { core } = this.#cell!
+
+  /** Returns the rejection for an operation of a cancelled turn. It may send, and take back what it had sent before. */
+  refuseInTurn(operation: Operation, chan: object | undefined): Promise<never> | undefined {
+    const balance = (chan && this.#balances?.get(chan)) ?? 0
+    if (this.isPending && operation === 'send') return undefined
+    if (!this.isPending || balance > 0)
+      return void (chan && (this.#balances ??= new WeakMap()).set(chan, balance + (operation === 'send' ? 1 : -1)))
     // A turn is refused again and again, and its retry loop must not starve the thread.
-    const delayed = this.isPending && core.noted(core.platform.yieldToEventLoop(), 'a channel')
-    const rejection = delayed ? delayed.then(() => Promise.reject(reason)) : Promise.reject(reason)
-    rejection.catch(() => {}) // The operation may not be awaited. Avoid an unhandled rejection.
-    return rejection
+    const { core } = this.#cell!
+    const delayed = core.noted(core.platform.yieldToEventLoop(), 'a channel')
+    return markHandled(delayed.then(() => Promise.reject(this.#cancellation!.reason)))
   }
-  #trySpare(): boolean {
+  /** Returns the rejection for an operation that meets a goroutine's pending stop, unless that spares it. */
+  refuse(operation: Operation, chan: object | undefined): Promise<never> | undefined {
     const cancellation = this.#cancellation!
-    cancellation.clearTimer ??= this.#cell!.core.later(cancellation.sparedMs, () => {
-      cancellation.operationsLeft = 0
-      this.cancelWaits()
-    })
-    return cancellation.operationsLeft-- > 0
+    const isSpared =
+      operation === 'send'
+        ? this.#spareOnce(chan!) || (this.isSeen && cancellation.repeatsLeft-- > 0)
+        : operation !== 'take' && operation.sleepMs < SPARED_MS && this.isSeen && this.#spareOnce('sleep')
+    if (isSpared) return undefined
+    this.noteReported()
+    return markHandled(Promise.reject(cancellation.reason))
   }
+  #spareOnce(key: object | 'sleep' | 'ask'): boolean {
+    const cancellation = this.#cancellation!
+    if (cancellation.spared.has(key)) return false
+    cancellation.spared.add(key)
+    cancellation.clearTimer?.()
+    cancellation.clearTimer = this.#cell!.core.later(cancellation.sparedMs, () => {
+      cancellation.repeatsLeft = 0
+      if (this.cancelWaits(this.isSeen)) this.noteReported()
+    })
+    return true
+  }
+}
+
+/** An operation may not be awaited, and its refusal must not be an unhandled rejection. */
+function markHandled(rejection: Promise<never>): Promise<never> {
+  rejection.catch(() => {})
+  return rejection
 }

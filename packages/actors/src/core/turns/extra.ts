@@ -109,6 +109,10 @@ interface Body {
   /** Passes a request that reaches all on to a goroutine below this one. */
   passRequestTo(goroutine: Address): void
   readonly isAskedToEnd: boolean
+  /** True if the abort of its `ctx.signal` has reached its code. */
+  readonly isAbortReceived: boolean
+  /** True if it is unnamed, and has started goroutines (`overtimeMs` in core/supervision/cuts.ts). */
+  readonly needsOvertime: boolean
   /** Returns the promise for `task.done`. If this goroutine has started the task, awaiting it is one of its waits. */
   trackDone(task: object, done: Promise<unknown>): Promise<unknown>
   begin(): void

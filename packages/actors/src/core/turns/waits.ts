@@ -21,6 +21,7 @@ export interface WaitNode {
   /** The serial number of the turn that waits, if that is known. */
   turn: number | undefined
   readonly sends?: boolean
+  readonly chan?: object
   /** Undefined for a channel operation or a sleep. A `group` is a `goAll`, and a `task` is a `task.done`. */
   readonly kind?: 'group' | 'ask' | 'task'
   /** Ends the wait, because its code's incarnation, transaction or `ctx` has ended. */

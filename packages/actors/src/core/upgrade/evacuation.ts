@@ -20,7 +20,7 @@ import { requestStop } from '../supervision/lifecycle.ts'
 import { RESOURCE_CLOSE_TIMEOUT_MS, resourcesOf } from '../resources.ts'
 import type { UpgradeThread } from './thread.ts'
 import { layersIn, type Named } from '../behaviors/traits.ts'
-import { askGoroutineToEnd, type Cut, cutGoroutine, cutLeftWork, JOB_SHARE } from '../supervision/cuts.ts'
+import { askGoroutineToEnd, type Cut, cutGoroutine, cutLeftWork, overtimeMs } from '../supervision/cuts.ts'
 import { isSettling, settle, SETTLE_POLL_MS } from '../supervision/settling.ts'
 import { managesOwnWork } from '../turns/under-way.ts'
 import { reportLocations } from '../failover/revival.ts'
@@ -106,14 +106,16 @@ class Evacuation {
       for (const cell of this.#inPlace ? [] : core.directory) {
         const successor = cell.extra?.run?.successor
         if (successor !== undefined && successor.thread !== core.platform.thread)
-          askGoroutineToEnd(cell, THREAD_ENDS, now >= this.#startedAt + JOB_SHARE * workMs && this.#mustGo(cell))
+          askGoroutineToEnd(cell, THREAD_ENDS, now >= cutAt && this.#mustGo(cell))
       }
       // Include actors that are leaving: they come back if their target is lost.
       const left = [...core.directory, ...core.handoffs.departures.leaving].filter(cell => this.#mustGo(cell))
       if (left.length === 0 && !core.takeover.isReviving && !(isForced && now < cutAt && hasUsersWork(core))) break
       if (core.phase.isStoppingAll) throw new SystemClosed('upgrade: the system is closed')
       if (left.length > 0 && now > until) return this.#onDeadline(left)
-      for (const cell of left) if (cell.extra?.run !== undefined) this.#endGoroutine(cell, now)
+      const hasOvertime = left.some(({ extra }) => extra?.run?.needsOvertime && extra.run.isAskedToEnd)
+      const extraMs = hasOvertime ? overtimeMs(until - cutAt) : 0
+      for (const cell of left) if (cell.extra?.run !== undefined) this.#endGoroutine(cell, now, extraMs)
       const actors = left.filter(({ extra }) => extra?.run === undefined && extra?.handover === undefined)
       const { moved, refused } = await moveAway(core, actors, () => this.#target, until, cutAtOf)
       this.#moved += moved
@@ -173,12 +175,12 @@ class Evacuation {
   }
 
   /** A goroutine of the program is aborted at once, so that the program can start it again. An actor's may finish. */
-  #endGoroutine(cell: Cell, now: number): void {
+  #endGoroutine(cell: Cell, now: number, extraMs: number): void {
     const { workMs, graceMs } = this.#limits
     const { address, parent } = cell
     const abortAt = this.#startedAt + (parent === undefined ? 0 : workMs)
     const stopAt = abortAt + (parent === undefined ? graceMs : Math.min(graceMs, workMs - STOP_RESERVE_MS))
-    if (now < abortAt) return
+    if (now < abortAt + (parent === undefined ? 0 : extraMs)) return
     if (!this.#aborted.has(cell)) {
       this.#aborted.add(cell)
       const cause = parent !== undefined || this.#limits.isForced ? cutGoroutine(cell, THREAD_ENDS) : undefined
