@@ -137,10 +137,11 @@ export class GoroutineRunner {
   /** Returns the body's `ctx.signal`, which follows that of its actor. */
   bodySignal(ofActor: AbortSignal): AbortSignal {
     if (this.#bodyAbort !== undefined) return this.#bodyAbort.signal
-    const abort = (this.#bodyAbort = new TrackedAbort())
-    if (this.#endRequest !== undefined || ofActor.aborted) abort.abort(this.#endRequest ?? ofActor.reason)
-    else ofActor.addEventListener('abort', () => abort.abort(ofActor.reason))
-    return abort.signal
+    const tracked = (this.#bodyAbort = new TrackedAbort())
+    const abort = (): void => tracked.abort(this.#endRequest ?? (ofActor.reason as Error), this.cell.core.platform)
+    if (this.#endRequest !== undefined || ofActor.aborted) abort()
+    else ofActor.addEventListener('abort', abort)
+    return tracked.signal
   }
   get isAbortReceived(): boolean {
     return this.#bodyAbort?.isReceived === true
@@ -268,7 +269,7 @@ export class GoroutineRunner {
   askToEnd(reason: TroupeError, reachesAll: boolean): void {
     if (this.stopped !== undefined || !isAlive(this.cell)) return
     this.#endRequest ??= reason
-    this.#bodyAbort?.abort(this.#endRequest)
+    this.#bodyAbort?.abort(this.#endRequest, this.cell.core.platform)
     if (this.#reachesAll || !(reachesAll || this.supervised !== undefined)) return
     this.#reachesAll = true
     this.awaitLateChild ??= child => this.passRequestTo(child)
