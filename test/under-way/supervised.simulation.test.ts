@@ -26,6 +26,7 @@ type Body = (ctx: GoContext<number>, argument?: unknown) => Promise<unknown>
 let bodies: Body[] = []
 let onStarted: (ctx: Ctx, why: string) => unknown
 let onCall: (ctx: Ctx) => unknown
+let onStopping: (() => unknown) | undefined
 let [starts, running, mostRunning, completed] = [0, 0, 0, 0]
 let workNode = ''
 
@@ -39,8 +40,9 @@ const parts = {
   started: (ctx: Ctx, why: string) => void onStarted(ctx, why),
   handlers: { call: (ctx: Ctx) => onCall(ctx), node: (ctx: Ctx) => sites(ctx)[0]!.name },
 }
-const owner = behavior(import.meta, { name: 'owner', ...parts, stopping() {} })
+const owner = behavior(import.meta, { name: 'owner', ...parts, stopping: () => void onStopping?.() })
 const saved = behavior(import.meta, { name: 'saved', ...parts, checkpoint: 'turn' })
+const plain = behavior(import.meta, { name: 'plain', ...parts })
 type Owner = Ref<typeof owner>
 function inHandler<T>(ref: Pick<Owner, 'ask'>, handler: (ctx: Ctx) => T): Promise<Awaited<T>> {
   onCall = handler
@@ -64,6 +66,7 @@ const invoice = counted(async (ctx, ms) => {
   return ++completed
 })
 const NAMED = { localName: 'work' }
+const NOT_STARTED_AGAIN: unknown = expect.stringMatching(/does not start again.*task\.stop\(\).*localName/)
 
 interface Stage {
   readonly cluster: SimulatedNodes
@@ -74,6 +77,7 @@ interface Stage {
 }
 function staged(play: (stage: Stage) => Promise<void>, seed = 1): Promise<void> {
   ;[starts, running, mostRunning, completed, bodies] = [0, 0, 0, 0, []]
+  onStopping = undefined
   return simulateNodes(seed, async cluster => {
     const [a, reports] = [cluster.system('a'), [] as string[]]
     for (const system of cluster.names.map(name => cluster.system(name))) {
@@ -107,6 +111,23 @@ const ENDLESS: Record<string, typeof onStarted> = {
     const task = ctx.go(call(poll), NAMED)
     ctx.signal.addEventListener('abort', () => void task.stop())
   },
+  'returns when stopping closes its channel': ctx => {
+    const quit = ctx.channel()
+    onStopping = () => quit.close()
+    ctx.go(
+      call(
+        counted((_, from) => (from as typeof quit).receive()),
+        quit,
+      ),
+      NAMED,
+    )
+  },
+  'combines its signal only after the abort': once(
+    counted(async ctx => {
+      do await ctx.sleep(600)
+      while (!AbortSignal.any([ctx.signal]).aborted)
+    }),
+  ),
   'is begun only once': once(poll),
   'a handler begins': ctx => {
     onCall = ctx => void ctx.go(call(poll), NAMED)
@@ -163,9 +184,40 @@ test.for(Object.keys(DISTURBANCES))('an unnamed job of an actor with a stopping 
     await stage.a.sleep(100)
     await DISTURBANCES[how]!(stage, ref)
     await stage.a.sleep(5_000)
-    expect(completed).toBe(1)
+    expect([completed, stage.reports.splice(0)]).toEqual([1, [NOT_STARTED_AGAIN]])
   }),
 )
+
+test.for(['stopping', 'listener'])(
+  'the log warns if a variable set in a %s ends an unnamed goroutine for good',
+  where =>
+    staged(async ({ a, spawn, reports }) => {
+      let moves = 0
+      const loop: Body = async ctx => {
+        const atStart = moves
+        const hasMoved = () => moves > atStart
+        while (!hasMoved()) await ctx.sleep(1_000)
+      }
+      onStopping = () => moves++
+      const started = (ctx: Ctx): void => {
+        ctx.go(call(loop))
+        if (where === 'listener') ctx.signal.addEventListener('abort', () => moves++)
+      }
+      const ref = await spawn(started, where === 'listener' ? saved : owner)
+      await a.sleep(100).then(() => ref.move(node('c')))
+      await a.sleep(2_000)
+      expect(reports.splice(0)).toEqual([NOT_STARTED_AGAIN])
+    }),
+)
+
+test('an unnamed job of a persistent actor without a stopping hook completes once in a leave, without a warning', () =>
+  staged(async ({ a, cluster }) => {
+    onStarted = ctx => ctx.go(call(invoice, 3_000))
+    const group = await a.spawn(sharded(persistent(plain), { shards: 6 }))
+    for (const key of 'pqrs') await group.at(key).ask.node()
+    await Promise.all([cluster.leave('b'), cluster.leave('c'), a.sleep(8_000)])
+    expect(completed).toBe(4)
+  }))
 
 test.for(['goroutine', 'handler'])(
   'the log warns if a move doubles an unnamed worker that started begins through a %s',
@@ -189,7 +241,7 @@ test.for([NAMED, {}])('a job that completes although a leave has cut it is not r
     onStarted = () => {}
     await a.spawn(owner, undefined, { name: 'biller' })
     const bill: Body = async ctx => await (await ctx.lookup(owner, 'biller'))!.ask.call()
-    await spawn(ctx => ctx.go(call(bill), options))
+    await spawn(ctx => ctx.go(call(bill), options), plain)
     await cluster.leave('b', { deadline: 4_000 })
     await a.sleep(5_000)
     expect([completed, reports.splice(0)]).toEqual([1, [expect.stringContaining('was cut')]])
@@ -436,12 +488,15 @@ test('a replaced thread ends although the task of an earlier started still waits
     expect([a.now() - startedAt < 5_000, running, ends]).toEqual([true, 1, []])
   }))
 
-test('an upgrade of other code leaves a goroutine of the program running', () =>
+test('an upgrade of other code aborts the signal of a goroutine of the program, and stops none that has no use for it', () =>
   staged(async ({ a }) => {
-    a.go(call(poll), { on: thread(1) })
+    const poller = a.go(call(poll), { on: thread(1) })
+    a.go(call(counted(ctx => ctx.sleep(1e9))), { on: thread(1) })
+    await a.sleep(100)
     await a.upgrade(UNRELATED_MODULE)
     await a.sleep(10_000)
     expect(running).toBe(1)
+    await poller.done
   }))
 
 test('a list of waits shows the name', () =>

@@ -7,6 +7,7 @@
 //   one starts. The runs of a supervised goroutine (goroutine-supervisor.ts) follow each other by the same calls.
 // - An adopted goroutine whose thread or code must go is asked to end: its signal aborts, but its waits go on.
 import type { Address } from '../actors/address.ts'
+import { defined, type Source, source } from '../behaviors/definition.ts'
 import type { Chan } from '../channels/channel.ts'
 import { flushSends } from '../channels/send-order.ts'
 import { ActorStopped, type TroupeError } from '../errors.ts'
@@ -29,6 +30,10 @@ export type AdoptionWish = 'adopt' | 'replace' | 'await'
 export type AdoptionAnswer = 'different' | 'superseded' | 'ended' | ['value', unknown] | ['error', TroupeError]
 
 const IS_REPLACED = 'started() has begun it again, elsewhere or with newer code'
+const HAS_ENDED =
+  'has ended after a move, and does not start again. If a stopping hook or an abort listener tells it to end, call task.stop() there. If it has completed its work, give it a localName in the options of ctx.go'
+
+const innermostOf = (from: Source): Source => ('inner' in from ? innermostOf(from.inner) : from)
 
 // ── on the thread of the actor ─────────────────────────────────────────────────────────────────────────────────
 
@@ -50,6 +55,7 @@ export async function adopt(cell: Cell, adoption: Adoption): Promise<unknown> {
   const { earlier, args, wish, isObserved, isStopped, mailboxTaken, begin } = adoption
   const core = threadOf(cell)
   const { address } = earlier
+  const context = cell.context!
   const channels = channelIdsIn(cell, args)
   const isLatest = watchHookRun(cell)
   const isCurrent = (): boolean => isLatest() && isAlive(cell) && !isStopped() && !core.phase.isStopping
@@ -62,10 +68,13 @@ export async function adopt(cell: Cell, adoption: Adoption): Promise<unknown> {
     const asked = core.calls.adoptGoroutine(address, isLatest() ? wish : 'await', channels)
     answer = await Promise.race([asked, mailboxTaken.then(() => 'different' as const)])
   }
-  // A node of 0.5.0 does not say whether the `stopping` hook has told its goroutine to return.
-  const mayBeDismissed =
-    cell.loaded!.behavior.stopping !== undefined && !threadSupports(core, address.home, 'supervisedGoroutines')
-  if (typeof answer !== 'string' && !(mayBeDismissed && isCurrent())) {
+  // A `stopping` hook or an abort listener may have ended it by means that Troupe cannot see, such as a module variable.
+  const behavior = innermostOf(cell.loaded!.behavior[source])
+  const mayBeDismissed = isCurrent() && (defined(behavior)?.stopping !== undefined || context.isSignalTaken)
+  // A node of 0.5.0 reports no dismissal at all, so its goroutine starts again, as in that release.
+  if (typeof answer !== 'string' && (!mayBeDismissed || threadSupports(core, address.home, 'supervisedGoroutines'))) {
+    if (mayBeDismissed)
+      core.stateChecks.warnOnce(cell, `the goroutine '${address.protocol.name}' of '${behavior.name}' ${HAS_ENDED}`)
     if (answer[0] === 'error') throw answer[1]
     return core.copyFor(answer[1], cell)
   }
@@ -83,7 +92,8 @@ export async function adopt(cell: Cell, adoption: Adoption): Promise<unknown> {
  * hook or an abort listener tells a goroutine to return, which then has not completed its work.
  */
 export function dismissReaders(cell: Cell, chan: Chan): void {
-  if (cell.extra?.origins === undefined || (cell.status !== 'leaving' && cell.turn?.method.name !== 'stopping')) return
+  if ((cell.extra?.origins ?? cell.extra?.supervisor) === undefined) return
+  if (cell.status !== 'leaving' && cell.turn?.method.name !== 'stopping') return
   for (const goroutine of startedGoroutines(cell)) threadOf(cell).calls.markUnfinished(goroutine, channelIdOf(chan))
 }
 

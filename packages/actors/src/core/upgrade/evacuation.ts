@@ -5,7 +5,7 @@
 // Invariants:
 // - An actor that cannot move stays alive, and keeps this thread alive.
 // - The work and the goroutines of an upgraded actor are cut at the limit. Those of other actors keep this thread alive,
-//   and the upgrade does not wait for them. So does a goroutine of the program, unless its module has upgraded code.
+//   and the upgrade does not wait for them. So does a goroutine of the program, unless `#mustEnd` holds.
 // - A goroutine that must end has its signal aborted, and is stopped after a grace period.
 // - A goroutine that `started` has adopted on another thread is asked to end at once, as its successor waits for that.
 // - The main thread cannot be replaced, so its actors are upgraded in place.
@@ -154,15 +154,13 @@ class Evacuation {
     if (this.#inPlace) return loaded !== undefined && extra?.run === undefined && this.#core.upgrades.replaces(loaded)
     if (isGroupProxy(cell)) return false
     if (this.#isUpgraded(address)) return true
-    if (extra?.run !== undefined)
-      return parent === undefined ? this.#isOfUpgradedModule(cell) : this.#isUpgraded(parent)
+    if (extra?.run !== undefined) return parent === undefined ? this.#mustEnd(cell) : this.#isUpgraded(parent)
     return !isSettling(cell) || settle(cell, Infinity)
   }
-  #isOfUpgradedModule({ loaded }: Cell): boolean {
-    return (
-      loaded !== undefined &&
-      this.#limits.names.some(name => defined({ url: loaded.behavior[source].url, name }) !== undefined)
-    )
+  /** Each upgrade aborts the signal of a goroutine of the program. One that has no use for it ends only if its code is old. */
+  #mustEnd({ loaded, context }: Cell): boolean {
+    const isInItsModule = (name: string) => loaded && defined({ url: loaded.behavior[source].url, name })
+    return context?.isSignalTaken === true || this.#limits.names.some(isInItsModule)
   }
   #hasUpgradedKeys(host: Cell): boolean {
     return this.#inPlace
