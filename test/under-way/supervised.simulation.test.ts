@@ -18,6 +18,7 @@ import { available, sharded, singleton } from '@troupe/ring'
 import { counter, mergeable } from '@troupe/ring/mergeable'
 import { expect, test } from 'vitest'
 import { UNRELATED_MODULE } from './columns.ts'
+import { namesake } from './namesake.ts'
 import type * as Versions from './versions.ts'
 
 // Simulated threads share these variables, so each test can supply the code of the actor and of its goroutines.
@@ -303,6 +304,21 @@ test('the mailbox, done and stop of a task serve all runs', () =>
     await ref.move(thread(0))
     await a.sleep(1_000)
     expect(running).toBe(0)
+  }))
+
+goroutine(import.meta, 'twin', () => Promise.reject(new Error('the wrong goroutine')))
+
+test('a goroutine follows its actor although another module defines one of the same name', () =>
+  staged(async ({ spawn }) => {
+    const ref = await spawn()
+    const announced = await inHandler(ref, ctx => {
+      const { sender, receiver } = ctx.channel<string>({ capacity: 2 })
+      ctx.go(namesake(sender), NAMED)
+      return receiver
+    })
+    await announced.receive()
+    await ref.move(node('c'))
+    expect((await announced.receive({ deadline: 1_000 })).value).toBe('namesake')
   }))
 
 const Declined = refusal('declined')

@@ -9,7 +9,8 @@
 import type { Address } from '../actors/address.ts'
 import { ActorRef } from '../actors/ref.ts'
 import { findSourceToHost } from '../behaviors/by-name.ts'
-import { allDefined, body } from '../behaviors/definition.ts'
+import { allDefined, type BehaviorValue, body, source } from '../behaviors/definition.ts'
+import { withoutQuery } from '../behaviors/evaluations.ts'
 import { type Channel, End } from '../channels/ends.ts'
 import type { Outcome } from '../channels/stream.ts'
 import { ActorFault, ActorStopped, InvalidCall, SystemClosed } from '../errors.ts'
@@ -28,7 +29,10 @@ const MAX_OUTCOMES = 100
 const ARRIVAL_MS = 10_000
 
 /** What a call of `go` asks for. The goroutine is given by its name, as each node has its own modules. */
-export type GoroutineSpec = readonly [goroutine: string, args: readonly unknown[], restart: boolean]
+export type GoroutineSpec = readonly [goroutine: string, args: readonly unknown[], restart: boolean, file: string]
+
+/** Tells namesakes apart by their module's folder and file. The rest of its URL may differ between nodes. */
+export const fileOf = (code: BehaviorValue): string => withoutQuery(code[source].url).split('/').slice(-2).join('/')
 
 /** The record of one name. It is sent to other nodes as it is. Only `outcome` and `isStopped` remain at the end. */
 interface EntryWire {
@@ -188,7 +192,7 @@ export class GoroutineSupervisor {
     const [cell, core, { data }] = [this.#cell, this.#core, entry]
     const spec = data.spec!
     try {
-      const code = entry.code ?? (await findGoroutine(core, spec[0]))
+      const code = entry.code ?? (await findGoroutine(core, spec))
       if (data.spec !== spec || !this.#mayStart(entry)) return
       entry.code = code
       if (entry.hasLostMailbox) {
@@ -280,8 +284,8 @@ export function stoppedOutcome({ id }: Address, name: string, how = 'was stopped
   return { error: new ActorStopped(`the goroutine '${name}' of ${id} ${how}`, about) }
 }
 
-async function findGoroutine(core: ContextThread, name: string): Promise<GoroutineValue> {
-  const loaded = allDefined().filter(one => one.name === name && body in one)
+async function findGoroutine(core: ContextThread, [name, , , file]: GoroutineSpec): Promise<GoroutineValue> {
+  const loaded = allDefined().filter(one => one.name === name && fileOf(one) === file)
   const found = loaded.length === 1 ? loaded[0]! : await core.platform.load(await findSourceToHost(core, { name }))
   if (body in found) return found as GoroutineValue
   throw new InvalidCall(`go: '${name}' is not a goroutine on this node`)

@@ -15,6 +15,7 @@ import { isAlive } from '../supervision/lifecycle.ts'
 import type { Cell } from '../turns/cell.ts'
 import type { AdoptionAnswer } from './goroutine-adoption.ts'
 import {
+  fileOf,
   type GoroutineSpec,
   GoroutineSupervisor,
   isDeparted,
@@ -49,7 +50,7 @@ export function goSupervised({ cell }: ScopeOwner, call: unknown, options: unkno
   const { goroutine } = call
   core.checkEarlyReply?.(cell, 'go', call.args)
   const args = core.copyFor(call.args, actor, `${goroutine.name}: arguments`) as unknown[]
-  const spec = [goroutine.name, args, restart === true] as const
+  const spec = [goroutine.name, args, restart === true, fileOf(goroutine)] as const
   if (actor === cell || actor?.status === 'running') {
     const entry = GoroutineSupervisor.of(actor).declare(name, spec, goroutine, cell.turn?.method.name === 'started')
     return new SupervisedTask(owner, name, { entry })
