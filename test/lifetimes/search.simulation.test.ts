@@ -2,6 +2,7 @@
 import { expect, test } from 'vitest'
 import { execute } from './execute.ts'
 import { generate } from './generate.ts'
+import type { Step } from './program.ts'
 import { explain, rulesBrokenIn } from './search.ts'
 
 const SEEDS = Number(process.env['SEEDS'] ?? 300)
@@ -14,4 +15,13 @@ test.for([...seeds])('the program of seed %i keeps the rules of lifetimes', asyn
   const program = generate(seed)
   const [rule] = rulesBrokenIn(await execute(program))
   if (rule !== undefined) expect.fail(await explain(program, rule))
+})
+
+test.for([0, 1])("a leave waits for a goroutine that another node's goroutine has left on thread %i", async thread => {
+  const left: Step = { do: 'go', on: ['b', thread], isAwaited: false, body: [{ do: 'sleep', ms: 3_000 }] }
+  const body: Step[] = [
+    { do: 'at', ms: 0, body: [{ do: 'go', on: ['b', 1], isAwaited: true, body: [left] }] },
+    { do: 'at', ms: 500, body: [{ do: 'leave', node: 'b', deadline: 20_000 }] },
+  ]
+  expect(await execute({ seed: 1, nodes: 2, capacity: 0, body })).toMatchObject({ violations: [], losses: [] })
 })

@@ -143,6 +143,7 @@ const kindsOf = (cell: Cell): Iterable<WorkKind> => (cell.extra?.run === undefin
 
 /** A goroutine that this node's own program has started ends with that program. */
 function isAtWork(cell: Cell): boolean {
-  if (cell.extra?.run !== undefined) return cell.parent !== undefined || cell.address.birth >= FIRST_REMOTE_THREAD
+  if (cell.extra?.run !== undefined)
+    return (cell.parent ?? cell.extra.run.owner) !== undefined || cell.address.birth >= FIRST_REMOTE_THREAD
   return hasWorkUnderWay(cell) && isUsersActor(cell)
 }

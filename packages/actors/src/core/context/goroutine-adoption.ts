@@ -172,5 +172,5 @@ export function markUnfinished(cell: Cell | undefined, channel = ''): void {
   if (cell === undefined || runner === undefined || runner.isUnfinished) return
   if (channel !== '' && !describeArguments(cell.core, runner.args).inputs.map(channelIdOf).includes(channel)) return
   runner.isUnfinished = true
-  if (runner.owner !== undefined) threadOf(cell).calls.markUnfinished(cell.parent!, '')
+  if (runner.owner && cell.parent) threadOf(cell).calls.markUnfinished(cell.parent, '')
 }

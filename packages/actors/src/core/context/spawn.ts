@@ -199,7 +199,9 @@ export class Spawning {
     const behavior = this.#core.upgrades.newest(known)
     const run = by?.extra?.run
     const parent = anchor ?? (run === undefined || run.supervised !== undefined ? by?.address : by!.parent)
-    const owner = (anchor ?? run?.supervised) === undefined ? run?.owner : by && ownerOf(by)
+    // Without a parent, only an owner tells a leaving node that the goroutine works for another node's program.
+    const isForOtherNode = parent === undefined && by !== undefined && by.address.birth >= FIRST_REMOTE_THREAD
+    const owner = (anchor ?? run?.supervised) === undefined && !isForOtherNode ? run?.owner : by && ownerOf(by)
     const started = this.#spawn({ call: 'go', behavior, init, options, by, parent, owner })
     const { address, outcome } = started
     if (by === undefined && options.on === undefined)
