@@ -1,7 +1,7 @@
 // The promises of the manual, as checks of a run's history. Each reports what breaks it with `history.violate`.
 import { ancestorsOf, causesOf, type History, type Span } from './history.ts'
 import { LEASE_MS, ON_PURPOSE } from './interpreter.ts'
-import { SEMAPHORE_PERMITS, type StepOf } from './program.ts'
+import { flatten, SEMAPHORE_PERMITS, type StepOf } from './program.ts'
 
 /** How long a request to end may take to reach the last descendant. Each message takes 10 ms at most. */
 const PROPAGATION_MS = 400
@@ -130,7 +130,9 @@ export function checkStandingWork(history: History): void {
             .some(earlier => history.lastMomentOf(earlier) > run.startedAt && !wasAbandoned(history, earlier))
         )
           history.violate('a goroutine of started runs beside its predecessor', run)
-      if (runs.filter(run => run.deliveries > 0 && !hasFailed(run)).length > 1)
+      // A reported cut also stops the goroutines that are part of a job, so that job counts as unfinished.
+      const mayRepeat = history.losses.length > 0 && flatten(step.body).some(part => ['go', 'goAll'].includes(part.do))
+      if (!mayRepeat && runs.filter(run => run.deliveries > 0 && !hasFailed(run)).length > 1)
         history.violate('a finished job runs again', last!)
       if (mayBeCancelled(state) || !history.isRunning(state) || history.closedNodes.size > 0) continue
       const isAlive = step.do === 'once' ? runs.some(run => run.deliveries > 0) : last && history.isRunning(last)
