@@ -194,6 +194,25 @@ test('after a restore a group hears the tells of one that was saved at an earlie
   await expect.poll(() => payee.ask.balance(), { timeout: 10_000 }).toBe(1)
 })
 
+test('a backup has each key, whether it sleeps, wakes or runs meanwhile', async () => {
+  const cluster = new Cluster()
+  const kind = sharded(replicated(account, { replicas: 1 }), { name: 'accounts', shards: 2, idle: 100 })
+  const system = await cluster.start('a')
+  const before = await system.spawn(kind)
+  const supervisor = { name: 'warden(replica(account))' } as typeof account
+  for (const key of ['sleeps', 'wakes']) {
+    await before.at(key).ask.add(1)
+    await expect.poll(() => system.lookup(supervisor, `accounts/${key}`), SLOW).toBeUndefined()
+  }
+  await before.at('runs').ask.add(1)
+  const to = join(cluster.folder, 'backup')
+  await Promise.all([backup(system, to), before.at('wakes').ask.balance()])
+  await cluster.close('a')
+  cluster.restore('a', to)
+  const after = await (await cluster.start('a')).spawn(kind)
+  for (const key of ['sleeps', 'wakes', 'runs']) expect(await after.at(key).ask.add(1)).toBe(2)
+})
+
 test('a backup has the stores of all nodes, wakes no key, and names what it lacks', async () => {
   const cluster = new Cluster()
   const open = async (): Promise<System> => {

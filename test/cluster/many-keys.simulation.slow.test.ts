@@ -146,6 +146,41 @@ describe('keys that are awake', () => {
       await Promise.all([patient, ...range(40).map(key => lost(key, 5_000).ask.read())])
     }))
 
+  test('a flood of searches does not crowd out a disk write', () =>
+    simulateWithDisks(
+      6,
+      async cluster => {
+        const registry = await nodeReplicasOf(cluster.system('a'))
+        const searches = range(200).map(key => registry.ask.running(`notes/k${key}`).catch(() => {}))
+        await expect(registry.ask.write('a!1', [])).resolves.toBeUndefined()
+        await Promise.all(searches)
+      },
+      { nodes: 1, threads: 0, mailbox: { capacity: 100 } },
+    ))
+
+  test('on a slow network, keys keep their leaders', () =>
+    withCaller(7, async (a, cluster) => {
+      const at = await open(a, { nodes })
+      const burst = () => Promise.all(range(6).map(key => at(key).ask.append('x')))
+      await burst()
+      const steps = recordSteps()
+      const links = cluster.names.flatMap(from =>
+        cluster.names.filter(to => to !== from).map(to => [from, to] as const),
+      )
+      let isDone = false
+      const calls = burst()
+        .then(burst)
+        .then(burst)
+        .finally(() => (isDone = true))
+      for (; !isDone; await a.sleep(0.5)) {
+        for (const link of links) cluster.cut(...link)
+        await a.sleep(200)
+        for (const link of links) cluster.mend(...link)
+      }
+      await calls
+      expect(steps()).not.toContain('prepare')
+    }))
+
   test('a burst reaches the leaders a few keys at a time', () =>
     withCaller(5, async (a, cluster) => {
       const at = await open(a, { nodes: ['b', 'c'], replicas: 2 })
@@ -176,6 +211,42 @@ describe('keys that sleep', () => {
       for (const key of range(3)) expect(await isAwake(a, key)).toBe(false)
       expect((await at(1).ask.lateness())[0]).toBeLessThan(100)
     }))
+
+  test('a sleeping key fires its timer although its thread is lost', () =>
+    simulateWithDisks(
+      4,
+      async cluster => {
+        const a = cluster.system('a').on('threadLost', () => {})
+        const at = await open(a, { idle: 1_000, replicas: 1 })
+        await at(0).ask.remind(20_000)
+        await a.sleep(8_000)
+        expect(await isAwake(a, 0)).toBe(false)
+        a.loseThread(1)
+        await a.sleep(30_000)
+        expect((await at(0).ask.lateness())[0]).toBeLessThan(100)
+      },
+      { nodes: 1 },
+    ))
+
+  test.each([
+    [Infinity, 1_000],
+    [1_000, Infinity],
+  ])('a rolling update changes idle from %d to %d', (before, idle) =>
+    simulateWithDisks(5, async cluster => {
+      await (await open(cluster.system('a'), { idle: before }))(0).ask.append('x')
+      for (const node of ['a', 'b', 'c']) {
+        await cluster.leave(node)
+        await open(await restart(cluster, node), { idle })
+        await cluster.system(node).sleep(5_000)
+      }
+      const a = cluster.system('a')
+      for (let round = 0; round < 2; round++) {
+        expect(await (await open(a, { idle }))(0).ask.read()).toBe('x')
+        await a.sleep(15_000)
+        expect(await isAwake(a, 0)).toBe(idle === Infinity)
+      }
+    }),
+  )
 
   test.each(['empty', 'old'] as const)('sleeping keys are repaired when nodes return with an %s disk', disk =>
     withCaller(2, async (a, cluster) => {

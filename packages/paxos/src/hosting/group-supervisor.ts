@@ -32,6 +32,7 @@ import {
   sites,
   spawnOnWorker,
 } from '@troupe/actors/hosting'
+import { backoffMs } from '@troupe/actors/internal'
 import { inBackground } from './admission.ts'
 import { sleepingKeysOf } from './sleeping-keys.ts'
 import { foundGroup, noteDataNode, resumeFounding } from './placement/founding.ts'
@@ -263,7 +264,7 @@ export async function supervisorOf(
  * thousands of supervisors that retry at once would keep busy nodes busy.
  */
 function retryDelay({ unanswered = 0 }: State): number {
-  return Math.min(BUSY_CHECK_INTERVAL_MS * 2 ** Math.max(0, unanswered - 1), HEALTHY_CHECK_INTERVAL_MS)
+  return backoffMs(BUSY_CHECK_INTERVAL_MS, Math.max(0, unanswered - 1), HEALTHY_CHECK_INTERVAL_MS)
 }
 /** Schedules the next check in `ms`, and cancels the one that was scheduled. */
 function scheduleCheck(ctx: SupervisorContext, ms: number): void {
@@ -381,7 +382,7 @@ async function growthCandidates(
  */
 function keyCheckDelay(state: State, status: GroupStatus): number {
   const looks = (state.calmLooks = (state.calmLooks ?? 0) + 1)
-  const uncalled = state.isOpened === true ? Infinity : DEGRADED_CHECK_INTERVAL_MS * 2 ** (looks - 1)
+  const uncalled = state.isOpened === true ? Infinity : backoffMs(DEGRADED_CHECK_INTERVAL_MS, looks - 1)
   // a key that stays busy is checked less and less often, however short its idle time is
   const idle = Math.max(idleOf(state, status) - idleTimeOf(status), DEGRADED_CHECK_INTERVAL_MS * looks)
   return Math.min(uncalled, idle, KEY_CHECK_INTERVAL_MS)

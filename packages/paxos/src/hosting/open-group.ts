@@ -1,7 +1,16 @@
 // What spawning `replicated(behavior)` does: it finds or starts the group's replicas, and creates the state once.
 //
 // Invariant: each step can be repeated, so an attempt that the loss of a node interrupts starts again from the top.
-import { ActorStopped, type AnyBehavior, type AnyRef, Expired, InvalidCall, type Ref } from '@troupe/actors'
+import {
+  ActorStopped,
+  type AnyBehavior,
+  type AnyRef,
+  Expired,
+  InvalidCall,
+  NodeRefused,
+  type Ref,
+  SpawnFailed,
+} from '@troupe/actors'
 import { clock, copyValue, type HostOptions, keyed, type Opener, retry } from '@troupe/actors/hosting'
 import type { KeyHostOptions } from '@troupe/actors/internal'
 import { OVERLOAD } from './client/overload.ts'
@@ -47,14 +56,18 @@ export async function openGroup(
       // a key has only waited behind other keys, and its callers have deadlines of their own
       if (key !== undefined && error instanceof Expired && error.cause === OVERLOAD) return undefined
       // retry if a node was lost meanwhile, as others take over, or if this key's replicas have just been stopped as
-      // idle
-      const mayRetry = isTransient(error) || (key !== undefined && error instanceof ActorStopped)
+      // idle, or the name registry is moving
+      const mayRetry =
+        isTransient(error) || (key !== undefined && (error instanceof ActorStopped || isNameRefused(error)))
       if (!mayRetry || clock(system) > until) throw error
       return undefined
     }
   })
   return opened!
 }
+const isNameRefused = (error: unknown): boolean =>
+  error instanceof NodeRefused || (error instanceof SpawnFailed && error.cause instanceof NodeRefused)
+
 async function attempt(
   system: Opener,
   kind: ReplicaKind,
