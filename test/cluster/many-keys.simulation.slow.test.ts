@@ -212,6 +212,22 @@ describe('keys that sleep', () => {
       expect((await at(1).ask.lateness())[0]).toBeLessThan(100)
     }))
 
+  test('the leader of a sleeping key can be replaced, and the new replica is repaired in its turn', () =>
+    withCaller(6, async (a, cluster) => {
+      await cluster.join('e')
+      const at = await open(a, { idle: 1_000, nodes })
+      await at(0).ask.append('x')
+      await a.sleep(8_000)
+      await replicas(at(0)).replace(await leaderOf(at(0)), 'e')
+      await a.sleep(10_000)
+      expect(await isAwake(cluster.system('e'), 0)).toBe(false)
+      cluster.kill('e')
+      await a.sleep(3_000)
+      const e = await restart(cluster, 'e', 'empty')
+      await a.sleep(10_000)
+      expect(await (await nodeReplicasOf(e)).ask.seats('notes/k0')).toHaveLength(1)
+    }))
+
   test('a sleeping key fires its timer although its thread is lost', () =>
     simulateWithDisks(
       4,

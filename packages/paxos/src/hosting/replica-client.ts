@@ -301,7 +301,7 @@ export const groupProxy = behavior(import.meta, {
       const { state } = ctx
       const isUnused = state.isKeyed && isIdle(state) && idOf(state.leader) === id && !isWorking(ctx)
       // the key has probably gone to sleep, and the next call spawns its proxies again
-      if (isUnused && !isPlaceGone(ctx, state.leader!)) {
+      if (isUnused && state.supervisorCalls === 0 && !isPlaceGone(ctx, state.leader!)) {
         const forwarder = keyForwarderOf(ctx)
         if (forwarder !== undefined) stopIfIdle(ctx, forwarder).catch(() => {}) // the system is closing
         return ctx.stop()
@@ -349,7 +349,8 @@ type Methods = Record<string, (...args: unknown[]) => unknown>
 function callSupervisor(ctx: ProxyContext, method: string, args: readonly unknown[]): Later<unknown> {
   const reply = ctx.later<unknown>()
   const end = clock(ctx) + remainingTime(ctx)
-  const { group } = ctx.state
+  const { state } = ctx
+  const { group } = state
   const go = async (): Promise<unknown> => {
     for (const { ref } of await findOrStartReplicas(ctx, group)) {
       const supervisor = await retry(SUPERVISOR_WAIT, () => ref.ask.warden()).catch(() => undefined)
@@ -358,10 +359,13 @@ function callSupervisor(ctx: ProxyContext, method: string, args: readonly unknow
     }
     throw new GroupRefused(`${group}: none of its replicas can be reached`)
   }
-  go().then(
-    value => reply.resolve(value),
-    (error: Error) => reply.reject(error),
-  )
+  state.supervisorCalls++
+  void go()
+    .then(
+      value => reply.resolve(value),
+      (error: Error) => reply.reject(error),
+    )
+    .finally(() => state.supervisorCalls--)
   return reply
 }
 

@@ -101,6 +101,8 @@ export interface ProxyState {
   readonly deferred: Map<number, WaitingCall>
   /** Numbers of the deferred replies that have arrived. The proxy acknowledges them, so the group can drop them. */
   receivedReplies: number[]
+  /** How many calls to the group's supervisor are in progress. */
+  supervisorCalls: number
   isFlushScheduled: boolean
   /** True if calls wait in the proxy because the limit of calls in flight to the leader (the window) is reached. */
   isHeld: boolean
@@ -187,6 +189,7 @@ export function initialProxyState(group: string): ProxyState {
     reading: new Map(),
     deferred: new Map(),
     receivedReplies: [],
+    supervisorCalls: 0,
     isFlushScheduled: false,
     isHeld: false,
     isSearching: false,
