@@ -1,4 +1,5 @@
 // A goroutine with a `localName` runs once at a time, follows its actor, and is not repeated when it has completed.
+import { setTimeout } from 'node:timers/promises'
 import {
   behavior,
   type Context,
@@ -142,6 +143,9 @@ const ENDLESS: Record<string, typeof onStarted> = {
   'runs below a supervised starter': once(async ctx => void ctx.go(call(async ctx => void ctx.go(call(poll))))),
   'runs in a group': once(ctx => ctx.goAll([call(poll)], { on: thread(0) })),
   'waits with its signal': once(counted(ctx => ctx.mailbox.receive({ signal: ctx.signal }))),
+  'pauses with a timer of Node.js': once(
+    counted(ctx => Promise.race([ctx.sleep(1e9), setTimeout(1e9, 0, { signal: ctx.signal })])),
+  ),
   'listens to its signal': once(
     counted(ctx =>
       Promise.race([ctx.sleep(1e9), new Promise<void>(end => ctx.signal.addEventListener('abort', () => end()))]),

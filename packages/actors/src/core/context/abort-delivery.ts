@@ -2,7 +2,7 @@
 // request to end cannot have returned because of it, so it has completed its work.
 //
 // Invariant: in doubt, an abort counts as received, since work that is repeated does less harm than work that is lost.
-import type { ThreadPlatform } from '../platform.ts'
+import type { Platform } from '../platform.ts'
 
 /** Returns the signals that `AbortSignal.any` has made from this one. Node.js lists them under a private symbol. */
 function dependentsOf(signal: AbortSignal): AbortSignal[] {
@@ -32,7 +32,7 @@ export class TrackedAbort {
   get isReceived(): boolean {
     return this.#isReceived || this.#watches.some(isReplaced => isReplaced())
   }
-  abort(reason: object, platform: Pick<ThreadPlatform, 'getEventListeners'>): void {
+  abort(reason: object, platform: Pick<Platform, 'getEventListeners'>): void {
     if (this.#isAborted) return
     this.#isAborted = true
     const signals = [this.signal, ...dependentsOf(this.signal).filter(({ aborted }) => !aborted)]

@@ -197,7 +197,8 @@ export class GoroutineRunner {
     scheduler.balancer?.goroutineEnded(cell)
     if (error !== undefined && this.#endRequest !== undefined && isCausedBy(error, WorkCut)) {
       // A wait that has had no effect leaves no job unfinished. Any other use of the signal may.
-      const isOfIdleWait = error instanceof Aborted && (error.ran === 'no' || harmlessEnds.has(error))
+      const isOfTimer = (error as Error).stack?.includes('node:timers/promises') === true
+      const isOfIdleWait = error instanceof Aborted ? error.ran === 'no' || harmlessEnds.has(error) : isOfTimer
       // A goroutine below this one reports its own unfinished job.
       const isOfDescendant = this.#reachesAll && error instanceof ActorStopped && error.actor !== cell.address.id
       if (isOfIdleWait || isOfDescendant) this.cut(this.#endRequest)
