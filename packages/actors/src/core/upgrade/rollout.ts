@@ -7,7 +7,7 @@
 // - Each logical thread records its code, so the replacement of a lost thread starts with that code.
 // - A failure stops the rollout where it is. The next upgrade continues from there.
 import { type BehaviorValue, checkOptionKeys, source } from '../behaviors/definition.ts'
-import { InvalidCall, describeValue, SystemClosed, UpgradeFailed, messageOf } from '../errors.ts'
+import { InvalidCall, describeValue, MailboxFull, SystemClosed, UpgradeFailed, messageOf } from '../errors.ts'
 import { checkTimeout } from '../option-checks.ts'
 import { evacuate, type Evacuated, type EvacuationLimits } from './evacuation.ts'
 import { type ProtocolData, protocolText } from '../behaviors/protocol.ts'
@@ -173,8 +173,12 @@ async function replaceThread(
   return await Promise.all(old.map(one => evacuateThread(core, one, limits())))
 }
 async function evacuateThread(core: UpgradeThread, thread: number, limits: EvacuationLimits): Promise<Evacuated> {
+  const ask = (isOrdered: boolean): Promise<unknown> => core.calls.ask(thread, 'evacuate', [limits], isOrdered)
   try {
-    return (await core.calls.ask(thread, 'evacuate', [limits])) as Evacuated
+    // The call stays behind earlier spawns if there is room, or a thread that looks empty would end before they arrive.
+    return (await ask(true).catch((error: Error) =>
+      error instanceof MailboxFull ? ask(false) : Promise.reject(error),
+    )) as Evacuated
   } catch (error) {
     // The thread is lost, so its replacement revives its actors with the new code.
     if (core.peers.hasLost(thread) && !core.phase.isStoppingAll) return [0, []]
