@@ -7,6 +7,8 @@ import { flatten, SEMAPHORE_PERMITS, type StepOf } from './program.ts'
 const PROPAGATION_MS = 400
 /** How long a stopped goroutine may clean up before its owner goes on without it. */
 const GRACE_MS = 5_000
+/** How long an ask may take that a goroutine makes before it has seen its stop. It may be cleanup. */
+const CLEANUP_MS = 500
 const MAX_BACKOFF_MS = 2_000
 const INTERRUPTIBLE = new Set<Span['kind']>(['sleep', 'fetch', 'receive', 'select', 'send', 'acquire', 'idle'])
 
@@ -28,6 +30,8 @@ function cancelledSince(span: Span | undefined): number {
   const own = span.cancelledAt ?? Infinity
   // An actor that is told to stop finishes its turn first.
   if (span.kind === 'state') return endOf(span)
+  if (span.kind === 'ask' && codeOf(span)?.kind === 'goroutine' && cancelledSince(span.parent) <= span.startedAt)
+    return Math.min(own, span.startedAt + CLEANUP_MS)
   if (span.kind !== 'go') return Math.min(own, cancelledSince(span.parent))
   const starter = codeOf(span)
   const inherited = starter?.kind === 'goroutine' ? cancelledSince(starter) : Infinity
@@ -149,9 +153,11 @@ export function checkStandingWork(history: History): void {
     }
 }
 
-/** JavaScript cannot end a goroutine that outlasts a reported cut. Troupe goes on without it, and it cannot finish. */
-const wasAbandoned = ({ losses }: History, { error, endedAt }: Span): boolean =>
-  losses.length > 0 && (endedAt === undefined || /^(SystemClosed|TurnEnded)/.test(String(error)))
+/** JavaScript cannot end a goroutine that outlasts a reported cut. Troupe goes on without it, or ends its node. */
+function wasAbandoned({ losses, endedNodes }: History, span: Span): boolean {
+  const endsWithNode = endOf(span) + PROPAGATION_MS > (endedNodes.get(span.node) ?? Infinity)
+  return losses.length > 0 && (endsWithNode || String(span.error).startsWith('TurnEnded'))
+}
 
 /** A request to end reaches each wait below it, cleanup works, and no goroutine outlives its owner. */
 export function checkCancellation(history: History): void {
@@ -168,7 +174,7 @@ export function checkCancellation(history: History): void {
       history.violate('an idle worker holds up its successor', span)
     if (kind === 'cleanup' && hasFailed(span) && wasInterrupted(parent!) && history.losses.length === 0)
       history.violate('the cleanup after a stop fails', span)
-    if (kind !== 'goroutine' || history.closedNodes.size > 0) continue
+    if (kind !== 'goroutine' || history.closedNodes.size > 0 || wasAbandoned(history, span)) continue
     const stop = parent!.kind === 'go' && parent!.cancelledAt !== undefined && !hasFailed(parent!) ? [parent!] : []
     if ([...stop, ...ownersOf(span)].some(owner => end > endOf(owner) && endOf(owner) < startedAt + GRACE_MS))
       history.violate('a goroutine outlives its owner', span)
@@ -213,5 +219,6 @@ export function checkRestart(history: History, error: unknown): void {
 
 export function checkChannels(history: History): void {
   if (history.closedNodes.size > 0) return
-  for (const value of history.sent.difference(history.received)) history.violate('a value is lost', value)
+  const missing = [...history.sent.difference(history.received)]
+  if (missing.length > history.deadValues) history.violate('a value is lost', missing.join(', '))
 }

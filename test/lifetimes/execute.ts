@@ -117,6 +117,7 @@ class Execution {
       'fault',
       ({ decision, error, method }) => decision !== 'resume' && method !== 'body' && this.#restarts.push(error),
     )
+    system.on('deadLetter', ({ method, count }) => method === 'receive' && (this.#history.deadValues += count))
     system.on('log', ({ text }) => /\bcut\b/.test(text) && this.#history.losses.push(text))
     system.on('unhandledRejection', ({ error }) => this.#history.violate('a rejection is unhandled', String(error)))
   }

@@ -49,6 +49,8 @@ export class History {
   /** The values of the two channels. */
   readonly sent = new Set<string>()
   readonly received = new Set<string>()
+  /** How many values were on their way to a receiver that was stopped, and are reported as dead letters. */
+  deadValues = 0
   readonly sharedAsks = new Map<string, { readonly span: Span; readonly reply: Promise<void> }>()
   readonly clock: Pick<Simulation, 'now' | 'sleep'>
 
