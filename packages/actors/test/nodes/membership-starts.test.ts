@@ -136,3 +136,23 @@ test.each([
     ).toEqual([false, false, false])
   }
 })
+
+test('two nodes that list only each other found a cluster without waiting for regular heartbeats', () => {
+  for (const seed of seeds) {
+    const world = new World(new Random(seed))
+    const nodes = [world.start('a', ['at-b']), world.start('b', ['at-a'])]
+    world.run(10 * world.delay)
+    expect(nodes.some(isMember), `seed ${seed}`).toBe(true)
+  }
+})
+
+test('an older seed that only calls actors does not keep a node from founding a cluster', () => {
+  const world = new World(new Random(1))
+  world.settings = { mayVote: ({ about }) => about.length === 0 }
+  world.start('a', ['at-a', 'at-b'], { about: new Uint8Array(1) })
+  world.run(10)
+  const b = world.start('b', ['at-a', 'at-b', 'at-c'], { expect: 2 })
+  world.run(2_000)
+  world.start('c', ['at-a', 'at-b', 'at-c'], { expect: 2 })
+  expect(world.until(() => isMember(b), 5_000)).toBeDefined()
+})

@@ -311,8 +311,14 @@ export class Membership {
       return this.#turnAway(from, verdict)
     }
     if (verdict === 'stale') return
+    const [before, wasEligible] = [peer!.last, this.#seeds.isEligible]
     peer!.onHeartbeat(message, this.#now)
     if (message.lists) this.#seeds.listedBy(from)
+    // A new candidate asks for support at once, and gets it at once. A partition in between could leave two founders.
+    if (this.#consensus.view === undefined) {
+      if (this.#seeds.isEligible !== wasEligible) for (const id of this.#peers.keys()) this.#heartbeats.sendTo(id)
+      if (message.founds && before.at >= 0 && !before.founds) this.#heartbeats.sendTo(from)
+    }
     if (verdict === 'foreign') return
     if (message.asks) this.#heartbeats.answer(peer!)
     for (const record of message.records ?? []) this.#takeOverVote(record, from)

@@ -155,7 +155,7 @@ export class Seeds {
     for (const peer of peers.values()) {
       if (ended(peer.id)) continue
       // A peer that has this node as a seed, and is a seed of this node, is about to learn that it may found a cluster.
-      const founds = peer.last.founds || (peer.last.lists && this.has(peer.id))
+      const founds = peer.last.founds || (peer.last.lists && this.has(peer.id) && mayVote(peer.id))
       if (peer.last.cluster !== '' || (founds && compareIds(peer.id, this.#self) < 0)) return false
       const needsSupport = !this.#isOwnSeed && this.has(peer.id) && mayVote(peer.id)
       if (needsSupport && !peer.last.supports) return false
