@@ -37,6 +37,21 @@ describe.each([1, 2])('seed %i', seed => {
     ),
   )
 
+  test('drained nodes that keep running get no replica back', () =>
+    simulateNodes(
+      seed,
+      async cluster => {
+        const ref = await found(cluster, 'abc', 'c')
+        await cluster.system('a').drain()
+        expect(await hostsOf(ref)).toBe('bcd')
+        await cluster.system('d').drain()
+        await cluster.join('e')
+        await cluster.system('c').sleep(10_000)
+        expect(await hostsOf(ref)).toBe('bce')
+      },
+      { nodes: 4 },
+    ))
+
   test('a leave moves each replica once, and uses all free nodes', () =>
     simulateNodes(
       seed,

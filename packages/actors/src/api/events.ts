@@ -89,7 +89,7 @@ export interface Events {
   nameLost: { actor: ActorId; name: string; error: unknown }
   /**
    * The leader or the voters of a replicated group with a replica on this node have changed. All are given as node
-   * names.
+   * names. A replica that has moved counts under its original node.
    */
   groupChanged: { group: string; leader: string | undefined; voters: readonly string[] }
   /**

@@ -37,7 +37,8 @@ export class HomeNode {
     const isHome = name === nodeOf(member)
     if (isHome) this.lastId = id
     this.#awayFrom = isHome || isDurable ? undefined : nodeOf(member)
-    if (!isDurable) chooseDrainTarget(ctx, async () => (await survey(ctx)).plan.get(member))
+    // a drain moves a durable replica only if the program has taken it away from its disk
+    chooseDrainTarget(ctx, async () => (isDurable ? nodeOf(member) : (await survey(ctx)).plan.get(member)))
   }
   /** If the replica is away: starts the move to its home node if that is back, or else to a node with fewer replicas. */
   returnIfBack(ctx: ReplicaContext): void {
