@@ -270,14 +270,16 @@ async function withoutBlockedNodes(ctx: CoordinatorContext, all: readonly Site[]
   return all.filter((_, at) => verdicts[at])
 }
 
-async function invite({ state }: CoordinatorContext, all: readonly Site[]): Promise<void> {
-  const { members, invited } = state
+async function invite(ctx: CoordinatorContext, all: readonly Site[]): Promise<void> {
+  const { members, invited, group } = ctx.state
   const [member] = members.values()
   if (member === undefined) return
-  const missing = all.filter(site => !members.has(site.id) && !lacksCode(state, site) && site.state !== 'suspect')
+  const missing = all.filter(site => !members.has(site.id) && !lacksCode(ctx.state, site) && site.state !== 'suspect')
   for (const { id, name, version } of missing) {
     if (invited.has(id) && invited.get(id) === undefined) continue
-    const hasCode = await (member.keeper as Ref<ShardRegion>).ask.invite(name, id)
+    // most nodes open the group by themselves, and a lookup costs much less than a spawn that fails
+    const hasCode =
+      (await hasRegion(ctx, id, group)) || (await (member.keeper as Ref<ShardRegion>).ask.invite(name, id))
     invited.set(id, hasCode ? undefined : version)
   }
 }

@@ -251,7 +251,7 @@ async function nextTable(ctx: Ctx, last: ReceivedTable): Promise<ReceivedTable |
     } catch (error) {
       // not SystemClosed, which the coordinator's node may send as it closes
       if (error instanceof TurnEnded || error instanceof Aborted || isClosing()) return undefined
-      await pause()
+      await paced(ctx, 'find', group.behavior, pause)
     }
     if (isClosing()) return undefined
     if (attempt % (LOOKUP_TIMEOUT_MS / RETRY_DELAY_MS) !== 0) continue

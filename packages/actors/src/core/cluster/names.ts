@@ -23,6 +23,11 @@ import type { ClusterThread } from './thread.ts'
  * thread's more precise timeout error comes first.
  */
 const MAIN_THREAD_SLACK_MS = 500
+/**
+ * How many names a process reports to the registry at a time. All at once could block the main threads, which would
+ * move the registry again, and start the next report.
+ */
+const REPORT_BATCH_SIZE = 500
 
 /** A registered name whose actor lives in this process, as the main thread tracks it. */
 interface LocalName {
@@ -265,13 +270,21 @@ export class Names {
   async #reportAll(registryThread: number): Promise<void> {
     const reporting = (this.#reporting = { registryThread })
     const isWanted = (): boolean => this.#reporting === reporting
-    const claims = [...this.#local.values()].filter(({ isGranted }) => isGranted).map(local => this.#claimAgain(local))
-    await Promise.all(claims)
+    const granted = [...this.#local.values()].filter(({ isGranted }) => isGranted)
+    const left = this.#hostsRegistry ? granted.filter(local => !this.#tryRestore(local)) : granted
+    for (let at = 0; at < left.length && isWanted(); at += REPORT_BATCH_SIZE)
+      await Promise.all(left.slice(at, at + REPORT_BATCH_SIZE).map(local => this.#claimAgain(local)))
     // A named actor that has just moved away may be listed by neither process, so wait until the registry knows of its
     // move.
     await Promise.all(this.#transfers.values())
     await this.#client.call({ operation: 'claimed', args: [], here: ignore, isWanted }).catch(ignore)
     if (isWanted()) this.#reporting = undefined
+  }
+  /** Enters a name in this thread's new registry, which waits only for other processes. False if it is contested. */
+  #tryRestore({ name, address }: LocalName): boolean {
+    if (this.#localByKey.get(keyOf(name, address)) !== address) return false
+    this.#registry.claim(name, address, false, 0)
+    return true
   }
 
   // ── calls from other threads: of this process, or to the registry ─────────────────────────────────────────────

@@ -63,7 +63,7 @@ export function notifyDependents(
   core: SupervisionThread,
   { watches, otherWatches, parentless, children }: Dependents,
 ): void {
-  for (const [cell, address] of [...watches, ...otherWatches]) core.calls.watch(address, cell.address)
+  renewWatches(core, [...watches, ...otherWatches])
   for (const [cell, child] of children) askForChild(cell, child)
   for (const cell of parentless) askForParent(cell, cell.parent!)
 }
@@ -77,6 +77,31 @@ function askForParent(cell: Cell, parent: Address): void {
   const core = threadOf(cell)
   if (core.peers.hasNoReplacement(core.routes.threadIdOf(parent))) core.lifecycle.requestStop(cell, false)
   else core.calls.orphaned(parent, cell)
+}
+
+/** A thread renews this many watches, and then pauses, so that its actors get their turns. */
+const [RENEWAL_BATCH_SIZE, RENEWAL_PAUSE_MS] = [250, 5]
+/** The watches that each thread has yet to renew. Each is listed once, although every thread of a lost node adds it. */
+const pendingRenewals = new WeakMap<SupervisionThread, Map<Cell, Set<Address>>>()
+
+function renewWatches(core: SupervisionThread, watches: Dependents['watches']): void {
+  const pending = pendingRenewals.get(core) ?? new Map<Cell, Set<Address>>()
+  for (const [cell, address] of watches) pending.set(cell, (pending.get(cell) ?? new Set<Address>()).add(address))
+  if (pendingRenewals.has(core)) return
+  pendingRenewals.set(core, pending)
+  const renewBatch = (): void => {
+    let count = 0
+    for (const [cell, addresses] of pending) {
+      for (const address of addresses) {
+        if (count++ === RENEWAL_BATCH_SIZE) return void core.later(RENEWAL_PAUSE_MS, renewBatch)
+        addresses.delete(address)
+        core.calls.watch(address, cell.address)
+      }
+      pending.delete(cell)
+    }
+    pendingRenewals.delete(core)
+  }
+  renewBatch()
 }
 
 /** A search for orphans first waits for more requests, about as long as a pass over the thread's actors takes. */
