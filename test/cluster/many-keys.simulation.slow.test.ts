@@ -6,13 +6,19 @@ import { lockServer, mutex } from '@troupe/lock'
 import { replicas, replicated, type ReplicatedOptions, stale } from '@troupe/paxos'
 import { sharded } from '@troupe/ring'
 import { describe, expect, onTestFinished, test, vi } from 'vitest'
-import { nodeReplicasOf } from '../../packages/paxos/src/hosting/node-replicas.ts'
-import { ReplicaDriver } from '../../packages/paxos/src/hosting/replica-driver.ts'
-import { askStore, type StoredReplica } from '../../packages/paxos/src/hosting/storage/store-queries.ts'
-import { Random } from '../../packages/paxos/test/simulation/random.ts'
-import { restart, simulateWithDisks } from '../fixtures/simulated-disks.ts'
+import {
+  askStore,
+  nodeReplicasOf,
+  Random,
+  ReplicaDriver,
+  type StoredReplica,
+} from '../../packages/paxos/test/fixtures/replica-internals.ts'
+import { restart, simulateWithDisks } from '../../packages/paxos/test/fixtures/simulated-disks.ts'
 
-vi.mock('../../packages/paxos/src/disk/open-store.ts', () => import('../fixtures/simulated-disks.ts'))
+vi.mock(
+  '../../packages/paxos/src/disk/open-store.ts',
+  () => import('../../packages/paxos/test/fixtures/simulated-disks.ts'),
+)
 
 const appended = event<string>('appended')
 const note = behavior(import.meta, {
