@@ -14,28 +14,34 @@ export class TaskWait extends Promise<unknown> implements WaitNode {
   turn: number | undefined = undefined
   readonly kind = 'task'
   readonly goroutine: Address
+  /** The task's own promise, from which this one may be derived. */
+  readonly #taskDone: Promise<unknown>
   #scope: CancelScope | undefined
 
-  constructor(done: Promise<unknown>, goroutine: Address, scope: CancelScope) {
+  constructor(done: Promise<unknown>, goroutine: Address, scope: CancelScope, taskDone = done) {
     super(resolve => resolve(done))
     this.goroutine = goroutine
+    this.#taskDone = taskDone
     this.#scope = scope
-    void Promise.allSettled([done]).then(() => scope.isPending || this.abandon())
+    void Promise.allSettled([done]).then(() => (scope.isPending ? this.listed?.remove(this) : this.abandon()))
   }
   // oxlint-disable-next-line unicorn/no-thenable
   override then<A, B>(
     onResult?: ((value: unknown) => A | PromiseLike<A>) | null,
     onError?: ((error: unknown) => B | PromiseLike<B>) | null,
   ): Promise<A | B> {
-    const next = super.then(onResult, onError)
-    if (this.#scope === undefined) return next
-    if (!onResult || !onError) return new TaskWait(next, this.goroutine, this.#scope) as Promise<A | B>
-    // The task of a stopped goroutine is being stopped too, and so reports that stop.
-    if (this.#scope.isPending) this.#scope.noteReported()
-    else if (this.listed === undefined) this.#scope.add(this)
-    return next
+    const scope = this.#scope
+    if (scope === undefined) return super.then(onResult, onError)
+    if (!onResult || !onError)
+      return new TaskWait(super.then(onResult, onError), this.goroutine, scope, this.#taskDone) as Promise<A | B>
+    if (scope.isPending) scope.noteSeen()
+    else if (this.listed === undefined) scope.add(this)
+    // Only a rejection reports a stop. After a task that returns in spite of it, the stop stays pending.
+    this.#taskDone.catch(() => scope.isPending && scope.noteReported())
+    return super.then(onResult, onError)
   }
   /** A stop reaches the task too, so the promise settles when that has cleaned up. */
+  cancel(): void {}
   abandon(): void {
     this.listed?.remove(this)
     this.#scope = undefined
