@@ -3,9 +3,7 @@ import { behavior } from '@troupe/actors'
 import { simulateNodes } from '@troupe/actors/testing'
 import { singleton } from '@troupe/ring'
 import { afterEach, expect, type MockInstance, test, vi } from 'vitest'
-import { Names } from '../../packages/actors/src/core/cluster/names.ts'
-import { Directory } from '../../packages/actors/src/core/turns/directory.ts'
-import { shardCoordinator } from '../../packages/ring/src/sharding/shard-coordinator.ts'
+import { Directory, Names } from '../../packages/actors/test/fixtures/thread-internals.ts'
 
 const echo = behavior(import.meta, {
   name: 'echo',
@@ -13,6 +11,7 @@ const echo = behavior(import.meta, {
   handlers: { echo: (_ctx, value: number) => value },
   options: { echo: { idempotent: true } },
 })
+const COORDINATOR = 'shard steward'
 const INDEXES = [...Array(500).keys()]
 const find = Reflect.get(Names.prototype, 'find')
 
@@ -36,6 +35,7 @@ test('500 singletons open and fail over with few lookups at a time, and few pass
       const passes = vi.spyOn(Directory.prototype, Symbol.iterator as never) as MockInstance
       cluster.kill('a')
       expect(await askAll()).toEqual(INDEXES)
+      expect(maxLookups).toBeGreaterThan(0)
       expect(maxLookups).toBeLessThan(INDEXES.length / 2)
       expect(passes.mock.calls.length).toBeLessThan(INDEXES.length / 2)
     },
@@ -52,7 +52,7 @@ test('a call waits for a coordinator that is replaced late, as its group still e
       const ref = (await b.spawn(singleton(echo))).with({ deadline: 60_000 })
       await ref.ask.echo(1)
       const hidden = vi.spyOn(Names.prototype, 'find').mockImplementation(async function (this: Names, kind, name) {
-        if (kind.name !== shardCoordinator.name) return await find.call(this, kind, name)
+        if (kind.name !== COORDINATOR) return await find.call(this, kind, name)
         return void (await b.sleep(1))
       })
       cluster.kill('a')

@@ -2,8 +2,8 @@
 import { type AnyRef, behavior, NameTaken, node } from '@troupe/actors'
 import { simulateNodes } from '@troupe/actors/testing'
 import { afterEach, expect, test, vi } from 'vitest'
-import { RegistryClient } from '../../packages/actors/src/core/cluster/registry-client.ts'
-import { ActorCalls } from '../../packages/actors/src/core/thread/actor-calls.ts'
+import { RegistryClient } from '../../src/core/cluster/registry-client.ts'
+import { ActorCalls } from '../../src/core/thread/actor-calls.ts'
 
 const watcher = behavior(import.meta, {
   name: 'watcher',
