@@ -67,6 +67,8 @@ const STATUS_DEADLINE_MS = 750
 const ONLY_NODE_DEADLINE_MS = 10_000
 /** How long a node may take to open its store, before it counts as silent. */
 const NODE_START_DEADLINE_MS = 5_000
+/** Once a majority of replicas has started, a search waits this long for the others. */
+const STRAGGLER_WAIT_MS = 100
 const deadlineFor = (by: By): number => (nodesOf(by).length === 1 ? ONLY_NODE_DEADLINE_MS : STATUS_DEADLINE_MS)
 
 /**
@@ -118,22 +120,32 @@ export async function groupStatus(
 }
 /**
  * Finds a group's running replicas on all nodes that are up. With 'a majority', returns as soon as a majority is found,
- * because other nodes may be stalled.
+ * because other nodes may be stalled. With `startsStored`, also starts the stored replicas, each node at its own pace.
  */
 export async function findReplicas(
   by: By,
   group: string,
   wanted: 'all' | 'a majority' = 'all',
+  startsStored = false,
 ): Promise<readonly RunningReplica[]> {
   const nodes = nodesOf(by)
   const found = nodes.map((): readonly RunningReplica[] => [])
   const enough = Promise.withResolvers<void>()
   const all = nodes.map(async (name, at) => {
-    const onNode = await findNodeReplicas(by, name)
-    found[at] = (await onNode?.with({ deadline: deadlineFor(by) }).ask.running(group)) ?? []
+    const onNode = (await findNodeReplicas(by, name))?.with({ deadline: deadlineFor(by) })
+    if (onNode === undefined) return
+    const running = (found[at] = await onNode.ask.running(group))
+    // a node has several replicas of a group only if nodes are scarce
+    if (startsStored && nodes.length < (running[0]?.seat.founders.length ?? Infinity)) {
+      const specs = await onNode.ask.seats(group)
+      const stopped = specs.filter(({ member }) => !running.some(({ seat }) => seat.member === member))
+      await Promise.allSettled(stopped.map(spec => startStored(by, spec)))
+      if (stopped.length > 0) found[at] = await onNode.ask.running(group)
+    }
     if (wanted !== 'all' && isMajority(distinct(found.flat()))) enough.resolve()
   })
   await Promise.race([enough.promise, Promise.allSettled(all)])
+  if (startsStored) await select({ all: settled(Promise.allSettled(all)), late: after(STRAGGLER_WAIT_MS) })
   return distinct(found.flat())
 }
 const isMajority = (found: readonly RunningReplica[]): boolean =>
@@ -154,17 +166,7 @@ export async function findOrStartReplicas(
 ): Promise<readonly RunningReplica[]> {
   const running = await findReplicas(by, group, wanted)
   if (running.length > 0 && (running[0]!.seat.options.isKeyed !== true || isMajority(running))) return running
-  const all = nodesOf(by).map(async name => {
-    const onNode = await findNodeReplicas(by, name)
-    const specs = (await onNode?.with({ deadline: deadlineFor(by) }).ask.seats(group)) ?? []
-    const stored = specs.filter(({ member }) => !running.some(({ seat }) => seat.member === member))
-    await Promise.allSettled(stored.map(spec => startStored(by, spec)))
-    return stored.length
-  })
-  const found = await Promise.allSettled(all)
-  return found.some(one => one.status === 'fulfilled' && one.value > 0)
-    ? await findReplicas(by, group, wanted)
-    : running
+  return await findReplicas(by, group, wanted, true)
 }
 /** Returns the specs of a group's running and stored replicas on one node. Undefined if the node does not answer. */
 async function specsOf(

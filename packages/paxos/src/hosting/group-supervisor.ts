@@ -44,6 +44,7 @@ import { nodesToGrowOn } from './placement/regrowth.ts'
 import { type GroupSpec, newMember, nodeOf, type ReplicaSpec } from './replica-spec.ts'
 import { askStore } from './storage/store-queries.ts'
 import {
+  findOrStartReplicas,
   removeReplica,
   type GroupReport,
   groupStatus,
@@ -195,6 +196,8 @@ const groupSupervisor = composed<GroupSpec, GroupSupervisor>(import.meta, 'warde
         const until = clock(ctx) + ELECTION_WAIT_MS
         const report = await retry({ every: BUSY_CHECK_INTERVAL_MS }, async () => {
           const status = await groupStatus(ctx, kind, groupNameOf(ctx))
+          // the key may have been falling asleep when the call arrived
+          if (isKey && status.leader === undefined) await findOrStartReplicas(ctx, groupNameOf(ctx))
           return (!isKey || status.leader !== undefined || clock(ctx) > until) && status.report
         })
         return report!

@@ -6,7 +6,17 @@
 // - Numbers have no gaps. An abandoned call's number is sent without its command, so the call cannot run later.
 // - A call is answered, or fails shortly before its deadline (client/expiry.ts). A failed tell becomes a dead letter.
 // - A call that times out has `ran: 'no'` only if it was never sent.
-import { type AnyRef, behavior, type Ended, type Later, type Ref, Refusal } from '@troupe/actors'
+import {
+  ActorStopped,
+  after,
+  type AnyRef,
+  behavior,
+  type Ended,
+  type Later,
+  type Ref,
+  Refusal,
+  select,
+} from '@troupe/actors'
 import {
   type CallKey,
   clock,
@@ -73,6 +83,7 @@ import {
 import { rejectCall, reportStopped } from './client/lost-tells.ts'
 import type { RunningReplica } from './node-replicas.ts'
 import { enqueueNumbered, takeProbe } from './client/numbered-tells.ts'
+import { parkSession, resumeSession } from './client/parked-sessions.ts'
 import { admit, maxInFlight, paceTells, tryShed } from './client/overload.ts'
 import type { CallKind } from './client/window.ts'
 import type { ReplicaEndpoint, NumberedKey, ReplicaResponse } from './replica-messages.ts'
@@ -115,7 +126,11 @@ const SUPERVISOR_WAIT = { every: 50, within: 1_000 }
 export const groupProxy = behavior(import.meta, {
   name: 'way to replicas',
   state: initialProxyState,
+  started(ctx) {
+    resumeSession(ctx)
+  },
   stopping(ctx) {
+    parkSession(ctx)
     releasePermit(ctx)
     for (const call of [...ctx.state.pending.values(), ...ctx.state.backlog]) reportStopped(ctx, call)
   },
@@ -352,10 +367,17 @@ function callSupervisor(ctx: ProxyContext, method: string, args: readonly unknow
   const { state } = ctx
   const { group } = state
   const go = async (): Promise<unknown> => {
-    for (const { ref } of await findOrStartReplicas(ctx, group)) {
-      const supervisor = await retry(SUPERVISOR_WAIT, () => ref.ask.warden()).catch(() => undefined)
-      const asks = supervisor?.with({ deadline: end - clock(ctx) }).ask as Methods | undefined
-      if (asks !== undefined) return await asks[method]!(...args)
+    for (const { ref, seat } of await findOrStartReplicas(ctx, group)) {
+      let asks: Methods | undefined
+      try {
+        const supervisor = await retry(SUPERVISOR_WAIT, () => ref.ask.warden())
+        asks = supervisor?.with({ deadline: end - clock(ctx) }).ask as Methods | undefined
+        if (asks !== undefined) return await asks[method]!(...args)
+      } catch (error) {
+        const fellAsleep = seat.options.isKeyed && error instanceof ActorStopped && error.ran === 'no'
+        if (fellAsleep && clock(ctx) < end) return await select({ later: after(TICK_INTERVAL_MS) }).then(go)
+        if (asks !== undefined) throw error
+      }
     }
     throw new GroupRefused(`${group}: none of its replicas can be reached`)
   }

@@ -10,7 +10,7 @@ import type { AnyRef, Ref } from '@troupe/actors'
 import { clock, isPlaceGone } from '@troupe/actors/hosting'
 import { type Ballot, compareBallots } from '../../ballot.ts'
 import { type ProxyContext, scheduleFlush } from './calls.ts'
-import { findOrStartReplicas } from '../group-status.ts'
+import { findOrStartReplicas, findReplicas } from '../group-status.ts'
 import type { RunningReplica } from '../node-replicas.ts'
 import type { ReplicaEndpoint } from '../replica-messages.ts'
 
@@ -122,7 +122,10 @@ export function searchReplicas(ctx: ProxyContext): void {
   if (state.isKeyed && now - state.searchedAt < (state.isSearching ? KEY_SEARCH_TIMEOUT_MS : SEARCH_TIMEOUT_MS)) return
   state.isSearching = true
   state.searchedAt = now
-  ctx.pipe(findOrStartReplicas(ctx, state.group, isLost ? 'a majority' : 'all'), 'sought')
+  // a key is often asleep, and must not wait for a stalled node to confirm that
+  if (state.isKeyed && state.leader === undefined)
+    ctx.pipe(findReplicas(ctx, state.group, 'a majority', true), 'sought')
+  else ctx.pipe(findOrStartReplicas(ctx, state.group, isLost ? 'a majority' : 'all'), 'sought')
 }
 /**
  * Updates the known replicas from a search, and returns the new ones. Keeps the replicas of nodes that did not answer.

@@ -9,6 +9,7 @@ import type { AnyRef } from '@troupe/actors'
 import { clock, perThread } from '@troupe/actors/hosting'
 import { threadIdOf } from '@troupe/actors/internal'
 import { Semaphore } from '../admission.ts'
+import { threadSilence } from '../liveness.ts'
 import { countWaiting, type ProxyContext, scheduleFlush } from './calls.ts'
 import { lacksMajority } from './leader-search.ts'
 
@@ -25,6 +26,8 @@ const MAX_RETRY_MS = 500
 const semaphoresOf = perThread(() => ({
   byLeaderThread: new Map<number, { readonly semaphore: Semaphore; roundTripMs: number }>(),
   searching: new Semaphore(24),
+  /** For keys whose leader is silent. They mostly wait for election timeouts, which puts no load on any thread. */
+  cutOff: new Semaphore(128),
   stalled: new Semaphore(16),
   withoutMajority: new Semaphore(16),
 }))
@@ -43,10 +46,11 @@ export function noteRoundTrip(ctx: ProxyContext, leader: AnyRef, ms: number): vo
 }
 
 function semaphoreFor(ctx: ProxyContext): Semaphore {
-  const { leader, isStalled, permit, permittedAt } = ctx.state
-  const { searching, stalled, withoutMajority } = semaphoresOf(ctx)
+  const { leader, isStalled, isCutOff, permit, permittedAt } = ctx.state
+  const { searching, cutOff, stalled, withoutMajority } = semaphoresOf(ctx)
   if (lacksMajority(ctx)) return withoutMajority
   if (isStalled) return stalled
+  if (isCutOff && leader === undefined) return cutOff
   // a search lasts until the first answer, so that a key waits for one permit only
   const isSearching = permittedAt !== undefined && permit?.semaphore === searching
   return leader === undefined || isSearching ? searching : routeTo(ctx, leader).semaphore
@@ -71,8 +75,12 @@ export function tryPermit(ctx: ProxyContext): boolean {
     state.permit = semaphore.request()
     if (state.permit.wait !== undefined) ctx.pipe(state.permit.wait.promise, 'flush')
   }
-  // the wait behind other keys is no silence of this key's leader
-  if (state.isQueued) state.lastContactAt = state.writtenAt = now
+  if (state.isQueued) {
+    state.writtenAt = now
+    // the wait behind other keys is no silence of this key's leader, unless its thread has answered none of them
+    const silence = state.leader === undefined || state.isRelayed ? 0 : threadSilence(ctx, state.leader)
+    state.lastContactAt = Math.max(state.lastContactAt, now - silence)
+  }
   if (semaphore.isGranted(state.permit)) state.permittedAt ??= now
   const isHealthy = !state.isStalled && semaphore !== semaphoresOf(ctx).withoutMajority
   state.isQueued = isHealthy && state.permittedAt === undefined
