@@ -38,7 +38,7 @@ const desk = behavior(import.meta, {
     save: (ctx, ms: number) => download(ctx, ms).then(() => note('saved')),
     async holdSlot(ctx, slots: Channel<number>) {
       await slots.send(1)
-      await download(ctx).finally(() => slots.receive())
+      await download(ctx).finally((): unknown => slots.receive())
     },
     async flush(ctx, out: Channel<number>) {
       await download(ctx).catch(ignore)
@@ -65,7 +65,7 @@ interface Props {
 }
 /** Each is stopped after 500 ms, and must leave these notes. */
 const PROGRAMS: Record<string, [expected: unknown[], (ctx: GoContext, props: Props) => Promise<unknown>]> = {
-  'returns a token after a query': [[1], (_ctx, { out }) => query().finally(() => out.send(1))],
+  'returns a token after a query': [[1], (_ctx, { out }) => query().finally((): unknown => out.send(1))],
   'sends only the row in its hands': [
     [1],
     async (_ctx, { out }) => {
@@ -83,14 +83,14 @@ const PROGRAMS: Record<string, [expected: unknown[], (ctx: GoContext, props: Pro
   ],
   'sleeps after a download': [
     [1],
-    (ctx, { out }) => download(ctx).finally(() => ctx.sleep(100).then(() => out.send(1))),
+    (ctx, { out }) => download(ctx).finally((): unknown => ctx.sleep(100).then(() => out.send(1))),
   ],
   'sleeps after a lock request': [
     [1],
     (ctx, { out, locks }) =>
       mutex(locks, 'door')
         .acquire()
-        .finally(() => ctx.sleep(100).then(() => out.send(1))),
+        .finally((): unknown => ctx.sleep(100).then(() => out.send(1))),
   ],
   'ends a poll that catches its errors': [
     ['failed'],
@@ -111,7 +111,7 @@ const PROGRAMS: Record<string, [expected: unknown[], (ctx: GoContext, props: Pro
       note(await input.receive())
     },
   ],
-  'saves for two seconds': [['saved'], (ctx, { to }) => download(ctx).finally(() => to.ask.save(2_000))],
+  'saves for two seconds': [['saved'], (ctx, { to }) => download(ctx).finally((): unknown => to.ask.save(2_000))],
   'receives after a task whose error it catches': [
     [1],
     async (ctx, { input }) => {

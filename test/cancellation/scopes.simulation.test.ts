@@ -136,7 +136,7 @@ const desk = behavior(import.meta, {
       if (pauseMs > 0) await pause(pauseMs)
       notes.push((await ctx.state.jobs.receive().catch(() => ctx.state.jobs.receive())).value)
     },
-    giveBack: ctx => ctx.state.jobs.receive().finally(() => ctx.state.jobs.send(7)),
+    giveBack: ctx => ctx.state.jobs.receive().finally((): unknown => ctx.state.jobs.send(7)),
     async pipes(ctx) {
       ctx.pipe(ctx.state.jobs.receive(), 'received')
       await pause(1_000)

@@ -53,7 +53,8 @@ test('a call waits for a coordinator that is replaced late, as its group still e
       await ref.ask.echo(1)
       const hidden = vi.spyOn(Names.prototype, 'find').mockImplementation(async function (this: Names, kind, name) {
         if (kind.name !== COORDINATOR) return await find.call(this, kind, name)
-        return void (await b.sleep(1))
+        await b.sleep(1)
+        return undefined
       })
       cluster.kill('a')
       const [answer] = await Promise.all([ref.ask.echo(2), b.sleep(10_000).then(() => hidden.mockRestore())])

@@ -50,7 +50,7 @@ test.for(cases)('held for $host, before and during a move, seed $seed', ({ host,
     seed,
     async cluster => {
       const a = cluster.system('a')
-      const opened = cluster.names.map(name => cluster.system(name).spawn((HOSTS[host] as typeof HOSTS.nothing)()))
+      const opened = cluster.names.map(name => cluster.system(name).spawn(HOSTS[host]()))
       const senders = (await Promise.all(opened))[0]!
       const to = await a.spawn(journal, undefined, { on: node('c') })
       const expected: string[] = []

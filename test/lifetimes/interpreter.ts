@@ -185,7 +185,7 @@ async function lock(env: Environment, step: StepOf<'lock'>, span: Span): Promise
   try {
     if (step.form === 'using') return await target.using(work, { lease: LEASE_MS })
     const held = await target.acquire({ lease: LEASE_MS })
-    await work(held).finally(() => held.release())
+    await work(held).finally((): unknown => held.release())
   } finally {
     wait.endedAt ??= history.clock.now()
   }

@@ -33,7 +33,7 @@ interface State extends Init {
 }
 type Ctx = Context<State, keyof Performer | 'delivered'>
 
-const selfOf = (ctx: Ctx): Ref<Performer> => ctx.self as unknown as Ref<Performer>
+const selfOf = (ctx: Ctx): Ref<Performer> => ctx.self
 const nodeOf = (ctx: unknown): string => sites(ctx as Ctx)[0]!.name
 
 export const routine: Environment['routine'] = goroutine(

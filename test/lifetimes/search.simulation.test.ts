@@ -14,7 +14,7 @@ const seeds = new Set([...KNOWN_SEEDS, ...Array.from({ length: SEEDS }, (_, inde
 test.for([...seeds])('the program of seed %i keeps the rules of lifetimes', async seed => {
   const program = generate(seed)
   const [rule] = rulesBrokenIn(await execute(program))
-  if (rule !== undefined) expect.fail(await explain(program, rule))
+  expect(rule && (await explain(program, rule))).toBeUndefined()
 })
 
 test.for([0, 1])("a leave waits for a goroutine that another node's goroutine has left on thread %i", async thread => {

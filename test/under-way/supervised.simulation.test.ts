@@ -56,7 +56,7 @@ const counted =
   async (ctx, argument) => {
     starts++
     mostRunning = Math.max(mostRunning, ++running)
-    workNode = sites(ctx as never)[0]!.name
+    workNode = sites(ctx)[0]!.name
     return await body(ctx, argument).finally(() => running--)
   }
 const poll = counted(async ctx => {
@@ -270,7 +270,9 @@ test('a second call joins the running goroutine, and starts a new one after its 
       [1, 1],
       [2, 2],
     ])
-    await inHandler(ref, ctx => ctx.go(call(counted(ctx => ctx.sleep(1e9).finally(() => ctx.sleep(500)))), NAMED))
+    await inHandler(ref, ctx =>
+      ctx.go(call(counted(ctx => ctx.sleep(1e9).finally((): unknown => ctx.sleep(500)))), NAMED),
+    )
     await a.sleep(10)
     const task = await inHandler(ref, ctx => {
       void ctx.go(call(poll), NAMED).stop()

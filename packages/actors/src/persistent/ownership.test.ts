@@ -8,7 +8,7 @@ const EVENTS: Record<string, (key: Ownership) => string | undefined> = {
   unleased: key => key.leaseChecked(false),
   locked: key => key.locked(3),
   visit: key => key.visit(),
-  putOff: key => void key.putOff(),
+  putOff: key => key.putOff(),
   claimedNew: key => key.claimed(0, WELL),
   claimedStored: key => key.claimed(7, WELL),
   claimedUnleased: key => key.claimed(7, { ...WELL, isLeased: false }),

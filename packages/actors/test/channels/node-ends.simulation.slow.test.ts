@@ -192,7 +192,7 @@ const ROLES: Record<string, (scene: Scene) => Promise<void>> = {
 }
 
 /** Runs a role. The seed also chooses the number of threads, the capacity, and whether readers use `select`. */
-async function play(seed: number, role: (scene: Scene) => Promise<void>, ending: Ending, movesActors = false) {
+async function expectRole(seed: number, role: (scene: Scene) => Promise<void>, ending: Ending, movesActors = false) {
   const { count, ...options } = checkSimulationOptions('play', { threads: seed % 3 })
   await runCluster({ ...options, seed, counts: upTo(4).map(() => count), room: 2 ** 20 }, async cluster => {
     const [{ system: a }, b, , d] = cluster.nodes as [SimNode, SimNode, SimNode, SimNode]
@@ -217,7 +217,8 @@ async function play(seed: number, role: (scene: Scene) => Promise<void>, ending:
 
 describe.each(Object.keys(ENDINGS).map((name, index) => [name, index] as const))('when a node %s', (name, index) => {
   test.each(Object.keys(ROLES).map((role, row) => [role, row] as const))('%s', async (role, row) => {
-    for (const n of upTo(SEEDS)) await play(index + row + n, ROLES[role]!, ENDINGS[name]!, !name.startsWith('closes'))
+    for (const n of upTo(SEEDS))
+      await expectRole(index + row + n, ROLES[role]!, ENDINGS[name]!, !name.startsWith('closes'))
   })
 })
 
@@ -226,12 +227,12 @@ test('a goroutine that the program stops during a leave fails nothing', async ()
     const task = a.go(produce(out, 1, 0, 'stay'), onB)
     void a.sleep(500).then(() => task.stop())
   })
-  await play(1, role, (b, _, cluster) => cluster.leave(b))
+  await expectRole(1, role, (b, _, cluster) => cluster.leave(b))
 })
 
 test('a close without time for a handover fails the reader of a streamed reply', async () => {
   for (const seed of [1, 2, 4, 5, 7, 8])
-    await play(seed, ROLES['a streamed reply fails its reader']!, b => b.system.close({ deadline: 0 }))
+    await expectRole(seed, ROLES['a streamed reply fails its reader']!, b => b.system.close({ deadline: 0 }))
 })
 
 test('a program can close and read its channel of results after its system has closed', async () => {
@@ -243,5 +244,5 @@ test('a program can close and read its channel of results after its system has c
     for (const channel of [results, empty]) channel.close()
     expect(await Array.fromAsync(results)).toEqual([0, 1])
   }
-  await play(1, role, ENDINGS['closes']!)
+  await expectRole(1, role, ENDINGS['closes']!)
 })

@@ -62,7 +62,7 @@ async function giveUpEnds(channels: Channels, until: number): Promise<void> {
   encodeBufferedEnds(channels)
   channels.hasLeft = new SystemClosed('channel: this node has left the cluster')
   for (const entry of entries) {
-    const { proxy, known, homeThread } = entry
+    const { proxy, homeThread } = entry
     // A home of an older release must see this thread as lost, or its waiters would not learn of the leave.
     if (proxy === undefined || (!takesChannels(core, homeThread) && entry.held === undefined)) continue
     if (proxy.leave(departureOf(entry, hasFeature(core, homeThread, 'channelHolders')))) entry.pendingByes++

@@ -227,6 +227,18 @@ export class ChannelPeers {
     if ((message.op & frame.CODE) === frame.PUT) this.#put(peer, value, message.op)
     else this.#applyRequest(peer, message, value)
   }
+  #applySend(peer: ChannelPeer, message: ChannelFrame, value: HeldValue): void {
+    const { home } = this
+    peer.sent = true
+    peer.sends++
+    home.noSender = undefined
+    this.placement.sent(peer.thread)
+    // Credit goes ahead of the answer, so that a `trySend` right after this send has it.
+    if (peer.sends < STEADY_SENDS) this.#noteSender(peer)
+    this.#wait(message, value, true)
+    if (home.senders.first !== undefined) home.chan.stream?.senderWaits()
+    this.#noteSender(peer)
+  }
   #applyRequest(peer: ChannelPeer, message: ChannelFrame, value: HeldValue): void {
     const { home } = this
     const { channels } = home.core
@@ -239,15 +251,7 @@ export class ChannelPeers {
         if (home.state !== 'open') this.#notifyClosed(peer)
         return channels.entries.registered(home.chan.key!, message.ticket)
       case frame.SEND:
-        peer.sent = true
-        peer.sends++
-        home.noSender = undefined
-        this.placement.sent(peer.thread)
-        // Credit goes ahead of the answer, so that a `trySend` right after this send has it.
-        if (peer.sends < STEADY_SENDS) this.#noteSender(peer)
-        this.#wait(message, value, true)
-        if (home.senders.first !== undefined) home.chan.stream?.senderWaits()
-        return this.#noteSender(peer)
+        return this.#applySend(peer, message, value)
       case frame.RECEIVE:
         peer.received = true
         home.noReceiver = undefined

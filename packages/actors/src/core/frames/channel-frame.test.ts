@@ -13,8 +13,9 @@ test.each([
   ['NOTICE', 0, 19, -1],
   ['FLUSHED', 0, 24, -1],
 ] as const)('%s with ticket %i is sent as code %i and ticket %i, as 0.5.0 expects', (name, ticket, code, sent) => {
-  const message = Object.assign(new frame.ChannelFrame(), { op: frame[name], ticket })
+  const op = { ...frame }[name]
+  const message = Object.assign(new frame.ChannelFrame(), { op, ticket })
   expect([message.op & frame.CODE, frame.wireTicketOf(message)]).toEqual([code, sent])
   frame.readChannelFrame(Int32Array.of(0, 0, 0, 1, code << 24, 0, 0, sent), 0, false, message)
-  expect([message.op, frame.wireTicketOf(message)]).toEqual([frame[name], sent])
+  expect([message.op, frame.wireTicketOf(message)]).toEqual([op, sent])
 })

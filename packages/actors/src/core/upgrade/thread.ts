@@ -12,6 +12,6 @@ export interface UpgradeThread extends ClusterThread {
     /** Resolves when a new thread has loaded the code of all upgrades. */
     ask(thread: number, operation: 'upgraded', args: undefined): Promise<unknown>
     /** Moves all actors off a replaced thread. Resolves with the number of moved actors, and the cuts. */
-    ask(thread: number, operation: 'evacuate', args: [EvacuationLimits]): Promise<unknown>
+    ask(thread: number, operation: 'evacuate', args: [EvacuationLimits], isOrdered: boolean): Promise<unknown>
   }
 }

@@ -31,7 +31,7 @@ export function forwardsToKey(ctx: Sends, host: AnyRef): void {
 export function keyForwarderOf(ctx: Sends): AnyRef | undefined {
   const { cell } = receiver(ctx)
   const address = forwarders.get(cell!.extra!.group!)
-  return address && (new ActorRef(address, cell) as unknown as AnyRef)
+  return address && new ActorRef(address, cell)
 }
 
 /** Returns this process's number for the thread on which an actor was last seen, on any node. */
@@ -52,5 +52,5 @@ export async function cachedLookup<B extends AnyBehavior>(by: Sends, b: B, name:
   if (cached !== undefined && !isGone(by, cached) && !isPlaceGone(by, cached)) return cached as Ref<B>
   const ref = await by.lookup(b, name)
   if (ref !== undefined) cache.found.set(key, (ref as unknown as ActorRef).address)
-  return ref as Ref<B> | undefined
+  return ref
 }

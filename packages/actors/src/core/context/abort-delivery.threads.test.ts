@@ -17,7 +17,7 @@ afterAll(() => server.close().closeAllConnections())
 const get = (path: string, signal: AbortSignal): Promise<Response> =>
   fetch(`http://127.0.0.1:${(server.address() as AddressInfo).port}/${path}`, { signal })
 
-type Use = (signal: AbortSignal, abort: () => void) => unknown
+type Use = (signal: AbortSignal, abort: () => unknown) => unknown
 const MISSES: Record<string, Use> = {
   'an earlier test': (signal, abort) => signal.aborted || abort(),
   'a finished timer': (signal, abort) => setTimeout(0, 0, { signal }).then(abort),
