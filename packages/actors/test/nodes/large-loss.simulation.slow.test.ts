@@ -1,5 +1,5 @@
-// The loss of a node causes work for each name and each watch. A thread does it in batches, so that it is not blocked.
-import { type AnyRef, behavior, NameTaken, node } from '@troupe/actors'
+// The loss of a node causes work for each name, watch and ask. A thread does it in batches, so that it is not blocked.
+import { type AnyRef, behavior, NameTaken, node, NodeLost } from '@troupe/actors'
 import { simulateNodes } from '@troupe/actors/testing'
 import { afterEach, expect, test, vi } from 'vitest'
 import { RegistryClient } from '../../src/core/cluster/registry-client.ts'
@@ -14,6 +14,7 @@ const watcher = behavior(import.meta, {
     },
     ended: ctx => void ctx.state++,
     count: ctx => ctx.state,
+    hang: ctx => ctx.later(),
   },
 })
 const NAMES = Array.from({ length: 1_200 }, (_, n) => `name ${n}`)
@@ -54,4 +55,31 @@ test('watches are not renewed for each thread of a lost node, and each is notifi
       expect(renewals.mock.calls.length).toBeLessThan(2 * NAMES.length)
     },
     { nodes: 2, threads: 3 },
+  ))
+
+test('the names of a lost node are freed in batches, and all asks to it fail', () =>
+  simulateNodes(
+    1,
+    async cluster => {
+      const a = cluster.system('a')
+      const refs = await Promise.all(NAMES.map(name => a.spawn(watcher, undefined, { name, on: node('c') })))
+      const errors = Promise.all(
+        refs.map(ref =>
+          ref
+            .with({ deadline: Infinity })
+            .ask.hang()
+            .catch((error: unknown) => error),
+        ),
+      )
+      await a.sleep(1_000)
+      const probes = vi.spyOn(ActorCalls.prototype, 'named').mock.calls
+      cluster.kill('c')
+      while (probes.length === 0) await a.sleep(1)
+      expect(probes.length).toBeLessThan(NAMES.length / 2)
+      await a.spawn(watcher, undefined, { name: NAMES.at(-1)! })
+      expect((await errors).filter(error => error instanceof NodeLost)).toHaveLength(NAMES.length)
+      await a.sleep(1_000)
+      expect(probes).toHaveLength(NAMES.length)
+    },
+    { threads: 0 },
   ))

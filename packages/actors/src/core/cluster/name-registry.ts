@@ -10,6 +10,7 @@ import type { Address } from '../actors/address.ts'
 import { nameKey } from '../behaviors/protocol.ts'
 import { NameTaken, NodeRefused } from '../errors.ts'
 import { nameOf } from '../peers/thread-ids.ts'
+import { runInBatches } from '../supervision/loss-backlog.ts'
 import type { ClusterThread } from './thread.ts'
 
 /** How often the registry reminds the nodes that have not reported their names. */
@@ -39,6 +40,8 @@ export class NameRegistry {
    * middle of a report, so only its second report is certain to be whole.
    */
   readonly #cleared = new Set<number>()
+  /** The entries of lost threads that wait for their probe. One that a caller needs is probed at once. */
+  readonly #unprobed = new Map<string, Entry>()
   #cancelReminder: (() => void) | undefined
 
   constructor(core: ClusterThread) {
@@ -81,6 +84,7 @@ export class NameRegistry {
 
   /** Looks up an actor by name. Throws NodeRefused if there is no entry but some node has yet to report its names. */
   find(key: string): Address | undefined {
+    this.#probe(key)
     const entry = this.#entries.get(key)
     if (entry === undefined) this.#checkComplete()
     return entry?.address
@@ -91,6 +95,7 @@ export class NameRegistry {
    */
   claim(name: string, address: Address, isNew: boolean, claimer: number): void {
     const key = keyOf(name, address)
+    if (isNew) this.#probe(key)
     const entry = this.#entries.get(key)
     if (entry === undefined) {
       if (isNew) this.#checkComplete()
@@ -144,19 +149,26 @@ export class NameRegistry {
    */
   claimerGone(thread: number, hasReplacement: boolean): void {
     this.#unreported.delete(thread)
-    const probed: Entry[] = []
+    const probed = new Map<string, Entry>()
     for (const [key, entry] of this.#entries) {
       // An earlier probe may have been lost with that thread.
-      if (entry.claimer === thread || entry.isDoubtful) probed.push(entry)
+      if (entry.claimer === thread || entry.isDoubtful) probed.set(key, entry)
       if (entry.claimer !== thread) continue
       if (hasReplacement || entry.isDoubtful) this.#entries.set(key, { ...entry, isDoubtful: true })
       else this.#entries.delete(key)
     }
-    if (probed.length === 0) return
+    if (probed.size === 0) return
     // Defer the liveness probes: this thread's routing learns of the loss only after the name registry does.
     this.#core.later(0, () => {
-      for (const { name, address } of probed) this.#core.calls.named(address, name)
+      for (const [key, entry] of probed) this.#unprobed.set(key, entry)
+      // All at once would block this thread, so that the registry moves, and the releases flood the next one.
+      const probes = probed.keys().map(key => this.#probe(key))
+      runInBatches(this.#core, probes)
     })
+  }
+  #probe(key: string): void {
+    const entry = this.#unprobed.get(key)
+    if (this.#unprobed.delete(key)) this.#core.calls.named(entry!.address, entry!.name)
   }
 }
 

@@ -4,6 +4,7 @@
 import type { ActorRef } from '../actors/ref.ts'
 import type { Address } from '../actors/address.ts'
 import type { Cell } from '../turns/cell.ts'
+import { runInBatches } from './loss-backlog.ts'
 import { type SupervisionThread, threadOf } from './thread.ts'
 
 export interface Dependents {
@@ -79,29 +80,20 @@ function askForParent(cell: Cell, parent: Address): void {
   else core.calls.orphaned(parent, cell)
 }
 
-/** A thread renews this many watches, and then pauses, so that its actors get their turns. */
-const [RENEWAL_BATCH_SIZE, RENEWAL_PAUSE_MS] = [250, 5]
 /** The watches that each thread has yet to renew. Each is listed once, although every thread of a lost node adds it. */
 const pendingRenewals = new WeakMap<SupervisionThread, Map<Cell, Set<Address>>>()
 
 function renewWatches(core: SupervisionThread, watches: Dependents['watches']): void {
   const pending = pendingRenewals.get(core) ?? new Map<Cell, Set<Address>>()
   for (const [cell, address] of watches) pending.set(cell, (pending.get(cell) ?? new Set<Address>()).add(address))
-  if (pendingRenewals.has(core)) return
   pendingRenewals.set(core, pending)
-  const renewBatch = (): void => {
-    let count = 0
-    for (const [cell, addresses] of pending) {
-      for (const address of addresses) {
-        if (count++ === RENEWAL_BATCH_SIZE) return void core.later(RENEWAL_PAUSE_MS, renewBatch)
-        addresses.delete(address)
-        core.calls.watch(address, cell.address)
-      }
-      pending.delete(cell)
-    }
-    pendingRenewals.delete(core)
+  runInBatches(core, renewals(core, pending))
+}
+function* renewals({ calls }: SupervisionThread, pending: Map<Cell, Set<Address>>): Iterator<void> {
+  for (const [cell, addresses] of pending) {
+    for (const address of addresses) if (addresses.delete(address)) yield calls.watch(address, cell.address)
+    pending.delete(cell)
   }
-  renewBatch()
 }
 
 /** A search for orphans first waits for more requests, about as long as a pass over the thread's actors takes. */

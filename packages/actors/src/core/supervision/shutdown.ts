@@ -14,6 +14,7 @@ import { endLost } from '../turns/pipes.ts'
 import { beginStopping, requestStop } from './lifecycle.ts'
 import { reportUnrouted, routesMessages } from '../turns/turns.ts'
 import { WaitingResidents } from './waiting-residents.ts'
+import { runInBatches } from './loss-backlog.ts'
 import type { SupervisionThread } from './thread.ts'
 
 /** The time that open turns get to finish when the system closes. */
@@ -85,11 +86,21 @@ export function rejectAsks(core: SupervisionThread): void {
 
 /** Fails asks to actors of a lost thread. Asks that the thread never read are left to its replacement. */
 export function failAsks(core: SupervisionThread, asks: readonly Ask[], thread: number, cause?: unknown): void {
-  for (const ask of asks) {
-    if (core.takeover.isUnread(ask.number)) continue
+  const fail = (ask: Ask): void => {
     const about = { actor: ask.target.id, method: ask.method, ran: 'unknown' as const, cause }
     ask.fail(core.nodes.lossOf(thread, what => `${inMessage(ask.target.id, ask.method)}: ${what}`, about))
   }
+  const lost = asks.filter(({ number }) => !core.takeover.isUnread(number))
+  // Calls to the thread itself never wait, as the handling of the loss may depend on them.
+  const mayWait = ({ target }: Ask): boolean => target.serial > 0 && core.nodes.isDown(thread)
+  for (const ask of lost) if (!mayWait(ask)) fail(ask)
+  runInBatches(
+    core,
+    lost
+      .values()
+      .filter(({ settled }) => !settled)
+      .map(fail),
+  )
 }
 
 /**
