@@ -110,8 +110,13 @@ export class Drain {
     }
   }
   #describeLeftover(cell: Cell): Left {
+    const [actor, run] = [cell.address.id, cell.extra?.run]
+    if (run?.isAskedToEnd === true) {
+      const sequel = run.successor === undefined ? '' : '; its actor has moved, and unfinished work starts again there'
+      return { actor, why: `the goroutine was asked to end, and is still at work${sequel}` }
+    }
     return {
-      actor: cell.address.id,
+      actor,
       why: this.#staying.get(cell) ?? 'its handler, its step or its move did not end in time, or no other node was up',
     }
   }

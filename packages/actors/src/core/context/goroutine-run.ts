@@ -4,6 +4,7 @@
 // - `ended` settles once, after the actor and its children have stopped, with the body's result or error.
 // - A stop cancels the body's scope, and aborts its signal. A request to end only aborts the signal.
 // - The body then has a grace period to clean up. It may wait again, and an error that it throws is not a fault.
+//   Such an error is logged, unless the stop has caused it.
 // - A goroutine is never restarted. A supervised one is followed by a new one (goroutine-supervisor.ts).
 // - A goroutine that ends leaves the goroutines that it started running, as in Go. One that is stopped stops them.
 //   A supervised one waits for them.
@@ -18,8 +19,11 @@ import { CLOSE_GRACE_MS } from '../supervision/shutdown.ts'
 import {
   Aborted,
   ActorStopped,
+  ChannelClosed,
+  hasCause,
   InvalidCall,
   isCausedBy,
+  messageOf,
   Refusal,
   SystemClosed,
   type TroupeError,
@@ -69,6 +73,16 @@ async function afterDescendants(runner: GoroutineRunner, result: unknown): Promi
     await Promise.race([stopped, ended])
   }
   return value
+}
+
+/** A stop ends a goroutine's waits with these, and also the actors and channels that are stopped along with it. */
+const STOP_ERRORS = [ActorStopped, Aborted, TurnEnded, WorkCut, SystemClosed, ChannelClosed]
+
+function isErrorOfStop(error: unknown): boolean {
+  if (error instanceof AggregateError) return error.errors.every(one => hasCause(one, isErrorOfStop))
+  // Many libraries drop the reason of an aborted signal, and throw an AbortError or a CanceledError of their own.
+  const { name, constructor } = error as Error
+  return STOP_ERRORS.some(kind => error instanceof kind) || /abort|cancel/i.test(`${name} ${constructor.name}`)
 }
 
 const ABORTED_JOB =
@@ -211,6 +225,8 @@ export class GoroutineRunner {
       (phase.isStoppingAll && error instanceof SystemClosed)
     ) {
       this.#outcome = { error: this.#stoppedBy(error) }
+      if (!(error instanceof Refusal || isReaderLeft(error) || hasCause(error, isErrorOfStop)))
+        threadOf(cell).log(cell, 'warn', `the goroutine threw while it was being stopped: ${messageOf(error)}`, error)
     } else if (error instanceof Refusal) this.#outcome = { error: failures.tracedRefusal(error, cell.address, 'body') }
     else return cell.fault(error, 'body', undefined)
     beginStopping(cell, 'stopped', undefined)

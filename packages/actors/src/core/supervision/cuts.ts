@@ -123,7 +123,11 @@ export function reportCut(cell: Cell, work: WorkKind, isRenewed = false, warning
   const owner = ownerOf(cell)
   cuts?.push({ actor: cell.extra?.as?.id ?? owner.id, work })
   if (isRenewed) return
-  const advice = WORK_RULES[work].advice ?? 'or end the work first'
+  const run = cell.extra?.run
+  const needsNoName = work === 'goroutine' && (run?.supervised !== undefined || run?.isAskedToEnd === true)
+  const advice = needsNoName
+    ? 'or shorten its jobs: a request to end interrupts only the waits that take its ctx.signal'
+    : (WORK_RULES[work].advice ?? 'or end the work first')
   warning ??= `did not end in time for a move, a leave or an upgrade, and was cut; give that a longer deadline, ${advice}`
   stateChecks.warnOnce(cell, `a ${work} of '${layersIn(owner.protocol).at(-1)!.name}' ${warning}`)
 }
