@@ -2,6 +2,7 @@
 //
 // Invariants:
 // - An Ask settles once: by reply, failure, deadline, abort or the asker's end. Only `onLateReply` sees a later reply.
+//   That of a cancellable handler is also a dead letter, as its caller may assume that the call has had no effect.
 // - An Ask has a number in the thread's table only while a frame or a deferred reply may refer to it.
 // - Numbers repeat only after 2^31 asks, because a deferred reply may keep its number indefinitely.
 // - A Chain lists the waiting turns, innermost first. An entry names actor and turn, so an ended turn makes no cycle.
@@ -74,6 +75,7 @@ class AskHooks {
   onFailure: ((error: TroupeError) => void) | undefined = undefined
   /** The ask's number while it listens for a reply that arrives after the deadline or abort; otherwise -1. */
   lateNumber = -1
+  reportsLateReply = false
   /** The threads that have had the ask for a cancellable handler (core/turns/cancellations.ts). */
   followers = NO_THREADS
 }
@@ -260,12 +262,18 @@ export class Ask extends TimerNode implements Asker {
   }
 
   #late(value: unknown): void {
-    this.#hooks?.onLateAnswer?.(undefined)
-    if (this.#lateNumber >= 0) this.#hooks!.onLateReply!(value)
+    this.#answeredLate(undefined)
+    if (this.#lateNumber < 0) return
+    if (this.#hooks!.reportsLateReply && value !== undefined) this.core.cancellations.reportLateReply(this)
+    this.#hooks!.onLateReply?.(value)
+  }
+  #answeredLate(error: TroupeError | undefined): void {
+    if (this.#lateNumber >= 0) this.core.asks.forgetLate(this.#lateNumber)
+    this.#hooks?.onLateAnswer?.(error)
   }
 
   fail(error: TroupeError): void {
-    if (this.settled) return this.#hooks?.onLateAnswer?.(error)
+    if (this.settled) return this.#answeredLate(error)
     this.#close()
     this.#rejectWith(error)
   }
@@ -309,14 +317,18 @@ export class Ask extends TimerNode implements Asker {
   }
   /**
    * Fails the ask on its deadline or abort, and cancels a cancellable handler, whose thread then says whether it had
-   * started. If `onLateReply` is set, keeps listening for a reply that still arrives.
+   * started. For such a handler, or if `onLateReply` is set, keeps listening for a reply that still arrives.
    */
   #giveUp(isExpired: boolean, error: () => TroupeError): void {
     if (this.settled) return
-    const wasQueued = this.core.cancellations.withdraw(this, this.#hooks?.followers ?? NO_THREADS, isExpired)
+    const followers = this.#hooks?.followers ?? NO_THREADS
+    const wasQueued = this.core.cancellations.withdraw(this, followers, isExpired)
     if (this.settled) return // A listener of the handler's signal has answered.
     if (wasQueued === true) this.ran = 'no'
-    const number = this.#hooks?.onLateReply === undefined || this.ran === 'no' ? -1 : this.handle().number
+    const isCancellable = followers.length > 0 || this.core.cancellations.isDeclared(this)
+    if (isCancellable) (this.#hooks ??= new AskHooks()).reportsLateReply = true
+    const listens = isCancellable || this.#hooks?.onLateReply !== undefined
+    const number = listens && this.ran !== 'no' ? this.handle().number : -1
     if (typeof wasQueued === 'boolean') this.fail(error())
     else {
       this.#close()
@@ -379,6 +391,9 @@ export class PendingAsks {
   expectLate(number: number, ask: Ask): void {
     this.#late.set(number, ask)
     if (this.#late.size > MAX_LATE_ASKS) this.#late.delete(this.#late.keys().next().value!)
+  }
+  forgetLate(number: number): void {
+    this.#late.delete(number)
   }
   /** Finds the ask that a reply belongs to, even if that ask has timed out and only listens for late replies. */
   forReply(number: number): Ask | undefined {

@@ -27,6 +27,8 @@ export interface ActorThread extends BehaviorThread {
   readonly cancellations: {
     /** Cancels an ask at its handler, if that is cancellable. The result is true if the handler will never start. */
     withdraw(ask: Ask, followers: readonly number[], isExpired: boolean): boolean | Promise<boolean>
+    isDeclared(ask: Ask): boolean
+    reportLateReply(ask: Ask): void
   }
   /** The one shared Address object, with its route, for each actor that is known to have moved between threads. */
   readonly routes: MovedAddresses

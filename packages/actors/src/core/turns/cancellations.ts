@@ -110,8 +110,14 @@ export class Cancellations {
    * A thread that computes reads no ask, and would start it as soon as it has. So if the handler is known to be
    * cancellable, the cancellation goes behind the ask unrequested.
    */
-  #likelyHolders({ via, target, method }: Ask): number[] {
-    const { name } = layersIn((via ?? target).protocol).at(-1)!
-    return declaresCancellable(name, method) ? [this.#core.routes.threadIdOf(target)] : []
+  #likelyHolders(ask: Ask): number[] {
+    return this.isDeclared(ask) ? [this.#core.routes.threadIdOf(ask.target)] : []
+  }
+  /** True if this thread has loaded a behavior that declares the ask's handler as cancellable. */
+  isDeclared({ via, target, method }: Ask): boolean {
+    return declaresCancellable(layersIn((via ?? target).protocol).at(-1)!.name, method)
+  }
+  reportLateReply({ via, target, method }: Ask): void {
+    this.#core.deadLetters.add(target, method, 'expired', undefined, via?.userKey)
   }
 }
