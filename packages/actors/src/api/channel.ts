@@ -61,9 +61,9 @@ export interface Sender<T> {
    */
   fail(error: unknown): void
   /**
-   * For a channel that a handler has returned to stream its reply: a signal that is aborted when the caller stops
+   * For a channel that a handler has returned to stream its reply: a signal that is aborted when a gateway's client stops
    * reading. `send` then rejects with the signal's ChannelClosed. Pass it to work that fills the channel, such as
-   * `fetch`.
+   * `fetch`. A reader that got the channel through a plain ref never aborts it, even with `break`.
    */
   readonly signal: AbortSignal
 }

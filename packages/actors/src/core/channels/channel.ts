@@ -4,6 +4,7 @@
 // - Exactly one of `home` and `proxy` is set. They swap when the home moves, and the channel's ends keep this object.
 // - A channel that no other thread has seen has no key.
 // - A channel that is `broken` by the loss of a thread stays broken for this thread.
+import type { Address } from '../actors/address.ts'
 import { checkOptionKeys } from '../behaviors/definition.ts'
 import { type ActorId, NotSendable, relocated, type TroupeError } from '../errors.ts'
 import { checkChoice, checkOption } from '../option-checks.ts'
@@ -74,6 +75,10 @@ export class Chan {
    * that streams from it disconnects. Valid only on the thread that holds the buffer.
    */
   isShared: boolean | undefined = undefined
+  /** The actor that has created the channel, until a sender leaves this thread. */
+  creator: Address | undefined = undefined
+  /** How many senders were copied for another owner, without those of the creator's goroutines that have ended. */
+  senderCopies = 0
   /**
    * True if `close` was called but must wait: the channel has just moved to this thread, and this thread's earlier
    * sends are still being forwarded back.

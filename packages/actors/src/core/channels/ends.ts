@@ -192,11 +192,13 @@ export const endSerializer: Serializer<End> = {
   copy(end, to) {
     const { core, cell } = to as ChannelReceiver
     const Class = end.constructor as (typeof END_CLASSES)[number]
+    if (end instanceof Sender && cell !== End.ownerOf(end)) End.chanOf(end).senderCopies++
     return new Class(checkedChanOf(end, core), cell)
   },
   pack(end, from) {
     const chan = checkedChanOf(end, from)
     const index = END_CLASSES.indexOf(end.constructor as (typeof END_CLASSES)[number])
+    if (end instanceof Sender) chan.creator = undefined
     const status = End.ownerOf(end)?.status
     const isMoving = status === 'leaving' || status === 'moved'
     return [index, ...chan.core.channels.entries.give(chan, sidesOf(end), isMoving)]

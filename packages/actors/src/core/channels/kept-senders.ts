@@ -3,7 +3,7 @@
 //
 // Invariants:
 // - Only the state of an actor that has held a sender is searched, and the search runs no user code.
-// - A channel that no caller reads keeps Go's rules (stream.ts).
+// - A channel that no caller reads keeps Go's rules (stream.ts), unless a stop has ended all of its senders.
 import { ActorStopped } from '../errors.ts'
 import type { Cell } from '../turns/cell.ts'
 import { objectsIn } from '../values/objects-in.ts'
@@ -25,11 +25,40 @@ export function noteSelfStop(cell: Cell): void {
  */
 export function failDroppedSenders(cell: Cell, dropped: unknown, kept?: unknown): void {
   if (dropped === undefined || !hasHeldSender(cell) || selfStopped.has(cell)) return
-  const { id } = cell.address
-  for (const chan of channelsIn(dropped).difference(channelsIn(kept))) {
-    const error = new ActorStopped(`${id} has stopped or restarted with a stream open`, { actor: id, ran: 'yes' })
-    chan.ensureStream().producerDied(error)
+  for (const chan of channelsIn(dropped).difference(channelsIn(kept)))
+    chan.ensureStream().producerDied(openStreamError(cell))
+}
+function openStreamError({ address: { id } }: Cell): ActorStopped {
+  return new ActorStopped(`${id} has stopped or restarted with a stream open`, { actor: id, ran: 'yes' })
+}
+
+/** By stopping actor: the channels of its handlers whose producers have ended during the stop. */
+const stoppedStreams = new WeakMap<Cell, Set<Chan>>()
+
+/** Call this when a goroutine has ended, with the arguments that it had. */
+export function releaseSenders({ parent }: Cell, args: readonly unknown[]): void {
+  const actor = parent?.present as Cell | undefined
+  if (actor === undefined) return
+  for (const sender of new Set(args.filter(arg => arg instanceof Sender))) {
+    const chan = End.chanOf(sender)
+    if (chan.creator !== actor.address || chan.isShared === true || chan.closed) continue
+    chan.senderCopies--
+    if (actor.status === 'stopping') stoppedStreams.set(actor, (stoppedStreams.get(actor) ?? new Set<Chan>()).add(chan))
   }
+}
+
+/** Fails all readers of the streams that only a stopped actor and its goroutines could send to. */
+export function failStoppedStreams(cell: Cell): void {
+  const { core, extra } = cell
+  // The end of a node or system has its own rules (sides.ts), and an idle key hands its state on.
+  if (core.phase.isRetired || core.phase.isStopping || core.phase.isStoppingAll) return
+  if (!stoppedStreams.has(cell) || (extra?.as !== undefined && selfStopped.has(cell))) return
+  // A callback on `task.done` gets the time to close the channel first.
+  core.later(1, () => {
+    for (const chan of stoppedStreams.get(cell)!)
+      if (chan.creator !== undefined && chan.senderCopies === 0 && chan.stream?.status.failure === undefined)
+        chan.ensureStream().producerCut(openStreamError(cell))
+  })
 }
 
 /** Returns the channels whose senders occur in a plain-data state. */

@@ -39,7 +39,9 @@ abstract class Scope {
 
   channel(options?: { capacity?: number; overflow?: ChannelOverflow }): Channel {
     const by = this[scopeOwner]()
-    return new Channel(threadOf(by).channels.make(options), by.cell)
+    const chan = threadOf(by).channels.make(options)
+    chan.creator = by.cell?.address
+    return new Channel(chan, by.cell)
   }
   go(what: unknown, ...rest: unknown[]): Task | SupervisedTask {
     const by = this[scopeOwner]()
