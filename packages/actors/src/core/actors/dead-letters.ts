@@ -58,8 +58,8 @@ export class DeadLetters {
 
   add(target: Address | ActorId, sent: string, reason: DeadReason, givenUp?: GiveUpDetails, key?: string): void {
     const method = handlerIn(sent)
-    const hasEnded = typeof target !== 'string' && (reason === 'stopped' || reason === 'lost')
-    if (isRetriedMethod(method) || (hasEnded && traitsOf(target.protocol)?.expendable?.includes(method))) return
+    const mayRepeat = typeof target !== 'string' && (reason === 'stopped' || reason === 'lost' || reason === 'expired')
+    if (isRetriedMethod(method) || (mayRepeat && traitsOf(target.protocol)?.expendable?.includes(method))) return
     const to = typeof target === 'string' ? target : target.id
     const kind = `${to} ${method} ${reason} ${givenUp?.ran} ${key}`
     const known = this.#letters.get(kind)

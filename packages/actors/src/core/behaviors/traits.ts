@@ -15,7 +15,7 @@ export interface Traits {
   readonly router?: boolean
   /** Whether it begins its piped work again after a move, so that no move waits for that. @default `internal` */
   readonly resumesWork?: boolean
-  /** The handlers whose messages the host repeats, so that an ended actor causes no dead letter. @default none */
+  /** The handlers whose messages the host repeats, so an ended actor or an expiry causes no dead letter. @default none */
   readonly expendable?: readonly string[]
   /** The handlers whose asks are never refused under overload, as they keep or end a lease. A proxy lists keys. @default none */
   readonly essential?: readonly string[]
