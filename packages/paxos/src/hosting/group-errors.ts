@@ -2,7 +2,7 @@
 // recognizes by their `code`.
 //
 // Invariant: `ran` states correctly whether the call may have been, or may still be, applied.
-import { NodeLost, type Ran, Refusal, ThreadLost } from '@troupe/actors'
+import { Expired, NodeLost, type Ran, Refusal, SpawnFailed, ThreadLost } from '@troupe/actors'
 
 interface OfGroup {
   readonly group: string
@@ -37,6 +37,9 @@ export class GroupRefused extends Refusal<{ readonly forNow: true } | undefined>
     super('group-refused', forNow ? { forNow } : undefined, { message, ran, cause })
   }
 }
+/** True if an ask has expired, perhaps in the `started` hook of an actor that was being spawned. */
+export const hasExpired = (error: unknown): boolean =>
+  error instanceof Expired || (error instanceof SpawnFailed && error.cause instanceof Expired)
 /** True if a retry may soon succeed, because a node has just been lost or did not answer. */
 export function isTransient(error: unknown): boolean {
   if (error instanceof Refusal)

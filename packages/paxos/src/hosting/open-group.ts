@@ -14,7 +14,7 @@ import {
 import { clock, copyValue, type HostOptions, keyed, type Opener, retry } from '@troupe/actors/hosting'
 import type { KeyHostOptions } from '@troupe/actors/internal'
 import { OVERLOAD } from './client/overload.ts'
-import { isTransient } from './group-errors.ts'
+import { hasExpired, isTransient } from './group-errors.ts'
 import { findReplicas, type ReplicaKind } from './group-status.ts'
 import { supervisorOf } from './group-supervisor.ts'
 import { BEGIN, CALL, groupProxy } from './replica-client.ts'
@@ -55,6 +55,12 @@ export async function openGroup(
     } catch (error) {
       // a key has only waited behind other keys, and its callers have deadlines of their own
       if (key !== undefined && error instanceof Expired && error.cause === OVERLOAD) return undefined
+      // the program cannot set the deadlines of the asks inside an attempt, so only that of the whole spawn counts
+      if (hasExpired(error)) {
+        if (clock(system) < until) return undefined
+        const text = `replicated '${group}': it has not started within ${OPEN_DEADLINE_MS} ms, as a node is overloaded or cannot be reached; try again`
+        throw new Expired(text, { cause: error })
+      }
       // retry if a node was lost meanwhile, as others take over, or if this key's replicas have just been stopped as
       // idle, or the name registry is moving
       const mayRetry =

@@ -7,7 +7,7 @@ import type { Context } from '@troupe/actors'
 import { goneNodes, sites, environmentOf } from '@troupe/actors/hosting'
 import { type DataNodes, isSameList, NO_DATA_NODES, REGROWN, unionOf } from '../storage/data-nodes.ts'
 import { chooseFounders } from './founders.ts'
-import { GroupRefused, isTransient } from '../group-errors.ts'
+import { GroupRefused, hasExpired, isTransient } from '../group-errors.ts'
 import { type GroupStatus, locationOf, type ReplicaKind, startReplica } from '../group-status.ts'
 import { nodeReplicasOf, nodesOf } from '../node-replicas.ts'
 import { unstartedFounders } from './reconfiguration.ts'
@@ -54,7 +54,7 @@ export async function foundGroup(
  */
 function checkStarted(results: readonly PromiseSettledResult<void>[], vacancies: number, of: number): void {
   const failed = results.flatMap(result => (result.status === 'rejected' ? [result.reason as Error] : []))
-  const permanent = failed.find(error => !isTransient(error))
+  const permanent = failed.find(error => !isTransient(error) && !hasExpired(error))
   if (permanent !== undefined) throw permanent
   if (failed.length > 0 && (failed.length + vacancies) * 2 >= of) throw failed[0]!
 }
@@ -121,15 +121,18 @@ export async function noteDataNode(ctx: Founder, node: string): Promise<void> {
 export async function resumeFounding(ctx: Founder, kind: ReplicaKind, status: GroupStatus): Promise<void> {
   const { members, silent, report } = status
   const [spec] = members
-  // do nothing if a node is silent or the members come from two attempts to create the group: a superseded attempt must
-  // never be completed
-  if (spec === undefined || silent.length > 0 || members.some(replica => replica.founders[0] !== spec.founders[0]))
-    return
+  // do nothing if the members come from two attempts to create the group: a superseded attempt must never be completed
+  if (spec === undefined || members.some(replica => replica.founders[0] !== spec.founders[0])) return
   const names = members.map(({ member }) => member)
   const decided = report.replicas.map(replica => replica.decided)
   const missing = unstartedFounders(spec.founders, names, decided).filter(
     member => spec.vacancies?.includes(member) !== true,
   )
+  // a silent node may have members of a later attempt. Only a spawn resumes a founding, so it must try again.
+  if (silent.length > 0) {
+    if (missing.length === 0) return
+    throw new GroupRefused(`${spec.group}: ${silent.join(', ')} cannot be reached now: try again`, true)
+  }
   if (!missing.every(member => nodesOf(ctx).includes(nodeOf(member)))) return
   await Promise.all(missing.map(member => startReplica(ctx, kind, { ...spec, member, isNew: true })))
 }
