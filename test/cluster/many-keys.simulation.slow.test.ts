@@ -187,6 +187,29 @@ describe('keys that are awake', () => {
       expect(steps()).not.toContain('prepare')
     }))
 
+  test('keys open in a simulation with a high latency', () =>
+    simulateWithDisks(
+      1,
+      async cluster => {
+        const at = await open(cluster.system('a'))
+        await Promise.all(range(8).map(key => at(key, 30_000).ask.append('x')))
+      },
+      { latency: 80 },
+    ))
+
+  test('a new caller reaches a key once the majority has expelled an isolated node', () =>
+    withCaller(1, async (a, cluster) => {
+      await (await open(a, { nodes: ['a', 'b', 'c'] }))(0).ask.append('x')
+      const at = await open(cluster.system('b'), { nodes: ['a', 'b', 'c'] })
+      for (const node of nodes) {
+        cluster.cut('a', node)
+        cluster.cut(node, 'a')
+      }
+      const expelled = a.sleep(2_000).then(() => cluster.expel('a'))
+      expect(await at(0, 5_000).ask.read()).toBe('x')
+      await expelled
+    }))
+
   test('a burst reaches the leaders a few keys at a time', () =>
     withCaller(5, async (a, cluster) => {
       const at = await open(a, { nodes: ['b', 'c'], replicas: 2 })
@@ -288,6 +311,37 @@ describe('keys that sleep', () => {
         expect(unseal(b, log.snapshot!.state as Sealed)).toMatchObject({ actor: { state: { text: 'xy' } } })
       }
     }),
+  )
+
+  test.each(range(Number(process.env['KEY_SEEDS'] ?? 2)))(
+    'a leave soon after a restart of all nodes stalls no key, timer or lock: seed %i',
+    seed =>
+      simulateWithDisks(
+        seed,
+        async cluster => {
+          const [random, { names }, keys] = [new Random(seed), cluster, range(8)]
+          const start = async (system: Simulation) => ({
+            system,
+            door: mutex(await system.spawn(replicated(lockServer)), 'door'),
+            at: await open(system, { idle: 2_000 }),
+          })
+          const first = await start(cluster.system('a'))
+          for (const key of keys) await first.at(key).ask.remind(15_000 + 2_000 * key)
+          await first.system.sleep(random.below(8_000))
+          for (const node of names) cluster.kill(node)
+          for (const node of names) await restart(cluster, node)
+          const all = await Promise.all(names.map(node => start(cluster.system(node))))
+          const { system, door, at } = all[(seed + 1) % 3]!
+          const left = system.sleep(random.below(15_000)).then(() => cluster.leave(names[seed % 3]!))
+          for (const end = system.now() + 32_000; system.now() < end; await system.sleep(1_000)) {
+            const calls = Promise.all([at(random.below(3)).ask.append('x'), door.using(() => {})])
+            expect(await timed(system, calls)).toBeLessThan(3_000)
+          }
+          expect((await left).left).toEqual([])
+          for (const key of keys) expect((await at(key).ask.lateness()).map(ms => ms < 3_000)).toEqual([true])
+        },
+        { threads: seed % 2 },
+      ),
   )
 
   test('a subscriber gets the events of a key that has been idle, and a held lock stays held', () =>

@@ -89,6 +89,7 @@ test('wrapped actors keep their options as they move from several threads to a n
 test.for([
   { from: 'this', to: 'this', order: 'cba' },
   { from: '0.2.0', to: 'this', order: 'cbcba' },
+  { from: '0.5.0', to: 'this', order: 'cba' },
   { from: 'this', to: '0.3.0', order: 'cba' },
   { from: 'this', to: '0.4.0', order: 'cba' },
   { from: 'this', to: '0.5.0', order: 'cba' },

@@ -29,8 +29,8 @@ const MIN_STEP_MS = 0.001
  * stalled.
  */
 const POLL_INTERVAL_MS = 5
-/** A thread that reads no frame for this long counts as blocked. */
-const STALL_TIMEOUT_MS = 20
+/** A thread that reads no frame for this long counts as blocked, unless the latency explains it. */
+const MIN_STALL_TIMEOUT_MS = 20
 
 // The codes that identify each kind of simulation step in the trace hash.
 const STEP_READ = 7
@@ -77,7 +77,8 @@ export class SimHub implements HubLanes, Stepper {
       },
       marks: this.marks,
       now,
-      blockedAfterMs: STALL_TIMEOUT_MS,
+      // A healthy thread can take one latency to receive a frame, and pause for another.
+      blockedAfterMs: Math.max(MIN_STALL_TIMEOUT_MS, 2 * world.latency),
     })
     world.hub = this
     for (const thread of world.threads) this.connect(thread)
