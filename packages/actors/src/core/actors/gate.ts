@@ -37,7 +37,7 @@ export function queueFor(
 }
 
 /** Returns the actor's outbox if its outgoing messages must wait for a checkpoint or a commit now. */
-export function outboxOf(owner: LiveActor | undefined): ActorOutbox | undefined {
+function outboxOf(owner: LiveActor | undefined): ActorOutbox | undefined {
   const outbox = owner?.extra?.checkpoint?.outbox ?? owner?.extra?.transactions?.outbox
   return outbox?.open === true ? outbox : undefined
 }

@@ -53,7 +53,7 @@ export function goAll(by: ScopeOwner, calls: Iterable<unknown>, options: GroupOp
   return pendingStop(by.cell) ?? new GoroutineGroup(by, calls[Symbol.iterator](), options).start()
 }
 
-export class GoroutineGroup implements WaitNode {
+class GoroutineGroup implements WaitNode {
   listed: CancelScope | undefined = undefined
   prior: WaitNode | undefined = undefined
   later: WaitNode | undefined = undefined
