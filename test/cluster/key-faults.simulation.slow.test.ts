@@ -24,7 +24,7 @@ const prompter = behavior(import.meta, {
   state: (key: Ref<typeof tally>) => key,
   handlers: {
     add: ctx => ctx.state.ask.add(),
-    watch: (ctx, leader: AnyRef, turns: number): void => void ctx.watch(leader, 'prompt', turns),
+    watch: (ctx, leader: AnyRef, turns: number): void => ctx.watch(leader, 'prompt', turns),
     prompt(ctx, turns: number): void {
       if (turns === 0) ctx.state.tell.add()
       else (ctx.self as Ref<{ prompt(turns: number): void }>).tell.prompt(turns - 1)

@@ -192,7 +192,7 @@ describe('keys that are awake', () => {
       1,
       async cluster => {
         const at = await open(cluster.system('a'))
-        await Promise.all(range(8).map(key => at(key, 30_000).ask.append('x')))
+        await expect(Promise.all(range(8).map(key => at(key, 30_000).ask.append('x')))).resolves.toHaveLength(8)
       },
       { latency: 80 },
     ))

@@ -50,9 +50,7 @@ export interface Environment {
 }
 
 export const ignore = (): void => {}
-/** A node has one worker thread, whose number changes for other nodes when an upgrade replaces it. */
-export const placeOf = ([name, number]: Location): Place =>
-  name === '' ? thread(number) : node(name, number === 0 ? 0 : undefined)
+export const placeOf = ([name, number]: Location): Place => (name === '' ? thread(number) : node(name, number))
 
 /** Leaves out the channels that a step does not use, since an unused end changes what the end of a node does. */
 export function handlesFor(step: Step, { actors, locks, jobs, results }: Handles): Handles {

@@ -3,7 +3,7 @@ import { VOID_EPOCH } from '../store/contract.ts'
 import { type Conditions, Ownership } from './ownership.ts'
 
 const WELL: Conditions = { isLeased: true, quorumOverrides: 0, areTurnsStored: true }
-const EVENTS: Record<string, (key: Ownership) => string | undefined> = {
+const EVENTS: Record<string, (key: Ownership) => string | void> = {
   leased: key => key.leaseChecked(true),
   unleased: key => key.leaseChecked(false),
   locked: key => key.locked(3),
