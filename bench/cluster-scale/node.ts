@@ -5,7 +5,7 @@ import { setTimeout as sleep } from 'node:timers/promises'
 import { createSystem, type Ref } from '@troupe/actors'
 import { replicated } from '@troupe/paxos'
 import { counter } from './actors.ts'
-import { type Call, ROWS } from './rows.ts'
+import { type Call, LIMITS, ROWS } from './rows.ts'
 import { NODES, type Request, type Round, type RoundResult, type Settings, type Usage } from './settings.ts'
 
 /** A round is given up when no call has succeeded for this long, or this long after its first failure. */
@@ -43,12 +43,12 @@ function takeUsage(): Usage {
   return { cpuMs, residentBytes: process.memoryUsage.rss() }
 }
 
-/** Calls the unrelated actor, with the default deadline, until `signal` is aborted. Returns the longest call's ms. */
+/** Calls the unrelated actor until `signal` is aborted. Returns the longest call's ms. */
 async function callUnrelated(signal: AbortSignal): Promise<number> {
   let longest = 0
   while (!signal.aborted) {
     const start = performance.now()
-    const count = await unrelated.ask.add()
+    const count = await unrelated.with(LIMITS).ask.add()
     if (unrelatedCount !== undefined) equal(count, unrelatedCount + 1)
     unrelatedCount = count
     longest = Math.max(longest, performance.now() - start)

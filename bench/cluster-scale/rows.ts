@@ -12,7 +12,7 @@ export type Call = (index: number, round: Round) => Promise<void>
 /** Runs on every node when it starts. */
 type Row = (system: System, settings: Settings) => Call | Promise<Call>
 
-const LIMITS = { deadline: CALL_DEADLINE_MS }
+export const LIMITS = { deadline: CALL_DEADLINE_MS }
 
 const replicatedKeys: Row = async (system, { idle }) => {
   const keys = await system.spawn(sharded(replicated(counter), { name: 'keys', ...(idle !== undefined && { idle }) }))

@@ -8,7 +8,7 @@ const RUNS: readonly Settings[] = [
   { row: 'replicated', size: 600, restart: true },
   { row: 'replicated', size: 3_000 },
   ...(['available', 'locks', 'singletons', 'channels'] as const).flatMap(row =>
-    [100, 1_000, row === 'singletons' ? 3_000 : 10_000].map(size => ({ row, size })),
+    [100, 1_000, 10_000].map(size => ({ row, size })),
   ),
 ]
 
