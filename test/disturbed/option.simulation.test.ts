@@ -98,16 +98,19 @@ describe('evictions', () => {
   const disturb = { moves: false }
 
   test('end a persistent key, which goes on with its stored state', async () => {
-    const starts = await simulate(
-      1,
-      async sim => {
-        const ann = (await sim.spawn(sharded(persistent(diary), { shards: 2 }))).at('ann')
-        await countToTen(ann)
-        return await ann.ask.starts()
-      },
-      { disturb },
-    )
-    expect(starts.length).toBeGreaterThan(1)
+    const startsIn = (seed: number) =>
+      simulate(
+        seed,
+        async sim => {
+          const ann = (await sim.spawn(sharded(persistent(diary), { shards: 2 }))).at('ann')
+          await countToTen(ann)
+          return await ann.ask.starts()
+        },
+        { disturb },
+      )
+    let evicted = 0
+    for (const seed of SEEDS) if ((await startsIn(seed)).length > 1) evicted++
+    expect(evicted).toBeGreaterThanOrEqual(SEEDS.length / 2)
   })
 
   test('end a key in memory only if its group has `idle`', async () => {

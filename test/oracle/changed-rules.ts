@@ -14,6 +14,10 @@ export const CHANGED_RULES: Readonly<Record<string, readonly ChangedRule[]>> = {
     { tests: /servers.* > the buffered logs of handlers/, why: 'The end of a thread calls no `exit` listeners.' },
     { tests: /mistakes.* > createSystem \{"thread":2\}/, why: 'The error lists all options, and some are new.' },
     {
+      tests: /disturbed\/option.*end a persistent key/,
+      why: 'Its one seed takes another course, without an eviction.',
+    },
+    {
       tests: /cluster\/clocks.* > a (node|process) goes by the time of/,
       why: "A `Date.now` that is replaced after Troupe's import is a test's fake, and no longer a wrong clock.",
     },

@@ -5,7 +5,7 @@
 // - Beyond MAX_DISTINCT_LETTERS in a slice, further dead letters are counted by reason only.
 // - Internal messages that a package retries are not reported once their receiver has stopped. Users read dead letters
 //   to find their own lost messages.
-import { handlerIn, isRetriedMethod } from '../behaviors/built-in.ts'
+import { FLUSH, handlerIn, isRetriedMethod } from '../behaviors/built-in.ts'
 import { traitsOf } from '../behaviors/traits.ts'
 import type { ActorId } from '../errors.ts'
 import type { Platform } from '../platform.ts'
@@ -59,7 +59,8 @@ export class DeadLetters {
   add(target: Address | ActorId, sent: string, reason: DeadReason, givenUp?: GiveUpDetails, key?: string): void {
     const method = handlerIn(sent)
     const mayRepeat = typeof target !== 'string' && (reason === 'stopped' || reason === 'lost' || reason === 'expired')
-    if (isRetriedMethod(method) || (mayRepeat && traitsOf(target.protocol)?.expendable?.includes(method))) return
+    if (isRetriedMethod(method)) return
+    if (mayRepeat && (method === FLUSH || traitsOf(target.protocol)?.expendable?.includes(method))) return
     const to = typeof target === 'string' ? target : target.id
     const kind = `${to} ${method} ${reason} ${givenUp?.ran} ${key}`
     const known = this.#letters.get(kind)
