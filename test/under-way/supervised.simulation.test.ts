@@ -45,6 +45,7 @@ const parts = {
 const owner = behavior(import.meta, { name: 'owner', ...parts, stopping: () => void onStopping?.() })
 const saved = behavior(import.meta, { name: 'saved', ...parts, checkpoint: 'turn' })
 const plain = behavior(import.meta, { name: 'plain', ...parts })
+const tidy = behavior(import.meta, { name: 'tidy', ...parts, stopping() {} })
 type Owner = Ref<typeof owner>
 function inHandler<T>(ref: Pick<Owner, 'ask'>, handler: (ctx: Ctx) => T): Promise<Awaited<T>> {
   onCall = handler
@@ -68,7 +69,7 @@ const invoice = counted(async (ctx, ms) => {
   return ++completed
 })
 const NAMED = { localName: 'work' }
-const NOT_STARTED_AGAIN: unknown = expect.stringMatching(/does not start again.*task\.stop\(\).*localName/)
+const STARTED_AGAIN: unknown = expect.stringMatching(/and starts again.*task\.stop\(\).*localName/)
 
 interface Stage {
   readonly cluster: SimulatedNodes
@@ -183,22 +184,25 @@ test.for(Object.keys(DISTURBANCES))('a job of started completes once, whenever i
     }, ms)
 })
 
-test.for(Object.keys(DISTURBANCES))('an unnamed job of an actor with a stopping hook completes once in %s', how =>
-  staged(async stage => {
-    const ref = await stage.spawn(ctx => !ctx.signal.aborted && ctx.go(call(invoice, 2_000)))
-    await stage.a.sleep(100)
-    await DISTURBANCES[how]!(stage, ref)
-    await stage.a.sleep(5_000)
-    expect([completed, stage.reports.splice(0)]).toEqual([1, [NOT_STARTED_AGAIN]])
-  }),
+test.for(Object.keys(DISTURBANCES))(
+  'an unnamed job of an actor with an empty stopping hook completes once in %s',
+  how =>
+    staged(async stage => {
+      const ref = await stage.spawn(ctx => ctx.go(call(invoice, 2_000)), tidy)
+      await stage.a.sleep(100)
+      await DISTURBANCES[how]!(stage, ref)
+      await stage.a.sleep(5_000)
+      expect(completed).toBe(1)
+    }),
 )
 
 test.for(['stopping', 'listener'])(
-  'the log warns if a variable set in a %s ends an unnamed goroutine for good',
+  'an unnamed goroutine that a variable set in a %s has ended starts again, with a warning',
   where =>
     staged(async ({ a, spawn, reports }) => {
       let moves = 0
       const loop: Body = async ctx => {
+        starts++
         const atStart = moves
         const hasMoved = () => moves > atStart
         while (!hasMoved()) await ctx.sleep(1_000)
@@ -211,7 +215,7 @@ test.for(['stopping', 'listener'])(
       const ref = await spawn(started, where === 'listener' ? saved : owner)
       await a.sleep(100).then(() => ref.move(node('c')))
       await a.sleep(2_000)
-      expect(reports.splice(0)).toEqual([NOT_STARTED_AGAIN])
+      expect([starts, reports.splice(0)]).toEqual([2, [STARTED_AGAIN]])
     }),
 )
 

@@ -5,6 +5,7 @@
 // - The two never run side by side, and Troupe does not interrupt the earlier one for the new one's sake.
 // - If the earlier one ends by itself, that is the task's outcome. If it makes way, or is stopped, cut or lost, the new
 //   one starts. The runs of a supervised goroutine (goroutine-supervisor.ts) follow each other by the same calls.
+// - The new one also starts if the actor has code that may have told the earlier one to return, as 0.5.0 promises.
 // - An adopted goroutine whose thread or code must go is asked to end: its signal aborts, but its waits go on.
 import type { Address } from '../actors/address.ts'
 import { defined, type Source, source } from '../behaviors/definition.ts'
@@ -31,8 +32,11 @@ export type AdoptionAnswer = 'different' | 'superseded' | 'ended' | ['value', un
 
 const IS_REPLACED = 'started() has begun it again, elsewhere or with newer code'
 const HAS_ENDED =
-  'has ended after a move, and does not start again. If a stopping hook or an abort listener tells it to end, call task.stop() there. If it has completed its work, give it a localName in the options of ctx.go'
+  'has ended after a move, and starts again, as a stopping hook or an abort listener may have told it to end. If so, call task.stop() there. If its job must run only once, give it a localName in the options of ctx.go'
+/** The source of a function with plain parameters and an empty body. */
+const EMPTY_FUNCTION = /^[\w$\s,()]*(=>\s*)?\{\s*\}$/
 
+const hasCode = (hook: unknown): boolean => typeof hook === 'function' && !EMPTY_FUNCTION.test(String(hook))
 const innermostOf = (from: Source): Source => ('inner' in from ? innermostOf(from.inner) : from)
 
 // ── on the thread of the actor ─────────────────────────────────────────────────────────────────────────────────
@@ -70,11 +74,11 @@ export async function adopt(cell: Cell, adoption: Adoption): Promise<unknown> {
   }
   // A `stopping` hook or an abort listener may have ended it by means that Troupe cannot see, such as a module variable.
   const behavior = innermostOf(cell.loaded!.behavior[source])
-  const mayBeDismissed = isCurrent() && (defined(behavior)?.stopping !== undefined || context.isSignalTaken)
-  // A node of 0.5.0 reports no dismissal at all, so its goroutine starts again, as in that release.
-  if (typeof answer !== 'string' && (!mayBeDismissed || threadSupports(core, address.home, 'supervisedGoroutines'))) {
-    if (mayBeDismissed)
-      core.stateChecks.warnOnce(cell, `the goroutine '${address.protocol.name}' of '${behavior.name}' ${HAS_ENDED}`)
+  const mayBeDismissed = isCurrent() && (hasCode(defined(behavior)?.stopping) || context.isSignalTaken)
+  // A node of 0.5.0 reports no dismissal at all, so correct code would get the warning.
+  if (typeof answer !== 'string' && mayBeDismissed && threadSupports(core, address.home, 'supervisedGoroutines'))
+    core.stateChecks.warnOnce(cell, `the goroutine '${address.protocol.name}' of '${behavior.name}' ${HAS_ENDED}`)
+  if (typeof answer !== 'string' && !mayBeDismissed) {
     if (answer[0] === 'error') throw answer[1]
     return core.copyFor(answer[1], cell)
   }
