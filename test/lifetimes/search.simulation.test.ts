@@ -7,7 +7,9 @@ import { explain, rulesBrokenIn } from './search.ts'
 
 const SEEDS = Number(process.env['SEEDS'] ?? 300)
 /** Seeds that have shown faults, such as those in README.md. They always run. */
-const KNOWN_SEEDS = [95, 130, 150, 229, 232, 298, 379, 386, 391, 477, 553, 624, 925, 972, 1_645, 2_214, 4_354, 4_753]
+const KNOWN_SEEDS = [
+  95, 130, 150, 229, 232, 298, 379, 386, 391, 462, 477, 553, 624, 925, 972, 1_645, 2_214, 4_354, 4_753,
+]
 
 const seeds = new Set([...KNOWN_SEEDS, ...Array.from({ length: SEEDS }, (_, index) => index + 1)])
 

@@ -6,6 +6,7 @@
 // - In a persistent actor, it also throws for the work of a turn that was taken back.
 // - All exclusive turns share one context. Each interleaved, readonly or cancellable turn has its own.
 // - Timers, watches and pipes name a handler and hold data. They never hold a closure.
+import { hookRunOf } from '../supervision/started-goroutines.ts'
 import { noteSelfStop } from '../channels/kept-senders.ts'
 import { ActorRef } from '../actors/ref.ts'
 import type { Identity } from '../actors/caller.ts'
@@ -187,6 +188,8 @@ export class Context extends ActorScope {
   /** Aborted when the actor stops, restarts or has moved, or when its turn is cancelled or exceeds its time limit. */
   get signal(): AbortSignal {
     this.#lazyFields().isSignalTaken = true
+    const cell = this[scopeOwner]()
+    if (cell.turn?.method.name === 'started' && cell.context !== undefined) hookRunOf(cell).usesSignal = true
     return this.lifeSignal
   }
   get lifeSignal(): AbortSignal {

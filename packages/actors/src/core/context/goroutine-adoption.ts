@@ -18,7 +18,7 @@ import { describeArguments } from '../supervision/argument-text.ts'
 import { askGoroutineToEnd, cutGoroutine, overtimeMs, reportCut } from '../supervision/cuts.ts'
 import { isAlive, requestStop } from '../supervision/lifecycle.ts'
 import { DEFAULT_WORK_LIMIT_MS } from '../supervision/settling.ts'
-import { startedGoroutines, watchHookRun } from '../supervision/started-goroutines.ts'
+import { hookRunOf, startedGoroutines, watchHookRun } from '../supervision/started-goroutines.ts'
 import type { Cell } from '../turns/cell.ts'
 import { movedOnError } from '../turns/waits.ts'
 import type { GoroutineRunner } from './goroutine-run.ts'
@@ -59,7 +59,6 @@ export async function adopt(cell: Cell, adoption: Adoption): Promise<unknown> {
   const { earlier, args, wish, isObserved, isStopped, mailboxTaken, begin } = adoption
   const core = threadOf(cell)
   const { address } = earlier
-  const context = cell.context!
   const channels = channelIdsIn(cell, args)
   const isLatest = watchHookRun(cell)
   const isCurrent = (): boolean => isLatest() && isAlive(cell) && !isStopped() && !core.phase.isStopping
@@ -74,7 +73,7 @@ export async function adopt(cell: Cell, adoption: Adoption): Promise<unknown> {
   }
   // A `stopping` hook or an abort listener may have ended it by means that Troupe cannot see, such as a module variable.
   const behavior = innermostOf(cell.loaded!.behavior[source])
-  const mayBeDismissed = isCurrent() && (hasCode(defined(behavior)?.stopping) || context.isSignalTaken)
+  const mayBeDismissed = isCurrent() && (hasCode(defined(behavior)?.stopping) || hookRunOf(cell).usesSignal === true)
   // A node of 0.5.0 reports no dismissal at all, so correct code would get the warning.
   if (typeof answer !== 'string' && mayBeDismissed && threadSupports(core, address.home, 'supervisedGoroutines'))
     core.stateChecks.warnOnce(cell, `the goroutine '${address.protocol.name}' of '${behavior.name}' ${HAS_ENDED}`)

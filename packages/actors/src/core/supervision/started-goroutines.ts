@@ -22,15 +22,17 @@ const INDIRECT_PREFIX = '~goroutine via '
 const MAX_COMPARED_VALUES = 100
 
 /** The latest run of an actor's `started` hook. */
-interface HookRun {
+export interface HookRun {
   /** The goroutines of earlier runs that it has not adopted, by label. */
   readonly earlier: Map<string, Address>
   /** How often it has made each call that has channels. */
   readonly counts: Map<string, number>
+  /** True if it has read `ctx.signal`, through which it may tell its goroutines to return. */
+  usesSignal?: true
 }
 const hookRuns = new WeakMap<object, HookRun>()
 
-function hookRunOf(cell: Cell): HookRun {
+export function hookRunOf(cell: Cell): HookRun {
   const run = hookRuns.get(cell.context!) ?? { earlier: new Map(), counts: new Map() }
   hookRuns.set(cell.context!, run)
   return run
