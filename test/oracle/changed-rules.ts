@@ -18,6 +18,10 @@ export const CHANGED_RULES: Readonly<Record<string, readonly ChangedRule[]>> = {
       why: 'Its one seed takes another course, without an eviction.',
     },
     {
+      tests: /overload\/shedding.*after a stall of 7000 ms/,
+      why: 'It passes by its one seed. With 12 of 16 seeds, the release also refuses up to 8 asks.',
+    },
+    {
       tests: /cluster\/clocks.* > a (node|process) goes by the time of/,
       why: "A `Date.now` that is replaced after Troupe's import is a test's fake, and no longer a wrong clock.",
     },
