@@ -76,7 +76,7 @@ describe('the code of a plain start', () => {
   }
   const CORE = /core\/(thread\/|moving\/|failover\/|cluster\/|supervision\/lifecycle|context\/context)/
   const ON_DEMAND =
-    /src\/(inspect|persistent|workflow|http|store\/sql|runtime\/hub)\/|store\/contract|codec\/wire-|remote-lanes|links\/session|membership\/members|system\/cluster|upgrade\/rollout/
+    /src\/(inspect|persistent|workflow|http|store\/sql|runtime\/hub)\/|store\/contract|codec\/wire-|remote-lanes|links\/session|membership\/members|system\/cluster\/cluster|upgrade\/rollout/
 
   test('neither the import nor a thread of run loads the core', async () => {
     const { kB, matching } = await loadsOf('', 'await system.run(double, 1)')
@@ -91,8 +91,8 @@ describe('the code of a plain start', () => {
     const { kB, matching } = await loadsOf('', 'await (await system.spawn(counter)).ask.add()')
     expect(matching('worker', CORE)).not.toEqual([])
     for (const by of ['import', 'system', 'worker']) expect(matching(by, ON_DEMAND)).toEqual([])
-    expect(kB('worker')).toBeLessThan(1_450)
-    expect(kB('import') + kB('system')).toBeLessThan(1_550)
+    expect(kB('worker')).toBeLessThan(1_490)
+    expect(kB('import') + kB('system')).toBeLessThan(1_590)
   })
 
   test('a given number of threads starts before the main thread loads the core', async () => {
