@@ -3,6 +3,7 @@
 // `setTimeout` from here. Each program needs a process, because nodes find behaviors by their names.
 import { simulate, simulateNodes, type Simulation } from '@troupe/actors/testing'
 import { strictEqual } from 'node:assert'
+import { once } from 'node:events'
 import { pathToFileURL } from 'node:url'
 import { format } from 'node:util'
 
@@ -19,8 +20,10 @@ let systems = 0
 export async function createSystem(): Promise<Simulation> {
   return (latest = await start(systems++))
 }
-export async function setTimeout<T>(ms: number, value: T): Promise<T> {
-  await latest.sleep(ms)
+export async function setTimeout<T>(ms: number, value: T, { signal }: { signal?: AbortSignal } = {}): Promise<T> {
+  signal?.throwIfAborted()
+  await (signal === undefined ? latest.sleep(ms) : Promise.race([latest.sleep(ms), once(signal, 'abort')]))
+  signal?.throwIfAborted()
   return value
 }
 
