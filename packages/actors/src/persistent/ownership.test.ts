@@ -63,7 +63,7 @@ describe.for(STATES)('after %s', ([path, allowed]) => {
     const expected: Record<string, string> = { ...allowed, stop: 'stop stopping', end: 'release ended' }
     for (const [name, outcome] of Object.entries(expected)) {
       const key = after(path)
-      expect([name, `${EVENTS[name]!(key)} ${key.phase}`]).toEqual([name, outcome])
+      expect([name, `${String(EVENTS[name]!(key))} ${key.phase}`]).toEqual([name, outcome])
     }
     for (const name of Object.keys(EVENTS).filter(event => !(event in expected))) {
       const key = after(path)

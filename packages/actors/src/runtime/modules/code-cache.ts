@@ -56,6 +56,8 @@ export function withCachedCode<Body extends (...args: never[]) => unknown>(
   const text = `(${String(body)})\n//# ${MAP_COMMENT}=${url}.map`
   const script = new Script(text, { filename: url, cachedData: isValid ? code : undefined })
   let covered = isValid && script.cachedDataRejected !== true ? saved.at(-1) : undefined
+  // The next file can reuse these pages. A small file lies in the pool that all Buffers share.
+  if (saved.length === saved.buffer.byteLength && isValid) (saved.buffer as ArrayBuffer).transfer(0)
   savers.add(() => {
     if (covered !== undefined && (startedKinds & ~covered) === 0) return
     covered = (covered ?? 0) | startedKinds
