@@ -1,4 +1,5 @@
 // Exponential backoff. It is in this folder because the browser's client needs it too, and imports no other.
+// The pure protocols of @troupe/paxos and @troupe/ring import no package, so they compute their own delays.
 
 /** Returns the pause after `retries` earlier ones: `firstMs`, doubled for each of them, and at most `maxMs`. */
 export function backoffMs(firstMs: number, retries: number, maxMs = Infinity): number {

@@ -16,6 +16,7 @@ import {
   startsWithNode,
   retryLog,
 } from '@troupe/actors/hosting'
+import { backoffMs } from '@troupe/actors/internal'
 import { hasStore } from '../disk/open-store.ts'
 import { startStored } from './group-status.ts'
 import { nodeReplicasOf, STARTER_NAME } from './node-replicas.ts'
@@ -31,7 +32,7 @@ interface State {
   /** The replicas that failed to start. They are retried at `retryAt`, in ms since 1970. */
   failed: ReplicaSpec[]
   retryAt: number
-  retryDelay: number
+  retries: number
 }
 type StarterContext = Context<State, 'look'>
 
@@ -48,7 +49,7 @@ const MAX_CONCURRENT_STARTS = 8
 
 const replicaStarter = behavior(import.meta, {
   name: STARTER_NAME,
-  state: (): State => ({ schedule: undefined, failed: [], retryAt: 0, retryDelay: FIRST_RETRY_DELAY_MS }),
+  state: (): State => ({ schedule: undefined, failed: [], retryAt: 0, retries: 0 }),
   started(ctx, why) {
     pinToNode(ctx)
     if (why === 'moved') return
@@ -86,12 +87,8 @@ async function loadSchedule(ctx: StarterContext): Promise<ScheduledStart[]> {
   return (await askStore(onNode, { for: 'schedule' })).toSorted((a, b) => b.at - a.at)
 }
 const startTime = (start: ScheduledStart | undefined): number => (start?.at ?? Infinity) - WAKE_AHEAD_MS
+const nextRetryDelay = (state: State): number => backoffMs(FIRST_RETRY_DELAY_MS, state.retries++, MAX_RETRY_DELAY_MS)
 
-function nextRetryDelay(state: State): number {
-  const { retryDelay } = state
-  state.retryDelay = Math.min(2 * retryDelay, MAX_RETRY_DELAY_MS)
-  return retryDelay
-}
 async function startDue(ctx: StarterContext, schedule: ScheduledStart[]): Promise<void> {
   const { state } = ctx
   const now = ctx.now()

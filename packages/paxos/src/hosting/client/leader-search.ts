@@ -8,6 +8,7 @@
 // - All unanswered calls go to the next leader, in order.
 import type { AnyRef, Ref } from '@troupe/actors'
 import { clock, isPlaceGone } from '@troupe/actors/hosting'
+import { backoffMs } from '@troupe/actors/internal'
 import { type Ballot, compareBallots } from '../../ballot.ts'
 import { type ProxyContext, scheduleFlush } from './calls.ts'
 import { findOrStartReplicas, findReplicas } from '../group-status.ts'
@@ -156,7 +157,7 @@ export function searchMissingReplicas(ctx: ProxyContext, now: number): void {
   const { state } = ctx
   if (knowsAllReplicas(ctx)) state.searchDelayMs = FIRST_SEARCH_DELAY_MS
   else if (now - state.searchedAt > state.searchDelayMs) {
-    state.searchDelayMs = Math.min(2 * state.searchDelayMs, MAX_SEARCH_DELAY_MS)
+    state.searchDelayMs = backoffMs(state.searchDelayMs, 1, MAX_SEARCH_DELAY_MS)
     searchReplicas(ctx)
   }
 }

@@ -16,6 +16,7 @@ import {
   ThreadLost,
 } from '@troupe/actors'
 import { closing, deadLetter, type NumberedTell, targetOf, TELL_BATCH, tellOnce } from '@troupe/actors/hosting'
+import { backoffMs } from '@troupe/actors/internal'
 
 /**
  * The kind of a tell's target: a plain actor (`direct`), an actor addressed by key that is not replicated (`keyed`), or
@@ -102,7 +103,7 @@ export class TellSender {
     queue.done = done
   }
   async #deliver({ route, tells }: Batch): Promise<void> {
-    for (let delay = FIRST_RETRY_DELAY_MS; !this.#isStopped; delay = Math.min(2 * delay, MAX_RETRY_DELAY_MS)) {
+    for (let retries = 0; !this.#isStopped; retries++) {
       if (route === 'direct') return tells.forEach(item => this.#sendDirect(item))
       const failed = await this.#attempt(route, tells)
       if (failed.length === 0) return
@@ -114,6 +115,7 @@ export class TellSender {
         await this.#deliver({ route, tells: tells.slice(0, tells.length >> 1) })
         return await this.#deliver({ route, tells: tells.slice(tells.length >> 1) })
       }
+      const delay = backoffMs(FIRST_RETRY_DELAY_MS, retries, MAX_RETRY_DELAY_MS)
       if (delay < MAX_RETRY_DELAY_MS && 2 * delay >= MAX_RETRY_DELAY_MS)
         this.#log.warn(`a tell to ${item.to.id} is kept, and sent again until it arrives: ${error.message}`)
       await select({ retry: after(delay) }, { signal: this.#signal }).catch(() => {})

@@ -4,6 +4,7 @@
 // - An ordinary batch is one call of a procedure, in one round trip.
 // - A result comes only from a transaction whose wait for the synchronous standbys was not cancelled.
 // - Each way to send a batch goes through its writer's record, so any of them may follow a failure of another.
+import { backoffMs } from '../../../client/backoff.ts'
 import { commitAnswer } from '../../batches.ts'
 import { rejectionOf } from '../../checks.ts'
 import {
@@ -261,7 +262,7 @@ export class PostgresBatches {
     const { writer, isAside } = batch
     const doublings = Math.min(MAX_TIMEOUT_DOUBLINGS, this.#abandoned.get(writer)?.timeouts ?? 0)
     const sizeFactor = Math.min(MAX_SIZE_FACTOR, Math.ceil(chars / CHARS_PER_TIMEOUT))
-    const timeoutMs = this.#deps.timeoutMs * sizeFactor * 2 ** doublings
+    const timeoutMs = backoffMs(this.#deps.timeoutMs * sizeFactor, doublings)
     const cancelMs = Math.min(MAX_TIMER_MS, timeoutMs * CANCEL_TIMEOUT_SHARE)
     // a batch that has spent most of that time on its way to the server is not at fault
     const timer = canSplit(batch) ? setTimeout(() => void this.#cancel(batch, cancelMs / 2), cancelMs) : undefined
