@@ -22,7 +22,8 @@ import {
 import { behaviorNamed, spawnRoot } from '@troupe/actors/hosting'
 import { GroupRefused } from './group-errors.ts'
 import { findNodeReplicas, type NodeReplicas, nodeReplicasOf, nodesOf, type RunningReplica } from './node-replicas.ts'
-import type { ReplicaBehavior, ReplicaReport } from './replica-actor.ts'
+import type { ReplicaBehavior } from './replica-actor.ts'
+import type { ReplicaReport } from './replica-report.ts'
 import { nodeOf, type ReplicaSpec } from './replica-spec.ts'
 import { namesFrom } from './storage/stored-values.ts'
 
