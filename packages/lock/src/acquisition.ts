@@ -8,8 +8,8 @@
 //   So the waiting requests of a dead process are gone before its lease ends, and do not take the lock in turn.
 // - The server does not learn which actor asks, as it would free the lock when that stops, while its code may still run.
 // - Only the server's own answer becomes Busy or WaitTimeout.
-import { Expired, MailboxFull, MoveInDoubt, NodeLost, type Ref, ThreadLost } from '@troupe/actors'
-import { allSupport, detached, isPersistent, joinLine, lifeOf, localNodeOf, trackLock } from '@troupe/actors/hosting'
+import { ActorStopped, Expired, MailboxFull, MoveInDoubt, NodeLost, type Ref, ThreadLost } from '@troupe/actors'
+import { allSupport, detached, isPersistent, joinLine, localNodeOf, trackLock } from '@troupe/actors/hosting'
 import { type LockHolder, lockHolderOf } from '@troupe/actors/internal'
 import { Backlog } from './backlog.ts'
 import type { LockOptions, LockServer } from './client.ts'
@@ -50,12 +50,10 @@ export class Acquisition {
   readonly #lease: number
   readonly #wait: number
   readonly #repeatMs: number
-  /** The signals that end the wait. */
-  readonly #signals: readonly AbortSignal[]
-  readonly #callerSignal: AbortSignal | undefined
+  /** The signals that end the wait: the caller's own, and then that of the holder's scope. */
+  readonly #signals: AbortSignal[]
   /** The actor or goroutine that asks, if any. */
   readonly #holder: LockHolder | undefined
-  readonly #goroutineSignal: AbortSignal | undefined
   readonly #platform: LockPlatform
   readonly #owner: DefaultOwner | undefined
   readonly #request: AcquireMore & { readonly id: string; readonly wants: number }
@@ -77,12 +75,7 @@ export class Acquisition {
     this.#lease = lease
     this.#repeatMs = Math.max(MIN_REPEAT_MS, lease * RENEWAL_SHARE || 0)
     if (isPersistent(locks)) this.#repeatMs = Math.min(this.#repeatMs, PERSISTENT_REPEAT_MS)
-    this.#callerSignal = signal ?? holder?.cancelSignal
-    // A goroutine that has been stopped already may need a lock to clean up.
-    this.#goroutineSignal = lifeOf(locks) === undefined && !holder?.signal.aborted ? holder?.signal : undefined
-    this.#signals = [signal, holder?.cancelSignal, holder?.endSignal, this.#goroutineSignal].filter(
-      one => one !== undefined,
-    )
+    this.#signals = signal === undefined ? [] : [signal]
     this.#platform = target.platform ?? platformOf(locks)
     this.#startedAt = this.#platform.now()
     this.#origin = holder?.isStarting ? JSON.stringify([locks.id, name, permits, wants, target.owner]) : undefined
@@ -115,6 +108,8 @@ export class Acquisition {
     if (moved !== undefined) return moved
     holder?.reclaim(name)
     const untrack = trackLock(locks)
+    const wait = holder?.beginWait()
+    if (wait !== undefined) this.#signals.push(wait.signal)
     const place = joinLine(locks, name, error => {
       // The handler's caller does not wait for a request that has been piped since.
       if (holder!.isBackground() && !holder!.isInterleaved()) return
@@ -123,23 +118,24 @@ export class Acquisition {
     })
     // The search for deadlocks must see the request of a named owner.
     const backlog = owner === undefined ? Backlog.of(locks, name) : undefined
-    // The end of an actor or goroutine fails the requests ahead, so the backlog needs only the caller's signal.
-    const admitted = backlog?.enter(this.#wait, this.#callerSignal, this.#platform)
+    // The end of an actor or goroutine fails the requests ahead, so the backlog needs only one signal.
+    const admitted = backlog?.enter(this.#wait, this.#signals[0], this.#platform)
     let answer: Answer | undefined
     try {
       if (this.#owner?.dependsOnHandler) await Promise.resolve()
       if (this.#owner !== undefined) this.#request.owner = this.#owner.choose()
       if (admitted !== undefined) await admitted
       answer = await this.#awaitGrant()
-      this.#goroutineSignal?.throwIfAborted()
-      holder?.endSignal.throwIfAborted()
+      wait?.signal.throwIfAborted()
       this.#owner?.onGranted()
       return this.#toHeldLock(answer, isScoped)
     } catch (error) {
       this.#owner?.onEnded()
-      if (this.#goroutineSignal?.aborted === true) holder!.noteStopSeen()
-      throw this.#withdraw(error)
+      const failure = this.#withdraw(error)
+      // A stopped goroutine gets the same error from each kind of wait.
+      throw wait?.signal.reason instanceof ActorStopped ? wait.signal.reason : failure
     } finally {
+      wait?.end()
       place?.leave(answer !== undefined)
       backlog?.leave()
       untrack?.()
@@ -280,7 +276,6 @@ export class Acquisition {
     } catch {
       // The system is closed, so the request ends when it is not repeated.
     }
-    if (this.#goroutineSignal?.aborted) return this.#goroutineSignal.reason
     if (this.#wait === 0 || !(Busy.is(error) || WaitTimeout.is(error))) return known
     return new WaitTimeout(
       { lock: this.#target.name, waited: this.#platform.now() - this.#startedAt },

@@ -13,6 +13,7 @@ import type { AnyRef, Ref } from '../api/ref.ts'
 import { type KeptWork, onArrival, onDeparture, purposeOfPacking, type WorkTransfer } from '../core/turns/kept-work.ts'
 import { openTurns } from '../core/turns/turn.ts'
 import { beginWork, contextsOfCutTurns, endWork, type Work } from '../core/turns/under-way.ts'
+import { waitNode } from '../core/turns/waits.ts'
 import { runningCode, runWith } from '../core/actors/running-code.ts'
 
 /**
@@ -78,18 +79,19 @@ export interface Holder {
   /** True in the actor's `started` hook. */
   readonly isStarting: boolean
 }
-export interface LockHolder extends Holder {
+export interface LockHolder extends Omit<Holder, 'cancelSignal'> {
   /** Tells apart the actor's incarnations, as a decimal number such as `2.1`. Undefined for its first one. */
   readonly incarnation: string | undefined
   /** When `endSignal` aborts: the ends of the actor's piped promises. Undefined if a handler may still be running. */
   pipeEnds(): Promise<void>[] | undefined
-  /** Notes that a goroutine's stop has failed the request, so that the goroutine may clean up. */
-  noteStopSeen(): void
+  /** Lists the request among the waits of its code, until `end`. The signal aborts when that code is cancelled or ends. */
+  beginWait(): { readonly signal: AbortSignal; end(): void }
 }
 
 /** Describes the actor or goroutine that holds the ref, and its code that runs now. Undefined for other code. */
 export function holderOf(ref: AnyRef): Holder | undefined {
-  return lockHolderOf(ref)
+  const holder = lockHolderOf(ref)
+  return holder && { ...holder, cancelSignal: cancellationOf((ref as unknown as ActorRef).owner as Cell)?.workSignal }
 }
 /** Like `holderOf`, with the members that only `@troupe/lock` may rely on. */
 export function lockHolderOf(ref: AnyRef): LockHolder | undefined {
@@ -98,7 +100,7 @@ export function lockHolderOf(ref: AnyRef): LockHolder | undefined {
   const { current: turn, extra, core } = owner
   const context = (owner.context ??= core.contextOf(owner, undefined))
   const isAmbiguous = turn === undefined && Boolean(extra?.concurrentTurns?.size)
-  const cancellation = owner.loaded?.hasCancellable === true ? cancellationOf(owner) : undefined
+  const endSignal = lifeOf(ref) ?? extra!.run!.endSignal
   const serial = turn?.serial // Calls that end at once reuse one Turn.
   const isOpen = (): boolean => turn?.ended === false && turn.cell === owner && turn.serial === serial
   const pipes = (): IteratorObject<Work> => (owner.extra?.underWay?.entries ?? []).values().filter(isPipe)
@@ -107,15 +109,14 @@ export function lockHolderOf(ref: AnyRef): LockHolder | undefined {
     id: owner.address.id,
     incarnation: incarnationOf(owner, context.lifeSignal),
     signal: context.lifeSignal,
-    endSignal: lifeOf(ref) ?? extra!.run!.endSignal,
-    cancelSignal: cancellation?.workSignal,
+    endSignal,
     anonymous: <B>(to: Ref<B>) => withLimits(to, { '~anonymous': true }),
     isInterleaved: () => isAmbiguous || (isOpen() && turn !== owner.current),
     isBackground: () => !isOpen() || turn!.hasPiped,
     solePipe: () => (owner.extra?.pipes?.size === 1 && openTurns(owner).length === 0 ? pipe() : undefined),
     mayStillRun: () => contextsOfCutTurns.has(context) || pipe() !== undefined,
     pipeEnds: () => (contextsOfCutTurns.has(context) ? undefined : Array.from(pipes(), ({ ended }) => ended!)),
-    noteStopSeen: () => owner.extra?.waits?.noteSeen(),
+    beginWait: () => (endSignal.aborted ? { signal: endSignal, end() {} } : beginLockWait(owner)),
     deferRelease: (resource, release) => deferRelease(owner, resource, release),
     reclaim: resource => releaseFor(owner, resource),
     cancelledRuns: (core as Core).offloads.watchCancelled(owner),
@@ -125,6 +126,20 @@ export function lockHolderOf(ref: AnyRef): LockHolder | undefined {
   }
 }
 const isPipe = ({ kind }: Work): boolean => kind === 'piped promise'
+
+/** A cancelled turn gets no more locks. A stopped goroutine does, as it may need one to clean up. */
+function beginLockWait(owner: Cell): ReturnType<LockHolder['beginWait']> {
+  const scope = (owner.core as Core).channels.scopeOf(owner)
+  const controller = new AbortController()
+  const end = (): void => void wait.listed?.remove(wait)
+  const wait = waitNode('lock', error => {
+    controller.abort(wait.listed?.turnReason ?? error)
+    end()
+  })
+  if (scope.turnReason === undefined) scope.add(wait)
+  else controller.abort(scope.turnReason)
+  return { signal: controller.signal, end }
+}
 
 /** By actor: the signal of its last incarnation on this thread that was a holder, and how many were before it. */
 const lastHolders = new WeakMap<Cell, { readonly signal: AbortSignal; readonly count: number }>()

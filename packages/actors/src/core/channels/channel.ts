@@ -22,7 +22,7 @@ import { type HeldValue, hold, offer, takeOffered, WHOLE_VALUE_ONLY, VALUE_ROOT 
 import { checkNotStopped, pendingStop, END, Wait } from './waiter.ts'
 import type { ChannelThread } from './thread.ts'
 import { refusingMoved, MovedBytes } from '../values/transfer.ts'
-import { cancellationOf } from '../turns/cancellable-ask.ts'
+import { cancellableScopeOf, cancellationOf } from '../turns/cancellable-ask.ts'
 import { ChannelCase } from './cases.ts'
 import { performWithin } from './limited-wait.ts'
 
@@ -112,7 +112,7 @@ export class Chan {
   // ── send ────────────────────────────────────────────────────────────────────────────────────────────────────
 
   send(value: unknown, owner: Cell | undefined): Promise<unknown> {
-    const stopped = pendingStop(owner, 'send', this)
+    const stopped = pendingStop(owner, 'send', this, value)
     if (stopped !== undefined) return stopped
     this.core.scheduler.balancer?.usesChannel(owner)
     try {
@@ -183,6 +183,7 @@ export class Chan {
     checkNotStopped(owner)
     const sent = this.sendNow(value, 'trySend', owner)
     if (!sent) this.proxy?.missed(true)
+    else if (owner !== undefined) cancellableScopeOf(owner)?.noteSend(this, value)
     return sent
   }
 
@@ -194,7 +195,7 @@ export class Chan {
     if (owner?.loaded?.hasCancellable === true && cancellationOf(owner) !== undefined)
       return performWithin(new ChannelCase(this, owner, false, undefined), {}) as Promise<Received>
     const { home } = this
-    const stopped = pendingStop(owner)
+    const stopped = pendingStop(owner, 'take', loops ? undefined : this)
     if (stopped !== undefined) return stopped
     this.core.scheduler.balancer?.usesChannel(owner)
     if (home !== undefined) {

@@ -89,25 +89,24 @@ export class Channels {
 
   // ── waits and tickets ───────────────────────────────────────────────────────────────────────────────────────
 
-  /** Returns the scope in which the running code of `owner` lists a new wait. */
+  /** Like `scopeOf`, and flushes the actor's outbox before it blocks, since the wait may depend on those messages. */
   waitsOf(owner: Cell | undefined): CancelScope {
+    if (owner !== undefined) flush(owner)
+    return this.scopeOf(owner)
+  }
+  /** Returns the scope in which the running code of `owner` lists a new wait, of any kind. */
+  scopeOf(owner: Cell | undefined): CancelScope {
     if (this.#ticks[0] !== this.#checkedTick) this.#noteTick()
     if (owner === undefined) {
       this.waitsOutsideActors.since = this.#coarseNow
       return this.waitsOutsideActors
     }
-    flush(owner) // flush the actor's outbox before it blocks, since the wait may depend on those messages
     const extra = owner.ensureExtra()
     const waits = extra.waits ?? CancelScope.of(owner)
     waits.since = this.#coarseNow
     if (owner.loaded?.hasCancellable === true) return cancellationOf(owner)?.scope ?? waits
     const turn = extra.transactions?.ownTurn()
     return turn === undefined ? waits : waits.ofTransaction(turn)
-  }
-  /** Notes the start of an actor's wait for something that is no channel, for the list of who waits. */
-  noteWaitOf(owner: Cell): void {
-    if (this.#ticks[0] !== this.#checkedTick) this.#noteTick()
-    ;(owner.extra?.waits ?? CancelScope.of(owner)).since = this.#coarseNow
   }
   /** Converts a value from a channel into the receiving actor's own, decoding it and binding its refs if needed. */
   take(value: HeldValue, owner: Cell | undefined): unknown {

@@ -49,7 +49,7 @@ function noClock(): never {
 export function selectFrom(cases: Cases, options: { signal?: AbortSignal | undefined } | undefined): Promise<object> {
   const signal = options === undefined ? undefined : signalOf('select', options)
   const first = firstChannel('select', cases)
-  const stopped = first && pendingStop(first.owner, first.sends && !hasReceive(cases) ? 'send' : 'take', first.chan)
+  const stopped = first && pendingStopOf(first, cases)
   if (stopped !== undefined) return stopped
   if (signal?.aborted === true) return Promise.reject(aborted(signal))
   if (first === undefined) return selectWithoutChannels(cases, signal)
@@ -60,9 +60,14 @@ export function selectFrom(cases: Cases, options: { signal?: AbortSignal | undef
   if (won !== undefined) return core.channels.shouldYield() ? core.channels.yieldThen(won) : Promise.resolve(won)
   return new Selection(core, first.owner).wait(names, cases, signal)
 }
-function hasReceive(cases: Cases): boolean {
-  for (const name in cases) if (cases[name] instanceof ChannelCase && !cases[name].sends) return true
-  return false
+function pendingStopOf(first: ChannelCase, cases: Cases): Promise<never> | undefined {
+  const { owner, sends, chan, value } = first
+  for (const name in cases) {
+    const other = cases[name]
+    // A select that receives frees a slot of a semaphore only if it can do nothing else.
+    if (other instanceof ChannelCase && other !== first && !(sends && other.sends)) return pendingStop(owner)
+  }
+  return pendingStop(owner, sends ? 'send' : 'take', chan, value)
 }
 export function signalOf(call: string, options: { signal?: AbortSignal | undefined }): AbortSignal | undefined {
   checkOptionKeys(call, options, ['signal'])

@@ -17,7 +17,7 @@ import type { Claims, ClaimOutcome } from './claims.ts'
 import type { WaitNode } from '../turns/waits.ts'
 import type { ChannelThread } from './thread.ts'
 import type { CancelScope, Operation } from '../turns/cancel-scope.ts'
-import { cancellationOf } from '../turns/cancellable-ask.ts'
+import { cancellableScopeOf } from '../turns/cancellable-ask.ts'
 
 export abstract class Waiter {
   queue: WaitQueue | undefined = undefined
@@ -274,12 +274,11 @@ export function pendingStop(
   owner: Cell | undefined,
   operation: Operation = 'take',
   chan?: Chan,
+  value?: unknown,
 ): Promise<never> | undefined {
   if (owner === undefined) return undefined
   if (owner.status === 'stopped') return rejectAsEnded(owner)
-  if (owner.loaded?.hasCancellable === true) return cancellationOf(owner)?.scope.refuseInTurn(operation, chan)
-  const scope = owner.extra?.waits
-  return scope?.isPending === true ? scope.refuse(operation, chan) : undefined
+  return cancellableScopeOf(owner)?.check(operation, chan, value)
 }
 /**
  * Rejects an operation of a stopped actor with TurnEnded. It does so on a later event loop iteration, so that a retry

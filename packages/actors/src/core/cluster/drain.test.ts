@@ -11,7 +11,7 @@ import type { ClusterThread } from './thread.ts'
 async function emptied(others: Record<string, string>, takes: string): Promise<unknown[]> {
   const loaded = { behavior: { version: 1, [source]: { url: '', name: 'thing' } }, protocol: { name: 'thing' } }
   const address = { id: 'thing#1' }
-  const cell = { status: 'running', loaded, address, core: { offloads: new Set() } } as unknown as Cell
+  const cell = { status: 'running', loaded, address } as unknown as Cell
   const directory = new Set([cell])
   const asked: string[] = []
   const request = async (_: Cell, to: string): Promise<void> => {

@@ -276,12 +276,10 @@ export class GoroutineRunner {
       beginStopping(cell, 'stopped', undefined)
     })
     core.timers.set(this.#grace, core.platform.now() + CLOSE_GRACE_MS)
-    const hasRuns = core.offloads.has(cell)
     scope.cancel(stopped, () => {
       for (const task of this.#started) void task.stop()
       cell.context?.abort(stopped)
     })
-    if (hasRuns) scope.noteReported() // Runs follow the signal.
   }
 
   /** A goroutine that has yet to begin finds its signal aborted. */

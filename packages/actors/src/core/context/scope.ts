@@ -8,7 +8,6 @@
 // - A system's spawn resolves when the actor has started. A spawn in a turn returns the ref at once.
 import { ActorRef } from '../actors/ref.ts'
 import { type BehaviorValue, source } from '../behaviors/definition.ts'
-import { cancellationOf } from '../turns/cancellable-ask.ts'
 import type { Cell } from '../turns/cell.ts'
 import { Channel } from '../channels/ends.ts'
 import type { ChannelOverflow } from '../channels/channel.ts'
@@ -52,12 +51,8 @@ abstract class Scope {
   }
   run(work: unknown, ...args: unknown[]): Promise<unknown> {
     const by = this[scopeOwner]()
-    const turn = this[scopeTurn]?.()
-    const cancellation = by.cell?.loaded?.hasCancellable === true ? cancellationOf(by.cell) : undefined
-    const signal = by.cell?.extra?.transactions?.ownTurn()?.signal ?? cancellation?.workSignal
-    by.cell?.extra?.waits?.noteSeen() // The run of a stopped goroutine fails.
     // Return this exact promise. It is marked as handled, so its actor's end causes no unhandled rejection.
-    return threadOf(by).offloads.run(work, args, by.cell, signal, turn)
+    return threadOf(by).offloads.run(work, args, by.cell, undefined, this[scopeTurn]?.())
   }
   async lookup(behavior: BehaviorValue, name: string): Promise<ActorRef | undefined> {
     const by = this[scopeOwner]()

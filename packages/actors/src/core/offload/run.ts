@@ -5,7 +5,6 @@ import type { Failures } from '../actors/failures.ts'
 import { TroupeError } from '../errors.ts'
 import type { FrameCodec } from '../platform.ts'
 import type { Cell } from '../turns/cell.ts'
-import type { ByNumber } from './by-number.ts'
 import { type JobOutcome, resultOf } from './job.ts'
 import type { Linked, LinkedList } from './linked-list.ts'
 import { closeTransfers } from './platform-objects.ts'
@@ -33,8 +32,8 @@ export class Run implements JobClient, Linked<Run> {
   queued: QueuedRun | undefined = undefined
   /** The actor or goroutine that has started the run. */
   owner: Cell | undefined = undefined
-  /** The serial number of the owner's turn that has started the run. */
-  turn: number | undefined = undefined
+  /** Set once the run's turn or step is aborted. The reason replaces the run's error. */
+  abort: { readonly reason: unknown } | undefined = undefined
   /** The ports, streams and handles among the arguments. If the run fails, it closes those that are still here. */
   transfers: readonly object[] | undefined = undefined
   /** False once the pool has reported that the function does not run. A cancelled run settles before that. */
@@ -43,10 +42,6 @@ export class Run implements JobClient, Linked<Run> {
   /** Set if the run has a deadline. Called if a pool thread finds that it has passed, before the run's timer does. */
   onExpired: (() => void) | undefined = undefined
   readonly #deps: RunDeps
-  /** The sets of the calling actor's and the signal's pending calls, from which this one is removed when it settles. */
-  readonly #sets: readonly ByNumber<Run>[]
-  /** The signal of the run's turn or step. Once it is aborted, its reason replaces the run's error. */
-  readonly #signal: AbortSignal | undefined
   #cleanups: (() => void)[] | undefined = undefined
   /** The progress that has arrived, and the function that starts its delivery. */
   #progress: Set<{ listener: number; value: JobOutcome; done: () => void; isReceived?: true }> | undefined = undefined
@@ -57,25 +52,16 @@ export class Run implements JobClient, Linked<Run> {
   #resolve!: (value: unknown) => void
   #reject!: (error: unknown) => void
 
-  constructor(
-    name: string,
-    number: number,
-    deps: RunDeps,
-    sets: readonly ByNumber<Run>[],
-    signal: AbortSignal | undefined,
-  ) {
+  constructor(name: string, number: number, deps: RunDeps) {
     this.name = name
     this.number = number
     this.#deps = deps
-    this.#sets = sets
-    this.#signal = signal
     this.promise = new Promise((resolve, reject) => {
       this.#resolve = resolve
       this.#reject = reject
     })
     this.userPromise = this.promise
     deps.open.push(this)
-    for (const set of sets) set.add(this)
   }
 
   onSettled(cleanUp: () => void): void {
@@ -122,13 +108,13 @@ export class Run implements JobClient, Linked<Run> {
     if (this.#delivered === undefined) return this.#settle(outcome)
     void this.#delivered.then(() => {
       // A result would hide that the abort has dropped progress.
-      if (this.#signal?.aborted) this.fail(this.#signal.reason)
+      if (this.abort !== undefined) this.fail(this.abort.reason)
       this.#settle(outcome)
     })
   }
   reject(error: unknown): void {
     this.#noteStopped()
-    const fail = (): void => this.fail(this.#signal?.aborted === true ? this.#signal.reason : error)
+    const fail = (): void => this.fail(this.abort === undefined ? error : this.abort.reason)
     if (this.#delivered === undefined) fail()
     else void this.#delivered.then(fail)
   }
@@ -160,7 +146,5 @@ export class Run implements JobClient, Linked<Run> {
     this.#cleanups?.forEach(cleanUp => cleanUp())
     this.dropProgress()
     this.#deps.open.remove(this)
-    for (const set of this.#sets) set.delete(this.number)
-    this.owner?.extra?.underWay?.settling?.onWorkEnded()
   }
 }

@@ -21,15 +21,14 @@ import { resourcesOf } from '../resources.ts'
 import type { OffloadThread, RunBatch } from './thread.ts'
 import type { Turn } from '../turns/turn.ts'
 import { type Patience, watchPatience } from './patience.ts'
-
-const NO_SETS: readonly ByNumber<Run>[] = []
+import type { CancelScope } from '../turns/cancel-scope.ts'
+import { waitNode } from '../turns/waits.ts'
 
 export class Offloads {
   readonly #core: OffloadThread
   readonly #open = new LinkedList<Run>()
   #runDeps: RunDeps | undefined = undefined
-  /** The unsettled offloaded calls of each actor incarnation, keyed by its context, to cancel them when it ends. */
-  readonly #runsByIncarnation = new WeakMap<object, ByNumber<Run>>()
+  /** The runs of each workflow step. Those of an actor or a goroutine are waits of its scope. */
   readonly #runsBySignal = new WeakMap<AbortSignal, ByNumber<Run>>()
   /** Like `#runsBySignal`, for the signals of `with`. Each signal gets one listener, however many runs have it. */
   readonly #runsByCallerSignal = new WeakMap<AbortSignal, Set<Run>>()
@@ -76,11 +75,11 @@ export class Offloads {
     const offload = checkedOffload(work)
     const core = this.#core
     const { options } = offload
-    let sets = NO_SETS
+    let scope: CancelScope | undefined
     try {
       if (this.#closed || (core.phase.isStoppingAll && owner === undefined)) throw closedError(offload.name, 'no')
-      if (owner !== undefined) sets = [this.#runsOf(owner, offload.name)]
-      if (signal !== undefined) sets = [...sets, this.#runsUntil(signal)]
+      if (owner !== undefined) scope = this.#scopeOf(owner, offload.name)
+      signal?.throwIfAborted()
       if (options?.signal?.aborted === true) throw abortedError(offload.name, 'no', options.signal)
     } catch (error) {
       closeArguments(args, core.platform.offloading.codec, error)
@@ -94,9 +93,10 @@ export class Offloads {
     const listeners: ProgressListener[] = []
     const expiresAt = options?.deadline === undefined ? Infinity : core.platform.now() + options.deadline
     const job = jobOf(offload, args, deps.codec, listeners, expiresAt)
-    const run = new Run(job.name, ++this.#lastNumber, deps, sets, signal)
+    const run = new Run(job.name, ++this.#lastNumber, deps)
     run.owner = owner
-    run.turn = turn?.serial
+    if (scope !== undefined) this.#addTo(scope, run, turn)
+    if (signal !== undefined) this.#follow(signal, run)
     run.transfers = job.transfers
     if (options !== undefined) this.#limit(run, options)
     if (turn !== undefined || options !== undefined)
@@ -159,35 +159,37 @@ export class Offloads {
       this.#end(run, abortedError(run.name, withdraw(run), signal))
   }
 
-  /** Returns the set of an actor's pending offloaded calls, which are cancelled when it stops or restarts. */
-  #runsOf(owner: Cell, name: string): ByNumber<Run> {
-    const context = (owner.context ??= owner.core.contextOf(owner, undefined))
-    const signal = context.lifeSignal
-    if (signal.aborted) throw ownerEndedError(name, owner, signal.reason)
-    let runs = this.#runsByIncarnation.get(context)
-    if (runs === undefined) {
-      const created = new ByNumber<Run>()
-      this.#runsByIncarnation.set(context, (runs = created))
-      signal.addEventListener('abort', () => this.#cancelRunsOf(owner, created, signal.reason), { once: true })
-    }
-    if (runs.size === 0) this.#core.channels.noteWaitOf(owner)
-    return runs
+  /** Returns the scope for a new run. Throws if the owner's code has been stopped or cancelled. */
+  #scopeOf(owner: Cell, name: string): CancelScope {
+    const { lifeSignal } = (owner.context ??= owner.core.contextOf(owner, undefined))
+    const scope = this.#core.channels.scopeOf(owner)
+    if (!lifeSignal.aborted && scope.turnReason === undefined) return scope
+    scope.noteSeen()
+    throw scope.turnReason ?? ownerEndedError(name, owner, lifeSignal.reason)
   }
-
-  /** Returns the set of pending offloaded calls that the signal cancels. Throws its reason if it is aborted. */
-  #runsUntil(signal: AbortSignal): ByNumber<Run> {
-    signal.throwIfAborted()
-    const known = this.#runsBySignal.get(signal)
-    if (known !== undefined) return known
-    const runs = new ByNumber<Run>()
-    this.#runsBySignal.set(signal, runs)
-    signal.addEventListener('abort', () => {
-      for (const run of runs) {
-        this.#stop(run, cancelledError())
-        run.userPromise.catch(() => {}) // avoids an unhandled rejection if no code awaits it
-      }
+  #addTo(scope: CancelScope, run: Run, turn: Turn | undefined): void {
+    const wait = waitNode('run', cause => {
+      const reason = wait.listed?.turnReason
+      if (reason !== undefined && run.abort === undefined) return this.#abort(run, reason)
+      run.userPromise.catch(() => {}) // avoids an unhandled rejection if no code awaits it
+      this.#end(run, ownerEndedError(run.name, run.owner!, cause))
     })
-    return runs
+    wait.turn = turn?.serial
+    scope.add(wait)
+    run.onSettled(() => wait.listed?.remove(wait))
+  }
+  #follow(signal: AbortSignal, run: Run): void {
+    const known = this.#runsBySignal.get(signal)
+    const runs = known ?? new ByNumber<Run>()
+    runs.add(run)
+    run.onSettled(() => runs.delete(run.number))
+    if (known !== undefined) return
+    this.#runsBySignal.set(signal, runs)
+    signal.addEventListener('abort', this.#onStepAbort)
+  }
+  readonly #onStepAbort = ({ target }: Event): void => {
+    const signal = target as AbortSignal
+    for (const run of this.#runsBySignal.get(signal)!) this.#abort(run, signal.reason)
   }
 
   /** Resolves when the calls that were made with this signal have settled. */
@@ -201,32 +203,15 @@ export class Offloads {
    */
   watchCancelled(owner: Cell): () => Promise<void>[] {
     const earlier = this.#lastNumber
-    const context = owner.context!
-    const { lifeSignal } = context
-    return () => {
-      // The caller may have heard of the owner's end before its runs have.
-      const open = lifeSignal.aborted ? this.#runsByIncarnation.get(context) : undefined
-      if (open !== undefined) this.#cancelRunsOf(owner, open, lifeSignal.reason)
-      return [...(this.#stopping.get(owner) ?? [])].flatMap(([run, end]) => (run.number > earlier ? [end] : []))
-    }
+    return () => [...(this.#stopping.get(owner) ?? [])].flatMap(([run, end]) => (run.number > earlier ? [end] : []))
   }
 
-  /** True if the actor has an offloaded call that has not settled. */
-  has({ context }: Cell): boolean {
-    const runs = context && this.#runsByIncarnation.get(context)
-    return runs !== undefined && runs.size > 0
+  /** Stops the run's function, and rejects the run when that has ended. */
+  #abort(run: Run, reason: unknown): void {
+    run.abort = { reason }
+    run.userPromise.catch(() => {}) // avoids an unhandled rejection if no code awaits it
+    this.#stop(run, cancelledError())
   }
-  of({ context }: Cell): Iterable<Run> {
-    return (context && this.#runsByIncarnation.get(context)) ?? []
-  }
-
-  #cancelRunsOf(owner: Cell, runs: ByNumber<Run>, cause: unknown): void {
-    for (const run of runs) {
-      this.#end(run, ownerEndedError(run.name, owner, cause))
-      run.userPromise.catch(() => {}) // avoids an unhandled rejection if no code awaits it
-    }
-  }
-
   #end(run: Run, error: TroupeError): void {
     run.fail(error)
     this.#stop(run, error)

@@ -38,6 +38,7 @@ export function cutContext(cell: Cell): void {
   const pipes = [...(record?.entries ?? [])].filter(({ kind }) => kind === 'piped promise')
   const isRenewed = pipes.length > 0 && pipes.every(({ isBegunByStarted }) => isBegunByStarted)
   cell.context = undefined
+  extra!.waits?.abandonRunsAndLocks(movedOnError)
   context?.cut()
   // A piped producer takes nothing from others, so its sends may go on. But `started` would begin a second one.
   const waits = kinds.length === 0 ? undefined : extra!.waits

@@ -22,7 +22,7 @@ export interface SupervisionThread extends ChannelThread {
   /** Set while a drain or an upgrade collects the work that is cut on this thread. */
   cuts: Cut[] | undefined
   readonly stateChecks: ChannelThread['stateChecks'] & { warnOnce(cell: Cell, text: string): void }
-  readonly offloads: ChannelThread['offloads'] & {
+  readonly offloads: {
     /** Closes the resources of the threads that run such functions. */
     closeResources(withinMs: number): Promise<void>
   }

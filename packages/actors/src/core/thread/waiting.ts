@@ -9,7 +9,7 @@ import { Wait } from '../channels/waiter.ts'
 import { isAnchor } from '../context/goroutine-group.ts'
 import type { Cell } from '../turns/cell.ts'
 import { openTurns } from '../turns/turn.ts'
-import type { WaitNode } from '../turns/waits.ts'
+import { isChannelOrGroup, type WaitNode } from '../turns/waits.ts'
 import type { Core } from './core.ts'
 import { isGroupProxy, isSettled } from '../groups/groups.ts'
 import type { CancelScope } from '../turns/cancel-scope.ts'
@@ -48,7 +48,6 @@ export function listWaiting(core: Core, nameOf: NameOf): Waiting[] {
     if (turns.length === 0 || isAnchor(cell)) return []
     const scope = cell.extra?.waits
     const entries = entriesOf(scope, asks.get(cell.address.id), nameOf)
-    for (const { turn } of core.offloads.of(cell)) entries.push({ text: 'a run', since: scope!.since, turn })
     if (cell.extra?.run?.awaitsDescendants) entries.push({ text: 'its goroutines', since: Infinity, turn: undefined })
     if (cell.extra?.run !== undefined) return [{ cell, method: 'body', ...summarize(entries) }]
     const open = new Set<number | undefined>(turns.map(({ serial }) => serial))
@@ -71,13 +70,14 @@ export function waitsOutsideActors(core: Core, nameOf: NameOf): Omit<Waiting, 'c
 }
 
 /** True if an actor of this thread has a message to handle, or waits for a run or a piped promise. Goroutines do not count. */
-export function hasUnfinishedMessages({ directory, offloads }: Core): boolean {
+export function hasUnfinishedMessages({ directory }: Core): boolean {
   for (const cell of directory) {
     const { status, mailbox, extra } = cell
     if (extra?.run !== undefined) continue
-    if (status !== 'running' || mailbox?.count || openTurns(cell).length > 0 || offloads.has(cell)) return true
+    if (status !== 'running' || mailbox?.count || openTurns(cell).length > 0) return true
+    if (extra?.waits?.has(({ kind }) => kind === 'run') === true) return true
     if (extra?.transactions?.hasWork === true || (isGroupProxy(cell) && !isSettled(cell))) return true
-    if (extra?.pipes?.size && extra.waits?.isWaiting !== true) return true
+    if (extra?.pipes?.size && extra.waits?.has(isChannelOrGroup) !== true) return true
   }
   return false
 }
@@ -94,7 +94,8 @@ export function awaitsOwnPromise(core: Core): boolean {
 }
 
 function entriesOf(scope: CancelScope | undefined, asks: readonly Ask[] = [], nameOf: NameOf): Entry[] {
-  const waits = [...(scope ?? [])].filter(({ kind }) => kind !== 'ask')
+  // `asks` also has the requests for locks, and knows their targets.
+  const waits = [...(scope ?? [])].filter(({ kind }) => kind !== 'ask' && kind !== 'lock')
   const since = scope?.since ?? Infinity
   return [
     ...waits.map(wait => ({
@@ -141,6 +142,7 @@ function describeWait(wait: WaitNode, nameOf: NameOf): string {
   if (wait instanceof TaskWait) return `the end of ${nameOf(wait.goroutine)}`
   if (wait instanceof Wait) return wait.sends ? 'room in a channel' : 'a value from a channel'
   if (wait.kind === 'group') return 'its goroutines'
+  if (wait.kind === 'run') return 'a run'
   return wait instanceof Selection ? 'a select' : 'the end of a sleep'
 }
 function operationsOf(wait: WaitNode): readonly Wait[] {

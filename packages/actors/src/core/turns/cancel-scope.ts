@@ -10,7 +10,8 @@ import type { Ask } from '../actors/ask.ts'
 import type { RevocableTurn } from '../actors/revocable-turn.ts'
 import { TurnEnded } from '../errors.ts'
 import type { Cell } from './cell.ts'
-import { isOwnWork, type WaitNode } from './waits.ts'
+import { HeldSlots } from './held-slots.ts'
+import { isChannelOrGroup, isRunOrLock, type WaitNode, waitNode } from './waits.ts'
 
 /** How long an operation that a pending stop has spared may wait. */
 const SPARED_MS = 500
@@ -19,6 +20,8 @@ const MAX_REPEATED_SENDS = 64
 
 /** `take` is a receive, a select with one, a `goAll`, or a sleep that must fail anyway. */
 export type Operation = 'take' | 'send' | { readonly sleepMs: number }
+
+type AnyChannel = { readonly capacity: number }
 
 interface Cancellation {
   readonly reason: Error
@@ -36,6 +39,8 @@ export class CancelScope {
   since = Infinity
   /** True while a cancellation has yet to be reported. */
   isPending = false
+  /** Set if this is the scope of a turn that was cancelled or rolled back: the error for its runs and locks. */
+  turnReason: Error | undefined = undefined
   /** Undefined for the code outside actors. */
   readonly #cell: Cell | undefined
   readonly #parent: CancelScope | undefined
@@ -43,8 +48,7 @@ export class CancelScope {
   #children: Map<object, CancelScope> | undefined = undefined
   #first: WaitNode | undefined = undefined
   #hasWaitEnded = false
-  /** For a turn, by channel: its sends less its receives. In a semaphore, these are the slots that it holds. */
-  #balances: WeakMap<object, number> | undefined = undefined
+  #slots: HeldSlots | undefined = undefined
   #cancellation: Cancellation | undefined = undefined
 
   constructor(cell?: Cell, parent?: CancelScope) {
@@ -57,8 +61,8 @@ export class CancelScope {
 
   // ── waits ───────────────────────────────────────────────────────────────────────────────────────────────────
 
-  get isWaiting(): boolean {
-    return this[Symbol.iterator]().some(isOwnWork)
+  has(test: (wait: WaitNode) => boolean): boolean {
+    return this[Symbol.iterator]().some(test)
   }
   /** Yields the waits of this scope and its children. */
   *[Symbol.iterator](): Generator<WaitNode, undefined> {
@@ -79,17 +83,10 @@ export class CancelScope {
   }
   /** Adds an ask. The handler's thread may say only now that it is cancellable, so it may be older than a cancellation. */
   addAsk(ask: Ask): void {
-    const wait: WaitNode = {
-      kind: 'ask',
-      listed: undefined,
-      prior: undefined,
-      later: undefined,
-      turn: undefined,
-      abandon: () => void wait.listed?.remove(wait),
-      cancel: reason => ask.abort(reason, true),
-    }
+    const unlist = (): void => void wait.listed?.remove(wait)
+    const wait = waitNode('ask', unlist, reason => ask.abort(reason, true))
     this.add(wait)
-    ask.onSettled(() => wait.listed?.remove(wait))
+    ask.onSettled(unlist)
     if (this.#cancellation === undefined) return
     const { at, reason } = this.#cancellation
     const isLater = this.#parent === undefined && ask.startedAt >= at
@@ -106,14 +103,20 @@ export class CancelScope {
     if (later !== undefined) later.prior = prior
     wait.listed = wait.prior = wait.later = undefined
     this.#cell?.extra!.underWay?.settling?.onWorkEnded()
-    return (this.#hasWaitEnded = true)
+    this.#hasWaitEnded ||= !isRunOrLock(wait)
+    return true
   }
-  /** Ends all waits for good, or all but plain sends. Returns true if that has cut any work. */
+  /** Ends all waits for good, or all but plain sends. Returns true if that has cut a channel operation or a group. */
   abandon(error: Error, keepsSends = false): boolean {
     const waits = [...this].filter(wait => !keepsSends || wait.sends !== true)
     for (const wait of waits) wait.abandon(error)
     this.#cancellation?.clearTimer?.()
-    return waits.some(isOwnWork)
+    return waits.some(isChannelOrGroup)
+  }
+  /** Call this before aborting an owner's signal: a lock that is freed at that signal must wait for cancelled runs. */
+  abandonRunsAndLocks(createError: () => Error): void {
+    let error: Error | undefined
+    for (const wait of [...this].filter(isRunOrLock)) wait.abandon((error ??= createError()))
   }
 
   // ── children ────────────────────────────────────────────────────────────────────────────────────────────────
@@ -135,8 +138,11 @@ export class CancelScope {
     if (known !== undefined) return known
     const child = this.openChild(turn)
     turn.onCommit(() => this.closeChild(turn))
-    turn.onRollback(() => {
+    // This listener runs before those of the turn's locks, whose signals derive from this one.
+    const { signal } = turn
+    signal.addEventListener('abort', () => {
       if (child.#hasWaitEnded) turn.cannotUndo('channel')
+      child.turnReason = signal.reason as Error
       child.abandon(new TurnEnded('the turn of this wait was taken back'))
       this.closeChild(turn)
     })
@@ -156,17 +162,17 @@ export class CancelScope {
     this.isPending = !isReported || this.#parent !== undefined
   }
   /** Interrupts the present waits of a cancelled scope. Returns true if one of them reports the cancellation. */
-  cancelWaits(keepsAsks = false): boolean {
+  cancelWaits(keptKinds: readonly WaitNode['kind'][] = []): boolean {
     const { reason } = this.#cancellation!
-    const waits = [...this].filter(({ kind }) => !keepsAsks || kind !== 'ask')
+    const waits = [...this].filter(({ kind }) => !keptKinds.includes(kind))
     for (const wait of waits) {
-      if (wait.sends === true) this.#balances?.delete(wait.chan!)
+      if (wait.sends === true) this.#slots?.free(wait.chan!, false)
       if (wait.cancel === undefined) wait.abandon(reason)
       else wait.cancel(reason)
       this.noteSeen()
     }
-    // A worker may catch the error of one job's ask, and must still take no other job.
-    return waits.some(({ kind, listed }) => kind !== 'ask' && listed === undefined)
+    // A worker may catch the error of one job's ask or lock, and must still take no other job.
+    return waits.some(({ kind, listed }) => kind !== 'ask' && kind !== 'lock' && listed === undefined)
   }
   /** True if a stop has reached the goroutine's code in any way: as an error, or through its signal. */
   get isSeen(): boolean {
@@ -183,27 +189,43 @@ export class CancelScope {
     this.#cancellation!.clearTimer?.()
   }
 
-  /** Returns the rejection for an operation of a cancelled turn. It may send, and take back what it had sent before. */
-  refuseInTurn(operation: Operation, chan: object | undefined): Promise<never> | undefined {
-    const balance = (chan && this.#balances?.get(chan)) ?? 0
-    if (this.isPending && operation === 'send') return undefined
-    if (!this.isPending || balance > 0)
-      return void (chan && (this.#balances ??= new WeakMap()).set(chan, balance + (operation === 'send' ? 1 : -1)))
+  /** Notes an operation of a goroutine or a cancellable turn. Returns its rejection if a pending cancellation refuses it. */
+  check(operation: Operation, chan?: AnyChannel, value?: unknown): Promise<never> | undefined {
+    const { isPending } = this
+    if (operation === 'send') {
+      if (isPending && !this.#sparesSend(chan!)) return this.#refuse()
+      return void this.noteSend(chan!, value)
+    }
+    if (operation !== 'take') return !isPending || this.#sparesSleep(operation.sleepMs) ? undefined : this.#refuse()
+    const freesSlot = chan !== undefined && this.#slotsIn(chan)?.free(chan, isPending) === true
+    if (!isPending) return undefined
+    if (!freesSlot) return this.#refuse()
+    // Other code may have taken the slot's value, so the wait needs a time limit.
+    if (this.#parent === undefined) this.#spareOnce(chan)
+    return undefined
+  }
+  noteSend(chan: AnyChannel, value: unknown): void {
+    this.#slotsIn(chan)?.noteSend(chan, value)
+  }
+  #slotsIn({ capacity }: AnyChannel): HeldSlots | undefined {
+    return capacity === 0 ? undefined : (this.#slots ??= new HeldSlots())
+  }
+  #refuse(): Promise<never> {
+    const { reason } = this.#cancellation!
+    if (this.#parent === undefined) {
+      this.noteReported()
+      return markHandled(Promise.reject(reason))
+    }
     // A turn is refused again and again, and its retry loop must not starve the thread.
     const { core } = this.#cell!
-    const delayed = core.noted(core.platform.yieldToEventLoop(), 'a channel')
-    return markHandled(delayed.then(() => Promise.reject(this.#cancellation!.reason)))
+    return markHandled(core.noted(core.platform.yieldToEventLoop(), 'a channel').then(() => Promise.reject(reason)))
   }
-  /** Returns the rejection for an operation that meets a goroutine's pending stop, unless that spares it. */
-  refuse(operation: Operation, chan: object | undefined): Promise<never> | undefined {
-    const cancellation = this.#cancellation!
-    const isSpared =
-      operation === 'send'
-        ? this.#spareOnce(chan!) || (this.isSeen && cancellation.repeatsLeft-- > 0)
-        : operation !== 'take' && operation.sleepMs < SPARED_MS && this.isSeen && this.#spareOnce('sleep')
-    if (isSpared) return undefined
-    this.noteReported()
-    return markHandled(Promise.reject(cancellation.reason))
+  #sparesSend(chan: AnyChannel): boolean {
+    if (this.#slots?.isNextRound(chan) === true) return false
+    return this.#parent !== undefined || this.#spareOnce(chan) || (this.isSeen && this.#cancellation!.repeatsLeft-- > 0)
+  }
+  #sparesSleep(ms: number): boolean {
+    return ms < SPARED_MS && this.isSeen && this.#spareOnce('sleep')
   }
   #spareOnce(key: object | 'sleep' | 'ask'): boolean {
     const cancellation = this.#cancellation!
@@ -212,7 +234,7 @@ export class CancelScope {
     cancellation.clearTimer?.()
     cancellation.clearTimer = this.#cell!.core.later(cancellation.sparedMs, () => {
       cancellation.repeatsLeft = 0
-      if (this.cancelWaits(this.isSeen)) this.noteReported()
+      if (this.cancelWaits(this.isSeen ? ['lock', 'ask'] : ['lock'])) this.noteReported()
     })
     return true
   }

@@ -42,6 +42,13 @@ export function cancellationOf(cell: Cell): CancellableAsk | undefined {
   return ask?.cell === cell && ask.ownsWork ? ask : undefined
 }
 
+/** Returns the scope of the running code if that is a goroutine or a cancellable turn. */
+export function cancellableScopeOf(cell: Cell): CancelScope | undefined {
+  const { extra } = cell
+  if (extra?.run !== undefined) return extra.waits ?? CancelScope.of(cell)
+  return cell.loaded?.hasCancellable === true ? cancellationOf(cell)?.scope : undefined
+}
+
 export class CancellableAsk extends TimerNode implements Asker {
   readonly sender: Address | undefined
   readonly chain: Chain | undefined
@@ -132,7 +139,7 @@ export class CancellableAsk extends TimerNode implements Asker {
   get scope(): CancelScope {
     return (this.#scope ??= CancelScope.of(this.cell).openChild(this))
   }
-  /** The signal for the turn's runs and its waits for locks. Undefined if they may be background work. */
+  /** The signal for waits that a package cannot list in the scope. Undefined if they may be background work. */
   get workSignal(): AbortSignal | undefined {
     if (!this.ownsWork) return undefined
     return this.reason === undefined ? (this.#work ??= new AbortController()).signal : AbortSignal.abort(this.reason)
@@ -152,7 +159,10 @@ export class CancellableAsk extends TimerNode implements Asker {
     reasons.add((this.reason = mayGoUnhandled(reason)))
     // An Expired would look like the deadline of the wait itself.
     const ofWaits = isExpired ? mayGoUnhandled(new Aborted(reason.message, { ...about, cause: reason })) : reason
-    if (this.ownsWork) this.scope.cancel(ofWaits)
+    if (this.ownsWork) {
+      this.scope.turnReason = reason
+      this.scope.cancel(ofWaits)
+    }
     this.#work?.abort(reason)
     this.#context?.abort(reason)
   }

@@ -8,6 +8,7 @@ import { objectsIn } from '../values/objects-in.ts'
 import { isCodec, serializerOf } from '../values/sendable.ts'
 import type { Cell } from './cell.ts'
 import { hasWorkUnderWay } from './under-way.ts'
+import { isOwnWork } from './waits.ts'
 import { refusingMoved } from '../values/transfer.ts'
 
 /** How long an actor's state is not searched again after it has lacked a value. A search reads the whole state. */
@@ -54,7 +55,7 @@ export function hasImmovableWork(cell: Cell): boolean {
   if (!hasWorkUnderWay(cell)) return false
   const { extra, core } = cell
   if (core.nodes.lacking('ownValues') !== undefined) return true
-  if (extra?.waits?.isWaiting === true || core.offloads.has(cell)) return true
+  if (extra?.waits?.has(isOwnWork) === true) return true
   const { entries } = extra!.underWay!
   const now = core.platform.now()
   if (entries.values().some(({ kept }) => kept?.canMove() !== true) || now < (nextSearches.get(cell) ?? 0)) return true

@@ -47,7 +47,6 @@ export interface TurnThread extends ActorThread {
   /** The nested asks whose frames wait until the running handler yields. */
   readonly heldAsks: NestedAsk[]
   /** `has` is true if the actor has a call of `run` that has not settled. */
-  readonly offloads: { has(cell: Cell): boolean }
   readonly checkpoints: {
     /**
      * Writes or schedules the actor's checkpoint after a turn that returned or threw a Refusal. Returns the error if it

@@ -445,6 +445,7 @@ export function endTurns(cell: Cell, error: () => TroupeError): void {
 
 /** Revokes the context of an ended incarnation, and rejects the channel operations that it was waiting for. */
 export function endContext(cell: Cell): void {
+  cell.extra?.waits?.abandonRunsAndLocks(() => new TurnEnded(INCARNATION_ENDED))
   cell.context?.revoke()
   cell.context = undefined
   if (cell.extra?.underWay !== undefined) forgetWork(cell)

@@ -3,7 +3,7 @@
 //
 // Invariants:
 // - An entry is listed by its actor and by its thread until it ends. It stays on its thread when the actor moves.
-// - Channel waits and runs are too frequent for an entry each. `workOf` reads their own lists.
+// - Channel waits and runs are too frequent for an entry each. `workOf` reads the actor's scope.
 // - An actor that begins no work has no record.
 import { traitsOf } from '../behaviors/traits.ts'
 import type { WorkCut } from '../errors.ts'
@@ -75,16 +75,14 @@ export function recordOf(cell: Cell): UnderWay {
 }
 
 /** True if the actor has work under way on this thread. Its goroutines are actors of their own. */
-export function hasWorkUnderWay(cell: Cell): boolean {
-  const { extra, core } = cell
-  return Boolean(extra?.underWay?.entries.size) || extra?.waits?.isWaiting === true || core.offloads.has(cell)
+export function hasWorkUnderWay({ extra }: Cell): boolean {
+  return Boolean(extra?.underWay?.entries.size) || extra?.waits?.has(isOwnWork) === true
 }
 /** Returns the kinds of the work that `hasWorkUnderWay` finds. */
 export function workOf(cell: Cell): Set<WorkKind> {
   const kinds = new Set(Array.from(cell.extra?.underWay?.entries ?? [], ({ kind }) => kind))
-  for (const wait of cell.extra?.waits ?? [])
-    if (isOwnWork(wait)) kinds.add(wait.kind === 'group' ? 'goroutine' : 'channel wait')
-  if (cell.core.offloads.has(cell)) kinds.add('run')
+  for (const { kind } of cell.extra?.waits ?? [])
+    if (kind !== 'ask' && kind !== 'task') kinds.add(kind === 'group' ? 'goroutine' : (kind ?? 'channel wait'))
   return kinds
 }
 

@@ -23,7 +23,7 @@ export interface WaitNode {
   readonly sends?: boolean
   readonly chan?: object
   /** Undefined for a channel operation or a sleep. A `group` is a `goAll`, and a `task` is a `task.done`. */
-  readonly kind?: 'group' | 'ask' | 'task'
+  readonly kind?: 'group' | 'ask' | 'task' | 'run' | 'lock'
   /** Ends the wait, because its code's incarnation, transaction or `ctx` has ended. */
   abandon(error: Error): void
   /** Ends the wait for code that goes on to clean up. The default is `abandon`. */
@@ -32,3 +32,10 @@ export interface WaitNode {
 
 /** False for an ask or a task. Their work runs in another actor, so a move neither waits for it nor cuts it. */
 export const isOwnWork = ({ kind }: WaitNode): boolean => kind !== 'ask' && kind !== 'task'
+export const isRunOrLock = ({ kind }: WaitNode): boolean => kind === 'run' || kind === 'lock'
+export const isChannelOrGroup = ({ kind }: WaitNode): boolean => kind === undefined || kind === 'group'
+
+/** Returns the entry for a wait whose own object is not a WaitNode. */
+export function waitNode(kind: 'ask' | 'run' | 'lock', abandon: (error: Error) => void, cancel = abandon): WaitNode {
+  return { kind, listed: undefined, prior: undefined, later: undefined, turn: undefined, abandon, cancel }
+}

@@ -182,7 +182,9 @@ class Evacuation {
     if (!this.#aborted.has(cell)) {
       this.#aborted.add(cell)
       const cause = parent !== undefined || this.#limits.isForced ? cutGoroutine(cell, THREAD_ENDS) : undefined
-      cell.context?.abort(new ActorStopped(`${address.id}: ${THREAD_ENDS}`, { actor: address.id, cause }))
+      const reason = new ActorStopped(`${address.id}: ${THREAD_ENDS}`, { actor: address.id, cause })
+      cell.extra!.waits?.abandonRunsAndLocks(() => reason)
+      cell.context?.abort(reason)
     }
     if (now <= stopAt) return
     cutGoroutine(cell, THREAD_ENDS)

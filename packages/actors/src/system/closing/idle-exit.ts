@@ -6,6 +6,7 @@
 // Invariants:
 // - The hold begins within the call that starts the work. An early `beforeExit` would make `node:test` cancel its tests.
 // - A system without activity runs no timer here.
+import { isOwnWork } from '../../core/turns/waits.ts'
 import { performance } from 'node:perf_hooks'
 import { clearTimeout, setImmediate, setTimeout } from 'node:timers'
 import type { CountedAsk, KeepAlive } from '../../core/keep-alive.ts'
@@ -153,7 +154,7 @@ export class IdleExit implements KeepAlive {
     const { offloads, channels } = this.#deps.core
     if (this.#pending > 0 || offloads.size > 0) return true
     if (performance.now() >= (this.#graceEndsAt ?? Infinity)) return false
-    return this.#openEnded > 0 || channels.waitsOutsideActors.isWaiting
+    return this.#openEnded > 0 || channels.waitsOutsideActors.has(isOwnWork)
   }
 
   /** Asks all threads twice. If none has work, and none has sent a message in between, then none is under way. */

@@ -1,0 +1,97 @@
+// A channel that serves as a semaphore gets all its slots back from cancelled code, whenever that is cancelled. A channel
+// that holds jobs loses none to it.
+import { after, behavior, type Channel, goroutine, node, select, thread } from '@troupe/actors'
+import { simulateNodes, type Simulation } from '@troupe/actors/testing'
+import { describe, expect, test } from 'vitest'
+
+const SLOTS = 3
+const STEP_MS = 200
+const ignore = (): void => {}
+const step = (signal?: AbortSignal): Promise<unknown> => select({ done: after(STEP_MS) }, { signal })
+const simulate = (play: (sim: Simulation) => Promise<void>): Promise<void> =>
+  simulateNodes(1, cluster => play(cluster.system('a')), { nodes: 2, threads: 1 })
+
+async function withSlot(slots: Channel<unknown>, value: unknown, signal?: AbortSignal): Promise<void> {
+  await slots.send(value)
+  try {
+    await step(signal)
+  } finally {
+    await slots.receive()
+  }
+}
+const USES: Record<string, (slots: Channel<unknown>, signal: AbortSignal) => Promise<unknown>> = {
+  'one slot': (slots, signal) => withSlot(slots, {}, signal),
+  'a slot that it takes late': slots => step().then(() => withSlot(slots, null)),
+  'two slots at once': (slots, signal) => Promise.allSettled([withSlot(slots, 1, signal), withSlot(slots, 1)]),
+  'a slot for each round': async slots => {
+    for (let round = 0; ; round++) await withSlot(slots, round)
+  },
+  'a slot with timeouts': async (slots, signal) => {
+    await slots.send(1, { deadline: 1_000 })
+    await step(signal).catch(ignore)
+    await slots.receive({ deadline: 1_000 })
+  },
+  'a slot from trySend': async (slots, signal) => {
+    if (slots.trySend(1)) await step(signal).finally((): unknown => slots.receive())
+  },
+}
+const user = goroutine(import.meta, 'user', async (ctx, use: string, slots: Channel<unknown>) => {
+  await USES[use]!(slots, ctx.signal)
+})
+const desk = behavior(import.meta, {
+  name: 'desk',
+  state: () => ({}),
+  handlers: {
+    use: async (ctx, use: string, slots: Channel<unknown>) => void (await USES[use]!(slots, ctx.signal)),
+    ping: () => 'pong',
+  },
+  options: { use: { cancellable: true } },
+})
+const crawler = goroutine(import.meta, 'crawler', async (ctx, pages: Channel<string>, links: string[]) => {
+  for (;;) {
+    for (const link of links.splice(0)) await pages.send(link)
+    const { value } = await pages.receive()
+    await pages.send(`${value}/more`)
+    await step(ctx.signal).catch(ignore)
+  }
+})
+
+async function valuesIn<T>(channel: Channel<T>): Promise<T[]> {
+  channel.close()
+  return Array.fromAsync(channel)
+}
+
+describe.for([thread(0), thread(1), node('b')])('on %j', on => {
+  describe.for(Object.keys(USES))('code with %s', use => {
+    test.for([0.5, 1.5])('frees it after a stop in step %d', steps =>
+      simulate(async sim => {
+        const slots = sim.channel<unknown>({ capacity: SLOTS })
+        const task = sim.go(user(use, slots), { on })
+        await sim.sleep(steps * STEP_MS)
+        expect(await Promise.race([task.stop(), sim.sleep(1_000).then(() => 'late')])).not.toBe('late')
+        expect(await valuesIn(slots)).toEqual([])
+      }),
+    )
+    test.for([0.5, 1.5])('frees it after a timeout of its caller in step %d', steps =>
+      simulate(async sim => {
+        const slots = sim.channel<unknown>({ capacity: SLOTS })
+        const ref = await sim.spawn(desk, undefined, { on })
+        await Promise.allSettled([ref.with({ deadline: steps * STEP_MS }).ask.use(use, slots)])
+        await ref.with({ deadline: 1_000 }).ask.ping()
+        expect(await valuesIn(slots)).toEqual([])
+      }),
+    )
+  })
+
+  test.for(['the caller', 'itself'])('a stopped crawler takes no more pages from a queue that %s has filled', filler =>
+    simulate(async sim => {
+      const pages = sim.channel<string>({ capacity: 10 })
+      const links = ['a', 'b']
+      if (filler === 'the caller') for (const link of links.splice(0)) await pages.send(link)
+      const task = sim.go(crawler(pages, links), { on })
+      await sim.sleep(STEP_MS / 2)
+      await task.stop()
+      expect(await valuesIn(pages)).toEqual(['b', 'a/more'])
+    }),
+  )
+})
