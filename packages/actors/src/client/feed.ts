@@ -4,6 +4,7 @@
 // - A feed ends permanently only if the gateway refuses it. After any other failure, it is requested again.
 // - Retries use exponential backoff with jitter, because all pages lose a server at the same moment.
 // - The backoff is reset once a feed has been stable for STABLE_AFTER_MS.
+import { backoffMs } from './backoff.ts'
 import type { CallOptions } from './door-types.ts'
 import type { CallError } from './failure.ts'
 
@@ -53,10 +54,7 @@ export function scheduleRetry(feed: Feed, now: number, jitter: number, error?: C
   // a 401 with `retryAfter` comes from an `identify` that has thrown, which an outage can cause too
   const mayLogIn = status === 401 && (feed.denials < 2 || retryAfter > 0)
   const isTransient = status < 400 || status > 499 || status === 429 || mayLogIn
-  const spread = Math.min(
-    MAX_RETRY_DELAY_MS - MIN_RETRY_DELAY_MS,
-    MIN_RETRY_DELAY_MS * BACKOFF_FACTOR ** feed.retries++,
-  )
+  const spread = backoffMs(MIN_RETRY_DELAY_MS, feed.retries++, MAX_RETRY_DELAY_MS - MIN_RETRY_DELAY_MS, BACKOFF_FACTOR)
   feed.from = now + Math.max(MIN_RETRY_DELAY_MS, retryAfter * 1_000) + jitter * spread
   return isTransient
 }

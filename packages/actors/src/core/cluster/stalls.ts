@@ -8,6 +8,7 @@
 // - The main thread notifies its hub before it accepts an actor, so the hub never vouches for a thread that may host an
 //   affected actor.
 // - `isBlocked` may be stale, so it is used only to prefer one thread over another.
+import { backoffMs } from '../../client/backoff.ts'
 import { FIRST_REMOTE_THREAD } from '../platform.ts'
 import type { ClusterThread } from './thread.ts'
 
@@ -95,14 +96,14 @@ export class Stalls {
       this.#requests.delete(ticket)
       cancelTimer()
     }
-    const retry = (delay: number): void => {
+    const retry = (retries: number): void => {
       if (!isAwaited() || core.peers.hasLost(thread) || core.phase.isStoppingAll) return end()
       const args = [ticket, request.nodes, request.areGone === true]
       if (thread < FIRST_REMOTE_THREAD) core.calls.tellHub('vouch', args)
       else core.calls.send(thread, 'vouch', args)
-      cancelTimer = core.later(delay, () => retry(Math.min(delay * RETRY_GROWTH, MAX_RETRY_MS)))
+      cancelTimer = core.later(backoffMs(FIRST_RETRY_MS, retries, MAX_RETRY_MS, RETRY_GROWTH), () => retry(retries + 1))
     }
-    let cancelTimer = core.later(FIRST_RETRY_MS, () => retry(FIRST_RETRY_MS))
+    let cancelTimer = core.later(FIRST_RETRY_MS, () => retry(0))
     this.#requests.set(ticket, {
       thread,
       onVouched(threads) {
