@@ -249,8 +249,7 @@ describe('random programs on several nodes', () => {
     expect(await runNodes(12_402, counts, turnover(12_402))).toEqual([])
   })
 
-  /** A commit that came back late, when its actor was already on its way elsewhere. */
-  test('found once, with selects: seed 316', async () => {
+  test('a commit that comes back late does not disturb the next move of its actor', async () => {
     expect(await runNodes(316, counts, { selects: true })).toEqual([])
   })
   /** A watcher that moved within its node while another one was concluded, and that never heard of the end there. */
