@@ -57,6 +57,8 @@ export class Chan {
   readonly core: ChannelThread
   readonly capacity: number
   readonly overflow: ChannelOverflow
+  /** True once this thread knows that the channel serves as no semaphore (core/turns/held-slots.ts). */
+  isQueue: boolean
   key: ChannelKey | undefined
   home: Home | undefined = undefined
   proxy: Proxy | undefined = undefined
@@ -89,6 +91,7 @@ export class Chan {
     this.core = core
     this.capacity = capacity
     this.overflow = overflow
+    this.isQueue = capacity === 0
     this.key = key
   }
   static here(core: ChannelThread, capacity: number, overflow: ChannelOverflow): Chan {
@@ -183,7 +186,7 @@ export class Chan {
     checkNotStopped(owner)
     const sent = this.sendNow(value, 'trySend', owner)
     if (!sent) this.proxy?.missed(true)
-    else if (owner !== undefined) cancellableScopeOf(owner)?.noteSend(this, value)
+    else if (owner !== undefined && !this.isQueue) cancellableScopeOf(owner)?.noteSend(this, value)
     return sent
   }
 
@@ -191,11 +194,12 @@ export class Chan {
 
   /** Receives the next value. `loops` is true for a `for await` loop, which ends normally when the system closes. */
   receive(owner: Cell | undefined, loops = false): Promise<Received> {
+    if (loops) this.isQueue = true
     // Only a select can be withdrawn without losing a value that another thread has just handed to it.
     if (owner?.loaded?.hasCancellable === true && cancellationOf(owner) !== undefined)
       return performWithin(new ChannelCase(this, owner, false, undefined), {}) as Promise<Received>
     const { home } = this
-    const stopped = pendingStop(owner, 'take', loops ? undefined : this)
+    const stopped = pendingStop(owner, 'take', this)
     if (stopped !== undefined) return stopped
     this.core.scheduler.balancer?.usesChannel(owner)
     if (home !== undefined) {

@@ -278,6 +278,9 @@ export function pendingStop(
 ): Promise<never> | undefined {
   if (owner === undefined) return undefined
   if (owner.status === 'stopped') return rejectAsEnded(owner)
+  // Most operations have nothing to check or count, so they skip the calls below.
+  const isPlain = chan?.isQueue !== false || owner.extra?.run === undefined
+  if (isPlain && owner.loaded?.hasCancellable !== true && owner.extra?.waits?.isPending !== true) return undefined
   return cancellableScopeOf(owner)?.check(operation, chan, value)
 }
 /**

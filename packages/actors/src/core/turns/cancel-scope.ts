@@ -10,7 +10,7 @@ import type { Ask } from '../actors/ask.ts'
 import type { RevocableTurn } from '../actors/revocable-turn.ts'
 import { TurnEnded } from '../errors.ts'
 import type { Cell } from './cell.ts'
-import { HeldSlots } from './held-slots.ts'
+import { type CountedChannel, HeldSlots } from './held-slots.ts'
 import { isChannelOrGroup, isRunOrLock, type WaitNode, waitNode } from './waits.ts'
 
 /** How long an operation that a pending stop has spared may wait. */
@@ -20,8 +20,6 @@ const MAX_REPEATED_SENDS = 64
 
 /** `take` is a receive, a select with one, a `goAll`, or a sleep that must fail anyway. */
 export type Operation = 'take' | 'send' | { readonly sleepMs: number }
-
-type AnyChannel = { readonly capacity: number }
 
 interface Cancellation {
   readonly reason: Error
@@ -190,7 +188,7 @@ export class CancelScope {
   }
 
   /** Notes an operation of a goroutine or a cancellable turn. Returns its rejection if a pending cancellation refuses it. */
-  check(operation: Operation, chan?: AnyChannel, value?: unknown): Promise<never> | undefined {
+  check(operation: Operation, chan?: CountedChannel, value?: unknown): Promise<never> | undefined {
     const { isPending } = this
     if (operation === 'send') {
       if (isPending && !this.#sparesSend(chan!)) return this.#refuse()
@@ -204,11 +202,11 @@ export class CancelScope {
     if (this.#parent === undefined) this.#spareOnce(chan)
     return undefined
   }
-  noteSend(chan: AnyChannel, value: unknown): void {
-    this.#slotsIn(chan)?.noteSend(chan, value)
+  noteSend(chan: CountedChannel, value: unknown): void {
+    this.#slotsIn(chan)?.noteSend(chan, value, this.#first !== undefined)
   }
-  #slotsIn({ capacity }: AnyChannel): HeldSlots | undefined {
-    return capacity === 0 ? undefined : (this.#slots ??= new HeldSlots())
+  #slotsIn({ isQueue }: CountedChannel): HeldSlots | undefined {
+    return isQueue ? undefined : (this.#slots ??= new HeldSlots())
   }
   #refuse(): Promise<never> {
     const { reason } = this.#cancellation!
@@ -220,7 +218,7 @@ export class CancelScope {
     const { core } = this.#cell!
     return markHandled(core.noted(core.platform.yieldToEventLoop(), 'a channel').then(() => Promise.reject(reason)))
   }
-  #sparesSend(chan: AnyChannel): boolean {
+  #sparesSend(chan: CountedChannel): boolean {
     if (this.#slots?.isNextRound(chan) === true) return false
     return this.#parent !== undefined || this.#spareOnce(chan) || (this.isSeen && this.#cancellation!.repeatsLeft-- > 0)
   }

@@ -1,42 +1,56 @@
 // Counts the slots that a goroutine or a cancellable turn holds in channels that serve as semaphores: it sends to take a
 // slot, and receives to free it. Cancelled code takes no more work from a channel, but it must still free its slots.
 //
-// Invariant: a channel is a queue for good once the code has received from it without a slot, or has had different
-// values in it at once. Its values may then be jobs.
+// Invariant: code frees no slot in a queue, nor in a channel in which it has had different values at once. Those may be jobs.
+
+export interface CountedChannel {
+  readonly capacity: number
+  /** True once the channel is known to be no semaphore. Its operations are then no longer counted. */
+  isQueue: boolean
+}
 
 interface Slots {
   count: number
   /** The value of each slot. NaN for an object, so that none is kept alive. */
   value: unknown
+  isMixed: boolean
   isFreedAfterCancel: boolean
 }
 
-const QUEUE = -1
+/** A send is counted when it begins, so this many may have timed out. */
+const FAILED_SENDS = 256
 
 export class HeldSlots {
-  readonly #byChannel = new WeakMap<object, Slots>()
+  readonly #byChannel = new WeakMap<CountedChannel, Slots>()
 
-  noteSend(chan: object, value: unknown): void {
+  /** `isWaiting` is true if some of the earlier sends may not have completed. */
+  noteSend(chan: CountedChannel, value: unknown, isWaiting: boolean): void {
     const slots = this.#of(chan)
-    if (slots.count === QUEUE) return
-    if (slots.count === 0) slots.value = typeof value === 'object' && value !== null ? NaN : value
-    slots.count = slots.count === 0 || slots.value === value ? slots.count + 1 : QUEUE
+    if (slots.count++ === 0) slots.value = typeof value === 'object' && value !== null ? NaN : value
+    else slots.isMixed ||= slots.value !== value
+    // Only a reader elsewhere can have made room for so many values.
+    chan.isQueue ||= !isWaiting && slots.count > chan.capacity + FAILED_SENDS
   }
   /** Notes a receive, or a send that was withdrawn. Returns true if that frees a slot. */
-  free(chan: object, isCancelled: boolean): boolean {
+  free(chan: CountedChannel, isCancelled: boolean): boolean {
     const slots = this.#of(chan)
-    if (slots.count === QUEUE || --slots.count === QUEUE) return false
-    slots.isFreedAfterCancel = isCancelled
-    return true
+    if (slots.count === 0) {
+      chan.isQueue ||= !isCancelled // a receive that is refused takes nothing
+      return false
+    }
+    slots.count--
+    slots.isFreedAfterCancel = isCancelled && !slots.isMixed
+    return !slots.isMixed
   }
   /** True if a send would take a slot for the next round of a cancelled loop. */
-  isNextRound(chan: object): boolean {
+  isNextRound(chan: CountedChannel): boolean {
     return this.#of(chan).isFreedAfterCancel
   }
 
-  #of(chan: object): Slots {
+  #of(chan: CountedChannel): Slots {
     let slots = this.#byChannel.get(chan)
-    if (slots === undefined) this.#byChannel.set(chan, (slots = { count: 0, value: NaN, isFreedAfterCancel: false }))
+    if (slots === undefined)
+      this.#byChannel.set(chan, (slots = { count: 0, value: NaN, isMixed: false, isFreedAfterCancel: false }))
     return slots
   }
 }
