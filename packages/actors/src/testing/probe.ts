@@ -17,10 +17,9 @@ import { Cell } from '../core/turns/cell.ts'
 import { Channel as End } from '../core/channels/ends.ts'
 import { Core } from '../core/thread/core.ts'
 import { type ActorId, ActorStopped, InvalidCall, Refusal } from '../core/errors.ts'
-import type { GoroutineValue } from '../core/context/goroutine.ts'
 import type { From } from '../core/actors/ask.ts'
 import { defaultLimits } from '../core/platform.ts'
-import { Spawning, type SpawnOptions } from '../core/context/spawn.ts'
+import { Spawning, type SpawnOptions, type StartedGoroutine } from '../core/context/spawn.ts'
 import type { Behavior, StateOf } from '../api/behavior.ts'
 import type { Channel, ChannelOptions } from '../api/channel.ts'
 import type { Asks, ProtocolOf, Tells } from '../api/ref.ts'
@@ -223,12 +222,7 @@ class ProbeSpawning extends Spawning {
   override child(parent: Cell, behavior: BehaviorValue, init: unknown, options: SpawnOptions): Address {
     return super.child(parent, behavior, init, { ...options, on: { thread: OTHER_THREAD } })
   }
-  override goroutine(
-    by: Cell | undefined,
-    behavior: GoroutineValue,
-    init: unknown[],
-    options: SpawnOptions,
-  ): { address: Address; outcome: Promise<unknown> } {
+  override goroutine(...[by, behavior, init, options]: Parameters<Spawning['goroutine']>): StartedGoroutine {
     return super.goroutine(by, behavior, init, { ...options, on: { thread: PROBE_THREAD } })
   }
   protected override checkDefined(): void {}

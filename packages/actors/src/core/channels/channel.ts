@@ -77,10 +77,13 @@ export class Chan {
    * that streams from it disconnects. Valid only on the thread that holds the buffer.
    */
   isShared: boolean | undefined = undefined
-  /** The actor that has created the channel, until a sender leaves this thread. */
+  /** The actor that has created the channel, until any code other than its goroutines is given a sender. */
   creator: Address | undefined = undefined
-  /** How many senders were copied for another owner, without those of the creator's goroutines that have ended. */
-  senderCopies = 0
+  /** How many of those goroutines run, and the first error with which one has ended (kept-senders.ts). */
+  producers = 0
+  producerError: unknown = undefined
+  /** Where a sender may be left out of Troupe's sight: in the creator's callbacks or messages, or on another thread. */
+  hiddenSender: 'creator' | 'remote' | undefined = undefined
   /**
    * True if `close` was called but must wait: the channel has just moved to this thread, and this thread's earlier
    * sends are still being forwarded back.

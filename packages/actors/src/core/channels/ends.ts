@@ -174,6 +174,25 @@ export function producerDied(senders: readonly Sender[], error: unknown): void {
   for (const sender of senders) End.chanOf(sender).ensureStream().producerDied(error)
 }
 
+let collected: Chan[] | undefined
+/** Calls a function that copies a goroutine's arguments. Also returns the channels of which it becomes a producer. */
+export function collectStreams<T>(copyArguments: () => T): [result: T, streams: Chan[]] {
+  const streams = (collected = [])
+  try {
+    return [copyArguments(), streams]
+  } finally {
+    collected = undefined
+  }
+}
+function noteCopy(end: End, to: Cell | undefined): void {
+  const chan = End.chanOf(end)
+  if (chan.creator === undefined || chan.isShared || (end instanceof Receiver && !collected)) return
+  if (collected && end instanceof Sender) collected.push(chan)
+  // A channel that a goroutine of the creator reads is no reply, and may be one case of a select that goes on.
+  else if (collected || to?.address === chan.creator) chan.hiddenSender ??= 'creator'
+  else chan.creator = undefined
+}
+
 const END_CLASSES = [Channel, Sender, Receiver]
 const sidesOf = (end: End): number => (end instanceof Channel ? BOTH_SIDES : end instanceof Sender ? SENDS : RECEIVES)
 
@@ -192,13 +211,13 @@ export const endSerializer: Serializer<End> = {
   copy(end, to) {
     const { core, cell } = to as ChannelReceiver
     const Class = end.constructor as (typeof END_CLASSES)[number]
-    if (end instanceof Sender && cell !== End.ownerOf(end)) End.chanOf(end).senderCopies++
+    noteCopy(end, cell)
     return new Class(checkedChanOf(end, core), cell)
   },
   pack(end, from) {
     const chan = checkedChanOf(end, from)
     const index = END_CLASSES.indexOf(end.constructor as (typeof END_CLASSES)[number])
-    if (end instanceof Sender) chan.creator = undefined
+    noteCopy(end, undefined)
     const status = End.ownerOf(end)?.status
     const isMoving = status === 'leaving' || status === 'moved'
     return [index, ...chan.core.channels.entries.give(chan, sidesOf(end), isMoving)]

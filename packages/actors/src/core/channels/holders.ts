@@ -82,6 +82,9 @@ function isRunning(holder: Holder): boolean {
   return cell !== undefined && cell.status !== 'stopped' && (cell.status !== 'moved' || hasWorkUnderWay(cell))
 }
 
+export const holdsNoEnd = (instance: object): boolean =>
+  instance instanceof ActorRef || instance instanceof Date || ArrayBuffer.isView(instance)
+
 /** An idle actor uses the channels in its state and its timers. A busy one may have any in its variables or messages. */
 function channelsInUse(holder: Holder): ChannelSet {
   const cell = holder.cell.deref()!
@@ -95,8 +98,7 @@ function channelsInUse(holder: Holder): ChannelSet {
   objectsIn([cell.state, Array.from(extra?.timers?.values() ?? [], timer => timer.data()[2])], instance => {
     if (channelOfEnd in instance) found.add((instance[channelOfEnd] as () => Chan)())
     // The private fields of a class may hold an end.
-    else if (!(instance instanceof ActorRef || instance instanceof Date || ArrayBuffer.isView(instance)))
-      channels = ALL_CHANNELS
+    else if (!holdsNoEnd(instance)) channels = ALL_CHANNELS
   })
   holder.searched = { turns, channels }
   return channels

@@ -1,15 +1,20 @@
-// Fails the streams whose senders an actor kept in its state. When a restart or a stop drops that state, no code is
-// left to close the channels, so the callers that read them get an error.
+// Fails the streams that no code is left to close: a restart or a stop has dropped the state that kept their senders, or
+// their producers have failed. A **producer** is a goroutine that got the sender of a channel that its actor has created.
 //
 // Invariants:
 // - Only the state of an actor that has held a sender is searched, and the search runs no user code.
-// - A channel that no caller reads keeps Go's rules (stream.ts), unless a stop has ended all of its senders.
+// - A channel that no caller reads keeps Go's rules (stream.ts), unless a producer has failed or was stopped.
 import { ActorStopped } from '../errors.ts'
 import type { Cell } from '../turns/cell.ts'
+import { openTurns } from '../turns/turn.ts'
+import { hasWorkUnderWay } from '../turns/under-way.ts'
 import { objectsIn } from '../values/objects-in.ts'
+import { serializerKey } from '../values/sendable.ts'
 import type { Chan } from './channel.ts'
 import { End, hasHeldSender, Sender } from './ends.ts'
+import { holdsNoEnd } from './holders.ts'
 
+const ADVICE = 'a reader may wait for ever, so use task.done.catch(error => channel.fail(error))'
 const selfStopped = new WeakSet<Cell>()
 /**
  * Records that an actor called `ctx.stop()`, so that the streams whose senders are in its state do not fail. The actor
@@ -24,41 +29,67 @@ export function noteSelfStop(cell: Cell): void {
  * whose channel senders are in the old state `dropped`, but not in the new state `kept`.
  */
 export function failDroppedSenders(cell: Cell, dropped: unknown, kept?: unknown): void {
-  if (dropped === undefined || !hasHeldSender(cell) || selfStopped.has(cell)) return
-  for (const chan of channelsIn(dropped).difference(channelsIn(kept)))
-    chan.ensureStream().producerDied(openStreamError(cell))
-}
-function openStreamError({ address: { id } }: Cell): ActorStopped {
-  return new ActorStopped(`${id} has stopped or restarted with a stream open`, { actor: id, ran: 'yes' })
-}
-
-/** By stopping actor: the channels of its handlers whose producers have ended during the stop. */
-const stoppedStreams = new WeakMap<Cell, Set<Chan>>()
-
-/** Call this when a goroutine has ended, with the arguments that it had. */
-export function releaseSenders({ parent }: Cell, args: readonly unknown[]): void {
-  const actor = parent?.present as Cell | undefined
-  if (actor === undefined) return
-  for (const sender of new Set(args.filter(arg => arg instanceof Sender))) {
-    const chan = End.chanOf(sender)
-    if (chan.creator !== actor.address || chan.isShared === true || chan.closed) continue
-    chan.senderCopies--
-    if (actor.status === 'stopping') stoppedStreams.set(actor, (stoppedStreams.get(actor) ?? new Set<Chan>()).add(chan))
+  if (dropped === undefined || !hasHeldSender(cell)) return
+  const { id } = cell.address
+  for (const chan of channelsIn(dropped).difference(channelsIn(kept))) {
+    const error = new ActorStopped(`${id} has stopped or restarted with a stream open`, { actor: id, ran: 'yes' })
+    if (!selfStopped.has(cell)) chan.ensureStream().producerDied(error)
+    void failIfAbandoned(chan, cell)
   }
 }
 
-/** Fails all readers of the streams that only a stopped actor and its goroutines could send to. */
-export function failStoppedStreams(cell: Cell): void {
-  const { core, extra } = cell
-  // The end of a node or system has its own rules (sides.ts), and an idle key hands its state on.
-  if (core.phase.isRetired || core.phase.isStopping || core.phase.isStoppingAll) return
-  if (!stoppedStreams.has(cell) || (extra?.as !== undefined && selfStopped.has(cell))) return
-  // A callback on `task.done` gets the time to close the channel first.
-  core.later(1, () => {
-    for (const chan of stoppedStreams.get(cell)!)
-      if (chan.creator !== undefined && chan.senderCopies === 0 && chan.stream?.status.failure === undefined)
-        chan.ensureStream().producerCut(openStreamError(cell))
+/** Counts a producer until `ended` resolves, with an error if the goroutine has failed or was stopped. */
+export async function followProducer(chan: Chan, ended: Promise<unknown>): Promise<void> {
+  const actor = chan.creator?.present as Cell | undefined
+  if (chan.producers++ === 0) chan.producerError = undefined
+  await ended.then(error => (chan.producerError ??= error))
+  if (--chan.producers === 0 && actor) await failIfAbandoned(chan, (actor.address.present as Cell | undefined) ?? actor)
+}
+
+/** Gives the readers a producer's error once no sender is left. If that is still in doubt after 22 s, logs a warning. */
+export async function failIfAbandoned(chan: Chan, actor: Cell): Promise<void> {
+  const { core, producerError: error } = chan
+  if (error === undefined || actor.extra?.run !== undefined || !isLeftOpen(chan, error)) return
+  for (let pauseMs = 1, lastTurn: number | undefined; pauseMs < 20_000; pauseMs *= 4) {
+    const kept = await (searches.get(actor) ?? searches.set(actor, searchSoon(actor, core)).get(actor)!)
+    if (kept.has(chan) || !isLeftOpen(chan, error)) return
+    lastTurn ??= actor.turns // Only the turns so far can have the channel in a variable.
+    const isBusy = hasWorkUnderWay(actor) || openTurns(actor).some(({ serial }) => serial <= lastTurn!)
+    const mayHold = isBusy || kept.has('unknown') || chan.hiddenSender || !['running', 'moved'].includes(actor.status)
+    const isInDoubt = chan.hiddenSender === 'remote' || (mayHold && actor.status !== 'stopped')
+    if (!isInDoubt) return chan.ensureStream().producerCut(error)
+    await core.sleep(pauseMs)
+  }
+  // A select has other ways to end. If the home is elsewhere, a reader that has stopped the task may have left.
+  const isAwaited = chan.home && [...chan.home.receivers].some(({ local, claimAt }) => !local && claimAt < 0)
+  if ((isAwaited ?? !(error instanceof ActorStopped)) && isLeftOpen(chan, error))
+    core.stateChecks.warnOnce(
+      actor,
+      `a goroutine of '${actor.address.protocol.name}' has left a channel open; ${ADVICE}`,
+    )
+}
+
+function isLeftOpen({ creator, closed, producers, producerError, stream, core }: Chan, error: unknown): boolean {
+  // The end of a node or system has its own rules (sides.ts).
+  if (closed || !creator || core.phase.isRetired || core.phase.isStopping || core.phase.isStoppingAll) return false
+  return producers === 0 && producerError === error && !stream?.status.failure && stream?.status.readers !== 0
+}
+
+/** The streams of an actor that fail together share one search. */
+const searches = new WeakMap<Cell, ReturnType<typeof searchSoon>>()
+/** Finds the channels that an actor keeps. A callback on `task.done` gets the time to close its channel first. */
+async function searchSoon(cell: Cell, core: Chan['core']): Promise<Set<Chan | 'unknown'>> {
+  await core.sleep(1)
+  searches.delete(cell)
+  const [{ extra, state }, found] = [cell, new Set<Chan | 'unknown'>()]
+  if (cell.status === 'stopped' && !(extra?.as && selfStopped.has(cell))) return found // An idle key hands its state on.
+  const timers = Array.from(extra?.timers?.values() ?? [], timer => timer.data()[2])
+  objectsIn([state, timers, extra?.supervisor?.toWire().map(([, { spec }]) => spec)], instance => {
+    if (holdsNoEnd(instance) || (instance as Partial<End>)[serializerKey]?.tag === 'troupe task') return undefined
+    found.add(instance instanceof End ? End.chanOf(instance) : 'unknown') // Private fields may hold a sender.
+    return Object.getOwnPropertyDescriptors(instance)
   })
+  return found
 }
 
 /** Returns the channels whose senders occur in a plain-data state. */

@@ -15,6 +15,7 @@ export interface ChannelThread extends MessagingThread {
   readonly channels: Channels
   readonly claims: Claims
   readonly deadLetters: DeadLetters
+  readonly stateChecks: MessagingThread['stateChecks'] & { warnOnce(cell: Cell, text: string): void }
   /** `kinds` is the number of class instances in the last copied value, including refs and channel ends. */
   readonly copied: MessagingThread['copied'] & { readonly kinds: number }
   /** Calls `run` after `ms` milliseconds. Returns a function that cancels the call. */

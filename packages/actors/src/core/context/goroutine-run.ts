@@ -14,7 +14,6 @@ import { type BehaviorValue, body } from '../behaviors/definition.ts'
 import { toRefusal } from '../values/declared-refusals.ts'
 import type { Cell } from '../turns/cell.ts'
 import { Channel, End, producerDied, Sender } from '../channels/ends.ts'
-import { releaseSenders } from '../channels/kept-senders.ts'
 import { isReaderLeft } from '../channels/stream.ts'
 import { CLOSE_GRACE_MS } from '../supervision/shutdown.ts'
 import {
@@ -191,7 +190,6 @@ export class GoroutineRunner {
           this.#failCutStreams()
           producerDied(senders, error)
         }
-        releaseSenders(cell, senders)
         this.#onBodyEnded(error, value)
       },
       Infinity,

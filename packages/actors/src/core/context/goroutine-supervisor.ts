@@ -11,7 +11,9 @@ import { ActorRef } from '../actors/ref.ts'
 import { findSourceToHost } from '../behaviors/by-name.ts'
 import { allDefined, type BehaviorValue, body, source } from '../behaviors/definition.ts'
 import { withoutQuery } from '../behaviors/evaluations.ts'
+import type { Chan } from '../channels/channel.ts'
 import { type Channel, End } from '../channels/ends.ts'
+import { failIfAbandoned } from '../channels/kept-senders.ts'
 import type { Outcome } from '../channels/stream.ts'
 import { ActorFault, ActorStopped, InvalidCall, SystemClosed } from '../errors.ts'
 import { hasEarlierGoroutines, originOfCall, takeEarlierGoroutine } from '../supervision/started-goroutines.ts'
@@ -55,6 +57,7 @@ export class SupervisedEntry {
   /** True while no run may start, because the actor has just arrived or is about to go. */
   isHeld = false
   failures: Restarts = []
+  streams: Chan[] = []
   cancelBackoff: (() => void) | undefined = undefined
   /** Set if a task waits. Resolves with undefined if the actor moves away first. */
   awaited: PromiseWithResolvers<Outcome | undefined> | undefined = undefined
@@ -199,7 +202,8 @@ export class GoroutineSupervisor {
         closeMailbox(data.mailbox!)
         data.mailbox = newMailbox(cell)
       }
-      const { address } = core.spawning.goroutine(cell, code, [...spec[1], data.mailbox], {})
+      const { address, streams } = core.spawning.goroutine(cell, code, [...spec[1], data.mailbox], {})
+      entry.streams = streams
       const runner = core.directory.at(address)!.extra!.run as GoroutineRunner
       runner.supervised = entry
       data.run = new ActorRef(address, undefined)
@@ -263,6 +267,10 @@ export class GoroutineSupervisor {
     if (data.outcome !== undefined) return
     entry.data = { outcome: outcome ?? stoppedOutcome(this.#cell.address, name), isStopped: data.isStopped }
     entry.cancelBackoff?.()
+    for (const chan of entry.streams.splice(0)) {
+      if (entry.awaited !== undefined || data.isStopped) chan.hiddenSender ??= 'creator'
+      void failIfAbandoned(chan, this.#cell)
+    }
     entry.awaited?.resolve(entry.data.outcome)
     // A run that is about to be stopped must not take this for the end of its input.
     if (!isDeparted(this.#cell)) void Promise.resolve(data.mailbox!).then(closeMailbox)

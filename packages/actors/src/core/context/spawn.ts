@@ -43,6 +43,10 @@ import { free } from '../buffers.ts'
 import { setStatus } from '../turns/status.ts'
 import { type AdoptionAnswer, dismissReaders } from './goroutine-adoption.ts'
 import { GoroutineSupervisor } from './goroutine-supervisor.ts'
+import type { Chan } from '../channels/channel.ts'
+import { collectStreams } from '../channels/ends.ts'
+import { followProducer } from '../channels/kept-senders.ts'
+import { reasonOf } from './task.ts'
 
 export interface SpawnOptions {
   /** The thread to run the actor on. By default, the parent's thread, or the least loaded one. */
@@ -81,6 +85,7 @@ interface Started {
   readonly address: Address
   readonly outcome: Promise<unknown>
 }
+export type StartedGoroutine = Started & { readonly streams: Chan[] }
 
 /**
  * The arguments of a spawn on another thread. Values that may contain instances of user classes are sent as encoded
@@ -195,18 +200,24 @@ export class Spawning {
     init: unknown[],
     options: SpawnOptions,
     anchor?: Address,
-  ): { address: Address; outcome: Promise<unknown> } {
+  ): StartedGoroutine {
     const behavior = this.#core.upgrades.newest(known)
     const run = by?.extra?.run
     const parent = anchor ?? (run === undefined || run.supervised !== undefined ? by?.address : by!.parent)
     // Without a parent, only an owner tells a leaving node that the goroutine works for another node's program.
     const isForOtherNode = parent === undefined && by !== undefined && by.address.birth >= FIRST_REMOTE_THREAD
     const owner = (anchor ?? run?.supervised) === undefined && !isForOtherNode ? run?.owner : by && ownerOf(by)
-    const started = this.#spawn({ call: 'go', behavior, init, options, by, parent, owner })
-    const { address, outcome } = started
+    const request: SpawnRequest = { call: 'go', behavior, init, options, by, parent, owner }
+    const [{ address, outcome }, streams] = collectStreams(() => this.#spawn(request))
+    for (const chan of streams) {
+      const runner = this.#core.directory.at(address)?.extra!.run as GoroutineRunner | undefined
+      const ended = outcome.then(() => runner?.stopped).catch((error: unknown) => reasonOf(this.#core, address, error))
+      if (runner === undefined) chan.hiddenSender = 'remote'
+      void followProducer(chan, ended)
+    }
     if (by === undefined && options.on === undefined)
       this.goroutines.add(address.home, address.protocol.number, outcome)
-    if (parent === undefined) return started
+    if (parent === undefined) return { address, outcome, streams }
     const { directory, calls } = this.#core
     const child = directory.at(address)
     const parentCell = directory.at(parent)
@@ -224,7 +235,7 @@ export class Spawning {
       calls.childStarted(parent, address)
       outcome.then(forget, forget)
     }
-    return started
+    return { address, outcome, streams }
   }
 
   restoreSupervisor(cell: Cell, wire: unknown): void {

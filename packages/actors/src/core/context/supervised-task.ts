@@ -5,7 +5,7 @@
 import { flush } from '../actors/gate.ts'
 import { ActorRef } from '../actors/ref.ts'
 import { checkOptionKeys } from '../behaviors/definition.ts'
-import type { Channel, Sender } from '../channels/ends.ts'
+import { type Channel, collectStreams, type Sender } from '../channels/ends.ts'
 import type { Outcome } from '../channels/stream.ts'
 import { InvalidCall, SystemClosed } from '../errors.ts'
 import { awaited } from '../keep-alive.ts'
@@ -49,7 +49,7 @@ export function goSupervised({ cell }: ScopeOwner, call: unknown, options: unkno
   if (actor?.extra?.run !== undefined) throw new InvalidCall(NEEDS_ACTOR)
   const { goroutine } = call
   core.checkEarlyReply?.(cell, 'go', call.args)
-  const args = core.copyFor(call.args, actor, `${goroutine.name}: arguments`) as unknown[]
+  const [args] = collectStreams(() => core.copyFor(call.args, actor, `${goroutine.name}: arguments`) as unknown[])
   const spec = [goroutine.name, args, restart === true, fileOf(goroutine)] as const
   if (actor === cell || actor?.status === 'running') {
     const entry = GoroutineSupervisor.of(actor).declare(name, spec, goroutine, cell.turn?.method.name === 'started')

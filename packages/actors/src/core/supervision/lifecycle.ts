@@ -10,7 +10,7 @@
 // - `stopped` is reached once. Watchers, and callers that wait for a start, a stop or room, are notified by then.
 import { inMessage } from '../actors/display-names.ts'
 import { noteCutHolder } from '../channels/holders.ts'
-import { failDroppedSenders, failStoppedStreams } from '../channels/kept-senders.ts'
+import { failDroppedSenders } from '../channels/kept-senders.ts'
 import { isReaderLeft } from '../channels/stream.ts'
 import { takeHarmless } from '../actors/harmless-rejections.ts'
 import { type Cell, NO_STATE } from '../turns/cell.ts'
@@ -579,7 +579,6 @@ function finishStopping(cell: Cell, why: 'stopped' | 'faulted', error: TroupeErr
   if (rare?.deferredReleases !== undefined) runReleases(cell)
   setStatus(cell, 'stopped')
   failDroppedSenders(cell, cell.state === NO_STATE ? extra?.previousState : cell.state)
-  if (extra !== undefined) failStoppedStreams(cell)
   turns.endContext(cell)
   extra?.feed?.end()
   core.removed(cell)

@@ -18,10 +18,8 @@ export interface SupervisionThread extends ChannelThread {
   readonly closeStages: CloseStages
   /** Refuses new actors from now on. Resolves when the last actor has stopped. */
   lastStopped(): Promise<void>
-  sleep(ms: number): Promise<void>
   /** Set while a drain or an upgrade collects the work that is cut on this thread. */
   cuts: Cut[] | undefined
-  readonly stateChecks: ChannelThread['stateChecks'] & { warnOnce(cell: Cell, text: string): void }
   readonly offloads: {
     /** Closes the resources of the threads that run such functions. */
     closeResources(withinMs: number): Promise<void>

@@ -127,7 +127,7 @@ interface Body {
 /** An actor's goroutines that have a `localName` (core/context/goroutine-supervisor.ts). */
 interface Supervisor {
   readonly hasWork: boolean
-  toWire(): unknown
+  toWire(): [name: string, { readonly spec?: unknown }][]
   /** Starts no more runs, until the actor has run `started` again. */
   hold(): void
   onArrived(): void

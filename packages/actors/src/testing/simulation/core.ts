@@ -17,11 +17,10 @@ import type { Cell } from '../../core/turns/cell.ts'
 import type { Context } from '../../core/context/context.ts'
 import { Core } from '../../core/thread/core.ts'
 import { GoContext } from '../../core/context/go-context.ts'
-import type { GoroutineValue } from '../../core/context/goroutine.ts'
 import { Names } from '../../core/cluster/names.ts'
 import { SystemClosed } from '../../core/errors.ts'
 import type { SystemLimits } from '../../core/platform.ts'
-import { type RootSpawnOptions, Spawning, type SpawnOptions } from '../../core/context/spawn.ts'
+import { type RootSpawnOptions, Spawning, type SpawnOptions, type StartedGoroutine } from '../../core/context/spawn.ts'
 import type { Turn } from '../../core/turns/turn.ts'
 import { brief, isUsersActor, placeOf } from './story.ts'
 import type { SimThread } from './thread.ts'
@@ -119,14 +118,8 @@ class SimSpawning extends Spawning {
     const started = isUsers ? disturber.spawn(this.#thread, options, start) : start(options)
     return trackWait(`the start of '${String(behavior?.name)}'`, started)
   }
-  override goroutine(
-    by: Cell | undefined,
-    behavior: GoroutineValue,
-    init: unknown[],
-    options: SpawnOptions,
-    anchor?: Address,
-  ): { address: Address; outcome: Promise<unknown> } {
-    return super.goroutine(by, this.#simulated(behavior), init, options, anchor)
+  override goroutine(...[by, behavior, ...rest]: Parameters<Spawning['goroutine']>): StartedGoroutine {
+    return super.goroutine(by, this.#simulated(behavior), ...rest)
   }
   #simulated<B extends BehaviorValue>(behavior: B): B {
     return this.#behaviors.simulated(this.#core.upgrades.newest(behavior))
