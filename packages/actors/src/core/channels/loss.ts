@@ -35,7 +35,6 @@ export function applyLoss(channels: Channels, entry: ChannelEntry, thread: numbe
     const hasForwarded = underWay && entry.formers.includes(thread)
     if (hasForwarded && !hasLeft) return breakHome(channels, entry, home, thread)
     if (hasForwarded) awaitForwarded(channels, entry, thread)
-    if (thread < FIRST_REMOTE_THREAD) writeOffTries(home)
     return losePeers(home, thread)
   }
   if (homeThread === thread) {
@@ -106,6 +105,7 @@ export function checkArrived(channels: Channels, entry: ChannelEntry, home: Home
 
 /** Unregisters a lost thread from a channel, and fails the waiters that only that thread could have served. */
 function losePeers(home: Home, thread: number): void {
+  if (thread < FIRST_REMOTE_THREAD) writeOffTries(home)
   const peers = home.peers!
   const lostPeers = peers.all.filter(peer => peer.thread === thread)
   if (lostPeers.length === 0) return

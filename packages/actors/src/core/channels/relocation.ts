@@ -66,8 +66,9 @@ export interface ChannelState {
   readonly lostSides?: number
   /** Within a process: `noSender` and `noReceiver` of the home. */
   readonly errors?: readonly (PackedError | undefined)[]
-  /** Within a process: `known` of the home's Room, if it has a gauge. */
+  /** Within a process: `known` and `isInexact` of the home's Room, if it has a gauge. */
   readonly knownSlots?: number
+  readonly isInexact?: boolean
   readonly isShared?: boolean
   readonly stream?: StreamStatus
 }
@@ -129,7 +130,7 @@ export function ship(home: Home, { values, sent, peers, entry }: Packing, proxy:
     departures: { strayEnds, departedSides, survivingSides, doubtedSides },
     ...(proxy && { errors: [home.noSender, home.noReceiver].map(error => error && packError(error)) }),
     isShared: home.chan.isShared === true,
-    ...(proxy && home.room?.gauge && { knownSlots: home.room.known }),
+    ...(proxy && home.room?.gauge && { knownSlots: home.room.known, isInexact: home.room.isInexact }),
     ...(home.chan.stream && { stream: home.chan.stream.status }),
   }
 }
@@ -194,6 +195,7 @@ export function unpack(chan: Chan, shipped: ChannelState, proxy: Proxy | undefin
   Object.assign(home.peers, shipped.departures)
   if (proxy !== undefined) home.peers.absorbProxy(proxy)
   home.room = roomOf(home, shipped.knownSlots)
+  if (home.room !== undefined) home.room.isInexact = shipped.isInexact === true
   enqueueWaiters(home, home.senders, shipped.senders)
   enqueueWaiters(home, home.receivers, shipped.receivers)
   return home

@@ -8,6 +8,7 @@
 // - A value that `trySend` has accepted enters the buffer, within that bound. So a close waits for those on their way.
 // - A thread that goes by reports gets one whenever its room has changed, ahead of whatever that change causes.
 import { PUT_BY_GAUGE, REVOKE, ROOM } from '../frames/channel-frame.ts'
+import { FIRST_REMOTE_THREAD } from '../platform.ts'
 import { Gauge, wrapped } from './gauge.ts'
 import type { Home } from './home.ts'
 import type { ChannelPeer } from './peers.ts'
@@ -27,6 +28,8 @@ export class Room {
   known: number
   /** True if some peer goes by reports. */
   isWatched: boolean
+  /** True after a write-off. `known` may then include values that surviving threads still have on their way. */
+  isInexact = false
 
   /** `known` is given if the home has come from another thread of this process, and so has a gauge already. */
   constructor(home: Home, known: number | undefined) {
@@ -92,21 +95,26 @@ export class Room {
   }
   /** Frees the slots whose values are on their way, because a thread that may have taken them is lost. */
   writeOff(): void {
+    this.isInexact ||= this.#inTransit > 0
     this.known = wrapped(this.known + this.#inTransit)
+    if (this.#home.state === 'closing') this.close()
   }
 
-  /** Stops all tries. Each thread that goes by reports answers the REVOKE behind its last value. */
+  /** Stops all tries. Each thread whose values the gauge does not count answers the REVOKE behind its last value. */
   close(): void {
     const { core, chan, peers } = this.#home
     this.gauge?.close()
     for (const peer of peers!.all) {
-      if (!peer.watchesRoom || peer.revoking || peer === peers!.formerProxy) continue
+      if (!this.#isUncounted(peer) || peer.revoking || peer === peers!.formerProxy) continue
       peer.revoking = true
       core.channels.sendToPeer(peer.thread, chan.key!, REVOKE, 0, 0, peer.incarnation)
     }
   }
   /** After `close`: true if a value may still come. */
   get awaitsValues(): boolean {
-    return this.#inTransit > 0 || this.#home.peers!.all.some(peer => peer.watchesRoom && peer.revoking)
+    return this.#inTransit > 0 || this.#home.peers!.all.some(peer => this.#isUncounted(peer) && peer.revoking)
+  }
+  #isUncounted({ watchesRoom, thread }: ChannelPeer): boolean {
+    return watchesRoom || (this.isInexact && thread < FIRST_REMOTE_THREAD)
   }
 }
