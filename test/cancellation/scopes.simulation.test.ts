@@ -280,3 +280,46 @@ test.for([0, 3, 15_000])('a request to end is not lost if the actor moves %i ms 
     expect(sim.waiting().filter(line => line.startsWith('goroutine root'))).toHaveLength(1)
   }),
 )
+
+const mirrors = behavior(import.meta, {
+  name: 'mirrors',
+  state: () => ({}),
+  handlers: {
+    async load(ctx) {
+      const download = (): Promise<unknown> => select({ done: after(HOUR_MS) }, { signal: ctx.signal })
+      await (fastestDownload ??= Promise.any([Promise.reject(new Error('offline')), download()]))
+    },
+  },
+  options: { load: { cancellable: true, interleave: true } },
+})
+let fastestDownload: Promise<unknown> | undefined
+
+test('a cancellation that fails a shared Promise.any restarts no actor', () =>
+  staged(async sim => {
+    const ref = await sim.spawn(mirrors)
+    await Promise.allSettled([ref.with({ deadline: 200 }).ask.load(), ref.ask.load()])
+    await sim.sleep(200)
+    expect(new Set(notes)).toEqual(new Set(['resume']))
+  }))
+
+const janitor = behavior(import.meta, {
+  name: 'janitor',
+  state: () => ({}),
+  handlers: {
+    begin(ctx, locks: Plan['locks']) {
+      const cleanUp = (): Promise<unknown> => mutex(locks, 'files').using(() => notes.push('cleaned up'))
+      ctx.signal.addEventListener('abort', () => void cleanUp().catch(() => {}))
+      ctx.pipe(pause(HOUR_MS), 'ended')
+    },
+    ended(_ctx, _result: unknown) {},
+  },
+})
+
+test('a listener of ctx.signal gets a lock after a move has cut piped work', () =>
+  staged(async sim => {
+    const ref = await sim.spawn(janitor, undefined, { on: thread(0) })
+    await ref.ask.begin(await sim.spawn(lockServer))
+    await ref.move(thread(1))
+    await sim.sleep(500)
+    expect(notes).toContain('cleaned up')
+  }))

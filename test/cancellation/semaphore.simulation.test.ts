@@ -1,13 +1,13 @@
 // A channel that serves as a semaphore gets all its slots back from cancelled code, whenever that is cancelled. A channel
 // that holds jobs loses none to it.
-import { after, behavior, type Channel, goroutine, node, select, thread } from '@troupe/actors'
+import { after, behavior, type Channel, goroutine, node, select, thread, trySelect } from '@troupe/actors'
 import { simulateNodes, type Simulation } from '@troupe/actors/testing'
 import { describe, expect, test } from 'vitest'
 
 const SLOTS = 3
 const STEP_MS = 200
 const ignore = (): void => {}
-const step = (signal?: AbortSignal): Promise<unknown> => select({ done: after(STEP_MS) }, { signal })
+const step = (signal?: AbortSignal): Promise<unknown> => select({ done: after(STEP_MS) }, signal && { signal })
 const simulate = (play: (sim: Simulation) => Promise<void>): Promise<void> =>
   simulateNodes(1, cluster => play(cluster.system('a')), { nodes: 2, threads: 1 })
 
@@ -34,6 +34,16 @@ const USES: Record<string, (slots: Channel<unknown>, signal: AbortSignal) => Pro
   'a slot from trySend': async (slots, signal) => {
     if (slots.trySend(1)) await step(signal).finally((): unknown => slots.receive())
   },
+  'a slot from trySend for each round': async slots => {
+    for (let round = 0; round < 20 && slots.trySend(1); round++) await step().finally((): unknown => slots.receive())
+  },
+  'a slot from trySelect': async slots => {
+    if (trySelect({ slot: slots.sending(1) })) await step().finally((): unknown => slots.receive())
+  },
+}
+const TAKES = {
+  tryReceive: (jobs: Channel<unknown>) => jobs.tryReceive(),
+  trySelect: (jobs: Channel<unknown>) => trySelect({ job: jobs.receiving() }),
 }
 const user = goroutine(import.meta, 'user', async (ctx, use: string, slots: Channel<unknown>) => {
   await USES[use]!(slots, ctx.signal)
@@ -43,9 +53,17 @@ const desk = behavior(import.meta, {
   state: () => ({}),
   handlers: {
     use: async (ctx, use: string, slots: Channel<unknown>) => void (await USES[use]!(slots, ctx.signal)),
+    async fanOut(_ctx, slots: Channel<unknown>, values: unknown[]) {
+      await Promise.allSettled(values.map(value => withSlot(slots, value)))
+    },
+    async poll(_ctx, take: keyof typeof TAKES, channel: Channel<unknown>, sendsFirst: boolean) {
+      if (sendsFirst) await channel.send(null)
+      await step()
+      TAKES[take](channel)
+    },
     ping: () => 'pong',
   },
-  options: { use: { cancellable: true } },
+  options: { use: { cancellable: true }, fanOut: { cancellable: true }, poll: { cancellable: true } },
 })
 const crawler = goroutine(import.meta, 'crawler', async (ctx, pages: Channel<string>, links: string[]) => {
   for (;;) {
@@ -83,6 +101,15 @@ describe.for([thread(0), thread(1), node('b')])('on %j', on => {
     )
   })
 
+  test('a cancelled handler frees slots that have different values', () =>
+    simulate(async sim => {
+      const slots = sim.channel<unknown>({ capacity: SLOTS })
+      const ref = await sim.spawn(desk, undefined, { on })
+      await Promise.allSettled([ref.with({ deadline: STEP_MS / 2 }).ask.fanOut(slots, [{}, {}, 'a', 'b', 'c'])])
+      await ref.ask.ping()
+      expect(await valuesIn(slots)).toEqual([])
+    }))
+
   test.for(['the caller', 'itself'])('a stopped crawler takes no more pages from a queue that %s has filled', filler =>
     simulate(async sim => {
       const pages = sim.channel<string>({ capacity: 10 })
@@ -95,3 +122,31 @@ describe.for([thread(0), thread(1), node('b')])('on %j', on => {
     }),
   )
 })
+
+test.for(['tryReceive', 'trySelect'] as const)('%s in a cancelled handler frees its slot, but takes no job', take =>
+  simulate(async sim => {
+    const [jobs, slots] = [sim.channel<unknown>({ capacity: 1 }), sim.channel<unknown>({ capacity: 1 })]
+    const ref = await sim.spawn(desk, undefined, { on: thread(0) })
+    await jobs.send('job')
+    for (const channel of [jobs, slots]) {
+      await Promise.allSettled([ref.with({ deadline: STEP_MS / 2 }).ask.poll(take, channel, channel === slots)])
+      await ref.ask.ping()
+    }
+    expect([await valuesIn(jobs), await valuesIn(slots)]).toEqual([['job'], []])
+  }),
+)
+
+test.for(['goroutine', 'handler'])('a cancelled %s whose value another reader took does not wait for a job', kind =>
+  simulate(async sim => {
+    const [jobs, on] = [sim.channel<unknown>({ capacity: 1 }), thread(0)]
+    const ref = await sim.spawn(desk, undefined, { on })
+    const task = kind === 'goroutine' ? sim.go(user('one slot', jobs), { on }) : undefined
+    if (task === undefined) void Promise.allSettled([ref.with({ deadline: STEP_MS / 2 }).ask.use('one slot', jobs)])
+    await jobs.receive()
+    await sim.sleep(STEP_MS / 2)
+    void task?.stop()
+    await sim.sleep(STEP_MS)
+    await jobs.send('job')
+    expect(await valuesIn(jobs)).toEqual(['job'])
+  }),
+)

@@ -187,9 +187,16 @@ export class Chan {
 
   trySend(value: unknown, owner: Cell | undefined): boolean {
     checkNotStopped(owner)
-    const sent = this.sendNow(value, 'trySend', owner)
+    const sent = this.trySendInScope(value, owner)
     if (!sent) this.proxy?.missed(true)
-    else if (owner !== undefined && !this.isQueue) cancellableScopeOf(owner)?.noteSend(this, value)
+    return sent
+  }
+  /** Tries a send that may take a slot of a semaphore, for `trySend` and `trySelect`. */
+  trySendInScope(value: unknown, owner: Cell | undefined): boolean {
+    const scope = owner === undefined || this.isQueue ? undefined : cancellableScopeOf(owner)
+    scope?.checkTry(this, true)
+    const sent = this.sendNow(value, 'trySend', owner)
+    if (sent) scope?.noteSend(this, value)
     return sent
   }
 
@@ -229,9 +236,10 @@ export class Chan {
   }
 
   /** Receives a value, or the end, if this thread knows it to be there. Otherwise returns undefined. */
-  receiveNow(owner: Cell | undefined): Received | undefined {
+  receiveNow(owner: Cell | undefined, isTry = false): Received | undefined {
     const { home } = this
     if (home === undefined) return this.proxy!.readiness?.isDrained ? this.#received(DRAINED, owner) : undefined
+    if (isTry && owner?.loaded?.hasCancellable === true) cancellationOf(owner)?.scope.checkTry(this, false)
     home.received++
     home.noReceiver = undefined
     const value = home.get(true)
@@ -242,7 +250,10 @@ export class Chan {
     checkNotStopped(owner)
     if (this.broken !== undefined && !this.proxy?.readiness?.isDrained) throw this.broken
     if (this.broken === undefined) this.proxy?.missed(false)
-    return this.receiveNow(owner)
+    return this.receiveNow(owner, true)
+  }
+  get isKnownEmpty(): boolean {
+    return this.home?.buffer.count === 0 && this.home.peers?.hasOwnFramesInTransit !== true
   }
 
   #received(value: HeldValue, owner: Cell | undefined): Received {

@@ -41,8 +41,13 @@ export function cutContext(cell: Cell): void {
   extra!.waits?.abandonRunsAndLocks(movedOnError)
   context?.cut()
   // A piped producer takes nothing from others, so its sends may go on. But `started` would begin a second one.
+  const keepsSends = pipes.length > 0 && !record!.isBegunByStarted
   const waits = kinds.length === 0 ? undefined : extra!.waits
-  const abandoned = waits?.abandon(movedOnError(), pipes.length > 0 && !record!.isBegunByStarted)
+  // A lock request that is listed now comes from a listener of the signal, which cleans up.
+  const abandoned = waits?.abandon(
+    movedOnError(),
+    ({ kind, sends }) => kind === 'lock' || (keepsSends && sends === true),
+  )
   const ruled = (atMove: string): WorkKind[] => kinds.filter(kind => WORK_RULES[kind].atMove === atMove)
   const cut = ruled('cut').filter(kind => kind !== 'channel wait' || abandoned)
   if (cut.length > 0) context?.noteInterrupted()

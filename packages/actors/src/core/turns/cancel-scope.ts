@@ -104,9 +104,9 @@ export class CancelScope {
     this.#hasWaitEnded ||= !isRunOrLock(wait)
     return true
   }
-  /** Ends all waits for good, or all but plain sends. Returns true if that has cut a channel operation or a group. */
-  abandon(error: Error, keepsSends = false): boolean {
-    const waits = [...this].filter(wait => !keepsSends || wait.sends !== true)
+  /** Ends all waits for good, except those that it `keeps`. Returns true if it has cut a channel wait or a group. */
+  abandon(error: Error, keeps?: (wait: WaitNode) => boolean): boolean {
+    const waits = [...this].filter(wait => keeps?.(wait) !== true)
     for (const wait of waits) wait.abandon(error)
     this.#cancellation?.clearTimer?.()
     return waits.some(isChannelOrGroup)
@@ -195,6 +195,7 @@ export class CancelScope {
       return void this.noteSend(chan!, value)
     }
     if (operation !== 'take') return !isPending || this.#sparesSleep(operation.sleepMs) ? undefined : this.#refuse()
+    if (isPending && chan?.isKnownEmpty === true) return this.#refuse()
     const freesSlot = chan !== undefined && this.#slotsIn(chan)?.free(chan, isPending) === true
     if (!isPending) return undefined
     if (!freesSlot) return this.#refuse()
@@ -202,8 +203,15 @@ export class CancelScope {
     if (this.#parent === undefined) this.#spareOnce(chan)
     return undefined
   }
+  /** Throws if a pending cancellation refuses a send or receive that does not wait. */
+  checkTry(chan: CountedChannel, sends: boolean): void {
+    if (!this.isPending || (sends ? !this.#slots?.isNextRound(chan) : this.#slotsIn(chan)?.free(chan, true))) return
+    if (this.#parent === undefined) this.noteReported()
+    throw this.#cancellation!.reason
+  }
   noteSend(chan: CountedChannel, value: unknown): void {
-    this.#slotsIn(chan)?.noteSend(chan, value, this.#first !== undefined)
+    // A turn cannot discard its cancellation to free its slots, so their values may differ.
+    this.#slotsIn(chan)?.noteSend(chan, this.#parent === undefined ? value : null, this.#first !== undefined)
   }
   #slotsIn({ isQueue }: CountedChannel): HeldSlots | undefined {
     return isQueue ? undefined : (this.#slots ??= new HeldSlots())

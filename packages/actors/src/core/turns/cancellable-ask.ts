@@ -30,6 +30,7 @@ export const isCancellation = (error: unknown): boolean => hasCause(error, cause
  */
 export function isCausedByCancellation(error: unknown): boolean {
   return hasCause(error, cause => {
+    if (cause instanceof AggregateError) return cause.errors.some(isCausedByCancellation)
     if (cause instanceof Aborted) return cause.message.endsWith(CALLER_ABORTED)
     if (cause instanceof Expired) return cause.message.endsWith(CALLER_EXPIRED) || hasInheritedDeadline(cause)
     return cause instanceof ActorStopped && cause.method === 'body' && !isCut(cause)

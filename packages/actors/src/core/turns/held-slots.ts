@@ -1,10 +1,13 @@
 // Counts the slots that a goroutine or a cancellable turn holds in channels that serve as semaphores: it sends to take a
 // slot, and receives to free it. Cancelled code takes no more work from a channel, but it must still free its slots.
 //
-// Invariant: code frees no slot in a queue, nor in a channel in which it has had different values at once. Those may be jobs.
+// Invariant: code frees no slot in a queue. Nor does a goroutine that has had different values in the channel at once,
+// because those may be jobs.
 
 export interface CountedChannel {
   readonly capacity: number
+  /** True if the buffer is on this thread and empty, so that nobody holds a slot. */
+  readonly isKnownEmpty: boolean
   /** True once the channel is known to be no semaphore. Its operations are then no longer counted. */
   isQueue: boolean
 }
