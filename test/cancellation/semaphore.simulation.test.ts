@@ -45,6 +45,33 @@ const TAKES = {
   tryReceive: (jobs: Channel<unknown>) => jobs.tryReceive(),
   trySelect: (jobs: Channel<unknown>) => trySelect({ job: jobs.receiving() }),
 }
+const contender = behavior(import.meta, {
+  name: 'contender',
+  state: () => ({}),
+  handlers: {
+    async loop(_ctx, slots: Channel<unknown>) {
+      for (;;) {
+        await slots.send(1)
+        await slots.receive()
+        await select({ done: after(0.5) })
+      }
+    },
+    async choose(ctx, slots: Channel<unknown>) {
+      await select({ quit: ctx.channel().receiving(), slot: slots.sending(1) })
+      await step().finally((): unknown => slots.receive())
+    },
+    async requeue(_ctx, jobs: Channel<unknown>) {
+      await step()
+      await jobs.send('returned')
+      await jobs.receive()
+    },
+  },
+  options: { loop: { cancellable: true }, choose: { cancellable: true }, requeue: { cancellable: true } },
+})
+const borrower = goroutine(import.meta, 'borrower', async (_ctx, pool: Channel<string>) => {
+  await pool.send('connection')
+  for (; ; await step()) await pool.send((await pool.receive()).value!)
+})
 const user = goroutine(import.meta, 'user', async (ctx, use: string, slots: Channel<unknown>) => {
   await USES[use]!(slots, ctx.signal)
 })
@@ -108,6 +135,40 @@ describe.for([thread(0), thread(1), node('b')])('on %j', on => {
       await Promise.allSettled([ref.with({ deadline: STEP_MS / 2 }).ask.fanOut(slots, [{}, {}, 'a', 'b', 'c'])])
       await ref.ask.ping()
       expect(await valuesIn(slots)).toEqual([])
+    }))
+
+  test('handlers leave no slot taken if they are cancelled during a send or a receive', () =>
+    simulate(async sim => {
+      const refs = await Promise.all([1, 2, 3].map(() => sim.spawn(contender, undefined, { on })))
+      for (let round = 0; round < 20; round++) {
+        const slots = sim.channel<unknown>({ capacity: 2 })
+        const asks = refs.map(ref => ref.with({ deadline: 10 + round * 0.3 }).ask.loop(slots))
+        await Promise.allSettled([...asks, sim.sleep(STEP_MS)])
+        expect(await valuesIn(slots)).toEqual([])
+      }
+    }))
+  const impatient = async (sim: Simulation) =>
+    (await sim.spawn(contender, undefined, { on })).with({ deadline: STEP_MS / 2 }).ask
+  test('a cancelled handler frees a slot that it has taken in a select', () =>
+    simulate(async sim => {
+      const slots = sim.channel<unknown>({ capacity: 1 })
+      await Promise.allSettled([(await impatient(sim)).choose(slots), sim.sleep(2 * STEP_MS)])
+      expect(await valuesIn(slots)).toEqual([])
+    }))
+  test('a cancelled handler whose value a reader has taken does not wait for the next job', () =>
+    simulate(async sim => {
+      const jobs = sim.channel<unknown>({ capacity: 1 })
+      await Promise.allSettled([jobs.receive(), (await impatient(sim)).requeue(jobs), sim.sleep(2 * STEP_MS)])
+      await Promise.all([jobs.send('next'), sim.sleep(STEP_MS)])
+      expect(await valuesIn(jobs)).toEqual(['next'])
+    }))
+  test('a stopped goroutine borrows nothing more from a pool that it has filled', () =>
+    simulate(async sim => {
+      const pool = sim.channel<string>({ capacity: 1 })
+      const task = sim.go(borrower(pool), { on })
+      await sim.sleep(STEP_MS / 2)
+      await task.stop()
+      expect(await valuesIn(pool)).toEqual(['connection'])
     }))
 
   test.for(['the caller', 'itself'])('a stopped crawler takes no more pages from a queue that %s has filled', filler =>

@@ -57,7 +57,7 @@ export class RemoteReadiness {
     if (!this.#hasProbed) this.#send()
   }
   /** Calls `resume` when the home has handled this thread's frames so far, or is late. Returns a function to cancel. */
-  afterAnswer(resume: () => void): () => void {
+  afterAnswer(resume: () => void, isPatient = false): () => void {
     const probe = this.#send()
     const cancel = (): void => {
       this.#paused.delete(probe)
@@ -67,7 +67,7 @@ export class RemoteReadiness {
       cancel()
       resume()
     }
-    const clearTimer = this.#core.later(Math.max(0, this.#remainingMs()), finish)
+    const clearTimer = this.#core.later(isPatient ? MAX_TIMEOUT_MS : Math.max(0, this.#remainingMs()), finish)
     this.#paused.set(probe, finish)
     return cancel
   }

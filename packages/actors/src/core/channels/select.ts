@@ -23,6 +23,7 @@ import { offer, isDetached, takeOffered } from './value.ts'
 import { Alarm, type TimerNode } from '../timers.ts'
 import type { WaitNode } from '../turns/waits.ts'
 import type { ChannelThread } from './thread.ts'
+import { cancellableScopeOf } from '../turns/cancellable-ask.ts'
 import type { CancelScope } from '../turns/cancel-scope.ts'
 
 // ── the calls ────────────────────────────────────────────────────────────────────────────────────────────────
@@ -62,12 +63,21 @@ export function selectFrom(cases: Cases, options: { signal?: AbortSignal | undef
 }
 function pendingStopOf(first: ChannelCase, cases: Cases): Promise<never> | undefined {
   const { owner, sends, chan, value } = first
+  let isPlain = true
   for (const name in cases) {
     const other = cases[name]
-    // A select that receives frees a slot of a semaphore only if it can do nothing else.
-    if (other instanceof ChannelCase && other !== first && !(sends && other.sends)) return pendingStop(owner)
+    if (!(other instanceof ChannelCase) || other === first) continue
+    isPlain &&= sends && other.sends
+    noteSend(other)
   }
-  return pendingStop(owner, sends ? 'send' : 'take', chan, value)
+  if (isPlain) return pendingStop(owner, sends ? 'send' : 'take', chan, value)
+  noteSend(first)
+  // A select that receives frees a slot of a semaphore only if it can do nothing else.
+  return pendingStop(owner)
+}
+function noteSend({ owner, sends, chan, value }: ChannelCase): void {
+  const scope = sends && !chan.isQueue && owner !== undefined ? cancellableScopeOf(owner) : undefined
+  if (scope?.isPending === false) scope.noteSend(chan, value)
 }
 export function signalOf(call: string, options: { signal?: AbortSignal | undefined }): AbortSignal | undefined {
   checkOptionKeys(call, options, ['signal'])
@@ -214,7 +224,11 @@ export class Selection implements WaitNode {
     } catch (error) {
       this.#chosenBy(() => this.lose(error))
     }
-    return (this.#userPromise = this.core.noted(promise, 'a select'))
+    this.#userPromise = this.core.noted(promise, 'a select')
+    // A cancelled turn may free its slot, but must not wait for the next value if a reader has taken its own.
+    if (this.listed?.isPending === true && this.#isReceive && this.#waits[0]!.remoteSemaphore)
+      this.cancel(this.listed.reason)
+    return this.#userPromise
   }
 
   #prepare(names: readonly string[], cases: Cases): void {
@@ -380,9 +394,15 @@ export class Selection implements WaitNode {
     this.#userPromise?.catch(() => {}) // avoids an unhandled rejection if no code awaits it
     this.lose(error)
   }
-  /** Fails the select, unless a channel on another thread has chosen it already. */
+  /** Fails the select, unless a channel on another thread has chosen it already, or has a slot for it to free. */
   cancel(reason: Error): void {
-    this.#chosenBy(() => this.abandon(reason))
+    const fail = (): void => this.#chosenBy(() => this.abandon(reason))
+    const remote = this.#isReceive ? this.#waits[0]!.remoteSemaphore : undefined
+    if (remote === undefined) return fail()
+    this.#cleanups.push(remote.afterAnswer(() => (remote.mayBeReady(CAN_RECEIVE) ? this.cancel(reason) : fail()), true))
+  }
+  get #isReceive(): boolean {
+    return this.#waits.length === 1 && !this.#waits[0]!.sends
   }
 
   #end(won: object): void {

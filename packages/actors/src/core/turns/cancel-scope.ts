@@ -164,13 +164,17 @@ export class CancelScope {
     const { reason } = this.#cancellation!
     const waits = [...this].filter(({ kind }) => !keptKinds.includes(kind))
     for (const wait of waits) {
-      if (wait.sends === true) this.#slots?.free(wait.chan!, false)
       if (wait.cancel === undefined) wait.abandon(reason)
       else wait.cancel(reason)
+      if (wait.sends === true && wait.listed === undefined) this.#slots?.free(wait.chan!, false)
       this.noteSeen()
     }
     // A worker may catch the error of one job's ask or lock, and must still take no other job.
     return waits.some(({ kind, listed }) => kind !== 'ask' && kind !== 'lock' && listed === undefined)
+  }
+  /** The error for the waits of a cancelled scope. */
+  get reason(): Error {
+    return this.#cancellation!.reason
   }
   /** True if a stop has reached the goroutine's code in any way: as an error, or through its signal. */
   get isSeen(): boolean {
@@ -195,7 +199,7 @@ export class CancelScope {
       return void this.noteSend(chan!, value)
     }
     if (operation !== 'take') return !isPending || this.#sparesSleep(operation.sleepMs) ? undefined : this.#refuse()
-    if (isPending && chan?.isKnownEmpty === true) return this.#refuse()
+    if (isPending && chan !== undefined && (chan.isKnownEmpty || this.#mayBorrow(chan))) return this.#refuse()
     const freesSlot = chan !== undefined && this.#slotsIn(chan)?.free(chan, isPending) === true
     if (!isPending) return undefined
     if (!freesSlot) return this.#refuse()
@@ -207,7 +211,7 @@ export class CancelScope {
   checkTry(chan: CountedChannel, sends: boolean): void {
     if (!this.isPending || (sends ? !this.#slots?.isNextRound(chan) : this.#slotsIn(chan)?.free(chan, true))) return
     if (this.#parent === undefined) this.noteReported()
-    throw this.#cancellation!.reason
+    throw this.reason
   }
   noteSend(chan: CountedChannel, value: unknown): void {
     // A turn cannot discard its cancellation to free its slots, so their values may differ.
@@ -215,6 +219,10 @@ export class CancelScope {
   }
   #slotsIn({ isQueue }: CountedChannel): HeldSlots | undefined {
     return isQueue ? undefined : (this.#slots ??= new HeldSlots())
+  }
+  /** A goroutine that knows of no stop may be going on to borrow from a pool that it had filled itself. */
+  #mayBorrow(chan: CountedChannel): boolean {
+    return this.#slots?.holdsData(chan) === true && !this.isSeen && !this.#cancellation!.spared.has(chan)
   }
   #refuse(): Promise<never> {
     const { reason } = this.#cancellation!

@@ -45,6 +45,11 @@ export class HeldSlots {
     slots.isFreedAfterCancel = isCancelled && !slots.isMixed
     return !slots.isMixed
   }
+  /** True if the value in the channel is a string or an object, which the code may need back for its own sake. */
+  holdsData(chan: CountedChannel): boolean {
+    const value = this.#byChannel.get(chan)?.value
+    return typeof value === 'string' || Number.isNaN(value)
+  }
   /** True if a send would take a slot for the next round of a cancelled loop. */
   isNextRound(chan: CountedChannel): boolean {
     return this.#of(chan).isFreedAfterCancel
@@ -53,7 +58,7 @@ export class HeldSlots {
   #of(chan: CountedChannel): Slots {
     let slots = this.#byChannel.get(chan)
     if (slots === undefined)
-      this.#byChannel.set(chan, (slots = { count: 0, value: NaN, isMixed: false, isFreedAfterCancel: false }))
+      this.#byChannel.set(chan, (slots = { count: 0, value: null, isMixed: false, isFreedAfterCancel: false }))
     return slots
   }
 }
