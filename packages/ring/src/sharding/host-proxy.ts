@@ -7,15 +7,18 @@
 // - Messages bypass the shard, which could be lost with them. The host's delivery guarantees apply.
 // - Messages keep their order. Until the host is known they wait in this actor's mailbox, which bounds them.
 import {
+  ActorStopped,
   behavior,
   type Context,
   Expired,
   InvalidCall,
   type Later,
   MailboxFull,
+  MoveInDoubt,
   NodeLost,
   Refusal,
   refusal,
+  SystemClosed,
   ThreadLost,
 } from '@troupe/actors'
 import {
@@ -56,6 +59,11 @@ export const ONCE = 'once'
  * retries.
  */
 export const NoShard = refusal('no-shard')
+/**
+ * The errors of a lookup whose shard is gone or out of reach. The lookup is repeated, as the shard's replacement starts
+ * or finds the key's actor. A shard that was lost after a move can be reported as stopped.
+ */
+const SHARD_OUTAGES = [NodeLost, ThreadLost, ActorStopped, SystemClosed, MoveInDoubt, Expired]
 /** The delay between two attempts to get the ref of a key's replicated actor from its shard. */
 const RETRY_DELAY_MS = 20
 /** A deadline that is further away than this counts as none. */
@@ -145,10 +153,7 @@ async function findHost(ctx: Ctx): Promise<UntypedRef> {
       const ms = remainingTime(ctx)
       // the opening has given up waiting for the key's replicas, but the caller's deadline has not passed
       if (error instanceof Refusal && error.code === 'no-quorum' && ms > 0 && ms <= MAX_DEADLINE_MS) return undefined
-      // the shard was lost, possibly while starting the key's replicated actor: retry, as its replacement starts or
-      // finds it
-      if (!(error instanceof NodeLost || error instanceof ThreadLost || error instanceof Expired || NoShard.is(error)))
-        throw error
+      if (!NoShard.is(error) && !SHARD_OUTAGES.some(kind => error instanceof kind)) throw error
       retries.failed(task, error, key)
       return undefined
     }
