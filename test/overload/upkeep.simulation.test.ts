@@ -1,5 +1,5 @@
 // What the rules against overload cost a thread, and how long it reports a shortage.
-import { behavior, offload } from '@troupe/actors'
+import { behavior, offload, thread } from '@troupe/actors'
 import { persistent } from '@troupe/actors/persistent'
 import { simulate, type Simulation } from '@troupe/actors/testing'
 import { sharded } from '@troupe/ring'
@@ -39,6 +39,23 @@ test('a shortage is reported for ten seconds', () =>
     await sim.sleep(2_000)
     expect(shedder.shortage).toBeUndefined()
   }))
+
+test.for([1, 2, 3])('asks that wake an idle thread cause no backlog: seed %i', seed =>
+  simulate(
+    seed,
+    async sim => {
+      const one = await sim.spawn(clerk, undefined, { on: thread(1) })
+      for (const tells of [0, 1, 0, 1]) {
+        await sim.sleep(60_000)
+        if (tells > 0) one.tell.write(1)
+        await Promise.all(Array.from({ length: 5 }, () => one.ask.write(1)))
+        await sim.sleep(100)
+        expect(receiver(sim).core.shedder.causeOfExpiry()).toBeUndefined()
+      }
+    },
+    { threads: 1, latency: 0.001 },
+  ),
+)
 
 test('a long run for an ask with a short deadline spins no timer', () =>
   run(async sim => {

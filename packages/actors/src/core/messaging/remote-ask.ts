@@ -39,7 +39,7 @@ export class RemoteAsk implements Asker {
     this.#number = number
     this.sender = sender
     this.chain = chain
-    this.startedAt = core.scheduler.now
+    this.startedAt = core.scheduler.arrivalTime()
     this.until = until
   }
   begin(): void {}

@@ -76,6 +76,8 @@ export class Scheduler {
   now = 0
   /** Since when actors have been waiting for a turn without a break. Infinity while none does. */
   busySince = Infinity
+  /** True if the thread may have been idle since the clock was read, so that `now` can be of any age. */
+  #mayHaveIdled = true
   /** Measures the cost of actors' turns, while sampling is enabled. */
   sampler: TurnSampler | undefined = undefined
   sampling = false
@@ -135,10 +137,18 @@ export class Scheduler {
     if (++this.#ready === 1 && !this.#running) this.#platform.wake()
   }
 
+  /** Returns the time for an ask that arrives from another thread. The asks of one batch share a clock read. */
+  arrivalTime(): number {
+    if (!this.#mayHaveIdled) return this.now
+    this.#mayHaveIdled = this.#ready === 0
+    return (this.now = this.#platform.now())
+  }
+
   /** Runs turns until no actor is runnable or the clock reaches `until`. Returns true if runnable actors remain. */
   run(until: number): boolean {
     const queue = this.#queue
     this.#running = true
+    this.#mayHaveIdled = false
     this.now = this.#platform.now()
     this.busySince = Math.min(this.busySince, this.now)
     this.#until = until
@@ -154,6 +164,7 @@ export class Scheduler {
         if (this.now >= until) break
       }
     } finally {
+      this.#mayHaveIdled = queue.count === 0
       if (queue.count === 0) this.busySince = Infinity
       this.#running = false
       this.#words[METHOD] = this.#published = NO_TURN
