@@ -5,7 +5,7 @@
 // have come. A roamer's number is a part of it, grows with each of its turns, and is told to one census that never
 // moves: so the census hears each number of a roamer once, in order, unless two copies of it live, or one that had been
 // given up spoke.
-import { type ActorId, behavior, type Ref } from '@troupe/actors'
+import { type ActorId, behavior, MailboxFull, type Ref } from '@troupe/actors'
 
 /** ms that an ask may take. */
 export const ASK_WITHIN = 500
@@ -62,12 +62,22 @@ export interface Sent {
   told: Record<string, number>
   asked: number
   answered: number
-  /** By error code. */
+  /** By the result of `failureOf`. */
   failed: Record<string, number>
   /** Answers to something else. */
   wrong: number
   /** ms that the slowest ask took, however it ended. */
   slowest: number
+}
+
+/**
+ * Returns the error's code, or 'shed' for load shedding. Only the message tells that from a full queue, which the
+ * talkers send too little to cause.
+ */
+export function failureOf(error: unknown): string {
+  if (!(error instanceof MailboxFull)) return (error as { code: string }).code
+  const isShed = error.ran === 'no' && /: the (actor|thread) is overloaded;/.test(error.message)
+  return isShed ? 'shed' : `${error.code} (${error.message})`
 }
 
 export const talker = behavior(import.meta, {
@@ -94,8 +104,8 @@ export const talker = behavior(import.meta, {
         if ((await one().with({ deadline: ASK_WITHIN }).ask.echo(number)) !== number) sent.wrong++
         sent.answered++
       } catch (error) {
-        const { code } = error as { code: string }
-        sent.failed[code] = (sent.failed[code] ?? 0) + 1
+        const failure = failureOf(error)
+        sent.failed[failure] = (sent.failed[failure] ?? 0) + 1
       }
       sent.slowest = Math.max(sent.slowest, ctx.now() - began)
       ctx.after(Math.floor(ctx.random() * 4), 'talk')

@@ -5,6 +5,7 @@
 //   comes twice.
 // - No actor has lived twice at a time: the census has heard each number of a roamer once, and in order.
 // - Every ask has ended: answered, or with an error that says what became of its actor, not long after its deadline.
+// - No queue was full. On a slow machine asks keep expiring, so some may be shed, but no more than a tenth.
 // - Each end of an actor was heard once by each of its guards, and none of one that lives. Timers go on.
 import { add } from './chance.ts'
 import type { Outcome } from './main.ts'
@@ -26,8 +27,10 @@ export interface Report {
   readonly lost: readonly string[]
 }
 
-/** What an ask may be told beside an answer: its actor is gone, or cannot be reached for now. */
-const FAILURES = new Set(['stopped', 'node-lost', 'expired', 'move-in-doubt'])
+/** What an ask may be told beside an answer: its actor is gone, cannot be reached for now, or is behind. */
+const FAILURES = new Set(['stopped', 'node-lost', 'expired', 'move-in-doubt', 'shed'])
+/** The share of the replies that load shedding may cost, by docs/operate/overload.md. */
+const MAX_SHED_SHARE = 0.1
 /** ms after its deadline in which an ask must have ended, on the busiest of machines. */
 const MOST_LATE = 5_000
 interface Found extends Outcome {
@@ -83,6 +86,9 @@ function judgeAsks({ talkers }: Report): Found {
     const late = sent.slowest - ASK_WITHIN
     if (sent.safe && late > MOST_LATE) violations.push(`${sent.id}: an ask ended ${late} ms after its deadline`)
   }
+  const { shed = 0, expired = 0 } = failed
+  if (shed > (expired === 0 ? 0 : MAX_SHED_SHARE * (counts.answered + shed)))
+    violations.push(`${shed} asks were shed, while ${expired} expired and ${counts.answered} were answered`)
   return { counts: { ...counts, 'not answered': failed }, violations }
 }
 
