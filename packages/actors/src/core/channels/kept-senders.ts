@@ -54,7 +54,7 @@ export async function failIfAbandoned(chan: Chan, actor: Cell): Promise<void> {
     const kept = await (searches.get(actor) ?? searches.set(actor, searchSoon(actor, core)).get(actor)!)
     if (kept.has(chan) || !isLeftOpen(chan, error)) return
     lastTurn ??= actor.turns // Only the turns so far can have the channel in a variable.
-    const isBusy = hasWorkUnderWay(actor) || openTurns(actor).some(({ serial }) => serial <= lastTurn!)
+    const isBusy = hasWorkUnderWay(actor) || openTurns(actor).some(({ serial }) => serial <= lastTurn)
     const mayHold = isBusy || kept.has('unknown') || chan.hiddenSender || !['running', 'moved'].includes(actor.status)
     const isInDoubt = chan.hiddenSender === 'remote' || (mayHold && actor.status !== 'stopped')
     if (!isInDoubt) return chan.ensureStream().producerCut(error)

@@ -196,7 +196,8 @@ export class CancelScope {
     const { isPending } = this
     if (operation === 'send') {
       if (isPending && !this.#sparesSend(chan!)) return this.#refuse()
-      return void this.noteSend(chan!, value)
+      this.noteSend(chan!, value)
+      return undefined
     }
     if (operation !== 'take') return !isPending || this.#sparesSleep(operation.sleepMs) ? undefined : this.#refuse()
     if (isPending && chan !== undefined && (chan.isKnownEmpty || this.#mayBorrow(chan))) return this.#refuse()
