@@ -13,6 +13,7 @@ export const CHANGED_RULES: Readonly<Record<string, readonly ChangedRule[]>> = {
     { tests: /offload.*are refused where nobody takes them/, why: 'A message can hold `moved` bytes.' },
     { tests: /servers.* > the buffered logs of handlers/, why: 'The end of a thread calls no `exit` listeners.' },
     { tests: /mistakes.* > createSystem \{"thread":2\}/, why: 'The error lists all options, and some are new.' },
+    { tests: /kept-values.* > each public name has a row/, why: '`asPlain` and `shared` are new names.' },
     {
       tests: /disturbed\/option.*end a persistent key/,
       why: 'Its one seed takes another course, without an eviction.',
