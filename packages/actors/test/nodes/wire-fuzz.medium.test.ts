@@ -98,7 +98,7 @@ describe('frames of another process', () => {
     expect(entered).toBeGreaterThan(500)
   })
 
-  test('that were changed are refused, or can be read', { timeout: 120_000 }, () => {
+  test('that were changed are refused, or can be read', { timeout: Math.max(120_000, FRAMES / 10) }, () => {
     const random = new Random(SEED)
     let refused = 0
     let taken = 0
