@@ -171,11 +171,14 @@ test('an ask of an actor that ends with a node that leaves blames no thread', as
       await staying.ask.stay()
       let isOver = false
       const leaving = cluster.leave('b').then(() => (isOver = true))
+      const asks: Promise<unknown>[] = []
       while (!isOver) {
-        staying.ask.never().catch(({ code }: { code: string }) => codes.add(code))
+        asks.push(staying.ask.never().catch(({ code }: { code: string }) => codes.add(code)))
         await a.sleep(0.2)
       }
       await leaving
+      // The end of the simulation would fail the asks that are still under way, with errors of its own.
+      await Promise.all(asks)
     })
   }
   expect(codes).toContain('node-lost')
