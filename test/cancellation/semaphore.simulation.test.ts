@@ -72,6 +72,24 @@ const borrower = goroutine(import.meta, 'borrower', async (_ctx, pool: Channel<s
   await pool.send('connection')
   for (; ; await step()) await pool.send((await pool.receive()).value!)
 })
+const ATTEMPTS = {
+  'sends that time out': (slots: Channel<unknown>) => slots.send(null, { deadline: 1 }).catch(ignore),
+  'selects that time out': (slots: Channel<unknown>) => select({ slot: slots.sending(null), late: after(1) }),
+}
+type Attempt = keyof typeof ATTEMPTS
+const retrier = goroutine(import.meta, 'retrier', async (ctx, attempt: Attempt, slots: Channel<unknown>) => {
+  for (let round = 0; round < 300; round++) await ATTEMPTS[attempt](slots)
+  await withSlot(slots, null, ctx.signal)
+})
+const taker = goroutine(import.meta, 'taker', async (_ctx, attempt: Attempt, jobs: Channel<unknown>) => {
+  await ATTEMPTS[attempt](jobs)
+  await step()
+  await jobs.receive()
+})
+const poller = goroutine(import.meta, 'poller', async (ctx, slots: Channel<unknown>) => {
+  for (let round = 0; round < 300; round++) if (slots.trySend(null)) slots.tryReceive()
+  await withSlot(slots, null, ctx.signal)
+})
 const user = goroutine(import.meta, 'user', async (ctx, use: string, slots: Channel<unknown>) => {
   await USES[use]!(slots, ctx.signal)
 })
@@ -126,6 +144,28 @@ describe.for([thread(0), thread(1), node('b')])('on %j', on => {
         expect(await valuesIn(slots)).toEqual([])
       }),
     )
+  })
+
+  describe.for(Object.keys(ATTEMPTS) as Attempt[])('after %s, a stopped goroutine', attempt => {
+    test('frees its slot', () =>
+      simulate(async sim => {
+        const slots = sim.channel<unknown>({ capacity: 1 })
+        await slots.send(null)
+        const task = sim.go(retrier(attempt, slots), { on })
+        await sim.sleep(10_000)
+        await Promise.all([slots.receive(), sim.sleep(STEP_MS / 2)])
+        await task.stop()
+        expect(await valuesIn(slots)).toEqual([])
+      }))
+    test('takes no job', () =>
+      simulate(async sim => {
+        const jobs = sim.channel<unknown>({ capacity: 1 })
+        await jobs.send('job')
+        const task = sim.go(taker(attempt, jobs), { on })
+        await sim.sleep(STEP_MS / 2)
+        await task.stop()
+        expect(await valuesIn(jobs)).toEqual(['job'])
+      }))
   })
 
   test('a cancelled handler frees slots that have different values', () =>
@@ -183,6 +223,15 @@ describe.for([thread(0), thread(1), node('b')])('on %j', on => {
     }),
   )
 })
+
+test('a stopped goroutine frees its slot after it has freed others with tryReceive', () =>
+  simulate(async sim => {
+    const slots = sim.channel<unknown>({ capacity: 1 })
+    const task = sim.go(poller(slots), { on: thread(0) })
+    await sim.sleep(STEP_MS / 2)
+    await task.stop()
+    expect(await valuesIn(slots)).toEqual([])
+  }))
 
 test.for(['tryReceive', 'trySelect'] as const)('%s in a cancelled handler frees its slot, but takes no job', take =>
   simulate(async sim => {

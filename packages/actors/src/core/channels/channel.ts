@@ -22,6 +22,7 @@ import { type HeldValue, hold, offer, takeOffered, WHOLE_VALUE_ONLY, VALUE_ROOT 
 import { checkNotStopped, pendingStop, END, Wait } from './waiter.ts'
 import type { ChannelThread } from './thread.ts'
 import { refusingMoved, MovedBytes } from '../values/transfer.ts'
+import type { CancelScope } from '../turns/cancel-scope.ts'
 import { cancellableScopeOf, cancellationOf } from '../turns/cancellable-ask.ts'
 import { ChannelCase } from './cases.ts'
 import { performWithin } from './limited-wait.ts'
@@ -187,17 +188,21 @@ export class Chan {
 
   trySend(value: unknown, owner: Cell | undefined): boolean {
     checkNotStopped(owner)
-    const sent = this.trySendInScope(value, owner)
+    const sent = this.sendNowInScope(value, 'trySend', owner)
     if (!sent) this.proxy?.missed(true)
     return sent
   }
-  /** Tries a send that may take a slot of a semaphore, for `trySend` and `trySelect`. */
-  trySendInScope(value: unknown, owner: Cell | undefined): boolean {
-    const scope = owner === undefined || this.isQueue ? undefined : cancellableScopeOf(owner)
-    scope?.checkTry(this, true)
-    const sent = this.sendNow(value, 'trySend', owner)
+  /** Like `sendNow`, for a send that may take a slot of a semaphore. */
+  sendNowInScope(value: unknown, call: 'send' | 'trySend', owner: Cell | undefined): boolean {
+    const scope = this.slotScopeOf(owner)
+    if (call === 'trySend') scope?.checkTry(this, true)
+    const sent = this.sendNow(value, call, owner)
     if (sent) scope?.noteSend(this, value)
     return sent
+  }
+  /** Returns the scope that counts the running code's slots in this channel, unless the channel is a queue. */
+  slotScopeOf(owner: Cell | undefined): CancelScope | undefined {
+    return owner === undefined || this.isQueue ? undefined : cancellableScopeOf(owner)
   }
 
   // ── receive ─────────────────────────────────────────────────────────────────────────────────────────────────
@@ -243,7 +248,9 @@ export class Chan {
     home.received++
     home.noReceiver = undefined
     const value = home.get(true)
-    return value === NOTHING ? undefined : this.#received(value, owner)
+    if (value === NOTHING) return undefined
+    if (isTry) this.slotScopeOf(owner)?.noteTaken(this)
+    return this.#received(value, owner)
   }
 
   tryReceive(owner: Cell | undefined): Received | undefined {

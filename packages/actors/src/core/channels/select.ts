@@ -23,7 +23,6 @@ import { offer, isDetached, takeOffered } from './value.ts'
 import { Alarm, type TimerNode } from '../timers.ts'
 import type { WaitNode } from '../turns/waits.ts'
 import type { ChannelThread } from './thread.ts'
-import { cancellableScopeOf } from '../turns/cancellable-ask.ts'
 import type { CancelScope } from '../turns/cancel-scope.ts'
 
 // ── the calls ────────────────────────────────────────────────────────────────────────────────────────────────
@@ -62,22 +61,13 @@ export function selectFrom(cases: Cases, options: { signal?: AbortSignal | undef
   return new Selection(core, first.owner).wait(names, cases, signal)
 }
 function pendingStopOf(first: ChannelCase, cases: Cases): Promise<never> | undefined {
-  const { owner, sends, chan, value } = first
-  let isPlain = true
+  const { owner, sends, chan } = first
   for (const name in cases) {
     const other = cases[name]
-    if (!(other instanceof ChannelCase) || other === first) continue
-    isPlain &&= sends && other.sends
-    noteSend(other)
+    // A select that receives frees a slot of a semaphore only if it can do nothing else.
+    if (other instanceof ChannelCase && other !== first && !(sends && other.sends)) return pendingStop(owner)
   }
-  if (isPlain) return pendingStop(owner, sends ? 'send' : 'take', chan, value)
-  noteSend(first)
-  // A select that receives frees a slot of a semaphore only if it can do nothing else.
-  return pendingStop(owner)
-}
-function noteSend({ owner, sends, chan, value }: ChannelCase): void {
-  const scope = sends && !chan.isQueue && owner !== undefined ? cancellableScopeOf(owner) : undefined
-  if (scope?.isPending === false) scope.noteSend(chan, value)
+  return pendingStop(owner, sends ? 'offer' : 'take', chan)
 }
 export function signalOf(call: string, options: { signal?: AbortSignal | undefined }): AbortSignal | undefined {
   checkOptionKeys(call, options, ['signal'])
@@ -180,6 +170,8 @@ export class Selection implements WaitNode {
   readonly #timers: TimerNode[] = []
   /** The functions that remove the select's listeners from promises and from its signal. */
   readonly #cleanups: (() => void)[] = []
+  /** By case: counts the slot that its send takes, if its channel may be a semaphore. */
+  #onWin: (() => void)[] | undefined = undefined
   /** True once the select has ended or, if it waits only on this thread, once a channel has chosen it. */
   settled = false
   /** While a home's answer is awaited: the cases that have yet to be tried, from last to first. */
@@ -237,6 +229,8 @@ export class Selection implements WaitNode {
       if (!(selectCase instanceof ChannelCase)) continue
       const wait = new Wait(selectCase.chan, selectCase.owner, selectCase.sends, this, this.#names.push(name) - 1)
       if (selectCase.sends) wait.value = offer(this.core, selectCase.value)
+      const scope = selectCase.sends ? wait.chan.slotScopeOf(wait.owner) : undefined
+      if (scope !== undefined) (this.#onWin ??= [])[wait.index] = () => scope.noteSend(wait.chan, selectCase.value)
       this.#waits.push(wait)
     }
   }
@@ -369,6 +363,7 @@ export class Selection implements WaitNode {
     if (wait.sends && !isDetached(wait.value)) takeOffered(wait.value)
     const name = this.#names[wait.index]!
     this.#end(result === undefined ? { case: name } : { case: name, value: result.value, done: result.done })
+    this.#onWin?.[wait.index]?.()
   }
 
   /** Completes the select with an error. */

@@ -4,32 +4,27 @@
 // Invariants:
 // - A wait is in one scope from its start until its end. A child that closes leaves its waits to its parent.
 // - A cancellation is pending until a wait has reported it. That of a turn stays pending until the turn ends.
-// - A pending cancellation keeps the code from taking new work. It spares some other operations, because cleanup in
-//   `finally` cannot be told from a loop that goes on. test/cancellation/cleanup.simulation.test.ts has such pairs.
+// - A pending cancellation keeps the code from taking new work. It spares what frees a semaphore (held-slots.ts), and
+//   brief cleanup (cleanup-allowance.ts).
 import type { Ask } from '../actors/ask.ts'
 import type { RevocableTurn } from '../actors/revocable-turn.ts'
 import { TurnEnded } from '../errors.ts'
 import type { Cell } from './cell.ts'
+import { CleanupAllowance, SPARED_MS } from './cleanup-allowance.ts'
 import { type CountedChannel, HeldSlots } from './held-slots.ts'
 import { isChannelOrGroup, isRunOrLock, type WaitNode, waitNode } from './waits.ts'
 
-/** How long an operation that a pending stop has spared may wait. */
-const SPARED_MS = 500
-/** Ends a producer that catches the errors of its aborted signal, and sends them on. */
-const MAX_REPEATED_SENDS = 64
-
-/** `take` is a receive, a select with one, a `goAll`, or a sleep that must fail anyway. */
-export type Operation = 'take' | 'send' | { readonly sleepMs: number }
+/**
+ * `take` is a receive, a select with one, a `goAll`, or a sleep that must fail anyway. `offer` is the send of a select,
+ * which another case may win.
+ */
+export type Operation = 'take' | 'send' | 'offer' | { readonly sleepMs: number }
 
 interface Cancellation {
   readonly reason: Error
   readonly at: number
-  /** What a pending stop has spared so far: the channels of sends, and other kinds of operation. */
-  readonly spared: Set<object | 'sleep' | 'ask'>
-  repeatsLeft: number
-  sparedMs: number
+  readonly allowance: CleanupAllowance
   isSeen: boolean
-  clearTimer?: () => void
 }
 
 export class CancelScope {
@@ -86,9 +81,9 @@ export class CancelScope {
     this.add(wait)
     ask.onSettled(unlist)
     if (this.#cancellation === undefined) return
-    const { at, reason } = this.#cancellation
+    const { at, reason, allowance } = this.#cancellation
     const isLater = this.#parent === undefined && ask.startedAt >= at
-    if (isLater && (this.isSeen || this.#spareOnce('ask'))) return
+    if (isLater && (this.isSeen || allowance.spareOnce('ask'))) return
     this.noteSeen()
     ask.abort(reason, true)
   }
@@ -108,7 +103,7 @@ export class CancelScope {
   abandon(error: Error, keeps?: (wait: WaitNode) => boolean): boolean {
     const waits = [...this].filter(wait => keeps?.(wait) !== true)
     for (const wait of waits) wait.abandon(error)
-    this.#cancellation?.clearTimer?.()
+    this.#cancellation?.allowance.stopTimer()
     return waits.some(isChannelOrGroup)
   }
   /** Call this before aborting an owner's signal: a lock that is freed at that signal must wait for cancelled runs. */
@@ -151,10 +146,11 @@ export class CancelScope {
 
   /** Interrupts the code, which may then clean up. What the listeners of its signal begin is part of that cleanup. */
   cancel(reason: Error, abortSignal?: () => void): void {
-    const at = this.#cell!.core.platform.now()
-    this.#cancellation = { reason, at, spared: new Set(), repeatsLeft: MAX_REPEATED_SENDS, sparedMs: 0, isSeen: false }
-    // Code that runs before this microtask was about to run anyway, as a producer between two sends is. It gets no time.
-    void Promise.resolve().then(() => (this.#cancellation!.sparedMs = SPARED_MS))
+    const { core } = this.#cell!
+    const allowance = new CleanupAllowance(core, () => {
+      if (this.cancelWaits(this.isSeen ? ['lock', 'ask'] : ['lock'])) this.noteReported()
+    })
+    this.#cancellation = { reason, at: core.platform.now(), allowance, isSeen: false }
     const isReported = this.cancelWaits()
     abortSignal?.()
     this.isPending = !isReported || this.#parent !== undefined
@@ -188,15 +184,15 @@ export class CancelScope {
   noteReported(): void {
     this.noteSeen()
     this.isPending = false
-    this.#cancellation!.clearTimer?.()
+    this.#cancellation!.allowance.stopTimer()
   }
 
   /** Notes an operation of a goroutine or a cancellable turn. Returns its rejection if a pending cancellation refuses it. */
   check(operation: Operation, chan?: CountedChannel, value?: unknown): Promise<never> | undefined {
     const { isPending } = this
-    if (operation === 'send') {
+    if (operation === 'send' || operation === 'offer') {
       if (isPending && !this.#sparesSend(chan!)) return this.#refuse()
-      this.noteSend(chan!, value)
+      if (operation === 'send') this.noteSend(chan!, value)
       return undefined
     }
     if (operation !== 'take') return !isPending || this.#sparesSleep(operation.sleepMs) ? undefined : this.#refuse()
@@ -205,7 +201,7 @@ export class CancelScope {
     if (!isPending) return undefined
     if (!freesSlot) return this.#refuse()
     // Other code may have taken the slot's value, so the wait needs a time limit.
-    if (this.#parent === undefined) this.#spareOnce(chan)
+    if (this.#parent === undefined) this.#cancellation!.allowance.spareOnce(chan)
     return undefined
   }
   /** Throws if a pending cancellation refuses a send or receive that does not wait. */
@@ -218,12 +214,16 @@ export class CancelScope {
     // A turn cannot discard its cancellation to free its slots, so their values may differ.
     this.#slotsIn(chan)?.noteSend(chan, this.#parent === undefined ? value : null, this.#first !== undefined)
   }
+  /** Notes that a receive that does not wait has taken a value. `checkTry` has counted that of a cancelled turn. */
+  noteTaken(chan: CountedChannel): void {
+    if (!this.isPending || this.#parent === undefined) this.#slotsIn(chan)?.free(chan, false)
+  }
   #slotsIn({ isQueue }: CountedChannel): HeldSlots | undefined {
     return isQueue ? undefined : (this.#slots ??= new HeldSlots())
   }
   /** A goroutine that knows of no stop may be going on to borrow from a pool that it had filled itself. */
   #mayBorrow(chan: CountedChannel): boolean {
-    return this.#slots?.holdsData(chan) === true && !this.isSeen && !this.#cancellation!.spared.has(chan)
+    return this.#slots?.holdsData(chan) === true && !this.isSeen && !this.#cancellation!.allowance.hasSpared(chan)
   }
   #refuse(): Promise<never> {
     const { reason } = this.#cancellation!
@@ -237,21 +237,11 @@ export class CancelScope {
   }
   #sparesSend(chan: CountedChannel): boolean {
     if (this.#slots?.isNextRound(chan) === true) return false
-    return this.#parent !== undefined || this.#spareOnce(chan) || (this.isSeen && this.#cancellation!.repeatsLeft-- > 0)
+    const { allowance } = this.#cancellation!
+    return this.#parent !== undefined || allowance.spareOnce(chan) || (this.isSeen && allowance.spareRepeatedSend())
   }
   #sparesSleep(ms: number): boolean {
-    return ms < SPARED_MS && this.isSeen && this.#spareOnce('sleep')
-  }
-  #spareOnce(key: object | 'sleep' | 'ask'): boolean {
-    const cancellation = this.#cancellation!
-    if (cancellation.spared.has(key)) return false
-    cancellation.spared.add(key)
-    cancellation.clearTimer?.()
-    cancellation.clearTimer = this.#cell!.core.later(cancellation.sparedMs, () => {
-      cancellation.repeatsLeft = 0
-      if (this.cancelWaits(this.isSeen ? ['lock', 'ask'] : ['lock'])) this.noteReported()
-    })
-    return true
+    return ms < SPARED_MS && this.isSeen && this.#cancellation!.allowance.spareOnce('sleep')
   }
 }
 

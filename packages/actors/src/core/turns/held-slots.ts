@@ -20,9 +20,6 @@ interface Slots {
   isFreedAfterCancel: boolean
 }
 
-/** A send is counted when it begins, so this many may have timed out. */
-const FAILED_SENDS = 256
-
 export class HeldSlots {
   readonly #byChannel = new WeakMap<CountedChannel, Slots>()
 
@@ -31,8 +28,8 @@ export class HeldSlots {
     const slots = this.#of(chan)
     if (slots.count++ === 0) slots.value = typeof value === 'object' && value !== null ? NaN : value
     else slots.isMixed ||= slots.value !== value
-    // Only a reader elsewhere can have made room for so many values.
-    chan.isQueue ||= !isWaiting && slots.count > chan.capacity + FAILED_SENDS
+    // Only a reader elsewhere can have made room for so many values. The last send may be about to wait.
+    chan.isQueue ||= !isWaiting && slots.count > chan.capacity + 1
   }
   /** Notes a receive, or a send that was withdrawn. Returns true if that frees a slot. */
   free(chan: CountedChannel, isCancelled: boolean): boolean {
