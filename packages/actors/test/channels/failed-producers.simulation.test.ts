@@ -71,6 +71,9 @@ const source = behavior(import.meta, {
         'kept in a timer': () => [ctx.go(job), ctx.after(40_000, 'close', out)],
         'kept in a message': () => [ctx.go(job), ctx.self.tell.closeSoon(out)],
         'kept by a pipe': () => [ctx.go(job), ctx.pipe(closeSoon(), 'ignore')],
+        'kept in a callback': () => [ctx.go(job), closeSoon()],
+        'continued by a callback': () => [ctx.go(job), sim.sleep(5_000).then(() => out.send(2))],
+        'passing its error on': () => ctx.go(job).done.catch((error: unknown) => out.fail(error)),
         caught: () => ctx.go(job).done.catch(closeSoon),
         'named and caught': () => ctx.go(job, { localName: 'rows' }).done.catch(closeSoon),
         'caught by goAll': () => ctx.goAll([job]).catch(closeSoon),
@@ -140,6 +143,11 @@ const CASES: [how: string, Ending, keyof typeof EVENTS, outcome: string][] = [
   ['kept in a message', 'throw', 'nothing', '1 done'],
   ['kept by a pipe', 'throw', 'nothing', '1 done'],
   ['kept by a pipe', 'throw', 'a move', '1 done'],
+  ['kept in a callback', 'throw', 'nothing', '1 done'],
+  ['kept in a callback', 'stay', 'a restart', '1 done'],
+  ['continued by a callback', 'throw', 'nothing', '1 2'],
+  ['passing its error on', 'throw', 'nothing', '1 boom'],
+  ['passing its error on', 'stay', 'a restart', '1 stopped'],
   ['caught', 'throw', 'nothing', '1 done'],
   ['caught', 'stay', 'a restart', '1 done'],
   ['named and caught', 'throw', 'nothing', '1 done'],
@@ -147,25 +155,27 @@ const CASES: [how: string, Ending, keyof typeof EVENTS, outcome: string][] = [
   ['stopped by a callback', 'stay', 'nothing', '1 done'],
   // As in Go, a channel need not be closed.
   ['unnamed', 'return', 'nothing', '1'],
-  // No sender is left.
-  ...['unnamed', 'named'].flatMap((how): typeof CASES => [
-    [how, 'throw', 'nothing', '1 boom'],
-    [how, 'throw', 'constant load', '1 boom'],
-    [how, 'refuse', 'nothing', '1 refused: no'],
-    [how, 'stay', 'a restart', '1 stopped'],
-    [how, 'obey', 'a restart', '1 stopped'],
-    [how, 'stay', 'a stop', '1 stopped'],
-  ]),
-  ['restarting', 'refuse', 'nothing', '1 refused: no'],
-  ['unnamed', 'stay', "the reader's task.stop", '1 stopped'],
-  ['unnamed', 'throw', 'a move', '1 boom'],
-  ['unnamed', 'stay', 'a move and a stop', '1 stopped'],
-  ['in a group', 'throw', 'nothing', '1 boom'],
+  // The actor has stopped, so no sender is left.
+  ['unnamed', 'stay', 'a stop', '1 stopped'],
+  ['named', 'stay', 'a stop', '1 stopped'],
+  ['unnamed', 'throw', 'a stop', '1 boom'],
   ['ignored by goAll', 'stay', 'a stop', '1 stopped'],
-  ['kept in the state', 'stay', 'a restart', '1 stopped'],
-  ['kept in the state', 'throw', 'a late restart', '1 boom'],
   ['kept in the state', 'throw', 'a late stop', '1 boom'],
   // A sender may be left where Troupe cannot see it.
+  ...['unnamed', 'named'].flatMap((how): typeof CASES => [
+    [how, 'throw', 'nothing', '1 warned'],
+    [how, 'throw', 'constant load', '1 warned'],
+    [how, 'refuse', 'nothing', '1 warned'],
+    [how, 'stay', 'a restart', '1 warned'],
+    [how, 'obey', 'a restart', '1 warned'],
+  ]),
+  ['restarting', 'refuse', 'nothing', '1 warned'],
+  ['unnamed', 'stay', "the reader's task.stop", '1 warned'],
+  ['unnamed', 'throw', 'a move', '1 warned'],
+  ['unnamed', 'stay', 'a move and a stop', '1 warned'],
+  ['in a group', 'throw', 'nothing', '1 warned'],
+  ['kept in the state', 'stay', 'a restart', '1 warned'],
+  ['kept in the state', 'throw', 'a late restart', '1 warned'],
   ['ignored', 'throw', 'nothing', '1 warned'],
   ['ignored by goAll', 'throw', 'nothing', '1 warned'],
   ['unnamed', 'stay', "the actor's task.stop", '1 warned'],
@@ -195,7 +205,7 @@ describe.each(Object.keys(PLACES) as (keyof typeof PLACES)[])('a streamed reply 
         }
         read().catch((error: Error) => got.push(error.name === 'ActorStopped' ? 'stopped' : error.message))
         await sim.sleep(200)
-        await Promise.all([EVENTS[event](ref), sim.sleep(45_000)])
+        await Promise.all([EVENTS[event](ref), sim.sleep(55_000)])
         expect(got.join(' ')).toBe(outcome)
       },
       { nodes: 3, threads: place === 'another thread' ? 1 : 0 },

@@ -83,8 +83,8 @@ export class Chan {
   /** How many of those goroutines run, and the first error with which one has ended (kept-senders.ts). */
   producers = 0
   producerError: unknown = undefined
-  /** Where a sender may be left out of Troupe's sight: in the creator's callbacks or messages, or on another thread. */
-  hiddenSender: 'creator' | 'remote' | undefined = undefined
+  /** True if one was started on another thread, where it may have passed its sender on unseen. */
+  hasRemoteProducer = false
   /**
    * True if `close` was called but must wait: the channel has just moved to this thread, and this thread's earlier
    * sends are still being forwarded back.

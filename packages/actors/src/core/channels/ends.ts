@@ -186,11 +186,9 @@ export function collectStreams<T>(copyArguments: () => T): [result: T, streams: 
 }
 function noteCopy(end: End, to: Cell | undefined): void {
   const chan = End.chanOf(end)
-  if (chan.creator === undefined || chan.isShared || (end instanceof Receiver && !collected)) return
-  if (collected && end instanceof Sender) collected.push(chan)
-  // A channel that a goroutine of the creator reads is no reply, and may be one case of a select that goes on.
-  else if (collected || to?.address === chan.creator) chan.hiddenSender ??= 'creator'
-  else chan.creator = undefined
+  if (chan.creator === undefined || chan.isShared || !(end instanceof Sender)) return
+  if (collected) collected.push(chan)
+  else if (to?.address !== chan.creator) chan.creator = undefined
 }
 
 const END_CLASSES = [Channel, Sender, Receiver]

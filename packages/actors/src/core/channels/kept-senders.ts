@@ -4,10 +4,9 @@
 // Invariants:
 // - Only the state of an actor that has held a sender is searched, and the search runs no user code.
 // - A channel that no caller reads keeps Go's rules (stream.ts), unless a producer has failed or was stopped.
+// - Even then it fails only once its actor has stopped. Until then, any callback of that actor may hold a sender.
 import { ActorStopped } from '../errors.ts'
 import type { Cell } from '../turns/cell.ts'
-import { openTurns } from '../turns/turn.ts'
-import { hasWorkUnderWay } from '../turns/under-way.ts'
 import { objectsIn } from '../values/objects-in.ts'
 import { serializerKey } from '../values/sendable.ts'
 import type { Chan } from './channel.ts'
@@ -46,23 +45,22 @@ export async function followProducer(chan: Chan, ended: Promise<unknown>): Promi
   if (--chan.producers === 0 && actor) await failIfAbandoned(chan, (actor.address.present as Cell | undefined) ?? actor)
 }
 
-/** Gives the readers a producer's error once no sender is left. If that is still in doubt after 22 s, logs a warning. */
+/** Gives the readers a producer's error if the actor stops. Otherwise warns if they wait, and nothing is sent for 22 s. */
 export async function failIfAbandoned(chan: Chan, actor: Cell): Promise<void> {
   const { core, producerError: error } = chan
   if (error === undefined || actor.extra?.run !== undefined || !isLeftOpen(chan, error)) return
-  for (let pauseMs = 1, lastTurn: number | undefined; pauseMs < 20_000; pauseMs *= 4) {
-    const kept = await (searches.get(actor) ?? searches.set(actor, searchSoon(actor, core)).get(actor)!)
-    if (kept.has(chan) || !isLeftOpen(chan, error)) return
-    lastTurn ??= actor.turns // Only the turns so far can have the channel in a variable.
-    const isBusy = hasWorkUnderWay(actor) || openTurns(actor).some(({ serial }) => serial <= lastTurn)
-    const mayHold = isBusy || kept.has('unknown') || chan.hiddenSender || !['running', 'moved'].includes(actor.status)
-    const isInDoubt = chan.hiddenSender === 'remote' || (mayHold && actor.status !== 'stopped')
-    if (!isInDoubt) return chan.ensureStream().producerCut(error)
-    await core.sleep(pauseMs)
+  const sentBefore = chan.home?.sent ?? 0
+  for (let pauseMs = 1; pauseMs < 20_000; pauseMs *= 4) {
+    await core.sleep(pauseMs) // A callback on `task.done` gets the time to close its channel first.
+    if (!isLeftOpen(chan, error)) return
+    if (actor.status === 'stopped' && !chan.hasRemoteProducer) break
   }
+  const kept = await (searches.get(actor) ?? searches.set(actor, searchSoon(actor, core)).get(actor)!)
+  if (kept.has(chan) || !isLeftOpen(chan, error)) return
+  if (actor.status === 'stopped' && !chan.hasRemoteProducer) return chan.ensureStream().producerCut(error)
   // A select has other ways to end. If the home is elsewhere, a reader that has stopped the task may have left.
   const isAwaited = chan.home && [...chan.home.receivers].some(({ local, claimAt }) => !local && claimAt < 0)
-  if ((isAwaited ?? !(error instanceof ActorStopped)) && isLeftOpen(chan, error))
+  if ((isAwaited ?? !(error instanceof ActorStopped)) && (chan.home?.sent ?? 0) <= sentBefore)
     core.stateChecks.warnOnce(
       actor,
       `a goroutine of '${actor.address.protocol.name}' has left a channel open; ${ADVICE}`,
@@ -77,16 +75,16 @@ function isLeftOpen({ creator, closed, producers, producerError, stream, core }:
 
 /** The streams of an actor that fail together share one search. */
 const searches = new WeakMap<Cell, ReturnType<typeof searchSoon>>()
-/** Finds the channels that an actor keeps. A callback on `task.done` gets the time to close its channel first. */
-async function searchSoon(cell: Cell, core: Chan['core']): Promise<Set<Chan | 'unknown'>> {
+/** Finds the channels that an actor keeps in its state, its timers and its supervised goroutines. */
+async function searchSoon(cell: Cell, core: Chan['core']): Promise<Set<Chan>> {
   await core.sleep(1)
   searches.delete(cell)
-  const [{ extra, state }, found] = [cell, new Set<Chan | 'unknown'>()]
+  const [{ extra, state }, found] = [cell, new Set<Chan>()]
   if (cell.status === 'stopped' && !(extra?.as && selfStopped.has(cell))) return found // An idle key hands its state on.
   const timers = Array.from(extra?.timers?.values() ?? [], timer => timer.data()[2])
   objectsIn([state, timers, extra?.supervisor?.toWire().map(([, { spec }]) => spec)], instance => {
     if (holdsNoEnd(instance) || (instance as Partial<End>)[serializerKey]?.tag === 'troupe task') return undefined
-    found.add(instance instanceof End ? End.chanOf(instance) : 'unknown') // Private fields may hold a sender.
+    if (instance instanceof End) found.add(End.chanOf(instance))
     return Object.getOwnPropertyDescriptors(instance)
   })
   return found

@@ -267,10 +267,7 @@ export class GoroutineSupervisor {
     if (data.outcome !== undefined) return
     entry.data = { outcome: outcome ?? stoppedOutcome(this.#cell.address, name), isStopped: data.isStopped }
     entry.cancelBackoff?.()
-    for (const chan of entry.streams.splice(0)) {
-      if (entry.awaited !== undefined || data.isStopped) chan.hiddenSender ??= 'creator'
-      void failIfAbandoned(chan, this.#cell)
-    }
+    for (const chan of entry.streams.splice(0)) void failIfAbandoned(chan, this.#cell)
     entry.awaited?.resolve(entry.data.outcome)
     // A run that is about to be stopped must not take this for the end of its input.
     if (!isDeparted(this.#cell)) void Promise.resolve(data.mailbox!).then(closeMailbox)

@@ -212,7 +212,7 @@ export class Spawning {
     for (const chan of streams) {
       const runner = this.#core.directory.at(address)?.extra!.run as GoroutineRunner | undefined
       const ended = outcome.then(() => runner?.stopped).catch((error: unknown) => reasonOf(this.#core, address, error))
-      if (runner === undefined) chan.hiddenSender = 'remote'
+      chan.hasRemoteProducer ||= runner === undefined
       void followProducer(chan, ended)
     }
     if (by === undefined && options.on === undefined)

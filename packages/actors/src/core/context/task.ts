@@ -16,7 +16,6 @@ import {
   takeEarlierGoroutine,
 } from '../supervision/started-goroutines.ts'
 import type { Cell } from '../turns/cell.ts'
-import type { Chan } from '../channels/channel.ts'
 import { Channel } from '../channels/ends.ts'
 import type { Outcome } from '../channels/stream.ts'
 import {
@@ -35,9 +34,6 @@ import { threadOf as threadAt } from '../peers/thread-ids.ts'
 import { flush } from '../actors/gate.ts'
 import { type ContextThread, type ScopeOwner, threadOf } from './thread.ts'
 import { awaited } from '../keep-alive.ts'
-
-/** The streams that a task's goroutine produces. An actor that awaits or stops the task may go on with them itself. */
-const streamsOf = new WeakMap<Task, Chan[]>()
 
 /** The handle of a goroutine that `go` returns. */
 export class Task {
@@ -97,7 +93,6 @@ export class Task {
   get done(): Promise<unknown> {
     flush(this.#by)
     if (this.#done === undefined) {
-      for (const chan of streamsOf.get(this) ?? []) chan.hiddenSender ??= 'creator'
       const ended = this.#by === undefined ? awaited(this.#core, this.#ended, true) : this.#endedAfterMessages(this.#by)
       const done = this.#core.noted(ended, `the end of ${this.id}`)
       this.#done = this.#by?.extra?.run?.trackDone(this, done) ?? done
@@ -119,7 +114,6 @@ export class Task {
   /** Stops the goroutine. Resolves when it has ended. */
   stop(): Promise<void> {
     this.#isStopped = true
-    for (const chan of streamsOf.get(this) ?? []) chan.hiddenSender ??= 'creator'
     this.#core.turnTracker?.running?.stops(this.id)
     return this.#core.stop(this.#address, false, this.#by)
   }
@@ -212,9 +206,8 @@ export function go(
   core.checkEarlyReply?.(cell, 'go', args)
   if (anchor === undefined && cell?.turn?.method.name === 'started') return Task.ofStartedHook(cell, call)
   const mailbox = newMailbox(by)
-  const { address, outcome, streams } = core.spawning.goroutine(cell, goroutine, [...args, mailbox], options, anchor)
+  const { address, outcome } = core.spawning.goroutine(cell, goroutine, [...args, mailbox], options, anchor)
   const task = new Task(core, address, cell, outcome, mailbox)
-  if (streams.length > 0 && cell?.extra?.run === undefined) streamsOf.set(task, streams)
   cell?.extra?.transactions?.ownTurn()?.started(address, task)
   if (cell !== undefined && anchor === undefined) noteIndirectGoroutine(cell, address, args, outcome)
   return { task, ended: outcome }
