@@ -138,9 +138,9 @@ export class Arrivals {
     const core = this.#core
     const route = routeOf(core.routes.of(address))
     const arrival = route && this.#arrivals.get(route)
-    if (arrival?.from !== from || arrival.ticket !== ticket) return
+    if (arrival?.from !== from || arrival.ticket !== ticket || arrival.cell === undefined) return
     arrival.subscribers = numbersOf(value() as ThreadNumber[])
-    core.checkpoints.arrived(arrival.cell!, from < FIRST_REMOTE_THREAD ? undefined : from)
+    core.checkpoints.arrived(arrival.cell, from < FIRST_REMOTE_THREAD ? undefined : from)
     // A partitioned node may undo its commit, so a copy from another node runs only after the source confirms.
     if (from < FIRST_REMOTE_THREAD) this.#activate(route!, arrival)
     else core.outbound.handoff(from, route!.address, moveFrame.ARRIVED, ticket, epoch, core.platform.thread)
