@@ -4,6 +4,7 @@ import { after, behavior, type Channel, goroutine, node, select, thread, trySele
 import { simulateNodes, type Simulation } from '@troupe/actors/testing'
 import { describe, expect, test } from 'vitest'
 
+const SEEDS = Math.ceil(Number(process.env['SEEDS'] ?? 50) / 10)
 const SLOTS = 3
 const STEP_MS = 200
 const ignore = (): void => {}
@@ -56,6 +57,10 @@ const contender = behavior(import.meta, {
         await select({ done: after(0.5) })
       }
     },
+    async hold(ctx, slots: Channel<unknown>) {
+      await slots.send(1)
+      await select({ done: after(1e6) }, { signal: ctx.signal }).finally((): unknown => slots.receive())
+    },
     async choose(ctx, slots: Channel<unknown>) {
       await select({ quit: ctx.channel().receiving(), slot: slots.sending(1) })
       await step().finally((): unknown => slots.receive())
@@ -66,7 +71,12 @@ const contender = behavior(import.meta, {
       await jobs.receive()
     },
   },
-  options: { loop: { cancellable: true }, choose: { cancellable: true }, requeue: { cancellable: true } },
+  options: {
+    hold: { cancellable: true },
+    loop: { cancellable: true },
+    choose: { cancellable: true },
+    requeue: { cancellable: true },
+  },
 })
 const borrower = goroutine(import.meta, 'borrower', async (_ctx, pool: Channel<string>) => {
   await pool.send('connection')
@@ -107,6 +117,7 @@ const desk = behavior(import.meta, {
       TAKES[take](channel)
     },
     ping: () => 'pong',
+    create: (ctx, capacity: number) => ctx.channel<unknown>({ capacity }),
   },
   options: { use: { cancellable: true }, fanOut: { cancellable: true }, poll: { cancellable: true } },
 })
@@ -260,3 +271,36 @@ test.for(['goroutine', 'handler'])('a cancelled %s whose value another reader to
     expect(await valuesIn(jobs)).toEqual(['job'])
   }),
 )
+
+describe.for(['a', 'aaa', 'aac'])('handlers on the nodes %s', nodes => {
+  test.for(['hold', 'contend for'])(
+    "that %s slots leave none taken if they are cancelled while the channel's node leaves",
+    async use => {
+      for (let seed = 1; seed <= SEEDS; seed++) {
+        await simulateNodes(
+          seed,
+          async cluster => {
+            const sim = cluster.system('a')
+            const creator = await sim.spawn(desk, undefined, { on: node('b') })
+            const play = async (_: unknown, index: number): Promise<Channel<unknown>> => {
+              const slots = await creator.ask.create(2)
+              const options = { deadline: 100 + index * 10 }
+              const askOn = async (name: string): Promise<void> => {
+                const { ask } = (await sim.spawn(contender, undefined, { on: node(name) })).with(options)
+                await (use === 'hold' ? ask.hold(slots) : ask.loop(slots))
+              }
+              await Promise.allSettled(nodes.split('').map(askOn))
+              return slots
+            }
+            const played = Promise.all(Array.from({ length: 50 }, play))
+            await sim.sleep(150)
+            await cluster.leave('b')
+            await Promise.all([played, sim.sleep(2_000)])
+            expect((await Promise.all((await played).map(valuesIn))).flat()).toEqual([])
+          },
+          { nodes: 3, threads: seed % 2 },
+        )
+      }
+    },
+  )
+})

@@ -32,7 +32,7 @@ export class RemoteReadiness {
   #silentSince = Infinity
   #timeoutMs = MIN_TIMEOUT_MS
   /** The selects that wait for an answer, by the number of their probe. */
-  readonly #paused = new Map<number, () => void>()
+  readonly #paused = new Map<number, (flags: number) => void>()
 
   constructor(core: ChannelThread, sendProbe: (probe: number) => void) {
     this.#core = core
@@ -56,16 +56,19 @@ export class RemoteReadiness {
   subscribe(): void {
     if (!this.#hasProbed) this.#send()
   }
-  /** Calls `resume` when the home has handled this thread's frames so far, or is late. Returns a function to cancel. */
-  afterAnswer(resume: () => void, isPatient = false): () => void {
+  /**
+   * Calls `resume` with the home's flags once it has handled this thread's frames so far, or with none if it is late.
+   * Returns a function to cancel.
+   */
+  afterAnswer(resume: (flags: number) => void, isPatient = false): () => void {
     const probe = this.#send()
     const cancel = (): void => {
       this.#paused.delete(probe)
       clearTimer()
     }
-    const finish = (): void => {
+    const finish = (flags = 0): void => {
       cancel()
-      resume()
+      resume(flags)
     }
     const clearTimer = this.#core.later(isPatient ? MAX_TIMEOUT_MS : Math.max(0, this.#remainingMs()), finish)
     this.#paused.set(probe, finish)
@@ -89,7 +92,7 @@ export class RemoteReadiness {
     }
     if (isLatest && this.#hasProbed) this.#flags = flags
     if ((flags & IS_DRAINED) !== 0) this.isDrained = true
-    this.#paused.get(probe)?.()
+    this.#paused.get(probe)?.(flags)
   }
 
   /** Forgets the flags, because a home that moves forgets whom it reports to. */
@@ -99,6 +102,6 @@ export class RemoteReadiness {
   }
   /** Resumes all selects, because the home has moved to this thread. */
   resumeAll(): void {
-    for (const finish of this.#paused.values()) finish()
+    for (const finish of this.#paused.values()) finish(CAN_RECEIVE | CAN_SEND)
   }
 }

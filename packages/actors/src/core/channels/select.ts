@@ -218,8 +218,7 @@ export class Selection implements WaitNode {
     }
     this.#userPromise = this.core.noted(promise, 'a select')
     // A cancelled turn may free its slot, but must not wait for the next value if a reader has taken its own.
-    if (this.listed?.isPending === true && this.#isReceive && this.#waits[0]!.remoteSemaphore)
-      this.cancel(this.listed.reason)
+    if (this.listed?.isPending === true && this.#mayFreeSlot) this.cancel(this.listed.reason)
     return this.#userPromise
   }
 
@@ -392,12 +391,16 @@ export class Selection implements WaitNode {
   /** Fails the select, unless a channel on another thread has chosen it already, or has a slot for it to free. */
   cancel(reason: Error): void {
     const fail = (): void => this.#chosenBy(() => this.abandon(reason))
-    const remote = this.#isReceive ? this.#waits[0]!.remoteSemaphore : undefined
-    if (remote === undefined) return fail()
-    this.#cleanups.push(remote.afterAnswer(() => (remote.mayBeReady(CAN_RECEIVE) ? this.cancel(reason) : fail()), true))
+    if (!this.#mayFreeSlot) return fail()
+    const { chan } = this.#waits[0]!
+    const retryIfReady = (flags = CAN_RECEIVE): void => ((flags & CAN_RECEIVE) === 0 ? fail() : this.cancel(reason))
+    if (chan.proxy !== undefined) this.#cleanups.push(chan.proxy.ensureReadiness().afterAnswer(retryIfReady, true))
+    else if (chan.home === undefined || chan.isKnownEmpty) fail()
+    // The receive is on its way back from a former home, or waits behind a select of another node.
+    else this.#cleanups.push(this.core.later(1, retryIfReady))
   }
-  get #isReceive(): boolean {
-    return this.#waits.length === 1 && !this.#waits[0]!.sends
+  get #mayFreeSlot(): boolean {
+    return this.#waits.length === 1 && !this.#waits[0]!.sends && this.#waits[0]!.mayUseSlot
   }
 
   #end(won: object): void {

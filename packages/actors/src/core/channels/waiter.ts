@@ -17,7 +17,6 @@ import type { Claims, ClaimOutcome } from './claims.ts'
 import type { WaitNode } from '../turns/waits.ts'
 import type { ChannelThread } from './thread.ts'
 import type { CancelScope, Operation } from '../turns/cancel-scope.ts'
-import type { RemoteReadiness } from './readiness.ts'
 import { cancellableScopeOf } from '../turns/cancellable-ask.ts'
 
 export abstract class Waiter {
@@ -248,16 +247,16 @@ export class Wait extends Waiter implements WaitNode {
   letGo(): void {
     this.selection?.letGo(this)
   }
-  /** Set if the wait of a cancelled turn may be taking or freeing a slot on another thread. Only that thread can tell. */
-  get remoteSemaphore(): RemoteReadiness | undefined {
-    const isInDoubt = !this.chan.isQueue && (this.selection ?? this).listed?.turnReason !== undefined
-    return isInDoubt ? this.chan.proxy?.ensureReadiness() : undefined
+  /** True if this wait of a cancelled turn may be taking or freeing a slot of a semaphore. */
+  get mayUseSlot(): boolean {
+    return !this.chan.isQueue && (this.selection ?? this).listed?.turnReason !== undefined
   }
   cancel(reason: Error): void {
-    const remote = this.remoteSemaphore
-    if (remote === undefined) return this.abandon(reason)
-    this.chan.proxy!.withdraw(this.ticket)
-    remote.afterAnswer(() => void (this.hasEnded || this.abandon(reason)), true)
+    const { proxy } = this.chan
+    if (proxy === undefined || !this.mayUseSlot) return this.abandon(reason)
+    // Only the home can tell whether the slot was taken.
+    proxy.withdraw(this.ticket)
+    proxy.ensureReadiness().afterAnswer(() => void (this.hasEnded || this.abandon(reason)), true)
   }
   /** Fails the wait because its owner's incarnation has ended or the system is closed. */
   abandon(error: Error): void {
