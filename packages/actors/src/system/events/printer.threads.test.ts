@@ -98,6 +98,11 @@ test('a program that listens hears of them, and then nothing is printed', async 
   expect(lines()).toEqual(said)
 })
 
+test('the restart of a supervised goroutine is not reported as a loss of state', () => {
+  new Printer().print('fault', { actor: 'poll', method: 'body', error: new Error('boom'), decision: 'restart' })
+  expect(lines()).toEqual([expect.stringContaining('(restart)')])
+})
+
 test('a key is named, and can neither begin a line nor command the terminal', () => {
   const printer = new Printer()
   const key = 'a\n\u001b[2J%s'

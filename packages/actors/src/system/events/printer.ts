@@ -34,7 +34,9 @@ export class Printer {
     deadLetter: letter => this.#deadLetter(letter),
     fault({ actor, key, method, error, decision }) {
       printAbout(key, `fault in ${displayCall(actor, method, key)} (${decision}):`, error)
-      if (decision === 'restart') console.error(STATE_RESET, ...(error instanceof TurnExpired ? [] : [HOW_TO_KEEP]))
+      // A supervised goroutine restarts alone, and its actor keeps its state.
+      if (decision === 'restart' && method !== 'body')
+        console.error(STATE_RESET, ...(error instanceof TurnExpired ? [] : [HOW_TO_KEEP]))
     },
     unhandledRejection({ actor, key, thread, error }) {
       const where = actor === undefined ? `on thread ${thread}` : `in ${displayActor(actor, key)}`
