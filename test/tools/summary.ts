@@ -1,17 +1,22 @@
-// `node test/tools/summary.ts STATUS REPORT…` ends a run of CI: it prints the slowest files in Vitest's JSON reports, and then
-// the line `N passed, N failed`. STATUS is the exit status of the test commands.
+// `node test/tools/summary.ts STATUS REPORT…` ends a run of CI: it prints the slowest files in Vitest's JSON reports, the failed
+// tests, and then the line `N passed, N failed`. STATUS is the exit status of the test commands.
 //
 // A file that could not be loaded has no tests to count, so it counts as one failure. So does a missing report, and a run
 // that failed for another reason, such as an unhandled error.
 import { readFileSync } from 'node:fs'
 import { relative } from 'node:path'
 
+interface TestResult {
+  readonly fullName: string
+  readonly status: string
+  readonly failureMessages: readonly string[] | null
+}
 interface FileResult {
   readonly name: string
   readonly status: string
   readonly startTime: number
   readonly endTime: number
-  readonly assertionResults: readonly { readonly status: string }[]
+  readonly assertionResults: readonly TestResult[]
 }
 interface Report {
   readonly numPassedTests: number
@@ -45,4 +50,9 @@ if (failed === 0 && status !== '0') failed = 1
 console.log('The slowest files:')
 for (const file of files.toSorted((a, b) => secondsOf(b) - secondsOf(a)).slice(0, SLOWEST_FILES))
   console.log(`${secondsOf(file).toFixed(0).padStart(5)} s  ${relative('.', file.name)}`)
+for (const file of files.filter(file => file.status === 'failed')) {
+  console.log(`\n✗ ${relative('.', file.name)}`)
+  for (const { fullName, failureMessages } of file.assertionResults.filter(test => test.status === 'failed'))
+    console.log(`  ${fullName}: ${failureMessages?.[0]?.split('\n')[0] ?? 'failed'}`)
+}
 console.log(`\n${passed} passed, ${failed} failed`)
