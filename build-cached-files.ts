@@ -59,6 +59,7 @@ function hoistModuleSyntax(program: ESTree.Program, body: FunctionBody): void {
   const isImportMeta = (node: ESTree.Node): boolean => node.type === 'MetaProperty' && node.meta.name === 'import'
   const hoist = (node: Span): void => body.replace(node, `${body.parameterFor(`() => ${body.textOf(node)}`)}()`)
   const members = new Set<ESTree.Node>()
+  let hoistedUpTo = 0
   new Visitor({
     ImportExpression(node) {
       if (node.source.type === 'Literal') return hoist(node)
@@ -67,9 +68,18 @@ function hoistModuleSyntax(program: ESTree.Program, body: FunctionBody): void {
       const names = node.options === null ? 'url' : 'url, options'
       body.replace(head, `${body.parameterFor(`(${names}) => ${body.textOf(head)}${names})`)}(`)
     },
+    // Bundlers recognize `new URL(path, import.meta.url)` only as a whole.
+    NewExpression(node) {
+      const text = body.textOf(node)
+      if (!/^new URL\(.*, import\.meta\.url\)$/.test(text)) return
+      if (/^new URL\([^"`]|\$\{(?!import\.meta)/.test(text)) throw new Error(`${text} must use no variable`)
+      hoist(node)
+      hoistedUpTo = node.end
+    },
     MemberExpression(node) {
       if (!isImportMeta(node.object)) return
       members.add(node.object)
+      if (node.start < hoistedUpTo) return
       if (body.textOf(node.property) === 'resolve')
         body.replace(node, body.parameterFor('url => import.meta.resolve(url)'))
       else hoist(node)
