@@ -55,9 +55,14 @@ export function writeOffTries(home: Home): void {
 /** Breaks a channel for this thread unless the frames that it sent through `thread`, which has left, reach the home. */
 export function awaitForwarded(channels: Channels, entry: ChannelEntry, thread: number): void {
   const { core } = channels
+  const { proxy } = entry
+  const incarnation = (proxy ?? entry.known?.home?.peers?.formerProxy)?.incarnation
+  if (incarnation === undefined) return
+  // By then the home may be moving again, and the frames in transit may be later ones.
   const check = (): void => {
+    if (proxy?.routes.includes(thread) === false) return
     const home = entry.known?.home
-    if (home?.peers?.hasOwnFramesInTransit === true) breakHome(channels, entry, home, thread)
+    if (home?.peers?.formerProxy?.incarnation === incarnation) breakHome(channels, entry, home, thread)
     else if (entry.proxy?.routes.includes(thread) === true) breakOff(channels, entry, thread)
   }
   core.later(FORWARDING_TIMEOUT_MS, () => {
