@@ -14,7 +14,7 @@ import { TimerNode } from '../timers.ts'
 import type { Cell } from './cell.ts'
 import type { Turn, TurnContext } from './turn.ts'
 import { runningCode } from '../actors/running-code.ts'
-import { CancelScope } from './cancel-scope.ts'
+import type { CancelScope } from './cancel-scope.ts'
 
 const CALLER_EXPIRED = "its caller's deadline has passed"
 const CALLER_ABORTED = 'its caller has stopped waiting'
@@ -46,7 +46,7 @@ export function cancellationOf(cell: Cell): CancellableAsk | undefined {
 /** Returns the scope of the running code if that is a goroutine or a cancellable turn. */
 export function cancellableScopeOf(cell: Cell): CancelScope | undefined {
   const { extra } = cell
-  if (extra?.run !== undefined) return extra.waits ?? CancelScope.of(cell)
+  if (extra?.run !== undefined) return extra.waits ?? cell.core.cancellations.scopeOf(cell)
   return cell.loaded?.hasCancellable === true ? cancellationOf(cell)?.scope : undefined
 }
 
@@ -132,13 +132,13 @@ export class CancellableAsk extends TimerNode implements Asker {
   }
   disownWork(): void {
     this.ownsWork = false
-    if (this.#scope !== undefined) CancelScope.of(this.cell).closeChild(this)
+    if (this.#scope !== undefined) this.cell.core.cancellations.scopeOf(this.cell).closeChild(this)
     this.#scope = this.#work = undefined
   }
 
   /** The scope of the turn's waits. Use it only while the turn `ownsWork`. */
   get scope(): CancelScope {
-    return (this.#scope ??= CancelScope.of(this.cell).openChild(this))
+    return (this.#scope ??= this.cell.core.cancellations.scopeOf(this.cell).openChild(this))
   }
   /** The signal for waits that a package cannot list in the scope. Undefined if they may be background work. */
   get workSignal(): AbortSignal | undefined {

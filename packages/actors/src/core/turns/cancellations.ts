@@ -88,6 +88,10 @@ export class Cancellations {
     } else if (thread === platform.thread) this.cancel(thread, number, false)
     else calls.send(thread, 'cancelAsk', [number, false])
   }
+  /** Returns an actor's scope. The code behind `select` gets it here, so that importing Troupe loads no scopes. */
+  scopeOf(cell: Cell): CancelScope {
+    return CancelScope.of(cell)
+  }
   /**
    * Cancels an ask that its caller has given up, at the threads that follow it. Returns whether it was still queued, or
    * a promise of that if another thread must answer.
