@@ -49,7 +49,10 @@ export function reportOf(state: ReplicaContext['state'], node: string, now: numb
   const isUnused = isCalled !== true && spec.isDurable && decided === status.last && pausedUntil === undefined
   const isIdle = isUnused && wakeNoteOf(spec, driver!.machine, status, 0)?.at === Infinity
   const lag = Object.fromEntries([...acked].map(([member, upTo]) => [member, decided - Math.min(decided, upTo)]))
-  const ballot = promised === undefined ? 'none' : `${promised.epoch ?? 0}.${promised.round} of ${promised.node}`
+  const ballot =
+    promised === undefined || promised.round === 0
+      ? 'none'
+      : `${promised.epoch ?? 0}.${promised.round} of ${promised.node}`
   const { member } = spec
   const { writes } = driver!
   return {

@@ -5,6 +5,7 @@
 // Invariants:
 // - A replica that asks takes part in no ballot, and one that lacks data makes no promises. That suffices: any
 //   candidate that it promised has promised as much itself, and another voter has each vote that a client relies on.
+// - Voters of earlier epochs are not asked, so the replica's promise rises above all ballots of those epochs.
 // - If all disks are copies and nothing was decided since, no replica can rely on more, so all are sure.
 // - A replica that does not report the end of its log is taken to end at its last decided slot.
 import { type Ballot, compareBallots, laterBallot } from '../ballot.ts'
@@ -21,6 +22,11 @@ interface LocalProgress {
    */
   readonly end: number
   readonly upTo: number
+}
+
+/** Returns a ballot that is later than all of earlier epochs, and earlier than any with which a replica leads `epoch`. */
+function epochStart(epoch: number): Ballot | undefined {
+  return epoch === 0 ? undefined : { epoch, round: 0, node: '' }
 }
 
 export class RollbackCheck {
@@ -62,9 +68,10 @@ export class RollbackCheck {
     const others = members.quorums.members.filter(other => other !== member)
     const answers = others.flatMap(other => this.#answers.get(other) ?? [])
     if (answers.length < others.length || answers.some(({ epoch }) => epoch > members.epoch)) return promised
-    const latest = answers.reduce((last, answer) => laterBallot(last, answer.promised), promised)
+    const own = laterBallot(promised, epochStart(members.epoch))
+    const latest = answers.reduce((last, answer) => laterBallot(last, answer.promised), own)
     this.#upTo = Math.max(end, ...answers.map(({ last, decided }) => last ?? decided))
-    const isSame = this.#upTo === end && compareBallots(latest, promised) === 0
+    const isSame = this.#upTo === end && compareBallots(latest, own) === 0
     this.areAllCopies = answers.every(({ isCopy }) => isCopy === true)
     this.#state = isSame || this.areAllCopies ? 'sure' : 'lacks'
     return latest
