@@ -16,6 +16,7 @@ export const starter = behavior(import.meta, {
   state: () => ({ task: undefined as RelayTask | undefined }),
   handlers: {
     begin: (ctx, on: Place) => void (ctx.state.task = ctx.go(relay(), { on })),
+    beginAndCopy: (ctx, on: Place) => ctx.go(relay(), { on }),
     task: ctx => ctx.state.task!,
   },
 })
@@ -82,6 +83,19 @@ test.each(Object.keys(FATES))('a copy gets the outcome of a goroutine if %s', as
       return await disturb(cluster, () => ref.ask.task())
     })
     expect(await outcome).toBe(expected)
+  }
+})
+
+test("a copy that is made before the goroutine has arrived outlives its actor's node", async () => {
+  for (let seed = 1; seed <= 12; seed++) {
+    const outcome = simulateNodes(seed, async cluster => {
+      const ref = await cluster.system('a').spawn(starter, undefined, { on: node('b', 1) })
+      const copy = await ref.ask.beginAndCopy(node('c', 1))
+      await cluster.leave('b')
+      await cluster.system('a').sleep(1_000)
+      return await greet(copy)
+    })
+    expect(await outcome).toBe('hello')
   }
 })
 

@@ -70,22 +70,22 @@ export const spawnCalls = {
         answerRequest(ref, cellOf(core, ref), name, request),
     ),
   ),
-  markUnfinished: byAll(['ref', 'text'], (core, [ref, channel]: [ActorRef, string]) =>
-    markUnfinished(cellOf(core, ref), channel),
-  ),
+  markUnfinished: byAll(['ref', 'text'], (core, [ref, channel]: [ActorRef, string]) => {
+    void onceSpawned(cellOf(core, ref), cell => markUnfinished(cell, channel))
+  }),
   askToEnd: byAll(['ref'], (core, [ref]: [ActorRef]) => {
-    const cell = cellOf(core, ref)
     void onceSpawned(
-      cell,
-      () => cell?.extra?.run && askGoroutineToEnd(cell, 'the work that it is part of must end', true),
+      cellOf(core, ref),
+      cell => cell?.extra?.run && askGoroutineToEnd(cell, 'the work that it is part of must end', true),
     )
   }),
-  followGoroutine: byAll(['ref', 'any'], (core, [ref, end]: [ActorRef, unknown]) =>
-    followGoroutine(cellOf(core, ref), end),
-  ),
+  followGoroutine: byAll(['ref', 'any'], (core, [ref, end]: [ActorRef, unknown]) => {
+    void onceSpawned(cellOf(core, ref), cell => followGoroutine(cell, end))
+  }),
 }
 
-/** A call about a goroutine can overtake the request that starts it. */
-function onceSpawned(cell: Cell | undefined, handle: () => unknown): unknown {
-  return cell?.status === 'expected' && cell.extra?.run === undefined ? statusChange(cell).then(handle) : handle()
+/** Any call about a goroutine can overtake the request that starts it. */
+function onceSpawned(cell: Cell | undefined, handle: (cell: Cell | undefined) => unknown): unknown {
+  if (cell?.status !== 'expected' || cell.extra?.run !== undefined) return handle(cell)
+  return statusChange(cell).then(() => handle(cell))
 }
