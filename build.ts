@@ -362,7 +362,7 @@ function besideTheOthers(from: string, to: string): void {
   cpSync(from, to, { recursive: true })
   for (const file of globSync('*{.js,.d.ts}', { cwd: to })) {
     const text = readFileSync(join(to, file), 'utf8')
-    writeFileSync(join(to, file), text.replaceAll(/(\bfrom |\bimport\()"@troupe\/(\w+)(?:\/(\w+))?"/g, rename))
+    writeFileSync(join(to, file), text.replaceAll(/(\bfrom |\bimport[ (])"@troupe\/(\w+)(?:\/(\w+))?"/g, rename))
   }
 }
 
