@@ -118,6 +118,8 @@ class Faults {
   #disksLost = 0
   #isChanging = false
   #voters: string[]
+  /** The epoch of `#voters`. The only replica that knows it may be down. */
+  #epoch = 0
   #news = 0
 
   constructor(world: World, clients: Clients, chance: Random, mayJump: boolean) {
@@ -200,7 +202,7 @@ class Faults {
     if (this.#isChanging || this.#there.some(host => host.isDamaged)) return false
     // the last change of members may be known to few; one voter is the one that is to lose something
     const epochs = this.#voters.map(name => this.#world.hosts.get(name)!.replica?.status.epoch ?? -1)
-    const last = Math.max(...epochs)
+    const last = Math.max(this.#epoch, ...epochs)
     return epochs.filter(epoch => epoch === last).length >= epochs.length - 1
   }
   #jump(host: Host): void {
@@ -264,6 +266,7 @@ class Faults {
       // who votes now is not known where there was no answer: nothing more is changed in this run
       if (kind !== 'changed') return
       this.#voters = voters
+      this.#epoch = Math.max(this.#epoch, ...this.#there.map(host => host.replica?.status.epoch ?? 0))
       this.#isChanging = false
     })
   }
