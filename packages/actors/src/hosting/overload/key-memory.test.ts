@@ -1,3 +1,4 @@
+import { setImmediate as renewal } from 'node:timers/promises'
 import { expect, test } from 'vitest'
 import { KeyMemory } from './key-memory.ts'
 
@@ -12,7 +13,8 @@ function memoryWith(old: number) {
     thread.now += COLLECTION_MS
   }
   const heapGauge = { bytes: 1_000 * MIB, use: () => ({ old, young: 0 }), collect, watch() {} }
-  const memory = KeyMemory.of({ platform: { now: () => thread.now, heapGauge } } as never)
+  const yieldToEventLoop = (): Promise<void> => Promise.resolve()
+  const memory = KeyMemory.of({ platform: { now: () => thread.now, heapGauge, yieldToEventLoop } } as never)
   memory.onCollected(old)
   return { memory, thread }
 }
@@ -49,4 +51,25 @@ test('turns that write wait while large commits take a fiftieth of the heap', ()
   expect(writes.isSpent).toBe(true)
   refund()
   expect(writes.isSpent).toBe(false)
+})
+
+test('keys that wait to write take the places of new ones, until they have had their turn', async () => {
+  const { memory } = memoryWith(0.5)
+  const queue = Object.assign(memory.queueOf('pages'), { isEvictable: true })
+  const gate = { tryEndSpawning: () => true } as never
+  const useCredit = (): number => (queue.admits(gate) ? 1 + useCredit() : 0)
+  expect(useCredit()).toBe(100)
+
+  const refund = memory.writes.spend(30 * MIB)
+  const cell = { queued: false }
+  const keys = Array.from({ length: 70 }, () => ({ cell, proceed: () => void (cell.queued = true) }))
+  for (const key of keys) memory.writes.wait(key)
+  await renewal()
+  expect(useCredit()).toBe(30)
+  refund()
+  await renewal()
+  expect(useCredit()).toBe(30)
+  cell.queued = false
+  await renewal()
+  expect(useCredit()).toBe(100)
 })

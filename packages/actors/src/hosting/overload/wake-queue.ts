@@ -119,10 +119,15 @@ export class WakeQueue {
     if (isUrgent) this.#schedule()
     else this.#cancelPoll = this.memory.core.later(POLL_MS, () => this.#schedule())
   }
-  /** A key wakes faster than it leaves, so those that are leaving take up the window, too. */
+  /**
+   * A key wakes faster than it leaves, so those that are leaving take up the window, too. So do those that wait to write:
+   * they look small until then, and would pile up to grow all at once.
+   */
   #room(window: number): Room {
     this.#fewestAwake = Infinity
-    const total = Math.max(1, window - (this.isEvictable ? this.memory.awake.leaving : 0)) - this.#loading.size
+    const { awake, writes } = this.memory
+    const taken = this.isEvictable ? awake.leaving + writes.countDelayed() : 0
+    const total = Math.max(1, window - taken) - this.#loading.size
     return { total, forNew: total }
   }
   /** While memory is short, a key wakes in place of one that has left. Half of the places are for work that has begun. */

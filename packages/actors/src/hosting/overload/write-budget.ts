@@ -8,11 +8,18 @@ import type { KeyMemory } from './key-memory.ts'
 export const LARGE_COMMIT_CHARS: number = 8 * 1_024
 const HEAP_SHARE = 0.02
 
+interface WritingKey {
+  readonly cell: { readonly queued: boolean }
+  proceed(): void
+}
+
 export class WriteBudget {
   /** While this is true, no turn starts that may write. It is no getter, as each turn reads it. */
   isSpent = false
   readonly #memory: KeyMemory
-  readonly #waiting = new Set<{ proceed(): void }>()
+  readonly #waiting = new Set<WritingKey>()
+  /** The keys that the latest refund has resumed. Many of them will find the budget spent again. */
+  #resumed: WeakRef<WritingKey>[] = []
   #chars = 0
 
   constructor(memory: KeyMemory) {
@@ -28,7 +35,12 @@ export class WriteBudget {
     this.isSpent ||= this.#chars > this.#maxChars
     return () => this.#refund(chars)
   }
-  wait(key: { proceed(): void }): false {
+  /** Returns how many keys still wait for the turn that this budget has delayed. */
+  countDelayed(): number {
+    this.#resumed = this.#resumed.filter(key => key.deref()?.cell.queued === true)
+    return this.#waiting.size + this.#resumed.length
+  }
+  wait(key: WritingKey): false {
     this.#waiting.add(key)
     return false
   }
@@ -39,6 +51,7 @@ export class WriteBudget {
     if (this.#memory.measure(0).pressure !== 'none') this.#memory.awake.evictIdle()
     const keys = [...this.#waiting]
     this.#waiting.clear()
+    this.#resumed = keys.map(key => new WeakRef(key))
     for (const key of keys) key.proceed()
   }
 }
