@@ -36,13 +36,13 @@ export interface FloodResult {
 }
 
 /** Returns calls per ms. */
-export async function capacityOf(clock: Clock, caller: Caller): Promise<number> {
+export async function capacityOf(clock: Clock, caller: Caller, clients: number = CAPACITY.clients): Promise<number> {
   const since = clock.now()
   let calls = 0
   const client = async (): Promise<void> => {
     for (; clock.now() - since < CAPACITY.ms; calls++) await caller()(DEADLINE_MS)
   }
-  await Promise.all(Array.from({ length: CAPACITY.clients }, client))
+  await Promise.all(Array.from({ length: clients }, client))
   return calls / (clock.now() - since)
 }
 

@@ -2,7 +2,7 @@
 import { simulate, simulateNodes, type Simulation } from '@troupe/actors/testing'
 import { onTestFinished } from 'vitest'
 import { MemoryStore, SimDatabase } from '../../packages/actors/test/fixtures/store-access.ts'
-import { type Caller, capacityOf, checkResponse, flood, missedGoals, requestWithin } from './load.ts'
+import { type Caller, capacityOf, checkResponse, flood, type FloodResult, missedGoals, requestWithin } from './load.ts'
 import { ROW_MS, serve, SUBJECTS } from './subjects.ts'
 
 export const OPTIONS = { threads: 1, latency: 1, steps: Infinity } as const
@@ -20,15 +20,22 @@ export function throttleStore(sim: Simulation, rowMs: number = ROW_MS): void {
 }
 
 /** Resolves with the goals that the cell has missed. */
-export function runCell(
-  name: string,
-  way: string,
-  times: number,
-  rowMs: number = ROW_MS,
-  threads?: number,
-): Promise<string[]> {
+export async function runCell(name: string, way: string, times: number, rowMs: number = ROW_MS): Promise<string[]> {
+  return missedGoals(times, await floodCell(name, way, times, { rowMs }))
+}
+
+interface CellOptions {
+  readonly rowMs: number
+  readonly threads?: number
+  /** How many callers measure the capacity. */
+  readonly clients?: number
+  readonly seed?: number
+}
+
+export function floodCell(name: string, way: string, times: number, cell: CellOptions): Promise<FloodResult> {
+  const { rowMs, threads, clients, seed = 1 } = cell
   const subject = SUBJECTS[name]!
-  const run = async (sim: Simulation, ...others: Simulation[]): Promise<string[]> => {
+  const run = async (sim: Simulation, ...others: Simulation[]): Promise<FloodResult> => {
     for (const system of [sim, ...others]) system.on('storeChanged', () => {}).on('fault', () => {})
     const service = await serve(sim, subject)
     for (const other of others) await subject.open(other)
@@ -43,12 +50,11 @@ export function runCell(
         checkResponse(response.status, response.headers.has('retry-after'), await response.text())
       }
     }
-    const capacity = await capacityOf(sim, caller)
+    const capacity = await capacityOf(sim, caller, clients)
     await sim.sleep(5_000)
-    const result = await flood(sim, caller, capacity, times)
-    return missedGoals(times, result)
+    return await flood(sim, caller, capacity, times)
   }
   const options = { ...OPTIONS, threads: threads ?? subject.threads ?? 1 }
-  if (subject.nodes === undefined) return simulate(1, run, options)
-  return simulateNodes(1, cluster => run(cluster.system('a'), cluster.system('b'), cluster.system('c')), options)
+  if (subject.nodes === undefined) return simulate(seed, run, options)
+  return simulateNodes(seed, cluster => run(cluster.system('a'), cluster.system('b'), cluster.system('c')), options)
 }
