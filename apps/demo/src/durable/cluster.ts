@@ -8,6 +8,7 @@
 // - Each run has a group of its own name, so a database that has served an earlier run starts at zero.
 import type { ChildProcess } from 'node:child_process'
 import { once } from 'node:events'
+import { rmSync } from 'node:fs'
 import { flushCompileCache } from 'node:module'
 import { basename, join } from 'node:path'
 import { setTimeout as sleep } from 'node:timers/promises'
@@ -210,12 +211,14 @@ export class Cluster implements AsyncDisposable {
     await Promise.allSettled([this.#processes.stopAll('kill'), closed])
   }
 
-  /** Closes the cluster, without waiting long for a first node that is still starting, and removes the folder. */
+  /** Closes the cluster, and removes the folder. It does not wait long for a first node that needs a server to start. */
   async [Symbol.asyncDispose](): Promise<void> {
     const closed = this.close()
     const started = Promise.allSettled([this.#system]).then(() => true)
-    // until its threads have ended, a replica that opens its files would create the folder again
-    if (await Promise.race([started, sleep(CLOSE_TIMEOUT_MS, false, { ref: false })])) await closed
+    const isLocal = this.#options.store === undefined && this.#options.over === undefined
+    // until its threads have ended, a node that opens its files or sockets would create the folder again
+    if (isLocal || (await Promise.race([started, sleep(CLOSE_TIMEOUT_MS, false, { ref: false })]))) await closed
+    else process.once('exit', () => rmSync(this.#processes.folder, { recursive: true, force: true }))
     await this.#processes[Symbol.asyncDispose]()
   }
 }
