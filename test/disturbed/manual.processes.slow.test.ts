@@ -89,5 +89,6 @@ describe.each(programs.filter(({ name }) => LEFT_OUT[name]?.on !== PLACES))('$na
       env: { TMPDIR: folder },
     })
     expect({ code: await child.ended, errors: child.stderr }).toEqual({ code: 0, errors: '' })
+    if (child.stdout !== '') console.info(`There was time for ${child.stdout}.`)
   })
 })

@@ -13,6 +13,10 @@ interface Program {
   readonly EVICTS: boolean
 }
 
+/** A seed takes from 10 ms to seconds. So that no program outlasts its test, a long search ends after this CPU time. */
+const MAX_CPU_MS = 30_000
+const MIN_SEEDS = 3
+
 let latest: Simulation
 let start: (index: number) => Promise<Simulation>
 let systems = 0
@@ -41,6 +45,8 @@ async function search([file, ...numbers]: string[]): Promise<void> {
   const program = (await import(pathToFileURL(file!).href)) as Program
   const options = { threads, disturb: { evictions: program.EVICTS } }
   for (let seed = first; seed < first + seeds; seed++) {
+    if (seed >= first + MIN_SEEDS && process.cpuUsage().user / 1_000 > MAX_CPU_MS)
+      return void process.stdout.write(`${seed - first} of ${seeds} seeds`)
     if (nodes === 0) await simulate(seed, sim => perform(program, sim, async () => latest.restart()), options)
     else {
       await simulateNodes(
