@@ -31,6 +31,8 @@ interface Fault {
 
 /** Matches a batch in which an account tells another one. */
 const TRANSFER = /"tells":/
+/** Such a batch without the first commit of a key, which the existing row would stop even if no epoch were checked. */
+const TRANSFER_OF_STORED_KEYS = /^(?![^]*"epoch":0)[^]*"tells":/
 /** Longer than the others need to declare a node down, and than a node waits for a connection or a lock. */
 const OUTAGE_MS = 4_000
 const TAKEOVER_TIMEOUT_MS = 15_000
@@ -70,7 +72,11 @@ async function lateOnSqlite(stage: Stage, node: string): Promise<void> {
 }
 
 async function lateOnPostgres(stage: Stage, node: string): Promise<void> {
-  const deliver = await proxyOf(stage, node).holdRequest(TRANSFER, AbortSignal.timeout(TAKEOVER_TIMEOUT_MS))
+  await stage.clients.burst()
+  const deliver = await proxyOf(stage, node).holdRequest(
+    TRANSFER_OF_STORED_KEYS,
+    AbortSignal.timeout(TAKEOVER_TIMEOUT_MS),
+  )
   await end(stage, node, 'kill')
   await stage.answered(TAKEOVER_TIMEOUT_MS)
   await sleep(500) // the new owners write some more
