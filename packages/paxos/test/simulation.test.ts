@@ -1,11 +1,13 @@
 // Replicated logs under faults: run.ts says what happens in a run, and what has to hold of it. SEEDS in the environment
 // runs more, `pnpm --filter @troupe/paxos simulate --seeds N` as many as one likes.
-import { expect, test } from 'vitest'
+import { expect, test, vi } from 'vitest'
 import { run, type RunOptions } from './simulation/run.ts'
 
 /** Fewer seeds do not meet every kind of case that the tests require. */
 const MIN_SEEDS = 25
 const SEEDS = Math.max(MIN_SEEDS, Number(process.env['SEEDS'] ?? 2_000))
+// A seed takes up to 60 ms on a busy machine.
+vi.setConfig({ testTimeout: Math.max(600_000, 200 * SEEDS) })
 
 test('a log under faults: one value a slot, nothing lost or done twice, linearizable; and all comes to an end', () => {
   const sums = { operations: 0, epochs: 0, faults: 0, damages: 0, troubles: 0, restored: 0 }
