@@ -84,7 +84,7 @@ export class Router {
   readonly #routes = new Map<number, string>()
   readonly #pendingRoutes = new Map<number, { readonly to: string; readonly seen: VersionVector }>()
   readonly #calls = new Set<Call>()
-  /** The shards for which this node has run calls that are not readonly, each with one of its keys. */
+  /** The shards for which this node has run calls that are not readonly, or was told of some, each with one of its keys. */
   readonly #served = new Map<number, string>()
 
   constructor(scope: LastingScope, host: RouterHost, inner: AnyBehavior, actors: KeyActors) {
@@ -110,6 +110,12 @@ export class Router {
       if (sites(this.#scope).some(({ name, release }) => name === to && supports(release, 'servedShards')))
         peer.tell.run(MAX_HOPS, key, SERVED)
     }
+  }
+  /** A partition can end link by link, so the sender may not have reached the node that serves. The report is passed on. */
+  #takeReport(key: string): void {
+    const shard = slotOf(key, this.#host.settings.shards)
+    this.#actors.reportMissed(shard)
+    this.#served.set(shard, key)
   }
   /**
    * Called when another node has reported its status for a shard. Redirects the shard's messages to its preferred owner
@@ -183,7 +189,7 @@ export class Router {
   }
 
   route(ctx: Context, hops: number, key: string, method: string, args: readonly unknown[]): void | Later<unknown> {
-    if (method === SERVED) return this.#actors.reportMissed(slotOf(key, this.#host.settings.shards))
+    if (method === SERVED) return this.#takeReport(key)
     const handler = method.startsWith('~') ? readCall(method, args).handler : method
     const owner = hops >= MAX_HOPS ? this.#host.node : this.#destinationOf(ctx, key, handler)
     const source = owner === this.#host.node && hops < TO_SOURCE ? this.#host.sourceOf(key) : undefined
