@@ -55,7 +55,7 @@ export async function host({
   platform.onReplacement = (lost, replacement) => core.setReplacement(lost, replacement)
   core.onEnd = done
   platform.start(core, wakePort && new WakePorts().add(0, wakePort))
-  void core.upgrades.begin(upgrades)
+  void core.upgrades.begin(upgrades, core.nodes.whenKnown())
   core.takeover.begin(replaces, quarantined)
   void ended.then(async () => {
     saveCompileCache()

@@ -157,16 +157,17 @@ export class Upgrades {
   }
   /**
    * Starts loading the new behavior versions of a hot code upgrade. From now on, this thread resolves their names to
-   * them.
+   * them. Until they are loaded and `prerequisite` has resolved, the thread loads no behavior, and so starts no actor.
    */
-  begin(upgrades: readonly Upgrade[]): Promise<void> {
+  begin(upgrades: readonly Upgrade[], prerequisite?: Promise<void>): Promise<void> {
     for (const upgrade of upgrades) this.#newest.set(upgrade.name, { upgrade, behavior: undefined })
-    const loading = this.#loadAll(upgrades)
+    const loading = this.#loadAll(upgrades, prerequisite)
     loading.catch(() => {}) // The error is reported to the callers that need the code.
     return (this.#loading = loading)
   }
-  async #loadAll(upgrades: readonly Upgrade[]): Promise<void> {
+  async #loadAll(upgrades: readonly Upgrade[], prerequisite: Promise<void> | undefined): Promise<void> {
     await Promise.all(upgrades.map(upgrade => this.#load(upgrade)))
+    if (prerequisite !== undefined) await prerequisite
     this.#loading = undefined
   }
   async #load(upgrade: Upgrade): Promise<void> {

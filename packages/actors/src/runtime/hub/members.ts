@@ -400,6 +400,10 @@ export class HubMembers {
     const { hub, clocks } = this.#deps
     const members = this.#membership.members()
     clocks.vote(members)
+    const senior = seniorOf(members)?.id
+    const isNewSenior = senior !== undefined && senior !== this.#senior
+    // A thread that has just started takes the notice of the registry for the end of the list of members.
+    if (isNewSenior) this.#reported.clear()
     for (const member of members) {
       if (member.id === this.#membership.id || hasEnded(member.state)) continue
       const { about, state } = member
@@ -413,8 +417,7 @@ export class HubMembers {
       hub.peer(member.id).since = -1
       hub.announceNode(info)
     }
-    const senior = seniorOf(members)?.id
-    if (senior === undefined || senior === this.#senior) return
+    if (!isNewSenior) return
     this.#senior = senior
     hub.announceRegistry(senior)
   }

@@ -185,12 +185,18 @@ export class SimCluster {
     // The previous holder learns before all others that it has lost the registry.
     const before = this.members.find(({ id }) => id === this.#registryNode)
     this.#registryNode = senior.id
-    before?.hub.hub.announceRegistry(senior.id)
+    if (before !== undefined) this.#announceRegistry(before)
     for (const node of this.members) {
       void this.#afterDelay(MAX_GOSSIP_DELAY_MS, () => {
-        if (this.members.includes(node)) node.hub.hub.announceRegistry(this.#registryNode)
+        if (this.members.includes(node)) this.#announceRegistry(node)
       })
     }
+  }
+  /** A thread that has just started takes the notice of the registry for the end of the list of members. */
+  #announceRegistry(node: SimNode): void {
+    const { threads, count } = node.world
+    if (threads.slice(count).some(({ gone, core }) => !gone && !core.nodes.areKnown)) this.#resendMembers(node)
+    else node.hub.hub.announceRegistry(this.#registryNode)
   }
 
   // ── faults ────────────────────────────────────────────────────────────────────────────────────────────────────

@@ -126,13 +126,14 @@ export class SimLogicalThreads implements LogicalThreads {
     const next = world.addThread(this.#freeSlot(), 'starting')
     this.#upgrades.set(next.thread, [...(this.#upgrades.get(before.thread) ?? []), ...upgrades])
     await this.#afterDelay(world.random.delay(world.latency), () => this.#enter(next))
+    world.hub?.hub.catchUp(next.thread)
+    world.hub?.onThread()
     return next.thread
   }
   async adopt(logicalThread: number, thread: number): Promise<readonly number[]> {
     const before = await this.#waitUntilRunning(logicalThread)
     const retiring = this.#world.threads.filter(other => !other.gone && this.current(other.thread) === before.thread)
     for (const other of retiring) this.#successors.set(other.thread, thread)
-    this.#world.hub?.hub.catchUp(thread)
     this.#world.hub?.onThread()
     this.#world.emit('threadReplaced', { thread: before.thread, by: thread })
     return retiring.map(other => other.thread)
@@ -164,7 +165,7 @@ export class SimLogicalThreads implements LogicalThreads {
   }
   #enter(thread: SimThread): void {
     thread.enter()
-    void thread.core.upgrades.begin(this.#upgrades.get(thread.thread) ?? [])
+    void thread.core.upgrades.begin(this.#upgrades.get(thread.thread) ?? [], thread.core.nodes.whenKnown())
   }
   /** Handles the orderly end of a thread that an upgrade has drained. */
   ended(thread: SimThread): void {
