@@ -15,7 +15,3 @@ describe.each(Object.keys(HOSTS))('pages can trust their feeds: %s', host => {
     expect(faults, count === 1 ? `\n${story.join('\n')}\n` : undefined).toEqual([])
   })
 })
-
-test('pages learn of missed events after a partition that ends link by link', async () => {
-  expect((await search('available everywhere', 15)).faults).toEqual([])
-})

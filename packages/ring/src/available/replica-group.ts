@@ -47,7 +47,7 @@ import { announceArrival } from './host-arrival.ts'
 import type { Snapshot } from './protocol/journal.ts'
 import { Resignation } from './resignation.ts'
 import { LayeredState } from './layered-state.ts'
-import { type RoutedCalls, Router, type RouterHost } from './router.ts'
+import { type MovedRoutes, type RoutedCalls, Router, type RouterHost } from './router.ts'
 import { type AvailableSettings, findHostOn } from './settings.ts'
 import { nameOfKey, valueRules } from './value-rules.ts'
 
@@ -78,6 +78,7 @@ export interface MovedGroup {
   readonly members: MemberTable
   readonly peers: ReadonlyMap<string, PeerHost>
   readonly actors: KeyActors['refs']
+  readonly routes: MovedRoutes
   /** The keys whose handler `merged` is due. */
   readonly merged: readonly string[]
   /** The snapshot of each shard, unless the disk has it. Sealed, as only the behavior's module has the codecs of its values. */
@@ -204,6 +205,7 @@ export class ReplicaGroup implements ReplicaActorHost {
     this.#saveMembers()
     for (const shard of store.shards) this.#ensureReplica(shard)
     for (let shard = 0; shard < settings.shards; shard++) if (this.#owns(shard)) this.#ensureReplica(shard)
+    if (moved !== undefined) this.router.unpack(moved.routes)
   }
 
   // ── upgrades ───────────────────────────────────────────────────────────────────────────────────────────────────
@@ -232,6 +234,7 @@ export class ReplicaGroup implements ReplicaActorHost {
       members: this.#members.table,
       peers: this.#peers,
       actors: this.actors.refs,
+      routes: this.router.pack(),
       merged: [...this.#merged],
       snapshots,
       hasResigned: !this.#isMember,

@@ -47,6 +47,16 @@ export interface RouterHost {
   /** Whether this node's replicas have stopped, so that no call can run here. */
   hasStopped(): boolean
 }
+/** What a router takes to another thread. It knows no peer's status there at first, and would choose its own node. */
+export interface MovedRoutes {
+  readonly routes: ReadonlyMap<number, string>
+  readonly served: ReadonlyMap<number, string>
+  readonly pending: ReadonlyMap<number, PendingRoute>
+}
+interface PendingRoute {
+  readonly to: string
+  readonly seen: VersionVector
+}
 /** A readonly or idempotent call in flight to another node, which is retried if that node is lost or closes. */
 interface Call {
   readonly key: string
@@ -82,7 +92,7 @@ export class Router {
    * changes that it must have first.
    */
   readonly #routes = new Map<number, string>()
-  readonly #pendingRoutes = new Map<number, { readonly to: string; readonly seen: VersionVector }>()
+  readonly #pendingRoutes = new Map<number, PendingRoute>()
   readonly #calls = new Set<Call>()
   /** The shards for which this node has run calls that are not readonly, or was told of some, each with one of its keys. */
   readonly #served = new Map<number, string>()
@@ -92,6 +102,16 @@ export class Router {
     this.#host = host
     this.#inner = inner
     this.#actors = actors
+  }
+  pack(): MovedRoutes {
+    return { routes: this.#routes, served: this.#served, pending: this.#pendingRoutes }
+  }
+  /** Call this once the replicas exist. */
+  unpack({ routes, served, pending }: MovedRoutes): void {
+    for (const [shard, to] of routes) this.#routes.set(shard, to)
+    for (const [shard, key] of served) this.#served.set(shard, key)
+    for (const [shard, route] of pending) this.#pendingRoutes.set(shard, route)
+    this.changed() // a node may have gone during the move
   }
   /** Updates the routes and retries calls, after nodes have joined, left or become unreachable. */
   changed(): void {
