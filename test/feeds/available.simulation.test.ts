@@ -10,8 +10,8 @@ const NEXT_ROOM = new URL('./room.ts?next', import.meta.url)
 async function followRoom(cluster: SimulatedNodes) {
   const systems = cluster.names.map(name => cluster.system(name))
   for (const system of systems) system.on('log', () => {})
-  const spawned = await Promise.all(systems.map(system => system.spawn(HOSTS['available everywhere']!)))
-  const [rooms, a] = [spawned as unknown as Room[], cluster.system('a')]
+  const rooms: Room[] = await Promise.all(systems.map(system => system.spawn(HOSTS['available everywhere']!)))
+  const a = cluster.system('a')
   await rooms[0]!.ask.set(1)
   await a.sleep(5_000)
   const { heard } = gatewayTo(a, rooms[0]!)
