@@ -127,6 +127,8 @@ export class KeyActors {
     for (const [key, ref] of refs) {
       this.#actors.set(key, { ref, usedAt: clock(this.#scope), wasCalled: true, held: undefined })
       this.#count(key, 1)
+      // An actor that started as the host left is still on the old thread. Its key's messages are held until it ends.
+      if (isEnding(this.#scope, ref)) void ref.stop({ drain: true }).catch(() => {})
     }
   }
   get holdsMessages(): boolean {

@@ -79,6 +79,8 @@ export interface MovedGroup {
   readonly peers: ReadonlyMap<string, PeerHost>
   readonly actors: KeyActors['refs']
   readonly routes: MovedRoutes
+  /** What each peer has last reported. A new owner that has not caught up needs it to pass calls on. */
+  readonly reports: ReadonlyMap<string, SummaryReceiver['statuses']>
   /** The keys whose handler `merged` is due. */
   readonly merged: readonly string[]
   /** The snapshot of each shard, unless the disk has it. Sealed, as only the behavior's module has the codecs of its values. */
@@ -235,15 +237,17 @@ export class ReplicaGroup implements ReplicaActorHost {
       peers: this.#peers,
       actors: this.actors.refs,
       routes: this.router.pack(),
+      reports: new Map([...this.#summaryReceivers].map(([name, { statuses }]) => [name, statuses])),
       merged: [...this.#merged],
       snapshots,
       hasResigned: !this.#isMember,
     }
   }
-  #unpack({ peers, actors, merged, snapshots, hasResigned }: MovedGroup): void {
+  #unpack({ peers, reports, actors, merged, snapshots, hasResigned }: MovedGroup): void {
     this.#isMember = !hasResigned
     this.actors.adopt(actors)
     for (const [name, peer] of peers) this.#peers.set(name, peer)
+    for (const [name, statuses] of reports) this.#summaryReceivers.set(name, new SummaryReceiver(statuses))
     for (const [shard, snapshot] of unseal(this.#scope, snapshots) as [number, Snapshot][])
       this.#ensureReplica(shard, snapshot)
     this.#greetPeers()
@@ -354,7 +358,7 @@ export class ReplicaGroup implements ReplicaActorHost {
   }
   /** What a node has listed for a shard in its last summary. Unlike a replica's record, that shows a dropped replica. */
   #reportOf(node: string, shard: number): VersionVector {
-    return this.#summaryReceivers.get(node)?.statusOf(shard)?.seen ?? new Map()
+    return this.#summaryReceivers.get(node)?.statuses.get(shard)?.seen ?? new Map()
   }
   #sourceOf(shard: number): string | undefined {
     const replica = this.#replicas.get(shard)

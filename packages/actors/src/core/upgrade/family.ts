@@ -58,7 +58,9 @@ class Family {
     if (this.#isMoving || this.#host.status !== 'running' || now < Math.min(this.#retryAt, cutAt)) return 0
     if (this.#members(to).filter(cell => !settle(cell, cutAt)).length > 0) return 0
     const handover = this.#host.extra!.handover!
-    const isQuiet = (): boolean => handover.isQuiet() && this.#members(to).every(cell => isFree(cell, cutAt))
+    // A turn of the host that began before the pause could still start a key, which would be left behind.
+    const isQuiet = (): boolean =>
+      this.#host.turn === undefined && handover.isQuiet() && this.#members(to).every(cell => isFree(cell, cutAt))
     this.#setMoving(true)
     try {
       const pauseEnd = now < cutAt ? now + MAX_PAUSE_MS : until

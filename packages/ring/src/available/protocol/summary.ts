@@ -87,10 +87,14 @@ export class SummaryReceiver {
   life: string | undefined
   at: number | undefined
   #number = 0
-  #statuses = new Map<number, ReplicaStatusWire>()
+  #statuses: ReadonlyMap<number, ReplicaStatusWire>
 
-  statusOf(shard: number): ReplicaStatusWire | undefined {
-    return this.#statuses.get(shard)
+  /** `statuses` are those of an earlier receiver. They hold until the next full summary. */
+  constructor(statuses: ReadonlyMap<number, ReplicaStatusWire> = new Map()) {
+    this.#statuses = statuses
+  }
+  get statuses(): ReadonlyMap<number, ReplicaStatusWire> {
+    return this.#statuses
   }
   /**
    * Applies a summary, and returns the status of all the sender's replicas by shard. Returns undefined if an earlier
