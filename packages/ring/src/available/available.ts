@@ -77,7 +77,7 @@ export interface AvailableOptions<Names = string> {
   least?: number
   /**
    * How many bytes a node stores on behalf of unreachable nodes, for keys that it does not own. Beyond that it accepts
-   * no more, and changes have fewer copies.
+   * no more, and changes have fewer copies. The count begins at 0 when the node or its copies restart.
    * @default 1 GiB
    */
   standIn?: number

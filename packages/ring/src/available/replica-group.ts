@@ -85,6 +85,7 @@ export interface MovedGroup {
   readonly merged: readonly string[]
   /** The snapshot of each shard, unless the disk has it. Sealed, as only the behavior's module has the codecs of its values. */
   readonly snapshots: Sealed
+  readonly standInBytes: ReadonlyMap<number, number>
   readonly hasResigned: boolean
 }
 /** The status of one node in an available group. */
@@ -193,6 +194,7 @@ export class ReplicaGroup implements ReplicaActorHost {
     const host: RouterHost = {
       envelopes: this.envelopes,
       node: this.node,
+      self: self as unknown as Ref<RoutedCalls>,
       settings,
       reach: shard => this.#reach(shard),
       copyOf: shard => this.#replicas.get(shard),
@@ -200,6 +202,7 @@ export class ReplicaGroup implements ReplicaActorHost {
       sourceOf: key => this.#sourceOf(this.shardOf(key)),
       isLeaving: node => this.#sites.get(node)?.state === 'leaving',
       hasStopped: () => this.#isClosed || this.#isExpelled || isEnding(this.#scope, self),
+      isMoving: () => this.isPaused,
     }
     this.router = new Router(this.#scope, host, inner, this.actors)
     if (moved !== undefined) this.#unpack(moved)
@@ -240,14 +243,16 @@ export class ReplicaGroup implements ReplicaActorHost {
       reports: new Map([...this.#summaryReceivers].map(([name, { statuses }]) => [name, statuses])),
       merged: [...this.#merged],
       snapshots,
+      standInBytes: this.#standInBytes,
       hasResigned: !this.#isMember,
     }
   }
-  #unpack({ peers, reports, actors, merged, snapshots, hasResigned }: MovedGroup): void {
+  #unpack({ peers, reports, actors, merged, snapshots, standInBytes, hasResigned }: MovedGroup): void {
     this.#isMember = !hasResigned
     this.actors.adopt(actors)
     for (const [name, peer] of peers) this.#peers.set(name, peer)
     for (const [name, statuses] of reports) this.#summaryReceivers.set(name, new SummaryReceiver(statuses))
+    for (const [shard, bytes] of standInBytes) this.#standInBytes.set(shard, bytes)
     for (const [shard, snapshot] of unseal(this.#scope, snapshots) as [number, Snapshot][])
       this.#ensureReplica(shard, snapshot)
     this.#greetPeers()
@@ -548,6 +553,8 @@ export class ReplicaGroup implements ReplicaActorHost {
     this.#summarySender.forget(name)
     this.#announce([name])
     this.#sendHandshake(ref, true)
+    // `seek` skips a peer that has introduced itself, so without this request its answer would never come.
+    if (known?.id !== id && !this.isReady) this.#sendHandshake(ref, false)
   }
   /** True once all reachable nodes have answered the handshake, or the wait for them has timed out. */
   get isReady(): boolean {

@@ -68,6 +68,7 @@ export const replicaHost = behavior(import.meta, {
     await state.group?.close(why === 'stopped')
     if (why !== 'moved') return
     state.moved = state.group!.pack()
+    state.group!.router.watchRemainingCalls().catch(() => {}) // if the thread ends, that fails the calls
     state.group = undefined
   },
   handlers: {

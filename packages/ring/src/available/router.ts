@@ -7,7 +7,17 @@
 //   see an older state when a node comes back.
 // - Events are not replicated. A node that has run calls tells the next one that serves their shard, whose followers may
 //   have missed events.
-import { ActorStopped, type AnyBehavior, type Context, type Later, type Ref, SystemClosed } from '@troupe/actors'
+import {
+  ActorStopped,
+  after,
+  type AnyBehavior,
+  type Context,
+  type Later,
+  NodeLost,
+  type Ref,
+  select,
+  SystemClosed,
+} from '@troupe/actors'
 import {
   clock,
   detached,
@@ -34,6 +44,8 @@ export interface RoutedCalls {
 /** The router's view of the replica host on its node: settings, local replicas, and the hosts on other nodes. */
 export interface RouterHost {
   readonly node: string
+  /** The replica host itself, on whichever thread it runs. */
+  readonly self: Ref<RoutedCalls>
   readonly settings: AvailableSettings
   readonly envelopes: Envelopes
   reach(shard: number): Reach
@@ -46,6 +58,8 @@ export interface RouterHost {
   isLeaving(node: string): boolean
   /** Whether this node's replicas have stopped, so that no call can run here. */
   hasStopped(): boolean
+  /** Whether an upgrade is moving the host, or has moved it away from this router. */
+  isMoving(): boolean
 }
 /** What a router takes to another thread. It knows no peer's status there at first, and would choose its own node. */
 export interface MovedRoutes {
@@ -81,6 +95,8 @@ const TO_SOURCE = MAX_HOPS + 1
 const SERVED = '~served'
 /** How the id of an actor that follows for gateways begins. Its reads go where its subscriptions go. */
 const LISTENER = '~listener#'
+/** How often a router that its host has left behind checks the nodes of its remaining calls. */
+const REMAINING_CALLS_POLL_MS = 100
 
 export class Router {
   readonly #scope: LastingScope
@@ -105,6 +121,17 @@ export class Router {
   }
   pack(): MovedRoutes {
     return { routes: this.#routes, served: this.#served, pending: this.#pendingRoutes }
+  }
+  /**
+   * Watches the calls that are still in flight when the host moves. Their replies stay on this thread, where nothing
+   * calls `changed` any more.
+   */
+  async watchRemainingCalls(): Promise<void> {
+    while (this.#calls.size > 0) {
+      await select({ polled: after(REMAINING_CALLS_POLL_MS) }) // first, as the host's `stopping` hook cannot ask the host
+      const reachable = sites(this.#scope).filter(({ self, state }) => self || state !== 'suspect')
+      for (const call of this.#calls) if (!reachable.some(({ name }) => name === call.to)) this.#returnToHost(call)
+    }
   }
   /** Call this once the replicas exist. */
   unpack({ routes, served, pending }: MovedRoutes): void {
@@ -237,8 +264,16 @@ export class Router {
     call.to = to
     const peer = call.to === this.#host.node ? undefined : this.#host.hostAt(call.to)
     if (peer !== undefined) return this.#askPeer(call, peer, MAX_HOPS, ms)
+    if (this.#host.isMoving()) return this.#returnToHost(call) // a key that started now would be left behind
     const [method, args] = this.#host.envelopes.wrap(call.method, call.args)
     this.#actors.send(call.key, actor => this.#ask(call, detached(actor).with({ deadline: ms }).ask[method]!(...args)))
+  }
+  /** Lets the moving host route a call again when it has arrived. */
+  #returnToHost(call: Call): void {
+    const ms = call.until - clock(this.#scope)
+    if (ms <= 0) return void this.#calls.delete(call)
+    call.to = this.#host.node
+    this.#askPeer(call, this.#host.self, 0, ms)
   }
   #askPeer(call: Call, peer: Ref<RoutedCalls>, hops: number, ms: number): void {
     const { ask } = detached(peer).with({ deadline: ms })
@@ -258,9 +293,11 @@ export class Router {
   #fail(call: Call, error: Error): void {
     const isRefusal = (error instanceof ActorStopped || error instanceof SystemClosed) && error.ran === 'no'
     const next = isRefusal && !this.#host.hasStopped() ? this.#nextAfterRefusal(call) : undefined
-    if (next === undefined) return this.#reject(call, error)
+    const isPeerGone = call.to !== this.#host.node && (isRefusal || error instanceof NodeLost)
     try {
-      this.#retry(call, next)
+      if (next !== undefined) this.#retry(call, next)
+      else if (isPeerGone && this.#host.isMoving()) this.#returnToHost(call)
+      else this.#reject(call, error)
     } catch (refusal) {
       this.#reject(call, refusal as Error) // outside of a turn, nobody else would answer the caller
     }
