@@ -12,7 +12,16 @@ import { ADMITTED, checkOut, missing, PREVIEW, programs, V0_1_0 } from './releas
 const folder = mkdtempSync(join(tmpdir(), 'troupe-mixed-'))
 const why = await missing()
 /** Where each has the programs of its nodes. */
-const releases = { preview: '', '0.1.0': '', '0.2.0': '', '0.3.0': '', '0.4.0': '', '0.5.0': '', this: programs }
+const releases = {
+  preview: '',
+  '0.1.0': '',
+  '0.2.0': '',
+  '0.3.0': '',
+  '0.4.0': '',
+  '0.5.0': '',
+  '0.6.0': '',
+  this: programs,
+}
 beforeAll(async () => {
   if (why !== undefined) return
   releases.preview = await checkOut(join(folder, 'preview'), PREVIEW)
@@ -93,6 +102,7 @@ test.for([
   { from: 'this', to: '0.3.0', order: 'cba' },
   { from: 'this', to: '0.4.0', order: 'cba' },
   { from: 'this', to: '0.5.0', order: 'cba' },
+  { from: 'this', to: '0.6.0', order: 'cba' },
 ] as const)('replicated keys go on while nodes of $from leave, and start as $to', async (update, { cluster }) => {
   const { from, to, order } = update
   let writes = 0
