@@ -12,3 +12,11 @@ export {
   type KeyHostOptions,
   threadIdOf,
 } from './hosting/keys/key-hosts.ts'
+export {
+  type DataHost,
+  declareDataHost,
+  type ReplicaHealth,
+  type ReplicaMoveOptions,
+  type ReplicatedKey,
+  reportReplicas,
+} from './hosting/nodes/data-hosts.ts'

@@ -37,6 +37,12 @@ export class GroupRefused extends Refusal<{ readonly forNow: true } | undefined>
     super('group-refused', forNow ? { forNow } : undefined, { message, ran, cause })
   }
 }
+/** Returns the refusal to create a group while nodes are missing. A spawn may wait for those nodes. */
+export function refusedForNodes(message: string): GroupRefused {
+  return new GroupRefused(message, false, 'no', NODES_MISSING)
+}
+export const NODES_MISSING = 'nodes are missing'
+
 /** True if an ask has expired, perhaps in the `started` hook of an actor that was being spawned. */
 export const hasExpired = (error: unknown): boolean =>
   error instanceof Expired || (error instanceof SpawnFailed && error.cause instanceof Expired)

@@ -7,7 +7,7 @@ import type { Context } from '@troupe/actors'
 import { goneNodes, sites, environmentOf } from '@troupe/actors/hosting'
 import { type DataNodes, isSameList, NO_DATA_NODES, REGROWN, unionOf } from '../storage/data-nodes.ts'
 import { chooseFounders } from './founders.ts'
-import { GroupRefused, hasExpired, isTransient } from '../group-errors.ts'
+import { GroupRefused, hasExpired, isTransient, refusedForNodes } from '../group-errors.ts'
 import { type GroupStatus, locationOf, type ReplicaKind, startReplica } from '../group-status.ts'
 import { nodeReplicasOf, nodesOf } from '../node-replicas.ts'
 import { unstartedFounders } from './reconfiguration.ts'
@@ -78,7 +78,7 @@ async function chooseNodes(
     lacksRecoveredNode: roles.has('joined') && !roles.has('source'),
     zoneOf: name => zones.get(name) ?? '',
   })
-  if ('refusal' in chosen) throw new GroupRefused(`${spec.group}: ${chosen.refusal}`)
+  if ('refusal' in chosen) throw refusedForNodes(`${spec.group}: ${chosen.refusal}`)
   const { present, absent } = chosen
   const nodes = [...present, ...absent, ...queried.filter(name => answers.get(name)?.hasReplicas === true)]
   const add = unionOf([data, { nodes, founders: [], majorities: absent.length > 0 ? [present] : [] }])
