@@ -8,7 +8,9 @@ import { SystemScope } from '../core/context/scope.ts'
 import { scopeOwner } from '../core/context/thread.ts'
 import type { LogicalThreads, Rollout, Upgraded, UpgradeOptions } from '../core/upgrade/rollout.ts'
 import { observeEvents, type ObserveEvents } from './events/announcements.ts'
-import type { Health, Member } from './cluster/cluster.ts'
+import type { Decommissioned, Health, Member, StopCheck } from './cluster/cluster.ts'
+import type { Maintenance } from './cluster/maintenance.ts'
+import type { ReplicaMoveOptions } from '../hosting/nodes/data-hosts.ts'
 import { type Linked, links, standaloneHealth } from './cluster/standalone.ts'
 import type { Events } from '../api/events.ts'
 import type { Backup } from '../hosting/backup.ts'
@@ -83,9 +85,11 @@ export class LocalSystem extends SystemScope implements Methods<System> {
     const health = this.#main.cluster?.health(isClosing) ?? standaloneHealth(this.#main.core, isClosing)
     const groupsWithoutMajority = isClosing ? [] : this.#main.groupHealth.withoutMajority(performance.now())
     const store = this.#main.store?.health
+    const { replicas } = this.#main.groupHealth
     return {
       ...health,
       ...(groupsWithoutMajority.length > 0 && { groupsWithoutMajority }),
+      ...(replicas && { replicas }),
       ...(store && { store }),
       ...idHealth(this.#main.core),
     }
@@ -126,6 +130,24 @@ export class LocalSystem extends SystemScope implements Methods<System> {
     let loaded = await import('./storage/backup.ts')
     if (loaded.InvalidCall !== InvalidCall) loaded = createRequire(import.meta.url)('./start-backup.js')
     return await awaited(this.#main.core, loaded.backUp(this as unknown as Sends, folder))
+  }
+
+  async canStop(node?: string, options?: { wait?: number }): Promise<StopCheck> {
+    return await (await this.#loadMaintenance()).canStop(node, options)
+  }
+  async decommission(node: string, options?: ReplicaMoveOptions): Promise<Decommissioned> {
+    return await (await this.#loadMaintenance()).decommission(node, options)
+  }
+  async rebalanceReplicas(options?: ReplicaMoveOptions): Promise<{ moved: number }> {
+    return await (await this.#loadMaintenance()).rebalanceReplicas(options)
+  }
+  async acceptLoss(node: string): Promise<boolean> {
+    return await (await this.#loadMaintenance()).acceptLoss(node)
+  }
+  async #loadMaintenance(): Promise<Maintenance> {
+    let loaded = await import('./cluster/maintenance.ts')
+    if (loaded.InvalidCall !== InvalidCall) loaded = createRequire(import.meta.url)('./start-maintenance.js')
+    return new loaded.Maintenance(this as unknown as Sends, this.#main.shutdown)
   }
 
   protected get isClosing(): boolean {

@@ -17,6 +17,8 @@ import { onStrayRejection } from '../runtime/threads/stray-rejections.ts'
 import { createSharedSystem, type SharedSystem } from '../runtime/threads/shared-system.ts'
 import { Announcements } from './events/announcements.ts'
 import type { Cluster } from './cluster/cluster.ts'
+import type { Sends } from '../hosting/host.ts'
+import { REPLICA_REPORT, type ReplicaHealth } from '../hosting/nodes/data-hosts.ts'
 import { MAJORITY_REPORT, type MajorityReport } from '../hosting/nodes/group-majority.ts'
 import { DeadlockWatch } from './health/deadlock.ts'
 import { Gateways } from './gateways.ts'
@@ -101,7 +103,7 @@ export class MainThread {
     this.platform.output = this.output
     this.platform.offloading.configure(settings.offload, this.output)
     this.core = makeCore(this.platform, limits)
-    this.shutdown = new Shutdown(this.core, closingProcess(this))
+    this.shutdown = new Shutdown(this.core, closingProcess(this), this.system as unknown as Sends)
     this.probePort = new ProbePort(parts, this.core, { system: this.system, isClosing: () => this.shutdown.isClosing })
     this.endListening = onStrayRejection(reason => this.#takeRejection(reason))
     this.platform.start(this.core, this.wakePorts)
@@ -142,6 +144,7 @@ export class MainThread {
     if (event === RECORDED_EVENT) [event, data] = data as [string, unknown]
     else this.probePort.record(event, data)
     if (event === MAJORITY_REPORT) this.groupHealth.note(data as MajorityReport, performance.now())
+    else if (event === REPLICA_REPORT) this.groupHealth.replicas = data as ReplicaHealth | undefined
     else this.announcements.announce(event, data)
   }
 

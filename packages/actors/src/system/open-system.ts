@@ -1,5 +1,7 @@
 // The second step of `createSystem`, after launch.ts: sets up the main thread, opens the store and joins the cluster.
+import { setImmediate } from 'node:timers' // Imported, so that a test's fake timers do not replace it.
 import { InvalidCall } from '../core/errors.ts'
+import { dataHosts } from '../hosting/nodes/data-hosts.ts'
 import { startWithNode } from '../hosting/nodes/with-node.ts'
 import type { SystemSettings, SystemOptions } from './options/options.ts'
 import { coreMaker } from './tracing.ts'
@@ -45,8 +47,21 @@ export async function openSystem(
   }
   const text = prepared?.warning
   if (text !== undefined) main.core.emit('log', { actor: 'recovery', level: 'warn', text, data: undefined })
-  if (settings.dataDir !== undefined) startWithNode(system)
+  if (settings.dataDir !== undefined) await startDataHosts(main, system)
   return system
+}
+
+/** Starts the hosts that keep data in the node's `dataDir`. Events wait until the program can listen to them. */
+async function startDataHosts({ announcements, shutdown }: MainThread, system: System): Promise<void> {
+  startWithNode(system)
+  announcements.hold()
+  try {
+    await shutdown.untilClose('createSystem', () =>
+      Promise.all(dataHosts.values().map(async host => await host.joined?.(system))),
+    )
+  } finally {
+    setImmediate(() => announcements.open())
+  }
 }
 
 /** Opens the store that the program has named. Closes the system if that fails. */

@@ -38,6 +38,8 @@ export interface Drained {
   readonly left: readonly Left[]
   /** The work that did not end in time, each as `{ actor, work }`. Absent if there is none. */
   readonly cut?: readonly Cut[]
+  /** Set by `leave` if other nodes still need data from this one, and says why. Start it again with the same disk. */
+  readonly keepDisk?: string
 }
 
 /** Returns the order for a drain that begins now. `until`: the deadline, by `platform.now()`. */
@@ -82,20 +84,28 @@ function ignoreLoss(error: unknown): undefined {
 
 /**
  * Drains this node for good, stops the remaining actors, and hands over to a replacement. After `until`, no actor moves,
- * and the node no longer waits for threads that have not answered.
+ * and the node no longer waits for threads that have not answered. `finishCopies` runs while the pinned actors still
+ * serve, and returns `keepDisk`.
  */
-export async function leaveNode(core: ClusterThread, ending: Ending, until: number): Promise<Drained> {
+export async function leaveNode(
+  core: ClusterThread,
+  ending: Ending,
+  until: number,
+  finishCopies?: (ms: number) => Promise<string | undefined>,
+): Promise<Drained> {
   const noticeEnd = core.platform.now() + NOTICE_MS
   const stepsEnded = new Close(core, { ...ending, deadline: { at: until, isFirm: true } }).finishSteps()
   const order = drainOrder(core, until, 'leave')
   const [first] = await Promise.all([drainNode(core, ending.threads, order), stepsEnded])
+  const { copiesMs } = stageTimes({ at: until, isFirm: true }, core.platform.now())
+  const keepDisk = finishCopies && !ending.isOvertaken() ? await finishCopies(copiesMs) : undefined
   const { moved, left, cut = [] } = await drainNode(core, ending.threads, { ...order, stage: 'last' })
   grantOvertime(core, ending)
   const close = new Close(core, ending)
   if (left.length > 0) await close.stopHooked()
   // A node that still has actors must not retire: the others would never report those as lost.
   if (await stopRemaining(core, close, ending, until, noticeEnd)) await retire(core, ending.threads(), until)
-  return { moved: first.moved + moved, left, ...listOf([...(first.cut ?? []), ...cut]) }
+  return { moved: first.moved + moved, left, ...listOf([...(first.cut ?? []), ...cut]), ...(keepDisk && { keepDisk }) }
 }
 
 function grantOvertime({ platform }: ClusterThread, { deadline }: Ending): void {

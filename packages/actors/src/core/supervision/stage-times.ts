@@ -39,6 +39,8 @@ export interface StageTimes {
   readonly storingRunsMs: number
   /** How long the stage of steps waits for a silent thread, which must not use up the time of other threads' hooks. */
   readonly silenceMs: number
+  /** How long a leave waits while other nodes copy its data. The rest is for the hooks and the retirement. */
+  readonly copiesMs: number
   /** What a leave adds to a deadline that has passed, as hooks may have data to save. */
   readonly overtimeMs: number
   /** What open turns get: before a behavior's hooks, in the last stage of a leave, and in that of a close. */
@@ -70,6 +72,7 @@ export const MIN_STORE_MS = 250
 const MAX_CHANNELS_MS = 2_000
 const OVERTIME_MS = 3_000
 const MAX_STEPS_RESERVE_MS = 2_000
+const MAX_COPIES_RESERVE_MS = 10_000
 const MAX_EXIT_RESERVE_MS = 3_000
 
 export function stageTimes({ at, isFirm }: Readonly<Deadline>, now: number): StageTimes {
@@ -92,6 +95,7 @@ export function stageTimes({ at, isFirm }: Readonly<Deadline>, now: number): Sta
     stepsMs: isFirm ? leftMs - stepsReserveMs : STALL_TIMEOUT_MS,
     storingRunsMs: stepsReserveMs / 2,
     silenceMs: Math.min(ANSWER_TIMEOUT_MS / 2, totalMs / 10),
+    copiesMs: leftMs - Math.min(leftMs / 3, MAX_COPIES_RESERVE_MS),
     overtimeMs: leftMs === 0 ? OVERTIME_MS : 0,
     turnsMs: {
       hooks: Math.min(CLOSE_GRACE_MS, totalMs / 3),

@@ -1,6 +1,6 @@
 // The one sequence that ends a system, real or simulated: for `close`, `leave`, a signal and an expulsion.
 //
-//   leave:  steps end, actors move ─▶ hooks ─▶ all others stop ─▶ another node takes over ─▶ close
+//   leave:  steps end, actors move ─▶ copies end ─▶ hooks ─▶ all others stop ─▶ another node takes over ─▶ close
 //   close:  steps end ─▶ hooks ─▶ all others stop ─▶ resources ─▶ commits ─▶ channels ─▶ threads ─▶ links, store
 //
 // Invariants:
@@ -16,6 +16,8 @@ import { rejectAsks } from '../../core/supervision/shutdown.ts'
 import { type Deadline, stageTimes } from '../../core/supervision/stage-times.ts'
 import type { Core } from '../../core/thread/core.ts'
 import { withTimeout } from '../../core/timeout.ts'
+import type { Sends } from '../../hosting/host.ts'
+import { dataHosts } from '../../hosting/nodes/data-hosts.ts'
 import { drainStore } from '../storage/store-close.ts'
 import { awaited } from '../../core/keep-alive.ts'
 
@@ -54,6 +56,7 @@ export class Shutdown {
   cluster: ClusterMember | undefined
   readonly #core: Core
   readonly #process: ClosingProcess
+  readonly #system: Sends
   readonly #cutOff: CutOff[] = []
   /** Rejects the drains, upgrades and the leave that are under way. */
   readonly #onClose = new Set<() => void>()
@@ -61,9 +64,10 @@ export class Shutdown {
   #leaving: Promise<Drained> | undefined
   #closing: Promise<void> | undefined
 
-  constructor(core: Core, process: ClosingProcess) {
+  constructor(core: Core, process: ClosingProcess, system: Sends) {
     this.#core = core
     this.#process = process
+    this.#system = system
   }
 
   get isClosing(): boolean {
@@ -130,10 +134,20 @@ export class Shutdown {
         this.#core,
         this.#ending(deadline, () => this.isClosing),
         movesEnd,
+        this.#core.platform.node?.dataDir === undefined ? undefined : ms => this.#finishCopies(ms),
       )
       await cluster.announceLeft()
       return drained
     }))
+  }
+
+  /** Waits while other nodes copy data from this one. Logs and returns why its disk must be kept, if it must. */
+  async #finishCopies(ms: number): Promise<string | undefined> {
+    const reasons = await Promise.all(dataHosts.values().map(async host => await host.finishCopies?.(this.#system, ms)))
+    const text = reasons.filter(reason => reason !== undefined).join('; ')
+    if (text === '') return undefined
+    this.#core.emit('log', { actor: 'shutdown', level: 'error', text, data: undefined })
+    return text
   }
 
   #asLeavingNode(call: string, work: (cluster: ClusterMember) => Promise<Drained>): Promise<Drained> {

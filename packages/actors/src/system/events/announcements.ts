@@ -28,6 +28,7 @@ export class Announcements {
    * delivered at once.
    */
   #held: [event: string, data: unknown][] | undefined
+  #holdCount = 0
   readonly #observers = new Set<(event: string, data: unknown) => void>()
 
   constructor(emitter: Emitter) {
@@ -47,10 +48,12 @@ export class Announcements {
   /** Buffers events until `open`, because the program cannot listen yet. */
   hold(): void {
     this.#held ??= []
+    this.#holdCount++
   }
 
-  /** Delivers the buffered events, and from then on each event at once. */
+  /** Ends one `hold`. After the last one, delivers the buffered events, and from then on each event at once. */
   open(): void {
+    if (this.#holdCount > 0 && --this.#holdCount > 0) return
     // The loop also delivers events that listeners cause meanwhile.
     for (const [event, data] of this.#held ?? []) this.#deliver(event, data)
     this.#held = undefined

@@ -2,6 +2,7 @@
 //
 // Invariant: a report expires unless its replica repeats it, so a replica that is lost with its thread leaves no stale
 // entry.
+import type { ReplicaHealth } from '../../hosting/nodes/data-hosts.ts'
 import { MAJORITY_REPORT_TTL_MS, type MajorityReport } from '../../hosting/nodes/group-majority.ts'
 
 /**
@@ -11,6 +12,8 @@ import { MAJORITY_REPORT_TTL_MS, type MajorityReport } from '../../hosting/nodes
 const MAX_LISTED_GROUPS = 100
 
 export class GroupHealth {
+  /** This node's last count of the cluster's replicas. It holds until the next one. */
+  replicas: ReplicaHealth | undefined
   /** For each replica group that has reported a lost quorum: the time in ms at which that report expires. */
   readonly #expiries = new Map<string, number>()
 

@@ -4,7 +4,7 @@
 //
 // Invariants:
 // - The sequence ends by the deadline. A stage that hangs or fails leaves time for the later ones.
-// - The exit code is 0 only if no stage has failed or was cut off.
+// - The exit code is 0 only if no stage has failed or was cut off, and no other node still needs this one's disk.
 // - An expulsion skips to the close, because no other node answers any more.
 import { once } from 'node:events'
 import type { Server } from 'node:net'
@@ -140,7 +140,8 @@ export class ExitSequence {
     const { shutdown } = this.#system
     const isLast = !this.#system.hasOtherNodes()
     try {
-      const { left } = await shutdown.handOver(shutdownMs, movesMs)
+      const { left, keepDisk } = await shutdown.handOver(shutdownMs, movesMs)
+      if (keepDisk !== undefined) this.#process.fail()
       // Nodes that stop together are all the last one: their actors are meant to end.
       const [first, ...others] = isLast ? [] : left.filter(({ why }) => why !== NO_OTHER_NODE)
       const more = others.length > 0 ? `, nor could ${others.length} more` : ''

@@ -28,7 +28,10 @@ import { checkOffloadOptions } from '../../system/options/offload-options.ts'
 import type { Methods, System } from '../../system/system.ts'
 import { SimScheduler, type SimSchedulerOptions } from './scheduler.ts'
 import { Gateways, gateways } from '../../system/gateways.ts'
-import type { Health } from '../../system/cluster/cluster.ts'
+import type { Sends } from '../../hosting/host.ts'
+import type { ReplicaMoveOptions } from '../../hosting/nodes/data-hosts.ts'
+import type { Decommissioned, Health, StopCheck } from '../../system/cluster/cluster.ts'
+import { Maintenance } from '../../system/cluster/maintenance.ts'
 import { standaloneHealth } from '../../system/cluster/standalone.ts'
 import { Shutdown } from '../../system/closing/shutdown.ts'
 import {
@@ -225,6 +228,7 @@ export class SimulatedSystem extends SystemScope implements Methods<Simulation> 
   readonly #events: EventEmitter
   readonly #rollout: Rollout
   readonly #shutdown: Shutdown
+  readonly #maintenance: Maintenance
   #signalOptions: SignalOptions | undefined
   #exitSequence: ExitSequence | undefined
   #exitCode: Promise<number> | undefined
@@ -244,8 +248,9 @@ export class SimulatedSystem extends SystemScope implements Methods<Simulation> 
     this.#events = events
     this.seed = seed
     this.#rollout = new Rollout(this.#core, world.logicalThreads)
-    this.#shutdown = new Shutdown(this.#core, closingProcess(world, member))
+    this.#shutdown = new Shutdown(this.#core, closingProcess(world, member), this as unknown as Sends)
     this.#shutdown.cluster = member
+    this.#maintenance = new Maintenance(this as unknown as Sends, this.#shutdown)
   }
 
   static async closeExpelled(system: Simulation): Promise<void> {
@@ -260,7 +265,8 @@ export class SimulatedSystem extends SystemScope implements Methods<Simulation> 
   health(): Health {
     const store = this.#world.store.health
     const isClosing = this.#shutdown.isClosing || this.#exitSequence !== undefined
-    return { ...standaloneHealth(this.#core, isClosing), ...(store && { store }) }
+    const { replicas } = this.#world
+    return { ...standaloneHealth(this.#core, isClosing), ...(replicas && { replicas }), ...(store && { store }) }
   }
   async drain(options?: CloseOptions): Promise<Drained> {
     if (this.#world.node === undefined)
@@ -270,6 +276,18 @@ export class SimulatedSystem extends SystemScope implements Methods<Simulation> 
   async leave(options?: CloseOptions): Promise<Drained> {
     if (this.#hasCrashedOpen) return { moved: 0, left: [] }
     return await trackWait('the leave of the system', this.#shutdown.leave(options))
+  }
+  canStop(node?: string, options?: { wait?: number }): Promise<StopCheck> {
+    return trackWait('canStop', this.#maintenance.canStop(node, options))
+  }
+  decommission(node: string, options?: ReplicaMoveOptions): Promise<Decommissioned> {
+    return trackWait('decommission', this.#maintenance.decommission(node, options))
+  }
+  rebalanceReplicas(options?: ReplicaMoveOptions): Promise<{ moved: number }> {
+    return trackWait('rebalanceReplicas', this.#maintenance.rebalanceReplicas(options))
+  }
+  acceptLoss(node: string): Promise<boolean> {
+    return trackWait('acceptLoss', this.#maintenance.acceptLoss(node))
   }
   /** It serves no probes, and listens for no real signal, so a program's setup can run unchanged. */
   async leaveOnSignal(options: SignalOptions = {}): Promise<void> {

@@ -4,6 +4,7 @@
 // Invariants:
 // - The threads of a world share only its tables, and a table's numbers are valid only in that world.
 // - A node's clock is ahead of the scheduler's by a whole number of ms. Steps use the scheduler's time.
+import { REPLICA_REPORT, type ReplicaHealth } from '../../hosting/nodes/data-hosts.ts'
 import { type BehaviorValue, definedIn } from '../../core/behaviors/definition.ts'
 import { CLAIMS_PER_THREAD } from '../../core/channels/claims.ts'
 import { GAUGE_TABLE_WORDS } from '../../core/channels/gauge.ts'
@@ -100,6 +101,8 @@ export class World {
   /** The part of an id that keeps it apart from those of the process's earlier runs. */
   readonly restartLabel: string
   readonly emit: (event: string, data: unknown) => void
+  /** The last report for `health().replicas`. */
+  replicas: ReplicaHealth | undefined
   /** The total by which tests have shifted the simulated wall clock with `jumpClock`, in ms. */
   jumped = 0
   /** Chooses the shift that this node goes by, which is another node's if its own clock is outvoted. */
@@ -121,7 +124,10 @@ export class World {
     this.count = count
     if (options.offloadThreads !== undefined) this.offloading.width = options.offloadThreads
     this.latency = latency
-    this.emit = emit
+    this.emit = (event, data) => {
+      if (event === REPLICA_REPORT) this.replicas = data as ReplicaHealth | undefined
+      else emit(event, data)
+    }
     this.node = node
     this.pipes = options.pipes
     this.store = new SimNodeStore(this, options.database ?? new SimDatabase(scheduler))

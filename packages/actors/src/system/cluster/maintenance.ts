@@ -1,0 +1,144 @@
+// The operations with which an operator changes the machines of a cluster, on a real or a simulated system. Each one
+// covers all hosts that keep data on the nodes (hosting/nodes/data-hosts.ts).
+//
+// Invariants:
+// - No replica moves before all hosts have agreed to a decommission.
+// - A mistyped name never gets the answer that a real node would get.
+import { checkOptionKeys } from '../../core/behaviors/definition.ts'
+import { InvalidCall, messageOf } from '../../core/errors.ts'
+import { checkOption, checkTimeout } from '../../core/option-checks.ts'
+import { isNodeName } from '../../core/peers/node-settings.ts'
+import { nameOf } from '../../core/peers/thread-ids.ts'
+import type { Core } from '../../core/thread/core.ts'
+import { receiver, type Sends } from '../../hosting/host.ts'
+import { type DataHost, dataHosts, type ReplicaMoveOptions } from '../../hosting/nodes/data-hosts.ts'
+import type { Shutdown } from '../closing/shutdown.ts'
+import type { Decommissioned, StopCheck } from './cluster.ts'
+/** The system compares this class with its own, to detect a second instance of this package. */
+export { InvalidCall }
+
+/** How long `canStop` pauses between two checks. */
+const RECHECK_DELAY_MS = 500
+
+export class Maintenance {
+  readonly #system: Sends
+  readonly #shutdown: Shutdown
+
+  constructor(system: Sends, shutdown: Shutdown) {
+    this.#system = system
+    this.#shutdown = shutdown
+  }
+
+  canStop(node?: string, options: { wait?: number | undefined } = {}): Promise<StopCheck> {
+    return this.#shutdown.untilClose('canStop', async () => {
+      const core = this.#core
+      if (node !== undefined) checkNodeName('canStop', node)
+      checkOptionKeys('canStop', options, ['wait'])
+      checkTimeout('canStop', 'wait', options.wait)
+      if (node === undefined && core.platform.node === undefined) return { ok: true, reasons: [] }
+      this.#checkIsNode('canStop')
+      const until = core.platform.now() + (options.wait ?? 0)
+      for (;;) {
+        const reasons = await this.#stopObstacles(node ?? nameOf(core.threadIds.self))
+        const leftMs = until - core.platform.now()
+        if (reasons.length === 0 || leftMs <= 0 || this.#shutdown.isClosing)
+          return { ok: reasons.length === 0, reasons }
+        await core.sleep(Math.min(RECHECK_DELAY_MS, leftMs))
+      }
+    })
+  }
+
+  decommission(node: string, options: ReplicaMoveOptions = {}): Promise<Decommissioned> {
+    return this.#act('decommission', async hosts => {
+      checkNodeName('decommission', node)
+      checkMoveOptions('decommission', options)
+      const known = await Promise.all(hosts.map(host => host.checkDecommission(this.#system, node)))
+      if (known.includes(true) || this.#members.includes(node))
+        return await moveInTurn(hosts, options, (host, each) => host.decommission(this.#system, node, each))
+      this.#core.emit('log', { actor: 'decommission', level: 'warn', text: this.#unknown(node), data: undefined })
+      return { moved: 0, unknown: true }
+    })
+  }
+
+  rebalanceReplicas(options: ReplicaMoveOptions = {}): Promise<{ moved: number }> {
+    return this.#act('rebalanceReplicas', hosts => {
+      checkMoveOptions('rebalanceReplicas', options)
+      return moveInTurn(hosts, options, (host, each) => host.rebalance?.(this.#system, each))
+    })
+  }
+
+  acceptLoss(node: string): Promise<boolean> {
+    return this.#act('acceptLoss', async hosts => {
+      checkNodeName('acceptLoss', node)
+      const accepted = await Promise.all(hosts.map(async host => await host.acceptLoss?.(this.#system, node)))
+      return accepted.includes(true)
+    })
+  }
+
+  get #core(): Core {
+    return receiver(this.#system).core
+  }
+  get #members(): string[] {
+    const { threadIds, nodes } = this.#core
+    return [threadIds.self, ...nodes.others.map(({ id }) => id)].map(nameOf).toSorted()
+  }
+  #unknown(node: string): string {
+    return `the cluster knows no node '${node}': it was removed before, or the name is wrong. The members are ${this.#members.join(', ')}`
+  }
+  #checkIsNode(call: string): void {
+    if (this.#core.platform.node === undefined)
+      throw new InvalidCall(`${call}: this process is not a node of a cluster (createSystem: node)`)
+  }
+
+  #act<T>(call: string, work: (hosts: readonly DataHost[]) => Promise<T>): Promise<T> {
+    return this.#shutdown.untilClose(call, async () => {
+      this.#checkIsNode(call)
+      const old = this.#core.nodes.lacking('nodeMaintenance')
+      if (old !== undefined)
+        throw new InvalidCall(`${call}: all nodes need Troupe 0.7.0 or later; upgrade node ${nameOf(old.id)} first`)
+      return await work([...dataHosts.values()])
+    })
+  }
+
+  async #stopObstacles(node: string): Promise<string[]> {
+    const hosts = [...dataHosts.values()]
+    if (!this.#members.includes(node)) {
+      const known = await Promise.all(hosts.map(host => host.checkDecommission(this.#system, node).catch(() => true)))
+      if (!known.includes(true)) return [this.#unknown(node)]
+    }
+    const obstacles = hosts.map(host =>
+      host
+        .stopObstacles(this.#system, node)
+        .catch((error: unknown) => [`the ${host.name} actors could not be checked: ${messageOf(error)}`]),
+    )
+    return (await Promise.all(obstacles)).flat()
+  }
+}
+
+/** Lets one host after the other move its replicas, and counts their progress as one. */
+async function moveInTurn(
+  hosts: readonly DataHost[],
+  { onProgress, signal }: ReplicaMoveOptions,
+  move: (host: DataHost, options: ReplicaMoveOptions) => Promise<number> | undefined,
+): Promise<{ moved: number }> {
+  let total = 0
+  for (const host of hosts) {
+    signal?.throwIfAborted()
+    const before = total
+    const report: typeof onProgress = ({ moved, remaining }) => onProgress?.({ moved: before + moved, remaining })
+    total += (await move(host, { signal, onProgress: report })) ?? 0
+  }
+  signal?.throwIfAborted()
+  return { moved: total }
+}
+
+function checkNodeName(call: string, node: string): void {
+  checkOption(call, 'node', node, typeof node === 'string' && isNodeName(node), 'the name of a node')
+}
+
+function checkMoveOptions(call: string, options: ReplicaMoveOptions): void {
+  checkOptionKeys(call, options, ['onProgress', 'signal'])
+  const { onProgress = () => {}, signal } = options
+  checkOption(call, 'onProgress', onProgress, typeof onProgress === 'function', 'a function')
+  checkOption(call, 'signal', signal, signal === undefined || signal instanceof AbortSignal, 'an AbortSignal')
+}
