@@ -14,6 +14,13 @@ const PRINTER = `TROUPE\nimport { once } from 'node:events'
           console.log(line + 2)
         }
       },
+      printSlices(_, count) {
+        const file = Buffer.alloc(5_000_000, 'x')
+        for (let at = 0; at < count; at++) process.stdout.write(file.subarray(at, at + 1))
+        const reused = Buffer.from(new SharedArrayBuffer(1)).fill('y')
+        process.stdout.write(reused)
+        reused.fill('z')
+      },
       async fill() {
         while (process.stdout.write(Buffer.alloc(1_000, ' ')));
         await once(process.stdout, 'drain')
@@ -68,4 +75,14 @@ test.each([
       })`,
   })
   expect((await runIn(cwd, ...args)).stdout).toContain(expected)
+})
+
+test('process.stdout.write on a worker copies only the bytes of a slice, and does so before it returns', async () => {
+  const { stdout } = await run(`const before = process.resourceUsage().maxRSS
+    const printed = a.ask.printSlices(60)
+    await new Promise(setImmediate)
+    Atomics.wait(new Int32Array(new SharedArrayBuffer(4)), 0, 0, 500) // lets the chunks pile up
+    await printed
+    console.log('', process.resourceUsage().maxRSS - before < 100_000)`)
+  expect(stdout).toBe(`${'x'.repeat(60)}y true`)
 })

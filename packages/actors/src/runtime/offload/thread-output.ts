@@ -37,8 +37,10 @@ export function redirectOutput({ port, posted }: OutputAccess): void {
     let unconfirmed = 0
     const hasRoom = (): boolean => unconfirmed < HIGH_WATER_MARK
     stream._writev = (chunks: { chunk: Chunk['data']; encoding: BufferEncoding }[], done) => {
-      for (const { chunk: data, encoding } of chunks) {
-        if (data.length === 0) continue
+      for (const { chunk, encoding } of chunks) {
+        if (chunk.length === 0) continue
+        // A port copies the whole ArrayBuffer behind a view, such as the pool of a small Buffer.
+        const data = typeof chunk === 'string' ? chunk : new Uint8Array(chunk)
         const awaitsDrain = hasRoom() && (unconfirmed += data.length) >= HIGH_WATER_MARK
         const position = Atomics.load(posted, 0)
         port.postMessage({ stream: name, data, encoding, position, awaitsDrain } satisfies Chunk)
