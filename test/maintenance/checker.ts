@@ -1,0 +1,34 @@
+// Checks the replies that callers have received. A refused call may or may not have run, so it proves nothing.
+
+/** The lease of the one lock that all callers ask for. Nobody releases it. */
+export const LEASE_MS = 60_000
+
+/** The lock was granted at some time between `askedAt` and `repliedAt`. */
+interface Grant {
+  readonly askedAt: number
+  readonly repliedAt: number
+}
+
+export class Checker {
+  readonly violations: string[] = []
+  readonly #longestLists = new Map<string, readonly number[]>()
+  readonly #grants: Grant[] = []
+
+  /** Each write appends a unique number and returns the whole list, so one of any two replies must extend the other. */
+  appended(group: string, list: readonly number[]): void {
+    const longest = this.#longestLists.get(group) ?? []
+    const fork = list.findIndex((write, at) => at < longest.length && write !== longest[at])
+    const lists = `${group} had [${longest.join()}] and answers [${list.join()}]`
+    if (fork === 0) this.violations.push(`started empty: ${lists}`)
+    else if (fork > 0) this.violations.push(`lost write: ${lists}`)
+    else if (new Set(list).size < list.length) this.violations.push(`repeated write: ${lists}`)
+    else if (list.length > longest.length) this.#longestLists.set(group, list)
+  }
+
+  granted(grant: Grant): void {
+    const other = this.#grants.find(({ askedAt }) => grant.repliedAt < Math.min(askedAt, grant.askedAt) + LEASE_MS)
+    if (other !== undefined)
+      this.violations.push(`two holders: granted at ${other.repliedAt.toFixed()} and ${grant.repliedAt.toFixed()} ms`)
+    this.#grants.push(grant)
+  }
+}

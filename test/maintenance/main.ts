@@ -1,0 +1,30 @@
+// Runs the search without Vitest, whose module loader slows it down. README.md lists the environment variables.
+import { registerHooks } from 'node:module'
+
+const REAL_DISKS = import.meta.resolve('../../packages/paxos/src/disk/open-store.ts')
+const SIMULATED_DISKS = import.meta.resolve('../../packages/paxos/test/fixtures/simulated-disks.ts')
+registerHooks({
+  resolve(specifier, context, next) {
+    const resolved = next(specifier, context)
+    return resolved.url === REAL_DISKS ? { ...resolved, url: SIMULATED_DISKS } : resolved
+  },
+})
+const { execute } = await import('./execute.ts')
+const { planOf } = await import('./plan.ts')
+
+const print = process.env['TRACE'] ? console.log : undefined
+const first = Number(process.env['FIRST_SEED'] ?? 1)
+const last = first + Number(process.env['SEEDS'] ?? (print ? 1 : 100)) - 1
+
+const failed: number[] = []
+const usageAtStart = process.cpuUsage()
+for (let seed = first; seed <= last; seed++) {
+  const failure = await execute(planOf(seed), print)
+  if (failure === undefined) continue
+  failed.push(seed)
+  console.log(failure)
+}
+const { user, system } = process.cpuUsage(usageAtStart)
+const result = failed.length === 0 ? 'all passed' : `${failed.length} failed (${failed.join(', ')})`
+console.log(`seeds ${first} to ${last}, ${((user + system) / 1e6).toFixed(1)} s of CPU: ${result}`)
+process.exitCode = failed.length === 0 ? 0 : 1
