@@ -4,12 +4,15 @@
 export { backoffMs } from './client/backoff.ts'
 export { ownCodec } from './core/values/sendable.ts'
 export { type LockHolder, lockHolderOf } from './hosting/detached.ts'
+export { isDrained, nodesWithCode, zoneOfNode } from './hosting/nodes/node-facts.ts'
 export { behaviorOfProxy, chooseDrainTarget, sitesWithCode } from './hosting/routing/routing.ts'
 export {
   cachedLookup,
   forwardsToKey,
   keyForwarderOf,
   type KeyHostOptions,
+  noteKeyHost,
+  spawnedHostOptions,
   threadIdOf,
 } from './hosting/keys/key-hosts.ts'
 export {

@@ -6,7 +6,8 @@ import { type Behavior, InvalidCall, type ProtocolOf, type Ref, type ReplyOf } f
 import { describeUnknownOption, ownCodec, warnOfOptions, withKey } from '@troupe/actors/hosting'
 import { STALE } from './hosting/replica-client.ts'
 import { replicatedHost } from './hosting/replica-actor.ts'
-import type { GroupSpec } from './hosting/replica-spec.ts'
+import { type GroupSpec, MAX_REPLICAS } from './hosting/replica-spec.ts'
+import './hosting/maintenance/data-host.ts'
 import './hosting/replica-starter.ts'
 import { type QuorumSizes, quorumsOf } from './quorum.ts'
 import type { ReadMode } from './log/replica-events.ts'
@@ -22,10 +23,17 @@ export interface ReplicatedOptions {
   /** How many replicas there are, 1 to 15. Of 3 one may be lost at a time, of 5 two. @default 3 */
   replicas?: number
   /**
-   * The names of the nodes that may host a replica when the group starts, one replica on each.
+   * The names of the nodes that may host a replica, one on each. It applies when the group is created, and when
+   * `system.decommission` or `system.rebalanceReplicas` moves a replica.
    * @default any that are up
    */
   nodes?: readonly string[]
+  /**
+   * Where a new group or key gets its replicas: on the node that creates it and the `'oldest'` others, or evenly over
+   * all nodes by the `'hash'` of its name. With `'hash'`, decommission each node before you remove it.
+   * @default `'oldest'`
+   */
+  placement?: 'oldest' | 'hash'
   /**
    * Whether a majority has each change on disk before you get the reply. Without it, the state is lost when the threads
    * of a majority are lost at the same time.
@@ -62,10 +70,10 @@ export function replicated<I extends unknown[], S, H>(
   b: Behavior<I, S, H>,
   options: ReplicatedOptions = {},
 ): Behavior<I, S, H> {
-  const { name = b?.name, replicas = 3, nodes, durable = true, acceptReplay = false, ...others } = options
+  const { name = b?.name, replicas = 3, nodes, placement, durable = true, acceptReplay = false, ...others } = options
   if (options.name !== undefined && (typeof name !== 'string' || name === ''))
     throw new InvalidCall('replicated: the name of a group must be a string that is not empty')
-  const wrong = findInvalidOption({ replicas, nodes, durable, acceptReplay, ...others })
+  const wrong = findInvalidOption({ replicas, nodes, placement, durable, acceptReplay, ...others })
   if (wrong !== undefined) throw new InvalidCall(`replicated '${name}': ${wrong}`)
   warnOfOptions('replicated: quorums', others.quorums, { prepare: 'number', accept: 'number' })
   try {
@@ -76,22 +84,48 @@ export function replicated<I extends unknown[], S, H>(
   } catch (error) {
     throw new InvalidCall(`replicated '${name}': ${(error as Error).message}`)
   }
-  const spec: GroupSpec = { group: name, replicas, nodes, isDurable: durable, options: others }
+  const spec: GroupSpec = {
+    group: name,
+    replicas,
+    nodes,
+    isDurable: durable,
+    options: others,
+    ...(placement === 'hash' && { placement }),
+  }
   return replicatedHost(b, acceptReplay ? { ...spec, acceptReplay } : spec)
 }
 
-const OPTION_NAMES = ['name', 'replicas', 'nodes', 'durable', 'quorums', 'reads', 'electionTimeout', 'acceptReplay']
+const OPTION_NAMES = [
+  'name',
+  'replicas',
+  'nodes',
+  'durable',
+  'quorums',
+  'reads',
+  'electionTimeout',
+  'acceptReplay',
+  'placement',
+]
 /**
  * Describes the first invalid option, if any. Unknown options are errors, as a misspelt one would be ignored silently.
  */
 function findInvalidOption(options: Partial<Record<keyof ReplicatedOptions, unknown>>): string | undefined {
   const unknownOption = describeUnknownOption(options, OPTION_NAMES)
   if (unknownOption !== undefined) return unknownOption
-  const { replicas, nodes, durable, acceptReplay, reads = 'quorum', electionTimeout = 1_000 } = options
-  if (!Number.isInteger(replicas) || (replicas as number) < 1 || (replicas as number) > 15)
-    return `replicas is a whole number from 1 to 15, not ${String(replicas)}`
+  const {
+    replicas,
+    nodes,
+    placement = 'oldest',
+    durable,
+    acceptReplay,
+    reads = 'quorum',
+    electionTimeout = 1_000,
+  } = options
+  if (!Number.isInteger(replicas) || (replicas as number) < 1 || (replicas as number) > MAX_REPLICAS)
+    return `replicas is a whole number from 1 to ${MAX_REPLICAS}, not ${String(replicas)}`
   if (nodes !== undefined && !(Array.isArray(nodes) && nodes.every(node => typeof node === 'string')))
     return 'nodes is an array of nodes’ names'
+  if (placement !== 'oldest' && placement !== 'hash') return `placement is 'oldest' or 'hash', not ${String(placement)}`
   if (typeof durable !== 'boolean') return `durable is true or false, not ${String(durable)}`
   if (typeof acceptReplay !== 'boolean') return `acceptReplay is true or false, not ${String(acceptReplay)}`
   if (!(Number.isFinite(electionTimeout) && (electionTimeout as number) > 0))

@@ -26,6 +26,17 @@ export interface StoreOptions {
    */
   readonly reserve?: number
 }
+/** What a store knows of a log without reading the disk. */
+interface LogOutline {
+  readonly promised: unknown
+  /** The number of the last entry, and of the last one that is known to be decided. */
+  readonly last: number
+  readonly decided: number
+  /** An upper bound of the log's size. */
+  readonly bytes: number
+  /** True while the log is marked as restored from a copy. */
+  readonly isCopy: boolean
+}
 type SyncCallback = (error?: StoreError) => void
 /** One incarnation of the writer of a log. */
 export interface Life {
@@ -133,18 +144,18 @@ export class Store {
         `what replica '${replica}' has promised cannot be read any more: forget it, and let a replica of another name take its place`,
       )
     if (entry === undefined) return undefined
-    const isCopy = this.#disk.isCopy === true || this.#segments.catalog.find(restoredMarkerOf(replica)) !== undefined
-    return { ...remainsOf(entry, this.#segments), isCopy }
+    return { ...remainsOf(entry, this.#segments), isCopy: this.#isCopy(replica) }
   }
-  /**
-   * Returns a replica's Paxos promise, its last entry number and an upper bound of its log's size in bytes, without
-   * reading the disk. Returns undefined if the log does not exist or is lost.
-   */
-  outline(replica: string): { readonly promised: unknown; readonly last: number; readonly bytes: number } | undefined {
+  #isCopy(replica: string): boolean {
+    return this.#disk.isCopy === true || this.#segments.catalog.find(restoredMarkerOf(replica)) !== undefined
+  }
+  /** Describes a log without reading the disk. Returns undefined if the log does not exist or is lost. */
+  outline(replica: string): LogOutline | undefined {
     const entry = this.#segments.catalog.find(replica)
     if (entry === undefined || entry.isLost) return undefined
     const bytes = entry.extents.reduce((sum, { length }) => sum + length, entry.snapshotAt?.length ?? 0)
-    return { promised: entry.promised, last: Math.max(entry.end, entry.snapshot), bytes }
+    const [last, decided] = [Math.max(entry.end, entry.snapshot), Math.max(entry.decided, entry.snapshot)]
+    return { promised: entry.promised, last, decided, bytes, isCopy: this.#isCopy(replica) }
   }
   /** Sets the number of a log's first entry, after its reader had to discard the earlier entries. */
   beginsAt(replica: string, first: number): void {

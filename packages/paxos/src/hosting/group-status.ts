@@ -21,7 +21,14 @@ import {
 } from '@troupe/actors'
 import { behaviorNamed, spawnRoot } from '@troupe/actors/hosting'
 import { GroupRefused } from './group-errors.ts'
-import { findNodeReplicas, type NodeReplicas, nodeReplicasOf, nodesOf, type RunningReplica } from './node-replicas.ts'
+import {
+  findNodeReplicas,
+  leavingNodes,
+  type NodeReplicas,
+  nodeReplicasOf,
+  nodesOf,
+  type RunningReplica,
+} from './node-replicas.ts'
 import type { ReplicaBehavior } from './replica-actor.ts'
 import type { ReplicaReport } from './replica-report.ts'
 import { nodeOf, type ReplicaSpec } from './replica-spec.ts'
@@ -84,7 +91,13 @@ export async function groupStatus(
   deadline = deadlineFor(by),
 ): Promise<GroupStatus> {
   const nodes = nodesOf(by)
-  const found = await Promise.all(nodes.map(name => specsOf(by, name, group, waits, deadline)))
+  const found = await Promise.all([
+    ...nodes.map(name => specsOf(by, name, group, waits, deadline)),
+    // a leaving node may have the leader, but takes no replica that is started from outside
+    ...leavingNodes(by).map(async name =>
+      (await specsOf(by, name, group, false, STATUS_DEADLINE_MS))?.filter(({ seat, ref }) => ref && seat.isDurable),
+    ),
+  ])
   const silent = nodes.filter((_, at) => found[at] === undefined)
   const all = found.flatMap(one => one ?? [])
   const specs = new Map(all.map(({ seat }) => [seat.member, seat]))
@@ -101,7 +114,7 @@ export async function groupStatus(
   for (const { member, status } of reports) if (status === 'ended') refs.delete(member)
   const replicas = reports.flatMap(({ status }) => (status === undefined || status === 'ended' ? [] : status))
   const byProgress = replicas.toSorted((a, b) => b.epoch - a.epoch || b.decided - a.decided)
-  const leading = byProgress.find(({ role }) => role === 'leader')
+  const leading = byProgress.find(({ role, epoch }) => role === 'leader' && epoch === byProgress[0]!.epoch)
   const newest = leading ?? byProgress[0]
   const voters = newest?.voters ?? []
   await Promise.all(voters.filter(voter => !refs.has(voter)).map(lookUp))
@@ -251,7 +264,7 @@ export async function startStored(by: By, spec: ReplicaSpec): Promise<void> {
   await startReplica(by, (await behaviorNamed(by, namesFrom(by, spec.of))) as ReplicaKind, spec)
 }
 /** Stops a replica, and deletes its data from its node. */
-export async function removeReplica(by: By, kind: ReplicaKind, member: string): Promise<void> {
+export async function removeReplica(by: By, kind: ReplicaKind, group: string, member: string): Promise<void> {
   await (await by.lookup(kind, member))?.stop()
-  await (await findNodeReplicas(by, nodeOf(member)))?.ask.forget(member)
+  await (await findNodeReplicas(by, nodeOf(member)))?.ask.forget(member, group)
 }

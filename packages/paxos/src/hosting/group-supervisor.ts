@@ -95,6 +95,8 @@ interface State {
   emptyLooks?: number
   /** True while a key's check waits behind those of other keys. */
   isQueued?: boolean
+  /** Until when a key's checks need not queue, as whoever has asked for a repair or a move limits their number. */
+  admittedUntil?: number
   /** True if the last check has found a reconfiguration in progress. */
   isRepairing?: boolean
   /** True if the last check has found at least half of the voters on nodes that are down. */
@@ -131,6 +133,8 @@ const KEY_CHECK_INTERVAL_MS = 300_000
 const FOUNDING_DEADLINE_MS = 10_000
 /** How many checks in a row a key's repair may take before other keys have their turn. */
 const MAX_REPAIR_STEPS = 20
+/** How long the checks of a key skip the queue after a request for a repair or a move. */
+const ADMISSION_MS = 10_000
 /** After this many checks, the supervisor of a sleeping key expects no `open` any more. */
 const MAX_EMPTY_LOOKS = 5
 /** How long `inspect` waits for a key that has just woken to elect a leader. */
@@ -144,7 +148,9 @@ const groupSupervisor = composed<GroupSpec, GroupSupervisor>(import.meta, 'warde
   const kind = inner as ReplicaKind
   const isKey = options.isKeyed === true
   const check = (ctx: SupervisorContext): void | Promise<void> =>
-    isKey && ctx.state.wanted.length === 0 ? queueCheck(ctx) : checkGroup(ctx, kind)
+    isKey && ctx.state.wanted.length === 0 && clock(ctx) >= (ctx.state.admittedUntil ?? 0)
+      ? queueCheck(ctx)
+      : checkGroup(ctx, kind)
   return {
     state: () => ({ wanted: [], hasRun: false, missed: [], due: 0, nodes: '', next: undefined }),
     upgrade: (_from, old: State) => old, // it has the version of the user's behavior, but none of its state
@@ -175,8 +181,11 @@ const groupSupervisor = composed<GroupSpec, GroupSupervisor>(import.meta, 'warde
         }
         return reply
       },
-      /** Handles the end of a replica. With a number, runs that step of a queued check. */
-      look: (ctx, step) => (typeof step === 'number' ? runQueuedCheck(ctx, kind, step) : check(ctx)),
+      /** Handles the end of a replica. With a number, runs that step of a queued check. A node's monitor sends 'repair'. */
+      look(ctx, step) {
+        if (step === 'repair') ctx.state.admittedUntil = clock(ctx) + ADMISSION_MS
+        return typeof step === 'number' ? runQueuedCheck(ctx, kind, step) : check(ctx)
+      },
       /**
        * Runs a check only if it is due or the nodes have changed: a check queries all nodes, for each of many groups.
        */
@@ -206,6 +215,7 @@ const groupSupervisor = composed<GroupSpec, GroupSupervisor>(import.meta, 'warde
       exchange(ctx, from, to) {
         const reply = ctx.later<void>()
         ctx.state.wanted.push({ from, to, wish: undefined, reply, until: clock(ctx) + remainingTime(ctx) })
+        ctx.state.admittedUntil = clock(ctx) + ADMISSION_MS
         scheduleCheck(ctx, 0)
         return reply
       },
@@ -326,6 +336,8 @@ async function supervise(ctx: SupervisorContext, kind: ReplicaKind, group: strin
   const lost = status.lost.filter(member => state.missed.includes(member))
   const isSure = lost.length === status.lost.length
   state.missed = status.lost
+  const isAdmitted = clock(ctx) < (state.admittedUntil ?? 0)
+  if (isAdmitted && status.leader === undefined && status.members[0]?.isDurable) await resumeFounding(ctx, kind, status)
   const change = nextChange(ctx, group, status, requests)
   if (change === undefined && state.wanted.length > 0) return scheduleCheck(ctx, BUSY_CHECK_INTERVAL_MS)
   const { leader } = status
@@ -333,6 +345,7 @@ async function supervise(ctx: SupervisorContext, kind: ReplicaKind, group: strin
     // only the return of a node can help, and that causes a check
     if (isKey && state.lacksMajority && isComplete(status) && state.wanted.length === 0)
       scheduleCheck(ctx, KEY_CHECK_INTERVAL_MS)
+    else if (isAdmitted) scheduleCheck(ctx, BUSY_CHECK_INTERVAL_MS)
     return
   }
   const { voters } = leader
@@ -450,8 +463,8 @@ function isComplete({ asked, silent, report: { voters, replicas } }: GroupStatus
   const expected = voters.filter(voter => asked.includes(nodeOf(voter)))
   return silent.length === 0 && expected.every(voter => replicas.some(({ member }) => member === voter))
 }
-function lacksMajority({ asked, members, report: { voters } }: GroupStatus): boolean {
-  const present = voters.filter(voter => asked.includes(nodeOf(voter)))
+function lacksMajority({ asked, members, running, report: { voters } }: GroupStatus): boolean {
+  const present = voters.filter(voter => asked.includes(nodeOf(voter)) || running.includes(voter))
   // a replica without a disk may have moved away from the node in its name
   return members[0]?.isDurable === true && voters.length > 0 && present.length * 2 <= voters.length
 }
@@ -481,14 +494,15 @@ async function takeStep(
   switch (step.do) {
     case 'begin': {
       const { member = newMember(step.node, ctx.random()) } = step
-      if (spec.isDurable) await noteDataNode(ctx, step.node)
+      if (spec.isDurable)
+        await noteDataNode(ctx, step.node, Math.max(voters.length, status.leader!.isGrowing ? spec.founders.length : 0))
       return await startReplica(ctx, kind, { ...spec, member, contacts: voters, isNew: true })
     }
     case 'change':
       // if the change is refused now, the next check tries again
       return void (await ref.ask.change(step.voters))
     case 'end':
-      return await removeReplica(ctx, kind, step.member)
+      return await removeReplica(ctx, kind, spec.group, step.member)
     default:
       step satisfies never
   }

@@ -5,7 +5,7 @@
 // - All disk access of replicas goes through this actor, so there is one writer, and waiting writes share one sync.
 // - A replica is registered from start to stop. It registers again periodically, in case this actor has restarted.
 // - A store failure stops this actor. Its next incarnation reads what is on disk.
-import { behavior, type Context, type Later, node, type Ref } from '@troupe/actors'
+import { behavior, type Context, type Later, node, type Ref, thread } from '@troupe/actors'
 import {
   behaviorNamed,
   declareTraits,
@@ -27,7 +27,8 @@ import { openStore } from '../disk/open-store.ts'
 import type { Store } from '../disk/store.ts'
 import { emptyStore, type Stored } from '../log/storage.ts'
 import type { Command } from './machine/command.ts'
-import type { DataNodes } from './storage/data-nodes.ts'
+import type { StoredDataNodes } from './storage/data-nodes.ts'
+import { forgetStoredView, type VoterView } from './storage/inventory.ts'
 import { GroupRefused } from './group-errors.ts'
 import type { ReplicaBehavior } from './replica-actor.ts'
 import type { PackedEffect } from './storage/packed-votes.ts'
@@ -52,6 +53,8 @@ export interface RunningReplica {
   readonly ref: Ref<ReplicaBehavior>
   /** The names of the behavior's readonly handlers. */
   readonly readonly: readonly string[]
+  /** Absent while the replica starts, and once a replica without a disk has moved away. */
+  readonly view?: VoterView
 }
 /**
  * The state of a node's replica registry. A registry without a store moves when its node leaves, perhaps to another
@@ -69,7 +72,9 @@ export interface RegistryState {
   isCopyTold: boolean
   readonly recovery?: RecoveryRole
   /** The list of the nodes that have replicas on disk, cached after the first read. */
-  dataNodes?: DataNodes
+  dataNodes?: StoredDataNodes
+  /** True from the start of the node's decommission. It then gets no new replicas. */
+  isDecommissioned?: boolean
   /** The pauses of tells between groups that running backups hold on this node. Created by the first backup. */
   pauses?: Pauses
 }
@@ -77,6 +82,8 @@ type ReplicasContext = Context<RegistryState, 'gone' | 'broken'>
 
 /** The name of the behavior that starts the replicas on a node's disk (replica-starter.ts). */
 export const STARTER_NAME = 'starter of replicas'
+/** The name of the behavior that wakes and repairs them afterwards (sleeping-keys.ts). */
+export const SLEEPING_KEYS_NAME = 'sleeping keys'
 
 /** The replica registry's behavior. Do not add handlers: that changes its protocol, which other releases would reject. */
 export const nodeReplicas = behavior(import.meta, {
@@ -101,6 +108,7 @@ export const nodeReplicas = behavior(import.meta, {
     const { running, isCopyTold } = ctx.state
     ctx.state = { ...ctx.state, ...stateOf(store, folder), running, isCopyTold, ...(recovery && { recovery }) }
     warnOfDamage(ctx, store)
+    startMonitor(ctx).catch(() => {}) // it runs already, or the system is closing
   },
   async stopping(ctx) {
     await ctx.state.store?.close()
@@ -185,9 +193,11 @@ export const nodeReplicas = behavior(import.meta, {
       return written
     },
     /** Deletes a member's spec, log and scheduled start time (wake note) from the store. */
-    forget(ctx, member: string): void {
-      forget(ctx, member)
-      if (ctx.state.store !== undefined && ctx.state.seats.size === 0) void announceEmpty(ctx)
+    forget(ctx, member: string, group?: string): void {
+      forget(ctx, member, group)
+      const { store, seats, dataNodes } = ctx.state
+      // a node that has lost its disk is still a voter of other groups
+      if (store !== undefined && seats.size === 0 && !dataNodes?.lostUpTo) void announceEmpty(ctx)
     },
     async broken(ctx): Promise<void> {
       ctx.log.error('the store of replicas has failed, and is opened again')
@@ -226,6 +236,11 @@ export function stateOf(store: Store | undefined, folder = ''): RegistryState {
   return { running: new Map(), seats, store, folder, isCopyTold: false }
 }
 
+async function startMonitor(ctx: ReplicasContext): Promise<void> {
+  const options = { name: localNode(ctx), on: thread(environmentOf(ctx).thread), pinned: true }
+  // found by name, as its module imports this one
+  await spawnRoot(ctx, await behaviorNamed(ctx, SLEEPING_KEYS_NAME), undefined, options)
+}
 async function finishRecovery(ctx: ReplicasContext, store: Store, dataDir: string): Promise<void> {
   const pending = pendingRecovery(dataDir, 'replicas')
   if (pending === undefined) return
@@ -241,10 +256,15 @@ function put<T>(all: ByGroup<T>, { group, member }: ReplicaSpec, one: T): void {
   if (members === undefined) all.set(group, new Map([[member, one]]))
   else members.set(member, one)
 }
-/** True if the stored spec is up to date. Specs stored by older releases may lack `of` and `isKeyed`. */
+/** True if the stored spec is up to date. Specs stored by older releases may lack `of`, `version` and `isKeyed`. */
 function isSpecCurrent(stored: ReplicaSpec | undefined, spec: ReplicaSpec): boolean {
   const { isKeyed, idle } = spec.options
-  return stored?.of === spec.of && stored?.options.isKeyed === isKeyed && stored?.options.idle === idle
+  return (
+    stored?.of === spec.of &&
+    stored?.version === spec.version &&
+    stored?.options.isKeyed === isKeyed &&
+    stored?.options.idle === idle
+  )
 }
 /** Removes a member from the map. If its group is not `known`, searches all groups. */
 function remove<T>(all: ByGroup<T>, member: string, known?: string): void {
@@ -261,10 +281,11 @@ function allOf<T>(all: ByGroup<T>, group: string): T[] {
 
 function lives(ctx: ReplicasContext, replica: RunningReplica): void {
   const { group, member } = replica.seat
-  if (ctx.state.running.get(group)?.get(member)?.ref.id === replica.ref.id) return
+  const isWatched = ctx.state.running.get(group)?.get(member)?.ref.id === replica.ref.id
+  forgetStoredView(ctx.state.seats.get(group)?.get(member))
   // a restart from this spec must not treat the replica as new, because it may have voted
   put(ctx.state.running, replica.seat, { ...replica, seat: { ...replica.seat, isNew: false } })
-  ctx.watch(replica.ref, 'gone', member, group)
+  if (!isWatched) ctx.watch(replica.ref, 'gone', member, group)
 }
 /**
  * Logs a warning for each damaged part of the store, even if no data is lost yet, so that the operator checks the disk.
@@ -295,9 +316,9 @@ function reportDataLoss(ctx: ReplicasContext, { group, member, founders }: Repli
     `${text}, and there is no other replica: restore ${ctx.state.folder} from a backup, or start a new group under another name`,
   )
 }
-function forget({ state: { store, seats } }: ReplicasContext, member: string): void {
+function forget({ state: { store, seats } }: ReplicasContext, member: string, group?: string): void {
   if (store !== undefined) forgetReplica(store, member)
-  remove(seats, member)
+  remove(seats, member, group)
 }
 /**
  * Removes this node, which has deleted its last replica, from every node's list of nodes with data, so that creating a
@@ -346,4 +367,8 @@ export async function nodeReplicasOf(by: By, name = localNode(by)): Promise<Ref<
 export function nodesOf(by: Pick<Context, 'lookup'>): readonly string[] {
   const { node = '', others, hosts } = environmentOf(by)
   return hosts === false ? others : [node, ...others]
+}
+/** Returns the names of the other nodes that are drained or leaving. Their replicas with a disk still vote. */
+export function leavingNodes(by: Pick<Context, 'lookup'>): string[] {
+  return sites(by).flatMap(({ name, state }) => (state === 'leaving' ? [name] : []))
 }

@@ -8,7 +8,7 @@
 import { behavior, type Context, type Timer, TroupeError } from '@troupe/actors'
 import { declareTraits, environmentOf, pinToNode, sites, retryLog } from '@troupe/actors/hosting'
 import { REGROWN } from './storage/data-nodes.ts'
-import { syncDataNodes } from './placement/founding.ts'
+import { updateNode } from './placement/data-node-sync.ts'
 import { statusOf } from './group-status.ts'
 import { nodeReplicasOf } from './node-replicas.ts'
 import { askStore } from './storage/store-queries.ts'
@@ -79,7 +79,7 @@ async function notifyNodes(ctx: WatchContext): Promise<void> {
   const up = [node!, ...others]
   state.told = state.told.filter(name => up.includes(name))
   const tell = async (name: string): Promise<void> => {
-    await syncDataNodes(ctx, name, REGROWN)
+    await updateNode(ctx, name, { add: REGROWN })
     state.told.push(name)
   }
   await Promise.all(up.filter(name => !state.told.includes(name)).map(tell))

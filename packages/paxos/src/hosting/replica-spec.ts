@@ -8,6 +8,8 @@
 import type { QuorumSizes } from '../quorum.ts'
 import type { ReadMode } from '../log/replica-events.ts'
 
+export const MAX_REPLICAS = 15
+
 /** The options that all replicas of a group share. Plain data. */
 export interface GroupOptions {
   readonly quorums?: QuorumSizes | undefined
@@ -45,6 +47,10 @@ export interface ReplicaSpec {
    * older release lacks them until a program opens the group.
    */
   readonly of?: string
+  /** The version of the behavior that the replica has last run. Releases before 0.7 leave it out. */
+  readonly version?: number
+  /** The `nodes` option with which the group was created. Releases before 0.7 leave it out. */
+  readonly nodes?: readonly string[]
 }
 /** The parameters with which a group is founded. Plain data. */
 export interface GroupSpec {
@@ -52,6 +58,8 @@ export interface GroupSpec {
   readonly replicas: number
   /** The nodes that may have replicas; by default any node. */
   readonly nodes?: readonly string[] | undefined
+  /** Set if the hash of the group's name chooses its nodes. */
+  readonly placement?: 'hash'
   readonly isDurable: boolean
   readonly options: GroupOptions
 }

@@ -22,7 +22,6 @@ import { startStored } from './group-status.ts'
 import { nodeReplicasOf, STARTER_NAME } from './node-replicas.ts'
 import { regrowthWatch } from './regrowth-watch.ts'
 import type { ReplicaSpec } from './replica-spec.ts'
-import { sleepingKeysOf } from './sleeping-keys.ts'
 import { WAKE_AHEAD_MS } from './storage/wake-notes.ts'
 import { askStore, type ScheduledStart } from './storage/store-queries.ts'
 
@@ -83,7 +82,6 @@ startsWithNode(replicaStarter)
 
 async function loadSchedule(ctx: StarterContext): Promise<ScheduledStart[]> {
   const onNode = await nodeReplicasOf(ctx)
-  if (await askStore(onNode, { for: 'shares keys' })) await sleepingKeysOf(ctx)
   return (await askStore(onNode, { for: 'schedule' })).toSorted((a, b) => b.at - a.at)
 }
 const startTime = (start: ScheduledStart | undefined): number => (start?.at ?? Infinity) - WAKE_AHEAD_MS

@@ -1,5 +1,5 @@
-// Looks after the keys that sleep on a node's disk. It stops their replicas, and starts them again when a timer is due
-// or when a node comes up that lacks their data. A replica that starts spawns its supervisor, which does the repair.
+// Looks after the keys that sleep on a node's disk. It stops their replicas, and starts them again when a timer is due.
+// It also times the rounds of the node's monitor (maintenance/monitor.ts), which wakes keys for repairs.
 //
 // Invariants:
 // - To the protocol, sleep is an orderly stop and a restart. A call that arrives meanwhile is retried by its proxy.
@@ -8,44 +8,46 @@
 import { behavior, type Context, node, type Ref, type Timer, TroupeError } from '@troupe/actors'
 import {
   behaviorNamed,
+  clock,
   declareTraits,
   findOrSpawn,
   pinToNode,
-  retry,
   retryLog,
   sites,
   spawnRoot,
-  supports,
 } from '@troupe/actors/hosting'
 import { inBackground } from './admission.ts'
 import { startStored } from './group-status.ts'
-import { localNode, nodeReplicasOf, STARTER_NAME } from './node-replicas.ts'
-import { askStore, type KeyProgress } from './storage/store-queries.ts'
+import { monitorReplicas, type MonitorState } from './maintenance/monitor.ts'
+import { localNode, nodeReplicasOf, SLEEPING_KEYS_NAME, STARTER_NAME } from './node-replicas.ts'
+import { askStore } from './storage/store-queries.ts'
 import { WAKE_AHEAD_MS } from './storage/wake-notes.ts'
 
 interface State {
   /** The timer that wakes each sleeping key, by the name of its group. */
   readonly timers: Map<string, Timer>
-  /** By the id of each other node: the keys of which it lacks data, and which have not been woken yet. */
-  readonly lagging: Map<string, KeyProgress[]>
-  nextRepair: Timer | undefined
+  readonly monitor: MonitorState
+  /** The monitor's next round. `at` is in ms by `clock`. */
+  round: { readonly at: number; readonly timer: Timer } | 'running' | undefined
 }
 type SleepContext = Context<State, 'wake' | 'repair'>
 
 const RETRY_DELAY_MS = 5_000
-/** How many keys one query to another node compares. */
-const KEYS_PER_QUERY = 1_000
-/** How many keys are woken for repair at a time, and how long the next ones wait for them. */
-const KEYS_PER_REPAIR = 16
-const REPAIR_WAIT = { every: 200, within: 5_000 }
+/** Changes of the nodes come in bursts, which share one round of the monitor. */
+const CHANGE_DELAY_MS = 100
 
 const sleepingKeys = behavior(import.meta, {
-  name: 'sleeping keys',
-  state: (): State => ({ timers: new Map(), lagging: new Map(), nextRepair: undefined }),
+  name: SLEEPING_KEYS_NAME,
+  state: (): State => ({
+    timers: new Map(),
+    monitor: { isCaughtUp: false, isOutdated: false, repair: undefined, pending: 0, stalledRounds: 0 },
+    round: undefined,
+  }),
   async started(ctx, why) {
     pinToNode(ctx)
     sites(ctx, 'repair')
-    ctx.after(0, 'repair')
+    if (ctx.state.round === 'running') ctx.state.round = undefined
+    scheduleRound(ctx, CHANGE_DELAY_MS)
     if (why === 'spawned' || why === 'moved') return
     await spawnRoot(ctx, await behaviorNamed(ctx, STARTER_NAME), undefined, { pinned: true })
   },
@@ -63,14 +65,11 @@ const sleepingKeys = behavior(import.meta, {
       ctx.state.timers.delete(group)
       return inBackground(ctx, 'wake', () => wake(ctx, group))
     },
-    async repair(ctx): Promise<void> {
-      const { state } = ctx
-      ctx.cancel(state.nextRepair)
-      const others = sites(ctx).filter(site => !site.self && supports(site.release, 'sleepingKeys'))
-      for (const id of state.lagging.keys()) if (!others.some(site => site.id === id)) state.lagging.delete(id)
-      const delays = others.filter(site => site.state === 'up').map(({ id, name }) => repairSome(ctx, id, name))
-      const delay = Math.min(...(await Promise.all(delays)))
-      if (delay < Infinity) state.nextRepair = ctx.after(delay, 'repair')
+    /** Runs the monitor's round that is `due`, or else schedules one, as the nodes or their replicas have changed. */
+    repair(ctx, due?: 'due'): void {
+      if (due !== undefined) return void runRound(ctx)
+      ctx.state.monitor.isOutdated = true
+      scheduleRound(ctx, CHANGE_DELAY_MS)
     },
   },
   options: {
@@ -80,10 +79,11 @@ const sleepingKeys = behavior(import.meta, {
   },
   supervision: { onFault: 'resume' },
 })
-declareTraits(sleepingKeys, { label: 'sleeping replicated keys', internal: true, expendable: ['sleep'] })
+export type SleepingKeys = typeof sleepingKeys
+declareTraits(sleepingKeys, { label: 'replica monitor', internal: true, expendable: ['sleep', 'wake', 'repair'] })
 
 /** Returns the actor that looks after a node's sleeping keys, and spawns it if there is none. */
-export function sleepingKeysOf(by: Pick<Context, 'lookup'>, name = localNode(by)): Promise<Ref<typeof sleepingKeys>> {
+export function sleepingKeysOf(by: Pick<Context, 'lookup'>, name = localNode(by)): Promise<Ref<SleepingKeys>> {
   return findOrSpawn(
     () => by.lookup(sleepingKeys, name),
     () => spawnRoot(by, sleepingKeys, undefined, { name, on: node(name), pinned: true }),
@@ -108,31 +108,27 @@ async function wake(ctx: SleepContext, group: string): Promise<void> {
   }
 }
 
-/** Wakes some of the keys of which a node lacks data. Returns the ms until the next ones are due. */
-async function repairSome(ctx: SleepContext, id: string, name: string): Promise<number> {
-  const { lagging } = ctx.state
-  try {
-    if (!lagging.has(id)) {
-      const shared = await askStore(await nodeReplicasOf(ctx), { for: 'keys', sharedWith: name })
-      lagging.set(id, await laggingOn(ctx, name, shared))
-    }
-    const keys = lagging.get(id)!
-    // calls, or a third node, may have repaired some meanwhile
-    const some = await laggingOn(ctx, name, keys.slice(-KEYS_PER_REPAIR))
-    await Promise.all(some.map(([group]) => wake(ctx, group)))
-    keys.splice(-KEYS_PER_REPAIR)
-    await retry({ ...REPAIR_WAIT, signal: ctx.signal }, async () => (await laggingOn(ctx, name, some)).length === 0)
-    return keys.length > 0 ? 0 : Infinity
-  } catch (error) {
-    if (!(error instanceof TroupeError)) throw error
-    return RETRY_DELAY_MS // the node is busy, or has not opened its store yet
-  }
+function scheduleRound(ctx: SleepContext, ms: number): void {
+  const { state } = ctx
+  if (state.round === 'running') return
+  if (state.round !== undefined && state.round.at <= clock(ctx) + ms) return
+  ctx.cancel(state.round?.timer)
+  state.round = { at: clock(ctx) + ms, timer: ctx.after(ms, 'repair', 'due') }
 }
-async function laggingOn(ctx: SleepContext, name: string, all: readonly KeyProgress[]): Promise<KeyProgress[]> {
-  const lagging: KeyProgress[] = []
-  for (let from = 0; from < all.length; from += KEYS_PER_QUERY) {
-    const keys = all.slice(from, from + KEYS_PER_QUERY)
-    lagging.push(...(await askStore(await nodeReplicasOf(ctx, name), { for: 'lagging', keys })))
+/** Runs outside of a turn, as a repair may take minutes and must not delay a stop or an upgrade. */
+async function runRound(ctx: SleepContext): Promise<void> {
+  const { state, signal } = ctx
+  const [task, log] = ['count the replicas of the cluster', retryLog(ctx)]
+  state.round = 'running'
+  state.monitor.isOutdated = false
+  let delay = RETRY_DELAY_MS
+  try {
+    delay = await monitorReplicas(ctx, state.monitor)
+    log.succeeded(task)
+  } catch (error) {
+    if (!signal.aborted) log.failed(task, error)
   }
-  return lagging
+  if (signal.aborted) return
+  state.round = undefined
+  scheduleRound(ctx, state.monitor.isOutdated ? CHANGE_DELAY_MS : delay)
 }

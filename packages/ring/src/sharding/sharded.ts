@@ -29,6 +29,7 @@ import {
   spawnRoot,
   warnOfOptions,
 } from '@troupe/actors/hosting'
+import { noteKeyHost } from '@troupe/actors/internal'
 import { isAvailable, openAvailableGroup } from '../available/available.ts'
 import { askElsewhere } from './ask-elsewhere.ts'
 import { paced } from './pacing.ts'
@@ -155,6 +156,7 @@ export async function openGroup(
     throw new InvalidCall(
       `${call}: a group of this name exists, ${describeConflict(other, requested) ?? `with idle ${other.idle}; this one has ${requested.idle}`}`,
     )
+  if (isHosted(inner)) noteKeyHost(system, group, inner)
   const handle = keyed(system, inner, shardProxy, group)
   // a script that only calls the group must not impose its code on the index
   if (hosts !== false) await maintainIndex(system, inner, group, settings.init)

@@ -6,6 +6,7 @@ import type { AnyRef, Ref } from '../../api/ref.ts'
 import type { Address } from '../../core/actors/address.ts'
 import { RoutedRef } from '../../core/actors/keyed-ref.ts'
 import { ActorRef } from '../../core/actors/ref.ts'
+import { type BehaviorValue, source } from '../../core/behaviors/definition.ts'
 import { nameKey } from '../../core/behaviors/protocol.ts'
 import { receiver, type Sends } from '../host.ts'
 import { perThread } from '../per-thread.ts'
@@ -17,6 +18,15 @@ export interface KeyHostOptions {
   readonly idle?: number
   /** The host calls this if the spawn has to wait for nodes that are down, so that other keys are opened meanwhile. */
   readonly onStalled?: () => void
+}
+
+/** The options of the hosts that this thread has spawned, by name. `GROUP/` stands for all keys of a sharded group. */
+export const spawnedHostOptions: (by: Sends) => Map<string, unknown> = perThread(() => new Map<string, unknown>())
+
+/** Records the options of the host of a sharded group's keys, which the host otherwise sees only when a key is called. */
+export function noteKeyHost(by: Sends, group: string, host: AnyBehavior): void {
+  const from = (host as unknown as BehaviorValue)[source]
+  if ('inner' in from) spawnedHostOptions(by).set(`${group}/`, from.options[0])
 }
 
 /** By the group of a key: the actor that forwards this thread's messages to it. */

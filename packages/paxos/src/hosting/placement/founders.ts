@@ -6,10 +6,13 @@
 //
 // Invariants:
 // - The choice is a pure function.
-// - The group of a key is not founded while all replicas that it might have are on absent nodes.
+// - A durable group is not founded while absent nodes and lost disks could have all its replicas (hidden-groups.ts).
 // - After a recovery from one disk that node alone is a quorum, so founding needs it until the groups have regrown.
+import { slotOf } from '@troupe/actors/hosting'
 import { quorumsOf } from '../../quorum.ts'
 import type { DataNodes } from '../storage/data-nodes.ts'
+import type { NodeData } from '../storage/node-data.ts'
+import { describeHolders, doubtfulNodes, possibleHolders } from './hidden-groups.ts'
 import { spreadOverZones } from './reconfiguration.ts'
 import type { GroupSpec } from '../replica-spec.ts'
 
@@ -17,11 +20,10 @@ import type { GroupSpec } from '../replica-spec.ts'
 export interface ClusterView {
   /** The nodes that are up. The founding node comes first. */
   readonly up: readonly string[]
-  /** The nodes that are up and have no data folder. */
-  readonly diskless: readonly string[]
   /** The nodes that this process has seen leave or go down, most recent first. */
   readonly gone: readonly string[]
-  readonly data: DataNodes
+  /** The list of nodes with data, and the nodes that are up and have a store. Empty for a group without disks. */
+  readonly disks: { readonly list: DataNodes; readonly answers: ReadonlyMap<string, Partial<NodeData>> }
   /** True if the cluster was recovered from one disk, and the node with that disk is not up. */
   readonly lacksRecoveredNode?: boolean
   readonly zoneOf: (node: string) => string
@@ -32,22 +34,26 @@ export type Founders =
 
 export function chooseFounders(spec: GroupSpec, view: ClusterView): Founders {
   const { replicas, nodes: requestedNodes, options } = spec
-  const { up, diskless, gone, data, zoneOf } = view
+  const { up, gone, disks, zoneOf } = view
+  const { list: data, answers } = disks
   const absentOf = (names: readonly string[]): string[] =>
     [...new Set(names)].filter(name => !up.includes(name) && requestedNodes?.includes(name) !== false)
   const hasNamedNodes = requestedNodes?.every(name => up.includes(name)) === true
   if (view.lacksRecoveredNode === true && data.isRegrown !== true && !hasNamedNodes) return { refusal: NOT_REGROWN }
-  const absentData = absentOf(data.nodes)
-  const holders =
-    absentData.length >= replicas ? absentData : data.majorities.find(nodes => absentOf(nodes).length === nodes.length)
-  if (options.isKeyed === true && holders !== undefined) return { refusal: mayExistText(holders) }
-
-  const allowed = requestedNodes === undefined ? up : requestedNodes.filter(name => up.includes(name))
-  const eligible = allowed.filter(name => !diskless.includes(name))
-  if (eligible.length >= replicas) return { present: spreadOverZones(eligible, zoneOf, replicas), absent: [] }
-
   const members = Array.from({ length: replicas }, (_, at) => String(at))
   const { prepare, accept } = quorumsOf(members, options.quorums)
+  const open = (requestedNodes ?? up).filter(name => up.includes(name) && !answers.get(name)?.isDecommissioned)
+  const allowed = spec.placement === 'hash' ? byHash(open, spec.group) : open
+  const eligible = allowed.filter(name => !spec.isDurable || answers.has(name))
+
+  const listed = data.nodes.filter(name => requestedNodes?.includes(name) !== false)
+  const doubtful = doubtfulNodes(disks, replicas, listed)
+  // the other half may have added nodes, and created the group there, while these nodes were down
+  const mayBeOutdated = doubtful.length >= accept && doubtful.length * 2 >= listed.length
+  const holders = mayBeOutdated ? doubtful : possibleHolders(data, doubtful, replicas)
+  if (holders.length > 0) return { refusal: `its data may be on ${describeHolders(disks, holders)}` }
+  if (eligible.length >= replicas) return { present: spreadOverZones(eligible, zoneOf, replicas), absent: [] }
+
   const known = absentOf([...data.nodes, ...data.founders])
   const absent =
     known.length > 0 ? known : absentOf([...gone, ...(options.isKeyed === true ? (requestedNodes ?? []) : [])])
@@ -63,6 +69,9 @@ export function chooseFounders(spec: GroupSpec, view: ClusterView): Founders {
 }
 const NOT_REGROWN =
   'its data may be on the node from whose disk the cluster was recovered, and that node is not up: start it. If it is gone for good, name the remaining nodes in replicated(…, { nodes })'
-function mayExistText(absent: readonly string[]): string {
-  return `its data may be on nodes that are not up (${absent.join(', ')}): start one of them. If they are gone for good, name the remaining nodes in replicated(…, { nodes })`
+
+/** Rendezvous hashing: an added node takes its share of new groups from all others alike. */
+function byHash(nodes: readonly string[], group: string): string[] {
+  const weightOf = (node: string): number => slotOf(`${node} ${group}`, 2 ** 32)
+  return nodes.toSorted((a, b) => weightOf(a) - weightOf(b))
 }

@@ -4,19 +4,19 @@
 // - The member of an absent node never starts under its founding name; a new member replaces it.
 // - All nodes know where a durable group may be before any of its replicas starts (data-nodes.ts).
 import type { Context } from '@troupe/actors'
-import { goneNodes, sites, environmentOf } from '@troupe/actors/hosting'
-import { type DataNodes, isSameList, NO_DATA_NODES, REGROWN, unionOf } from '../storage/data-nodes.ts'
+import { goneNodes, sites, environmentOf, supports } from '@troupe/actors/hosting'
+import { quorumsOf } from '../../quorum.ts'
+import { NO_DATA_NODES } from '../storage/data-nodes.ts'
+import { DataNodeSync, updateNode } from './data-node-sync.ts'
+import { doubtfulNodes } from './hidden-groups.ts'
 import { chooseFounders } from './founders.ts'
 import { GroupRefused, hasExpired, isTransient, refusedForNodes } from '../group-errors.ts'
 import { type GroupStatus, locationOf, type ReplicaKind, startReplica } from '../group-status.ts'
-import { nodeReplicasOf, nodesOf } from '../node-replicas.ts'
+import { nodesOf } from '../node-replicas.ts'
 import { unstartedFounders } from './reconfiguration.ts'
 import { type GroupSpec, newMember, nodeOf, type ReplicaSpec } from '../replica-spec.ts'
-import { askStore, type NodeData } from '../storage/store-queries.ts'
 
 type Founder = Pick<Context, 'lookup' | 'random'>
-
-const STORE_DEADLINE_MS = 30_000
 
 /**
  * Starts a new group with one replica per node, or one per thread outside a cluster. `asked` lists the nodes that
@@ -28,7 +28,7 @@ export async function foundGroup(
   spec: GroupSpec,
   asked: GroupStatus['asked'],
 ): Promise<void> {
-  const { group, replicas, isDurable, options } = spec
+  const { group, replicas, nodes, isDurable, options } = spec
   const { node: self, threads } = environmentOf(ctx)
   const { present, absent } =
     self === undefined
@@ -40,14 +40,25 @@ export async function foundGroup(
   const places = starting.map((member, at) => locationOf(ctx, member, at % threads))
   await Promise.allSettled(places)
   const start = (member: string, at: number): Promise<void> => {
-    const replicaSpec: ReplicaSpec = { group, member, founders, isDurable, isNew: true, options }
+    const replicaSpec: ReplicaSpec = {
+      group,
+      member,
+      founders,
+      isDurable,
+      isNew: true,
+      options,
+      ...(nodes && { nodes }),
+    }
     return startReplica(ctx, kind, absent.length > 0 ? { ...replicaSpec, vacancies } : replicaSpec, places[at])
   }
   // the first leader starts last, so it finds the others running and need not wait for a round of heartbeats
   const others = await Promise.allSettled(starting.slice(1).map((member, at) => start(member, at + 1)))
   checkStarted(others, absent.length, replicas)
   const [first] = await Promise.allSettled([start(founders[0]!, 0)])
-  checkStarted([first, ...others], absent.length, replicas)
+  const results = [first, ...others]
+  checkStarted(results, absent.length, replicas)
+  const started = present.filter((_, at) => results[at]!.status === 'fulfilled')
+  if (isDurable && started.length < present.length) await noteMajority(await syncReachable(ctx), started)
 }
 /**
  * Throws if a start failed permanently, or if fewer than a majority started. Other missing replicas are replaced later.
@@ -59,62 +70,40 @@ function checkStarted(results: readonly PromiseSettledResult<void>[], vacancies:
   if (failed.length > 0 && (failed.length + vacancies) * 2 >= of) throw failed[0]!
 }
 
+const syncLists = (ctx: Founder, nodes: readonly string[]): Promise<DataNodeSync> =>
+  DataNodeSync.of(nodes, (node, update) => updateNode(ctx, node, update))
+/** Like `syncLists` on all nodes, but skips those that fail. Their monitors bring them up to date later. */
+const syncReachable = (ctx: Founder): Promise<DataNodeSync> =>
+  DataNodeSync.of(nodesOf(ctx), (node, update) => updateNode(ctx, node, update).catch(() => undefined))
+/** Records that a group may exist on these nodes alone. */
+const noteMajority = (disks: DataNodeSync, nodes: readonly string[]): Promise<void> =>
+  disks.publish({ ...NO_DATA_NODES, majorities: [nodes] })
+
 async function chooseNodes(
   ctx: Founder,
   spec: GroupSpec,
   up: readonly string[],
 ): Promise<{ readonly present: readonly string[]; readonly absent: readonly string[] }> {
-  const queried = spec.isDurable ? up : []
-  const answers = new Map(await Promise.all(queried.map(async name => [name, await syncDataNodes(ctx, name)] as const)))
-  const data = unionOf([...answers.values()].map(answer => answer?.list ?? NO_DATA_NODES))
+  const disks = await syncLists(ctx, spec.isDurable ? up : [])
   const zones = new Map(sites(ctx).map(({ name, zone }) => [name, zone]))
-  const diskless = queried.filter(name => answers.get(name) === undefined)
-  const roles = new Set([...answers.values()].map(answer => answer?.recovery))
+  const roles = new Set([...disks.answers.values()].map(({ recovery }) => recovery))
   const chosen = chooseFounders(spec, {
     up,
-    diskless,
     gone: goneNodes(ctx),
-    data,
+    disks,
     lacksRecoveredNode: roles.has('joined') && !roles.has('source'),
     zoneOf: name => zones.get(name) ?? '',
   })
   if ('refusal' in chosen) throw refusedForNodes(`${spec.group}: ${chosen.refusal}`)
   const { present, absent } = chosen
-  const nodes = [...present, ...absent, ...queried.filter(name => answers.get(name)?.hasReplicas === true)]
-  const add = unionOf([data, { nodes, founders: [], majorities: absent.length > 0 ? [present] : [] }])
-  const outdated = [...answers].filter(([, answer]) => answer !== undefined && !isSameList(answer.list, add))
-  await Promise.all(outdated.map(([name]) => syncDataNodes(ctx, name, add)))
+  await disks.enlist([...present.filter(node => disks.answers.has(node)), ...absent], spec.replicas)
+  if (absent.length > 0) await noteMajority(disks, present)
   return chosen
 }
-/**
- * Merges `add` into one node's list of the nodes that have replicas on disk, and returns the result. Undefined if that
- * node has no store.
- */
-export async function syncDataNodes(
-  ctx: Pick<Context, 'lookup'>,
-  node: string,
-  add?: DataNodes,
-): Promise<NodeData | undefined> {
-  const onNode = (await nodeReplicasOf(ctx, node)).with({ deadline: STORE_DEADLINE_MS })
-  return await askStore(onNode, { for: 'data nodes', ...(add && { add }) })
-}
-/**
- * Adds `node` to every node's list of the nodes that have replicas on disk. Call this before `node` gets a replica of
- * an existing durable group.
- */
-export async function noteDataNode(ctx: Founder, node: string): Promise<void> {
-  const up = nodesOf(ctx)
-  const answers = await Promise.allSettled(
-    up.map(name => syncDataNodes(ctx, name, { ...NO_DATA_NODES, nodes: [node] })),
-  )
-  // after a recovery, tell the new node too that all groups have their replicas again, as it may outlive the nodes that
-  // know this
-  if (
-    answers.some(
-      result => result.status === 'fulfilled' && result.value?.recovery !== undefined && result.value.list.isRegrown,
-    )
-  )
-    await syncDataNodes(ctx, node, REGROWN)
+/** Lists `node` as a node with data. Call this before it gets a replica of an existing durable group of `replicas`. */
+export async function noteDataNode(ctx: Founder, node: string, replicas: number): Promise<void> {
+  const disks = await syncReachable(ctx)
+  if (disks.answers.has(node)) await disks.enlist([node], replicas)
 }
 
 /** Starts the founding replicas that an interrupted founding did not start. */
@@ -128,11 +117,27 @@ export async function resumeFounding(ctx: Founder, kind: ReplicaKind, status: Gr
   const missing = unstartedFounders(spec.founders, names, decided).filter(
     member => spec.vacancies?.includes(member) !== true,
   )
-  // a silent node may have members of a later attempt. Only a spawn resumes a founding, so it must try again.
+  // a silent node may have members of a later attempt. So the spawn must try again.
   if (silent.length > 0) {
     if (missing.length === 0) return
     throw new GroupRefused(`${spec.group}: ${silent.join(', ')} cannot be reached now: try again`, true)
   }
-  if (!missing.every(member => nodesOf(ctx).includes(nodeOf(member)))) return
-  await Promise.all(missing.map(member => startReplica(ctx, kind, { ...spec, member, isNew: true })))
+  if (missing.length === 0) return
+  const unstarted = await surelyUnstarted(ctx, spec, missing)
+  await Promise.all(unstarted.map(member => startReplica(ctx, kind, { ...spec, member, isNew: true })))
+}
+/** Returns those of the `missing` founders that may start with an empty log, as they cannot have voted. */
+async function surelyUnstarted(
+  ctx: Founder,
+  spec: ReplicaSpec,
+  missing: readonly string[],
+): Promise<readonly string[]> {
+  const up = missing.filter(member => nodesOf(ctx).includes(nodeOf(member)))
+  // only a disk of this release shows whether it replaces a lost one
+  const knowsLosses = spec.isDurable && sites(ctx).every(({ release }) => supports(release, 'nodeMaintenance'))
+  if (!knowsLosses) return up.length === missing.length ? missing : []
+  const disks = await syncLists(ctx, nodesOf(ctx))
+  const doubtful = doubtfulNodes(disks, spec.founders.length)
+  if (doubtful.length >= quorumsOf(spec.founders, spec.options.quorums).accept) return []
+  return up.filter(member => !doubtful.includes(nodeOf(member)))
 }

@@ -2,10 +2,11 @@
 //
 // Invariant: a query is sent as the second argument of `seats`, because a new handler would change the protocol.
 import type { Context, Ref } from '@troupe/actors'
-import type { RecoveryRole, Sealed } from '@troupe/actors/hosting'
+import { environmentOf, type Sealed } from '@troupe/actors/hosting'
 import type { Store } from '../../disk/store.ts'
 import type { Stored } from '../../log/storage.ts'
-import { type DataNodes, isSameList, readDataNodes, unionOf, withoutNode, writeDataNodes } from './data-nodes.ts'
+import { type Inventory, inventoryOf } from './inventory.ts'
+import { type NodeData, type NodeDataUpdate, updateNodeData } from './node-data.ts'
 import type { RegistryState } from '../node-replicas.ts'
 import { nodeOf, type ReplicaSpec } from '../replica-spec.ts'
 import { resealedLog, specName, specRecord } from './stored-values.ts'
@@ -23,32 +24,26 @@ export interface StoredReplica {
   readonly log: Stored<Sealed>
   readonly wake: WakeNote | undefined
 }
-export interface NodeData {
-  readonly list: DataNodes
-  readonly hasReplicas: boolean
-  readonly recovery?: RecoveryRole
-}
 /** The group of a key, and a slot that it has decided. */
-export type KeyProgress = readonly [group: string, slot: number]
+type KeyProgress = readonly [group: string, slot: number]
 export type StoreQuery =
   | { readonly for: 'sleep'; readonly group: string; readonly idle: number | undefined }
-  | { readonly for: 'shares keys' }
+  | { readonly for: 'inventory'; readonly groups: readonly string[] | undefined }
   | { readonly for: 'keys'; readonly sharedWith: string }
   | { readonly for: 'lagging'; readonly keys: readonly KeyProgress[] }
   | { readonly for: 'schedule'; readonly group?: string }
   | { readonly for: 'logs'; readonly group: string }
-  | { readonly for: 'data nodes'; readonly add?: DataNodes; readonly remove?: string }
+  | ({ readonly for: 'data nodes' } & NodeDataUpdate)
   | ({ readonly for: 'pause' } & PauseRequest)
   | { readonly for: 'remaining pause' }
 interface Answers {
   /** When a key that has just stopped must start again, in ms since 1970. The query also stores the key's `idle`. */
   sleep: number
-  /** True if this node has a key that has a voter on another node. */
-  'shares keys': boolean
-  /** The keys on this node that have a voter on the given node. */
+  /** The keys on this node that have a voter on the given node. Only nodes of 0.6 send this query and the next. */
   keys: KeyProgress[]
   /** Those of the given keys whose log on this node is missing or ends earlier. */
   lagging: KeyProgress[]
+  inventory: Inventory
   schedule: ScheduledStart[]
   /** The group's stored replicas. Undefined if one of them runs, is damaged, or is too large to send. */
   logs: StoredReplica[] | undefined
@@ -89,8 +84,6 @@ export async function answerQuery(
       }
       await store!.sync() // the replica's last vote may be on its way to the disk
       return Math.min(...specsOf(query.group).map(spec => wakeTime(store!, spec)))
-    case 'shares keys':
-      return keys().some(spec => votersOf(spec).length > 1)
     case 'keys':
       return keys()
         .filter(spec => votersOf(spec).some(voter => nodeOf(voter) === query.sharedWith))
@@ -105,19 +98,10 @@ export async function answerQuery(
         .filter(({ at }) => at < Infinity)
     case 'logs':
       return store === undefined ? [] : await logsOfStoppedGroup(store, registryState, query.group)
-    case 'data nodes': {
-      if (store === undefined) return undefined
-      const { add, remove } = query
-      const before = (registryState.dataNodes ??= readDataNodes(store, specs))
-      const list = remove === undefined ? unionOf([before, add ?? before]) : withoutNode(before, remove)
-      if (!isSameList(list, before)) {
-        writeDataNodes(store, list)
-        registryState.dataNodes = list
-        await store.sync()
-      }
-      const { recovery } = registryState
-      return { list, hasReplicas: seats.size > 0, ...(recovery && { recovery }) }
-    }
+    case 'data nodes':
+      return await updateNodeData(registryState, environmentOf(by).node ?? '', query)
+    case 'inventory':
+      return await inventoryOf(by, registryState, query.groups)
     case 'pause':
       return (
         store === undefined ||

@@ -5,7 +5,7 @@
 // - A spec is stored under its own name, as the state of a snapshot.
 // - Sealed values are plain bytes on disk. They are trusted when loaded, as only this node writes its store.
 import type { AnyBehavior, Context } from '@troupe/actors'
-import { type BehaviorNames, namesIn, seal, type Sealed, sealedFrom, unseal } from '@troupe/actors/hosting'
+import { type BehaviorNames, namesIn, perThread, seal, type Sealed, sealedFrom, unseal } from '@troupe/actors/hosting'
 import type { Store } from '../../disk/store.ts'
 import type { Entry } from '../../log/messages.ts'
 import type { Vote } from '../../decree/messages.ts'
@@ -87,4 +87,14 @@ export function namesOf(by: Pick<Context, 'lookup'>, behavior: AnyBehavior): str
 }
 export function namesFrom(by: Pick<Context, 'lookup'>, text: string): BehaviorNames {
   return unseal(by, sealedFrom(new Uint8Array(Buffer.from(text, 'base64')))) as BehaviorNames
+}
+
+const behaviorNamesOf = perThread(() => new Map<string, string>())
+/** Returns the name of the user's behavior in a spec, without its wrappers. Thousands of keys share one, so it is cached. */
+export function behaviorNameIn(by: Pick<Context, 'lookup'>, { of }: ReplicaSpec): string | undefined {
+  if (of === undefined) return undefined
+  const innermost = (names: BehaviorNames): string => ('inner' in names ? innermost(names.inner) : names.name)
+  const cache = behaviorNamesOf(by)
+  if (!cache.has(of)) cache.set(of, innermost(namesFrom(by, of)))
+  return cache.get(of)
 }

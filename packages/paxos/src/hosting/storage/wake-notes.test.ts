@@ -13,7 +13,7 @@ const spec: ReplicaSpec = {
   options: { isKeyed: true },
 }
 const idle = { due: Infinity, outgoing: [], watched: [] }
-const progress = { decided: 7, voters: founders }
+const progress = { epoch: 0, decided: 7, voters: founders }
 
 test('a key wakes for its timer by the clock, and at once for tells, watches and vacancies', () => {
   const at = (machine: object, own = spec): unknown => wakeNoteOf(own, { ...idle, ...machine }, progress, -100)?.at

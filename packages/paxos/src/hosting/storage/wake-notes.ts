@@ -17,11 +17,14 @@ export interface WakeNote {
   readonly at: number
   /** The voters, if they are not the founders. Releases before 0.6 leave them out. */
   readonly voters?: readonly string[]
+  /** How often the voters have changed. Releases before 0.7 leave it out. */
+  readonly epoch?: number
 }
 /** A stopped replica is started this long before its timer is due, so that the group has a leader by then. */
 export const WAKE_AHEAD_MS = 1_000
 
 interface Progress {
+  readonly epoch: number
   readonly decided: number
   readonly voters: readonly string[]
   readonly growsTo?: number
@@ -37,14 +40,14 @@ export const wakeName = (member: string): string => `wake of ${member}`
 export function wakeNoteOf(
   { options, vacancies, founders }: ReplicaSpec,
   machine: Pick<GroupMachine, 'due' | 'outgoing' | 'watched'>,
-  { decided, voters, growsTo }: Progress,
+  { epoch, decided, voters, growsTo }: Progress,
   skewMs: number,
 ): WakeNote | undefined {
   if (options.isKeyed !== true) return undefined
   const lacksReplica = growsTo !== undefined || vacancies?.some(member => voters.includes(member)) === true
   const hasWork = lacksReplica || machine.outgoing.length > 0 || machine.watched.length > 0
   const hasChanged = String(voters.toSorted()) !== String(founders.toSorted())
-  return { slot: decided, at: hasWork ? 0 : machine.due + skewMs, ...(hasChanged && { voters }) }
+  return { slot: decided, at: hasWork ? 0 : machine.due + skewMs, epoch, ...(hasChanged && { voters }) }
 }
 
 export function writeWakeNote(store: Store, member: string, note: WakeNote): void {

@@ -1,0 +1,26 @@
+// What a host needs to know of the nodes before it moves data between them. All of it is read from this thread's view.
+import { findLocalSource } from '../../core/behaviors/by-name.ts'
+import { BehaviorUnavailable } from '../../core/errors.ts'
+import { nameOf } from '../../core/peers/thread-ids.ts'
+import { receiver, type Sends } from '../host.ts'
+
+/** Returns the names of the hosting nodes whose programs have imported a behavior of this name. Loads no module. */
+export async function nodesWithCode(by: Sends, name: string): Promise<string[]> {
+  const { core } = receiver(by)
+  const isLocal = await findLocalSource(core, { name }).then(
+    () => core.platform.node?.hosts !== false,
+    (error: unknown) => !(error instanceof BehaviorUnavailable),
+  )
+  const others = core.nodes.hosting.filter(({ behaviors }) => behaviors.some(known => known.startsWith(`${name}@`)))
+  return [...(isLocal ? [core.threadIds.self] : []), ...others.map(({ id }) => id)].map(nameOf)
+}
+/** Returns the zone of a node, which may be down. Undefined if this process has not met the node. */
+export function zoneOfNode(by: Sends, name: string): string | undefined {
+  const { nodes, threadIds } = receiver(by).core
+  const node = name === nameOf(threadIds.self) ? threadIds : nodes.all.findLast(({ id }) => nameOf(id) === name)
+  return node && (node.zone ?? '')
+}
+/** True once this node has begun to drain or leave. */
+export function isDrained(by: Sends): boolean {
+  return receiver(by).core.phase.isLeaving
+}

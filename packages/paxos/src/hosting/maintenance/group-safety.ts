@@ -1,0 +1,87 @@
+// Judges how safe one group is, from the replicas that the nodes have listed for it.
+//
+// Invariants:
+// - The functions are pure.
+// - The voters are those of the latest epoch that any replica knows.
+// - A voter counts as current only if its node has shown it.
+import { nodeOf } from '../replica-spec.ts'
+import type { ListedReplica } from '../storage/inventory.ts'
+
+/** A replica, and the node that has listed it. */
+export type FoundReplica = ListedReplica & { readonly node: string }
+export interface Voter {
+  readonly member: string
+  readonly node: string
+  /** `lost`: its node has answered without it. `absent`: its node is down, or has not answered. */
+  readonly state: 'current' | 'behind' | 'lost' | 'absent'
+}
+export interface GroupSafety {
+  readonly name: string
+  /** The most advanced replica. */
+  readonly latest: ListedReplica
+  /** The last slot that any replica knows to be decided. */
+  readonly decided: number
+  readonly voters: readonly Voter[]
+  /** The nodes with a replica that does not vote: it is joining, or has been replaced. */
+  readonly spares: readonly string[]
+  /** The nodes whose programs have the group's behavior. */
+  readonly capable: readonly string[]
+  /** True if the group is still being created, and has no data to lose. */
+  readonly isEmpty: boolean
+}
+export interface Evidence {
+  readonly answered: readonly string[]
+  readonly capable: readonly string[]
+  /** The nodes of older releases, which cannot list their replicas without a disk. */
+  readonly older: readonly string[]
+  /** The slot that a current replica must have. By default, the last one that any replica knows to be decided. */
+  readonly slot?: number | undefined
+}
+
+export function judgeGroup(found: readonly FoundReplica[], { answered, capable, older, slot }: Evidence): GroupSafety {
+  const latest = found.toSorted((a, b) => b.epoch - a.epoch || b.decided - a.decided)[0]!
+  const decided = Math.max(...found.map(replica => replica.decided))
+  const members = latest.epoch >= 0 ? latest.voters : likelyVoters(found, latest.voters)
+  const voters = members.map((member): Voter => {
+    const replica = found.find(one => one.member === member)
+    const node = replica?.node ?? nodeOf(member)
+    if (!answered.includes(node)) return { member, node, state: 'absent' }
+    if (replica === undefined)
+      return { member, node, state: !latest.isDurable && older.includes(node) ? 'current' : 'lost' }
+    // a replica whose behavior has been taken out of the program will never catch up, and must not hold up deployments
+    const isCurrent = !capable.includes(node) || (replica.isWhole && replica.last >= (slot ?? decided))
+    return { member, node, state: isCurrent ? 'current' : 'behind' }
+  })
+  const spares = found.filter(({ member }) => !members.includes(member)).map(({ node }) => node)
+  const isEmpty = latest.isDurable && found.every(({ last }) => last === 0) && !voters.some(isAbsent)
+  return { name: latest.group, latest, decided, voters, spares, capable, isEmpty }
+}
+/** If no replica has reported the voters: the members that exist, and as many of the `former` ones as are missing. */
+function likelyVoters(found: readonly FoundReplica[], former: readonly string[]): string[] {
+  const missing = former.filter(member => !found.some(({ node }) => node === nodeOf(member)))
+  return [...found.map(({ member }) => member), ...missing.slice(0, Math.max(0, former.length - found.length))]
+}
+
+const isAbsent = ({ state }: Voter): boolean => state === 'absent'
+export const isCurrent = ({ state }: Voter): boolean => state === 'current'
+export const needsRepair = ({ state }: Voter): boolean => state === 'behind' || state === 'lost'
+
+export function isUnderReplicated({ voters, latest, isEmpty }: GroupSafety): boolean {
+  return !isEmpty && (latest.growsTo !== undefined || !voters.every(isCurrent))
+}
+/** True if too few replicas are left to decide anything, including a repair. */
+export function lacksMajority({ voters, latest, isEmpty }: GroupSafety): boolean {
+  return !isEmpty && voters.filter(({ state }) => state === 'current' || state === 'behind').length < latest.quorum
+}
+/** True if the group has a voter on `node`, and no majority of current replicas beside that node and the `leaving` ones. */
+export function dependsOn({ voters, latest, isEmpty }: GroupSafety, node: string, leaving: readonly string[]): boolean {
+  const remaining = voters.filter(voter => isCurrent(voter) && voter.node !== node && !leaving.includes(voter.node))
+  return !isEmpty && voters.some(voter => voter.node === node) && remaining.length < latest.quorum
+}
+
+export const countOf = (count: number, noun: string): string => `${count} ${noun}${count === 1 ? '' : 's'}`
+/** Names one group, or counts several and names the first. */
+export function describeGroups(groups: readonly GroupSafety[]): string {
+  const first = `'${groups[0]!.name}'`
+  return groups.length === 1 ? `the group ${first}` : `${groups.length} groups (such as ${first})`
+}

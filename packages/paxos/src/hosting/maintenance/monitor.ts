@@ -1,0 +1,152 @@
+// One round of a node's watch over the cluster's replicas: it takes a census, reports it to `system.health()`, and wakes
+// the groups whose replica on this node needs a repair. Their supervisors do the rest.
+//
+// Invariants:
+// - Each node repairs its own replicas, and those of older releases that it shares a group with.
+// - A repair wakes only a few groups at a time, and one that hangs delays the others by a limited time.
+// - A lost or restored disk stays in doubt until no group can be missing from it (placement/hidden-groups.ts).
+import type { Context } from '@troupe/actors'
+import { clock, retryLog } from '@troupe/actors/hosting'
+import { backoffMs, type ReplicaHealth, reportReplicas } from '@troupe/actors/internal'
+import { localNode } from '../node-replicas.ts'
+import { hidingNodes } from '../placement/hidden-groups.ts'
+import { type By, Census } from './census.ts'
+import { countOf, type GroupSafety, isUnderReplicated, lacksMajority, needsRepair } from './group-safety.ts'
+import { findSleepingKeys, wakeGroup } from './wake-group.ts'
+
+/** What the rounds of one node share. Plain data, as a hot upgrade moves it. */
+export interface MonitorState {
+  isCaughtUp: boolean
+  /** Set if the nodes have changed since the current round began, which then ends early. */
+  isOutdated: boolean
+  /** The repair whose start has been logged. */
+  repair: { readonly startedAt: number } | undefined
+  /** How many groups the last round has left to repair, and how many rounds in a row have found that number. */
+  pending: number
+  stalledRounds: number
+}
+type Monitor = Pick<Context, 'lookup' | 'log' | 'signal'>
+
+export const NO_CENSUS: ReplicaHealth = {
+  ...{ groups: 0, underReplicated: 0, withoutMajority: 0, examples: [] },
+  ...{ missingNodes: [], uncountedOn: [], behind: 0, caughtUp: false },
+}
+/** The time between two rounds when nothing is being repaired. It grows with the cost of a census. */
+const INTERVAL_MS = { min: 5_000, perNode: 1_000, perGroup: 20 }
+/** During a repair, rounds are this many times more frequent. */
+const REPAIR_SPEEDUP = 10
+const MAX_CONCURRENT_REPAIRS = 32
+/** After this time, a group that is not repaired yet makes room for the next. */
+const REPAIR_TIMEOUT_MS = 10_000
+const REPORT_INTERVAL_MS = 1_000
+const MAX_EXAMPLES = 10
+const REPAIR_TASK = 'repair the replicas of this node'
+
+/** Runs one round, and returns the ms until the next. */
+export async function monitorReplicas(ctx: Monitor, state: MonitorState): Promise<number> {
+  const census = await Census.take(ctx, ctx.signal)
+  await recordFindings(census, localNode(ctx))
+  report(ctx, state, census)
+  if (await repairGroups(ctx, state, census)) {
+    await recordFindings(census, localNode(ctx))
+    report(ctx, state, census)
+    await refreshHealth(ctx, census)
+  }
+  const { groups, sites, silent } = census
+  const pending = silent.size + groups.filter(({ voters }) => voters.some(needsRepair)).length
+  state.stalledRounds = pending === state.pending ? state.stalledRounds + 1 : 0
+  state.pending = pending
+  const interval = Math.max(INTERVAL_MS.min, sites.length * INTERVAL_MS.perNode, groups.length * INTERVAL_MS.perGroup)
+  return pending === 0 ? interval : backoffMs(interval / REPAIR_SPEEDUP, state.stalledRounds, interval)
+}
+/** Makes all nodes count again, after a change that they cannot notice. */
+export async function refreshHealth(by: By, { answered }: Census): Promise<void> {
+  await Promise.allSettled(answered.map(async node => (await findSleepingKeys(by, node))?.tell.repair()))
+}
+
+const isBehindOn = ({ voters }: GroupSafety, node: string): boolean =>
+  voters.some(voter => voter.node === node && needsRepair(voter))
+
+/** Stores the size of the node's smallest group, and how complete its disk is. */
+async function recordFindings({ groups, disks }: Census, node: string): Promise<void> {
+  const local = groups.filter(({ latest, voters }) => latest.isDurable && voters.some(voter => voter.node === node))
+  const sizes = new Set(local.map(({ latest, voters }) => latest.growsTo ?? voters.length))
+  if (sizes.size > 0 && disks.list.nodes.includes(node)) await disks.enlist([node], Math.min(...sizes))
+  const { lostUpTo, isRestored } = disks.answers.get(node) ?? {}
+  const lacksGroup = local.some(({ voters }) => voters.some(voter => voter.node === node && voter.state === 'lost'))
+  if ((lostUpTo !== undefined || isRestored) && !lacksGroup)
+    await disks.update(node, { isCompleteAbove: hidingNodes(disks).get(node) ?? 0 })
+}
+
+function report(ctx: Monitor, state: MonitorState, { groups, disks, silent }: Census): void {
+  const node = localNode(ctx)
+  const degraded = groups.filter(isUnderReplicated)
+  const stopped = degraded.filter(lacksMajority)
+  const behind = degraded.filter(group => isBehindOn(group, node))
+  const hiding = hidingNodes(disks)
+  // a silent node may be the only one to know that this one has had replicas
+  const isComplete = behind.length === 0 && silent.size === 0 && !hiding.has(node)
+  // a node may learn that it has lost a disk only when the nodes that remember it come up
+  state.isCaughtUp = isComplete || (state.isCaughtUp && disks.answers.get(node)?.lostUpTo === undefined)
+  reportReplicas(ctx, {
+    groups: groups.length,
+    underReplicated: degraded.length,
+    withoutMajority: stopped.length,
+    examples: [...new Set([...stopped, ...degraded])].slice(0, MAX_EXAMPLES).map(({ name }) => name),
+    missingNodes: disks.list.nodes.filter(name => !disks.answers.has(name)),
+    uncountedOn: [...hiding.keys()].toSorted(),
+    behind: behind.length,
+    caughtUp: state.isCaughtUp,
+  })
+  if (!silent.has(node)) logRepair(ctx, state, behind)
+}
+function logRepair(ctx: Monitor, state: MonitorState, behind: readonly GroupSafety[]): void {
+  if (state.repair === undefined && !behind.every(lacksMajority)) {
+    state.repair = { startedAt: clock(ctx) }
+    ctx.log.info(`repair started: copying ${countOf(behind.length, 'replica')} to this node`)
+  } else if (state.repair !== undefined && behind.length === 0) {
+    const seconds = ((clock(ctx) - state.repair.startedAt) / 1_000).toFixed(1)
+    state.repair = undefined
+    ctx.log.info(`repair finished after ${seconds} s: all replicas of this node are current`)
+  }
+}
+
+/** Wakes the groups that this node has to repair, and waits for each. Returns true if any was repaired. */
+async function repairGroups(ctx: Monitor, state: MonitorState, census: Census): Promise<boolean> {
+  const [node, { older }] = [localNode(ctx), census]
+  const isDue = (group: GroupSafety): boolean =>
+    group.latest.isDurable &&
+    group.capable.includes(node) &&
+    !lacksMajority(group) &&
+    (group.spares.includes(node) || [node, ...older].some(name => isBehindOn(group, name)))
+  const waiting = census.groups.filter(isDue).map(({ name }) => name)
+  const deadlines = new Map<string, number>()
+  let [hasRepaired, reportedAt] = [false, clock(ctx)]
+  while (waiting.length + deadlines.size > 0 && !state.isOutdated) {
+    for (const name of waiting.splice(0, MAX_CONCURRENT_REPAIRS - deadlines.size)) {
+      deadlines.set(name, clock(ctx) + REPAIR_TIMEOUT_MS)
+      void startRepair(ctx, name)
+    }
+    const silent = census.silent.size
+    await census.recount([...deadlines.keys()])
+    if (census.silent.size > silent) break
+    for (const [name, deadline] of deadlines) {
+      const isRepaired = !census.named(name).some(isDue)
+      if (isRepaired || clock(ctx) > deadline) deadlines.delete(name)
+      hasRepaired ||= isRepaired
+    }
+    if (clock(ctx) < reportedAt + REPORT_INTERVAL_MS) continue
+    reportedAt = clock(ctx)
+    report(ctx, state, census)
+  }
+  return hasRepaired
+}
+async function startRepair(ctx: Monitor, group: string): Promise<void> {
+  const log = retryLog(ctx)
+  try {
+    ;(await wakeGroup(ctx, group)).tell.look('repair')
+    log.succeeded(REPAIR_TASK, group)
+  } catch (error) {
+    log.failed(REPAIR_TASK, error, group)
+  }
+}

@@ -1,0 +1,71 @@
+// Updates a node's copy of the list of nodes with data, and tracks whether its own disk may lack whole groups.
+//
+// Invariants:
+// - A node is added to its own list before any other. So if it first learns from others that it is listed, it has lost
+//   a disk, or was down when a group chose it.
+// - That doubt is stored in one record with the list, so a restart cannot lose it.
+// - A node that has replicas lists itself, whatever the others have concluded.
+import type { RecoveryRole } from '@troupe/actors/hosting'
+import type { RegistryState } from '../node-replicas.ts'
+import type { DiskDoubt } from '../placement/hidden-groups.ts'
+import { MAX_REPLICAS, type ReplicaSpec } from '../replica-spec.ts'
+import {
+  DATA_NODES_NAME,
+  type DataNodes,
+  isSameList,
+  readDataNodes,
+  unionOf,
+  withNode,
+  withoutNode,
+  writeDataNodes,
+} from './data-nodes.ts'
+
+/** What a node with a store reports of it. Other releases read it, so the field names are fixed. */
+export interface NodeData extends DiskDoubt {
+  readonly list: DataNodes
+  readonly hasReplicas: boolean
+  readonly recovery?: RecoveryRole
+  /** Set while the node takes no new replicas. */
+  readonly isDecommissioned?: true
+}
+export interface NodeDataUpdate {
+  readonly add?: DataNodes
+  /** Set if `add` only passes on what other nodes know, and does not announce a new replica for this node. */
+  readonly isRelayed?: true
+  readonly remove?: string
+  /** Confirms that the disk lacks no group with more replicas than this. With 0, no doubt remains. */
+  readonly isCompleteAbove?: number
+  readonly isDecommissioned?: boolean
+}
+
+/** Runs in the replica registry of `node`. Returns undefined if that has no store. */
+export async function updateNodeData(
+  registry: RegistryState,
+  node: string,
+  { add, isRelayed, remove, isCompleteAbove = MAX_REPLICAS, isDecommissioned }: NodeDataUpdate,
+): Promise<NodeData | undefined> {
+  const { store, seats, recovery } = registry
+  if (store === undefined) return undefined
+  if (isDecommissioned !== undefined) registry.isDecommissioned = isDecommissioned
+  const specs = (): ReplicaSpec[] => [...seats.values()].flatMap(members => [...members.values()])
+  const before = (registry.dataNodes ??= readDataNodes(store, specs))
+  let list = remove === undefined ? unionOf([before, add ?? before]) : withoutNode(before, remove)
+  if (seats.size > 0) list = withNode(list, node, Infinity)
+  const isListed = list.nodes.includes(node)
+  const isLossFound = isRelayed === true && seats.size === 0 && !before.nodes.includes(node)
+  const lostUpTo = isListed ? Math.min(isLossFound ? MAX_REPLICAS : (before.lostUpTo ?? 0), isCompleteAbove) : 0
+  if (isCompleteAbove === 0) store.trust(DATA_NODES_NAME)
+  if (!isSameList(list, before) || lostUpTo !== (before.lostUpTo ?? 0) || isCompleteAbove === 0) {
+    writeDataNodes(store, { ...list, lostUpTo })
+    registry.dataNodes = { ...list, lostUpTo }
+    await store.sync()
+  }
+  return {
+    list,
+    hasReplicas: seats.size > 0,
+    ...(recovery && { recovery }),
+    ...(lostUpTo > 0 && { lostUpTo }),
+    ...(store.outline(DATA_NODES_NAME)?.isCopy && { isRestored: true }),
+    ...(registry.isDecommissioned && { isDecommissioned: true }),
+  }
+}
