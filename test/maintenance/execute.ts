@@ -1,5 +1,5 @@
 // Carries out a plan on simulated nodes with simulated disks, and reports the promises that the product has broken.
-import { type ReplicaMoveOptions, TroupeError } from '@troupe/actors'
+import { InvalidCall, type ReplicaMoveOptions, TroupeError } from '@troupe/actors'
 import { type SimulatedNodes, type Simulation, SimulationFailed } from '@troupe/actors/testing'
 import {
   copyDisk,
@@ -229,7 +229,7 @@ class Execution {
       this.#trace(node, `${what}: ${JSON.stringify((await work) ?? 'done')}`)
     } catch (error) {
       this.#trace(node, `${what}: ${String(error)}`)
-      if (!(error instanceof TroupeError || error instanceof DOMException))
+      if (error instanceof InvalidCall || !(error instanceof TroupeError || error instanceof DOMException))
         this.#checker.violations.push(`unexpected error in ${what}: ${(error as Error).stack}`)
     }
   }

@@ -28,7 +28,7 @@ export async function pause(ms: number, signal?: AbortSignal): Promise<void> {
 /** Settles as `work` does, or resolves with undefined after `ms`. */
 export async function within<T>(ms: number, work: Promise<T>, signal?: AbortSignal): Promise<T | undefined> {
   work.catch(() => {}) // nobody waits for a late failure
-  const first = await select({ done: settled(work), late: after(ms) }, signal && { signal })
+  const first = await select({ done: settled(work), late: ms < Infinity ? after(ms) : null }, signal && { signal })
   return first.case === 'late' ? undefined : await work
 }
 /** Ignores the failure of a node that is lost, busy or leaving. */
