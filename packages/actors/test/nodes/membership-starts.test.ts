@@ -156,3 +156,39 @@ test('an older seed that only calls actors does not keep a node from founding a 
   world.start('c', ['at-a', 'at-b', 'at-c'], { expect: 2 })
   expect(world.until(() => isMember(b), 5_000)).toBeDefined()
 })
+
+test('seeds join a running member that only the youngest of them remembers, also if it answers late', () => {
+  for (const seed of seeds) {
+    const world = new World(new Random(seed))
+    const running = world.start('d', [])
+    world.run(1_000)
+    world.pause(running, 1_000)
+    const join = ['at-a', 'at-b']
+    const a = world.start('a', join, { expect: 2 })
+    world.run(10)
+    const b = world.start('b', join, { expect: 2, remembered: ['at-d'] })
+    world.until(() => isMember(a) && isMember(b), 5_000)
+    expect(
+      [a, b].map(node => isMember(node) && node.membership.roster!.cluster),
+      `seed ${seed}`,
+    ).toEqual([running.id, running.id])
+  }
+})
+
+test('nodes that remember each other found no cluster without their seeds', () => {
+  const world = new World(new Random(1))
+  const d = world.start('d', ['at-a'], { remembered: ['at-e'] })
+  const e = world.start('e', ['at-a'], { remembered: ['at-d'] })
+  expect(world.until(() => isMember(d) || isMember(e), 10_000)).toBeUndefined()
+})
+
+test('a remembered member that never answers delays a new cluster by 3 s at most, and is not dialed afterwards', () => {
+  const world = new World(new Random(1))
+  world.kill(world.start('d', []), false)
+  const a = world.start('a', ['at-a'], { remembered: ['at-d'] })
+  expect(world.until(() => isMember(a), 3_200)).toBeDefined()
+  const kinds: string[] = []
+  world.watch = (_, effects) => void kinds.push(...effects.map(({ kind }) => kind))
+  world.run(20_000)
+  expect(kinds).not.toContain('connect')
+})

@@ -45,6 +45,8 @@ export interface MembershipSettings {
    * cluster. If it lacks this node's own address, this node only joins.
    */
   readonly join: readonly string[]
+  /** Addresses of members from an earlier run. This node looks for a cluster there too, before it founds one. */
+  readonly remembered?: readonly string[] | undefined
   /** This node founds a cluster only while it is in contact with this many nodes, itself included. Default: 1. */
   readonly expect?: number | undefined
   /**

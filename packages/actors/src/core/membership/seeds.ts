@@ -9,13 +9,19 @@
 // - A node may recognize its own address only by dialing itself. Until all seeds are identified, it counts as a
 //   candidate.
 // - With an expected size, a node founds a cluster only while that many nodes support it.
+// - A remembered member is dialed like a seed until this node is admitted, but gives no right to found a cluster.
 import type { MembershipEffect, MembershipSettings, NotConnected } from './events.ts'
 import type { MemberPeer } from './peer/peer.ts'
 import { compareIds, nameOf, type NodeId } from './membership-view.ts'
 import type { MembershipTimes } from './times.ts'
 import { backoffMs } from '../../client/backoff.ts'
 
+/** A remembered member may be gone for good, so it counts as absent after this many failed dials, about 1 s. */
+const MAX_REMEMBERED_FAILURES = 5
+
 interface Seed {
+  /** True if the address is not in `join`, but is that of a member from an earlier run. */
+  isRemembered: boolean
   id: NodeId | undefined
   dialing: boolean
   retryAt: number
@@ -38,6 +44,7 @@ export class Seeds {
   readonly #times: MembershipTimes
   readonly #seeds = new Map<string, Seed>()
   readonly #ownAddresses: readonly string[]
+  readonly #remembered: readonly string[]
   readonly #expect: number
   /** False if this node takes no part in founding a cluster. */
   readonly #mayVote: boolean
@@ -57,10 +64,11 @@ export class Seeds {
   readonly isAlone: boolean
 
   constructor(self: NodeId, settings: MembershipSettings, times: MembershipTimes, now: number) {
-    const { addresses, join, expect = 1 } = settings
+    const { addresses, join, remembered = [], expect = 1 } = settings
     this.#mayVote = settings.mayVote?.(settings) ?? true
     this.#self = self
     this.#ownAddresses = addresses
+    this.#remembered = remembered
     this.#expect = expect
     this.#times = times
     this.#start = now
@@ -76,11 +84,15 @@ export class Seeds {
   /** Replaces the seed addresses, and keeps the state of those that remain. */
   update(join: readonly string[], now: number): void {
     this.#isOwnSeed ||= join.some(address => this.#ownAddresses.includes(address))
-    for (const address of this.#seeds.keys()) if (!join.includes(address)) this.#seeds.delete(address)
-    for (const address of join) {
+    for (const [address, seed] of this.#seeds) {
+      seed.isRemembered = !join.includes(address)
+      if (seed.isRemembered && !this.#remembered.includes(address)) this.#seeds.delete(address)
+    }
+    for (const address of [...join, ...this.#remembered]) {
       if (this.#ownAddresses.includes(address) || this.#seeds.has(address)) continue
       this.#addedAt = now
       this.#seeds.set(address, {
+        isRemembered: !join.includes(address),
         id: undefined,
         dialing: false,
         retryAt: now,
@@ -94,7 +106,7 @@ export class Seeds {
   }
 
   has(id: NodeId): boolean {
-    return [...this.#seeds.values()].some(seed => seed.id === id)
+    return [...this.#seeds.values()].some(seed => seed.id === id && !seed.isRemembered)
   }
   /** Records that no other node exists, so this node may found a cluster. */
   alone(): void {
@@ -113,11 +125,11 @@ export class Seeds {
     const seed = this.#seeds.get(address)
     if (seed === undefined) return
     if (why === 'self') {
-      this.#isOwnSeed = true
+      this.#isOwnSeed ||= !seed.isRemembered
       Object.assign(seed, { dialing: false, absent: true, isSelf: true, retryAt: now + this.#times.retry[1] })
       return
     }
-    const absent = why === 'refused'
+    const absent = why === 'refused' || (seed.isRemembered && seed.retries + 1 >= MAX_REMEMBERED_FAILURES)
     const [first, longest] = this.#times.retry
     const retryAt = now + backoffMs(first, seed.retries++, longest)
     Object.assign(seed, { id: undefined, dialing: false, absent, reason, retryAt })
@@ -130,7 +142,7 @@ export class Seeds {
    */
   *dial(linked: (id: NodeId) => boolean, member: boolean, now: number): Generator<MembershipEffect> {
     for (const [address, seed] of this.#seeds) {
-      if (seed.isSelf && member) continue
+      if (member && (seed.isSelf || seed.isRemembered)) continue
       if (seed.id !== undefined && !linked(seed.id)) Object.assign(seed, { id: undefined, retryAt: now })
       if (seed.id !== undefined || seed.dialing || now < seed.retryAt + (member ? this.#times.found : 0)) continue
       seed.dialing = true
@@ -142,7 +154,8 @@ export class Seeds {
   founds(now: number): boolean {
     if (!this.#mayVote) return false
     if (this.isEligible) return true
-    return now - this.#start < this.#times.found && [...this.#seeds.values()].some(({ isForeign }) => !isForeign)
+    const mayBeSelf = (seed: Seed): boolean => !seed.isForeign && !seed.isRemembered
+    return now - this.#start < this.#times.found && [...this.#seeds.values()].some(mayBeSelf)
   }
   /** True if this node may found a cluster now: no other node has founded one, and no older node is a candidate. */
   mayFound(
@@ -164,13 +177,14 @@ export class Seeds {
       const supporters = [...peers.values()].filter(peer => peer.last.supports && isInTouch(peer))
       if (this.#isPledged(now) || this.#countWith(supporters) < this.#expect) return false
     }
-    const late = now - this.#addedAt >= this.#times.found
-    for (const seed of this.#seeds.values()) {
-      if (seed.absent || (late && seed.id === undefined)) continue
-      const peer = seed.id === undefined ? undefined : peers.get(seed.id)
-      if (peer === undefined || !(peer.last.at >= 0 && peer.last.knows)) return false
-    }
-    return true
+    return ![...this.#seeds.values()].some(seed => this.#awaits(seed, peers, now))
+  }
+  /** True if the node at this seed may still report a running cluster. */
+  #awaits(seed: Seed, peers: ReadonlyMap<NodeId, MemberPeer>, now: number): boolean {
+    if (seed.absent) return false
+    if (seed.id === undefined) return now - this.#addedAt < this.#times.found
+    const last = peers.get(seed.id)?.last
+    return last === undefined || last.at < 0 || !last.knows
   }
 
   /**
@@ -179,6 +193,8 @@ export class Seeds {
    */
   favorite(peers: ReadonlyMap<NodeId, MemberPeer>, now: number): NodeId | undefined {
     if (!this.#mayVote) return undefined
+    // The candidate may have stopped earlier than this node, and not remember the same members.
+    if ([...this.#seeds.values()].some(seed => seed.isRemembered && this.#awaits(seed, peers, now))) return undefined
     let oldest = this.founds(now) ? this.#self : undefined
     for (const peer of peers.values()) {
       if (peer.last.founds && isInTouch(peer) && (oldest === undefined || compareIds(peer.id, oldest) < 0))

@@ -57,3 +57,22 @@ test('a folder that cannot be written to is told of, and nothing else fails', as
   )
   warned.mockRestore()
 })
+
+const roster = { cluster: 'a~1', number: 2, members: ['a~1', 'b~1'], voters: ['a~1'], by: 'a~1' }
+const votes = [{ id: 'a~1', roster, accepted: null }]
+test.each([
+  ['all nodes of the original folder', ['unix:/a'], votes, ['unix:/c', 'unix:/b']],
+  ['no node of copied files', ['unix:/a'], [], []],
+  ['no node of a cloned disk', ['unix:/original'], votes, []],
+  ['the nodes of a 0.6.0 folder that its votes name', undefined, votes, ['unix:/b']],
+  ['no node of a copied 0.6.0 folder', undefined, [], []],
+])('forgetCopied keeps %s, also at the next start', async (_, self, firstVotes, expected) => {
+  const stored = { format: 1, cluster: 'troupe', self, nodes: { b: ['unix:/b'], c: ['unix:/c'] } }
+  writeFileSync(join(folder, 'known-nodes-a.json'), JSON.stringify(stored))
+  for (const earlier of [firstVotes, votes]) {
+    const nodes = new KnownNodes(folder, 'a', 'troupe')
+    nodes.forgetCopied(['unix:/a'], earlier)
+    await nodes.settled()
+    expect(nodes.addresses).toEqual(expected)
+  }
+})

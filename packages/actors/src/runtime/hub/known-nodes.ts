@@ -1,16 +1,20 @@
-// Remembers the other nodes in the `dataDir`, so that a node without `join` rejoins them after a restart, instead of
-// founding another cluster.
+// Remembers the other nodes in the `dataDir`, so that a node rejoins them after a restart, instead of founding another
+// cluster.
 //
-//     known-nodes-NAME.json   { "format": 1, "cluster": "troupe", "nodes": { "b": ["tcp://db2.example:4000"] } }
+//     known-nodes-NAME.json   { "format": 1, "cluster": "troupe", "self": ["tcp://db1.example:4000"],
+//                             "nodes": { "b": ["tcp://db2.example:4000"] } }
 //
 // Invariants:
 // - The file is replaced atomically, so it is always complete.
 // - It omits nodes that have left, but keeps nodes that are down, since they may return.
+// - A node with `join` forgets the nodes in a copied folder, which may belong to another cluster.
 // - A later release may add fields, but does not change the meaning of these.
 import { readFileSync } from 'node:fs'
 import { mkdir, open } from 'node:fs/promises'
 import { join } from 'node:path'
 import { InvalidCall } from '../../core/errors.ts'
+import { nameOf } from '../../core/membership/membership-view.ts'
+import type { VoteRecord } from '../../core/membership/vote-records.ts'
 import { renameWithRetry } from '../../disk/rename.ts'
 
 /** The file remembers at most this many other nodes for rejoining: those that came up most recently. */
@@ -20,6 +24,8 @@ const FORMAT = 1
 interface Stored {
   readonly format: number
   readonly cluster: string
+  /** The addresses of the node that wrote the file. Releases before 0.7.0 omit them. */
+  readonly self?: readonly string[] | undefined
   readonly nodes: Readonly<Record<string, readonly string[]>>
 }
 
@@ -29,6 +35,7 @@ export class KnownNodes {
   readonly #cluster: string
   /** The addresses by node name, the newest last. */
   readonly #nodes: Map<string, readonly string[]>
+  #self: readonly string[] | undefined
   #writing: Promise<void> = Promise.resolve()
 
   /** Loads the nodes remembered from an earlier run. Throws InvalidCall if the file has invalid content. */
@@ -36,13 +43,28 @@ export class KnownNodes {
     this.#folder = folder
     this.#file = join(folder, `known-nodes-${name}.json`)
     this.#cluster = cluster
-    const { cluster: before, nodes } = read(this.#file)
+    const { cluster: before, self, nodes } = read(this.#file)
+    this.#self = self
     this.#nodes = new Map(before === cluster ? Object.entries(nodes) : [])
   }
   get addresses(): string[] {
     return [...this.#nodes.values()].flat().reverse()
   }
 
+  /**
+   * Forgets the nodes that may have come with a copy of another node's folder. A copy of the files has no `votes`
+   * (vote-file.ts). A clone of the whole disk has them, but runs at other addresses than the original.
+   */
+  forgetCopied(self: readonly string[], votes: readonly VoteRecord[]): void {
+    const isOriginal = votes.length > 0 && String(this.#self) === String(self)
+    // A file without `self` may have been copied many runs ago, so only the nodes that the votes name are certain.
+    const views = this.#self === undefined ? votes.flatMap(({ roster, accepted }) => [roster, accepted?.roster]) : []
+    const certain = new Set(views.flatMap(view => view?.members.map(nameOf) ?? []))
+    this.#self = self
+    if (isOriginal || this.#nodes.size === 0) return
+    for (const name of this.#nodes.keys()) if (!certain.has(name)) this.#nodes.delete(name)
+    this.#write()
+  }
   isUp(name: string, addresses: readonly string[]): void {
     if (this.#nodes.get(name)?.join() === addresses.join()) return
     this.#nodes.delete(name)
@@ -59,7 +81,8 @@ export class KnownNodes {
   }
 
   #write(): void {
-    const stored: Stored = { format: FORMAT, cluster: this.#cluster, nodes: Object.fromEntries(this.#nodes) }
+    const nodes = Object.fromEntries(this.#nodes)
+    const stored: Stored = { format: FORMAT, cluster: this.#cluster, self: this.#self, nodes }
     const text = `${JSON.stringify(stored, undefined, 2)}\n`
     this.#writing = this.#writing
       .then(() => this.#replace(text))
