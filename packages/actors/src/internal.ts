@@ -5,7 +5,7 @@ export { backoffMs } from './client/backoff.ts'
 export { ownCodec } from './core/values/sendable.ts'
 export { type LockHolder, lockHolderOf } from './hosting/detached.ts'
 export { isDrained, nodesWithCode, zoneOfNode } from './hosting/nodes/node-facts.ts'
-export { behaviorOfProxy, chooseDrainTarget, sitesWithCode } from './hosting/routing/routing.ts'
+export { behaviorOfProxy, chooseDrainTarget, plannedNodes, sitesWithCode } from './hosting/routing/routing.ts'
 export {
   cachedLookup,
   forwardsToKey,

@@ -36,6 +36,8 @@ export interface LocalNode {
   readonly hosts?: false | undefined
   /** True if the node finds the others through the store. */
   readonly isAuto?: boolean | undefined
+  /** How many nodes the cluster may have once all have started, going by `join` and `expect`. */
+  readonly plannedNodes?: number | undefined
   /** The directory for data that outlives the process. */
   readonly dataDir?: string | undefined
   readonly cluster?: string | undefined

@@ -83,6 +83,7 @@ export class MainThread {
         zone: node.zone,
         hosts: node.hosts,
         isAuto: node.auto !== undefined,
+        plannedNodes: node.plannedNodes,
         cluster: node.cluster,
         over: node.over,
         reach: node.paths,

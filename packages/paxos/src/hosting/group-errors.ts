@@ -41,7 +41,8 @@ export class GroupRefused extends Refusal<{ readonly forNow: true } | undefined>
 export function refusedForNodes(message: string): GroupRefused {
   return new GroupRefused(message, false, 'no', NODES_MISSING)
 }
-export const NODES_MISSING = 'nodes are missing'
+const NODES_MISSING = 'nodes are missing'
+export const isRefusedForNodes = (error: unknown): boolean => error instanceof Refusal && error.cause === NODES_MISSING
 
 /** True if an ask has expired, perhaps in the `started` hook of an actor that was being spawned. */
 export const hasExpired = (error: unknown): boolean =>

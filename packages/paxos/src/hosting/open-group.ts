@@ -12,11 +12,12 @@ import {
   SpawnFailed,
 } from '@troupe/actors'
 import { clock, copyValue, type HostOptions, keyed, type Opener, retry } from '@troupe/actors/hosting'
-import type { KeyHostOptions } from '@troupe/actors/internal'
+import { type KeyHostOptions, plannedNodes } from '@troupe/actors/internal'
 import { OVERLOAD } from './client/overload.ts'
-import { hasExpired, isTransient } from './group-errors.ts'
+import { hasExpired, isRefusedForNodes, isTransient } from './group-errors.ts'
 import { findReplicas, type ReplicaKind } from './group-status.ts'
 import { supervisorOf } from './group-supervisor.ts'
+import { nodesOf } from './node-replicas.ts'
 import { BEGIN, CALL, groupProxy } from './replica-client.ts'
 import type { GroupSpec } from './replica-spec.ts'
 import { ACCEPT_REPLAY } from './machine/state-repair.ts'
@@ -28,6 +29,8 @@ export type Opening = GroupSpec & { readonly acceptReplay?: true }
 const OPEN_DEADLINE_MS = 30_000
 /** The delay between two attempts to open a group. */
 const OPEN_RETRY_DELAY_MS = 50
+/** How much later than the spawning node the group's supervisor may learn that a node is up. */
+const MEMBERSHIP_LAG_MS = 1_000
 
 /** `kind` is the behavior of the replicas of `b`. */
 export async function openGroup(
@@ -49,7 +52,12 @@ export async function openGroup(
     ...(key !== undefined && { isKeyed: true as const }),
     ...(idle < Infinity && { idle }),
   }
+  // a spawn waits for nodes that have yet to start, but the caller of a key needs a prompt answer
+  const planned = key === undefined ? plannedNodes(system) : 1
+  let lackedNodesAt = clock(system)
   const opened = await retry({ every: OPEN_RETRY_DELAY_MS }, async () => {
+    if (planned > 1 && nodesOf(system).length < planned) lackedNodesAt = clock(system)
+    const awaitsNodes = planned > 1 && clock(system) < lackedNodesAt + MEMBERSHIP_LAG_MS
     try {
       return await attempt(system, kind, b, { ...spec, group, options }, ownInit, key, onStalled)
     } catch (error) {
@@ -61,10 +69,13 @@ export async function openGroup(
         const text = `replicated '${group}': it has not started within ${OPEN_DEADLINE_MS} ms, as a node is overloaded or cannot be reached; try again`
         throw new Expired(text, { cause: error })
       }
-      // retry if a node was lost meanwhile, as others take over, or if this key's replicas have just been stopped as
-      // idle, or the name registry is moving
+      // retry if a node was lost or has closed meanwhile, as others take over, or if this key's replicas have just been
+      // stopped as idle, or the name registry is moving
       const mayRetry =
-        isTransient(error) || (key !== undefined && (error instanceof ActorStopped || isNameRefused(error)))
+        isTransient(error) ||
+        error instanceof ActorStopped ||
+        (key !== undefined && isNameRefused(error)) ||
+        (awaitsNodes && isRefusedForNodes(error))
       if (!mayRetry || clock(system) > until) throw error
       return undefined
     }

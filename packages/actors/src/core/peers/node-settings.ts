@@ -82,6 +82,8 @@ export interface NodeSettings {
   readonly join: readonly string[]
   /** How many nodes must be in contact before this one founds a cluster, itself included. */
   readonly expect: number
+  /** How many nodes the cluster may have once all have started, going by `join` and `expect`. */
+  readonly plannedNodes?: number
   readonly secret: string | undefined
   readonly tls: Certificates | undefined
   readonly insecure: boolean

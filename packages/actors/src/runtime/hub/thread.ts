@@ -22,6 +22,8 @@ const BEHAVIOR_POLL_MS = 500
 const CLOSE_TIMEOUT_MS = 1_000
 /** A node that was declared down while joining retries only if this much of its join timeout remains. */
 const MIN_JOIN_TIME_MS = 1_000
+/** How long a member waits for the admission of the other nodes that `expect` has counted. */
+const ADMISSION_WAIT_MS = 2_000
 
 export interface HubEvents {
   news(news: HubNotification): void
@@ -42,10 +44,16 @@ export class HubThread {
   #refused: string | undefined
   #waits: string | undefined
   #settleJoin: ((end: boolean | Error) => void) | undefined
+  readonly #expect: number
+  /** The states of the other nodes by id, while the join is pending. */
+  readonly #others = new Map<string, string>()
+  /** Set once this node is a member. It ends the wait for the other nodes' admission. */
+  #admissionTimer: NodeJS.Timeout | undefined
 
   /** `source`: where the task's certificates came from. It is polled for renewed ones. */
   constructor(task: HubTask, events: HubEvents, source?: CertificateSource) {
     this.#events = events
+    this.#expect = task.settings.expect
     const { tls } = task.settings
     this.#renewal = source && tls && new Renewal(source, tls, next => this.order({ kind: 'certificates', tls: next }))
     const url = new URL(`./hub-worker${import.meta.url.slice(import.meta.url.lastIndexOf('.'))}`, import.meta.url)
@@ -73,12 +81,15 @@ export class HubThread {
     return new Promise((resolve, reject) => {
       const giveUp = (): void =>
         this.#settleJoin?.(
-          new NodeRefused(`this node could not join the cluster within ${within} ms: ${this.#obstacle}`),
+          this.#admissionTimer !== undefined ||
+            new NodeRefused(`this node could not join the cluster within ${within} ms: ${this.#obstacle}`),
         )
       // A longer timeout would overflow, and fire at once.
       const timeout = left < 2 ** 31 ? setTimeout(giveUp, left) : undefined
       const until = performance.now() + left
       this.#settleJoin = end => {
+        clearTimeout(this.#admissionTimer)
+        this.#admissionTimer = undefined
         if (end === false && until - performance.now() < MIN_JOIN_TIME_MS) return
         clearTimeout(timeout)
         this.#settleJoin = undefined
@@ -102,13 +113,25 @@ export class HubThread {
     else if (news.kind === 'turnedAway') this.#refused = news.message
     else if (news.kind === 'warning') process.emitWarning(news.message, news.name)
     else if (news.kind === 'failed') return this.#failed(news.error)
-    else if (news.kind === 'changed' && news.self && news.to === 'up') this.#settleJoin?.(true)
+    else if (news.kind === 'changed' && this.#settleJoin !== undefined) this.#followAdmissions(news)
     else if (news.kind === 'expelled') {
       this.#refused = news.why
       if (this.#settleJoin !== undefined && isOutdated(news.why)) return this.#settleJoin(new NodeRefused(news.why))
       if (this.#retryJoin()) return
     }
     this.#events.news(news)
+  }
+  /**
+   * Completes the join once this node is a member. A founder is that before its supporters are, so it waits for them:
+   * a program with `expect: 3` counts on three nodes.
+   */
+  #followAdmissions({ id, self, to }: Extract<HubNotification, { kind: 'changed' }>): void {
+    if (!self) this.#others.set(id, to)
+    else if (to === 'up') this.#admissionTimer ??= setTimeout(() => this.#settleJoin?.(true), ADMISSION_WAIT_MS)
+    if (this.#admissionTimer === undefined) return
+    const states = [...this.#others.values()]
+    const upCount = 1 + states.filter(state => state === 'up').length
+    if (upCount >= this.#expect || !states.includes('joining')) this.#settleJoin?.(true)
   }
   /** Restarts a pending join after an expulsion. Returns true if it did, so that the application is not notified. */
   #retryJoin(): boolean {

@@ -55,6 +55,7 @@ export interface SharedNode {
   readonly zone: string
   readonly hosts?: false | undefined
   readonly isAuto?: boolean
+  readonly plannedNodes?: number | undefined
   readonly cluster?: string
   /** The transport between the cluster's nodes. Undefined means sockets. */
   readonly over?: NodeTransport | undefined
@@ -78,7 +79,7 @@ export interface SharedNode {
   readonly reach: Reach | undefined
 }
 type NodeDescription = Pick<SharedNode, 'id' | 'dataDir' | 'zone' | 'hosts' | 'isAuto' | 'cluster' | 'over'> &
-  Partial<Pick<SharedNode, 'reach'>>
+  Partial<Pick<SharedNode, 'reach' | 'plannedNodes'>>
 
 /**
  * Creates the state that a system's threads share. Reserves spare memory for each thread, so that a replacement can

@@ -89,3 +89,13 @@ test.each([-1, Number.NaN, '5s'])('within: %j is refused', within => {
     /within is .*; it must be a number of ms/,
   )
 })
+
+test.each<[Partial<NodeOptions>, number]>([
+  [{}, 1],
+  [{ join: ['a', 'b', 'c'] }, 3],
+  [{ join: ['b', 'c'] }, 3],
+  [{ join: ['b', 'c'], hosts: false }, 2],
+  [{ join: ['tcp://shop.example:4000'], expect: 2 }, 3],
+])('plannedNodes of node a with %j is %i', (options, count) => {
+  expect(nodeSettings({ name: 'a', tls, ...options }, 1, socketsOf).plannedNodes).toBe(count)
+})

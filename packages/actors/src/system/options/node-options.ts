@@ -38,7 +38,8 @@ export interface NodeOptions {
   advertise?: string | readonly string[]
   /**
    * Addresses of nodes that are in the cluster, or will be. A node on the same machine with the default `listen` can be
-   * given by its name. A host name stands for all its IP addresses.
+   * given by its name. A host name stands for all its IP addresses. With a `dataDir`, the node also tries the members
+   * that it remembers.
    * @default none: this node starts a cluster
    */
   join?: readonly string[]
@@ -170,6 +171,8 @@ export function nodeSettings(options: NodeOptions, now: number, socketsOf: Socke
       ? undefined
       : reachOf([...threadAddresses, ...socketsOf(cluster, name)], advertise, over !== undefined)
   const nodeAddresses = over ? { listen: [], advertise: [] } : { listen, advertise }
+  const isOwn = (address: string): boolean => listen.includes(address) || advertise.includes(address)
+  const others = [options.join ?? []].flat().filter(entry => !addresses('join', entry, cluster, socketsOf).some(isOwn))
   return {
     name,
     incarnation: now,
@@ -177,6 +180,8 @@ export function nodeSettings(options: NodeOptions, now: number, socketsOf: Socke
     ...nodeAddresses,
     join: seeds,
     expect,
+    // A safe `expect` is a majority. It is the only hint where one host name or a server stands for all nodes.
+    plannedNodes: Math.max(others.length + (options.hosts === false ? 0 : 1), 2 * expect - 1),
     secret,
     tls,
     insecure,
