@@ -21,13 +21,13 @@ export const seats = behavior(import.meta, {
   options: { sold: { readonly: true } },
 })
 
-const start = async (name: string, join: string[]) => {
-  const system = await createSystem({ threads: 0, node: { name, cluster: `seats-${process.pid}`, join } })
+const start = async (name: string) => {
+  const node = { name, cluster: `seats-${process.pid}`, join: ['a', 'b', 'c'], expect: 2, within: 60_000 }
+  const system = await createSystem({ threads: 0, node })
   for (const event of ['nodeChanged', 'minority'] as const) system.on(event, () => {}) // or Troupe prints them
   return system
 }
-const a = await start('a', [])
-const [b, c] = [await start('b', ['a']), await start('c', ['a'])]
+const [a, b, c] = await Promise.all([start('a'), start('b'), start('c')])
 
 // The first spawn creates the group, and its first node leads. Later spawns find the group.
 const group = replicated(seats, { durable: false, nodes: ['c', 'b', 'a'] })

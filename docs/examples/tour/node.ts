@@ -5,5 +5,6 @@ import '@troupe/ring'
 import './tally.ts'
 
 process.on('disconnect', () => process.exit()) // ends with its parent
-await createSystem({ threads: 1, node: { name: process.argv[2]!, cluster: 'tour', join: ['a'], within: 60_000 } })
+const node = { name: process.argv[2]!, cluster: 'tour', join: ['a'], expect: 2, within: 60_000 }
+await createSystem({ threads: 1, node })
 process.send!('joined')
