@@ -17,6 +17,7 @@ export function subjectHref(subject: Subject): string {
     case 'actor':
       return targetHref(subject.target)
     case 'group':
+      if (subject.group === '') return hrefOf(['groups'])
       return hrefOf([subject.isStored ? 'store' : 'groups', subject.group])
     case 'lock':
       return hrefOf(['locks', subject.server, subject.lock])

@@ -16,6 +16,7 @@ import { Node } from './views/node.tsx'
 import { Nodes } from './views/nodes.tsx'
 import { Overview } from './views/overview.tsx'
 import { Readers } from './views/readers.tsx'
+import { ReplicatedKeys } from './views/replica-safety.tsx'
 import { Ring } from './views/ring.tsx'
 import { Run } from './views/run.tsx'
 import { Runs } from './views/runs.tsx'
@@ -48,7 +49,7 @@ export const SECTIONS: readonly Section[] = [
 ]
 
 export function sectionOf({ path: [first = ''] }: Route): Section | undefined {
-  return SECTIONS.find(({ path }) => path === (first === 'keys' ? 'actors' : first))
+  return SECTIONS.find(({ path }) => path === (first === 'keys' ? 'actors' : first === 'replicated' ? 'groups' : first))
 }
 
 /** Views by the pattern of their path, in which `*` is a name. */
@@ -64,6 +65,7 @@ const VIEWS = new Map<string, (route: Route, first: string, second: string) => V
   ['waits', () => <Waits />],
   ['groups', route => <Groups route={route} />],
   ['groups/*', (_, name) => <Group name={name} />],
+  ['replicated/*', (route, group) => <ReplicatedKeys group={group} route={route} />],
   ['ring', route => <Ring route={route} />],
   ['locks', route => <Locks route={route} />],
   ['locks/*/*', (_, server, name) => <Lock server={server} name={name} />],

@@ -113,6 +113,33 @@ export const replaceReplica = (group: string, from: string, freeNodes: readonly 
   run: (inspector, valueOf) => inspector.act('replaceReplica', { group, from, to: valueOf('to') }),
 })
 
+export const decommission = (node: string): Action => ({
+  verb: 'Decommission',
+  subject: `node ${node}`,
+  consequence:
+    'All its replicas move to other nodes while they keep answering, and the cluster then forgets it. This may take minutes.',
+  fields: [typedName(node)],
+  run: inspector => inspector.act('decommission', { node }),
+})
+
+export const rebalanceReplicas: Action = {
+  verb: 'Rebalance',
+  subject: 'the replicas',
+  consequence:
+    'Replicas move from the nodes with the most to those with the fewest. Those must then be decommissioned before they are removed.',
+  run: inspector => inspector.act('rebalanceReplicas', {}),
+}
+
+export const acceptLoss = (node: string): Action => ({
+  verb: 'Accept loss',
+  subject: `of the disk of node ${node}`,
+  consequence:
+    'Groups and keys that existed only on lost disks start from their initial state. Never start a node from that disk again.',
+  isDestructive: true,
+  fields: [typedName(node)],
+  run: inspector => inspector.act('acceptLoss', { node }),
+})
+
 export const breakLock = ({ server, lock }: LockRow, token: string): Action => ({
   verb: 'Break',
   subject: `lock ${lock}`,

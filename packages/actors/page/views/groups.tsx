@@ -2,7 +2,7 @@
 //
 // Invariant: the list has the sick groups first, as the cluster sorts them.
 import type { VNode } from 'preact'
-import { replaceReplica } from '../actions/catalog.ts'
+import { rebalanceReplicas, replaceReplica } from '../actions/catalog.ts'
 import { ActionButton } from '../actions/dialog.tsx'
 import { nodesThatAreUp, useCluster } from '../cluster.ts'
 import { count } from '../format.ts'
@@ -18,6 +18,7 @@ import { Table } from '../parts/table.tsx'
 import { Text } from '../parts/text.tsx'
 import { Loaded, useView } from '../use-view.tsx'
 import { nodeColumn } from './nodes.tsx'
+import { ReplicaSafety, ShardedGroups } from './replica-safety.tsx'
 
 const TONES: Readonly<Record<ReplicaRow['role'], Tone>> = {
   leader: 'good',
@@ -48,12 +49,20 @@ const COLUMNS: readonly Column<GroupRow>[] = [
 export function Groups({ route }: { route: Route }): VNode {
   const { search } = route.query
   const answer = useView('groups', { search, limit: 100 })
+  const replicas = useView('replicas').result
   return (
     <>
       <Header title="Replicas" summary="Replicated groups, which agree on each message by Paxos.">
         <Search label="Find a group" route={route} />
+        {replicas?.safety && <ActionButton action={rebalanceReplicas} />}
       </Header>
-      <Panel title="Groups" aside={answer.result && shownOf(answer.result.groups.length, answer.result.total, 'group')}>
+      <ProblemsHere hrefs={[hrefOf(['groups'])]} />
+      {replicas && <ReplicaSafety view={replicas} />}
+      {replicas && <ShardedGroups groups={replicas.shardedGroups} />}
+      <Panel
+        title="Running groups"
+        aside={answer.result && shownOf(answer.result.groups.length, answer.result.total, 'group')}
+      >
         <Loaded of={answer}>
           {({ groups }) => (
             <Table
@@ -64,7 +73,7 @@ export function Groups({ route }: { route: Route }): VNode {
               empty={
                 search === undefined ? (
                   <>
-                    No group runs. <code>replicated(behavior)</code> makes one.
+                    No group runs. <code>replicated(behavior)</code> makes one. Keys that sleep are not listed.
                   </>
                 ) : (
                   'No group has this in its name.'

@@ -2,7 +2,7 @@
 //
 // Invariant: recovery is offered only on the node that answers, and only once no other node runs.
 import type { VNode } from 'preact'
-import { declareDown, drain, recover } from '../actions/catalog.ts'
+import { declareDown, decommission, drain, recover } from '../actions/catalog.ts'
 import { ActionButton } from '../actions/dialog.tsx'
 import { isMember, totalsOf, useCluster } from '../cluster.ts'
 import { bytes, lastErrorOf, relative, threadName, troupeVersion } from '../format.ts'
@@ -40,6 +40,7 @@ export function Node({ name }: { name: string }): VNode {
           <ActionButton action={recover(name)} />
         )}
         {node && isMember(node) && about.cluster !== '' && <ActionButton action={drain(name)} />}
+        {about.cluster !== '' && <ActionButton action={decommission(name)} />}
         {/* a node that is down and still votes counts against the majority */}
         {node && (isMember(node) || node.votes) && !node.self && (
           <ActionButton action={declareDown(name, nodes.result.majority)} />

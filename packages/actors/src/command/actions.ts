@@ -4,8 +4,9 @@
 // - An action runs only after a person has confirmed it, or with `--yes`. The question names the cluster and the harm.
 // - A dashboard that allows no actions is found out before the question.
 import { resolve } from 'node:path'
-import type { ActionInput, ActionName, ActionResult } from '../inspect/api.ts'
-import { describeRuns, DOWN_WITHOUT_MAJORITY, labelOf, threadName } from '../inspect/format.ts'
+import type { ActionInput, ActionName, ActionResult, ReplicasMoved } from '../inspect/api.ts'
+import { followMove } from '../inspect/follow-move.ts'
+import { describeProgress, describeRuns, DOWN_WITHOUT_MAJORITY, labelOf, threadName } from '../inspect/format.ts'
 import { markForRecovery } from '../system/cluster/recovery.ts'
 import { styled } from './cell.ts'
 import { type Command, CommandError, defined, EXIT, type Invocation } from './command.ts'
@@ -18,6 +19,8 @@ import { valueOf } from './value-text.ts'
 interface ActionCommand<N extends ActionName> extends Omit<Command, 'run'> {
   input(call: Invocation): ActionInput<N>
   question(input: ActionInput<N>, call: Invocation): string | Promise<string>
+  /** Waits for the end of an action that has only started. */
+  finish?(call: Invocation, started: ActionResult<N>): Promise<ActionResult<N>>
   /** Writes what the result has beside its message. */
   draw?(screen: Screen, result: ActionResult<N>): void
   /** True if the action has done only a part of its work. A script must not go on then. */
@@ -25,6 +28,7 @@ interface ActionCommand<N extends ActionName> extends Omit<Command, 'run'> {
 }
 
 const MAX_SHOWN_ACTORS = 10
+const PROGRESS_INTERVAL_MS = 2_000
 
 function commandFor<N extends ActionName>(action: N, command: ActionCommand<N>): Command {
   const { name, takes = [], summary, worksOn } = command
@@ -37,7 +41,8 @@ function commandFor<N extends ActionName>(action: N, command: ActionCommand<N>):
     async run(call) {
       const input = command.input(call)
       if (!call.flag('yes')) await confirm(call, await command.question(input, call))
-      const result = await call.inspector().act(action, input)
+      const answer = await call.inspector().act(action, input)
+      const result = (await command.finish?.(call, answer)) ?? answer
       call.output.write(result, screen => {
         screen.paragraph([result.message], 0)
         command.draw?.(screen, result)
@@ -63,6 +68,17 @@ async function ask({ output }: Invocation, question: string): Promise<void> {
       `nothing was done, as there is no terminal to ask. To confirm, pass --yes:\n${question}`,
     )
   if (!(await output.confirm(question))) throw new CommandError(EXIT.failed, 'nothing was done')
+}
+
+/** Waits for a move of replicas, and writes its progress to standard error whenever that has changed. */
+function showProgress(call: Invocation, { move }: ReplicasMoved): Promise<ReplicasMoved> {
+  let shown = { text: '', at: -Infinity }
+  return followMove(call.inspector(), move, progress => {
+    const [text, at] = [describeProgress(progress), performance.now()]
+    if (progress.remaining === null || text === shown.text || at < shown.at + PROGRESS_INTERVAL_MS) return
+    shown = { text, at }
+    call.output.remark(text)
+  })
 }
 
 const RECOVERY_WARNING = 'Confirmed changes may be lost. The other nodes must never return with their data.'
@@ -189,6 +205,30 @@ export const ACTIONS: readonly Command[] = [
     summary: 'replace a replica by one on another node',
     input: ({ args }) => ({ group: args[0]!, from: args[1]!, to: args[2]! }),
     question: ({ group, from, to }) => `Delete the replica of ${group} on node ${from}, and start one on node ${to}?`,
+  }),
+  commandFor('decommission', {
+    name: 'decommission',
+    takes: ['NODE'],
+    summary: 'move all replicas off a node, and forget it',
+    input: ({ args }) => ({ node: args[0]!, detach: true }),
+    question: ({ node }) => `Move all replicas of node ${node} to other nodes, and forget the node?`,
+    finish: showProgress,
+  }),
+  commandFor('rebalanceReplicas', {
+    name: 'rebalance-replicas',
+    summary: 'even out the replicas over the nodes',
+    input: () => ({ detach: true }),
+    question: () =>
+      'Move replicas to the nodes with the fewest? Those must then be decommissioned before they are removed.',
+    finish: showProgress,
+  }),
+  commandFor('acceptLoss', {
+    name: 'accept-loss',
+    takes: ['NODE'],
+    summary: "give up the data on a node's lost disk",
+    input: ({ args }) => ({ node: args[0]! }),
+    question: ({ node }) =>
+      `Give up the lost disk of node ${node}? Groups and keys that existed only on lost disks start from their initial state.`,
   }),
   recover,
   commandFor('breakLock', {

@@ -51,6 +51,7 @@ export function drawProblem(screen: Screen, { severity, text }: Problem): void {
 function commandsFor({ kind, severity, subject }: Problem): [see: string, mend?: string] {
   switch (subject.kind) {
     case 'node':
+      if (kind === 'missing-replicas') return ['nodes', `decommission ${positionals(subject.node)}`]
       // A node that is down already is only a warning.
       return kind === 'silent-node' && severity === 'error' ? ['nodes', `down ${positionals(subject.node)}`] : ['nodes']
     case 'actor': {
@@ -60,6 +61,7 @@ function commandsFor({ kind, severity, subject }: Problem): [see: string, mend?:
       return mayBeWorking ? [`inspect ${target}`] : [`inspect ${target}`, `end ${target}`]
     }
     case 'group':
+      if (subject.group === '') return ['groups']
       return [subject.isStored ? `keys ${positionals(subject.group)}` : `groups --search=${quoted(subject.group)}`]
     case 'lock':
       return [`locks --search=${quoted(subject.lock)}`, `break-lock ${positionals(subject.server, subject.lock)}`]

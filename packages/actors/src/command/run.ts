@@ -7,6 +7,7 @@ import { connect } from '../inspect/client.ts'
 import { runningDashboards } from '../inspect/running.ts'
 import { ACTIONS } from './actions.ts'
 import { actors, behaviors, inspect } from './actor-views.ts'
+import { canStop } from './can-stop.ts'
 import { nodes, problems, systems } from './cluster-views.ts'
 import { type Command, CommandError, EXIT, type ExitCode, type Invocation, type Option } from './command.ts'
 import { create } from './create.ts'
@@ -32,6 +33,7 @@ const SECTIONS: Readonly<Record<string, readonly Command[]>> = {
     waits,
     profile,
     groups,
+    canStop,
     shards,
     locks,
     keys,

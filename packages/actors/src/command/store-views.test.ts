@@ -8,7 +8,7 @@ import { keys, runs } from './store-views.ts'
 async function printed(unanswered: readonly Unanswered[]): Promise<string> {
   let text = ''
   const terminal = { stdout: { write: (more: string) => (text += more) }, stderr: { write: () => true } }
-  const inspector = { view: async () => ({ at: 0, store: null, groups: [], unanswered }) }
+  const inspector = { view: async () => ({ at: 0, store: null, groups: [], shardedGroups: [], unanswered }) }
   const output = new Output(terminal as unknown as Terminal, false)
   await keys.run({ args: [], text: () => undefined, output, inspector: () => inspector } as unknown as Invocation)
   return text

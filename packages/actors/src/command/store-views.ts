@@ -10,11 +10,13 @@ import type {
   SearchedView,
   StepRow,
   StoredView,
+  ViewQuery,
 } from '../inspect/api.ts'
 import { count, duration, labelOf, relative, timeOfStep } from '../inspect/format.ts'
 import { type Cell, type Style, styled } from './cell.ts'
 import { type Column, figureColumn, noteColumn, optional, textColumn } from './columns.ts'
 import { type Command, CommandError, defined, EXIT, type ExitCode, type Invocation } from './command.ts'
+import { replicasOf } from './group-views.ts'
 import { drawNext, FILTER_OPTIONS, filterOf, PAGE_OPTIONS, pageQuery } from './lists.ts'
 import type { Screen } from './screen.ts'
 import { KEY_OPTION, targetOf } from './target.ts'
@@ -60,16 +62,22 @@ function fieldColumns(rows: readonly KeyRow[]): Column<KeyRow>[] {
 export const keys: Command = {
   name: 'keys',
   takes: ['[GROUP]'],
-  summary: 'persistent groups, or the stored keys of one',
+  summary: 'persistent or replicated groups, or their keys',
   options: { ...FILTER_OPTIONS, ...PAGE_OPTIONS },
   async run(call) {
     const [group] = call.args
     if (group === undefined) {
       if (call.text('where') !== undefined) throw new CommandError(EXIT.usage, 'name the group that is to be searched')
-      const stored = await call.inspector().view('stored')
-      return call.output.view(stored, screen => drawStore(screen, stored))
+      const [stored, { shardedGroups }] = await Promise.all([call.inspector().view('stored'), replicasOf(call)])
+      const all = { ...stored, replicatedGroups: shardedGroups }
+      return call.output.view(all, screen => {
+        drawStore(screen, stored)
+        screen.tableIfAny(shardedGroups, [textColumn('replicated group', name => name)])
+      })
     }
-    const view = await call.inspector().view('keys', { group, ...filterOf(call), ...pageQuery(call) })
+    const page = { group, ...pageQuery(call) }
+    if ((await replicasOf(call)).shardedGroups.includes(group)) return await showReplicatedKeys(call, page)
+    const view = await call.inspector().view('keys', { ...page, ...filterOf(call) })
     if (view.keys.length === 0) await checkGroup(call, group)
     return showList(call, view, screen => {
       screen.table(
@@ -85,6 +93,24 @@ export const keys: Command = {
       drawNext(screen, view)
     })
   },
+}
+async function showReplicatedKeys(call: Invocation, query: ViewQuery<'replicatedKeys'>): Promise<ExitCode> {
+  const { group } = query
+  if (Object.keys(filterOf(call)).length > 0)
+    throw new CommandError(EXIT.usage, `'${group}' is replicated, so its keys have no status and no indexed fields`)
+  const view = await call.inspector().view('replicatedKeys', query)
+  return call.output.view(view, screen => {
+    screen.table(
+      view.keys,
+      [
+        textColumn('key', ({ key }) => labelOf({ group, key })),
+        figureColumn('version', row => String(row.version)),
+        textColumn('replicas on', row => row.nodes.join(', ')),
+      ],
+      'No node has a key of this group.',
+    )
+    drawNext(screen, view)
+  })
 }
 function drawStore(screen: Screen, { store, groups, unanswered }: StoredView): void {
   if (store === null)

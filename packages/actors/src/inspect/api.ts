@@ -4,7 +4,7 @@
 // Invariants:
 // - Arguments and results are plain JSON, and the same in both implementations.
 // - Each action that is attempted appears in the log of the node that was asked.
-import type { KeyTarget, MessageTarget, Target, Unanswered, ValueText, Views } from './views.ts'
+import type { KeyTarget, MessageTarget, MoveRow, Target, Unanswered, ValueText, Views } from './views.ts'
 
 export type * from './views.ts'
 
@@ -40,6 +40,15 @@ export interface Actions {
   /** Ends a group's replica on one node, and starts one on another. The same node twice gets a fresh replica. */
   replaceReplica: { input: { group: string; from: string; to: string }; result: Done }
   /**
+   * Moves all replicas off a node, running or gone, and forgets it. With `detach` it returns at once, and goes on for as
+   * long as you ask the view `move` every few seconds.
+   */
+  decommission: { input: { node: string; detach?: boolean }; result: ReplicasMoved }
+  /** Evens out the replicas over the nodes. `detach` is as for `decommission`. */
+  rebalanceReplicas: { input: { detach?: boolean }; result: ReplicasMoved }
+  /** Gives up the groups that existed only on lost disks, such as that of `node`. */
+  acceptLoss: { input: { node: string }; result: Done }
+  /**
    * For a cluster that has lost its majority for good: closes the system of `node`, which must be the one that answers,
    * and marks its disk. Its next start founds a new cluster from that disk alone.
    */
@@ -73,6 +82,9 @@ export interface Actions {
 export interface Done {
   /** What has happened, in a sentence for the operator. */
   readonly message: string
+}
+export interface ReplicasMoved extends Done {
+  readonly move: MoveRow
 }
 export type ActionName = keyof Actions
 export type ActionInput<N extends ActionName> = Readonly<Actions[N]['input']>

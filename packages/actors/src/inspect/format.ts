@@ -81,6 +81,10 @@ export function relative(time: Figure, now: number): string {
 
 export const plural = (value: number, noun: string): string => `${count(value)} ${noun}${value === 1 ? '' : 's'}`
 
+/** How far a decommission or a rebalance has come. */
+export const describeProgress = ({ moved, remaining }: { moved: number; remaining: number | null }): string =>
+  remaining === null ? 'counting the replicas' : `${count(moved)} moved, ${count(remaining)} to go`
+
 export const threadName = (thread: number): string => (thread === 0 ? 'main' : `thread ${thread}`)
 
 export const labelOf = (target: Target): string => ('actor' in target ? target.actor : `${target.group}/${target.key}`)

@@ -3,7 +3,7 @@
 // Invariants:
 // - Without `actions`, nothing changes. Without `state`, no thread is asked for a user's value.
 // - An action is logged before it starts, and again if it fails. The line has none of the action's values.
-// - Equal queries within MAX_VIEW_AGE_MS share one view, except across an action.
+// - Equal queries within MAX_VIEW_AGE_MS share one view, except across an action, and for `canStop` and `move`.
 import { warnOfOptions } from '../client/option-warnings.ts'
 import { escapeControls } from '../core/actors/keys.ts'
 import { messageOf } from '../core/errors.ts'
@@ -29,6 +29,7 @@ import { allUnanswered } from './format.ts'
 import { groupsView, locksView, readersView, shardsView } from './group-views.ts'
 import { checkInput, checkQuery } from './inputs.ts'
 import { followLogs } from './logs.ts'
+import { acceptLoss, canStopView, moveReplicas, moveView, replicasView, replicatedKeysView } from './maintenance.ts'
 import { backup, down, drain, recover } from './node-actions.ts'
 import { nodesView } from './node-views.ts'
 import type { LogLineWire } from './probe/event-log.ts'
@@ -94,6 +95,10 @@ export class ClusterInspector implements Inspector {
       actors: query => actorsView(cluster, query),
       actor: target => this.#actor(target, maxChars),
       groups: query => groupsView(cluster, query),
+      replicas: () => replicasView(cluster),
+      replicatedKeys: query => replicatedKeysView(cluster, query),
+      canStop: ({ node }) => canStopView(cluster, node),
+      move: query => moveView(cluster, query),
       shards: () => shardsView(cluster),
       locks: query => locksView(cluster, query),
       waits: query => waitsView(cluster, query),
@@ -105,24 +110,7 @@ export class ClusterInspector implements Inspector {
       run: target => store.run(target),
       readers: () => readersView(cluster),
     }
-    this.#actions = {
-      drain: ({ node }) => drain(cluster, node),
-      down: ({ node }) => down(cluster, node),
-      move: input => move(cluster, input),
-      end: input => end(cluster, input),
-      call: input => call(cluster, input, maxChars),
-      replaceReplica: input => replaceReplica(cluster, input),
-      recover: ({ node }) => recover(cluster, node),
-      breakLock: input => breakLock(cluster, input),
-      resume: target => runs.resume(target),
-      cancel: target => runs.cancel(target),
-      signal: input => runs.signal(input),
-      retryRuns: input => runs.change('retry', input),
-      deleteRuns: input => runs.change('delete', input),
-      retry: message => store.retry(message),
-      discard: message => store.discard(message),
-      backup: ({ folder }) => backup(cluster, folder),
-    }
+    this.#actions = this.#actionRunners(runs, maxChars)
     this.#timer = setInterval(() => void this.attach().catch(() => {}), ATTACH_INTERVAL_MS).unref()
   }
 
@@ -138,6 +126,8 @@ export class ClusterInspector implements Inspector {
       ...(await this.#views[name](query ?? {})),
       at: this.#cluster.clock.wall(),
     })
+    // A script acts on these answers, so they must not be older than its question.
+    if (name === 'canStop' || name === 'move') return (await make()) as ViewResult<N>
     return (await this.#results.get(`${name} ${JSON.stringify(query ?? {})}`, make)) as ViewResult<N>
   }
 
@@ -173,6 +163,31 @@ export class ClusterInspector implements Inspector {
     this.#cluster.close()
   }
 
+  #actionRunners(runs: RunActions, maxChars: number): ActionRunners {
+    const [cluster, store] = [this.#cluster, this.#store]
+    return {
+      drain: ({ node }) => drain(cluster, node),
+      down: ({ node }) => down(cluster, node),
+      move: input => move(cluster, input),
+      end: input => end(cluster, input),
+      call: input => call(cluster, input, maxChars),
+      replaceReplica: input => replaceReplica(cluster, input),
+      decommission: ({ node, detach }) => moveReplicas(cluster, this, node, detach),
+      rebalanceReplicas: ({ detach }) => moveReplicas(cluster, this, null, detach),
+      acceptLoss: ({ node }) => acceptLoss(cluster, node),
+      recover: ({ node }) => recover(cluster, node),
+      breakLock: input => breakLock(cluster, input),
+      resume: target => runs.resume(target),
+      cancel: target => runs.cancel(target),
+      signal: input => runs.signal(input),
+      retryRuns: input => runs.change('retry', input),
+      deleteRuns: input => runs.change('delete', input),
+      retry: message => store.retry(message),
+      discard: message => store.discard(message),
+      backup: ({ folder }) => backup(cluster, folder),
+    }
+  }
+
   async #refresh(): Promise<void> {
     this.#cluster.refresh()
     await this.#cluster.askAll('refresh', null).catch(() => {}) // the action has closed the system
@@ -202,10 +217,11 @@ export class ClusterInspector implements Inspector {
 
   async #problems(): Promise<Omit<ProblemsView, 'at'>> {
     const limit = MAX_PROBLEMS_OF_KIND
-    const [nodes, behaviors, groups, locks, readers, stored, unlisted, ...lists] = await Promise.all([
+    const [nodes, behaviors, groups, replicas, locks, readers, stored, unlisted, ...lists] = await Promise.all([
       this.view('nodes'),
       this.view('behaviors'),
       this.view('groups', { limit }),
+      this.view('replicas'),
       this.view('locks', {}),
       this.view('readers'),
       this.#store.sick(limit),
@@ -218,6 +234,7 @@ export class ClusterInspector implements Inspector {
       behaviors: behaviors.behaviors,
       actors: lists.flatMap(({ actors }) => actors),
       groups: groups.groups,
+      safety: replicas.safety,
       locks: locks.locks,
       readers: readers.readers,
       stuckRuns: stored.stuckRuns,

@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest'
 import { problemsOf, type Symptoms } from './problems.ts'
-import type { ActorRow, BehaviorRow, GroupRow, NodeRow, Problem, ReplicaRow } from './views.ts'
+import type { ActorRow, BehaviorRow, GroupRow, NodeRow, Problem, ReplicaRow, ReplicaSafety } from './views.ts'
 
 const node: NodeRow = {
   ...{
@@ -41,6 +41,7 @@ function problems(symptoms: Partial<Symptoms>): Problem[] {
     behaviors: carts(10_000),
     actors: [],
     groups: [],
+    safety: null,
     locks: [],
     stuckRuns: [],
     storedGroups: [],
@@ -133,4 +134,23 @@ test.each([
   const symptoms = { nodes: { ...nodes, nodes: [{ ...node, threads: [{ ...node.threads[0]!, shortage }] }] } }
   expect(found(symptoms)).toEqual(['error overload'])
   expect(JSON.stringify(problems(symptoms))).toMatch(new RegExp(`refuses calls, as [^"]*${cause}`))
+})
+
+test('problemsOf counts sleeping groups, and does not repeat what it reports of a group or a node', () => {
+  const well = { groups: 9, underReplicated: 0, withoutMajority: 0, examples: [], missingNodes: [], uncountedOn: [] }
+  const kindsWith = (safety: Partial<ReplicaSafety>, more?: Partial<Symptoms>): string[] =>
+    problems({ safety: { ...well, ...safety }, ...more }).map(({ kind }) => kind)
+  const lacksC = { underReplicated: 1, examples: ['stock'], missingNodes: ['c'] }
+  const reported = {
+    groups: [group('a', 'leader', 'follower', 'silent')],
+    nodes: { ...nodes, nodes: [node, { ...node, node: 'c', state: 'down' as const }] },
+  }
+  expect(kindsWith({})).toEqual([])
+  expect(kindsWith(lacksC)).toEqual(['under-replicated', 'missing-replicas'])
+  expect(kindsWith(lacksC, reported)).toEqual(['silent-node', 'sick-group'])
+  expect(kindsWith({ ...lacksC, underReplicated: 2 }, reported)).toContain('under-replicated')
+  expect(kindsWith({ ...lacksC, withoutMajority: 1, uncountedOn: ['c'] })).toEqual([
+    'unavailable-groups',
+    'uncounted-groups',
+  ])
 })

@@ -6,7 +6,7 @@
 import { HEAP_MARKS } from '../core/heap-marks.ts'
 import { withoutWrappers } from '../persistent/renamed-groups.ts'
 import type { UnlistedRuns } from '../workflow/reports.ts'
-import { duration, percent } from './format.ts'
+import { count, duration, percent, plural } from './format.ts'
 import { describeBlock } from './node-views.ts'
 import type { TroubleWire } from './probe/trouble.ts'
 import { ofRuns, problemsOfGroup, problemsOfUnlisted } from './run-problems.ts'
@@ -23,6 +23,7 @@ import type {
   Problem,
   ProblemKind,
   ReaderRow,
+  ReplicaSafety,
   Subject,
 } from './views.ts'
 
@@ -66,6 +67,7 @@ export interface Symptoms {
   /** The busiest actors, the fullest mailboxes and the oldest turns. An actor may come several times. */
   readonly actors: readonly ActorRow[]
   readonly groups: readonly GroupRow[]
+  readonly safety: ReplicaSafety | null
   readonly locks: readonly LockRow[]
   readonly stuckRuns: readonly StuckRun[]
   /** The groups that have keys in the store. */
@@ -83,6 +85,7 @@ export function problemsOf({
   behaviors,
   actors,
   groups,
+  safety,
   locks,
   stuckRuns,
   storedGroups,
@@ -95,9 +98,13 @@ export function problemsOf({
   const floods = troubles.filter(({ stuck }) => (stuck?.count ?? 0) > MAX_PROBLEMS_OF_KIND)
   const isListed = ({ group, kind }: UnlistedRuns): boolean =>
     kind === 'failed' && troubles.some(one => one.group === group && (one.errors ?? one.refused))
-  const all = [
+  const ofCluster = [
     ...nodes.nodes.filter(({ id }) => !longDown.has(id)).flatMap(node => [...ofNode(node, nodes)]),
     ...groups.flatMap(group => ofGroup(group) ?? []),
+  ]
+  const all = [
+    ...ofCluster,
+    ...(safety === null ? [] : ofReplicas(safety, ofCluster)),
     ...distinct.flatMap(actor => [...ofActor(actor, distinct, behaviors)]),
     ...locks.flatMap(lock => ofLock(lock) ?? []),
     ...floods.map(({ group, stuck }) => ofRuns('stuck-run', group, stuck!)),
@@ -200,6 +207,56 @@ function ofGroup({ group, leader, durable, replicas }: GroupRow): Problem | unde
   if (lagging === undefined) return undefined
   const advice = `Check the load and the disk of ${lagging.node}. If its replica does not catch up, replace it.`
   return warning('sick-group', `${name} is ${lagging.lag} entries behind on ${lagging.node}`, subject, advice)
+}
+
+/** Reports the count of all groups, sleeping ones too. It leaves out what the `known` problems say of the same subjects. */
+function* ofReplicas(safety: ReplicaSafety, known: readonly Problem[]): Iterable<Problem> {
+  const { groups, underReplicated, withoutMajority, examples, missingNodes, uncountedOn } = safety
+  const allGroups: Subject = { kind: 'group', group: '' }
+  const sick = known.flatMap(({ subject }) => (subject.kind === 'group' ? subject.group : []))
+  const silent = known.flatMap(({ kind, subject }) =>
+    kind === 'silent-node' && subject.kind === 'node' ? subject.node : [],
+  )
+  const isNews = (total: number, names: string[]): boolean => total > names.filter(name => sick.includes(name)).length
+  const some = (total: number, names: string[]): string =>
+    `${count(total)} of ${plural(groups, 'replicated group')}${names.length === 0 ? '' : `, such as ${shown(names[0]!)}`}`
+  const [unavailable, degraded] = [examples.slice(0, withoutMajority), examples.slice(withoutMajority)]
+  const missing = shown(missingNodes.join(', '))
+
+  if (isNews(withoutMajority, unavailable)) {
+    const advice = `Start ${missing || 'their nodes'} again with the old disks. If those are lost for good, recover from one that is left.`
+    yield error(
+      'unavailable-groups',
+      `There is no majority in ${some(withoutMajority, unavailable)}`,
+      allGroups,
+      advice,
+    )
+  }
+  const degradedCount = underReplicated - withoutMajority
+  if (isNews(degradedCount, degraded)) {
+    const remedy = missing === '' ? 'Wait for the repair' : `Start or decommission ${missing}`
+    const text = `A replica is missing or behind in ${some(degradedCount, degraded)}`
+    yield warning(
+      'under-replicated',
+      text,
+      allGroups,
+      `${remedy}. Until then, stop no node without \`troupe can-stop\`.`,
+    )
+  }
+  if (uncountedOn.length > 0) {
+    const text = `The missing disks of ${shown(uncountedOn.join(', '))} may have all replicas of a group, so new groups and keys may be refused`
+    const advice = 'Start those nodes with their old disks. If a disk is lost for good, run `troupe accept-loss NODE`.'
+    yield error('uncounted-groups', text, allGroups, advice)
+  }
+  for (const node of missingNodes.filter(one => !silent.includes(one) && !uncountedOn.includes(one))) {
+    const advice = 'Start it again. If it is gone for good, decommission it.'
+    yield warning(
+      'missing-replicas',
+      `Node ${node} may hold replicas, and is missing`,
+      { kind: 'node', node, thread: null },
+      advice,
+    )
+  }
 }
 
 function* ofActor(actor: ActorRow, actors: readonly ActorRow[], behaviors: readonly BehaviorRow[]): Iterable<Problem> {

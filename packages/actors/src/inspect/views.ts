@@ -4,6 +4,7 @@
 // - Views are plain JSON. A missing value is `null`. Times are ms since 1970, durations are ms, and shares are 0 to 1.
 // - Keys, names, state and errors are users' text. Whoever shows them must keep them as text.
 // - A view never fails because a node is silent. It has what the others know, and names that node in `unanswered`.
+//   Only `replicatedKeys` and `move` have no partial result.
 
 /** Each view by its name, with its query and its result. */
 export interface Views {
@@ -14,6 +15,12 @@ export interface Views {
   actors: { query: ActorsQuery; result: ActorsView }
   actor: { query: Target; result: ActorView }
   groups: { query: ListQuery; result: GroupsView }
+  replicas: { query: NoQuery; result: ReplicasView }
+  /** The keys of a group of `sharded(replicated(…))`. It fails rather than leave out a key. */
+  replicatedKeys: { query: PageQuery & { readonly group: string }; result: ReplicatedKeysView }
+  canStop: { query: { readonly node: string }; result: CanStopView }
+  /** The progress of a decommission or a rebalance. It fails if the node `runsOn` does not answer. */
+  move: { query: { readonly runsOn: string; readonly from?: string }; result: MoveView }
   shards: { query: NoQuery; result: ShardsView }
   locks: { query: ListQuery; result: LocksView }
   waits: { query: ListQuery; result: WaitsView }
@@ -107,6 +114,10 @@ export type ProblemKind =
   | 'full-mailbox'
   | 'long-turn'
   | 'sick-group'
+  | 'under-replicated'
+  | 'unavailable-groups'
+  | 'uncounted-groups'
+  | 'missing-replicas'
   | 'held-lock'
   | 'stuck-run'
   | 'failed-runs'
@@ -120,7 +131,7 @@ export type ProblemKind =
 export type Subject =
   | { readonly kind: 'node'; readonly node: string; readonly thread: number | null }
   | { readonly kind: 'actor'; readonly target: Target }
-  /** A replicated group, or with `isStored` a persistent one. */
+  /** A replicated group, or with `isStored` a persistent one. An empty name stands for all replicated groups. */
   | { readonly kind: 'group'; readonly group: string; readonly isStored?: true }
   | { readonly kind: 'lock'; readonly server: string; readonly lock: string }
   /** With `list`, it is about all runs of the group that match, and `key` is empty. */
@@ -341,6 +352,49 @@ export interface ReplicaRow {
   readonly votes: boolean
   /** How many entries it is behind, or null if that is not known. */
   readonly lag: number | null
+}
+
+export interface ReplicasView extends View {
+  /** Null if no node that has answered keeps replicas on a disk. */
+  readonly safety: ReplicaSafety | null
+  /** For each such node: how many of its replicas are behind, and whether all have been current since its start. */
+  readonly nodes: readonly { readonly node: string; readonly behind: number; readonly caughtUp: boolean }[]
+  /** The decommissions and rebalances that inspectors have under way. */
+  readonly moves: readonly MoveRow[]
+  /** The groups of `sharded(replicated(…))` that some node has spawned. */
+  readonly shardedGroups: readonly string[]
+}
+/** The figures of the whole cluster, with keys that sleep. They mean the same as in `system.health().replicas`. */
+export interface ReplicaSafety {
+  readonly groups: number
+  readonly underReplicated: number
+  readonly withoutMajority: number
+  readonly examples: readonly string[]
+  readonly missingNodes: readonly string[]
+  readonly uncountedOn: readonly string[]
+}
+export interface ReplicatedKeysView extends PagedView {
+  readonly keys: readonly { readonly key: string; readonly version: number; readonly nodes: readonly string[] }[]
+}
+export interface CanStopView extends View {
+  readonly ok: boolean
+  /** Why the node must not stop now. */
+  readonly reasons: readonly string[]
+}
+export interface MoveView extends View {
+  readonly move: MoveRow
+}
+export interface MoveRow {
+  /** The node that does the work. */
+  readonly runsOn: string
+  /** The node that is decommissioned, or null for a rebalance. */
+  readonly from: string | null
+  readonly moved: number
+  /** Null until the replicas are counted. */
+  readonly remaining: number | null
+  readonly ended: boolean
+  /** Why it has failed. */
+  readonly error: string | null
 }
 
 export interface ShardsView extends View {

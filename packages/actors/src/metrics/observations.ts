@@ -6,6 +6,7 @@
 import type { Attributes, BatchObservableResult } from '@opentelemetry/api'
 import type { Unconfirmed } from '../core/peers/node-settings.ts'
 import { nameOf } from '../core/peers/thread-ids.ts'
+import type { ReplicaHealth } from '../hosting/nodes/data-hosts.ts'
 import type { StoreHealth } from '../store/health.ts'
 import type { StoreMeasurement } from '../store/service.ts'
 import type { Member } from '../system/cluster/cluster.ts'
@@ -128,6 +129,18 @@ export function observeStore(health: StoreHealth, measured: StoreMeasurement | u
       ['overdue', Math.max(0, at - (oldestDue ?? at)) / 1_000, { 'troupe.group': group }],
       ['failing', failing, { 'troupe.group': group }],
     ]),
+  ]
+}
+
+export function observeReplicas(health: ReplicaHealth | undefined): Observation[] {
+  if (health === undefined) return []
+  return [
+    ['replicatedGroups', health.groups, {}],
+    ['underReplicated', health.underReplicated, {}],
+    ['withoutMajority', health.withoutMajority, {}],
+    ['missingNodes', health.missingNodes.length, {}],
+    ['uncountedOn', health.uncountedOn.length, {}],
+    ['replicasBehind', health.behind, {}],
   ]
 }
 

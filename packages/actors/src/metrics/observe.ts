@@ -27,6 +27,7 @@ import {
   observeLocks,
   observeNodes,
   observeOffloads,
+  observeReplicas,
   observeRuns,
   observeStore,
   observeThreads,
@@ -83,7 +84,7 @@ export async function observe(
   }
   const collect = async (result: BatchObservableResult): Promise<void> => {
     if (core.phase.isStoppingAll) return
-    const { store } = system.health()
+    const { store, replicas } = system.health()
     const measure = (): Promise<StoreMeasurement> =>
       core.platform.store!.call('measure', []) as Promise<StoreMeasurement>
     const reports = await Promise.all([
@@ -97,7 +98,8 @@ export async function observe(
       ),
       ...Object.entries(groups).map(async ([name, item]) => observeGroup(name, await askInTime(() => item.inspect()))),
     ])
-    levels.report(result, reports.flat().concat(observeNodes(system.nodes()), observeOffloads(core.offloads.counts)))
+    const local = [observeNodes(system.nodes()), observeOffloads(core.offloads.counts), observeReplicas(replicas)]
+    levels.report(result, [...reports, ...local].flat())
   }
   const observables = Object.values(instruments).filter(item => 'addCallback' in item)
   meter.addBatchObservableCallback(collect, observables)

@@ -1,4 +1,5 @@
-// `keysOf`: lists the stored keys of a persistent group from the store, so that no actor wakes.
+// `keysOf`: lists the stored keys of a persistent group from the store, or of a replicated one from its nodes, so
+// that no actor wakes.
 //
 // Invariant: a key that is stored during the whole listing appears exactly once.
 import { KeyedRefs } from '../core/actors/keyed-ref.ts'
@@ -6,6 +7,9 @@ import { checkOptionKeys } from '../core/behaviors/definition.ts'
 import { describeValue, InvalidCall } from '../core/errors.ts'
 import { checkChoice } from '../core/option-checks.ts'
 import type { Keyed } from '../hosting/hosted.ts'
+import { awaited } from '../core/keep-alive.ts'
+import { isReplicated, replicatedKeys } from '../hosting/nodes/data-hosts.ts'
+import { threadScope } from '../hosting/thread-scope.ts'
 import { PersistentThread, type StoringThread } from './thread.ts'
 
 /** A stored key, as `keysOf` lists it. */
@@ -34,14 +38,17 @@ const PAGE_KEYS = 1_000
 const INTERNAL_STATUS = '~'
 
 /**
- * Lists the stored keys of a persistent group in order, and wakes none: `for await (const { key } of keysOf(carts))`.
- * It waits while the store is down. Throws InvalidCall if the group is not persistent.
+ * Lists the stored keys of a persistent or replicated group in order, and wakes none:
+ * `for await (const { key } of keysOf(carts))`. It waits while the store is down, and rejects if missing nodes may have
+ * all replicas of a key. Throws InvalidCall for any other group.
  */
 export function keysOf<B>(group: Keyed<B>, options: KeysOptions = {}): AsyncGenerator<StoredKey, void> {
-  const refs = checkPersistentGroup('keysOf', group)
+  const hasReplicas = group instanceof KeyedRefs && isReplicated(group.protocol)
+  const refs = hasReplicas ? group : checkPersistentGroup('keysOf', group)
   checkOptionKeys('keysOf', options, ['status', 'after'] satisfies (keyof KeysOptions)[])
   const { status } = options
   if (status?.[0] !== INTERNAL_STATUS) checkChoice('keysOf', 'status', status, RUN_STATUSES)
+  if (hasReplicas) return listReplicatedKeys(refs.group.core as StoringThread, refs.group.name, options)
   return listKeys(PersistentThread.of(refs.group.core as StoringThread), refs.group.name, options)
 }
 
@@ -49,6 +56,16 @@ export function checkPersistentGroup(call: string, group: unknown): KeyedRefs {
   if (group instanceof KeyedRefs && group.protocol.isPersistent) return group
   const what = group instanceof KeyedRefs ? `'${group.group.name}'` : describeValue(group)
   throw new InvalidCall(`${call}: ${what} is not a persistent group; pass what spawning sharded(persistent(…)) gave`)
+}
+
+async function* listReplicatedKeys(
+  core: StoringThread,
+  group: string,
+  { status, after }: KeysOptions,
+): AsyncGenerator<StoredKey, void> {
+  if (status !== undefined) return // only the runs of workflows have one
+  const keys = await awaited(core, replicatedKeys(threadScope(core), group, after))
+  for (const { key, version } of keys) yield { key, version, status }
 }
 
 async function* listKeys(

@@ -8,7 +8,8 @@ import { SystemScope } from '../core/context/scope.ts'
 import { scopeOwner } from '../core/context/thread.ts'
 import type { LogicalThreads, Rollout, Upgraded, UpgradeOptions } from '../core/upgrade/rollout.ts'
 import { observeEvents, type ObserveEvents } from './events/announcements.ts'
-import type { Decommissioned, Health, Member, StopCheck } from './cluster/cluster.ts'
+import type { Decommissioned, StopCheck } from '../hosting/nodes/node-maintenance.ts'
+import type { Health, Member } from './cluster/cluster.ts'
 import type { Maintenance } from './cluster/maintenance.ts'
 import type { ReplicaMoveOptions } from '../hosting/nodes/data-hosts.ts'
 import { type Linked, links, standaloneHealth } from './cluster/standalone.ts'
@@ -147,7 +148,7 @@ export class LocalSystem extends SystemScope implements Methods<System> {
   async #loadMaintenance(): Promise<Maintenance> {
     let loaded = await import('./cluster/maintenance.ts')
     if (loaded.InvalidCall !== InvalidCall) loaded = createRequire(import.meta.url)('./start-maintenance.js')
-    return new loaded.Maintenance(this as unknown as Sends, this.#main.shutdown)
+    return new loaded.Maintenance(this as unknown as System, this.#main.shutdown)
   }
 
   protected get isClosing(): boolean {

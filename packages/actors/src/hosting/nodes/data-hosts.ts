@@ -4,6 +4,8 @@
 // Invariants:
 // - Hosts are declared at module level, and keep no state here.
 // - Each operation can be repeated after an interruption, from any node.
+import { layersIn, type Named } from '../../core/behaviors/traits.ts'
+import { InvalidCall } from '../../core/errors.ts'
 import { receiver, type Sends } from '../host.ts'
 
 /** How far `system.decommission` or `system.rebalanceReplicas` has come. */
@@ -50,7 +52,7 @@ export interface ReplicatedKey {
   readonly nodes: readonly string[]
 }
 
-/** What a host does for the operations on nodes. All functions run on the main thread of a node. */
+/** What a host does for the operations on nodes. All functions but `keys` run on the main thread of a node. */
 export interface DataHost {
   readonly name: string
   /** Runs when a node with a `dataDir` has joined. `createSystem` waits for it, so it limits its time and never rejects. */
@@ -79,6 +81,17 @@ export const dataHosts: Map<string, DataHost> = new Map()
 /** Includes a host in the operations on nodes. Call it at module level. */
 export function declareDataHost(host: DataHost): void {
   dataHosts.set(host.name, host)
+}
+
+export const isReplicated = (behavior: Named): boolean =>
+  layersIn(behavior).some(({ name, traits }) => name === 'replicated' && (traits === undefined || traits.isHost))
+
+/** Lists the keys of a group of `sharded(replicated(…))` in order, or those that follow `after`. */
+export async function replicatedKeys(by: Sends, group: string, after?: string): Promise<readonly ReplicatedKey[]> {
+  const keys = await dataHosts.get('replicated')?.keys?.(by, group)
+  if (keys === undefined)
+    throw new InvalidCall(`to list the keys of '${group}', import '@troupe/paxos' in this program`)
+  return after === undefined ? keys : keys.filter(({ key }) => key > after)
 }
 
 export const REPLICA_REPORT = '~replicas'

@@ -9,13 +9,14 @@ import type { ActorRef } from '../../core/actors/ref.ts'
 import { WAKE } from '../../core/behaviors/built-in.ts'
 import type { BehaviorValue } from '../../core/behaviors/definition.ts'
 import type { Drained } from '../../core/cluster/leave.ts'
-import { SystemScope } from '../../core/context/scope.ts'
-import { scopeOwner } from '../../core/context/thread.ts'
 import type { Core } from '../../core/thread/core.ts'
 import type { Cell } from '../../core/turns/cell.ts'
 import type { Backup } from '../../hosting/backup.ts'
 import type { Sends } from '../../hosting/host.ts'
 import type { InspectedReader, InspectedReplica } from '../../hosting/inspectable.ts'
+import { dataHosts, isReplicated, type ReplicaHealth, replicatedKeys } from '../../hosting/nodes/data-hosts.ts'
+import { threadScope } from '../../hosting/thread-scope.ts'
+import type { NodeMaintenance, StopCheck } from '../../hosting/nodes/node-maintenance.ts'
 import { Endpoint, failure, LOG_ENDPOINT, type Question } from '../../runtime/inspection/endpoint.ts'
 import type { Discarded } from '../../persistent/messages/discard.ts'
 import { storeOf } from '../../persistent/store-of.ts'
@@ -31,6 +32,7 @@ import type {
   KeyTarget,
   LinkRow,
   MessageRow,
+  ReplicatedKeysView,
   RunDetail,
   StoredKey,
   ThreadRow,
@@ -55,6 +57,7 @@ import type { LockServerWire, ShardsWire, SickGroupsWire } from './contributions
 import { EventLog } from './event-log.ts'
 import { cellWithId, groupRefOf, hasName, insideOf, isHere, isInternal, labelOf } from './labels.ts'
 import { Profile } from './profile.ts'
+import { type MoveWire, ReplicaMoves } from './replica-moves.ts'
 import { runDetail, type RunSummary, runSummary } from './runs.ts'
 import { storeAccess, storedKey, storedMessages, storeStatistics } from './store.ts'
 import type { StoreAccessWire, StoreStatisticsWire } from './store.ts'
@@ -78,6 +81,7 @@ const MAX_CALLEES = 100
 
 /** What the main thread's probe can do to its system. */
 export interface SystemControl {
+  readonly maintenance: NodeMaintenance & { health(): { readonly replicas?: ReplicaHealth } }
   backup(folder: string): Promise<Backup>
   drain(): Promise<Drained>
   /** Closes the system, and marks its disk for a recovery. */
@@ -92,21 +96,6 @@ interface RelatedWire {
   readonly callees: readonly Traffic[]
 }
 
-/** The caller of what a probe looks up, spawns and asks: code outside of actors, on any thread. */
-class ProbeScope extends SystemScope {
-  readonly #core: ProbedThread
-  constructor(core: ProbedThread) {
-    super()
-    this.#core = core
-  }
-  protected get isClosing(): boolean {
-    return this.#core.phase.isStoppingAll
-  }
-  [scopeOwner](): ProbedThread {
-    return this.#core
-  }
-}
-
 /** The questions of a probe, each a method with one argument at most. `id` is that of an actor on the thread. */
 export class ProbeQuestions {
   readonly #core: ProbedThread
@@ -118,6 +107,7 @@ export class ProbeQuestions {
   /** A count that outlasts its question is not started again by the next one, which gets its result. */
   readonly #counts = new SharedResults(MIN_COUNTS_AGE_MS, MAX_SCAN_AGE_MS)
   readonly #storeLink: StoreLink
+  readonly #moves: ReplicaMoves
   #profile: Profile | undefined
   #cancelIdle: () => void = () => {}
 
@@ -128,7 +118,8 @@ export class ProbeQuestions {
     system?: SystemControl,
   ) {
     this.#core = core
-    this.#by = new ProbeScope(core) as unknown as Sends
+    this.#by = threadScope(core)
+    this.#moves = new ReplicaMoves(core)
     this.#log = log
     this.#announce = announce
     this.#system = system
@@ -214,6 +205,40 @@ export class ProbeQuestions {
   async readers(): Promise<InspectedReader[]> {
     const all = contributors(this.#by, (await this.#scan()).inspectable, 'readers')
     return (await Promise.all(Array.from(all, ({ hooks, actor }) => hooks.readers(actor)))).flat()
+  }
+
+  /** Returns null on all threads but the main one. */
+  replicaStatus(): { hostCount: number; health: ReplicaHealth | null; moves: MoveWire[] } | null {
+    if (this.#system === undefined) return null
+    const health = this.#system.maintenance.health().replicas ?? null
+    return { hostCount: dataHosts.size, health, moves: this.#moves.running }
+  }
+  async replicatedShardGroups(): Promise<string[]> {
+    const regions = [...contributors(this.#by, (await this.#scan()).inspectable, 'shardTable')]
+    return regions.flatMap(({ cell, hooks, actor }) =>
+      isReplicated(cell.address.protocol) ? hooks.shardTable(actor).group : [],
+    )
+  }
+  async replicatedKeys(query: {
+    group: string
+    after?: string
+    limit: number
+  }): Promise<Pick<ReplicatedKeysView, 'keys' | 'next'>> {
+    const { group, after, limit } = query
+    const keys = await replicatedKeys(this.#by, group, after)
+    return { keys: keys.slice(0, limit), next: keys.length > limit ? keys[limit - 1]!.key : null }
+  }
+  canStop({ node }: { node: string }): Promise<StopCheck> {
+    return this.#system!.maintenance.canStop(node)
+  }
+  startMove({ from }: Pick<MoveWire, 'from'>): MoveWire {
+    return this.#moves.start(this.#system!.maintenance, from)
+  }
+  renewMove({ from }: Pick<MoveWire, 'from'>): MoveWire {
+    return this.#moves.renew(from)
+  }
+  acceptLoss({ node }: { node: string }): Promise<boolean> {
+    return this.#system!.maintenance.acceptLoss(node)
   }
 
   storeAccess(): Promise<StoreAccessWire> {

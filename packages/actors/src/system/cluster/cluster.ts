@@ -12,7 +12,8 @@ import { REFEREE_TIMES } from '../../core/membership/times.ts'
 import { SystemClosed, TroupeError } from '../../core/errors.ts'
 import { nameOf } from '../../core/peers/thread-ids.ts'
 import type { HubNotification, HubCommand, Unconfirmed } from '../../core/peers/node-settings.ts'
-import type { ReplicaHealth, ReplicaMoveOptions } from '../../hosting/nodes/data-hosts.ts'
+import type { ReplicaHealth } from '../../hosting/nodes/data-hosts.ts'
+import type { NodeMaintenance } from '../../hosting/nodes/node-maintenance.ts'
 import type { StoreHealth } from '../../store/health.ts'
 import type { ClusterMember } from '../closing/shutdown.ts'
 
@@ -69,24 +70,8 @@ export interface Health {
   readonly store?: StoreHealth
 }
 
-/** The result of `system.canStop`. */
-export interface StopCheck {
-  /** Whether the node may stop now. */
-  readonly ok: boolean
-  /** Why it may not, each with its remedy. Empty if it may. */
-  readonly reasons: readonly string[]
-}
-
-/** The result of `system.decommission`. */
-export interface Decommissioned {
-  /** How many replicas have moved. */
-  readonly moved: number
-  /** Set if the cluster knows no such node: it was removed before, or the name is wrong. A warning is logged too. */
-  readonly unknown?: true
-}
-
 /** The cluster operations of a system. */
-export interface Clustered {
+export interface Clustered extends NodeMaintenance {
   /**
    * Moves all actors of this node to other nodes, and takes no new ones from them. `deadline` is in ms, 30,000 by
    * default. Resolves with what has moved, and with what could not and why. Rejects with InvalidCall if this process is
@@ -100,28 +85,6 @@ export interface Clustered {
    * Outside a cluster it is `close({ deadline })`. A second call returns the result of the first.
    */
   leave(options?: { deadline?: number }): Promise<Drained>
-  /**
-   * Checks that replicated data stays safe and available if `node` stops, by default this one (docs/operate/machines.md).
-   * Checks again for up to `wait` ms, 0 by default, until it does. A name that the cluster does not know never passes.
-   * Rejects with InvalidCall or SystemClosed.
-   */
-  canStop(node?: string, options?: { wait?: number | undefined }): Promise<StopCheck>
-  /**
-   * Moves all replicas of `node`, which may be running or gone, to other nodes, and then forgets it. Call it again after
-   * an interruption. Rejects before it moves anything if too few nodes remain. Also rejects with InvalidCall,
-   * SystemClosed or the reason of `signal`.
-   */
-  decommission(node: string, options?: ReplicaMoveOptions): Promise<Decommissioned>
-  /**
-   * Moves replicas from the nodes with the most to those with the fewest. Call it again after an interruption. Rejects
-   * with InvalidCall, SystemClosed or the reason of `signal`.
-   */
-  rebalanceReplicas(options?: ReplicaMoveOptions): Promise<{ moved: number }>
-  /**
-   * Gives up the data on the lost disk of `node`: groups that existed only on such disks start from their initial state.
-   * Resolves with false if nothing was waiting for that disk. Rejects with InvalidCall or SystemClosed.
-   */
-  acceptLoss(node: string): Promise<boolean>
   /** All nodes of the cluster, this one first. Empty if this process is no node. */
   nodes(): Member[]
   /** The status of this node in the cluster, for readiness and liveness probes. It returns at once, from memory. */

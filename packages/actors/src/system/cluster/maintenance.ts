@@ -3,28 +3,35 @@
 //
 // Invariants:
 // - No replica moves before all hosts have agreed to a decommission.
+// - A process that lacks a host of another node refuses, as it cannot see that host's data.
 // - A mistyped name never gets the answer that a real node would get.
-import { checkOptionKeys } from '../../core/behaviors/definition.ts'
+import { allDefined, checkOptionKeys } from '../../core/behaviors/definition.ts'
 import { InvalidCall, messageOf } from '../../core/errors.ts'
 import { checkOption, checkTimeout } from '../../core/option-checks.ts'
 import { isNodeName } from '../../core/peers/node-settings.ts'
 import { nameOf } from '../../core/peers/thread-ids.ts'
 import type { Core } from '../../core/thread/core.ts'
-import { receiver, type Sends } from '../../hosting/host.ts'
+import { receiver } from '../../hosting/host.ts'
 import { type DataHost, dataHosts, type ReplicaMoveOptions } from '../../hosting/nodes/data-hosts.ts'
+import type { System } from '../system.ts'
 import type { Shutdown } from '../closing/shutdown.ts'
-import type { Decommissioned, StopCheck } from './cluster.ts'
+import type { Decommissioned, NodeMaintenance, StopCheck } from '../../hosting/nodes/node-maintenance.ts'
 /** The system compares this class with its own, to detect a second instance of this package. */
 export { InvalidCall }
 
 /** How long `canStop` pauses between two checks. */
 const RECHECK_DELAY_MS = 500
+/** Nodes publish the names of their behaviors. In every release, a node with one of these has imported that host. */
+const KNOWN_HOSTS = [
+  { behavior: 'keeper of replicas', module: '@troupe/paxos' },
+  { behavior: 'way to copies', module: '@troupe/ring' },
+]
 
-export class Maintenance {
-  readonly #system: Sends
+export class Maintenance implements NodeMaintenance {
+  readonly #system: System
   readonly #shutdown: Shutdown
 
-  constructor(system: Sends, shutdown: Shutdown) {
+  constructor(system: System, shutdown: Shutdown) {
     this.#system = system
     this.#shutdown = shutdown
   }
@@ -36,7 +43,6 @@ export class Maintenance {
       checkOptionKeys('canStop', options, ['wait'])
       checkTimeout('canStop', 'wait', options.wait)
       if (node === undefined && core.platform.node === undefined) return { ok: true, reasons: [] }
-      this.#checkIsNode('canStop')
       const until = core.platform.now() + (options.wait ?? 0)
       for (;;) {
         const reasons = await this.#stopObstacles(node ?? nameOf(core.threadIds.self))
@@ -85,27 +91,44 @@ export class Maintenance {
   #unknown(node: string): string {
     return `the cluster knows no node '${node}': it was removed before, or the name is wrong. The members are ${this.#members.join(', ')}`
   }
-  #checkIsNode(call: string): void {
+  /** Returns the hosts of the whole cluster. Throws InvalidCall if this process lacks one. */
+  #allHosts(call: string): DataHost[] {
     if (this.#core.platform.node === undefined)
       throw new InvalidCall(`${call}: this process is not a node of a cluster (createSystem: node)`)
+    for (const { behavior, module } of KNOWN_HOSTS) {
+      if (allDefined().some(({ name }) => name === behavior)) continue
+      const other = this.#core.nodes.others.find(({ behaviors }) =>
+        behaviors.some(one => one.startsWith(`${behavior}@`)),
+      )
+      if (other !== undefined)
+        throw new InvalidCall(
+          `${call}: node ${nameOf(other.id)} may keep data with ${module}; add import '${module}' to the program of node ${nameOf(this.#core.threadIds.self)}`,
+        )
+    }
+    return [...dataHosts.values()]
   }
 
   #act<T>(call: string, work: (hosts: readonly DataHost[]) => Promise<T>): Promise<T> {
     return this.#shutdown.untilClose(call, async () => {
-      this.#checkIsNode(call)
+      const hosts = this.#allHosts(call)
       const old = this.#core.nodes.lacking('nodeMaintenance')
       if (old !== undefined)
         throw new InvalidCall(`${call}: all nodes need Troupe 0.7.0 or later; upgrade node ${nameOf(old.id)} first`)
-      return await work([...dataHosts.values()])
+      return await work(hosts)
     })
   }
 
+  async #isKnown(hosts: readonly DataHost[], node: string): Promise<boolean> {
+    const seen = this.#core.nodes.all.map(({ id }) => nameOf(id))
+    const missing = this.#system.health().replicas?.missingNodes ?? []
+    if ([...this.#members, ...seen, ...missing].includes(node)) return true
+    // A refusal proves nothing, as a host may refuse whatever the name.
+    const known = await Promise.all(hosts.map(host => host.checkDecommission(this.#system, node).catch(() => false)))
+    return known.includes(true)
+  }
   async #stopObstacles(node: string): Promise<string[]> {
-    const hosts = [...dataHosts.values()]
-    if (!this.#members.includes(node)) {
-      const known = await Promise.all(hosts.map(host => host.checkDecommission(this.#system, node).catch(() => true)))
-      if (!known.includes(true)) return [this.#unknown(node)]
-    }
+    const hosts = this.#allHosts('canStop')
+    if (!(await this.#isKnown(hosts, node))) return [this.#unknown(node)]
     const obstacles = hosts.map(host =>
       host
         .stopObstacles(this.#system, node)

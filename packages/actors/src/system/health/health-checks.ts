@@ -12,23 +12,26 @@ interface CheckAnswer {
   readonly body: string
 }
 
-/** Answers the check `'ready'` or `'alive'`. Any other name is not found. */
+const CHECKS = ['ready', 'alive', 'caught-up']
+
+/** Answers one of CHECKS. Any other name is not found. */
 export function answerCheck(name: string, health: Health): CheckAnswer {
   const headers = { 'content-type': 'text/plain', 'cache-control': 'no-store' }
-  if (name !== 'ready' && name !== 'alive') return { status: 404, headers, body: 'the checks are ready and alive\n' }
+  if (!CHECKS.includes(name)) return { status: 404, headers, body: `the checks are ${CHECKS.join(', ')}\n` }
   const problem = problemOf(health, name)
   return { status: problem === undefined ? 200 : 503, headers, body: `${problem ?? name}\n` }
 }
 
-function problemOf({ member, majority, leaving, store }: Health, check: 'ready' | 'alive'): string | undefined {
+function problemOf({ member, majority, leaving, store, replicas }: Health, check: string): string | undefined {
   if (!member && !leaving) return 'expelled'
   if (check === 'alive') return undefined
   if (leaving) return 'leaving'
   if (!majority) return 'no majority'
-  return store?.state === 'down' ? 'the store is down' : undefined
+  if (store?.state === 'down') return 'the store is down'
+  return check === 'caught-up' && replicas?.caughtUp === false ? 'replicas are catching up' : undefined
 }
 
-/** Serves `/ready` and `/alive`. The server keeps no process alive. */
+/** Serves `/ready`, `/alive` and `/caught-up`. The server keeps no process alive. */
 export function serveChecks(at: number | ListenOptions, health: () => Health): Server {
   // Loaded here, so that other programs start without node:http.
   const server = process.getBuiltinModule('node:http').createServer(({ url }, response) => {

@@ -21,7 +21,7 @@ export const probePortOf = (system: object): ProbePort => (system as { readonly 
 
 /** The system, for the port of its main thread. */
 interface Owner {
-  readonly system: Pick<SystemControl, 'drain' | 'backup'> & { close(): Promise<void> }
+  readonly system: Pick<SystemControl, 'drain' | 'backup'> & SystemControl['maintenance'] & { close(): Promise<void> }
   isClosing(): boolean
 }
 
@@ -71,6 +71,7 @@ async function loadProbeModule(): Promise<typeof probeModule> {
 
 function controlOf({ node }: SharedSystem, { system }: Owner): SystemControl {
   return {
+    maintenance: system,
     drain: () => system.drain(),
     backup: folder => system.backup(folder),
     async recover() {

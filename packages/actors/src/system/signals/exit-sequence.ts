@@ -23,7 +23,7 @@ export interface SignalOptions {
   readonly deadline?: number | undefined
   /** How long it goes on serving while it is not ready, so that a load balancer notices, in ms. @default 0 */
   readonly delay?: number | undefined
-  /** Where to answer `GET /ready` and `GET /alive`: a port of all interfaces, or of one. @default nowhere */
+  /** Where to answer `/ready`, `/alive` and `/caught-up`: a port of all interfaces, or of one. @default nowhere */
   readonly probes?: number | { readonly port: number; readonly host: string } | undefined
   /**
    * Your own servers, which close while the actors still answer: those of node:http, or anything whose `close` returns

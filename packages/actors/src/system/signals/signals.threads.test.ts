@@ -4,6 +4,7 @@ import type { AddressInfo } from 'node:net'
 import { expect, onTestFinished, test } from 'vitest'
 import type { StoreHealth } from '../../store/health.ts'
 import { createSystem } from '../create-system.ts'
+import type { ReplicaHealth } from '../../hosting/nodes/data-hosts.ts'
 import { answerCheck, serveChecks } from '../health/health-checks.ts'
 
 const well = { member: true, majority: true, leaving: false }
@@ -18,6 +19,15 @@ test.each([
   [{ member: false }, 503, 503],
 ])('with %o, ready is %i and alive is %i', (health, ...statuses) => {
   expect(['ready', 'alive'].map(name => answerCheck(name, { ...well, ...health }).status)).toEqual(statuses)
+})
+
+test.each([
+  [{}, 200, 200],
+  [{ replicas: { caughtUp: true } as ReplicaHealth }, 200, 200],
+  [{ replicas: { caughtUp: false } as ReplicaHealth }, 200, 503],
+  [{ majority: false }, 503, 503],
+])('with %o, ready is %i and caught-up is %i', (health, ...statuses) => {
+  expect(['ready', 'caught-up'].map(name => answerCheck(name, { ...well, ...health }).status)).toEqual(statuses)
 })
 
 test('the probes are served, and a port that is taken is an error', async () => {

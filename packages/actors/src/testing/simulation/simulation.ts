@@ -30,7 +30,8 @@ import { SimScheduler, type SimSchedulerOptions } from './scheduler.ts'
 import { Gateways, gateways } from '../../system/gateways.ts'
 import type { Sends } from '../../hosting/host.ts'
 import type { ReplicaMoveOptions } from '../../hosting/nodes/data-hosts.ts'
-import type { Decommissioned, Health, StopCheck } from '../../system/cluster/cluster.ts'
+import type { Decommissioned, StopCheck } from '../../hosting/nodes/node-maintenance.ts'
+import type { Health } from '../../system/cluster/cluster.ts'
 import { Maintenance } from '../../system/cluster/maintenance.ts'
 import { standaloneHealth } from '../../system/cluster/standalone.ts'
 import { Shutdown } from '../../system/closing/shutdown.ts'
@@ -250,7 +251,7 @@ export class SimulatedSystem extends SystemScope implements Methods<Simulation> 
     this.#rollout = new Rollout(this.#core, world.logicalThreads)
     this.#shutdown = new Shutdown(this.#core, closingProcess(world, member), this as unknown as Sends)
     this.#shutdown.cluster = member
-    this.#maintenance = new Maintenance(this as unknown as Sends, this.#shutdown)
+    this.#maintenance = new Maintenance(this as unknown as System, this.#shutdown)
   }
 
   static async closeExpelled(system: Simulation): Promise<void> {
