@@ -1,0 +1,251 @@
+// What the operator is told, and what stays untouched, in the situations of docs/operate/machines.md.
+import { behavior, type ReplicaProgress } from '@troupe/actors'
+import type { SimulatedNodes, Simulation } from '@troupe/actors/testing'
+import { replicas, replicated, type ReplicatedOptions } from '@troupe/paxos'
+import { sharded } from '@troupe/ring'
+import { expect, test, vi } from 'vitest'
+import { nodeReplicasOf } from '../../packages/paxos/test/fixtures/replica-internals.ts'
+import { copyDisk, restart, simulateWithDisks } from '../../packages/paxos/test/fixtures/simulated-disks.ts'
+
+vi.mock(
+  '../../packages/paxos/src/disk/open-store.ts',
+  () => import('../../packages/paxos/test/fixtures/simulated-disks.ts'),
+)
+
+const tally = behavior(import.meta, {
+  name: 'tally',
+  state: () => ({ count: 0 }),
+  handlers: { add: ctx => ++ctx.state.count },
+})
+const KEYS = ['k0', 'k1', 'k2', 'k3']
+
+/** Three nodes whose keys have been written once, and sleep. */
+class Scenario {
+  readonly log: string[] = []
+  readonly cluster: SimulatedNodes
+  options: ReplicatedOptions
+
+  constructor(cluster: SimulatedNodes, options: ReplicatedOptions) {
+    this.cluster = cluster
+    this.options = options
+    for (const node of cluster.names) this.#listen(node)
+  }
+  #listen(node: string): Simulation {
+    return this.on(node)
+      .on('log', ({ level, text }) => this.log.push(`${node} ${level}: ${text}`))
+      .on('deadLetter', () => {})
+  }
+  on(node: string): Simulation {
+    return this.cluster.system(node)
+  }
+  sleep(ms: number): Promise<void> {
+    return this.on('a').sleep(ms)
+  }
+  open(node: string) {
+    return this.on(node).spawn(sharded(replicated(tally, this.options), { name: 'tally', idle: 300, shards: 1 }))
+  }
+  async add(node: string, keys = KEYS): Promise<number[]> {
+    const group = await this.open(node)
+    return await Promise.all(keys.map(key => group.at(key).ask.add()))
+  }
+  async start(nodes: string, disk: 'old' | 'empty' = 'old'): Promise<void> {
+    for (const node of nodes) {
+      await restart(this.cluster, node, disk)
+      this.#listen(node)
+    }
+  }
+  async kill(nodes: string): Promise<void> {
+    for (const node of nodes) this.on(node).crash()
+    await this.sleep(1_000)
+  }
+  /** Counts the replicas on the disk of each node. */
+  stored(nodes: string): Promise<number[]> {
+    const count = async (node: string) => (await (await nodeReplicasOf(this.on(node))).ask.seats(undefined)).length
+    return Promise.all(nodes.split('').map(count))
+  }
+  async awake(node: string): Promise<number> {
+    const registry = await nodeReplicasOf(this.on(node))
+    return (await Promise.all(KEYS.map(key => registry.ask.running(`tally/${key}`)))).flat().length
+  }
+}
+function scenario(title: string, run: (scenario: Scenario) => Promise<void>, options: ReplicatedOptions = {}): void {
+  test(title, { timeout: 120_000 }, () =>
+    simulateWithDisks(1, async cluster => {
+      const prepared = new Scenario(cluster, options)
+      await prepared.add('a')
+      await prepared.sleep(6_000)
+      await run(prepared)
+    }),
+  )
+}
+
+scenario('health counts sleeping keys that lack a replica or a majority, and wakes none', async s => {
+  await s.kill('abc')
+  await s.start('ab')
+  await s.sleep(1_000)
+  expect(s.on('a').health().replicas).toMatchObject({
+    groups: 4,
+    underReplicated: 4,
+    withoutMajority: 0,
+    missingNodes: ['c'],
+    caughtUp: true,
+  })
+  expect(await s.on('a').canStop('b')).toEqual({
+    ok: false,
+    reasons: [expect.stringContaining('first bring back or decommission c')],
+  })
+  await s.kill('b')
+  expect(s.on('a').health().replicas).toMatchObject({ underReplicated: 4, withoutMajority: 4 })
+  expect(await s.awake('a')).toBe(0)
+})
+
+scenario('an empty disk is repaired without a call, and until then canStop and caughtUp are false', async s => {
+  await s.kill('c')
+  await s.start('c', 'empty')
+  expect([s.on('c').health().replicas!.caughtUp, (await s.on('a').canStop('b')).ok]).toEqual([false, false])
+  await s.sleep(8_000)
+  expect([s.on('c').health().replicas!.caughtUp, (await s.on('a').canStop('b')).ok]).toEqual([true, true])
+  expect(s.log).toEqual([
+    'c info: repair started: copying 4 replicas to this node',
+    expect.stringContaining('c info: repair finished'),
+  ])
+  expect(await s.awake('c')).toBe(0)
+})
+
+scenario('after a restore of all nodes, keys that nobody has called survive the loss of one', async s => {
+  const restorers = ['a', 'b', 'c'].map(copyDisk)
+  await s.kill('abc')
+  for (const restore of restorers) restore()
+  await s.start('abc')
+  expect(await s.add('a', ['new'])).toEqual([1])
+  await s.sleep(8_000)
+  await s.kill('c')
+  expect(await s.add('a', [...KEYS, 'newer'])).toEqual([2, 2, 2, 2, 1])
+})
+
+scenario('leave waits for a node that copies from it, so all disks can be emptied in turn', async s => {
+  for (const node of 'abc') {
+    expect(await s.cluster.leave(node)).not.toHaveProperty('keepDisk')
+    await s.start(node, 'empty')
+  }
+  expect(await s.add('a')).toEqual([2, 2, 2, 2])
+})
+
+scenario('leave says to keep the disk if the copies do not end by its deadline', async s => {
+  await s.kill('c')
+  await s.start('c', 'empty')
+  s.cluster.block('c', 1)
+  const { keepDisk } = await s.cluster.leave('b', { deadline: 3_000 })
+  expect(keepDisk).toMatch(/^keep the disk of b.* on c have not/)
+  expect(s.log).toContain(`b error: ${keepDisk}`)
+})
+
+for (const waves of [['abc'], ['a', 'b', 'c']])
+  scenario(`a healthy cluster leaves quickly and logs nothing, in the order ${waves.join()}`, async s => {
+    await s.add('a')
+    for (const wave of waves) {
+      const start = s.on('c').now()
+      await Promise.all(wave.split('').map(node => s.cluster.leave(node)))
+      expect(s.on('c').now() - start).toBeLessThan(1_000)
+    }
+    expect(s.log).toEqual([])
+  })
+
+scenario('decommission refuses if too few nodes remain, and the node still gets new keys', async s => {
+  await expect(s.on('a').decommission('c')).rejects.toThrow('too few nodes remain for 4 groups')
+  await s.add('a', ['new'])
+  expect(await s.stored('abc')).toEqual([5, 5, 5])
+})
+
+for (const state of ['running', 'drained', 'gone'])
+  scenario(`decommission empties and forgets a node that is ${state}, and its keys sleep again`, async s => {
+    await s.start('d')
+    const inMemory = await s.on('b').spawn(replicated(tally, { durable: false }))
+    await inMemory.ask.add()
+    if (state === 'drained') await s.on('a').drain()
+    if (state === 'gone') await s.kill('a')
+    const progress: ReplicaProgress[] = []
+    expect(await s.on('b').decommission('a', { onProgress: step => progress.push(step) })).toEqual({ moved: 5 })
+    expect([progress[0], progress.at(-1)]).toEqual([
+      { moved: 0, remaining: 5 },
+      { moved: 5, remaining: 0 },
+    ])
+    await s.add('b', ['new'])
+    await s.sleep(8_000)
+    expect([await s.stored('bcd'), await s.awake('d')]).toEqual([[5, 5, 5], 0])
+    await s.kill(state === 'gone' ? 'c' : 'ac')
+    expect(s.on('d').health().replicas).toMatchObject({ missingNodes: ['c'], withoutMajority: 0 })
+    expect([...(await s.add('d')), await inMemory.ask.add()]).toEqual([2, 2, 2, 2, 2])
+  })
+
+scenario('a node that returns after its decommission deletes its old replicas', async s => {
+  await s.start('d')
+  await s.kill('c')
+  await s.on('a').decommission('c')
+  await s.start('c')
+  await s.sleep(8_000)
+  expect([await s.stored('abcd'), await s.add('c')]).toEqual([
+    [4, 4, 0, 4],
+    [2, 2, 2, 2],
+  ])
+})
+
+scenario('two nodes can be decommissioned at once', async s => {
+  await s.start('de')
+  await Promise.all([s.on('d').decommission('a'), s.on('e').decommission('b')])
+  await s.sleep(2_000)
+  expect([await s.stored('abcde'), await s.add('c')]).toEqual([
+    [0, 0, 4, 4, 4],
+    [2, 2, 2, 2],
+  ])
+})
+
+scenario(
+  'decommission keeps to the option nodes, as last deployed',
+  async s => {
+    await s.start('de')
+    await expect(s.on('d').decommission('c')).rejects.toThrow('the option nodes, which lists a, b, c')
+    s.options = { nodes: ['a', 'b', 'e'] }
+    await s.open('d')
+    await s.on('d').decommission('c')
+    expect(await s.stored('cde')).toEqual([0, 0, 4])
+  },
+  { nodes: ['a', 'b', 'c'] },
+)
+
+scenario('added nodes get replicas only through rebalanceReplicas', async s => {
+  await s.start('def')
+  await s.sleep(20_000)
+  expect(await s.stored('abcdef')).toEqual([4, 4, 4, 0, 0, 0])
+  await s.on('d').rebalanceReplicas()
+  await s.sleep(2_000)
+  expect([await s.stored('abcdef'), await s.on('a').rebalanceReplicas()]).toEqual([[2, 2, 2, 2, 2, 2], { moved: 0 }])
+})
+
+scenario('keys whose disks are all lost are refused until acceptLoss', async s => {
+  await s.start('d')
+  await s.kill('abc')
+  await s.start('abc', 'empty')
+  await s.sleep(2_000)
+  await expect(s.add('d')).rejects.toThrow('the former disks of a, b, c')
+  expect(s.on('d').health().replicas!.uncountedOn).toEqual(['a', 'b', 'c'])
+  for (const node of 'abc') await s.on('d').acceptLoss(node)
+  expect(await s.add('d')).toEqual([1, 1, 1, 1])
+})
+
+scenario(
+  'decommission moves a single replica, but does not forget a gone node that may have had one',
+  async s => {
+    const { voters } = await replicas((await s.open('b')).at('k0')).inspect()
+    expect([voters, (await s.on('b').canStop('a')).ok]).toEqual([[expect.stringMatching(/^a!/)], false])
+    await s.on('b').decommission('a')
+    expect([await s.stored('abc'), await s.add('b')]).toEqual([
+      [0, 2, 2],
+      [2, 2, 2, 2],
+    ])
+    await s.kill('c')
+    await expect(s.on('b').decommission('c')).rejects.toThrow('accept-loss')
+    expect([await s.on('b').acceptLoss('c'), await s.add('b', ['new'])]).toEqual([true, [1]])
+  },
+  { replicas: 1 },
+)
