@@ -4,7 +4,7 @@ import type { SimulatedNodes, Simulation } from '@troupe/actors/testing'
 import { replicas, replicated, type ReplicatedOptions } from '@troupe/paxos'
 import { sharded } from '@troupe/ring'
 import { expect, test, vi } from 'vitest'
-import { nodeReplicasOf } from '../../packages/paxos/test/fixtures/replica-internals.ts'
+import { askStore, nodeReplicasOf } from '../../packages/paxos/test/fixtures/replica-internals.ts'
 import { copyDisk, restart, simulateWithDisks } from '../../packages/paxos/test/fixtures/simulated-disks.ts'
 
 vi.mock(
@@ -220,6 +220,15 @@ scenario('added nodes get replicas only through rebalanceReplicas', async s => {
   await s.on('d').rebalanceReplicas()
   await s.sleep(2_000)
   expect([await s.stored('abcdef'), await s.on('a').rebalanceReplicas()]).toEqual([[2, 2, 2, 2, 2, 2], { moved: 0 }])
+})
+
+scenario('a cluster that has dropped nodes under 0.6.0 opens its keys, and creates plain groups', async s => {
+  const add = { nodes: ['x', 'y', 'z'], founders: [], majorities: [] }
+  await askStore(await nodeReplicasOf(s.on('a')), { for: 'data nodes', add })
+  await s.kill('abc')
+  await s.start('abc')
+  expect([await (await s.on('b').spawn(replicated(tally))).ask.add(), await s.add('a')]).toEqual([1, [2, 2, 2, 2]])
+  await expect(s.add('a', ['new'])).rejects.toThrow('not up (x, y, z)')
 })
 
 scenario('keys whose disks are all lost are refused until acceptLoss', async s => {

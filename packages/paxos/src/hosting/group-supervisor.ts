@@ -352,7 +352,8 @@ async function supervise(ctx: SupervisorContext, kind: ReplicaKind, group: strin
   const foreign = foreignMembers(ctx, leader.spec, status.members)
   const running = status.running.filter(member => !foreign.includes(member))
   const growsOn = leader.isGrowing ? await growthCandidates(ctx, leader.spec, voters) : []
-  const step = nextStep({ voters, running, lost, growsOn }, change === undefined ? [] : [change])
+  const outdated = status.members.flatMap(({ member, contacts }) => (String(contacts) === String(voters) ? [] : member))
+  const step = nextStep({ voters, running, lost, growsOn, outdated }, change === undefined ? [] : [change])
   if (!isSure || step !== undefined) {
     state.isRepairing = true
     state.unanswered = 0 // a repair takes several checks, and must not wait for the backoff between them

@@ -29,6 +29,7 @@ import { emptyStore, type Stored } from '../log/storage.ts'
 import type { Command } from './machine/command.ts'
 import type { StoredDataNodes } from './storage/data-nodes.ts'
 import { forgetStoredView, type VoterView } from './storage/inventory.ts'
+import type { NodeFlags } from './storage/node-data.ts'
 import { GroupRefused } from './group-errors.ts'
 import type { ReplicaBehavior } from './replica-actor.ts'
 import type { PackedEffect } from './storage/packed-votes.ts'
@@ -73,8 +74,7 @@ export interface RegistryState {
   readonly recovery?: RecoveryRole
   /** The list of the nodes that have replicas on disk, cached after the first read. */
   dataNodes?: StoredDataNodes
-  /** True from the start of the node's decommission. It then gets no new replicas. */
-  isDecommissioned?: boolean
+  flags?: NodeFlags
   /** The pauses of tells between groups that running backups hold on this node. Created by the first backup. */
   pauses?: Pauses
 }

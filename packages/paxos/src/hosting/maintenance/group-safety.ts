@@ -62,7 +62,7 @@ function likelyVoters(found: readonly FoundReplica[], former: readonly string[])
   return [...found.map(({ member }) => member), ...missing.slice(0, Math.max(0, former.length - found.length))]
 }
 
-const isAbsent = ({ state }: Voter): boolean => state === 'absent'
+export const isAbsent = ({ state }: Voter): boolean => state === 'absent'
 export const isCurrent = ({ state }: Voter): boolean => state === 'current'
 export const needsRepair = ({ state }: Voter): boolean => state === 'behind' || state === 'lost'
 

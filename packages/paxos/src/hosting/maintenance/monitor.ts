@@ -12,6 +12,7 @@ import { localNode } from '../node-replicas.ts'
 import { hidingNodes } from '../placement/hidden-groups.ts'
 import { type By, Census } from './census.ts'
 import { countOf, type GroupSafety, isUnderReplicated, lacksMajority, needsRepair } from './group-safety.ts'
+import { homesOf } from './move-plan.ts'
 import { findSleepingKeys, wakeGroup } from './wake-group.ts'
 
 /** What the rounds of one node share. Plain data, as a hot upgrade moves it. */
@@ -67,15 +68,23 @@ export async function refreshHealth(by: By, { answered }: Census): Promise<void>
 const isBehindOn = ({ voters }: GroupSafety, node: string): boolean =>
   voters.some(voter => voter.node === node && needsRepair(voter))
 
-/** Stores the size of the node's smallest group, and how complete its disk is. */
-async function recordFindings({ groups, disks }: Census, node: string): Promise<void> {
-  const local = groups.filter(({ latest, voters }) => latest.isDurable && voters.some(voter => voter.node === node))
-  const sizes = new Set(local.map(({ latest, voters }) => latest.growsTo ?? voters.length))
-  if (sizes.size > 0 && disks.list.nodes.includes(node)) await disks.enlist([node], Math.min(...sizes))
+/** Stores the size of each node's smallest group, and how complete this node's disk is. */
+async function recordFindings({ groups, disks, silent }: Census, node: string): Promise<void> {
+  const durable = groups.filter(({ latest }) => latest.isDurable)
+  for (const [size, some] of Map.groupBy(durable, ({ latest, voters }) => latest.growsTo ?? voters.length)) {
+    const homes = new Set(some.flatMap(homesOf))
+    await disks.enlist(
+      disks.list.nodes.filter(name => homes.has(name)),
+      size,
+    )
+  }
   const { lostUpTo, isRestored } = disks.answers.get(node) ?? {}
-  const lacksGroup = local.some(({ voters }) => voters.some(voter => voter.node === node && voter.state === 'lost'))
-  if ((lostUpTo !== undefined || isRestored) && !lacksGroup)
-    await disks.update(node, { isCompleteAbove: hidingNodes(disks).get(node) ?? 0 })
+  const lacksGroup = durable.some(({ voters }) => voters.some(voter => voter.node === node && voter.state === 'lost'))
+  const isChecked = (lostUpTo !== undefined || isRestored === true) && !lacksGroup
+  await disks.update(node, {
+    flags: { isCurrent: silent.size === 0 && !durable.some(group => isBehindOn(group, node)) },
+    ...(isChecked && { isCompleteAbove: hidingNodes(disks).get(node) ?? 0 }),
+  })
 }
 
 function report(ctx: Monitor, state: MonitorState, { groups, disks, silent }: Census): void {

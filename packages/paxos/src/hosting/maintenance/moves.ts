@@ -126,7 +126,7 @@ export async function decommission(by: By, node: string, options: ReplicaMoveOpt
       // a group may just be choosing the node, so another census must follow the mark
       const isOpen = disks.answers.has(node) && disks.answers.get(node)!.isDecommissioned !== true
       isMarked ||= isOpen
-      if (isOpen) await disks.update(node, { isDecommissioned: true })
+      if (isOpen) await disks.update(node, { flags: { isDecommissioned: true } })
       const obstacle = silenceOf(census) ?? unfinishedMoves(groups, node)
       if (!isOpen && obstacle === undefined && moves.length === 0) {
         await forgetEmptyNode(by, census, node)
@@ -138,7 +138,8 @@ export async function decommission(by: By, node: string, options: ReplicaMoveOpt
     }
   } catch (error) {
     // the cluster may need the node for new groups
-    if (isMarked) await within(ROUND_PAUSE_MS, updateNode(by, node, { isDecommissioned: false })).catch(() => {})
+    if (isMarked)
+      await within(ROUND_PAUSE_MS, updateNode(by, node, { flags: { isDecommissioned: false } })).catch(() => {})
     throw error
   }
 }

@@ -1,8 +1,11 @@
 // Decides whether a node may stop, and holds up the leave of a node from which others are still copying replicas.
 //
 // Invariant: a leave waits only for nodes that stay. So a healthy cluster can stop node by node, or all at once.
-import { clock, sites } from '@troupe/actors/hosting'
+import { TroupeError } from '@troupe/actors'
+import { sites } from '@troupe/actors/hosting'
 import { findNodeReplicas, localNode } from '../node-replicas.ts'
+import type { NodeData } from '../storage/node-data.ts'
+import { askStore } from '../storage/store-queries.ts'
 import { type By, Census, pause, within } from './census.ts'
 import {
   countOf,
@@ -17,7 +20,7 @@ import {
 /** The pause between two censuses of a leaving node. It grows with their cost, to leave the processor to the repair. */
 const POLL_INTERVAL_MS = { min: 100, perGroup: 0.5 }
 /** The time that a leave spends on the check even if its deadline has passed. */
-const MIN_CHECK_MS = 500
+const MIN_CHECK_MS = 1_000
 
 export async function stopObstacles(by: By, node: string): Promise<string[]> {
   const { groups, leaving, silent } = await Census.take(by)
@@ -46,33 +49,44 @@ function causeOf(group: GroupSafety, node: string, leaving: readonly string[]): 
 
 /** Returns why the disk of this leaving node must be kept, if others still need it after `ms`. */
 export async function finishCopies(by: By, ms: number): Promise<string | undefined> {
-  const node = localNode(by)
-  const staying = (): string[] => sites(by).flatMap(({ name, self, state }) => (self || state !== 'up' ? [] : [name]))
-  if (staying().length === 0) return undefined
-  const until = clock(by) + Math.max(ms, MIN_CHECK_MS)
-  const ended = new AbortController()
-  let problem: string | undefined
-  const wait = async (): Promise<void> => {
-    while ((await findNodeReplicas(by, node)) !== undefined) {
-      const { groups, leaving, silent } = await Census.take(by, ended.signal)
-      const others = staying()
-      const isCopying = (voter: Voter): boolean =>
-        others.includes(voter.node) && (needsRepair(voter) || silent.has(voter.node))
-      const isSource = ({ latest, voters }: GroupSafety): boolean =>
-        latest.isDurable &&
-        voters.some(isCopying) &&
-        voters.some(voter => voter.node === node && voter.state !== 'lost')
-      const needed = groups.filter(group => isSource(group) && dependsOn(group, node, leaving))
-      const copying = new Set(needed.flatMap(({ voters }) => voters.filter(isCopying).map(voter => voter.node)))
-      problem = needed.length === 0 ? undefined : keepDiskText(node, needed, [...copying])
-      if (needed.length === 0 || (silent.size === 0 && needed.every(lacksMajority))) return
-      await pause(Math.max(POLL_INTERVAL_MS.min, groups.length * POLL_INTERVAL_MS.perGroup), ended.signal)
-    }
-  }
-  await within(until - clock(by), wait()).catch(() => {}) // a close has overtaken the leave
+  const [node, ended, copying] = [localNode(by), new AbortController(), new Set<string>()]
+  await within(Math.max(ms, MIN_CHECK_MS), awaitCopies(by, copying, ended.signal)).catch(ignoreFailure)
   ended.abort()
-  return problem
+  const nodes = stayingNodes(by).filter(name => copying.has(name))
+  if (nodes.length === 0) return undefined
+  return `keep the disk of ${node}, and start the node with it again: the replicas on ${nodes.join(', ')} have not caught up, or do not answer, so their groups need it for a majority. Before you stop a node, run troupe can-stop NODE`
 }
-function keepDiskText(node: string, groups: readonly GroupSafety[], copying: readonly string[]): string {
-  return `keep the disk of ${node}, and start the node with it again: the replicas on ${copying.join(', ')} have not caught up, so ${describeGroups(groups)} cannot do without it. Before you stop a node, run troupe can-stop NODE`
+/** The node's own store may have failed, or a close may have overtaken the leave. */
+function ignoreFailure(error: unknown): void {
+  if (!(error instanceof TroupeError)) throw error
+}
+const stayingNodes = (by: By): string[] =>
+  sites(by).flatMap(({ name, self, state }) => (self || state !== 'up' ? [] : [name]))
+
+/** Keeps the nodes that may need this one's replicas in `copying`. Resolves when none is left, or waiting cannot help. */
+async function awaitCopies(by: By, copying: Set<string>, signal: AbortSignal): Promise<void> {
+  const node = localNode(by)
+  const dataOf = async (name: string): Promise<NodeData | undefined> => {
+    const registry = await findNodeReplicas(by, name)
+    return registry && (await askStore(registry, { for: 'data nodes' }))
+  }
+  const local = stayingNodes(by).length > 0 ? await dataOf(node) : undefined
+  if (local?.hasReplicas !== true) return
+  for (const name of stayingNodes(by)) if (local.list.nodes.includes(name)) copying.add(name)
+  // in a healthy cluster, each node vouches for itself, whatever the number of keys
+  const vouched = [...copying].map(async name => (await dataOf(name))?.isCurrent === true && copying.delete(name))
+  await within(MIN_CHECK_MS, Promise.allSettled(vouched), signal)
+  while (copying.size > 0) {
+    const { groups, leaving, silent } = await Census.take(by, signal)
+    const staying = stayingNodes(by)
+    const isCopying = (voter: Voter): boolean =>
+      staying.includes(voter.node) && (needsRepair(voter) || silent.has(voter.node))
+    const isSource = ({ latest, voters }: GroupSafety): boolean =>
+      latest.isDurable && voters.some(isCopying) && voters.some(voter => voter.node === node && voter.state !== 'lost')
+    const needed = groups.filter(group => isSource(group) && dependsOn(group, node, leaving))
+    copying.clear()
+    for (const { voters } of needed) for (const voter of voters.filter(isCopying)) copying.add(voter.node)
+    if (needed.length === 0 || (silent.size === 0 && needed.every(lacksMajority))) return
+    await pause(Math.max(POLL_INTERVAL_MS.min, groups.length * POLL_INTERVAL_MS.perGroup), signal)
+  }
 }

@@ -24,6 +24,8 @@ export interface ClusterView {
   readonly gone: readonly string[]
   /** The list of nodes with data, and the nodes that are up and have a store. Empty for a group without disks. */
   readonly disks: { readonly list: DataNodes; readonly answers: ReadonlyMap<string, Partial<NodeData>> }
+  /** Listed nodes that are taken to have no data. */
+  readonly dropped?: readonly string[]
   /** True if the cluster was recovered from one disk, and the node with that disk is not up. */
   readonly lacksRecoveredNode?: boolean
   readonly zoneOf: (node: string) => string
@@ -46,7 +48,7 @@ export function chooseFounders(spec: GroupSpec, view: ClusterView): Founders {
   const allowed = spec.placement === 'hash' ? byHash(open, spec.group) : open
   const eligible = allowed.filter(name => !spec.isDurable || answers.has(name))
 
-  const listed = data.nodes.filter(name => requestedNodes?.includes(name) !== false)
+  const listed = data.nodes.filter(name => requestedNodes?.includes(name) !== false && !view.dropped?.includes(name))
   const doubtful = doubtfulNodes(disks, replicas, listed)
   // the other half may have added nodes, and created the group there, while these nodes were down
   const mayBeOutdated = doubtful.length >= accept && doubtful.length * 2 >= listed.length

@@ -6,7 +6,9 @@
 import type { Context } from '@troupe/actors'
 import { goneNodes, sites, environmentOf, supports } from '@troupe/actors/hosting'
 import { quorumsOf } from '../../quorum.ts'
-import { NO_DATA_NODES } from '../storage/data-nodes.ts'
+import { Census } from '../maintenance/census.ts'
+import { isAbsent } from '../maintenance/group-safety.ts'
+import { NO_DATA_NODES, unseenNodes } from '../storage/data-nodes.ts'
 import { DataNodeSync, updateNode } from './data-node-sync.ts'
 import { doubtfulNodes } from './hidden-groups.ts'
 import { chooseFounders } from './founders.ts'
@@ -91,6 +93,7 @@ async function chooseNodes(
     up,
     gone: goneNodes(ctx),
     disks,
+    dropped: spec.options.isKeyed === true ? [] : await droppedNodes(ctx, disks),
     lacksRecoveredNode: roles.has('joined') && !roles.has('source'),
     zoneOf: name => zones.get(name) ?? '',
   })
@@ -99,6 +102,16 @@ async function chooseNodes(
   await disks.enlist([...present.filter(node => disks.answers.has(node)), ...absent], spec.replicas)
   if (absent.length > 0) await noteMajority(disks, present)
   return chosen
+}
+/**
+ * Returns the nodes that the cluster has dropped under a release before 0.7, which could not forget them: they have not
+ * been seen since, and no group misses a voter.
+ */
+async function droppedNodes(ctx: Founder, { list, answers }: DataNodeSync): Promise<readonly string[]> {
+  const unseen = unseenNodes(list).filter(node => !answers.has(node))
+  if (unseen.length === 0) return []
+  const groups = (await Census.take(ctx)).groups.filter(({ latest }) => latest.isDurable)
+  return groups.length > 0 && groups.every(({ voters }) => !voters.some(isAbsent)) ? unseen : []
 }
 /** Lists `node` as a node with data. Call this before it gets a replica of an existing durable group of `replicas`. */
 export async function noteDataNode(ctx: Founder, node: string, replicas: number): Promise<void> {

@@ -20,6 +20,8 @@ export interface GroupView {
    * must grow back.
    */
   readonly growsOn?: readonly string[]
+  /** The members that were started for other voters. One that does not vote may know nobody to catch up from. */
+  readonly outdated?: readonly string[]
 }
 /** A requested change: remove a member, add a member, or both. */
 export interface MemberChange {
@@ -66,11 +68,13 @@ export function isDone({ leaving, joining }: MemberChange, voters: readonly stri
 
 /** Returns the next reconfiguration step, or undefined if the group has its intended members. */
 export function nextStep(view: GroupView, changes: readonly MemberChange[]): ReconfigurationStep | undefined {
-  const { voters, running, lost, growsOn = [] } = view
+  const { voters, running, lost, growsOn = [], outdated = [] } = view
   const change = changes.find(one => !isDone(one, voters))
   if (change !== undefined) return stepTowards(change, voters, running)
   const expected = new Set([...voters, ...changes.map(({ joining }) => joining)])
   const spare = running.filter(member => !expected.has(member))
+  const leftover = spare.find(member => outdated.includes(member))
+  if (leftover !== undefined) return { do: 'end', member: leftover }
   const leaving = voters.find(voter => lost.includes(voter))
   if (leaving === undefined && growsOn.length > 0) {
     const joining = spare.find(member => growsOn.includes(nodeOf(member)))

@@ -88,6 +88,10 @@ export function minReplicasOf({ records = [] }: DataNodes, node: string): number
   if (known.length === 0) return 1
   return known.find(record => record.node === node)?.minReplicas ?? Math.min(...known.map(one => one.minReplicas))
 }
+/** Returns the listed nodes that no node of 0.7 or later has seen as a voter. */
+export function unseenNodes({ records = [] }: DataNodes): string[] {
+  return records.filter(record => isListed(record) && record.minReplicas === Infinity).map(({ node }) => node)
+}
 export function isSameList(a: DataNodes, b: DataNodes): boolean {
   return JSON.stringify(unionOf([a])) === JSON.stringify(unionOf([b]))
 }

@@ -20,13 +20,18 @@ import {
   writeDataNodes,
 } from './data-nodes.ts'
 
+/** What holds for a node until it restarts. */
+export interface NodeFlags {
+  /** True from the start of the node's decommission. It then gets no new replicas. */
+  readonly isDecommissioned?: boolean
+  /** True if the node's last census has found all its replicas current. */
+  readonly isCurrent?: boolean
+}
 /** What a node with a store reports of it. Other releases read it, so the field names are fixed. */
-export interface NodeData extends DiskDoubt {
+export interface NodeData extends DiskDoubt, NodeFlags {
   readonly list: DataNodes
   readonly hasReplicas: boolean
   readonly recovery?: RecoveryRole
-  /** Set while the node takes no new replicas. */
-  readonly isDecommissioned?: true
 }
 export interface NodeDataUpdate {
   readonly add?: DataNodes
@@ -35,18 +40,18 @@ export interface NodeDataUpdate {
   readonly remove?: string
   /** Confirms that the disk lacks no group with more replicas than this. With 0, no doubt remains. */
   readonly isCompleteAbove?: number
-  readonly isDecommissioned?: boolean
+  readonly flags?: NodeFlags
 }
 
 /** Runs in the replica registry of `node`. Returns undefined if that has no store. */
 export async function updateNodeData(
   registry: RegistryState,
   node: string,
-  { add, isRelayed, remove, isCompleteAbove = MAX_REPLICAS, isDecommissioned }: NodeDataUpdate,
+  { add, isRelayed, remove, isCompleteAbove = MAX_REPLICAS, flags }: NodeDataUpdate,
 ): Promise<NodeData | undefined> {
   const { store, seats, recovery } = registry
   if (store === undefined) return undefined
-  if (isDecommissioned !== undefined) registry.isDecommissioned = isDecommissioned
+  registry.flags = { ...registry.flags, ...flags }
   const specs = (): ReplicaSpec[] => [...seats.values()].flatMap(members => [...members.values()])
   const before = (registry.dataNodes ??= readDataNodes(store, specs))
   let list = remove === undefined ? unionOf([before, add ?? before]) : withoutNode(before, remove)
@@ -64,8 +69,8 @@ export async function updateNodeData(
     list,
     hasReplicas: seats.size > 0,
     ...(recovery && { recovery }),
-    ...(lostUpTo > 0 && { lostUpTo }),
     ...(store.outline(DATA_NODES_NAME)?.isCopy && { isRestored: true }),
-    ...(registry.isDecommissioned && { isDecommissioned: true }),
+    ...registry.flags,
+    ...(lostUpTo > 0 && { lostUpTo, isCurrent: false }),
   }
 }
