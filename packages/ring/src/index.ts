@@ -15,7 +15,7 @@ export {
 } from './available/available.ts'
 export { Behind } from './available/replica-actor.ts'
 export { TooFewCopies } from './available/key-turn.ts'
-export type { Owner } from './available/replica-group.ts'
+export type { Owner } from './available/owners.ts'
 export { copies, sharded } from './sharding/sharded.ts'
 export type { ShardOptions } from './sharding/sharded.ts'
 export { groupOf, keyOf } from './sharding/keys/own-group.ts'

@@ -4,7 +4,7 @@
 //   ../mergeable/   the CRDT state                  replica-host.ts   the group's actor on each node
 //   protocol/       the protocol between replicas   replica-actor.ts  the actor of a key
 //
-// Invariant: opening a group spawns only this node's host. Every node whose program opens the group has replicas.
+// Invariant: opening a group spawns actors only on this node. Every node whose program opens the group has replicas.
 /* oxlint-disable typescript/no-explicit-any -- inference needs it */
 import {
   type AnyBehavior,
@@ -34,7 +34,10 @@ import {
   whenExpelled,
   writeCall,
 } from '@troupe/actors/hosting'
-import type { Owner } from './replica-group.ts'
+import { declareDataHost } from '@troupe/actors/internal'
+import { availableData } from './maintenance/data-host.ts'
+import { ensureAgent } from './maintenance/node-agent.ts'
+import type { Owner } from './owners.ts'
 import { replicaHost, OWNERS, REPLACE } from './replica-host.ts'
 import { askElsewhere } from '../sharding/ask-elsewhere.ts'
 import { nameOnNode } from '../sharding/group.ts'
@@ -45,6 +48,8 @@ import { SessionTokens } from './session-token.ts'
 import type { AvailableSettings } from './settings.ts'
 import type { AnyField } from '../mergeable/field.ts'
 import type { CannotMerge, Mergeable } from '../mergeable/mergeable.ts'
+
+declareDataHost(availableData)
 
 const OPTION_NAMES = ['name', 'copies', 'write', 'read', 'least', 'standIn', 'durable', 'merged']
 
@@ -213,10 +218,14 @@ async function open(
     throw new InvalidCall(
       `available '${group}': this node has no folder for its data: set createSystem({ dataDir }) together with a node, or use available(…, { durable: false }) to keep nothing on disk`,
     )
-  const { id } = sites(system)[0]!
+  const site = sites(system)[0]!
+  const { id } = site
   const localHost = await findOrSpawn(
     () => find(id),
-    () => spawnRoot(system, replicaHost, settings, { name: nameOnNode(id, group), pinned: true }),
+    async () => {
+      const agent = id === '' ? undefined : await ensureAgent(system, site)
+      return spawnRoot(system, replicaHost, { settings, agent }, { name: nameOnNode(id, group), pinned: true })
+    },
   )
   refuseConflict(group, await localHost.with({ deadline: Infinity }).ask.opened(settings))
   whenExpelled(system, `copies of ${group}`, async rejoin => {

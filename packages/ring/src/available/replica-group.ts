@@ -32,7 +32,6 @@ import {
 } from './protocol/messages.ts'
 import type { Reach } from './protocol/replicator.ts'
 import { SummaryReceiver, SummarySender, type Summary } from './protocol/summary.ts'
-import { countMissing } from './protocol/writer.ts'
 import type { VersionVector } from '../mergeable/version-vector.ts'
 import type { ValueRules } from '../mergeable/values.ts'
 import { AnswerStream } from './answer-stream.ts'
@@ -45,6 +44,8 @@ import { type HandoffReceiver, KEYS_PER_MESSAGE } from './handoff.ts'
 import { FirstCatchUp, furthestAhead } from './first-catch-up.ts'
 import { announceArrival } from './host-arrival.ts'
 import type { Snapshot } from './protocol/journal.ts'
+import type { GroupReport } from './maintenance/group-view.ts'
+import { describeOwners, type Owner } from './owners.ts'
 import { Resignation } from './resignation.ts'
 import { LayeredState } from './layered-state.ts'
 import { type MovedRoutes, type RoutedCalls, Router, type RouterHost } from './router.ts'
@@ -87,17 +88,7 @@ export interface MovedGroup {
   readonly snapshots: Sealed
   readonly standInBytes: ReadonlyMap<number, number>
   readonly hasResigned: boolean
-}
-/** The status of one node in an available group. */
-export interface Owner {
-  /** The name of the node. */
-  readonly node: string
-  /** How many shards the node owns. */
-  readonly shards: number
-  /** How many changes of its shards the node lacks, as far as this node knows. */
-  readonly behind: number
-  /** The time in ms since the node last reported; Infinity if it never has. */
-  readonly silent: number
+  readonly isDecommissioned: boolean
 }
 
 /** The node name of a process that is in no cluster. */
@@ -148,7 +139,8 @@ export class ReplicaGroup implements ReplicaActorHost {
   readonly #incarnation: string
   readonly #firstCatchUp = new FirstCatchUp()
   #resignation: Resignation | undefined
-  #isMember = true
+  #isMember: boolean
+  #isDecommissioned: boolean
   #membersChangedAt = -Infinity
   isPaused = false
   #replicasCreated = 0
@@ -156,13 +148,18 @@ export class ReplicaGroup implements ReplicaActorHost {
   #isExpelled = false
   #isClosed = false
 
-  static async open(ctx: GroupContext, settings: AvailableSettings, moved?: MovedGroup): Promise<ReplicaGroup> {
+  static async open(
+    ctx: GroupContext,
+    settings: AvailableSettings,
+    isDecommissioned: boolean,
+    moved?: MovedGroup,
+  ): Promise<ReplicaGroup> {
     const inner = await behaviorNamed(ctx, settings.behavior)
     const states = new LayeredState(settings.group, inner, settings.init)
     const self = ctx.self as unknown as Ref<{ broken(why: string): void }>
     const broken = (error: Error): void => self.tell.broken(error.message)
     const store = await ReplicaStore.open(lastingScope(ctx), settings.group, settings.isDurable, broken)
-    return new ReplicaGroup(ctx, settings, inner, states, store, moved)
+    return new ReplicaGroup(ctx, settings, inner, states, store, isDecommissioned, moved)
   }
   private constructor(
     ctx: GroupContext,
@@ -170,6 +167,7 @@ export class ReplicaGroup implements ReplicaActorHost {
     inner: AnyBehavior,
     states: LayeredState,
     store: ReplicaStore,
+    isDecommissioned: boolean,
     moved: MovedGroup | undefined,
   ) {
     this.#ctx = ctx
@@ -177,6 +175,8 @@ export class ReplicaGroup implements ReplicaActorHost {
     this.#scope = lastingScope(ctx)
     this.states = states
     this.#store = store
+    this.#isDecommissioned = isDecommissioned
+    this.#isMember = !(moved?.hasResigned ?? isDecommissioned)
     this.#members = new Members(settings.copies, moved?.members ?? store.loadMembers())
     this.#reportDamage()
     this.#incarnation = Math.floor(ctx.random() * 2 ** 40).toString(36)
@@ -245,10 +245,10 @@ export class ReplicaGroup implements ReplicaActorHost {
       snapshots,
       standInBytes: this.#standInBytes,
       hasResigned: !this.#isMember,
+      isDecommissioned: this.#isDecommissioned,
     }
   }
-  #unpack({ peers, reports, actors, merged, snapshots, standInBytes, hasResigned }: MovedGroup): void {
-    this.#isMember = !hasResigned
+  #unpack({ peers, reports, actors, merged, snapshots, standInBytes }: MovedGroup): void {
     this.actors.adopt(actors)
     for (const [name, peer] of peers) this.#peers.set(name, peer)
     for (const [name, statuses] of reports) this.#summaryReceivers.set(name, new SummaryReceiver(statuses))
@@ -265,11 +265,19 @@ export class ReplicaGroup implements ReplicaActorHost {
     if (this.#isClosed || this.#isExpelled) return true
     this.#resignation ??= new Resignation({
       ...this.#departing,
-      setMember: isMember => this.#setMember(isMember),
+      setMember: isMember => this.#setMember(isMember && !this.#isDecommissioned),
       greetPeers: () => this.#greetPeers(),
       reportOf: (node, shard) => this.#reportOf(node, shard),
     })
     return this.#resignation.poll()
+  }
+  /** Resigns for good if `name` is this node. Removes another node only if it is not there to resign. */
+  decommission(name: string): void {
+    if (name === this.node) {
+      this.#isDecommissioned = true
+      if (this.#isMember) this.#setMember(false)
+      else this.#greetPeers() // a peer may have missed the resignation
+    } else if (this.#peerAt(name) === undefined) this.#removeMember(name)
   }
   #setMember(isMember: boolean): void {
     if (isMember === this.#isMember) return
@@ -664,25 +672,16 @@ export class ReplicaGroup implements ReplicaActorHost {
     this.#removeMember(name)
   }
   owners(): Owner[] {
-    return this.#members.names.map(node => {
-      const ownedShards = Array.from({ length: this.settings.shards }, (_, shard) => shard).filter(shard =>
-        this.#members.ownersOf(shard).includes(node),
-      )
-      let behind = 0
-      let heardAt = node === this.node ? Infinity : -Infinity
-      for (const shard of ownedShards) {
-        const replica = this.#replicas.get(shard)
-        const heard = replica?.peerStatus(node)
-        heardAt = Math.max(heardAt, heard?.heardAt ?? -Infinity)
-        if (replica !== undefined && node !== this.node) behind += countMissing(heard?.seen ?? new Map(), replica.seen)
-      }
-      return {
-        node,
-        shards: ownedShards.length,
-        behind,
-        silent: heardAt === Infinity ? 0 : Math.round(clock(this.#scope) - heardAt),
-      }
-    })
+    return describeOwners(this.#departing, this.settings.shards)
+  }
+  /** Resolves once all that it reports is on disk. */
+  async report(): Promise<GroupReport> {
+    const { group, shards, copies, least } = this.settings
+    const members = new Map(this.#members.table)
+    const stored = new Map([...this.#replicas].map(([shard, { kept }]) => [shard, kept]))
+    const isOnlySource = this.#resignation?.isOnlySource() ?? false
+    await this.#store.sync()
+    return { group, shards, copies, least, node: this.node, folder: this.#store.folder, members, stored, isOnlySource }
   }
 
   // ── the handler `merged` ───────────────────────────────────────────────────────────────────────────────────────

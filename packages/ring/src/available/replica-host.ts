@@ -22,11 +22,17 @@ import type { VersionVector } from '../mergeable/version-vector.ts'
 import { deferReply } from '../sharding/deferred-reply.ts'
 import { announceArrival } from './host-arrival.ts'
 import { hostInspection } from './inspection.ts'
-import { ReplicaGroup, type GroupContext, type HostCalls, type MovedGroup, type Owner } from './replica-group.ts'
+import { DECOMMISSION, type HostRef, type NodeAgent, REPORT } from './maintenance/node-agent.ts'
+import type { Owner } from './owners.ts'
+import { ReplicaGroup, type GroupContext, type HostCalls, type MovedGroup } from './replica-group.ts'
 import { type AvailableSettings, describeDifference, HOST } from './settings.ts'
 
-interface State {
+interface Init {
   readonly settings: AvailableSettings
+  /** Undefined if the process is in no cluster. */
+  readonly agent: NodeAgent | undefined
+}
+interface State extends Init {
   group: ReplicaGroup | undefined
   /** What stands for `group` during a move. */
   moved?: MovedGroup | undefined
@@ -52,12 +58,15 @@ const MAILBOX_BYTES = 1 << 30
 
 export const replicaHost = behavior(import.meta, {
   name: HOST,
-  state: (settings: AvailableSettings): State => ({ settings, group: undefined, rounds: 0 }),
+  state: (init: Init): State => ({ ...init, group: undefined, rounds: 0 }),
   async started(ctx, why) {
     const { state } = ctx
     pinToNode(ctx)
     keepChildrenAvailable(ctx)
-    const group = (state.group = await ReplicaGroup.open(ctx as unknown as GroupContext, state.settings, state.moved))
+    const { settings, moved } = state
+    const isDecommissioned = moved?.isDecommissioned ?? (await register(ctx as Ctx))
+    const group = await ReplicaGroup.open(ctx as unknown as GroupContext, settings, isDecommissioned, moved)
+    state.group = group
     state.moved = undefined
     pinToNode(ctx, group)
     if (why === 'moved') return announceArrival(ctx)
@@ -141,6 +150,10 @@ declareTraits(replicaHost, {
   expendable: ['hear', 'hearAll', 'meet', 'inherit'],
 })
 
+/** Makes this host known to its node's agent. Returns true if the node is decommissioned. */
+async function register({ state: { agent, settings }, self }: Ctx): Promise<boolean> {
+  return (await agent?.with({ deadline: Infinity }).ask.register(settings.group, self as unknown as HostRef)) ?? false
+}
 function route(
   ctx: Ctx,
   hops: number,
@@ -153,6 +166,8 @@ function route(
   if (group.isOver) return ctx.later()
   if (!group.isReady) return waitUntilReady(ctx).then(() => route(ctx, hops, key, method, args))
   const handler = handlerOf(ctx, method)
+  if (handler === REPORT) return deferReply<unknown>(ctx, group.report())
+  if (handler === DECOMMISSION) return group.decommission(args[0] as string)
   if (handler === OWNERS) return group.owners()
   if (handler === REPLACE) return replace(ctx, group, readCall(method, args).args[0] as string)
   return group.router.route(ctx, hops, key, method, args)

@@ -16,6 +16,7 @@ import {
   environmentOf,
   unseal,
 } from '@troupe/actors/hosting'
+import { foldersIn } from '@troupe/actors/internal'
 import type { Entry, Saved, Snapshot } from './protocol/journal.ts'
 import type { MemberTable } from './protocol/members.ts'
 
@@ -36,18 +37,25 @@ const SEGMENT_BYTES = 2 ** 21
 const MEMBERS = 'members'
 type By = Pick<Context, 'lookup'>
 
+/** Returns the folders of all groups on this node's disk. */
+export function storedFolders(by: By): string[] {
+  const { dataDir } = environmentOf(by)
+  return dataDir === undefined ? [] : foldersIn(`${dataDir}/available`)
+}
+
 export class ReplicaStore {
   readonly #by: By
   readonly #store: Store | undefined
   readonly #logs = new Map<string, Log>()
   readonly #failed: (error: Error) => void
-  readonly #folder: string
+  /** Empty if the group has no disk. */
+  readonly folder: string
 
   private constructor(by: By, store: Store | undefined, failed: (error: Error) => void, folder = '') {
     this.#by = by
     this.#store = store
     this.#failed = failed
-    this.#folder = folder
+    this.folder = folder
   }
   /**
    * Opens a group's store. It keeps nothing unless the group is durable and the node has a `dataDir`. `failed` is
@@ -65,7 +73,7 @@ export class ReplicaStore {
   }
   /** Returns the locations of the damage found since the last call, as file and bytes. */
   takeDamage(): string[] {
-    return (this.#store?.takeDamage() ?? []).map(place => `${this.#folder}/${place}`)
+    return (this.#store?.takeDamage() ?? []).map(place => `${this.folder}/${place}`)
   }
   load(shard: number): Saved | undefined {
     return this.#load(String(shard)) as Saved | undefined
@@ -148,6 +156,9 @@ export class ReplicaStore {
   forget(shard: number): void {
     this.#logs.delete(String(shard))
     this.#store?.forget(String(shard))
+  }
+  async sync(): Promise<void> {
+    await this.#store?.sync()
   }
   async close(): Promise<void> {
     await this.#store?.close()

@@ -43,6 +43,19 @@ export class Resignation {
     if (this.#caughtUpAt === undefined && this.#ownersHaveAll()) this.#caughtUpAt = host.now()
     return host.now() >= (this.#caughtUpAt ?? Infinity) + LINGER_MS
   }
+  /** True if the group goes on without this node, and no other reachable member has all that it owes of some shard. */
+  isOnlySource(): boolean {
+    const host = this.#host
+    const stays = whoStays(host)
+    // a node that has restarted, perhaps with an empty disk, has yet to open the group again
+    if (stays === 'node')
+      return host
+        .sites()
+        .some(({ name, state }) => state === 'up' && host.members.table.has(name) && !host.hostAt(name))
+    if (this.poll() || this.#caughtUpAt !== undefined) return false
+    const reachable = host.members.names.filter(name => host.hostAt(name) !== undefined)
+    return [...this.#owed!].some(([shard, seen]) => !reachable.some(name => covers(host.reportOf(name, shard), seen)))
+  }
   onMembersChanged(): void {
     this.#owed = this.#caughtUpAt = undefined
   }

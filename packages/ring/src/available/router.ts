@@ -229,8 +229,10 @@ export class Router {
   }
   #destinationOf(ctx: Context, key: string, method: string): string {
     const isLocalRead = this.#host.settings.copies === Infinity && rulesOf(this.#inner, method)?.readonly === true
-    if (isLocalRead && ctx.sender?.id.startsWith(LISTENER) !== true) return this.#host.node
     const shard = slotOf(key, this.#host.settings.shards)
+    // a node that has resigned gets no more changes, so its replica is stale
+    if (isLocalRead && this.#host.copyOf(shard)?.isOwner && ctx.sender?.id.startsWith(LISTENER) !== true)
+      return this.#host.node
     const isSwitching = this.#pendingRoutes.size > 0 && this.#pendingRoutes.has(shard)
     return (isSwitching ? undefined : this.#routes.get(shard)) ?? this.#choose(shard)
   }
