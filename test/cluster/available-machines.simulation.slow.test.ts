@@ -6,8 +6,7 @@ import { available, type AvailableOptions, ownersOf, sharded } from '@troupe/rin
 import { mergeable, set } from '@troupe/ring/mergeable'
 import { expect, test, vi } from 'vitest'
 import { dataDirOf } from '../../packages/actors/test/fixtures/simulated-data-dir.ts'
-import { SimDisk } from '../../packages/paxos/test/simulation/disk.ts'
-import { Random } from '../../packages/paxos/test/simulation/random.ts'
+import { Random, SimDisk } from '../../packages/paxos/test/fixtures/seeded-disk.ts'
 import { ReplicaStore } from '../../packages/ring/test/fixtures/replica-internals.ts'
 
 const disks = new Map<string, SimDisk>()
