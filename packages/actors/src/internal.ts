@@ -5,8 +5,8 @@ export { backoffMs } from './client/backoff.ts'
 export { ownCodec } from './core/values/sendable.ts'
 export { foldersIn } from './disk/folders-in.ts'
 export { type LockHolder, lockHolderOf } from './hosting/detached.ts'
-export { isDrained, nodesWithCode, zoneOfNode } from './hosting/nodes/node-facts.ts'
-export { behaviorOfProxy, chooseDrainTarget, plannedNodes, sitesWithCode } from './hosting/routing/routing.ts'
+export { isDrained, isStoppingAll, nodesWithCode, plannedNodes, zoneOfNode } from './hosting/nodes/node-facts.ts'
+export { behaviorOfProxy, chooseDrainTarget, sitesWithCode } from './hosting/routing/routing.ts'
 export {
   cachedLookup,
   forwardsToKey,

@@ -10,9 +10,10 @@ import {
   NodeRefused,
   type Ref,
   SpawnFailed,
+  SystemClosed,
 } from '@troupe/actors'
 import { clock, copyValue, type HostOptions, keyed, type Opener, retry } from '@troupe/actors/hosting'
-import { type KeyHostOptions, plannedNodes } from '@troupe/actors/internal'
+import { isStoppingAll, type KeyHostOptions, plannedNodes } from '@troupe/actors/internal'
 import { OVERLOAD } from './client/overload.ts'
 import { hasExpired, isRefusedForNodes, isTransient } from './group-errors.ts'
 import { findReplicas, type ReplicaKind } from './group-status.ts'
@@ -56,7 +57,8 @@ export async function openGroup(
   const planned = key === undefined ? plannedNodes(system) : 1
   let lackedNodesAt = clock(system)
   const opened = await retry({ every: OPEN_RETRY_DELAY_MS }, async () => {
-    if (planned > 1 && nodesOf(system).length < planned) lackedNodesAt = clock(system)
+    const nodes = nodesOf(system)
+    if (nodes.length < planned) lackedNodesAt = clock(system)
     const awaitsNodes = planned > 1 && clock(system) < lackedNodesAt + MEMBERSHIP_LAG_MS
     try {
       return await attempt(system, kind, b, { ...spec, group, options }, ownInit, key, onStalled)
@@ -73,14 +75,21 @@ export async function openGroup(
       // stopped as idle, or the name registry is moving
       const mayRetry =
         isTransient(error) ||
-        error instanceof ActorStopped ||
-        (key !== undefined && isNameRefused(error)) ||
+        isFromClosedNode(system, error, nodes) ||
+        (key !== undefined && (error instanceof ActorStopped || isNameRefused(error))) ||
         (awaitsNodes && isRefusedForNodes(error))
       if (!mayRetry || clock(system) > until) throw error
       return undefined
     }
   })
   return opened!
+}
+/** True if an attempt that began with `nodes` may have failed because another of them has closed. */
+function isFromClosedNode(system: Opener, error: unknown, nodes: readonly string[]): boolean {
+  if (isStoppingAll(system)) return false
+  // a spawn on a node that has left is an InvalidCall
+  if (error instanceof InvalidCall) return nodes.some(name => !nodesOf(system).includes(name))
+  return error instanceof ActorStopped || error instanceof SystemClosed
 }
 const isNameRefused = (error: unknown): boolean =>
   error instanceof NodeRefused || (error instanceof SpawnFailed && error.cause instanceof NodeRefused)

@@ -24,3 +24,11 @@ export function zoneOfNode(by: Sends, name: string): string | undefined {
 export function isDrained(by: Sends): boolean {
   return receiver(by).core.phase.isLeaving
 }
+/** True once this node's system has begun to stop all its actors. */
+export function isStoppingAll(by: Sends): boolean {
+  return receiver(by).core.phase.isStoppingAll
+}
+/** Returns how many nodes the cluster may have once all have started, going by this node's `join` and `expect`. */
+export function plannedNodes(by: Sends): number {
+  return receiver(by).core.platform.node?.plannedNodes ?? 1
+}

@@ -54,10 +54,6 @@ export function goneNodes(ctx: Sends, state?: 'down' | 'left'): string[] {
     .flatMap(([name, lastState]) => (liveNames.has(name) || (state ?? lastState) !== lastState ? [] : [name]))
     .toReversed()
 }
-/** Returns how many nodes the cluster may have once all have started, going by this node's `join` and `expect`. */
-export function plannedNodes(by: Sends): number {
-  return receiver(by).core.platform.node?.plannedNodes ?? 1
-}
 /** @deprecated Always true: replicas of every supported release know their key. */
 export function replicasKnowKeys(_ctx: Sends, _nodes?: readonly string[]): boolean {
   return true
