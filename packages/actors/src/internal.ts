@@ -2,6 +2,7 @@
 //
 // Invariant: a name that @troupe/actors/hosting has released stays there too.
 export { backoffMs } from './client/backoff.ts'
+export { supportsAt, unsealReceived } from './hosting/large-values.ts'
 export { ownCodec } from './core/values/sendable.ts'
 export { foldersIn } from './disk/folders-in.ts'
 export { type LockHolder, lockHolderOf } from './hosting/detached.ts'

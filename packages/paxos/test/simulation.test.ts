@@ -4,7 +4,7 @@ import { expect, test, vi } from 'vitest'
 import { run, type RunOptions } from './simulation/run.ts'
 
 /** Fewer seeds do not meet every kind of case that the tests require. */
-const MIN_SEEDS = 25
+const MIN_SEEDS = 60
 const SEEDS = Math.max(MIN_SEEDS, Number(process.env['SEEDS'] ?? 2_000))
 // A seed takes up to 60 ms on a busy machine.
 vi.setConfig({ testTimeout: Math.max(600_000, 200 * SEEDS) })

@@ -353,6 +353,8 @@ export interface FrameCodec {
   packShort?(list: readonly unknown[]): Packed | undefined
   /** Like `pack`, but in the wire encoding for other nodes. Available only in a cluster node. */
   packWire(value: unknown): Packed
+  /** Validates an encoded value that another node has sent as plain bytes. Throws if it is malformed. */
+  validate(bytes: Uint8Array): void
   /** Converts an encoded value to the wire encoding, without decoding it. Available only in a cluster node. */
   transcode(bytes: Uint8Array, start: number, end: number): Packed
   decode(bytes: Uint8Array, start: number, end: number, to: unknown, apart?: readonly object[]): unknown

@@ -105,6 +105,7 @@ export class ProbePlatform implements ThreadPlatform {
       throw new Error('a probe gets no frames')
     },
     pack: () => ({ bytes: new Uint8Array(0), start: 0, end: 0 }),
+    validate: () => {},
     packWire: () => ({ bytes: new Uint8Array(0), start: 0, end: 0 }),
     transcode: (bytes, start, end) => ({ bytes, start, end }),
     decode() {

@@ -2,40 +2,80 @@ import type { Ref } from '@troupe/actors'
 import type { Sealed } from '@troupe/actors/hosting'
 import { expect, test } from 'vitest'
 import type { LogMessage } from '../log/messages.ts'
+import type { Snapshot } from '../log/state-machine.ts'
+import type { Stored } from '../log/storage.ts'
 import { founders } from '../membership.ts'
 import type { GroupMachine } from './machine/machine.ts'
 import { ReplicaDriver } from './replica-driver.ts'
 import type { ReplicaPeer } from './replica-messages.ts'
 import type { ReplicaPort } from './driver/replica-port.ts'
-import type { ReplicaSpec } from './replica-spec.ts'
+import { MIB } from './driver/sizes.ts'
 
-test('a state that is too large for a link is given to nobody on another node, which is said once', () => {
-  const told: string[] = []
-  const warned: string[] = []
+const members = ['a!1', 'b!1', 'c!1']
+const sealedOf = (mib: number): Sealed => ({ bytes: { length: mib * MIB } }) as Sealed
+function snapshotOf(mib: number, slot = 4): Snapshot {
+  return { slot, time: 0, members: founders(members), sessions: [], state: sealedOf(mib) }
+}
+
+/** Starts the driver of a!1. `older` is a member that takes no pieces. */
+function start(stored: Stored<Sealed> | undefined, { older = '', isDurable = false } = {}) {
+  const sent: string[] = []
+  const warnings: string[] = []
   const port = {
     incarnation: 1,
     now: () => 0,
     wall: { node: 'a', now: () => 0 },
+    isOlder: member => member === older,
     peer: member => {
-      const receive = (_: string, { kind }: LogMessage<Sealed>) => void told.push(`${kind} to ${member}`)
+      const receive = (_: string, message: LogMessage<Sealed>) =>
+        void sent.push(`${'transfer' in message ? 'offer' : message.kind} to ${member}`)
       return { tell: { receive } } as unknown as Ref<ReplicaPeer>
     },
-    log: (level, text) => void (level === 'warn' && warned.push(text)),
+    write() {},
+    log: (level, text) => void (level === 'warn' && warnings.push(text)),
   } as Partial<ReplicaPort> as ReplicaPort
-  const members = ['a!1', 'a!2', 'b!1']
-  const spec: ReplicaSpec = {
-    group: 'g',
-    member: 'a!1',
-    founders: members,
-    isDurable: false,
-    isNew: false,
-    options: {},
-  }
-  const state = { bytes: { length: 70_000_000 } }
-  const snapshot = { slot: 4, time: 0, members: founders(members), sessions: [], state }
+  const spec = { group: 'g', member: 'a!1', founders: members, isDurable, isNew: false, options: {} }
   const machine = { restore() {} } as Partial<GroupMachine> as GroupMachine
-  const driver = new ReplicaDriver(spec, machine, { snapshot, first: 5, votes: [], decided: 4 }, port)
-  for (const from of ['a!2', 'b!1', 'b!1']) driver.step({ on: 'message', from, message: { kind: 'fetch', decided: 0 } })
-  expect(told).toEqual(['install to a!2'])
-  expect(warned).toEqual([expect.stringMatching(/^b!1: the state has more than the 60 MiB/)])
+  const driver = new ReplicaDriver(spec, machine, stored, port)
+  const receive = (from: string, message: LogMessage<Sealed>) => driver.step({ on: 'message', from, message })
+  return { driver, receive, sent, warnings }
+}
+
+test('a snapshot above 60 MiB is offered to a current node, and withheld from an older one with one warning', () => {
+  const stored = { snapshot: snapshotOf(70), first: 5, votes: [], decided: 4 }
+  const { receive, sent, warnings } = start(stored, { older: 'c!1' })
+  for (const from of ['b!1', 'c!1', 'c!1']) receive(from, { kind: 'fetch', decided: 0 })
+  expect(sent).toEqual(['offer to b!1'])
+  expect(warnings).toEqual([expect.stringMatching(/^c!1: this replica cannot catch up.* 60 MiB/)])
+})
+
+test.each([
+  ['decided', 'learn', 4],
+  ['undecided', 'offer', 0],
+])('a prepare that meets 80 MiB of %s entries is answered by one %s', (_, answer, decided) => {
+  const value = { kind: 'command', time: 0, session: 1, number: 1, answered: 0, command: sealedOf(20) } as const
+  const votes = Array.from({ length: 4 }, () => ({ ballot: { round: 1, node: 'c!1' }, value }))
+  const { receive, sent } = start({ snapshot: snapshotOf(0, decided), first: 1, votes, decided })
+  receive('b!1', { kind: 'prepare', ballot: { round: 2, node: 'b!1' }, decided: 0 })
+  expect(sent).toEqual([`${answer} to b!1`])
+})
+
+test.each([
+  [512, { isDurable: true }, /Above 1024 MiB, its replicas may fail to store it/],
+  [30, { isDurable: true, older: 'c!1' }, /Above 60 MiB, a replica on a node before version 0.7.0/],
+  [30, { isDurable: false }, /Above 60 MiB, its replicas cannot move/],
+])('a state above %i MiB causes one warning with %o', (mib, options, text) => {
+  const { receive, warnings } = start(undefined, options)
+  receive('b!1', { kind: 'install', snapshot: snapshotOf(mib, 1) })
+  expect(warnings).toEqual([])
+  for (const slot of [2, 3]) receive('b!1', { kind: 'install', snapshot: snapshotOf(mib + slot, slot) })
+  expect(warnings).toEqual([expect.stringMatching(text)])
+})
+
+test('compaction is deferred until a large snapshot is on disk', () => {
+  const { driver, receive } = start(undefined, { isDurable: true })
+  receive('b!1', { kind: 'install', snapshot: snapshotOf(5) })
+  expect(driver.replica.defersCompaction).toBe(true)
+  driver.written(1)
+  expect(driver.replica.defersCompaction).toBe(false)
 })

@@ -148,6 +148,7 @@ export class Leadership<Command, Reply> {
       if (lacking?.kind !== 'install') return
       outbox.send(to, lacking)
       proposer.skip(to, lacking.snapshot.slot)
+      outbox.send(to, proposer.probeMessage(to, this.#decided)) // its answer acknowledges the snapshot
     }
     for (const message of proposer.toSend(to, learner.log)) outbox.send(to, message, true)
   }

@@ -11,16 +11,18 @@ import type { Vote } from '../decree/messages.ts'
 import type { Applied, Snapshot, StateMachine } from './state-machine.ts'
 import type { Stored, StoreEffect } from './storage.ts'
 
-export interface LearnerLimits {
+export interface LearnerLimits<Command> {
   readonly compactAfter: number
   readonly retain: number
   readonly batch: number
+  readonly sizeOf?: (command: Command) => number
+  readonly retainFrom?: (snapshot: Snapshot) => number
 }
 
 export class Learner<Command, Reply> {
   readonly log: Log<Entry<Command>>
   readonly state: StateMachine<Command, Reply>
-  readonly #limits: LearnerLimits
+  readonly #limits: LearnerLimits<Command>
   #snapshot: Snapshot | undefined
   /**
    * The slot at which taking a snapshot last failed. The next attempt waits for as many slots as it would after a
@@ -28,12 +30,14 @@ export class Learner<Command, Reply> {
    */
   #failedAt = 0
 
-  constructor(state: StateMachine<Command, Reply>, stored: Stored<Command>, limits: LearnerLimits) {
+  constructor(state: StateMachine<Command, Reply>, stored: Stored<Command>, limits: LearnerLimits<Command>) {
     this.state = state
     this.#limits = limits
     this.#snapshot = stored.snapshot
     if (stored.snapshot !== undefined) state.restore(stored.snapshot)
     this.log = new Log(stored.first, stored.votes, stored.decided, stored.damage)
+    const { sizeOf } = limits
+    if (sizeOf !== undefined) this.log.sizeOf = entry => (entry.kind === 'command' ? sizeOf(entry.command) : 0)
     this.#replay()
   }
   #replay(): void {
@@ -115,7 +119,7 @@ export class Learner<Command, Reply> {
    * sets the clock is dropped at once: an older release would apply it differently, but reads the snapshot alike.
    */
   compact(slots = this.#limits.compactAfter): StoreEffect<Command> | undefined {
-    const { retain } = this.#limits
+    const { retain, retainFrom } = this.#limits
     const since = Math.max(this.#snapshot?.slot ?? 0, this.#failedAt)
     const { clockSetAt } = this.state
     const isDue = this.log.decided - since >= slots || clockSetAt > since
@@ -126,7 +130,8 @@ export class Learner<Command, Reply> {
       return undefined
     }
     this.#snapshot = snapshot
-    this.log.drop(Math.max(snapshot.slot - retain, clockSetAt))
+    const needed = this.log.retainable(retainFrom?.(snapshot) ?? Infinity)
+    this.log.drop(Math.max(Math.min(snapshot.slot - retain, needed - 1), clockSetAt))
     return { do: 'snapshot', snapshot, first: this.log.first }
   }
 
@@ -144,7 +149,7 @@ export class Learner<Command, Reply> {
   answer({ decided }: Pick<Fetch, 'decided'>): Learn<Command> | Install | undefined {
     if (decided >= this.log.decided) return undefined
     if (decided + 1 < this.log.first) return { kind: 'install', snapshot: this.#snapshot! }
-    const to = Math.min(this.log.decided, decided + this.#limits.batch)
+    const to = this.log.batchEnd(decided + 1, Math.min(this.log.decided, decided + this.#limits.batch))
     return { kind: 'learn', from: decided + 1, votes: this.log.slice(decided + 1, to), decided: this.log.decided }
   }
 }

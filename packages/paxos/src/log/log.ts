@@ -20,12 +20,21 @@ export type Damage<Value> = {
   readonly decided: number
 }
 
+/** The most bytes of values in one message, unless it has only one value. */
+const MAX_BATCH_BYTES = 4 * 2 ** 20
+/** The most memory that a log spends on slots that only a lagging replica needs. */
+const MAX_RETAINED_BYTES = 256 * 2 ** 20
+/** An estimate of the memory that a slot takes besides its value. */
+const SLOT_BYTES = 512
+
 export class Log<Value> {
   #first: number
   #votes: Vote<Value>[]
   #decided: number
   #damage: Damage<Value> | undefined
   #found = 0
+  /** Returns the size of a value in bytes. */
+  sizeOf: (value: Value) => number = () => 0
 
   constructor(first: number, votes: readonly Vote<Value>[], decided: number, damage?: Damage<Value>) {
     this.#first = first
@@ -65,6 +74,22 @@ export class Log<Value> {
   /** Returns the votes from `from` to `to`, both inclusive, as far as the log has them. */
   slice(from: number, to: number): Vote<Value>[] {
     return this.#votes.slice(Math.max(0, from - this.#first), Math.max(0, to + 1 - this.#first))
+  }
+  /** Returns the last slot, up to `to`, of a message that starts at `from`. */
+  batchEnd(from: number, to: number): number {
+    if (from >= to) return to
+    for (let slot = from, bytes = 0; slot <= to; slot++) {
+      bytes += this.sizeOf(this.#votes[slot - this.#first]!.value)
+      if (bytes > MAX_BATCH_BYTES) return Math.max(from, slot - 1)
+    }
+    return to
+  }
+  /** Returns the first slot that the log can afford to keep for a replica that needs those from `needed` on. */
+  retainable(needed: number): number {
+    let slot = this.#decided
+    for (let bytes = 0; slot >= Math.max(needed, this.#first) && bytes < MAX_RETAINED_BYTES; slot--)
+      bytes += SLOT_BYTES + this.sizeOf(this.at(slot).value)
+    return slot + 1
   }
 
   /** Writes votes from slot `from` on. Later slots are kept. */

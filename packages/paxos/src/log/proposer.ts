@@ -24,6 +24,8 @@ interface Follower {
    * it to -1.
    */
   resent: number
+  /** True after a snapshot or a full message. The follower gets no entries until it has acknowledged or missed that. */
+  isPaused: boolean
 }
 export interface ProposerLimits {
   /** The most entries in one message. */
@@ -94,14 +96,20 @@ export class LogProposer<Command> {
   promised(from: string, promise: Promised<Command>, decided: number): Entry<Command>[] | undefined {
     if (!this.#quorums.members.includes(from) || promise.from > decided + 1) return undefined
     if (this.#isLeading) return undefined
-    this.#followers.set(from, { next: promise.decided + 1, acked: promise.decided, probe: 0, resent: -1 })
+    this.#followers.set(from, {
+      next: promise.decided + 1,
+      acked: promise.decided,
+      probe: 0,
+      resent: -1,
+      isPaused: false,
+    })
     this.#promises.set(from, promise)
     if (this.#promises.size < this.#quorums.prepare) return undefined
     this.#isLeading = true
     const entries = adopted([...this.#promises.values()], decided + 1, this.ballot)
     for (const member of this.#quorums.members) {
       if (!this.#followers.has(member))
-        this.#followers.set(member, { next: decided + 1, acked: 0, probe: 0, resent: -1 })
+        this.#followers.set(member, { next: decided + 1, acked: 0, probe: 0, resent: -1, isPaused: false })
     }
     this.#recovered = decided + entries.length
     this.#promises.clear()
@@ -125,10 +133,12 @@ export class LogProposer<Command> {
     const follower = this.#followers.get(to)!
     const messages: Accept<Command>[] = []
     const end = Math.min(this.#last, Math.max(follower.acked, log.first - 1) + this.#limits.window)
-    while (follower.next <= end && follower.next >= log.first) {
-      const message = this.#entries(follower.next, Math.min(end, follower.next + this.#limits.batch - 1), log)
+    while (!follower.isPaused && follower.next <= end && follower.next >= log.first) {
+      const last = Math.min(end, follower.next + this.#limits.batch - 1)
+      const message = this.#entries(follower.next, last, log)
       messages.push(message)
       follower.next += message.entries.length
+      follower.isPaused = follower.next <= last
     }
     return messages
   }
@@ -136,7 +146,7 @@ export class LogProposer<Command> {
     const sent = this.#sent
     const isSame = sent?.from === from && sent.entries.length === to + 1 - from
     if (isSame && sent.decided === log.decided && sent.probe === this.#probe) return sent
-    const entries = log.slice(from, to).map(({ value }) => value)
+    const entries = log.slice(from, log.batchEnd(from, to)).map(({ value }) => value)
     return (this.#sent = this.#accept(from, entries, log.decided))
   }
   /** Returns an empty `accept`, which probes the leadership and reports the decided slot. */
@@ -145,7 +155,9 @@ export class LogProposer<Command> {
   }
   /** Records that a voter was sent a snapshot up to `slot`. */
   skip(to: string, slot: number): void {
-    this.#followers.get(to)!.next = slot + 1
+    const follower = this.#followers.get(to)!
+    follower.next = slot + 1
+    follower.isPaused = true
   }
   needsSnapshot(to: string, first: number): boolean {
     return this.#followers.get(to)!.next < first
@@ -169,6 +181,7 @@ export class LogProposer<Command> {
       follower.resent = upTo
       follower.next = upTo + 1
     }
+    if (follower.next <= upTo + 1) follower.isPaused = false
     return true
   }
   /** Returns the last slot that a quorum has acknowledged. */

@@ -8,7 +8,7 @@ import type { LogMessage, StampAge } from './messages.ts'
 import type { Members } from '../membership.ts'
 import type { PaxosError } from '../paxos-error.ts'
 import type { QuorumSizes } from '../quorum.ts'
-import type { Machine } from './state-machine.ts'
+import type { Machine, Snapshot } from './state-machine.ts'
 import type { SessionLimits } from './sessions.ts'
 import type { Stored, StoreEffect } from './storage.ts'
 
@@ -151,6 +151,13 @@ export interface ReplicaOptions<Command, Reply> {
   readonly batch?: number
   /** How many entries may be on their way to one voter. @default 10,000 */
   readonly window?: number
+  /** Returns a command's size in bytes. A message then holds at most 4 MiB of commands, or one. @default no limit */
+  readonly sizeOf?: (command: Command) => number
+  /**
+   * Called after a snapshot: returns the first slot that another replica still needs. The log keeps up to 256 MiB of
+   * entries from there on. @default only `retain` slots stay
+   */
+  readonly retainFrom?: (snapshot: Snapshot) => number
 }
 
 export const DEFAULTS = {

@@ -89,6 +89,8 @@ export class Replica<Command, Reply> {
   #fetched = -1
   /** While true, the replica votes but is no candidate for leader. The code that drives the replica sets it. */
   abstains = false
+  /** While true, `compactAfter` causes no snapshot. A host sets it while a large snapshot waits for its disk. */
+  defersCompaction = false
 
   /** Starts from `options.stored`. Throws `bad-members` and `bad-quorum`. */
   constructor(options: ReplicaOptions<Command, Reply>, now: number) {
@@ -311,7 +313,10 @@ export class Replica<Command, Reply> {
     if (promise === undefined) return
     this.#leadership.yieldTo(ballot)
     this.#outbox.persist(promise.record)
-    if (decided + 1 < this.#learner.log.first) this.#catchUp(from, decided)
+    const { log } = this.#learner
+    // a candidate that lacks more than one message holds must catch up first; it repeats its `prepare` each round
+    if (log.batchEnd(Math.max(decided + 1, log.first), log.decided) < log.decided) return this.#catchUp(from, decided)
+    if (decided + 1 < log.first) this.#catchUp(from, decided)
     this.#outbox.send(from, { ...this.#learner.promise(ballot, decided), clock: this.#clock.reading(now) })
   }
   #onPromise(from: string, promise: Promised<Command>, now: number): void {
@@ -366,7 +371,7 @@ export class Replica<Command, Reply> {
       if (this.#epoch !== epoch) this.#enterEpoch(now)
     }
     this.#freshness.applied(this.#decided)
-    const snapshot = this.#learner.compact()
+    const snapshot = this.#learner.compact(this.defersCompaction ? Infinity : undefined)
     if (snapshot !== undefined) this.#outbox.add(snapshot)
   }
   #learn(from: number, votes: readonly Vote<Entry<Command>>[], now: number): void {

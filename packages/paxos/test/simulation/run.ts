@@ -46,6 +46,7 @@ export function run(seed: number, { broken = {}, reads, drift, hasStore, isQuies
       reads: mode,
       sessions: { most: chance.chance(0.1) ? 2 : 100, idle: chance.chance(0.1) ? 200 : 1e9 },
       ...flexible,
+      ...(seed % 2 === 1 && { sizeOf: () => 650_000 }), // six commands fill a message
       ...(isQuiescent && { silenceOf: () => (chance.chance(0.2) ? 0 : Infinity) }),
     },
   })

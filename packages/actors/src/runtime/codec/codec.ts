@@ -114,6 +114,10 @@ export class Codec {
   packWire(value: unknown): Packed {
     return this.#primitive(value) ? this.#packed : this.#wire!.pack(value)
   }
+  /** Validates an encoded value that another node has sent as plain bytes. Throws BadFrame. */
+  validate(bytes: Uint8Array): void {
+    this.#wire!.validate(bytes)
+  }
   /**
    * Re-encodes a message's packed arguments for another node, unless they already are in that encoding. Creates no
    * class instances. The result is valid until the next call.

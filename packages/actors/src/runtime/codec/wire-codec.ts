@@ -28,7 +28,7 @@ const MAX_UNSCANNED_BYTES = 64 * 1024
 
 type Kinds = readonly Serializer<unknown>[]
 
-/** Accepts all thread and protocol names, for when this process scans its own outgoing values. */
+/** Accepts all thread and protocol names, for when this process scans a value outside a peer's frame. */
 const ADMIT_ALL: WireAdmission = { place: () => true, protocol: () => true }
 
 export class WireCodec {
@@ -66,6 +66,10 @@ export class WireCodec {
     const marked = hasMarks(tree)
     if (marked) this.#translate(tree[1], sharing)
     return this.#finish(this.#encoder.tree(tree), marked, MAX_SEALED_DEPTH)
+  }
+
+  validate(bytes: Uint8Array): void {
+    this.#scan.body(bytes, 0, bytes.length, ADMIT_ALL)
   }
 
   #finish(packed: Packed, needsScan: boolean, sealed: number): Packed {

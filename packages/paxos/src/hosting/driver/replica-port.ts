@@ -13,6 +13,12 @@ export interface ReplicaPort {
   now(): number
   readonly wall: WallClock
   peer(member: string): Ref<ReplicaPeer> | undefined
+  /** True if a member is known to run on a release that takes no messages in pieces. */
+  isOlder(member: string): boolean
+  /** Serializes a value that is sent in pieces. */
+  encode(value: object): Uint8Array
+  /** Validates and deserializes the joined pieces of a value. */
+  decode(bytes: Uint8Array): unknown
   /** For a key: returns the ms since any replica on a member's thread has sent a message to this thread. */
   readonly silenceOf?: ((member: string) => number) | undefined
   /** True if a client's node has ended. */
