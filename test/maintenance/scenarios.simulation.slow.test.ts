@@ -4,7 +4,7 @@ import type { SimulatedNodes, Simulation } from '@troupe/actors/testing'
 import { replicas, replicated, type ReplicatedOptions } from '@troupe/paxos'
 import { sharded } from '@troupe/ring'
 import { expect, test, vi } from 'vitest'
-import { askStore, nodeReplicasOf } from '../../packages/paxos/test/fixtures/replica-internals.ts'
+import { askStore, nodeReplicasOf, startStored } from '../../packages/paxos/test/fixtures/replica-internals.ts'
 import { copyDisk, restart, simulateWithDisks } from '../../packages/paxos/test/fixtures/simulated-disks.ts'
 
 vi.mock(
@@ -188,6 +188,14 @@ scenario('a node that returns after its decommission deletes its old replicas', 
     [4, 4, 0, 4],
     [2, 2, 2, 2],
   ])
+})
+
+scenario('a late start of a removed replica leaves nothing on its disk', async s => {
+  const [spec] = await (await nodeReplicasOf(s.on('c'))).ask.seats(undefined)
+  await s.start('d')
+  await s.on('a').decommission('c')
+  await expect(startStored(s.on('c'), spec!)).rejects.toThrow('must not vote')
+  expect(await s.stored('c')).toEqual([0])
 })
 
 scenario('two nodes can be decommissioned at once', async s => {

@@ -14,6 +14,7 @@ const KNOWN_SEEDS = new Map([
   [155, /decommission a.*decommission b.*decommission c.*stop d,e,f/],
   [604, /stop a,b,c,d,e,f leave; start f,e,d; call all/],
   [19, /restore disk a.*restore disk b.*restore disk c/],
+  [77, /copy disk e.*erase disk e.*restore disk e/],
 ])
 const FIRST_SEEDS = Array.from({ length: 12 }, (_, index) => index + 1)
 

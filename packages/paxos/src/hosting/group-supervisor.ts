@@ -352,7 +352,9 @@ async function supervise(ctx: SupervisorContext, kind: ReplicaKind, group: strin
   const foreign = foreignMembers(ctx, leader.spec, status.members)
   const running = status.running.filter(member => !foreign.includes(member))
   const growsOn = leader.isGrowing ? await growthCandidates(ctx, leader.spec, voters) : []
-  const outdated = status.members.flatMap(({ member, contacts }) => (String(contacts) === String(voters) ? [] : member))
+  const outdated = status.members
+    .filter(({ member, contacts }) => String(contacts) !== String(voters) && !foreign.includes(member))
+    .map(({ member }) => member)
   const step = nextStep({ voters, running, lost, growsOn, outdated }, change === undefined ? [] : [change])
   if (!isSure || step !== undefined) {
     state.isRepairing = true

@@ -151,7 +151,9 @@ export const nodeReplicas = behavior(import.meta, {
         warnOfDamage(ctx, store)
         if (stored?.damage !== undefined) reportDataLoss(ctx, spec, `the votes up to slot ${stored.damage.upTo}`)
         if (stored?.isCopy === true) warnOfRestoredBackup(ctx, spec)
-        if (stored === undefined && isNew) {
+        // a start that races with the member's removal must not bring its spec back
+        if (stored === undefined && !isNew) return undefined
+        if (stored === undefined) {
           store.writeAll(recordsOf(spec, emptyStore))
           await store.sync()
           put(ctx.state.seats, spec, { ...spec, isNew: false })

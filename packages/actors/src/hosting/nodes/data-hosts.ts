@@ -39,7 +39,7 @@ export interface ReplicaHealth {
   readonly uncountedOn: readonly string[]
   /** How many of this node's replicas are behind, or have yet to be copied to it. */
   readonly behind: number
-  /** False from this node's start until all its replicas are current. It then stays true. */
+  /** False from this node's start until all its replicas are current. It then stays true, unless a lost disk comes to light. */
   readonly caughtUp: boolean
 }
 

@@ -11,7 +11,7 @@ import { type Site, sites, supports } from '@troupe/actors/hosting'
 import { nodesWithCode } from '@troupe/actors/internal'
 import { findNodeReplicas, type NodeReplicas, nodeReplicas, nodeReplicasOf } from '../node-replicas.ts'
 import { DataNodeSync } from '../placement/data-node-sync.ts'
-import { GROUPS_PER_QUERY, listed, type ListedReplica } from '../storage/inventory.ts'
+import { GROUPS_PER_QUERY, listed, type ListedReplica, unknownView } from '../storage/inventory.ts'
 import { askStore } from '../storage/store-queries.ts'
 import { behaviorNameIn } from '../storage/stored-values.ts'
 import { type FoundReplica, type GroupSafety, judgeGroup, needsRepair } from './group-safety.ts'
@@ -68,7 +68,7 @@ export class Census {
     const census = await Census.ofDisks(by, signal)
     await census.#count(undefined)
     const unsettled = census.groups.filter(({ voters }) => voters.some(needsRepair))
-    if (unsettled.length > 0) await census.recount(unsettled.map(({ name }) => name))
+    await census.recount(unsettled.map(({ name }) => name))
     return census
   }
 
@@ -89,8 +89,9 @@ export class Census {
     return this.sites.filter(({ release }) => !supports(release, 'nodeMaintenance')).map(({ name }) => name)
   }
   /** Waits a moment, and judges these groups again. */
-  async recount(groups: readonly string[]): Promise<void> {
-    await pause(SETTLE_MS, this.#signal)
+  async recount(groups: readonly string[], ms = SETTLE_MS): Promise<void> {
+    if (groups.length === 0) return
+    await pause(ms, this.#signal)
     await this.#count([...new Set(groups)])
   }
 
@@ -131,10 +132,13 @@ export class Census {
   async #olderInventory(node: string, names: readonly string[] | undefined): Promise<ListedReplica[]> {
     const queried = names === undefined || names.length > GROUPS_PER_QUERY ? [undefined] : names
     const specs = await this.#ask(node, registry => Promise.all(queried.map(group => registry.ask.seats(group))))
-    return (specs ?? []).flat().map(spec => {
-      const view = { epoch: -1, voters: spec.contacts ?? spec.founders, isWhole: true }
-      return { ...listed(spec, behaviorNameIn(this.#by, spec), view), last: Infinity }
-    })
+    return (specs ?? [])
+      .flat()
+      .map(spec => ({
+        ...listed(spec, behaviorNameIn(this.#by, spec), unknownView(spec)),
+        isWhole: true,
+        last: Infinity,
+      }))
   }
   async #ask<T>(node: string, query: (registry: Ref<NodeReplicas>) => Promise<T>): Promise<T | undefined> {
     if (this.silent.has(node)) return undefined

@@ -19,7 +19,7 @@ export interface GroupSafety {
   readonly name: string
   /** The most advanced replica. */
   readonly latest: ListedReplica
-  /** The last slot that any replica knows to be decided. */
+  /** The slot that a current replica has. */
   readonly decided: number
   readonly voters: readonly Voter[]
   /** The nodes with a replica that does not vote: it is joining, or has been replaced. */
@@ -40,7 +40,7 @@ export interface Evidence {
 
 export function judgeGroup(found: readonly FoundReplica[], { answered, capable, older, slot }: Evidence): GroupSafety {
   const latest = found.toSorted((a, b) => b.epoch - a.epoch || b.decided - a.decided)[0]!
-  const decided = Math.max(...found.map(replica => replica.decided))
+  const decided = slot ?? Math.max(...found.map(replica => replica.decided))
   const members = latest.epoch >= 0 ? latest.voters : likelyVoters(found, latest.voters)
   const voters = members.map((member): Voter => {
     const replica = found.find(one => one.member === member)
@@ -49,11 +49,12 @@ export function judgeGroup(found: readonly FoundReplica[], { answered, capable, 
     if (replica === undefined)
       return { member, node, state: !latest.isDurable && older.includes(node) ? 'current' : 'lost' }
     // a replica whose behavior has been taken out of the program will never catch up, and must not hold up deployments
-    const isCurrent = !capable.includes(node) || (replica.isWhole && replica.last >= (slot ?? decided))
+    const isCurrent = !capable.includes(node) || (replica.isWhole && replica.last >= decided)
     return { member, node, state: isCurrent ? 'current' : 'behind' }
   })
   const spares = found.filter(({ member }) => !members.includes(member)).map(({ node }) => node)
-  const isEmpty = latest.isDurable && found.every(({ last }) => last === 0) && !voters.some(isAbsent)
+  const isEmpty =
+    latest.isDurable && latest.epoch >= 0 && found.every(({ last }) => last === 0) && !voters.some(isAbsent)
   return { name: latest.group, latest, decided, voters, spares, capable, isEmpty }
 }
 /** If no replica has reported the voters: the members that exist, and as many of the `former` ones as are missing. */

@@ -36,6 +36,8 @@ export const NO_CENSUS: ReplicaHealth = {
 const INTERVAL_MS = { min: 5_000, perNode: 1_000, perGroup: 20 }
 /** During a repair, rounds are this many times more frequent. */
 const REPAIR_SPEEDUP = 10
+/** Once a node has caught up, it waits this long before it acts on a finding that load or a move could explain. */
+const CONFIRMATION_MS = 3_000
 const MAX_CONCURRENT_REPAIRS = 32
 /** After this time, a group that is not repaired yet makes room for the next. */
 const REPAIR_TIMEOUT_MS = 10_000
@@ -46,6 +48,11 @@ const REPAIR_TASK = 'repair the replicas of this node'
 /** Runs one round, and returns the ms until the next. */
 export async function monitorReplicas(ctx: Monitor, state: MonitorState): Promise<number> {
   const census = await Census.take(ctx, ctx.signal)
+  if (state.isCaughtUp)
+    await census.recount(
+      census.groups.filter(isUnsettled).map(({ name }) => name),
+      CONFIRMATION_MS,
+    )
   await recordFindings(census, localNode(ctx))
   report(ctx, state, census)
   if (await repairGroups(ctx, state, census)) {
@@ -65,6 +72,8 @@ export async function refreshHealth(by: By, { answered }: Census): Promise<void>
   await Promise.allSettled(answered.map(async node => (await findSleepingKeys(by, node))?.tell.repair()))
 }
 
+const isUnsettled = ({ voters, spares }: GroupSafety): boolean =>
+  spares.length > 0 || voters.some(({ state }) => state === 'behind')
 const isBehindOn = ({ voters }: GroupSafety, node: string): boolean =>
   voters.some(voter => voter.node === node && needsRepair(voter))
 
@@ -89,7 +98,7 @@ async function recordFindings({ groups, disks, silent }: Census, node: string): 
 
 function report(ctx: Monitor, state: MonitorState, { groups, disks, silent }: Census): void {
   const node = localNode(ctx)
-  const degraded = groups.filter(isUnderReplicated)
+  const degraded = groups.filter(isUnderReplicated).toSorted((a, b) => (a.name < b.name ? -1 : 1))
   const stopped = degraded.filter(lacksMajority)
   const behind = degraded.filter(group => isBehindOn(group, node))
   const hiding = hidingNodes(disks)

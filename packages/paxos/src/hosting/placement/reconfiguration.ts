@@ -20,7 +20,7 @@ export interface GroupView {
    * must grow back.
    */
   readonly growsOn?: readonly string[]
-  /** The members that were started for other voters. One that does not vote may know nobody to catch up from. */
+  /** The members, running or not, that were started for other voters. One that does not vote may know nobody to catch up from. */
   readonly outdated?: readonly string[]
 }
 /** A requested change: remove a member, add a member, or both. */
@@ -73,7 +73,7 @@ export function nextStep(view: GroupView, changes: readonly MemberChange[]): Rec
   if (change !== undefined) return stepTowards(change, voters, running)
   const expected = new Set([...voters, ...changes.map(({ joining }) => joining)])
   const spare = running.filter(member => !expected.has(member))
-  const leftover = spare.find(member => outdated.includes(member))
+  const leftover = outdated.find(member => !expected.has(member))
   if (leftover !== undefined) return { do: 'end', member: leftover }
   const leaving = voters.find(voter => lost.includes(voter))
   if (leaving === undefined && growsOn.length > 0) {

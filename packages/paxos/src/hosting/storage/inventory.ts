@@ -56,10 +56,10 @@ const viewsFromLogs = new WeakMap<ReplicaSpec, VoterView>()
 /** Runs in the node's replica registry. Without `groups`, it begins to list all. */
 export async function inventoryOf(
   by: Pick<Context, 'lookup'>,
-  registry: RegistryState,
+  state: RegistryState,
   groups?: readonly string[],
 ): Promise<Inventory> {
-  const { store, seats, running } = registry
+  const { store, seats, running } = state
   await store?.sync()
   const all = groups ?? [...new Set([...seats.keys(), ...running.keys()])]
   const replicas: ListedReplica[] = []
@@ -67,7 +67,7 @@ export async function inventoryOf(
     for (const spec of seats.get(group)?.values() ?? []) {
       const [log, registered] = [store!.outline(spec.member), running.get(group)?.get(spec.member)]
       const view = log && (registered?.view ?? storedView(store!, spec, log.last, registered === undefined))
-      if (view !== undefined) replicas.push(listed(spec, behaviorNameIn(by, spec), view, log))
+      replicas.push(listed(spec, behaviorNameIn(by, spec), view ?? unknownView(spec), log))
     }
     for (const { seat, behavior, view } of running.get(group)?.values() ?? [])
       if (!seat.isDurable && view !== undefined) replicas.push(listed(seat, behavior, view))
@@ -93,12 +93,17 @@ export function listed(
   }
 }
 
-/** Returns undefined if the log is lost. */
+/** The view of a replica whose log is not at hand. Any other replica's view takes precedence. */
+export function unknownView({ contacts, founders }: ReplicaSpec): VoterView {
+  return { epoch: -1, voters: contacts ?? founders, isWhole: false }
+}
+/** Returns undefined if the log is lost or in use. */
 function storedView(store: Store, spec: ReplicaSpec, last: number, isStopped: boolean): VoterView | undefined {
   const { slot = -1, at, epoch, voters = spec.founders } = storedWakeNote(store, spec.member) ?? {}
+  // a key that must start at once may still be growing, which only its log shows
   if (epoch !== undefined && slot >= last && at !== 0) return { epoch, voters, isWhole: true }
   // a replica that is starting may be writing its log, and registers its view in a moment
-  if (!isStopped) return { epoch: -1, voters: spec.contacts ?? voters, isWhole: false }
+  if (!isStopped) return undefined
   try {
     if (!viewsFromLogs.has(spec)) viewsFromLogs.set(spec, viewFromLog(store, spec))
     return viewsFromLogs.get(spec)

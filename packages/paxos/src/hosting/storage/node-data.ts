@@ -45,15 +45,15 @@ export interface NodeDataUpdate {
 
 /** Runs in the replica registry of `node`. Returns undefined if that has no store. */
 export async function updateNodeData(
-  registry: RegistryState,
+  state: RegistryState,
   node: string,
   { add, isRelayed, remove, isCompleteAbove = MAX_REPLICAS, flags }: NodeDataUpdate,
 ): Promise<NodeData | undefined> {
-  const { store, seats, recovery } = registry
+  const { store, seats, recovery } = state
   if (store === undefined) return undefined
-  registry.flags = { ...registry.flags, ...flags }
+  state.flags = { ...state.flags, ...flags }
   const specs = (): ReplicaSpec[] => [...seats.values()].flatMap(members => [...members.values()])
-  const before = (registry.dataNodes ??= readDataNodes(store, specs))
+  const before = (state.dataNodes ??= readDataNodes(store, specs))
   let list = remove === undefined ? unionOf([before, add ?? before]) : withoutNode(before, remove)
   if (seats.size > 0) list = withNode(list, node, Infinity)
   const isListed = list.nodes.includes(node)
@@ -62,7 +62,7 @@ export async function updateNodeData(
   if (isCompleteAbove === 0) store.trust(DATA_NODES_NAME)
   if (!isSameList(list, before) || lostUpTo !== (before.lostUpTo ?? 0) || isCompleteAbove === 0) {
     writeDataNodes(store, { ...list, lostUpTo })
-    registry.dataNodes = { ...list, lostUpTo }
+    state.dataNodes = { ...list, lostUpTo }
     await store.sync()
   }
   return {
@@ -70,7 +70,7 @@ export async function updateNodeData(
     hasReplicas: seats.size > 0,
     ...(recovery && { recovery }),
     ...(store.outline(DATA_NODES_NAME)?.isCopy && { isRestored: true }),
-    ...registry.flags,
+    ...state.flags,
     ...(lostUpTo > 0 && { lostUpTo, isCurrent: false }),
   }
 }
