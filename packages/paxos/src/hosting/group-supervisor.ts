@@ -356,6 +356,9 @@ async function supervise(ctx: SupervisorContext, kind: ReplicaKind, group: strin
     .filter(({ member, contacts }) => String(contacts) !== String(voters) && !foreign.includes(member))
     .map(({ member }) => member)
   const step = nextStep({ voters, running, lost, growsOn, outdated }, change === undefined ? [] : [change])
+  // a leader that is cut off may not know the latest voters
+  if (step?.do === 'end' && !isEpochConfirmed(status))
+    return isAdmitted ? scheduleCheck(ctx, BUSY_CHECK_INTERVAL_MS) : undefined
   if (!isSure || step !== undefined) {
     state.isRepairing = true
     state.unanswered = 0 // a repair takes several checks, and must not wait for the backoff between them
@@ -465,6 +468,11 @@ const ensureRegistry = (ctx: SupervisorContext, node: string): Promise<boolean> 
 function isComplete({ asked, silent, report: { voters, replicas } }: GroupStatus): boolean {
   const expected = voters.filter(voter => asked.includes(nodeOf(voter)))
   return silent.length === 0 && expected.every(voter => replicas.some(({ member }) => member === voter))
+}
+/** True if a majority of the leader's voters has reported those same voters. */
+function isEpochConfirmed({ report: { voters, replicas } }: GroupStatus): boolean {
+  const agreeing = replicas.filter(one => voters.includes(one.member) && String(one.voters) === String(voters))
+  return agreeing.length * 2 > voters.length
 }
 function lacksMajority({ asked, members, running, report: { voters } }: GroupStatus): boolean {
   const present = voters.filter(voter => asked.includes(nodeOf(voter)) || running.includes(voter))

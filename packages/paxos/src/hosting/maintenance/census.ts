@@ -132,13 +132,11 @@ export class Census {
   async #olderInventory(node: string, names: readonly string[] | undefined): Promise<ListedReplica[]> {
     const queried = names === undefined || names.length > GROUPS_PER_QUERY ? [undefined] : names
     const specs = await this.#ask(node, registry => Promise.all(queried.map(group => registry.ask.seats(group))))
-    return (specs ?? [])
-      .flat()
-      .map(spec => ({
-        ...listed(spec, behaviorNameIn(this.#by, spec), unknownView(spec)),
-        isWhole: true,
-        last: Infinity,
-      }))
+    return (specs ?? []).flat().map(spec => ({
+      ...listed(spec, behaviorNameIn(this.#by, spec), unknownView(spec)),
+      isWhole: true,
+      last: Infinity,
+    }))
   }
   async #ask<T>(node: string, query: (registry: Ref<NodeReplicas>) => Promise<T>): Promise<T | undefined> {
     if (this.silent.has(node)) return undefined
