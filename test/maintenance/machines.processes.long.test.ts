@@ -1,4 +1,5 @@
 // Follows docs/operate/machines.md on real processes, under load. It prints the times for docs/reference/limits.md.
+import assert from 'node:assert/strict'
 import { rmSync } from 'node:fs'
 import { join } from 'node:path'
 import { setTimeout as sleep } from 'node:timers/promises'
@@ -35,7 +36,7 @@ class Machines extends ProcessCluster {
     return this.get(node).ask([order, ...args])
   }
   async stop(node: string, disk: 'kept' | 'erased'): Promise<void> {
-    expect(await this.do(node, 'leave')).not.toHaveProperty('keepDisk')
+    assert.equal((await this.do(node, 'leave')).keepDisk, undefined)
     await this.kill(node)
     if (disk === 'erased') rmSync(this.dataDir(node), { recursive: true })
   }
@@ -59,11 +60,13 @@ class Machines extends ProcessCluster {
     await this.underLoad(caller, `restart ${node}, disk ${disk}`, async () => {
       await this.stop(node, disk)
       await this.start(node, release)
-      expect(await this.do(judge, 'canStop', caller)).toEqual({ ok: true, reasons: [] })
+      assert.deepEqual(await this.do(judge, 'canStop', caller), { ok: true, reasons: [] })
     })
   }
-  async expectAllWrites(node: string): Promise<void> {
-    expect(await this.do(node, 'viewAll', this.#views.length)).toEqual(this.#views.map(views => views + 1))
+  /** Writes to all keys once more, and returns those whose count differs from the acknowledged writes. */
+  async wrongKeys(node: string): Promise<number[]> {
+    const views = await this.do(node, 'viewAll', this.#views.length)
+    return [...this.#views.keys()].filter(key => views[key] !== this.#views[key]! + 1)
   }
 }
 
@@ -81,7 +84,7 @@ test('decommission replaces all three nodes, and no write is lost', LONG, async 
       await machines.stop(old, 'erased')
     })
   }
-  await machines.expectAllWrites('d')
+  expect(await machines.wrongKeys('d')).toEqual([])
   expect((await machines.do('f', 'health')).replicas).toMatchObject({
     groups: KEYS,
     underReplicated: 0,
@@ -98,7 +101,7 @@ test('canStop lets all three nodes get empty disks in turn, and no write is lost
     ['c', 'a'],
   ] as const)
     await machines.restart(node, next, 'erased')
-  await machines.expectAllWrites('a')
+  expect(await machines.wrongKeys('a')).toEqual([])
 })
 
 test('canStop guards an update from 0.6.0 and a rollback, with old and empty disks', LONG, async ({ skip }) => {
@@ -114,5 +117,5 @@ test('canStop guards an update from 0.6.0 and a rollback, with old and empty dis
   await machines.restart('b', 'c', 'kept', old, 'c')
   await machines.stop('c', 'kept')
   await machines.start('c', old)
-  await machines.expectAllWrites('c')
+  expect(await machines.wrongKeys('c')).toEqual([])
 })

@@ -5,7 +5,7 @@ import { replicas, replicated, type ReplicatedOptions } from '@troupe/paxos'
 import { sharded } from '@troupe/ring'
 import { expect, test, vi } from 'vitest'
 import { askStore, nodeReplicasOf, startStored } from '../../packages/paxos/test/fixtures/replica-internals.ts'
-import { copyDisk, restart, simulateWithDisks } from '../../packages/paxos/test/fixtures/simulated-disks.ts'
+import { copyDisk, restart, simulateWithDisks, startHosts } from '../../packages/paxos/test/fixtures/simulated-disks.ts'
 
 vi.mock(
   '../../packages/paxos/src/disk/open-store.ts',
@@ -68,201 +68,257 @@ class Scenario {
     return (await Promise.all(KEYS.map(key => registry.ask.running(`tally/${key}`)))).flat().length
   }
 }
-function scenario(title: string, run: (scenario: Scenario) => Promise<void>, options: ReplicatedOptions = {}): void {
-  test(title, { timeout: 120_000 }, () =>
-    simulateWithDisks(1, async cluster => {
-      const prepared = new Scenario(cluster, options)
-      await prepared.add('a')
-      await prepared.sleep(6_000)
-      await run(prepared)
-    }),
-  )
+function withKeys(run: (scenario: Scenario) => Promise<void>, options: ReplicatedOptions = {}): Promise<void> {
+  return simulateWithDisks(1, async cluster => {
+    const prepared = new Scenario(cluster, options)
+    await prepared.add('a')
+    await prepared.sleep(6_000)
+    await run(prepared)
+  })
 }
 
-scenario('health counts sleeping keys that lack a replica or a majority, and wakes none', async s => {
-  await s.kill('abc')
-  await s.start('ab')
-  await s.sleep(1_000)
-  expect(s.on('a').health().replicas).toMatchObject({
-    groups: 4,
-    underReplicated: 4,
-    withoutMajority: 0,
-    missingNodes: ['c'],
-    caughtUp: true,
-  })
-  expect(await s.on('a').canStop('b')).toEqual({
-    ok: false,
-    reasons: [expect.stringContaining('first bring back or decommission c')],
-  })
-  await s.kill('b')
-  expect(s.on('a').health().replicas).toMatchObject({ underReplicated: 4, withoutMajority: 4 })
-  expect(await s.awake('a')).toBe(0)
-})
+test('health counts sleeping keys that lack a replica or a majority, and wakes none', () =>
+  withKeys(async s => {
+    await s.kill('abc')
+    await s.start('ab')
+    await s.sleep(1_000)
+    expect(s.on('a').health().replicas).toMatchObject({
+      groups: 4,
+      underReplicated: 4,
+      withoutMajority: 0,
+      missingNodes: ['c'],
+      caughtUp: true,
+    })
+    expect(await s.on('a').canStop('b')).toEqual({
+      ok: false,
+      reasons: [expect.stringContaining('first restart or decommission c')],
+    })
+    await s.kill('b')
+    expect(s.on('a').health().replicas).toMatchObject({ underReplicated: 4, withoutMajority: 4 })
+    expect(await s.awake('a')).toBe(0)
+  }))
 
-scenario('an empty disk is repaired without a call, and until then canStop and caughtUp are false', async s => {
-  await s.kill('c')
-  await s.start('c', 'empty')
-  expect([s.on('c').health().replicas!.caughtUp, (await s.on('a').canStop('b')).ok]).toEqual([false, false])
-  await s.sleep(8_000)
-  expect([s.on('c').health().replicas!.caughtUp, (await s.on('a').canStop('b')).ok]).toEqual([true, true])
-  expect(s.log).toEqual([
-    'c info: repair started: copying 4 replicas to this node',
-    expect.stringContaining('c info: repair finished'),
-  ])
-  expect(await s.awake('c')).toBe(0)
-})
+test('an empty disk is repaired without a call, and until then canStop and caughtUp are false', () =>
+  withKeys(async s => {
+    await s.kill('c')
+    await s.start('c', 'empty')
+    expect([s.on('c').health().replicas!.caughtUp, (await s.on('a').canStop('b')).ok]).toEqual([false, false])
+    await s.sleep(8_000)
+    expect([s.on('c').health().replicas!.caughtUp, (await s.on('a').canStop('b')).ok]).toEqual([true, true])
+    expect(s.log).toEqual([
+      'c info: repair started: 4 replicas of this node must catch up',
+      expect.stringContaining('c info: repair finished'),
+    ])
+    expect(await s.awake('c')).toBe(0)
+  }))
 
-scenario('after a restore of all nodes, keys that nobody has called survive the loss of one', async s => {
-  const restorers = ['a', 'b', 'c'].map(copyDisk)
-  await s.kill('abc')
-  for (const restore of restorers) restore()
-  await s.start('abc')
-  expect(await s.add('a', ['new'])).toEqual([1])
-  await s.sleep(8_000)
-  await s.kill('c')
-  expect(await s.add('a', [...KEYS, 'newer'])).toEqual([2, 2, 2, 2, 1])
-})
+test('after a restore of all nodes, keys that nobody has called survive the loss of one', () =>
+  withKeys(async s => {
+    const restorers = ['a', 'b', 'c'].map(node => copyDisk(node))
+    await s.kill('abc')
+    for (const restore of restorers) restore()
+    await s.start('abc')
+    expect(await s.add('a', ['new'])).toEqual([1])
+    await s.sleep(8_000)
+    await s.kill('c')
+    expect(await s.add('a', [...KEYS, 'newer'])).toEqual([2, 2, 2, 2, 1])
+  }))
 
-scenario('leave waits for a node that copies from it, so all disks can be emptied in turn', async s => {
-  for (const node of 'abc') {
-    expect(await s.cluster.leave(node)).not.toHaveProperty('keepDisk')
-    await s.start(node, 'empty')
-  }
-  expect(await s.add('a')).toEqual([2, 2, 2, 2])
-})
+test('leave waits for a node that copies from it, so all disks can be emptied in turn', () =>
+  withKeys(async s => {
+    for (const node of 'abc') {
+      expect(await s.cluster.leave(node)).not.toHaveProperty('keepDisk')
+      await s.start(node, 'empty')
+    }
+    expect(await s.add('a')).toEqual([2, 2, 2, 2])
+  }))
 
-scenario('leave says to keep the disk if the copies do not end by its deadline', async s => {
-  await s.kill('c')
-  await s.start('c', 'empty')
-  s.cluster.block('c', 1)
-  const { keepDisk } = await s.cluster.leave('b', { deadline: 3_000 })
-  expect(keepDisk).toMatch(/^keep the disk of b.* on c have not/)
-  expect(s.log).toContain(`b error: ${keepDisk}`)
-})
+test('leave says to keep the disk if the copies do not end by its deadline', () =>
+  withKeys(async s => {
+    await s.kill('c')
+    await s.start('c', 'empty')
+    s.cluster.block('c', 1)
+    const { keepDisk } = await s.cluster.leave('b', { deadline: 3_000 })
+    expect(keepDisk).toMatch(/^keep the disk of b.* on c have not/)
+    expect(s.log).toContain(`b error: ${keepDisk}`)
+  }))
 
 for (const waves of [['abc'], ['a', 'b', 'c']])
-  scenario(`a healthy cluster leaves quickly and logs nothing, in the order ${waves.join()}`, async s => {
-    await s.add('a')
-    for (const wave of waves) {
-      const start = s.on('c').now()
-      await Promise.all(wave.split('').map(node => s.cluster.leave(node)))
-      expect(s.on('c').now() - start).toBeLessThan(1_000)
-    }
-    expect(s.log).toEqual([])
-  })
+  test(`a healthy cluster leaves quickly and logs nothing, in the order ${waves.join()}`, () =>
+    withKeys(async s => {
+      await s.add('a')
+      for (const wave of waves) {
+        const start = s.on('c').now()
+        await Promise.all(wave.split('').map(node => s.cluster.leave(node)))
+        expect(s.on('c').now() - start).toBeLessThan(1_000)
+      }
+      expect(s.log).toEqual([])
+    }))
 
-scenario('decommission refuses if too few nodes remain, and the node still gets new keys', async s => {
-  await expect(s.on('a').decommission('c')).rejects.toThrow('too few nodes remain for 4 groups')
-  await s.add('a', ['new'])
-  expect(await s.stored('abc')).toEqual([5, 5, 5])
-})
+test('decommission refuses if too few nodes remain, and the node still gets new keys', () =>
+  withKeys(async s => {
+    await expect(s.on('a').decommission('c')).rejects.toThrow('too few nodes remain for 4 groups')
+    await s.add('a', ['new'])
+    expect(await s.stored('abc')).toEqual([5, 5, 5])
+  }))
 
 for (const state of ['running', 'drained', 'gone'])
-  scenario(`decommission empties and forgets a node that is ${state}, and its keys sleep again`, async s => {
+  test(`decommission empties and forgets a node that is ${state}, and its keys sleep again`, () =>
+    withKeys(async s => {
+      await s.start('d')
+      const inMemory = await s.on('b').spawn(replicated(tally, { durable: false }))
+      await inMemory.ask.add()
+      if (state === 'drained') await s.on('a').drain()
+      if (state === 'gone') await s.kill('a')
+      const progress: ReplicaProgress[] = []
+      expect(await s.on('b').decommission('a', { onProgress: step => progress.push(step) })).toEqual({ moved: 5 })
+      expect([progress[0], progress.at(-1)]).toEqual([
+        { moved: 0, remaining: 5 },
+        { moved: 5, remaining: 0 },
+      ])
+      await s.add('b', ['new'])
+      await s.sleep(8_000)
+      expect([await s.stored('bcd'), await s.awake('d')]).toEqual([[5, 5, 5], 0])
+      await s.kill(state === 'gone' ? 'c' : 'ac')
+      expect(s.on('d').health().replicas).toMatchObject({ missingNodes: ['c'], withoutMajority: 0 })
+      expect([...(await s.add('d')), await inMemory.ask.add()]).toEqual([2, 2, 2, 2, 2])
+    }))
+
+test('a node that returns after its decommission deletes its old replicas', () =>
+  withKeys(async s => {
     await s.start('d')
-    const inMemory = await s.on('b').spawn(replicated(tally, { durable: false }))
-    await inMemory.ask.add()
-    if (state === 'drained') await s.on('a').drain()
-    if (state === 'gone') await s.kill('a')
-    const progress: ReplicaProgress[] = []
-    expect(await s.on('b').decommission('a', { onProgress: step => progress.push(step) })).toEqual({ moved: 5 })
-    expect([progress[0], progress.at(-1)]).toEqual([
-      { moved: 0, remaining: 5 },
-      { moved: 5, remaining: 0 },
-    ])
-    await s.add('b', ['new'])
+    await s.kill('c')
+    await s.on('a').decommission('c')
+    await s.start('c')
     await s.sleep(8_000)
-    expect([await s.stored('bcd'), await s.awake('d')]).toEqual([[5, 5, 5], 0])
-    await s.kill(state === 'gone' ? 'c' : 'ac')
-    expect(s.on('d').health().replicas).toMatchObject({ missingNodes: ['c'], withoutMajority: 0 })
-    expect([...(await s.add('d')), await inMemory.ask.add()]).toEqual([2, 2, 2, 2, 2])
-  })
-
-scenario('a node that returns after its decommission deletes its old replicas', async s => {
-  await s.start('d')
-  await s.kill('c')
-  await s.on('a').decommission('c')
-  await s.start('c')
-  await s.sleep(8_000)
-  expect([await s.stored('abcd'), await s.add('c')]).toEqual([
-    [4, 4, 0, 4],
-    [2, 2, 2, 2],
-  ])
-})
-
-scenario('a late start of a removed replica leaves nothing on its disk', async s => {
-  const [spec] = await (await nodeReplicasOf(s.on('c'))).ask.seats(undefined)
-  await s.start('d')
-  await s.on('a').decommission('c')
-  await expect(startStored(s.on('c'), spec!)).rejects.toThrow('must not vote')
-  expect(await s.stored('c')).toEqual([0])
-})
-
-scenario('two nodes can be decommissioned at once', async s => {
-  await s.start('de')
-  await Promise.all([s.on('d').decommission('a'), s.on('e').decommission('b')])
-  await s.sleep(2_000)
-  expect([await s.stored('abcde'), await s.add('c')]).toEqual([
-    [0, 0, 4, 4, 4],
-    [2, 2, 2, 2],
-  ])
-})
-
-scenario(
-  'decommission keeps to the option nodes, as last deployed',
-  async s => {
-    await s.start('de')
-    await expect(s.on('d').decommission('c')).rejects.toThrow('the option nodes, which lists a, b, c')
-    s.options = { nodes: ['a', 'b', 'e'] }
-    await s.open('d')
-    await s.on('d').decommission('c')
-    expect(await s.stored('cde')).toEqual([0, 0, 4])
-  },
-  { nodes: ['a', 'b', 'c'] },
-)
-
-scenario('added nodes get replicas only through rebalanceReplicas', async s => {
-  await s.start('def')
-  await s.sleep(20_000)
-  expect(await s.stored('abcdef')).toEqual([4, 4, 4, 0, 0, 0])
-  await s.on('d').rebalanceReplicas()
-  await s.sleep(2_000)
-  expect([await s.stored('abcdef'), await s.on('a').rebalanceReplicas()]).toEqual([[2, 2, 2, 2, 2, 2], { moved: 0 }])
-})
-
-scenario('a cluster that has dropped nodes under 0.6.0 opens its keys, and creates plain groups', async s => {
-  const add = { nodes: ['x', 'y', 'z'], founders: [], majorities: [] }
-  await askStore(await nodeReplicasOf(s.on('a')), { for: 'data nodes', add })
-  await s.kill('abc')
-  await s.start('abc')
-  expect([await (await s.on('b').spawn(replicated(tally))).ask.add(), await s.add('a')]).toEqual([1, [2, 2, 2, 2]])
-  await expect(s.add('a', ['new'])).rejects.toThrow('not up (x, y, z)')
-})
-
-scenario('keys whose disks are all lost are refused until acceptLoss', async s => {
-  await s.start('d')
-  await s.kill('abc')
-  await s.start('abc', 'empty')
-  await s.sleep(2_000)
-  await expect(s.add('d')).rejects.toThrow('the former disks of a, b, c')
-  expect(s.on('d').health().replicas!.uncountedOn).toEqual(['a', 'b', 'c'])
-  for (const node of 'abc') await s.on('d').acceptLoss(node)
-  expect(await s.add('d')).toEqual([1, 1, 1, 1])
-})
-
-scenario(
-  'decommission moves a single replica, but does not forget a gone node that may have had one',
-  async s => {
-    const { voters } = await replicas((await s.open('b')).at('k0')).inspect()
-    expect([voters, (await s.on('b').canStop('a')).ok]).toEqual([[expect.stringMatching(/^a!/)], false])
-    await s.on('b').decommission('a')
-    expect([await s.stored('abc'), await s.add('b')]).toEqual([
-      [0, 2, 2],
+    expect([await s.stored('abcd'), await s.add('c')]).toEqual([
+      [4, 4, 0, 4],
       [2, 2, 2, 2],
     ])
+  }))
+
+test('a late start of a removed replica leaves nothing on its disk', () =>
+  withKeys(async s => {
+    const [spec] = await (await nodeReplicasOf(s.on('c'))).ask.seats(undefined)
+    await s.start('d')
+    await s.on('a').decommission('c')
+    await expect(startStored(s.on('c'), spec!)).rejects.toThrow('must not vote')
+    expect(await s.stored('c')).toEqual([0])
+  }))
+
+test('keys answer at once while two decommissioned nodes return with their old disks', () =>
+  withKeys(async s => {
+    await s.start('de')
+    for (const node of 'bc') {
+      await s.kill(node)
+      await s.on('a').decommission(node)
+    }
+    await s.sleep(8_000)
+    await s.start('bc')
+    for (const [at, key] of KEYS.entries()) {
+      const start = s.on('a').now()
+      expect(await s.add('bdca'[at]!, [key])).toEqual([2])
+      expect(s.on('a').now() - start).toBeLessThan(1_500)
+    }
+  }))
+
+test('a node takes replicas again if the node that was decommissioning it is killed', () =>
+  withKeys(async s => {
+    await s.start('de')
+    await new Promise(
+      resolve =>
+        void s
+          .on('e')
+          .decommission('c', { onProgress: resolve })
+          .catch(() => {}),
+    )
+    await s.sleep(300)
+    await s.kill('e')
+    await s.start('e')
+    for (const node of 'de') await s.on('a').decommission(node)
+    expect(await s.stored('abc')).toEqual([4, 4, 4])
+  }))
+
+test("canStop does not count the replicas in another node's folder, and the log names that node", () =>
+  withKeys(async s => {
     await s.kill('c')
-    await expect(s.on('b').decommission('c')).rejects.toThrow('accept-loss')
-    expect([await s.on('b').acceptLoss('c'), await s.add('b', ['new'])]).toEqual([true, [1]])
-  },
-  { replicas: 1 },
-)
+    copyDisk('c', 'd')()
+    const d = await s.cluster.join('d')
+    d.on('log', ({ text }) => s.log.push(text))
+    await startHosts(d)
+    expect((await s.on('a').canStop('b')).reasons).toEqual([expect.stringContaining('first restart or decommission c')])
+    expect(s.log).toContainEqual(expect.stringContaining('start it under the name c'))
+  }))
+
+test('two nodes can be decommissioned at once', () =>
+  withKeys(async s => {
+    await s.start('de')
+    await Promise.all([s.on('d').decommission('a'), s.on('e').decommission('b')])
+    await s.sleep(2_000)
+    expect([await s.stored('abcde'), await s.add('c')]).toEqual([
+      [0, 0, 4, 4, 4],
+      [2, 2, 2, 2],
+    ])
+  }))
+
+test('decommission keeps to the option nodes, as last deployed', () =>
+  withKeys(
+    async s => {
+      await s.start('de')
+      await expect(s.on('d').decommission('c')).rejects.toThrow('the option nodes, which lists a, b, c')
+      s.options = { nodes: ['a', 'b', 'e'] }
+      await s.open('d')
+      await s.on('d').decommission('c')
+      expect(await s.stored('cde')).toEqual([0, 0, 4])
+    },
+    { nodes: ['a', 'b', 'c'] },
+  ))
+
+test('added nodes get replicas only through rebalanceReplicas', () =>
+  withKeys(async s => {
+    await s.start('def')
+    await s.sleep(20_000)
+    expect(await s.stored('abcdef')).toEqual([4, 4, 4, 0, 0, 0])
+    await s.on('d').rebalanceReplicas()
+    await s.sleep(2_000)
+    expect([await s.stored('abcdef'), await s.on('a').rebalanceReplicas()]).toEqual([[2, 2, 2, 2, 2, 2], { moved: 0 }])
+  }))
+
+test('a cluster that has dropped nodes under 0.6.0 opens its keys, and creates plain groups', () =>
+  withKeys(async s => {
+    const add = { nodes: ['x', 'y', 'z'], founders: [], majorities: [] }
+    await askStore(await nodeReplicasOf(s.on('a')), { for: 'data nodes', add })
+    await s.kill('abc')
+    await s.start('abc')
+    expect([await (await s.on('b').spawn(replicated(tally))).ask.add(), await s.add('a')]).toEqual([1, [2, 2, 2, 2]])
+    await expect(s.add('a', ['new'])).rejects.toThrow('not up (x, y, z)')
+  }))
+
+test('keys whose disks are all lost are refused until acceptLoss', () =>
+  withKeys(async s => {
+    await s.start('d')
+    await s.kill('abc')
+    await s.start('abc', 'empty')
+    await s.sleep(2_000)
+    await expect(s.add('d')).rejects.toThrow('the former disks of a, b, c')
+    expect(s.on('d').health().replicas!.uncountedOn).toEqual(['a', 'b', 'c'])
+    for (const node of 'abc') await s.on('d').acceptLoss(node)
+    expect(await s.add('d')).toEqual([1, 1, 1, 1])
+  }))
+
+test('decommission moves a single replica, but does not forget a gone node that may have had one', () =>
+  withKeys(
+    async s => {
+      const { voters } = await replicas((await s.open('b')).at('k0')).inspect()
+      expect([voters, (await s.on('b').canStop('a')).ok]).toEqual([[expect.stringMatching(/^a!/)], false])
+      await s.on('b').decommission('a')
+      expect([await s.stored('abc'), await s.add('b')]).toEqual([
+        [0, 2, 2],
+        [2, 2, 2, 2],
+      ])
+      await s.kill('c')
+      await expect(s.on('b').decommission('c')).rejects.toThrow('accept-loss')
+      expect([await s.on('b').acceptLoss('c'), await s.add('b', ['new'])]).toEqual([true, [1]])
+    },
+    { replicas: 1 },
+  ))

@@ -6,7 +6,14 @@ export { supportsAt, unsealReceived } from './hosting/large-values.ts'
 export { ownCodec } from './core/values/sendable.ts'
 export { foldersIn } from './disk/folders-in.ts'
 export { type LockHolder, lockHolderOf } from './hosting/detached.ts'
-export { isDrained, isStoppingAll, nodesWithCode, plannedNodes, zoneOfNode } from './hosting/nodes/node-facts.ts'
+export {
+  isDrained,
+  isMember,
+  isStoppingAll,
+  nodesWithCode,
+  plannedNodes,
+  zoneOfNode,
+} from './hosting/nodes/node-facts.ts'
 export { behaviorOfProxy, chooseDrainTarget, sitesWithCode } from './hosting/routing/routing.ts'
 export {
   cachedLookup,

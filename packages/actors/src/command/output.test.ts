@@ -9,8 +9,8 @@ import { Output, type Terminal } from './output.ts'
 import { keys, messages, readers, runs } from './store-views.ts'
 import { top } from './top.ts'
 
-const LISTS = 'problems nodes behaviors actors groups locks keys messages counts runs readers'.split(' ')
-const EMPTY_VIEW = { at: 0, total: 0, next: null, ...Object.fromEntries(LISTS.map(list => [list, []])) }
+const LISTS = 'problems nodes behaviors actors groups locks keys messages counts runs readers shardedGroups'.split(' ')
+const EMPTY_VIEW = { at: 0, total: 0, next: null, safety: null, ...Object.fromEntries(LISTS.map(list => [list, []])) }
 const STORE_IS_DOWN: Unanswered = { node: 'a', thread: 1, why: 'failed', detail: 'the store: it is down' }
 
 async function ended(command: Command, args: string[], unanswered: Unanswered[]): Promise<object> {

@@ -37,13 +37,18 @@ function scopeOf(call: Invocation): Partial<KeyTarget> {
 }
 
 /** Throws if the store knows no such group, so that a typo does not pass for an empty list. */
-async function checkGroup(call: Invocation, group: string | undefined): Promise<void> {
+async function checkGroup(
+  call: Invocation,
+  group: string | undefined,
+  replicated: readonly string[] = [],
+): Promise<void> {
   if (group === undefined) return
   const { groups, unanswered } = await call.inspector().view('stored')
   const names = groups.map(row => row.group)
   if (names.includes(group) || unanswered.length > 0) return
   const others = names.length === 0 ? '' : `; it has ${names.join(', ')}`
-  throw new CommandError(EXIT.failed, `the store has nothing of '${group}'${others}`)
+  const hint = replicated.length === 0 ? '' : `. The replicated groups are '${replicated.join("', '")}'`
+  throw new CommandError(EXIT.failed, `the store has nothing of '${group}'${others}${hint}`)
 }
 
 /** Shows a list, and says if its search may have missed keys. */
@@ -76,9 +81,10 @@ export const keys: Command = {
       })
     }
     const page = { group, ...pageQuery(call) }
-    if ((await replicasOf(call)).shardedGroups.includes(group)) return await showReplicatedKeys(call, page)
+    const { shardedGroups } = await replicasOf(call)
+    if (shardedGroups.includes(group)) return await showReplicatedKeys(call, page)
     const view = await call.inspector().view('keys', { ...page, ...filterOf(call) })
-    if (view.keys.length === 0) await checkGroup(call, group)
+    if (view.keys.length === 0) await checkGroup(call, group, shardedGroups)
     return showList(call, view, screen => {
       screen.table(
         view.keys,

@@ -31,6 +31,6 @@ export async function followMove(
   const message =
     from === null
       ? `The replicas are balanced: ${haveMoved}.`
-      : `Node ${from} is decommissioned: ${haveMoved}. Stop it, and delete its data folder.`
+      : `Node ${from} is decommissioned: ${haveMoved}. Stop it if it runs, and delete its data folder.`
   return { message, move }
 }

@@ -98,13 +98,12 @@ export function problemsOf({
   const floods = troubles.filter(({ stuck }) => (stuck?.count ?? 0) > MAX_PROBLEMS_OF_KIND)
   const isListed = ({ group, kind }: UnlistedRuns): boolean =>
     kind === 'failed' && troubles.some(one => one.group === group && (one.errors ?? one.refused))
-  const ofCluster = [
-    ...nodes.nodes.filter(({ id }) => !longDown.has(id)).flatMap(node => [...ofNode(node, nodes)]),
-    ...groups.flatMap(group => ofGroup(group) ?? []),
-  ]
+  const ofNodes = nodes.nodes.filter(({ id }) => !longDown.has(id)).flatMap(node => [...ofNode(node, nodes)])
+  const ofGroups = groups.flatMap(group => ofGroup(group) ?? [])
   const all = [
-    ...ofCluster,
-    ...(safety === null ? [] : ofReplicas(safety, ofCluster)),
+    ...ofNodes,
+    ...(safety === null ? [] : ofReplicas(safety, [...ofNodes, ...ofGroups], nodes)),
+    ...ofGroups,
     ...distinct.flatMap(actor => [...ofActor(actor, distinct, behaviors)]),
     ...locks.flatMap(lock => ofLock(lock) ?? []),
     ...floods.map(({ group, stuck }) => ofRuns('stuck-run', group, stuck!)),
@@ -201,7 +200,7 @@ function ofGroup({ group, leader, durable, replicas }: GroupRow): Problem | unde
     return error('sick-group', `${name} has no leader`, subject, advice)
   }
   if (silent.length > 0) {
-    const advice = `If ${where} will come back, wait. Otherwise replace that replica with one on another node.`
+    const advice = `If ${where} will come back, wait. Otherwise decommission it, or replace that replica.`
     return warning('sick-group', `${name} has no answer from its replica on ${where}`, subject, advice)
   }
   if (lagging === undefined) return undefined
@@ -210,8 +209,12 @@ function ofGroup({ group, leader, durable, replicas }: GroupRow): Problem | unde
 }
 
 /** Reports the count of all groups, sleeping ones too. It leaves out what the `known` problems say of the same subjects. */
-function* ofReplicas(safety: ReplicaSafety, known: readonly Problem[]): Iterable<Problem> {
-  const { groups, underReplicated, withoutMajority, examples, missingNodes, uncountedOn } = safety
+function* ofReplicas(safety: ReplicaSafety, known: readonly Problem[], { nodes }: NodesView): Iterable<Problem> {
+  const { groups, underReplicated, withoutMajority, examples, uncountedOn } = safety
+  // A node that is up was only slow to answer the last count, and must not be decommissioned for that.
+  const missingNodes = safety.missingNodes.filter(
+    name => !nodes.some(({ node, state }) => node === name && state === 'up'),
+  )
   const allGroups: Subject = { kind: 'group', group: '' }
   const sick = known.flatMap(({ subject }) => (subject.kind === 'group' ? subject.group : []))
   const silent = known.flatMap(({ kind, subject }) =>

@@ -108,6 +108,7 @@ export const nodeReplicas = behavior(import.meta, {
     const { running, isCopyTold } = ctx.state
     ctx.state = { ...ctx.state, ...stateOf(store, folder), running, isCopyTold, ...(recovery && { recovery }) }
     warnOfDamage(ctx, store)
+    reportForeignReplicas(ctx)
     startMonitor(ctx).catch(() => {}) // it runs already, or the system is closing
   },
   async stopping(ctx) {
@@ -238,6 +239,18 @@ export function stateOf(store: Store | undefined, folder = ''): RegistryState {
   return { running: new Map(), seats, store, folder, isCopyTold: false }
 }
 
+function reportForeignReplicas(ctx: ReplicasContext): void {
+  const local = localNode(ctx)
+  const owner = ctx.state.seats
+    .values()
+    .flatMap(members => members.keys())
+    .map(nodeOf)
+    .find(name => name !== local)
+  if (owner === undefined) return
+  ctx.log.error(
+    `${ctx.state.folder} has replicas of node ${owner}, which cannot run on node ${local}: start it under the name ${owner}, or give ${local} an empty folder`,
+  )
+}
 async function startMonitor(ctx: ReplicasContext): Promise<void> {
   const options = { name: localNode(ctx), on: thread(environmentOf(ctx).thread), pinned: true }
   // found by name, as its module imports this one

@@ -18,6 +18,7 @@ import {
 } from '@troupe/actors/hosting'
 import { inBackground } from './admission.ts'
 import { startStored } from './group-status.ts'
+import { ignoreNodeFailure } from './maintenance/census.ts'
 import { monitorReplicas, type MonitorState } from './maintenance/monitor.ts'
 import { localNode, nodeReplicasOf, SLEEPING_KEYS_NAME, STARTER_NAME } from './node-replicas.ts'
 import { askStore } from './storage/store-queries.ts'
@@ -55,9 +56,9 @@ const sleepingKeys = behavior(import.meta, {
     /** Stops a key's replica on this node. Returns false if the key has got work at the last moment. */
     async sleep(ctx, group: string, idle: number | undefined): Promise<boolean> {
       scheduleWake(ctx, group, RETRY_DELAY_MS) // in case one of the next steps fails
-      const registry = await nodeReplicasOf(ctx)
-      for (const { ref } of await registry.ask.running(group)) await ref.stop()
-      const ms = (await askStore(registry, { for: 'sleep', group, idle })) - ctx.now() - WAKE_AHEAD_MS
+      const wakeAt = await stopReplica(ctx, group, idle).catch(ignoreNodeFailure)
+      if (wakeAt === undefined) return false
+      const ms = wakeAt - ctx.now() - WAKE_AHEAD_MS
       scheduleWake(ctx, group, Math.max(0, ms))
       return ms > 0
     },
@@ -90,6 +91,12 @@ export function sleepingKeysOf(by: Pick<Context, 'lookup'>, name = localNode(by)
   )
 }
 
+/** Returns when the replica must start again, in ms since 1970. */
+async function stopReplica(ctx: SleepContext, group: string, idle: number | undefined): Promise<number> {
+  const registry = await nodeReplicasOf(ctx)
+  for (const { ref } of await registry.ask.running(group)) await ref.stop()
+  return await askStore(registry, { for: 'sleep', group, idle })
+}
 function scheduleWake(ctx: SleepContext, group: string, ms: number): void {
   const { timers } = ctx.state
   ctx.cancel(timers.get(group))

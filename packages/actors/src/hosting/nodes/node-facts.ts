@@ -32,3 +32,8 @@ export function isStoppingAll(by: Sends): boolean {
 export function plannedNodes(by: Sends): number {
   return receiver(by).core.platform.node?.plannedNodes ?? 1
 }
+/** True while the node with this id is a member, whether or not it hosts actors. */
+export function isMember(by: Sends, id: string): boolean {
+  const { nodes, threadIds } = receiver(by).core
+  return id === threadIds.self || nodes.others.some(node => node.id === id)
+}

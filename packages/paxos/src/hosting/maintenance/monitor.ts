@@ -119,9 +119,9 @@ function report(ctx: Monitor, state: MonitorState, { groups, disks, silent }: Ce
   if (!silent.has(node)) logRepair(ctx, state, behind)
 }
 function logRepair(ctx: Monitor, state: MonitorState, behind: readonly GroupSafety[]): void {
-  if (state.repair === undefined && !behind.every(lacksMajority)) {
+  if (state.repair === undefined && behind.some(group => group.voters.length > 1 && !lacksMajority(group))) {
     state.repair = { startedAt: clock(ctx) }
-    ctx.log.info(`repair started: copying ${countOf(behind.length, 'replica')} to this node`)
+    ctx.log.info(`repair started: ${countOf(behind.length, 'replica')} of this node must catch up`)
   } else if (state.repair !== undefined && behind.length === 0) {
     const seconds = ((clock(ctx) - state.repair.startedAt) / 1_000).toFixed(1)
     state.repair = undefined

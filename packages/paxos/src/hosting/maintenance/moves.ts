@@ -5,7 +5,7 @@
 // - All progress is in the groups' own logs, so any node can continue after an interruption.
 // - A node is forgotten only once no group has a voter on it, and no group can be hidden on its disk.
 import { TroupeError } from '@troupe/actors'
-import { clock } from '@troupe/actors/hosting'
+import { clock, sites } from '@troupe/actors/hosting'
 import { isDrained, type ReplicaMoveOptions, zoneOfNode } from '@troupe/actors/internal'
 import { GroupRefused } from '../group-errors.ts'
 import { CHANGE_DEADLINE_MS } from '../inspection.ts'
@@ -77,8 +77,8 @@ class Mover {
   }
 }
 
-function topologyOf(by: By, { sites, silent, disks: { answers } }: Census): Topology {
-  const up = sites.filter(({ name, state, self }) => state === 'up' && !silent.has(name) && !(self && isDrained(by)))
+function topologyOf(by: By, { sites: all, silent, disks: { answers } }: Census): Topology {
+  const up = all.filter(({ name, state, self }) => state === 'up' && !silent.has(name) && !(self && isDrained(by)))
   return {
     targets: up
       .filter(({ name }) => !answers.get(name)?.isDecommissioned)
@@ -96,8 +96,11 @@ function movesFrom(by: By, census: Census, node: string): Move[] {
   const { moves, stranded } = planDecommission(census.groups, topology, node)
   if (stranded.length === 0) return moves
   if (census.silent.size > 0) return []
+  const closed = census.answered.filter(name => name !== node && !topology.targets.some(target => target.name === name))
+  const hint =
+    closed.length > 0 ? `. Drained or decommissioned nodes (${closed.join(', ')}) take none until they restart` : ''
   throw new GroupRefused(
-    `decommission ${node}: too few nodes remain for ${describeGroups(stranded)}. ${remedyFor(stranded[0]!, topology)}`,
+    `decommission ${node}: too few nodes remain for ${describeGroups(stranded)}. ${remedyFor(stranded[0]!, topology)}${hint}`,
   )
 }
 function remedyFor(group: GroupSafety, topology: Topology): string {
@@ -126,7 +129,7 @@ export async function decommission(by: By, node: string, options: ReplicaMoveOpt
       // a group may just be choosing the node, so another census must follow the mark
       const isOpen = disks.answers.has(node) && disks.answers.get(node)!.isDecommissioned !== true
       isMarked ||= isOpen
-      if (isOpen) await disks.update(node, { flags: { isDecommissioned: true } })
+      if (isOpen) await disks.update(node, { flags: { decommissionedBy: sites(by)[0]!.id } })
       const obstacle = silenceOf(census) ?? unfinishedMoves(groups, node)
       if (!isOpen && obstacle === undefined && moves.length === 0) {
         await forgetEmptyNode(by, census, node)
@@ -139,7 +142,7 @@ export async function decommission(by: By, node: string, options: ReplicaMoveOpt
   } catch (error) {
     // the cluster may need the node for new groups
     if (isMarked)
-      await within(ROUND_PAUSE_MS, updateNode(by, node, { flags: { isDecommissioned: false } })).catch(() => {})
+      await within(ROUND_PAUSE_MS, updateNode(by, node, { flags: { decommissionedBy: undefined } })).catch(() => {})
     throw error
   }
 }
@@ -159,6 +162,8 @@ async function forgetEmptyNode(by: By, census: Census, node: string): Promise<vo
     const text = `all known replicas have moved, but other groups may be on ${describeHolders(disks, [...hiding.keys()])}`
     throw new GroupRefused(`decommission ${node}: ${text}`, false, 'unknown')
   }
+  const site = census.sites.find(({ name }) => name === node)
+  if (site !== undefined) await disks.update(node, { flags: { decommissionedBy: site.id } })
   if (disks.list.nodes.length > 0) await disks.publish(withoutNode(disks.list, node))
   await refreshHealth(by, census)
 }

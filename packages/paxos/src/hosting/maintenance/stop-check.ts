@@ -41,7 +41,7 @@ function causeOf(group: GroupSafety, node: string, leaving: readonly string[]): 
   const away = nodesOf(voter => voter.state === 'absent' || leaving.includes(voter.node))
   if (others.length < group.latest.quorum)
     return `other nodes have ${countOf(others.length, 'replica')}. Decommission ${node}, or accept the pause and keep its disk`
-  if (away !== '') return `first bring back or decommission ${away}`
+  if (away !== '') return `first restart or decommission ${away}`
   if (lacksMajority(group))
     return `the replicas on ${nodesOf(needsRepair)} are lost. Start those nodes with their former disks, or recover`
   return `wait until the replicas on ${nodesOf(needsRepair)} have caught up`

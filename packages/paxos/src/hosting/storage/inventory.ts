@@ -4,11 +4,11 @@
 // - No replica is started or asked. Running replicas register their voters, and the store's index has the rest.
 // - The log of a stopped replica is read only if its wake note does not have the voters, and then once.
 import type { Context } from '@troupe/actors'
-import { type Sealed, StoreError } from '@troupe/actors/hosting'
+import { environmentOf, type Sealed, StoreError } from '@troupe/actors/hosting'
 import type { Store } from '../../disk/store.ts'
 import { quorumsOf } from '../../quorum.ts'
 import type { RegistryState } from '../node-replicas.ts'
-import { quorumSizesFor, type ReplicaSpec } from '../replica-spec.ts'
+import { nodeOf, quorumSizesFor, type ReplicaSpec } from '../replica-spec.ts'
 import { membersAt } from './recovery.ts'
 import { behaviorNameIn } from './stored-values.ts'
 import { storedWakeNote } from './wake-notes.ts'
@@ -60,11 +60,13 @@ export async function inventoryOf(
   groups?: readonly string[],
 ): Promise<Inventory> {
   const { store, seats, running } = state
+  const { node } = environmentOf(by)
   await store?.sync()
   const all = groups ?? [...new Set([...seats.keys(), ...running.keys()])]
   const replicas: ListedReplica[] = []
   for (const group of all.slice(0, GROUPS_PER_QUERY)) {
     for (const spec of seats.get(group)?.values() ?? []) {
+      if (nodeOf(spec.member) !== node) continue // the folder was another node's, whose replicas cannot run here
       const [log, registered] = [store!.outline(spec.member), running.get(group)?.get(spec.member)]
       const view = log && (registered?.view ?? storedView(store!, spec, log.last, registered === undefined))
       replicas.push(listed(spec, behaviorNameIn(by, spec), view ?? unknownView(spec), log))

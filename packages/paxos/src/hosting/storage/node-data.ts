@@ -5,7 +5,8 @@
 //   a disk, or was down when a group chose it.
 // - That doubt is stored in one record with the list, so a restart cannot lose it.
 // - A node that has replicas lists itself, whatever the others have concluded.
-import type { RecoveryRole } from '@troupe/actors/hosting'
+import { environmentOf, type RecoveryRole, type Sends } from '@troupe/actors/hosting'
+import { isMember } from '@troupe/actors/internal'
 import type { RegistryState } from '../node-replicas.ts'
 import type { DiskDoubt } from '../placement/hidden-groups.ts'
 import { MAX_REPLICAS, type ReplicaSpec } from '../replica-spec.ts'
@@ -22,8 +23,8 @@ import {
 
 /** What holds for a node until it restarts. */
 export interface NodeFlags {
-  /** True from the start of the node's decommission. It then gets no new replicas. */
-  readonly isDecommissioned?: boolean
+  /** The id of the node that is decommissioning this one, and then its own. The decommission lapses if that node ends. */
+  readonly decommissionedBy?: string | undefined
   /** True if the node's last census has found all its replicas current. */
   readonly isCurrent?: boolean
 }
@@ -32,6 +33,8 @@ export interface NodeData extends DiskDoubt, NodeFlags {
   readonly list: DataNodes
   readonly hasReplicas: boolean
   readonly recovery?: RecoveryRole
+  /** True while the node takes no new replicas. */
+  readonly isDecommissioned?: boolean
 }
 export interface NodeDataUpdate {
   readonly add?: DataNodes
@@ -43,14 +46,15 @@ export interface NodeDataUpdate {
   readonly flags?: NodeFlags
 }
 
-/** Runs in the replica registry of `node`. Returns undefined if that has no store. */
+/** Runs in a node's replica registry. Returns undefined if that has no store. */
 export async function updateNodeData(
+  by: Sends,
   state: RegistryState,
-  node: string,
   { add, isRelayed, remove, isCompleteAbove = MAX_REPLICAS, flags }: NodeDataUpdate,
 ): Promise<NodeData | undefined> {
   const { store, seats, recovery } = state
   if (store === undefined) return undefined
+  const { node = '' } = environmentOf(by)
   state.flags = { ...state.flags, ...flags }
   const specs = (): ReplicaSpec[] => [...seats.values()].flatMap(members => [...members.values()])
   const before = (state.dataNodes ??= readDataNodes(store, specs))
@@ -71,6 +75,7 @@ export async function updateNodeData(
     ...(recovery && { recovery }),
     ...(store.outline(DATA_NODES_NAME)?.isCopy && { isRestored: true }),
     ...state.flags,
+    isDecommissioned: state.flags.decommissionedBy !== undefined && isMember(by, state.flags.decommissionedBy),
     ...(lostUpTo > 0 && { lostUpTo, isCurrent: false }),
   }
 }

@@ -2,7 +2,7 @@
 //
 // Invariant: a query is sent as the second argument of `seats`, because a new handler would change the protocol.
 import type { Context, Ref } from '@troupe/actors'
-import { environmentOf, type Sealed } from '@troupe/actors/hosting'
+import type { Sealed } from '@troupe/actors/hosting'
 import type { Store } from '../../disk/store.ts'
 import type { Stored } from '../../log/storage.ts'
 import { type Inventory, inventoryOf } from './inventory.ts'
@@ -99,7 +99,7 @@ export async function answerQuery(
     case 'logs':
       return store === undefined ? [] : await logsOfStoppedGroup(store, registryState, query.group)
     case 'data nodes':
-      return await updateNodeData(registryState, environmentOf(by).node ?? '', query)
+      return await updateNodeData(by, registryState, query)
     case 'inventory':
       return await inventoryOf(by, registryState, query.groups)
     case 'pause':

@@ -62,7 +62,7 @@ export class GroupView {
     const missing = names.filter(name => !this.#isOpenOn(name))
     const [remaining, needed] = [names.length - missing.length, copies === Infinity ? least : copies]
     if (remaining < needed)
-      return `too few nodes would remain (${remaining} of ${needed}): open the group on another node`
+      return `too few nodes would remain (${remaining} of ${needed}): open the group on ${[...missing, 'another node'].join(' or ')}`
     // Two nodes that are gone must not wait for each other.
     const awaited = missing.find(name => this.#isOpenOn(node) || (running.includes(name) && !running.includes(node)))
     if (awaited !== undefined)
