@@ -45,6 +45,8 @@ export class Census {
   /** By name. Groups that were created apart under one name share an entry. */
   readonly #groups = new Map<string, GroupSafety[]>()
   readonly #capable = new Map<string, readonly string[]>()
+  /** Looked up once, so that all answers of a node describe one disk, even if it restarts meanwhile. */
+  readonly #registries = new Map<string, Promise<Ref<NodeReplicas> | undefined>>()
   readonly #by: By
   readonly #signal: AbortSignal | undefined
 
@@ -141,7 +143,9 @@ export class Census {
   async #ask<T>(node: string, query: (registry: Ref<NodeReplicas>) => Promise<T>): Promise<T | undefined> {
     if (this.silent.has(node)) return undefined
     this.#signal?.throwIfAborted()
-    const found = this.leaving.includes(node) ? findNodeReplicas(this.#by, node) : nodeReplicasOf(this.#by, node)
+    const find = this.leaving.includes(node) ? findNodeReplicas : nodeReplicasOf
+    const found = this.#registries.get(node) ?? find(this.#by, node)
+    this.#registries.set(node, found)
     const asked = found.then(async registry => registry && { value: await query(registry) })
     const answer = await within(ANSWER_TIMEOUT_MS, asked.catch(ignoreNodeFailure), this.#signal)
     if (answer !== undefined) return answer.value

@@ -4,6 +4,7 @@
 import { TroupeError } from '@troupe/actors'
 import { sites } from '@troupe/actors/hosting'
 import { findNodeReplicas, localNode } from '../node-replicas.ts'
+import { type Disks, hidingNodes } from '../placement/hidden-groups.ts'
 import type { NodeData } from '../storage/node-data.ts'
 import { askStore } from '../storage/store-queries.ts'
 import { type By, Census, pause, within } from './census.ts'
@@ -23,12 +24,23 @@ const POLL_INTERVAL_MS = { min: 100, perGroup: 0.5 }
 const MIN_CHECK_MS = 1_000
 
 export async function stopObstacles(by: By, node: string): Promise<string[]> {
-  const { groups, leaving, silent } = await Census.take(by)
+  const { groups, leaving, silent, disks } = await Census.take(by)
   if (silent.has(node) && !leaving.includes(node)) return [`Node ${node} has not reported its replicas: try again.`]
   const critical = groups.filter(group => dependsOn(group, node, leaving))
+  const unchecked = disksAwaiting(disks, node)
+  if (critical.length === 0 && unchecked.length > 0)
+    return [
+      `Without ${node}, the new disks of ${unchecked.join(', ')} cannot be checked for missing groups: wait until they have caught up.`,
+    ]
   return [...Map.groupBy(critical, group => causeOf(group, node, leaving))].map(
     ([cause, some]) => `Without ${node}, ${describeGroups(some)} would have no majority: ${cause}.`,
   )
+}
+/** Returns the nodes with a new or restored disk that need `node` to rule out hidden groups. */
+function disksAwaiting({ list, answers }: Disks, node: string): string[] {
+  const others = new Map([...answers].filter(([name]) => name !== node))
+  const [now, after] = [hidingNodes({ list, answers }), hidingNodes({ list, answers: others })]
+  return [...others.keys()].filter(name => after.has(name) && !now.has(name))
 }
 function causeOf(group: GroupSafety, node: string, leaving: readonly string[]): string {
   const others = group.voters.filter(voter => voter.node !== node)
