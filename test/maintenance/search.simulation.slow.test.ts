@@ -17,6 +17,8 @@ const KNOWN_SEEDS = new Map([
   [77, /copy disk e.*erase disk e.*restore disk e/],
   [352, /start d,e,f.*erase disk a.*erase disk b.*erase disk c/],
   [417, /rebalance.*erase disk a.*erase disk b.*erase disk c/],
+  [1_095, /restore disk a.*restore disk b.*restore disk c/],
+  [1_145, /start writes; stop b,c kill.*restore disk a/],
 ])
 const FIRST_SEEDS = Array.from({ length: 12 }, (_, index) => index + 1)
 

@@ -39,7 +39,7 @@ import { foundGroup, noteDataNode, resumeFounding } from './placement/founding.t
 import { GroupRefused, isTransient } from './group-errors.ts'
 import { nodeReplicasOf, nodesOf } from './node-replicas.ts'
 import { type ChangeRequestWire, nextChange } from './placement/change-requests.ts'
-import { nextStep, type ReconfigurationStep } from './placement/reconfiguration.ts'
+import { type GroupView, nextStep, type ReconfigurationStep } from './placement/reconfiguration.ts'
 import { nodesToGrowOn } from './placement/regrowth.ts'
 import { type GroupSpec, newMember, nodeOf, type ReplicaSpec } from './replica-spec.ts'
 import { askStore } from './storage/store-queries.ts'
@@ -201,16 +201,7 @@ const groupSupervisor = composed<GroupSpec, GroupSupervisor>(import.meta, 'warde
         const delay = retryDelay(ctx.state)
         if (isThere && clock(ctx) + delay < ctx.state.due) scheduleCheck(ctx, delay)
       },
-      async inspect(ctx) {
-        const until = clock(ctx) + ELECTION_WAIT_MS
-        const report = await retry({ every: BUSY_CHECK_INTERVAL_MS }, async () => {
-          const status = await groupStatus(ctx, kind, groupNameOf(ctx))
-          // the key may have been falling asleep when the call arrived
-          if (isKey && status.leader === undefined) await findOrStartReplicas(ctx, groupNameOf(ctx))
-          return (!isKey || status.leader !== undefined || clock(ctx) > until) && status.report
-        })
-        return report!
-      },
+      inspect: ctx => inspect(ctx, kind, isKey),
       /** Removes the replica on node `from`, and adds one on node `to`. Either may be undefined. */
       exchange(ctx, from, to) {
         const reply = ctx.later<void>()
@@ -258,6 +249,16 @@ async function open(ctx: SupervisorContext, kind: ReplicaKind, requested: GroupS
       true,
     )
   await foundGroup(ctx, kind, requested, status.asked)
+}
+async function inspect(ctx: SupervisorContext, kind: ReplicaKind, isKey: boolean): Promise<GroupReport> {
+  const until = clock(ctx) + ELECTION_WAIT_MS
+  const report = await retry({ every: BUSY_CHECK_INTERVAL_MS }, async () => {
+    const status = await groupStatus(ctx, kind, groupNameOf(ctx))
+    // the key may have been falling asleep when the call arrived
+    if (isKey && status.leader === undefined) await findOrStartReplicas(ctx, groupNameOf(ctx))
+    return (!isKey || status.leader !== undefined || clock(ctx) > until) && status.report
+  })
+  return report!
 }
 /** Returns the group's supervisor, and spawns it if there is none. */
 export async function supervisorOf(
@@ -348,14 +349,9 @@ async function supervise(ctx: SupervisorContext, kind: ReplicaKind, group: strin
     else if (isAdmitted) scheduleCheck(ctx, BUSY_CHECK_INTERVAL_MS)
     return
   }
-  const { voters } = leader
-  const foreign = foreignMembers(ctx, leader.spec, status.members)
-  const running = status.running.filter(member => !foreign.includes(member))
-  const growsOn = leader.isGrowing ? await growthCandidates(ctx, leader.spec, voters) : []
-  const outdated = status.members
-    .filter(({ member, contacts }) => String(contacts) !== String(voters) && !foreign.includes(member))
-    .map(({ member }) => member)
-  const step = nextStep({ voters, running, lost, growsOn, outdated }, change === undefined ? [] : [change])
+  const growsOn = leader.isGrowing ? await growthCandidates(ctx, leader.spec, leader.voters) : []
+  const step = nextStep({ ...membersOf(ctx, status), lost, growsOn }, change === undefined ? [] : [change])
+  introduceLeader(status)
   // a leader that is cut off may not know the latest voters
   if (step?.do === 'end' && !isEpochConfirmed(status))
     return isAdmitted ? scheduleCheck(ctx, BUSY_CHECK_INTERVAL_MS) : undefined
@@ -381,6 +377,23 @@ async function supervise(ctx: SupervisorContext, kind: ReplicaKind, group: strin
     }
     throw error
   }
+}
+/** Sorts the members of the leader's group, and leaves out those of another founding. */
+function membersOf(ctx: SupervisorContext, { leader, members, running }: GroupStatus): Omit<GroupView, 'lost'> {
+  const { voters, spec } = leader!
+  const foreign = foreignMembers(ctx, spec, members)
+  const isOurs = (member: string): boolean => !foreign.includes(member)
+  const outdated = members.filter(({ contacts }) => String(contacts) !== String(voters)).map(({ member }) => member)
+  return { voters, running: running.filter(isOurs), outdated: outdated.filter(isOurs) }
+}
+/**
+ * Introduces the leader to the voters that were away when it became a voter. Such a voter may know nobody to catch up
+ * from, and the leader knows only its previous incarnation.
+ */
+function introduceLeader({ leader, report }: GroupStatus): void {
+  const { ref: leaderRef, spec, voters } = leader!
+  const stale = report.replicas.filter(one => voters.includes(one.member) && !one.voters.includes(spec.member))
+  for (const { ref } of stale) (ref as Ref<ReplicaKind>).tell.found(spec.member, leaderRef, 'is ahead')
 }
 /**
  * Returns the nodes that a recovered group may grow on. A node that failed to start a replica may lack the behavior, so

@@ -3,14 +3,13 @@
 //
 // Invariant: a backup of an older release gets the copy in one reply, or a refusal.
 import type { AnyRef, Later, Ref, System } from '@troupe/actors'
-import { environmentOf, seal, type Sealed } from '@troupe/actors/hosting'
+import { environmentOf, type Sealed } from '@troupe/actors/hosting'
 import { unsealReceived } from '@troupe/actors/internal'
 import type { Snapshot } from '../log/state-machine.ts'
 import type { Stored } from '../log/storage.ts'
 import { Assembly, type Piece, type PieceRequest } from './driver/pieces.ts'
 import { bytesOf, LARGE_BYTES, MAX_MESSAGE_BYTES } from './driver/sizes.ts'
 import { GroupRefused } from './group-errors.ts'
-import type { Command } from './machine/command.ts'
 import type { ReplicaContext } from './replica-actor.ts'
 import type { ReplicaDriver } from './replica-driver.ts'
 import { nodeOf, type ReplicaSpec } from './replica-spec.ts'
@@ -44,7 +43,7 @@ export function copyState(ctx: ReplicaContext, { to, takesLog, takesPieces }: Co
   const [spec, driver] = [ctx.state.spec, ctx.state.driver!]
   const reply = ctx.later<CopyReply>()
   const refuse = (why: string): void => reply.reject(new GroupRefused(why))
-  driver.copy(seal(ctx, ['heard', []] satisfies Command), (log, refusal) => {
+  driver.copy((log, refusal) => {
     if (log === undefined) return reply.resolve(undefined)
     const { snapshot, votes } = log
     const linkBytes = to === environmentOf(ctx).node ? 0 : bytesOf(log)

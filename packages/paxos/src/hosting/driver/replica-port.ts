@@ -13,6 +13,8 @@ export interface ReplicaPort {
   now(): number
   readonly wall: WallClock
   peer(member: string): Ref<ReplicaPeer> | undefined
+  /** Returns a command that changes nothing. */
+  emptyCommand(): Sealed
   /** True if a member is known to run on a release that takes no messages in pieces. */
   isOlder(member: string): boolean
   /** Serializes a value that is sent in pieces. */
