@@ -19,6 +19,7 @@ const KNOWN_SEEDS = new Map([
   [417, /rebalance.*erase disk a.*erase disk b.*erase disk c/],
   [1_095, /restore disk a.*restore disk b.*restore disk c/],
   [1_145, /start writes; stop b,c kill.*restore disk a/],
+  [1_857, /restore disk a.*restore disk b.*restore disk c/],
 ])
 const FIRST_SEEDS = Array.from({ length: 12 }, (_, index) => index + 1)
 

@@ -487,11 +487,13 @@ export class Replica<Command, Reply> {
   }
   #answer(to: string, round: number, now: number): Alive {
     const heard = this.#progress.of(to)
+    // a copy that has caught up with an original counts as one, or restores in turn would look like a restore of all
+    const isCopy = this.#copied === this.#decided && (!this.#rollback.isSure || this.isRestored)
     return {
       ...this.#election.answer(round, this.#view),
       last: this.#learner.log.end,
       clock: this.#clock.reading(now),
-      ...(this.#copied === this.#decided ? { isCopy: true } : {}),
+      ...(isCopy && { isCopy }),
       ...(heard && { heard }),
     }
   }
