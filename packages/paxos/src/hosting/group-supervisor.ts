@@ -148,9 +148,7 @@ const groupSupervisor = composed<GroupSpec, GroupSupervisor>(import.meta, 'warde
   const kind = inner as ReplicaKind
   const isKey = options.isKeyed === true
   const check = (ctx: SupervisorContext): void | Promise<void> =>
-    isKey && ctx.state.wanted.length === 0 && clock(ctx) >= (ctx.state.admittedUntil ?? 0)
-      ? queueCheck(ctx)
-      : checkGroup(ctx, kind)
+    isKey && ctx.state.wanted.length === 0 && !skipsQueue(ctx) ? queueCheck(ctx) : checkGroup(ctx, kind)
   return {
     state: () => ({ wanted: [], hasRun: false, missed: [], due: 0, nodes: '', next: undefined }),
     upgrade: (_from, old: State) => old, // it has the version of the user's behavior, but none of its state
@@ -158,6 +156,7 @@ const groupSupervisor = composed<GroupSpec, GroupSupervisor>(import.meta, 'warde
       sites(ctx, 'glance')
       ctx.state.isQueued = false
       ctx.state.emptyLooks = 0
+      delete ctx.state.admittedUntil // it may be by the clock of another node
       scheduleCheck(ctx, BUSY_CHECK_INTERVAL_MS) // the previous supervisor may have been lost with a node whose replicas need a restart
     },
     handlers: {
@@ -218,6 +217,7 @@ const groupSupervisor = composed<GroupSpec, GroupSupervisor>(import.meta, 'warde
 })
 declareTraits(groupSupervisor, { label: 'replica supervisor', internal: true, expendable: ['look', 'open'] })
 
+const skipsQueue = (ctx: SupervisorContext): boolean => clock(ctx) < (ctx.state.admittedUntil ?? -Infinity)
 const groupNameOf = (ctx: SupervisorContext): string => registeredName(ctx)!
 
 async function open(ctx: SupervisorContext, kind: ReplicaKind, requested: GroupSpec): Promise<void> {
@@ -337,7 +337,7 @@ async function supervise(ctx: SupervisorContext, kind: ReplicaKind, group: strin
   const lost = status.lost.filter(member => state.missed.includes(member))
   const isSure = lost.length === status.lost.length
   state.missed = status.lost
-  const isAdmitted = clock(ctx) < (state.admittedUntil ?? 0)
+  const isAdmitted = skipsQueue(ctx)
   if (isAdmitted && status.leader === undefined && status.members[0]?.isDurable) await resumeFounding(ctx, kind, status)
   const change = nextChange(ctx, group, status, requests)
   if (change === undefined && state.wanted.length > 0) return scheduleCheck(ctx, BUSY_CHECK_INTERVAL_MS)
