@@ -9,5 +9,10 @@ export interface ChangedRule {
 
 /** By the commit of the release. After the next release, delete the list of this one. */
 export const CHANGED_RULES: Readonly<Record<string, readonly ChangedRule[]>> = {
-  [V0_6_0]: [],
+  [V0_6_0]: [
+    {
+      tests: /overload\/shedding.*the proxy of a replicated actor refuses/,
+      why: 'It passes by its one seed. The release fails it with 8 of 10 seeds.',
+    },
+  ],
 }

@@ -230,14 +230,19 @@ describe('in a flood', () => {
       expect(kinds(all)).not.toContain('no-quorum, ran: no')
     }, 4))
 
-  test('the proxy of a replicated actor refuses calls that wait for its busy thread', () =>
-    run(async sim => {
+  // Only some schedules keep the proxy waiting for long enough, so this searches for one.
+  test('the proxy of a replicated actor refuses calls that wait for its busy thread', async () => {
+    const burst = async (sim: Simulation): Promise<string[]> => {
       const group = await sim.spawn(replicated(tally, { durable: false }))
       await sim.spawn(hog, undefined, { on: thread(0) })
       const deadlines = Array.from({ length: 1_000 }, (_, n) => 50 + ((37 * n) % 500))
-      const calls = deadlines.map(deadline => outcome(group.with({ deadline }).ask.work()))
-      expect(await Promise.all(calls)).toContain(REFUSED)
-    }, 3))
+      return await Promise.all(deadlines.map(deadline => outcome(group.with({ deadline }).ask.work())))
+    }
+    let results: string[] = []
+    for (let seed = 1; seed <= 40 && !results.includes(REFUSED); seed++)
+      results = await simulate(seed, burst, { ...OPTIONS, threads: 3 })
+    expect(results).toContain(REFUSED)
+  })
 
   test('a hot key answers transactions, though it is not their first', () =>
     run(async sim => {
