@@ -26,8 +26,8 @@ export interface StoreOptions {
    */
   readonly reserve?: number
 }
-/** What a store knows of a log without reading the disk. */
-interface LogOutline {
+/** What a store knows of a log without reading the disk. As an alias, it needs no export for declaration files. */
+type LogOutline = {
   readonly promised: unknown
   /** The number of the last entry, and of the last one that is known to be decided. */
   readonly last: number
