@@ -63,6 +63,9 @@ export async function openGroup(
     try {
       return await attempt(system, kind, b, { ...spec, group, options }, ownInit, key, onStalled)
     } catch (error) {
+      // a close interrupts the attempt at any of its steps, each of which has an error of its own
+      if (key === undefined && isStoppingAll(system) && !(error instanceof SystemClosed))
+        throw new SystemClosed(`replicated '${group}': the system is closed`)
       // a key has only waited behind other keys, and its callers have deadlines of their own
       if (key !== undefined && error instanceof Expired && error.cause === OVERLOAD) return undefined
       // the program cannot set the deadlines of the asks inside an attempt, so only that of the whole spawn counts
