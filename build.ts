@@ -21,7 +21,6 @@ import {
 } from 'rolldown'
 import { transformSync } from 'rolldown/utils'
 import { dts } from 'rolldown-plugin-dts'
-import { withCodeCache } from './build-cached-files.ts'
 
 interface Manifest {
   name: string
@@ -47,9 +46,6 @@ const manifestOf = (folder: string) => JSON.parse(readFileSync(join(folder, 'pac
  * Threads that load no user's code, and need little of the package: each is one whole file.
  */
 const ALONE = ['watchdog-worker', 'store-worker']
-
-/** The files whose compiled code is kept from one start to the next. */
-const CACHED = ['api.js', 'runtime.js', 'core.js', 'system.js']
 
 /** Small files that each system shares with the hub or the stores. Either side would load a large chunk for them. */
 const SMALL_SHARED =
@@ -81,7 +77,6 @@ const output: OutputOptions = {
       { name: 'refusal', test: /client[\\/](refusal|tags|option-warnings|backoff)\.ts$/, priority: 4 },
       // it must run before any other code
       { name: 'node-version', test: /node-version\.ts$/, priority: 4 },
-      { name: 'code-cache', test: /code-cache\.ts$/, priority: 4 },
       // the entry, which each thread loads with the user's modules, and the main thread without the compile cache
       { name: 'api', test: /actors[\\/]src[\\/]index\.ts$/, priority: 3 },
       {
@@ -229,9 +224,7 @@ async function build(folder: string): Promise<void> {
       cwd: folder,
     },
   ).map(file => [`start-${basename(file, '.ts')}`, file] as const)
-  // Only the finished files call the code cache. Until then, an entry keeps the bundler from dropping it.
-  const cache = globSync('src/**/code-cache.ts', { cwd: folder }).map(file => ['code-cache-entry', file] as const)
-  const shared = await bundle([...entries, ...begins, ...cache, ...threads.filter(([name]) => !ALONE.includes(name))])
+  const shared = await bundle([...entries, ...begins, ...threads.filter(([name]) => !ALONE.includes(name))])
   const made = [await shared.write({ ...output, dir })]
   for (const alone of threads.filter(([name]) => ALONE.includes(name)))
     made.push(await (await bundle([alone])).write({ ...output, dir, codeSplitting: false }))
@@ -240,17 +233,11 @@ async function build(folder: string): Promise<void> {
     made.push(await (await bundle([command])).write({ ...output, dir, codeSplitting: false }))
   if (entries.some(([name]) => name === 'client')) made.push(await page(folder, dir))
   finish(dir, made)
-  if (cache.length > 0) addCodeCache(dir)
   if (entries.some(([name]) => name === 'dashboard')) dashboardPage(folder, dir)
   if ('troupe' in bin) template(join(folder, 'template'), dir)
   besideTheOthers(dir, join(flags.into ?? join(root, 'dist'), basename(folder)))
   if (flags.into === undefined) replace(join(folder, 'dist'), dir)
   else rmSync(dir, { recursive: true })
-}
-
-function addCodeCache(dir: string): void {
-  rmSync(join(dir, 'code-cache-entry.js'))
-  for (const file of CACHED) writeFileSync(join(dir, file), withCodeCache(file, readFileSync(join(dir, file), 'utf8')))
 }
 
 /** Leaves no time in which a program finds nothing there. */

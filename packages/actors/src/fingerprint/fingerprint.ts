@@ -13,7 +13,7 @@ import { contentOf, isBuiltIn, isLoader, isObject, isService } from './built-ins
 import { ALL, DataFlow, type Demand, demandAt, needsAll } from './data-flow.ts'
 import { type FunctionSource, parseFunction, type Path } from './function-source.ts'
 import { Internals } from './internals.ts'
-import { fileScopes, type Package, packageOf } from './packages.ts'
+import { type Package, packageOf } from './packages.ts'
 
 /** Bounds the time for which a thread is blocked. A step is one value, one character of code, or one node that is followed. */
 const MAX_STEPS = 1_000_000
@@ -289,7 +289,7 @@ class Walk {
     for (const scope of scopes) this.#spendOnce(scope, () => Object.keys(scope).length)
     // Of a package's function, only those variables count that a call has given it.
     const owner = this.#packageOf(code)
-    const readable = scopes.length - (owner === undefined ? 0 : fileScopes(owner, scopes))
+    const readable = scopes.length - (owner?.moduleScopes ?? 0)
     const at = scopes.findIndex(variables => Object.hasOwn(variables, name))
     return at >= 0 && at >= readable ? undefined : propertyOf(scopes[at] ?? globalThis, name)
   }

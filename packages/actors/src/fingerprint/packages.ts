@@ -12,12 +12,6 @@ export interface Package {
   readonly moduleScopes: number
 }
 
-/** Returns how many of the scopes around a package's function belong to its file. */
-export function fileScopes({ moduleScopes }: Package, scopes: readonly object[]): number {
-  // Troupe's largest files wrap their code in a function. From the code cache, that runs without the module around it.
-  return moduleScopes + Number(Object.hasOwn(scopes.at(-1) ?? {}, '$wrapsBody'))
-}
-
 const packages = new Map<string, Package | undefined>()
 
 /** Returns undefined for the application's code, which includes the package of the function `home`. */

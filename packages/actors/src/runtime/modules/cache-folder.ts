@@ -9,37 +9,33 @@ const OTHERS_MAY_WRITE = 0o022
 /** In a folder with this mode bit, such as /tmp, only its owner can rename or remove an entry. */
 const STICKY = 0o1000
 
-/** Returns undefined if nothing may be cached. Without `create`, so it does if the folder does not exist yet. */
-export function cacheFolder({ create }: { create: boolean }): string | undefined {
+/** Returns undefined if nothing may be cached. */
+export function cacheFolder(): string | undefined {
   // Deno lacks `getCompileCacheDir`.
   const enabled = process.getBuiltinModule('node:module').getCompileCacheDir?.()
   // Node.js reports a subdirectory of the directory that was configured.
-  return enabled === undefined ? privateFolder(create) : dirname(enabled)
+  return enabled === undefined ? privateFolder() : dirname(enabled)
 }
 
-function privateFolder(create: boolean): string | undefined {
+function privateFolder(): string | undefined {
   const { NODE_COMPILE_CACHE, NODE_DISABLE_COMPILE_CACHE, NODE_V8_COVERAGE } = process.env
   // Coverage is less precise for cached code.
   if (NODE_COMPILE_CACHE !== undefined || NODE_DISABLE_COMPILE_CACHE !== undefined || NODE_V8_COVERAGE) return undefined
   try {
     // Windows has no user ids, and gives each user a temporary folder.
     const folder = resolve(tmpdir(), `troupe-compile-cache-${process.geteuid?.() ?? 'user'}`)
-    if (create && !mayOthersReplace(folder)) mkdirSync(folder, { recursive: true, mode: 0o700 })
+    if (!mayOthersReplace(folder)) mkdirSync(folder, { recursive: true, mode: 0o700 })
     return isPrivate(folder) ? folder : undefined
   } catch {
     return undefined // The temporary folder is missing or read-only, and threads start without a cache.
   }
 }
 
-/** True if the folder exists, and no other user can change what it holds. */
-export function isPrivate(folder: string): boolean {
-  try {
-    const [found, user] = [lstatSync(folder), process.geteuid?.()]
-    if (!found.isDirectory() || mayOthersReplace(folder)) return false
-    return user === undefined || (found.uid === user && (found.mode & OTHERS_MAY_WRITE) === 0)
-  } catch {
-    return false
-  }
+/** True if no other user can change what the folder holds. Throws if it does not exist. */
+function isPrivate(folder: string): boolean {
+  const [found, user] = [lstatSync(folder), process.geteuid?.()]
+  if (!found.isDirectory() || mayOthersReplace(folder)) return false
+  return user === undefined || (found.uid === user && (found.mode & OTHERS_MAY_WRITE) === 0)
 }
 
 function mayOthersReplace(folder: string): boolean {

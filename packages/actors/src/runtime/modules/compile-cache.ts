@@ -4,14 +4,13 @@
 // - A cache that the program has enabled is passed on, as threads do not inherit it.
 // - The program's environment stays as it is, so its child processes are not affected.
 import { cacheFolder } from './cache-folder.ts'
-import { saveCachedCode } from './code-cache.ts'
 
 /** By this time a thread has usually loaded the modules that it needs at its next start. */
 const SAVE_AFTER_MS = 2_000
 
 /** Enables the cache for the modules that this thread loads from now on, unless it has one. */
 export function enableCompileCache(): void {
-  const folder = cacheFolder({ create: true })
+  const folder = cacheFolder()
   if (folder === undefined) return
   process.getBuiltinModule('node:module').enableCompileCache?.(folder)
   saveCompileCacheSoon()
@@ -20,7 +19,6 @@ export function enableCompileCache(): void {
 /** Node.js writes the cache only at an orderly exit, but a thread may be terminated, or its process killed. */
 export function saveCompileCache(): void {
   process.getBuiltinModule('node:module').flushCompileCache?.()
-  saveCachedCode()
 }
 export function saveCompileCacheSoon(): void {
   setTimeout(saveCompileCache, SAVE_AFTER_MS).unref()
@@ -28,6 +26,6 @@ export function saveCompileCacheSoon(): void {
 
 /** Returns the `new Worker` options that enable the compile cache, or undefined if the cache is off. */
 export function compileCache(): { env: NodeJS.ProcessEnv } | undefined {
-  const folder = cacheFolder({ create: true })
+  const folder = cacheFolder()
   return folder === undefined ? undefined : { env: { ...process.env, NODE_COMPILE_CACHE: folder } }
 }

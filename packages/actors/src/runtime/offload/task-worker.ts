@@ -14,7 +14,6 @@ import type { Transferable, Worker } from 'node:worker_threads'
 import { Piscina } from 'piscina'
 import { messageOf } from '../../core/errors.ts'
 import { currentTrust } from '../modules/authorities.ts'
-import { noteThreadStart, THREAD_KIND } from '../modules/code-cache.ts'
 import { compileCache } from '../modules/compile-cache.ts'
 import { loadingMode } from '../modules/importer.ts'
 import { type ThreadKind, watchModulesFor } from '../modules/module-watch.ts'
@@ -96,7 +95,6 @@ export class TaskWorker {
   #open(): Piscina {
     const { url, name, idle, workerData, resourceLimits, loads } = this.#options
     this.#unwatchModules = loads && watchModulesFor(loads)
-    if (loads !== undefined) noteThreadStart(loads)
     const pool = new Piscina({
       filename: url.href,
       name,
@@ -105,7 +103,7 @@ export class TaskWorker {
       idleTimeout: idle,
       recordTiming: false,
       atomics: 'disabled', // or Piscina would block the thread once the function has returned
-      workerData: { ...workerData, ...currentTrust(), ...loadingMode, [THREAD_KIND]: name },
+      workerData: { ...workerData, ...currentTrust(), ...loadingMode },
       // A module that reads settings from argv must find the same values on each thread.
       argv: process.argv.slice(2),
       ...compileCache(),

@@ -1,6 +1,5 @@
 // A real process, as the shutdown (shutdown.ts) sees it: what each of its steps has to close.
 import { setImmediate } from 'node:timers' // Imported, so that a test's fake timers do not replace it.
-import { saveCachedCode } from '../../runtime/modules/code-cache.ts'
 import type { ClosingProcess } from './shutdown.ts'
 import { FLUSH_SPANS_WITHIN_MS } from '../tracing.ts'
 import { announceExit } from '../../runtime/modules/host-mark.ts'
@@ -44,7 +43,6 @@ export function closingProcess(main: MainThread): ClosingProcess {
       main.platform.close()
       await new Promise(done => setImmediate(done)) // Node.js reports the most recent unhandled rejections only now.
       main.endListening()
-      saveCachedCode()
       main.signals?.onClosed()
     },
   }
