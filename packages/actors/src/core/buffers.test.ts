@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest'
-import { allocate, claim, release, sliceBytes, temporary } from './buffers.ts'
+import { allocate, claim, free, release, sliceBytes, temporary } from './buffers.ts'
 
 const SIZE = 100_000
 
@@ -7,15 +7,31 @@ test('a temporary buffer has at most one owner, who keeps it', () => {
   const bytes = temporary(allocate(SIZE))
   expect([claim(bytes, SIZE), claim(bytes, SIZE)]).toEqual([true, false])
   release(bytes)
-  expect(bytes.length).toBe(SIZE)
+  expect(allocate(SIZE).buffer === bytes.buffer).toBe(false)
 })
 
 test('a buffer that is much larger than its content cannot be claimed, as a queue would count too little', () => {
-  expect(claim(temporary(allocate(SIZE)), 0.95 * SIZE)).toBe(false)
+  expect(claim(temporary(allocate(SIZE)), 0.85 * SIZE)).toBe(false)
 })
 
-test('copying from a released buffer throws, instead of leaving old bytes in the copy', () => {
-  const bytes = temporary(allocate(SIZE))
-  release(bytes)
-  expect(() => sliceBytes(bytes, 0, SIZE)).toThrow(/freed|detached|out of/)
+test('allocate reuses a freed buffer once, for a value that nearly fills it', () => {
+  const bytes = allocate(SIZE)
+  free(bytes)
+  const later = [SIZE + 1, 0.85 * SIZE, 0.9 * SIZE, SIZE].map(size => allocate(size))
+  expect(later.map(({ buffer }) => buffer === bytes.buffer)).toEqual([false, false, true, false])
+  expect(later[2]!.length).toBe(0.9 * SIZE)
+})
+
+test('sliceBytes leaves no bytes of an earlier value in its buffer, which users may get', () => {
+  free(allocate(SIZE))
+  expect(sliceBytes(new Uint8Array(SIZE), 1, SIZE).buffer.byteLength).toBe(SIZE - 1)
+})
+
+test('a late release does not free a buffer that holds the next value', () => {
+  const first = temporary(allocate(SIZE))
+  claim(first, SIZE)
+  free(first)
+  const next = temporary(allocate(SIZE))
+  release(first)
+  expect([next, allocate(SIZE)].map(({ buffer }) => buffer === first.buffer)).toEqual([true, false])
 })

@@ -6,7 +6,7 @@
 // - Words use the machine's byte order, and hold numbers that are local to this process.
 // - Frames from other nodes are translated before any core sees them (runtime/codec/wire-frame.ts).
 import type { ActorNumbers, Pins, Platform } from '../platform.ts'
-import { claim, copyBytes, sliceBytes } from '../buffers.ts'
+import { allocate, claim, copyBytes } from '../buffers.ts'
 
 // The header:
 //   word 0  the frame's total length in bytes
@@ -229,9 +229,9 @@ export class Parcel {
   static retained(bytes: Uint8Array, start: number, end: number): Parcel {
     const length = end - start
     if (length <= CHUNK_BYTES / 4) return new this(bytes.slice(start, end), 0, length)
-    const parcel = claim(bytes, length)
-      ? new this(bytes, start, end)
-      : new this(sliceBytes(bytes, start, end), 0, length)
+    const isClaimed = claim(bytes, length)
+    const parcel = isClaimed ? new this(bytes, start, end) : new this(allocate(length), 0, length)
+    if (!isClaimed) copyBytes(bytes, start, end, parcel.bytes, 0)
     parcel.ownsBytes = true
     return parcel
   }

@@ -8,7 +8,7 @@ import { FIRST_REMOTE_THREAD, type Pins, SHARES } from '../platform.ts'
 import { InvalidCall } from '../errors.ts'
 import { serializerKey, type Serializer } from './sendable.ts'
 import type { ValueReceiver, ValueThread } from './thread.ts'
-import { MIN_FREED_BYTES, release } from '../buffers.ts'
+import { MIN_FREED_BYTES, release, sliceBytes } from '../buffers.ts'
 
 /** The size of the pooled buffer from which the bytes of small `Sealed` (pre-encoded) values are allocated. */
 const BLOCK_BYTES = 16 * 1024
@@ -64,7 +64,7 @@ Object.defineProperty(Sealed.prototype, serializerKey, { value: sealedSerializer
 /** Encodes a value into its own buffer, for threads of this process. The caller pins shared buffers. Throws NotSendable. */
 export function packed({ platform }: ValueThread, value: unknown, apart?: object[]): Uint8Array {
   const { bytes, start, end } = platform.codec.pack(value, true, apart)
-  const copy = new Uint8Array(bytes.subarray(start, end))
+  const copy = sliceBytes(bytes, start, end)
   if (copy.length >= MIN_FREED_BYTES) release(bytes)
   return copy
 }

@@ -8,7 +8,7 @@
 import { InvalidCall, describeValue, NotSendable } from '../errors.ts'
 import { type FlatNative, nativeKey, nativeOf, nativeTagged } from './natives.ts'
 import { describe, serializerKey, type Serializer } from './sendable.ts'
-import { free, sliceBytes } from '../buffers.ts'
+import { sliceBytes } from '../buffers.ts'
 
 export type Bytes = ArrayBuffer | ArrayBufferView<ArrayBuffer>
 
@@ -80,7 +80,7 @@ export class MovedBytes {
   }
   /** Takes the bytes and frees them, because they have been encoded. */
   discard(): void {
-    if (this.fillsBuffer) free(new Uint8Array(this.takeBare().buffer))
+    if (this.fillsBuffer) this.takeBare().buffer.transfer(0)
   }
 
   /** True if the bytes have already been transferred. */

@@ -116,7 +116,7 @@ export class LaneReader {
     if ((flags & FIRST) !== 0) {
       if (part !== undefined) this.broken++
       const bytes = temporary(allocate((total + 3) & ~3))
-      part = { words: new Int32Array(bytes.buffer), bytes, filled: 0 }
+      part = { words: new Int32Array(bytes.buffer, 0, bytes.length >> 2), bytes, filled: 0 }
     }
     const last = (flags & LAST) !== 0
     const ticket = this.#words[(at >> 2) + 3] as number
