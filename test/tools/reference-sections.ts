@@ -114,13 +114,23 @@ const actors: Entry = {
     { title: 'wrapper', whole: ['wrapper', 'api/wrapper.ts#WrapperDefinition', 'Call'] },
     {
       title: 'Goroutines, and functions that block',
-      whole: ['goroutine', 'GoContext', 'Task', 'GoAllOptions', 'offload', 'Offload', 'progress', 'OffloadOptions'],
+      whole: [
+        'goroutine',
+        'GoContext',
+        'Task',
+        'GoAllOptions',
+        'ProduceOptions',
+        'offload',
+        'Offload',
+        'progress',
+        'OffloadOptions',
+      ],
       rows: ['Goroutine', 'Start', 'Progress'],
     },
     {
       title: 'Channels and select',
       whole: ['Channel', 'ChannelOptions', 'WaitOptions', 'select'],
-      rows: ['trySelect', 'after', 'settled', 'Sender', 'Receiver', 'Received', 'Case', 'Won'],
+      rows: ['trySelect', 'after', 'settled', 'Sender', 'Receiver', 'Produced', 'Received', 'Case', 'Won'],
     },
     {
       title: 'Values that travel',

@@ -40,7 +40,7 @@ export type {
   ThreadLoad,
 } from './core/balance/policy.ts'
 export type { BalanceOptions } from './core/balance/options.ts'
-export type { Channel, ChannelOptions, Received, Receiver, Sender } from './api/channel.ts'
+export type { Channel, ChannelOptions, Produced, Received, Receiver, Sender } from './api/channel.ts'
 export {
   Aborted,
   ActorFault,
@@ -94,6 +94,7 @@ export type { PoolOptions } from './hosting/pool.ts'
 export { node, thread } from './api/scope.ts'
 export type {
   GoAllOptions,
+  ProduceOptions,
   Node,
   Place,
   RootSpawnOptions,

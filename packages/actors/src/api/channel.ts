@@ -32,6 +32,15 @@ export interface Receiver<T> extends AsyncIterable<T> {
   receiving(): Case<Received<T>>
 }
 
+/**
+ * The receiver that `produce` returns. A `for await` loop over it that ends early stops the goroutine that fills it,
+ * on any thread or node.
+ */
+export interface Produced<T> extends Receiver<T> {
+  /** Stops the goroutine, as leaving a loop does. Other readers get the values that were sent, and then ActorStopped. */
+  cancel(): void
+}
+
 /** The sending end of a channel. */
 export interface Sender<T> {
   // These are properties, not methods, so that a Sender<Dog> is not assignable to a Sender<Animal>.
@@ -51,7 +60,7 @@ export interface Sender<T> {
   readonly closed: boolean
   /**
    * Closes the channel. Values that were sent before can still be received. Throws ChannelClosed if it is closed
-   * already.
+   * already. Does nothing on a channel of `produce`, which closes when its goroutine returns.
    */
   close(): void
   /**
@@ -63,7 +72,7 @@ export interface Sender<T> {
   /**
    * For a channel that a handler has returned to stream its reply: a signal that is aborted when a gateway's client stops
    * reading. `send` then rejects with the signal's ChannelClosed. Pass it to work that fills the channel, such as
-   * `fetch`. A reader that got the channel through a plain ref never aborts it, even with `break`.
+   * `fetch`. A reader that got the channel through a plain ref aborts it only if the channel is from `produce`.
    */
   readonly signal: AbortSignal
 }

@@ -4,7 +4,7 @@
 // An actor or goroutine that is started in a turn or a goroutine is a child. By default it runs on its parent's thread,
 // and it ends with its parent. One that a system starts has no parent, and runs on the least loaded thread.
 import type { AnyBehavior, Behavior } from './behavior.ts'
-import type { Channel, ChannelOptions } from './channel.ts'
+import type { Channel, ChannelOptions, Produced, Sender } from './channel.ts'
 import type { Goroutine, Start, Task } from './goroutine.ts'
 import type { ArgumentOf, Offload } from './offload.ts'
 import type { AnyRef, Ref } from './ref.ts'
@@ -74,6 +74,12 @@ export type SpawnArgs<Init extends unknown[], O = SpawnOptions> = [] extends Ini
   ? [init?: Init[0], options?: O]
   : [init: Init[0], options?: O]
 
+/** The options of `produce`. */
+export interface ProduceOptions extends ChannelOptions {
+  /** Where the goroutine runs. @default as for `go` */
+  on?: Place | undefined
+}
+
 /** The options of `goAll`. */
 export interface GoAllOptions {
   /** How many of the goroutines run at once. The others start in order, as earlier ones end. @default no limit */
@@ -88,8 +94,8 @@ export interface GoAllOptions {
 }
 
 /**
- * The operations that a system, `ctx` and the context of a goroutine share: `channel`, `go`, `goAll`, `run`, `spawn` and
- * `lookup`.
+ * The operations that a system, `ctx` and the context of a goroutine share: `channel`, `go`, `goAll`, `produce`,
+ * `run`, `spawn` and `lookup`.
  */
 export interface Scope {
   /**
@@ -115,6 +121,16 @@ export interface Scope {
     options?: GoAllOptions,
   ): Promise<{ -readonly [K in keyof S]: S[K] extends Start<infer R, unknown> ? R : never }>
   goAll<R>(starts: Iterable<Start<R, unknown>>, options?: GoAllOptions): Promise<R[]>
+  /**
+   * Starts a goroutine that fills a new channel, and returns the receiver. `produce(write, prompt)` passes the sender as
+   * the last argument. To give options, write `produce<string>(out => write(prompt, out), { capacity: 16 })`. A return
+   * closes the channel, and any other end fails it. A reader that leaves its loop stops the goroutine. Throws as `go` does.
+   */
+  produce<T>(start: (out: Sender<T>) => Start<unknown, unknown>, options?: ProduceOptions): Produced<T>
+  produce<A extends unknown[], T>(
+    goroutine: Goroutine<[...A, Sender<T>], unknown, unknown>,
+    ...args: NoInfer<A>
+  ): Produced<T>
   /** Runs a function that may block, on a separate thread pool. Rejects with what the function throws. */
   run<A extends unknown[], R>(work: Offload<A, R>, ...args: { [K in keyof A]: ArgumentOf<A[K]> }): Promise<Awaited<R>>
   /**

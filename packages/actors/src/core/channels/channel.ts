@@ -276,7 +276,7 @@ export class Chan {
 
   #wait(value: HeldValue, owner: Cell | undefined, sends: boolean, loops = false): Promise<unknown> {
     const { closed } = this.core.channels
-    if (closed !== undefined) return loops ? Promise.resolve(END) : Promise.reject(closed)
+    if (closed !== undefined) return loops && !this.stream?.isProduced ? Promise.resolve(END) : Promise.reject(closed)
     const wait = new Wait(this, owner, sends, undefined, 0)
     wait.value = value
     wait.loops = loops

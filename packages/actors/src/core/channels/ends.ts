@@ -11,6 +11,7 @@ import type { ChannelDescriptor } from './entries.ts'
 import { BOTH_SIDES, RECEIVES, SENDS } from './sides.ts'
 import { channelOfEnd, Holders } from './holders.ts'
 import { performWithin } from './limited-wait.ts'
+import { cancelProducer } from './stream.ts'
 import { limitsWait, type WaitOptions } from './wait-options.ts'
 import { NotSendable } from '../errors.ts'
 import type { ChannelReceiver } from './thread.ts'
@@ -80,6 +81,8 @@ export class Sender extends End {
     return this.chan.closed
   }
   close(): void {
+    // A close in a producer's `finally` would make half of its values look complete.
+    if (this.chan.stream?.isProduced === true) return
     noteChange(this.chan, this.owner)
     this.chan.close()
   }
@@ -114,23 +117,42 @@ export class Receiver extends End {
   receiving(): ChannelCase {
     return new ChannelCase(this.chan, this.owner, false, undefined)
   }
+  cancel(): void {
+    cancelProducer(this.chan)
+  }
   [Symbol.asyncIterator](): AsyncIterator<unknown> {
     return new Values(this.chan, this.owner)
   }
 }
 
 /**
- * The iterator for `for await`: yields values until the channel is closed and drained. Leaving the loop closes nothing.
+ * The iterator for `for await`: yields values until the channel is closed and drained. Leaving the loop closes nothing,
+ * but stops the goroutine of `produce`.
  */
 class Values implements AsyncIterator<unknown> {
   readonly #chan: Chan
   readonly #owner: Cell | undefined
+  #isFirst = true
   constructor(chan: Chan, owner: Cell | undefined) {
     this.#chan = chan
     this.#owner = owner
   }
   next(): Promise<IteratorResult<unknown>> {
-    return this.#chan.receive(this.#owner, true) as Promise<IteratorResult<unknown>>
+    const chan = this.#chan
+    const next = chan.receive(this.#owner, true) as Promise<IteratorResult<unknown>>
+    // A remote home may say only just before the first value that the channel has a producer.
+    const mayBeProduced = chan.stream?.isProduced === true || (this.#isFirst && chan.home === undefined)
+    this.#isFirst = false
+    // The loop of a stopped reader ends by a rejection, without calling `return`.
+    if (mayBeProduced) this.#cancelIfRejected(next)
+    return next
+  }
+  #cancelIfRejected(next: Promise<unknown>): void {
+    next.catch(() => cancelProducer(this.#chan))
+  }
+  async return(value?: unknown): Promise<IteratorResult<unknown>> {
+    cancelProducer(this.#chan)
+    return { done: true, value }
   }
 }
 

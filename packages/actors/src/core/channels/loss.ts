@@ -14,6 +14,7 @@ import type { Channels } from './channels.ts'
 import { askLocation, lookUp, mayHaveLeft } from './lookup.ts'
 import { FIRST_REMOTE_THREAD } from '../platform.ts'
 import { failWaitersOf, possibleSides, usedSides } from './sides.ts'
+import { cancelProducer } from './stream.ts'
 
 /** What a node has forwarded before it left, and has not arrived this long after it, counts as lost. */
 const FORWARDING_TIMEOUT_MS = 5_000
@@ -35,7 +36,8 @@ export function applyLoss(channels: Channels, entry: ChannelEntry, thread: numbe
     const hasForwarded = underWay && entry.formers.includes(thread)
     if (hasForwarded && !hasLeft) return breakHome(channels, entry, home, thread)
     if (hasForwarded) awaitForwarded(channels, entry, thread)
-    return losePeers(home, thread)
+    losePeers(home, thread)
+    return known!.stream?.failIfProducerLost()
   }
   if (homeThread === thread) {
     entry.pendingByes = 0
@@ -77,6 +79,7 @@ export function breakOff(channels: Channels, entry: ChannelEntry, thread: number
   const chan = entry.known
   if (chan === undefined || chan.broken !== undefined || chan.home !== undefined) return
   chan.broken = lostError(chan, thread)
+  chan.stream?.onBroken()
   entry.lostWith = thread
   for (const wait of [...(chan.remoteWaits ?? [])]) wait.breakOff(thread, chan.broken)
   const { proxy, key, homeThread } = entry
@@ -89,6 +92,7 @@ export function breakOff(channels: Channels, entry: ChannelEntry, thread: number
 function breakHome(channels: Channels, entry: ChannelEntry, home: Home, thread: number): void {
   const { chan, peers } = home
   chan.broken ??= lostError(chan, thread)
+  chan.stream?.onBroken()
   entry.lostWith = thread
   for (const wait of [...(chan.remoteWaits ?? [])]) wait.breakOff(thread, chan.broken)
   const all = peers!.disband()
@@ -106,6 +110,7 @@ export function checkArrived(channels: Channels, entry: ChannelEntry, home: Home
   // The channel broke here during the move: this thread's frames may be lost, so their waiters would never wake.
   if (home.chan.broken !== undefined) return breakHome(channels, entry, home, entry.lostWith)
   for (const { thread } of [...home.peers!.all]) if (home.core.peers.hasLost(thread)) losePeers(home, thread)
+  home.chan.stream?.failIfProducerLost()
 }
 
 /** Unregisters a lost thread from a channel, and fails the waiters that only that thread could have served. */
@@ -115,6 +120,7 @@ function losePeers(home: Home, thread: number): void {
   const lostPeers = peers.all.filter(peer => peer.thread === thread)
   if (lostPeers.length === 0) return
   for (const peer of lostPeers) peers.leave(peer, true)
+  if (!home.core.peers.hasEnded(thread) && lostPeers.some(({ received }) => received)) cancelProducer(home.chan)
   const lost = possibleSides(lostPeers) & ~(usedSides(home) | possibleSides(peers.all))
   failWaitersOf(home, lost, () => lostError(home.chan, thread))
 }

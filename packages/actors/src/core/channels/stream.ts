@@ -10,8 +10,10 @@
 import { ChannelClosed, type PackedError, packError, unpackError } from '../errors.ts'
 import { type ChannelKey, NOTICE } from '../frames/channel-frame.ts'
 import type { Cell } from '../turns/cell.ts'
+import { ThreadNumber } from '../values/local-numbers.ts'
 import type { Chan, Received } from './channel.ts'
 import type { Channels } from './channels.ts'
+import { lostError } from './errors.ts'
 import { Wait } from './waiter.ts'
 
 /**
@@ -32,6 +34,10 @@ export interface StreamStatus {
   readonly death?: PackedError
   /** For the channel by which the copies of a task await its goroutine (core/context/task-copy.ts). */
   readonly outcome?: Outcome
+  /** For a channel of `produce` (core/context/producer.ts): the thread that must end it. */
+  readonly producer?: ThreadNumber
+  /** Set once a reader has cancelled a channel of `produce`. */
+  readonly isCancelled?: true
 }
 export type Outcome = { readonly value: unknown } | { readonly error: unknown }
 type StreamChange =
@@ -39,6 +45,8 @@ type StreamChange =
   | { readonly failure: PackedError }
   | { readonly death: PackedError }
   | { readonly outcome: Outcome }
+  | { readonly producer: ThreadNumber }
+  | { readonly isCancelled: true }
 export type StreamNotice = { readonly change: StreamChange } | { readonly status: StreamStatus }
 
 const readerLeftErrors = new WeakSet<object>()
@@ -48,6 +56,14 @@ export function isReaderLeft(error: unknown): boolean {
   return error instanceof Error && (readerLeftErrors.has(error) || readerLeftErrors.has(error.cause as object))
 }
 
+/** The channels that were cancelled before their status could arrive. */
+const earlyCancels = new WeakSet<Chan>()
+/** Stops the producer of a channel of `produce`. Has no effect on any other channel. */
+export function cancelProducer(chan: Chan): void {
+  if (chan.stream?.isProduced !== true) earlyCancels.add(chan)
+  else if (!chan.closed) chan.stream.report({ isCancelled: true })
+}
+
 /**
  * One thread's copy of the status of a channel that streams a reply to an external client: its readers and its failure.
  * A channel that never streams or fails has none.
@@ -55,6 +71,8 @@ export function isReaderLeft(error: unknown): boolean {
 export class Stream {
   readonly #chan: Chan
   status: StreamStatus = { version: 0 }
+  /** True once this thread knows that `produce` has made the channel. Its end then follows only from its producer's. */
+  isProduced = false
   #left = new AbortController()
 
   constructor(chan: Chan) {
@@ -122,8 +140,14 @@ export class Stream {
   update(status: StreamStatus): void {
     if (status.version <= this.status.version) return
     this.status = status
-    if (status.readers === 0) this.#readerLeft()
+    this.isProduced ||= status.producer !== undefined
+    if (status.readers === 0 || status.isCancelled) this.#readerLeft()
     else if (this.#left.signal.aborted) this.#left = new AbortController()
+    if (earlyCancels.delete(this.#chan)) cancelProducer(this.#chan)
+  }
+  /** Stops this thread's goroutine of `produce`, as the lost channel can take its values to no reader. */
+  onBroken(): void {
+    if (this.isProduced) this.#left.abort(this.#chan.broken)
   }
   #readerLeft(): void {
     const chan = this.#chan
@@ -140,17 +164,32 @@ export class Stream {
   fail(error: unknown): void {
     if (this.#chan.closed || this.#chan.broken !== undefined) return
     this.report({ failure: this.#packed(error) })
-    this.#chan.close()
+    this.close()
+  }
+  /** Closes the channel unless it has ended. Several threads may report the end of a producer. */
+  close(): void {
+    if (!this.#chan.closed && this.#chan.broken === undefined) this.#chan.close(this.isProduced)
+  }
+  /** Makes this thread responsible for ending a channel of `produce`. */
+  tieToThisThread(): void {
+    const { thread } = this.#chan.core.platform
+    this.isProduced = true
+    if (this.status.producer?.number !== thread) this.report({ producer: new ThreadNumber(thread) })
+  }
+  /** At the home: fails a channel of `produce` if the thread that must end it is lost. */
+  failIfProducerLost(): void {
+    const thread = this.status.producer?.number
+    if (thread !== undefined && this.#chan.core.peers.hasLost(thread)) this.fail(lostError(this.#chan, thread))
   }
   /** Reports that a producer has failed, and may have left the channel open. */
   producerDied(error: unknown): void {
     const { closed, core } = this.#chan
-    if (!closed && core.channels.closed === undefined && !isReaderLeft(error))
+    if (!closed && !this.isProduced && core.channels.closed === undefined && !isReaderLeft(error))
       this.report({ death: this.#packed(error) })
   }
   /** Reports that Troupe has cut the producer. All receivers get the error after the values that were sent. */
   producerCut(error: unknown): void {
-    if (this.#chan.closed) return
+    if (this.#chan.closed || this.isProduced) return
     this.report({ failure: this.#packed(error) })
     this.producerDied(error)
   }

@@ -264,7 +264,9 @@ export class Wait extends Waiter implements WaitNode {
     this.withdraw()
     this.userPromise?.catch(() => {}) // avoids an unhandled rejection if no code awaits it
     if (error instanceof SystemClosed) {
-      if (this.loops) return this.resolve(END)
+      if (this.loops && this.chan.stream?.isProduced !== true) return this.resolve(END)
+      // The loop's own reaction would come after this thread has given up its ends.
+      if (this.loops) this.chan.stream!.report({ isCancelled: true })
       const what = this.sends ? 'send' : 'receive'
       return this.reject(
         new SystemClosed(`${this.chan.id}: the system was closed while a ${what} waited`, { ran: 'unknown' }),

@@ -44,6 +44,7 @@ import { TrackedAbort } from './abort-delivery.ts'
 import { markUnfinished } from './goroutine-adoption.ts'
 import type { SupervisedEntry } from './goroutine-supervisor.ts'
 import { CancelScope } from '../turns/cancel-scope.ts'
+import { takeOutput } from './producer.ts'
 import { TaskWait } from './task-wait.ts'
 import { childrenOf } from '../supervision/started-goroutines.ts'
 import { runUnnested } from '../supervision/trampoline.ts'
@@ -104,6 +105,8 @@ export class GoroutineRunner {
   isUnfinished = false
   awaitsDescendants = false
   needsOvertime = false
+  /** True for a goroutine of `produce`. It has no successor, so it ignores a request to end. */
+  isProducer = false
   /** Set when the body begins. */
   mailbox: Channel | undefined = undefined
   /** The local actor that started the goroutine, if any. The result is copied for it. */
@@ -171,6 +174,8 @@ export class GoroutineRunner {
     const args = cell.init as unknown[]
     cell.init = undefined // The body owns the arguments from now on.
     const mailbox = (this.mailbox = args.pop() as Channel)
+    this.isProducer = takeOutput(this, args)
+    if (this.isProducer) [this.#endRequest, this.#reachesAll] = [undefined, false]
     if (cell.parent !== undefined) this.#args = args
     const senders = (this.#senders = args.filter(arg => arg instanceof Sender))
     const run = cell.loaded!.behavior[body]!
@@ -282,7 +287,7 @@ export class GoroutineRunner {
 
   /** A goroutine that has yet to begin finds its signal aborted. */
   askToEnd(reason: TroupeError, reachesAll: boolean): void {
-    if (this.stopped !== undefined || !isAlive(this.cell)) return
+    if (this.stopped !== undefined || this.isProducer || !isAlive(this.cell)) return
     this.#endRequest ??= reason
     this.#bodyAbort?.abort(this.#endRequest, this.cell.core.platform)
     if (this.#reachesAll || !(reachesAll || this.supervised !== undefined)) return

@@ -48,7 +48,7 @@ export function callable(goroutine: GoroutineValue): Callable {
   return Object.freeze(Object.assign(call, { [goroutineKey]: goroutine }))
 }
 
-function goroutineOf(value: unknown): GoroutineValue | undefined {
+export function goroutineOf(value: unknown): GoroutineValue | undefined {
   if (value instanceof GoroutineCall) return value.goroutine
   return typeof value === 'function' ? (value as Partial<Callable>)[goroutineKey] : undefined
 }

@@ -1,5 +1,5 @@
-// The operations that systems, simulations, turns and goroutines share: `channel`, `go`, `goAll`, `run`, `spawn` and
-// `lookup`.
+// The operations that systems, simulations, turns and goroutines share: `channel`, `go`, `goAll`, `produce`, `run`,
+// `spawn` and `lookup`.
 //
 // Invariants:
 // - Each operation first gets the scope's owner, which throws if the scope has ended.
@@ -9,12 +9,13 @@
 import { ActorRef } from '../actors/ref.ts'
 import { type BehaviorValue, source } from '../behaviors/definition.ts'
 import type { Cell } from '../turns/cell.ts'
-import { Channel } from '../channels/ends.ts'
+import { Channel, type Receiver } from '../channels/ends.ts'
 import type { ChannelOverflow } from '../channels/channel.ts'
 import { InvalidCall, SystemClosed } from '../errors.ts'
 import { refuseGoroutine } from './goroutine.ts'
 import { goAll, type GroupOptions } from './goroutine-group.ts'
 import { type HostedValue, isHosted, opened, opening } from './opening.ts'
+import { produce } from './producer.ts'
 import { RoutedRef } from '../actors/keyed-ref.ts'
 import type { RootSpawnOptions, SpawnOptions } from './spawn.ts'
 import { go, type Task } from './task.ts'
@@ -48,6 +49,9 @@ abstract class Scope {
   }
   goAll(calls: Iterable<unknown>, options?: GroupOptions): Promise<unknown[]> {
     return goAll(this[scopeOwner](), calls, options)
+  }
+  produce(what: unknown, ...rest: unknown[]): Receiver {
+    return produce(this[scopeOwner](), what, rest, (call, options) => this.go(call, options) as Task)
   }
   run(work: unknown, ...args: unknown[]): Promise<unknown> {
     const by = this[scopeOwner]()

@@ -78,6 +78,10 @@ export class Task {
     }
   }
 
+  /** Like `done`, for Troupe's own code that passes a failure on. It counts as no wait of the task's owner. */
+  static observe(task: Task): Promise<unknown> {
+    return (task.#done ??= task.#ended)
+  }
   static addressOf(task: Task): Address {
     return task.#address
   }

@@ -151,6 +151,9 @@ const extend = (Base: typeof Context): ContextClass =>
     override goAll(): Promise<never> {
       return this.#refuse('goAll', 'the goroutines would run once for each replica')
     }
+    override produce(): never {
+      return this.#refuse('produce', 'the goroutine would run once for each replica')
+    }
     override run(): Promise<never> {
       return this.#refuse('run', 'the result may differ between replicas')
     }
