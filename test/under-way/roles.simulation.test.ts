@@ -53,6 +53,7 @@ function observe(role: string, operation: string): Promise<string> {
       note = event => void events.push(`${event} ${Math.floor((sim.now() - startedAt) / 1_000)}`)
       sim.on('log', ({ level }) => note(level))
       await OPERATIONS[operation]!(sim)
+      await sim.sleep(50) // a request to end may still be on its way
       note('done')
       return events.join(', ')
     },

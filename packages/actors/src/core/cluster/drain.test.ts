@@ -12,12 +12,16 @@ async function emptied(others: Record<string, string>, takes: string): Promise<u
   const loaded = { behavior: { version: 1, [source]: { url: '', name: 'thing' } }, protocol: { name: 'thing' } }
   const address = { id: 'thing#1' }
   const cell = { status: 'running', loaded, address } as unknown as Cell
-  const directory = new Set([cell])
+  let notify: (cell: Cell, isHere: boolean) => void
+  const observe = (observer: typeof notify) => ((notify = observer), () => {})
+  const directory = Object.assign(new Set([cell]), { observe })
   const asked: string[] = []
   const request = async (_: Cell, to: string): Promise<void> => {
     asked.push(to)
     if (to !== takes) throw new MoveFailed('behavior', `not on ${to}`)
     directory.delete(cell)
+    notify(cell, false)
+    core.handoffs.departures.movedOffNode++
   }
   const core = {
     directory,
@@ -26,7 +30,7 @@ async function emptied(others: Record<string, string>, takes: string): Promise<u
       hosting: Object.entries(others).map(([name, known]) => ({ id: `${name}~1`, state: 'up', behaviors: [known] })),
       threadOf: (name: string) => name,
     },
-    handoffs: { departures: { leaving: [], request }, arrivals: { size: 0 } },
+    handoffs: { departures: { leaving: [], movedOffNode: 0, request }, arrivals: { size: 0 } },
     platform: { now: () => 0 },
     others: () => [],
     peers: { hasLost: () => false },
@@ -34,7 +38,7 @@ async function emptied(others: Record<string, string>, takes: string): Promise<u
     work: new Set(),
     asks: [],
     channels: { entries: [] },
-    later: () => () => {},
+    later: (ms: number, run: () => void) => clearTimeout.bind(undefined, setTimeout(run, ms)),
     sleep: async () => {},
   } as unknown as ClusterThread
   const [moved, left] = await new Drain(core, { until: 1_000, cutAt: 500, lastCall: 900, stage: 'drain' }).run()

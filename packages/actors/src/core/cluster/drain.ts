@@ -9,16 +9,15 @@
 import type { Cell } from '../turns/cell.ts'
 import { type ActorId, MoveFailed, messageOf } from '../errors.ts'
 import { withTimeout } from '../timeout.ts'
-import { isGroupProxy } from '../groups/groups.ts'
+import { emptyThread, type Round } from '../supervision/emptying.ts'
+import { roleOf } from '../supervision/work-rules.ts'
 import { drainTargets, hasCodeOf } from '../supervision/drain-targets.ts'
 import { moveAway } from '../moving/evacuation.ts'
 import { nameOf } from '../peers/thread-ids.ts'
 import type { ClusterThread } from './thread.ts'
 import type { Cut } from '../supervision/cuts.ts'
-import { type DrainOrder, RemainingWork } from './remaining-work.ts'
+import { type DrainOrder, NODE_LEAVES, RemainingWork } from './remaining-work.ts'
 
-/** The pause between two checks for remaining actors. */
-const POLL_INTERVAL_MS = 5
 /** How long a drain waits for this thread to learn of other nodes, before it concludes that no other node is up. */
 const NODE_DISCOVERY_MS = 100
 /** How long past its deadline a drain still waits for committed moves to be confirmed. */
@@ -47,7 +46,6 @@ export class Drain {
   /** For each actor, by node id: why that node's code refused the actor. */
   readonly #refusals = new Map<Cell, Map<string, string>>()
   readonly #lastResorts = new Set<Cell>()
-  #moved = 0
   readonly #seen = new Set<Cell>()
   /** True if an actor was moving to or from this thread during the drain. */
   #sawMove = false
@@ -63,51 +61,54 @@ export class Drain {
     this.#startedAt = core.platform.now()
   }
 
-  /** The actors that should leave this thread, including those that cannot. */
-  get #actorsToMove(): Cell[] {
-    return [...this.#core.directory].filter(cell => !isGroupProxy(cell) && cell.extra?.resident !== true)
-  }
   get #movable(): Cell[] {
-    return this.#actorsToMove.filter(cell => !this.#staying.has(cell))
+    return [...this.#core.directory].filter(cell => roleOf(cell) === 'actor' && !this.#staying.has(cell))
   }
 
   /** Resolves when all movable actors have left, or at the deadline. */
   async run(): Promise<ThreadDrainResult> {
     const core = this.#core
+    const { until, cutAt, lastCall, stage } = this.#order
     const cuts = (core.cuts = [])
     core.handoffs.departures.evacuations++
     const cancelLimit = this.#work.limitTurns(() => this.#movable)
     try {
-      await this.#empty()
-      if (this.#order.stage === 'last') this.#work.cut()
+      await emptyThread(core, stage === 'drain' ? stage : 'leave', {
+        why: NODE_LEAVES,
+        deadlines: [cutAt, lastCall, until],
+        reachesAll: () => core.platform.now() >= cutAt,
+        advance: round => this.#advance(round),
+      })
+      if (stage === 'last') this.#work.cut()
     } finally {
       cancelLimit()
       core.handoffs.departures.evacuations--
       core.cuts = undefined
     }
-    const left = this.#actorsToMove.map(cell => this.#describeLeftover(cell))
-    return [this.#moved, left, this.#sawMove || this.#seen.size > this.#staying.size, cuts]
+    const cells = [...core.directory].filter(cell => ['actor', 'goroutine'].includes(roleOf(cell)))
+    const left = cells.map(cell => this.#describeLeftover(cell))
+    const moved = core.handoffs.departures.movedOffNode
+    core.handoffs.departures.movedOffNode = 0
+    return [moved, left, this.#sawMove || this.#seen.size > this.#staying.size, cuts]
   }
-  async #empty(): Promise<void> {
-    const { handoffs, platform } = this.#core
-    const { until } = this.#order
-    for (;;) {
-      const here = this.#movable
-      const moving = handoffs.departures.leaving.length + handoffs.arrivals.size
-      if (platform.now() > until) break
-      for (const cell of here) this.#seen.add(cell)
-      if (moving > 0) this.#sawMove = true
-      this.#work.advance()
-      if (here.length === 0 && moving === 0 && !this.#work.isAwaited) {
-        // Wait until the other threads of this node have received what this thread sent, including spawns.
-        const flushed = Promise.all(this.#core.others().map(thread => handoffs.senders.flushed(thread)))
-        await withTimeout(this.#core, until + COMMIT_GRACE_MS - platform.now(), flushed)
-        if (this.#actorsToMove.every(cell => this.#staying.has(cell))) break
-      }
-      // A move that is committed has no deadline, and its target may be blocked.
-      await withTimeout(this.#core, until + COMMIT_GRACE_MS - this.#core.platform.now(), this.#moveAll(here))
-      await this.#core.sleep(POLL_INTERVAL_MS)
-    }
+  async #advance(round: Round): Promise<boolean> {
+    const core = this.#core
+    const { handoffs, platform } = core
+    const busyHosts = round['hand over'].filter(
+      host => host.status === 'running' && !host.extra!.handover!.toOtherNodes(),
+    )
+    if (platform.now() > this.#order.until) return true
+    const here = round.move.filter(cell => !this.#staying.has(cell))
+    for (const cell of here) this.#seen.add(cell)
+    const isMoving = handoffs.departures.leaving.length + handoffs.arrivals.size > 0
+    this.#sawMove ||= isMoving
+    // A move that is committed has no deadline, and its target may be blocked.
+    const limitMs = this.#order.until + COMMIT_GRACE_MS - platform.now()
+    if (here.length > 0) await withTimeout(core, limitMs, this.#moveAll(here))
+    if (here.length > 0 || isMoving || this.#work.isAwaited(round, busyHosts.length > 0)) return false
+    // Wait until the other threads of this node have received what this thread sent, including spawns.
+    await withTimeout(core, limitMs, Promise.all(core.others().map(thread => handoffs.senders.flushed(thread))))
+    return this.#movable.length === 0
   }
   #describeLeftover(cell: Cell): Left {
     const [actor, run] = [cell.address.id, cell.extra?.run]
@@ -115,6 +116,7 @@ export class Drain {
       const sequel = run.successor === undefined ? '' : '; its actor has moved, and unfinished work starts again there'
       return { actor, why: `the goroutine was asked to end, and is still at work${sequel}` }
     }
+    if (run !== undefined) return { actor, why: 'a goroutine stays on its thread' }
     return {
       actor,
       why: this.#staying.get(cell) ?? 'its handler, its step or its move did not end in time, or no other node was up',
@@ -123,7 +125,7 @@ export class Drain {
 
   async #moveAll(cells: readonly Cell[]): Promise<void> {
     const { until, cutAt } = this.#order
-    const { moved, refused } = await moveAway(
+    const { refused } = await moveAway(
       this.#core,
       cells,
       cell => (drainTargets.has(cell) ? this.#askForTarget(cell) : this.#pickTarget(cell)),
@@ -131,7 +133,6 @@ export class Drain {
       () => cutAt,
       this.#lastResorts,
     )
-    this.#moved += moved
     for (const { cell, to, error } of refused) {
       const isCodeMismatch = error instanceof MoveFailed && (error.why === 'behavior' || error.why === 'upgrade')
       if (cell.status !== 'running') continue
@@ -150,10 +151,7 @@ export class Drain {
   /** Picks a target thread among the nodes that can host an actor: on the `chosen` one, or else round-robin. */
   #pickTarget(cell: Cell, chosen?: string): number | undefined {
     const { nodes, platform } = this.#core
-    if (cell.extra?.run !== undefined) {
-      this.#staying.set(cell, 'a goroutine stays on its thread')
-      return undefined
-    }
+    if (platform.now() > this.#order.until) return undefined
     const up = nodes.hosting.filter(({ state }) => state === 'up')
     if (up.length === 0) {
       // A suspect or joining node may still come up before the deadline.

@@ -75,6 +75,8 @@ export class Departures {
   forwarded = 0
   /** How many drains and upgrades are emptying this thread. */
   evacuations = 0
+  /** How many actors have left this draining node from here, since a drain last took the count. */
+  movedOffNode = 0
   /** The last ticket that was drawn. */
   tickets = 0
 
@@ -342,6 +344,7 @@ export class Departures {
     extra!.moving = undefined
     const ms = core.platform.now() - startedAt
     if (request.to >= FIRST_REMOTE_THREAD) {
+      if (core.phase.isLeaving) this.movedOffNode++
       if (extra!.name !== undefined) core.names.moved(extra!.name, address, request.to)
       core.outbound.handoff(request.to, address, moveFrame.CONFIRMED, departure.ticket, 0, core.platform.thread)
     }

@@ -1,6 +1,43 @@
-// What becomes of each kind of work under way when its actor or its node goes. docs/actors/moving.md shows users the
-// same table. cuts.ts and core/cluster/remaining-work.ts only read it.
+// What becomes of each role of an actor when its thread is emptied (emptying.ts), and of each kind of work under way
+// when its actor or its node goes. docs/actors/moving.md shows users the second table.
+import { FIRST_REMOTE_THREAD } from '../platform.ts'
+import type { Cell } from '../turns/cell.ts'
 import type { WorkKind } from '../turns/under-way.ts'
+
+/** A `service` is pinned to its node. So is a `pinned host`, which also holds the data of its `pinned key`s. */
+type Role = 'actor' | 'goroutine' | 'pinned host' | 'pinned key' | 'service' | 'proxy'
+/** `jobs` is the stage of a graceful shutdown before any actor stops. `retire` is the last stage of a leave. */
+export type Operation = 'drain' | 'leave' | 'upgrade' | 'in place' | 'jobs' | 'retire'
+/** `wait`: the actor stays, but its work may be awaited. `stay`: the operation never looks at it again. */
+export type Action = 'wait' | 'move' | 'hand over' | 'ask to end' | 'stop' | 'stay'
+
+// oxfmt-ignore
+const ACTIONS: Readonly<Record<Role, Readonly<Record<Operation, Action>>>> = {
+  actor:         { drain: 'move',      leave: 'move',       upgrade: 'move',       'in place': 'move',      jobs: 'stay',       retire: 'stop' },
+  goroutine:     { drain: 'wait',      leave: 'ask to end', upgrade: 'ask to end', 'in place': 'stay',      jobs: 'ask to end', retire: 'stop' },
+  'pinned host': { drain: 'hand over', leave: 'hand over',  upgrade: 'hand over',  'in place': 'hand over', jobs: 'stay',       retire: 'wait' },
+  'pinned key':  { drain: 'wait',      leave: 'wait',       upgrade: 'move',       'in place': 'move',      jobs: 'stay',       retire: 'wait' },
+  service:       { drain: 'stay',      leave: 'stay',       upgrade: 'move',       'in place': 'move',      jobs: 'stay',       retire: 'wait' },
+  proxy:         { drain: 'stay',      leave: 'stay',       upgrade: 'stay',       'in place': 'move',      jobs: 'stay',       retire: 'stay' },
+}
+
+export function roleOf({ extra }: Cell): Role {
+  if (extra?.run !== undefined) return 'goroutine'
+  if (extra?.group !== undefined) return 'proxy'
+  if (extra?.handover !== undefined) return 'pinned host'
+  if (extra?.resident !== true) return 'actor'
+  return extra.as === undefined ? 'service' : 'pinned key'
+}
+
+/** A goroutine is asked to end only if its successor waits elsewhere, or if it is supervised and its system ends. */
+export function actionOf(cell: Cell, operation: Operation): Action {
+  const action = ACTIONS[roleOf(cell)][operation]
+  if (action !== 'ask to end') return action
+  const { supervised, successor } = cell.extra!.run!
+  if (operation === 'jobs') return supervised === undefined ? 'stay' : action
+  if (successor === undefined || successor.thread === cell.core.platform.thread) return 'wait'
+  return operation === 'upgrade' || successor.thread >= FIRST_REMOTE_THREAD ? action : 'wait'
+}
 
 /** What a drained thread may have to wait for. Only a `WorkKind` is the work of a user's actor that is still there. */
 export type RemainingKind =

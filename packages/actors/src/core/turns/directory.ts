@@ -27,11 +27,14 @@ class SpawnRecord {
   spawned = 0
 }
 
+type Observer = (cell: Cell, isHere: boolean) => void
+
 export class Directory {
   readonly #core: TurnThread
   /** The spawn records by thread id: an array for this node, and a map for the high ids of remote threads. */
   readonly #local: SpawnRecord[] = []
   readonly #remote = new Map<number, SpawnRecord>()
+  #observers: Observer[] | undefined = undefined
   size = 0
   /** On the main thread: the greatest share of its serials that any thread has used. */
   serialsUsed = 0
@@ -86,6 +89,7 @@ export class Directory {
     else this.#core.routes.addCanonical(address)
     this.size++
     this.#core.platform.hosts(1)
+    if (this.#observers !== undefined) for (const observer of this.#observers) observer(cell, true)
   }
 
   remove(cell: Cell): void {
@@ -95,6 +99,13 @@ export class Directory {
     if (spawnedHere && !this.#of(address.birth).here.delete(address.serial)) return
     this.size--
     this.#core.platform.hosts(-1)
+    if (this.#observers !== undefined) for (const observer of this.#observers) observer(cell, false)
+  }
+
+  /** Reports each actor that is added or removed. Returns a function that ends this. */
+  observe(observer: Observer): () => void {
+    ;(this.#observers ??= []).push(observer)
+    return () => void this.#observers!.splice(this.#observers!.indexOf(observer), 1)
   }
 
   /**

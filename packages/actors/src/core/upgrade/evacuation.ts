@@ -20,14 +20,13 @@ import { requestStop } from '../supervision/lifecycle.ts'
 import { RESOURCE_CLOSE_TIMEOUT_MS, resourcesOf } from '../resources.ts'
 import type { UpgradeThread } from './thread.ts'
 import { layersIn, type Named } from '../behaviors/traits.ts'
-import { askGoroutineToEnd, type Cut, cutGoroutine, cutLeftWork, overtimeMs } from '../supervision/cuts.ts'
-import { isSettling, settle, SETTLE_POLL_MS } from '../supervision/settling.ts'
+import { type Cut, cutGoroutine, cutLeftWork, overtimeMs } from '../supervision/cuts.ts'
+import { isSettling, settle } from '../supervision/settling.ts'
+import { emptyThread, type Round } from '../supervision/emptying.ts'
 import { managesOwnWork } from '../turns/under-way.ts'
 import { reportLocations } from '../failover/revival.ts'
 import { defined, source } from '../behaviors/definition.ts'
 
-/** The poll interval while actors are leaving. */
-const POLL_INTERVAL_MS = 1
 /** The poll interval after all actors have left, until the thread may exit. */
 const EXIT_POLL_INTERVAL_MS = 50
 /**
@@ -81,6 +80,7 @@ class Evacuation {
   readonly #limits: EvacuationLimits
   readonly #inPlace: boolean
   readonly #startedAt: number
+  readonly #cutAt: number
   readonly #aborted = new Set<Cell>()
   #moved = 0
 
@@ -89,6 +89,7 @@ class Evacuation {
     this.#limits = limits
     this.#inPlace = this.#target === core.platform.thread
     this.#startedAt = core.platform.now()
+    this.#cutAt = this.#startedAt + limits.workMs
   }
   /** The thread that currently replaces this one. */
   get #target(): number {
@@ -97,45 +98,42 @@ class Evacuation {
 
   /** Resolves with the number of moved actors once none with old code is left here. Rejects if an actor cannot move. */
   async run(): Promise<number> {
-    const core = this.#core
-    const { until, workMs, isForced } = this.#limits
-    const cutAt = this.#startedAt + workMs
-    const cutAtOf = (cell: Cell): number => (this.#isUpgraded(cell.address) ? cutAt : Infinity)
-    for (;;) {
-      const now = core.platform.now()
-      for (const cell of this.#inPlace ? [] : core.directory) {
-        const successor = cell.extra?.run?.successor
-        if (successor !== undefined && successor.thread !== core.platform.thread)
-          askGoroutineToEnd(cell, THREAD_ENDS, now >= cutAt && this.#mustGo(cell))
-      }
-      // Include actors that are leaving: they come back if their target is lost.
-      const left = [...core.directory, ...core.handoffs.departures.leaving].filter(cell => this.#mustGo(cell))
-      if (left.length === 0 && !core.takeover.isReviving && !(isForced && now < cutAt && hasUsersWork(core))) break
-      if (core.phase.isStoppingAll) throw new SystemClosed('upgrade: the system is closed')
-      if (left.length > 0 && now > until) return this.#onDeadline(left)
-      const hasOvertime = left.some(({ extra }) => extra?.run?.needsOvertime && extra.run.isAskedToEnd)
-      const extraMs = hasOvertime ? overtimeMs(until - cutAt) : 0
-      for (const cell of left) if (cell.extra?.run !== undefined) this.#endGoroutine(cell, now, extraMs)
-      const actors = left.filter(({ extra }) => extra?.run === undefined && extra?.handover === undefined)
-      const { moved, refused } = await moveAway(core, actors, () => this.#target, until, cutAtOf)
-      this.#moved += moved
-      if (refused.length > 0) throw refused[0]!.error
-      for (const host of left.filter(({ extra }) => extra?.handover !== undefined))
-        this.#moved += await familyOf(core, host).tryMove(
-          this.#target,
-          until,
-          this.#hasUpgradedKeys(host) ? cutAt : Infinity,
-        )
-      await core.sleep(actors.length > 0 ? POLL_INTERVAL_MS : SETTLE_POLL_MS)
-    }
-    if (isForced) cutLeftWork(core, THREAD_ENDS)
+    await emptyThread(this.#core, this.#inPlace ? 'in place' : 'upgrade', {
+      why: THREAD_ENDS,
+      deadlines: [this.#cutAt, this.#limits.until],
+      reachesAll: cell => this.#core.platform.now() >= this.#cutAt && this.#mustGo(cell),
+      advance: round => this.#advance(round),
+    })
+    if (this.#limits.isForced) cutLeftWork(this.#core, THREAD_ENDS)
     return this.#moved
+  }
+  async #advance(round: Round): Promise<boolean> {
+    const [core, cutAt, { until, isForced }] = [this.#core, this.#cutAt, this.#limits]
+    const now = core.platform.now()
+    const due = (...lists: Cell[][]): Cell[] => lists.flat().filter(cell => this.#mustGo(cell))
+    const [actors, hosts, goroutines] = [due(round.move), due(round['hand over']), due(round['ask to end'], round.wait)]
+    // Include actors that are leaving: they come back if their target is lost.
+    const left = actors.concat(hosts, goroutines, due(core.handoffs.departures.leaving))
+    if (left.length === 0 && !core.takeover.isReviving && !(isForced && now < cutAt && hasUsersWork(core))) return true
+    if (core.phase.isStoppingAll) throw new SystemClosed('upgrade: the system is closed')
+    if (left.length > 0 && now > until) return this.#onDeadline(left)
+    const hasOvertime = goroutines.some(({ extra }) => extra!.run!.needsOvertime && extra!.run!.isAskedToEnd)
+    for (const cell of goroutines) this.#endGoroutine(cell, now, hasOvertime ? overtimeMs(until - cutAt) : 0)
+    const cutAtOf = (cell: Cell): number => (this.#isUpgraded(cell.address) ? cutAt : Infinity)
+    const { moved, refused } = await moveAway(core, actors, () => this.#target, until, cutAtOf)
+    this.#moved += moved
+    if (refused.length > 0) throw refused[0]!.error
+    for (const host of hosts) {
+      const keysCutAt = this.#hasUpgradedKeys(host) ? cutAt : Infinity
+      this.#moved += await familyOf(core, host).tryMove(this.#target, until, keysCutAt)
+    }
+    return false
   }
   /**
    * Runs, and actors of other behaviors, do not fail an upgrade: they follow when their steps or turns have ended. On a
    * replaced thread, `leave` sees to that.
    */
-  #onDeadline(left: readonly Cell[]): number {
+  #onDeadline(left: readonly Cell[]): true {
     const late = left.filter(
       ({ extra, address }) =>
         extra?.run !== undefined || (extra?.transactions?.steps === undefined && this.#isUpgraded(address)),
@@ -143,7 +141,7 @@ class Evacuation {
     if (late.length > 0) throw deadlineError(late)
     // a run has no state to upgrade, so this fails only if the system closes
     if (this.#inPlace) new Evacuation(this.#core, { ...this.#limits, until: Infinity }).run().catch(() => {})
-    return this.#moved
+    return true
   }
   #mustGo(cell: Cell): boolean {
     const { loaded, extra, address, parent } = cell
@@ -151,8 +149,7 @@ class Evacuation {
     // A family of other behaviors follows when the upgrade is over.
     if (extra?.handover !== undefined)
       return this.#hasUpgradedKeys(cell) || limitsByThread.get(this.#core) === this.#limits
-    if (this.#inPlace) return loaded !== undefined && extra?.run === undefined && this.#core.upgrades.replaces(loaded)
-    if (isGroupProxy(cell)) return false
+    if (this.#inPlace) return loaded !== undefined && this.#core.upgrades.replaces(loaded)
     if (this.#isUpgraded(address)) return true
     if (extra?.run !== undefined) return parent === undefined ? this.#mustEnd(cell) : this.#isUpgraded(parent)
     return !isSettling(cell) || settle(cell, Infinity)
