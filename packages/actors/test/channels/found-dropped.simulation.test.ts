@@ -246,7 +246,7 @@ describe('an end in a case of a select is let go, if another case has won,', () 
     }))
 })
 
-test('an end in a value whose receiver waits no longer is let go', () =>
+test('an end in a value that returns from a stopped receiver is let go once', () =>
   onCollected(async cores => {
     const letters: string[] = []
     cores.sim.on('deadLetter', ({ reason }) => void letters.push(reason))
@@ -260,8 +260,9 @@ test('an end in a value whose receiver waits no longer is let go', () =>
       // as when its goroutine is stopped
       cores.core(1).channels.waitsOf(undefined).abandon(new TurnEnded('it has ended'))
       expect(await fate).toMatchObject({ code: 'turn-ended' })
+      await home.receive()
     })
-    expect(letters).toEqual(['stopped'])
+    expect(letters).toEqual([])
   }))
 
 test.each(['send', 'select'] as const)(

@@ -247,7 +247,7 @@ export class Chan {
     if (isTry && owner?.loaded?.hasCancellable === true) cancellationOf(owner)?.scope.checkTry(this, false)
     home.received++
     home.noReceiver = undefined
-    const value = home.get(true)
+    const value = home.get(true, isTry)
     if (value === NOTHING) return undefined
     if (isTry) this.slotScopeOf(owner)?.noteTaken(this)
     return this.#received(value, owner)

@@ -203,7 +203,7 @@ export class Channels {
     message.claimAt = wait === undefined ? -1 : wait.claimAt
     message.claimWord = wait === undefined ? 0 : wait.claimWord
     // User code that ran while the value was encoded may have closed the channel.
-    if (proxy.closed && sends) throw closedError(this.idOf(proxy.key), 'send')
+    if (proxy.closed && sends && op !== frame.PUT_BACK) throw closedError(this.idOf(proxy.key), 'send')
     if (entry.held !== undefined) return this.#hold(entry, message, value)
     // Only a PUT to a channel that drops on overflow may be refused by a full queue. Flow control bounds the rest.
     return outbound.channel(
@@ -306,9 +306,7 @@ export class Channels {
         return this.#waitOn(key, ticket)?.accepted()
       case frame.VALUE: {
         const wait = this.#waitOn(key, ticket)
-        if (wait !== undefined) return wait.deliver(value)
-        discard(this.core, value)
-        return this.core.deadLetters.add(this.idOf(key), 'receive', 'stopped')
+        return wait === undefined ? this.#putBack(key, value) : wait.deliver(value)
       }
       case frame.ENDED:
         return this.#waitOn(key, ticket)?.ended()
@@ -337,6 +335,14 @@ export class Channels {
     else if (op === frame.ROOM) proxy.slots.roomReported(ticket, seq)
     else if (op === frame.REVOKE) proxy.revoked()
     else if (op === frame.CLOSED) proxy.closed = true
+  }
+  /** Returns a value to its channel, because its receiver was stopped while it was on its way. */
+  #putBack(key: ChannelKey, value: HeldValue): void {
+    const { chan, proxy } = this.entries.get(key) ?? {}
+    if (chan?.home !== undefined) return chan.home.putBack(retain(value))
+    if (proxy?.putBack(value) === true) return
+    discard(this.core, value)
+    this.core.deadLetters.add(this.idOf(key), 'receive', 'stopped')
   }
   /** Returns the wait that an answer is for. An answer about one channel cannot end a wait at the home of another. */
   #waitOn(key: ChannelKey, ticket: number): Wait | undefined {

@@ -27,6 +27,8 @@ import { Carrier, type HeldValue } from './value.ts'
 export type HandoverStep = 'ends' | 'homes' | 'frames'
 
 const POLL_INTERVAL_MS = 1
+/** How long a thread waits for the values that are on their way to its stopped receivers, in order to return them. */
+const MAX_LATE_VALUE_MS = 250
 /** A buffer is sent in parts of about this size, since a frame for another node is limited. */
 const MAX_PART_BYTES = 1024 * 1024
 /** What a small value counts towards the size of a part. */
@@ -59,6 +61,8 @@ function olderPeersOf({ known }: ChannelEntry): number[] {
 async function giveUpEnds(channels: Channels, until: number): Promise<void> {
   const { core, entries } = channels
   channels.close()
+  const lateUntil = Math.min(core.platform.now() + MAX_LATE_VALUE_MS, (core.platform.now() + until) / 2)
+  await waitForEntries(channels, lateUntil, ({ proxy }) => proxy?.awaitsLateValue() === true)
   encodeBufferedEnds(channels)
   channels.hasLeft = new SystemClosed('channel: this node has left the cluster')
   for (const entry of entries) {
@@ -69,10 +73,14 @@ async function giveUpEnds(channels: Channels, until: number): Promise<void> {
     proxy.quit()
     disown(channels, entry)
   }
-  const isPending = ({ pendingByes, homeThread }: ChannelEntry): boolean =>
-    pendingByes > 0 && !core.stalls.isBlocked(homeThread)
-  while ([...entries].some(isPending) && core.platform.now() < until) await core.sleep(POLL_INTERVAL_MS)
+  await waitForEntries(channels, until, entry => entry.pendingByes > 0 && !core.stalls.isBlocked(entry.homeThread))
 }
+/** Polls until no entry is pending. Each round tests all of them, since a test may send the frame that it waits for. */
+async function waitForEntries({ core, entries }: Channels, until: number, isPending: EntryTest): Promise<void> {
+  while (Array.from(entries, isPending).includes(true) && core.platform.now() < until)
+    await core.sleep(POLL_INTERVAL_MS)
+}
+type EntryTest = (entry: ChannelEntry) => boolean
 
 function disown({ core, hasLeft }: Channels, entry: ChannelEntry): void {
   // A program may close its channels after its system, which must not throw.

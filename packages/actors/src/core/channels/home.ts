@@ -3,10 +3,11 @@
 // Invariants, as in Go's chan.go:
 // - No receiver waits while a value is available to it, and no sender waits while there is room.
 // - buffer.count + granted <= capacity, where `granted` is the credit of other threads (peers.ts). Only a `trySend` on
-//   another node can exceed that (room.ts).
+//   another node (room.ts), and a value that a stopped receiver returns, can exceed that.
 // - Values and waiters are both served in FIFO order.
 // - A case of a select is chosen before it is completed (claims.ts). A case that another home has claimed is skipped
 //   and retried later. A case whose select has completed leaves the queue.
+import { withTimeout } from '../timeout.ts'
 import { RingQueue } from '../turns/ring-queue.ts'
 import type { Chan, ChannelOverflow } from './channel.ts'
 import { goneError } from './errors.ts'
@@ -23,6 +24,10 @@ import type { ChannelThread } from './thread.ts'
  * for a timer.
  */
 const MAX_IMMEDIATE_RETRIES = 8
+/** How long receivers wait for the value that a stopped one returns. Its thread may be blocked. */
+const MAX_PAUSE_MS = 250
+const RETURNED_AFTER_END =
+  'a stopped receiver has returned a value to this closed channel, but its other receivers may have got its end; receive again to get the value'
 /** The result of `get` when no value is available now. */
 export const NOTHING: unique symbol = Symbol('nothing')
 /** The result of `get` when the channel is closed and drained. */
@@ -52,6 +57,11 @@ export class Home {
   noReceiver: Error | undefined = undefined
   /** The flags of `readiness` that some peer must be notified of. */
   awaitedFlags = 0
+  /** While this is positive, receivers get neither values nor the end, since an earlier value is on its way back. */
+  pauses = 0
+  /** How many values have returned during the current pause. */
+  #returned = 0
+  #hasEndedReceiver = false
   #isRetryScheduled = false
   /** How often in a row this channel has retried to complete waiting selects that another channel had locked. */
   #retries = 0
@@ -76,7 +86,7 @@ export class Home {
   /** Which operations would not have to wait, as the flags of readiness.ts. Credit counts as room: it can be revoked. */
   get readiness(): number {
     const { state, buffer } = this
-    if (state === 'closed' && buffer.count === 0) return CAN_RECEIVE | CAN_SEND | IS_DRAINED
+    if (state === 'closed' && buffer.count === 0 && this.pauses === 0) return CAN_RECEIVE | CAN_SEND | IS_DRAINED
     const canReceive = buffer.count > 0 || this.senders.first !== undefined
     const canSend = state !== 'open' || buffer.count < this.capacity || !this.blocked
     return (canReceive ? CAN_RECEIVE : 0) | (canSend ? CAN_SEND : 0)
@@ -142,9 +152,10 @@ export class Home {
     return true
   }
 
-  /** Takes the next value without waiting, or returns NOTHING or DRAINED. */
-  get(isTry = false): HeldValue | typeof NOTHING | typeof DRAINED {
+  /** Takes the next value without waiting, or returns NOTHING or DRAINED. A poll cannot wait for a pause to end. */
+  get(isTry = false, isPoll = false): HeldValue | typeof NOTHING | typeof DRAINED {
     const { buffer } = this
+    if (this.pauses > 0 && !(isPoll && buffer.count > 0)) return NOTHING
     if (buffer.count > 0) {
       const value = buffer.shift()
       if (this.senders.first !== undefined) this.#admit()
@@ -153,12 +164,36 @@ export class Home {
       if (this.awaitedFlags !== 0) this.peers?.announceReadiness()
       return value
     }
-    if (this.state === 'closed') return DRAINED
+    if (this.state === 'closed') {
+      this.#hasEndedReceiver = true
+      return DRAINED
+    }
     const sender = this.state === 'open' ? this.#takeSender(isTry) : undefined
     if (sender === undefined) return NOTHING
     const value = takeOffered(sender.value)
     sender.accepted()
     return value
+  }
+
+  /** Takes back the value of a stopped receiver, ahead of later values, even if the channel is full or closed. */
+  putBack(value: HeldValue): void {
+    const { buffer, core, chan } = this
+    if (this.#hasEndedReceiver || this.peers!.hasSentEnd) core.channels.warnOnce(chan.key!, RETURNED_AFTER_END)
+    buffer.insert(this.pauses > 0 ? Math.min(this.#returned++, buffer.count) : 0, value)
+    if (this.state === 'closed') this.peers!.retractEnd()
+    this.settle()
+    if (this.overflow !== 'dropOldest' || buffer.count <= this.capacity) return
+    discard(core, buffer.shift())
+    chan.dropped('overflow')
+  }
+  /** Makes receivers wait for a `putBack`. Returns the function that lets them go on. */
+  pauseReceivers(): () => void {
+    if (this.pauses++ === 0) this.#returned = 0
+    const { promise, resolve } = Promise.withResolvers<void>()
+    void withTimeout(this.core, MAX_PAUSE_MS, promise).then(() => {
+      if (--this.pauses === 0 && this.chan.home === this) this.settle()
+    })
+    return resolve
   }
 
   // ── waiters ─────────────────────────────────────────────────────────────────────────────────────────────────
@@ -184,7 +219,7 @@ export class Home {
         receiver.deliver(value)
       }
     }
-    if (buffer.count === 0 && this.state === 'open') this.#pair()
+    if (buffer.count === 0 && this.state === 'open' && this.pauses === 0) this.#pair()
     if (this.state !== 'open') this.#endWaiters()
     this.#failUnservable()
     if (this.granted > 0 && this.senders.first !== undefined) this.peers!.revoke()
@@ -200,7 +235,7 @@ export class Home {
     const { noReceiver, senders, receivers, buffer } = this
     // A stream whose producer has died stays open, because other code may still send or close.
     const noSender = this.noSender ?? (this.state === 'open' ? this.chan.stream?.orphanError : undefined)
-    if (noSender !== undefined && buffer.count === 0) this.#fail(receivers, senders, noSender)
+    if (noSender !== undefined && buffer.count === 0 && this.pauses === 0) this.#fail(receivers, senders, noSender)
     if (noReceiver !== undefined) this.#fail(senders, receivers, noReceiver)
   }
   #fail(queue: WaitQueue, partners: WaitQueue, error: Error): void {
@@ -233,6 +268,7 @@ export class Home {
    * channel has locked. A try cannot wait, so it also skips a select that holds up the queue.
    */
   #take(queue: WaitQueue, isTry = false): Waiter | undefined {
+    if (this.pauses > 0 && queue === this.receivers && !isTry) return undefined
     let next: Waiter | undefined
     for (let waiter = queue.first; waiter !== undefined; waiter = next) {
       next = waiter.next
@@ -340,8 +376,10 @@ export class Home {
   #endWaiters(): void {
     for (let sender = this.#take(this.senders); sender !== undefined; sender = this.#take(this.senders)) sender.ended()
     if (this.state !== 'closed' || this.buffer.count > 0) return
-    for (let waiter = this.#take(this.receivers); waiter !== undefined; waiter = this.#take(this.receivers))
+    for (let waiter = this.#take(this.receivers); waiter !== undefined; waiter = this.#take(this.receivers)) {
+      this.#hasEndedReceiver = true
       waiter.ended()
+    }
   }
   /** Clears the errors for the `sides` that have got a new holder. */
   joined(sides: number): void {

@@ -13,6 +13,7 @@ import { FIRST_REMOTE_THREAD } from '../platform.ts'
 import * as frame from '../frames/channel-frame.ts'
 import type { ChannelEntry } from './entries.ts'
 import type { Home } from './home.ts'
+import { takesChannels } from './lookup.ts'
 import { writeOffTries } from './loss.ts'
 import { checkSides, departed, endArrived } from './sides.ts'
 import { RemoteWaiters, waiterOf } from './remote-waiter.ts'
@@ -51,6 +52,8 @@ export class ChannelPeer {
   /** The number of the peer's latest probe, and the flags of readiness that it has not been sent since. */
   probe = 0
   awaitedFlags = 0
+  /** One function for each value that the peer may be about to put back. */
+  readonly resumeReceivers: (() => void)[] = []
   constructor(thread: number, incarnation: number, next: number) {
     this.thread = thread
     this.incarnation = incarnation
@@ -260,6 +263,8 @@ export class ChannelPeers {
         return this.#considerMove()
       case frame.WITHDRAW:
         return this.waiters.withdraw(peer.thread, message.ticket)
+      case frame.ABANDON:
+        return this.#awaitReturn(peer, message.ticket)
       case frame.CLOSE:
       case frame.CLOSE_IF_OPEN:
         this.#takeBackCredit(peer, message.ticket)
@@ -267,10 +272,7 @@ export class ChannelPeers {
         else if (message.op === frame.CLOSE) channels.closedTwice(home.chan, peer.thread)
         return
       case frame.RETURN:
-        // This sender has just returned unused buffer space. Reserving more for it at once would loop for ever.
-        if (this.#latestSender === peer) this.#latestSender = undefined
-        this.#takeBackCredit(peer, message.ticket)
-        return this.#considerMove()
+        return this.#applyReturn(peer, message.ticket)
       case frame.WATCH_ROOM:
         home.room?.watch(peer)
         return home.room?.publish()
@@ -296,8 +298,24 @@ export class ChannelPeers {
     }
   }
 
+  /** Pauses the receivers if a stopped one has been served. Its thread answers the REVOKE behind that value. */
+  #awaitReturn(peer: ChannelPeer, ticket: number): void {
+    const { home } = this
+    if (this.waiters.has(peer.thread, ticket) || peer === this.formerProxy || home.overflow !== 'wait') return
+    peer.resumeReceivers.push(home.pauseReceivers())
+    home.core.channels.sendToPeer(peer.thread, this.entry.key, frame.REVOKE, 0, 0, peer.incarnation)
+  }
+  #applyReturn(peer: ChannelPeer, credit: number): void {
+    // This sender has just returned unused buffer space. Reserving more for it at once would loop for ever.
+    if (this.#latestSender === peer) this.#latestSender = undefined
+    this.#takeBackCredit(peer, credit)
+    peer.resumeReceivers.shift()?.()
+    this.#considerMove()
+  }
+
   #put(peer: ChannelPeer, value: HeldValue, op: number): void {
     const { home } = this
+    if (op === frame.PUT_BACK) return home.putBack(value)
     peer.sent = true
     this.placement.sent(peer.thread)
     if (home.overflow !== 'wait' || op !== frame.PUT) {
@@ -406,6 +424,10 @@ export class ChannelPeers {
     home.awaitedFlags &= ~flags
     for (const peer of this.all) if ((peer.awaitedFlags & flags) !== 0) this.#sendReady(peer, flags)
   }
+  /** Tells the peers that take the channel for drained that it has a value again. */
+  retractEnd(): void {
+    for (const peer of this.all) if (takesChannels(this.home.core, peer.thread)) this.#answerProbe(peer, peer.probe)
+  }
   #sendReady(peer: ChannelPeer, flags: number): void {
     const { chan, core } = this.home
     peer.awaitedFlags &= ~flags
@@ -437,7 +459,7 @@ export class ChannelPeers {
       placement.leaving = true
       return this.revoke()
     }
-    if (this.hasOwnFramesInTransit || this.waiters.onRemoteNodes.size > 0) return
+    if (this.hasOwnFramesInTransit || this.waiters.onRemoteNodes.size > 0 || home.pauses > 0) return
     home.core.channels.move(home, to)
   }
 

@@ -16,7 +16,7 @@ import { TimerNode } from '../timers.ts'
 import type { ChannelOverflow } from './channel.ts'
 import { FIRST_REMOTE_THREAD } from '../platform.ts'
 import { CAN_RECEIVE, CAN_SEND, RemoteReadiness } from './readiness.ts'
-import { takesChannels } from './lookup.ts'
+import { hasFeature, takesChannels } from './lookup.ts'
 import { SendSlots } from './send-slots.ts'
 import type { Wait } from './waiter.ts'
 import type { ChannelThread } from './thread.ts'
@@ -47,6 +47,7 @@ export class Proxy extends TimerNode {
   #hasUsedCredit = false
   #lastMoveRequestAt = -Infinity
   #isWatchingRoom = false
+  #hasAbandoned = false
   /** The value of `sent` after the latest flush, and the start of each flush that has no answer yet. */
   #flushedTo = 0
   readonly #flushes: { readonly at: number }[] = []
@@ -145,6 +146,21 @@ export class Proxy extends TimerNode {
   }
   withdraw(ticket: number): void {
     this.#post(frame.WITHDRAW, ticket)
+  }
+  /** Announces that the receiver with this ticket was stopped, so that the home waits for a value that it has sent. */
+  abandon(ticket: number): void {
+    if (this.#postIfSupported(frame.ABANDON, ticket)) this.#hasAbandoned = true
+  }
+  /** Returns a value to the home. False if the home is lost, or of an older release. */
+  putBack(value: HeldValue): boolean {
+    return this.#postIfSupported(frame.PUT_BACK, 0, value)
+  }
+  /** True if a value for a stopped receiver may still arrive. A thread that ends polls this before it unregisters. */
+  awaitsLateValue(): boolean {
+    return this.#hasAbandoned && !this.flush()()
+  }
+  #postIfSupported(op: number, ticket: number, value?: HeldValue): boolean {
+    return hasFeature(this.core, this.entry.homeThread, 'returnedValues') && this.#post(op, ticket, value)
   }
   /** Answers a remote channel's request to lock one of this thread's selects: `op` is HELD (locked) or BUSY. */
   answer(op: number, ticket: number): void {

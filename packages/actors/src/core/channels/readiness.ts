@@ -11,7 +11,7 @@ import type { ChannelThread } from './thread.ts'
 
 export const CAN_RECEIVE = 1
 export const CAN_SEND = 2
-/** The channel is closed and empty, which is final. */
+/** The channel is closed and empty, which is final unless a stopped receiver returns a value. */
 export const IS_DRAINED = 4
 
 /** A select waits for an answer twice as long as the home's last answer took, within these bounds. */
@@ -91,7 +91,7 @@ export class RemoteReadiness {
       this.#silentSince = isLatest ? Infinity : now
     }
     if (isLatest && this.#hasProbed) this.#flags = flags
-    if ((flags & IS_DRAINED) !== 0) this.isDrained = true
+    this.isDrained = (flags & IS_DRAINED) !== 0
     this.#paused.get(probe)?.(flags)
   }
 

@@ -251,7 +251,7 @@ export async function leaveChannels(channels: Channels, to: number): Promise<boo
   for (const entry of channels.entries) {
     const home = entry.known?.home
     if (home !== undefined) sendHome(channels, home, to)
-    else if (entry.pins === 0) channels.entries.disown(entry)
+    else if (entry.pins === 0 && entry.proxy?.awaitsLateValue() !== true) channels.entries.disown(entry)
     if (!isForwardingOnly(entry)) left ||= channels.entries.get(entry.key) === entry
     else forwardingRecords.push([entry.key, entry.homeThread, entry.epoch, entry.capacity, entry.overflow])
   }

@@ -71,6 +71,9 @@ export class RemoteWaiters {
   add(waiter: RemoteWaiter): void {
     this.#all.set(key(waiter.thread, waiter.ticket), waiter)
   }
+  has(thread: number, ticket: number): boolean {
+    return this.#all.has(key(thread, ticket))
+  }
   delete(waiter: RemoteWaiter): void {
     this.#all.delete(key(waiter.thread, waiter.ticket))
   }

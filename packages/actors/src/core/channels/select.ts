@@ -384,13 +384,14 @@ export class Selection implements WaitNode {
       this.lostHome(thread, error)
   }
   /** Fails the select because its owner's incarnation has ended. */
-  abandon(error: Error): void {
+  abandon(error: Error, mayBeChosen = true): void {
+    if (mayBeChosen) for (const wait of this.#waits) wait.announceAbandon()
     this.#userPromise?.catch(() => {}) // avoids an unhandled rejection if no code awaits it
     this.lose(error)
   }
   /** Fails the select, unless a channel on another thread has chosen it already, or has a slot for it to free. */
   cancel(reason: Error): void {
-    const fail = (): void => this.#chosenBy(() => this.abandon(reason))
+    const fail = (): void => this.#chosenBy(() => this.abandon(reason, false))
     if (!this.#mayFreeSlot) return fail()
     const { chan } = this.#waits[0]!
     const retryIfReady = (flags = CAN_RECEIVE): void => ((flags & CAN_RECEIVE) === 0 ? fail() : this.cancel(reason))

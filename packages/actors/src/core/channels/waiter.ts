@@ -12,6 +12,7 @@ import type { Chan } from './channel.ts'
 import { closedError } from './errors.ts'
 import { SystemClosed, TurnEnded } from '../errors.ts'
 import type { Selection } from './select.ts'
+import { hasSentTo } from './send-order.ts'
 import type { HeldValue } from './value.ts'
 import type { Claims, ClaimOutcome } from './claims.ts'
 import type { WaitNode } from '../turns/waits.ts'
@@ -253,14 +254,26 @@ export class Wait extends Waiter implements WaitNode {
   }
   cancel(reason: Error): void {
     const { proxy } = this.chan
-    if (proxy === undefined || !this.mayUseSlot) return this.abandon(reason)
-    // Only the home can tell whether the slot was taken.
+    if (proxy === undefined) return this.abandon(reason)
+    // Code that receives what it has sent may be freeing a slot of a semaphore, which a returned value would take again.
+    const keepsValue = !this.sends && hasSentTo(this.owner!, proxy.key)
+    if (!keepsValue && !this.mayUseSlot) return this.abandon(reason)
+    // Only the home can tell whether the operation has happened.
     proxy.withdraw(this.ticket)
-    proxy.ensureReadiness().afterAnswer(() => void (this.hasEnded || this.abandon(reason)), true)
+    proxy.ensureReadiness().afterAnswer(() => {
+      if (this.hasEnded) return
+      if (keepsValue) this.listed?.noteReported()
+      this.abandon(reason)
+    }, true)
+  }
+  /** Call this before withdrawing a wait that a home on another thread may have served already. */
+  announceAbandon(): void {
+    if (!this.sends && this.ticket >= 0) this.chan.proxy?.abandon(this.ticket)
   }
   /** Fails the wait because its owner's incarnation has ended or the system is closed. */
   abandon(error: Error): void {
     if (this.selection !== undefined) return this.selection.abandon(error)
+    this.announceAbandon()
     this.withdraw()
     this.userPromise?.catch(() => {}) // avoids an unhandled rejection if no code awaits it
     if (error instanceof SystemClosed) {

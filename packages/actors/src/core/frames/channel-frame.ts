@@ -86,6 +86,10 @@ const variantOf = (op: number, variant = 1): number => op | (variant << 8)
 /** A value without credit. Its sender has taken a slot from the gauge, or has gone by ROOM (core/channels/room.ts). */
 export const PUT_BY_GAUGE: number = variantOf(PUT)
 export const PUT_BY_REPORT: number = variantOf(PUT, 2)
+/** A value that found its receiver stopped, and returns to the front of the buffer. */
+export const PUT_BACK: number = variantOf(PUT, 3)
+/** Precedes the WITHDRAW of a stopped receiver. If the home has sent VALUE for this ticket, PUT_BACK will follow. */
+export const ABANDON: number = variantOf(WITHDRAW)
 /** Like CLOSE, but it is no mistake if the channel is closed already. */
 export const CLOSE_IF_OPEN: number = variantOf(CLOSE)
 /** Asks for READY. ticket: the number of the probe, from 1. A home of release 9 does not answer. */
@@ -104,12 +108,14 @@ export const NOTICE: number = variantOf(FAILED)
 export function wireTicketOf({ op, ticket }: ChannelFrame): number {
   if (op === PUT_BY_GAUGE) return 1
   if (op === PUT_BY_REPORT) return 2
-  if (op === CLOSE_IF_OPEN) return ~ticket
+  if (op === PUT_BACK) return 3
+  if (op === CLOSE_IF_OPEN || op === ABANDON) return ~ticket
   return op === PROBE || op === DEPART ? ticket : -1
 }
 function readVariant(frame: ChannelFrame): void {
   const { op, ticket } = frame
-  if (op === PUT) frame.op = ticket === 1 ? PUT_BY_GAUGE : PUT_BY_REPORT
+  if (op === PUT) frame.op = ticket === 1 ? PUT_BY_GAUGE : ticket === 3 ? PUT_BACK : PUT_BY_REPORT
+  else if (op === WITHDRAW) [frame.op, frame.ticket] = [ABANDON, ~ticket]
   else if (op === WANT) frame.op = ticket === -1 ? WATCH_ROOM : PROBE
   else if (op === BYE) frame.op = DEPART
   else if (op === SWITCHED) frame.op = FLUSH

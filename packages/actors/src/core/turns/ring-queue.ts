@@ -29,6 +29,15 @@ export class RingQueue<T> {
     this.count++
   }
 
+  /** Adds an item at position `index`. It takes time in proportion to `index`. */
+  insert(index: number, item: T): void {
+    if (this.count === this.#slots.length) this.#grow()
+    const mask = this.#slots.length - 1
+    this.#first = (this.#first - 1) & mask
+    for (let at = 0; at <= index; at++) this.#slots[(this.#first + at) & mask] = at < index ? this.at(at + 1) : item
+    this.count++
+  }
+
   /** Takes the oldest item. The queue must not be empty. */
   shift(): T {
     const slots = this.#slots
