@@ -27,6 +27,7 @@ const TRAITS = [
   'userKey',
   'retriesStart',
   'savedKeys',
+  'idleKeys',
   'inspection',
 ]
 

@@ -122,6 +122,7 @@ export class MainThread {
       endpoint,
       hosts: () => this.livingHosts(),
       leave: () => this.system.leave(),
+      onEnding: cause => void (this.shutdown.cause ??= cause),
     })
   }
   #watchDeadlocks(): DeadlockWatch {

@@ -174,6 +174,7 @@ declareTraits(shard, {
   internal: true,
   inspection: shardInspection,
   savedKeys,
+  idleKeys: ({ kept }: State) => kept.keys(),
   expendable: ['report', 'gather', 'gathered', 'sweep'],
 })
 

@@ -38,6 +38,8 @@ export interface Traits {
   readonly retriesStart?: (init: never) => boolean
   /** Of a user of `keyCheckpoints`: gives the values that a move saves on the new thread, if any. @default none */
   readonly savedKeys?: (state: never) => Iterable<readonly [key: string, value: unknown]> | undefined
+  /** Gives the keys that have no actor, and whose states end with this one. A leave counts them. @default none */
+  readonly idleKeys?: (state: never) => Iterable<string>
 }
 /** `hostedAs` sets `isHost`, and `keepsSessions` sets `sessionMethod`. A proxy answers its `readyMethod` for `ready`. */
 export type AllTraits = Traits & { isHost?: boolean; sessionMethod?: string; readyMethod?: string; inspection?: object }

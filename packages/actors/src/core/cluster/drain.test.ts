@@ -3,6 +3,7 @@ import { expect, test } from 'vitest'
 import { source } from '../behaviors/definition.ts'
 import type { Cell } from '../turns/cell.ts'
 import { Drain } from './drain.ts'
+import { leftBehind } from './left-behind.ts'
 import { MoveFailed } from '../errors.ts'
 import { ThreadPhase } from '../thread-phase.ts'
 import type { ClusterThread } from './thread.ts'
@@ -41,8 +42,8 @@ async function emptied(others: Record<string, string>, takes: string): Promise<u
     later: (ms: number, run: () => void) => clearTimeout.bind(undefined, setTimeout(run, ms)),
     sleep: async () => {},
   } as unknown as ClusterThread
-  const [moved, left] = await new Drain(core, { until: 1_000, cutAt: 500, lastCall: 900, stage: 'drain' }).run()
-  return [asked, moved, left]
+  const [moved] = await new Drain(core, { until: 1_000, cutAt: 500, lastCall: 900, stage: 'drain' }).run()
+  return [asked, moved, await leftBehind(core, false)]
 }
 
 test('an actor goes where its own version is', async () => {

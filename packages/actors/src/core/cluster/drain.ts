@@ -7,7 +7,7 @@
 // - Actors that are pinned to this node stay, and are not reported.
 // - Actors that start during the drain move too. The drain ends when only immovable actors remain, or at the deadline.
 import type { Cell } from '../turns/cell.ts'
-import { type ActorId, MoveFailed, messageOf } from '../errors.ts'
+import { MoveFailed, messageOf } from '../errors.ts'
 import { withTimeout } from '../timeout.ts'
 import { emptyThread, type Round } from '../supervision/emptying.ts'
 import { roleOf } from '../supervision/work-rules.ts'
@@ -16,6 +16,7 @@ import { moveAway } from '../moving/evacuation.ts'
 import { nameOf } from '../peers/thread-ids.ts'
 import type { ClusterThread } from './thread.ts'
 import type { Cut } from '../supervision/cuts.ts'
+import { NO_OTHER_NODE, refusalOf } from './left-behind.ts'
 import { type DrainOrder, NODE_LEAVES, RemainingWork } from './remaining-work.ts'
 
 /** How long a drain waits for this thread to learn of other nodes, before it concludes that no other node is up. */
@@ -23,17 +24,8 @@ const NODE_DISCOVERY_MS = 100
 /** How long past its deadline a drain still waits for committed moves to be confirmed. */
 const COMMIT_GRACE_MS = 1_000
 
-/** Why an actor stays when all other nodes have left, or are leaving too. */
-export const NO_OTHER_NODE = 'no other node is up'
-
-/** An actor that could not be moved off the node, and the reason. */
-export interface Left {
-  readonly actor: ActorId
-  readonly why: string
-}
-
 /** The result of draining one thread. `busy`: the thread had a movable actor, or a move was in progress. */
-export type ThreadDrainResult = [moved: number, left: Left[], busy: boolean, cut?: Cut[]]
+export type ThreadDrainResult = [moved: number, busy: boolean, cut: Cut[]]
 
 export class Drain {
   readonly #core: ClusterThread
@@ -85,11 +77,11 @@ export class Drain {
       core.handoffs.departures.evacuations--
       core.cuts = undefined
     }
-    const cells = [...core.directory].filter(cell => ['actor', 'goroutine'].includes(roleOf(cell)))
-    const left = cells.map(cell => this.#describeLeftover(cell))
+    if (stage !== 'last') for (const cell of this.#seen) refusalOf.delete(cell)
+    for (const [cell, why] of this.#staying) refusalOf.set(cell, why)
     const moved = core.handoffs.departures.movedOffNode
     core.handoffs.departures.movedOffNode = 0
-    return [moved, left, this.#sawMove || this.#seen.size > this.#staying.size, cuts]
+    return [moved, this.#sawMove || this.#seen.size > this.#staying.size, cuts]
   }
   async #advance(round: Round): Promise<boolean> {
     const core = this.#core
@@ -109,18 +101,6 @@ export class Drain {
     // Wait until the other threads of this node have received what this thread sent, including spawns.
     await withTimeout(core, limitMs, Promise.all(core.others().map(thread => handoffs.senders.flushed(thread))))
     return this.#movable.length === 0
-  }
-  #describeLeftover(cell: Cell): Left {
-    const [actor, run] = [cell.address.id, cell.extra?.run]
-    if (run?.isAskedToEnd === true) {
-      const sequel = run.successor === undefined ? '' : '; its actor has moved, and unfinished work starts again there'
-      return { actor, why: `the goroutine was asked to end, and is still at work${sequel}` }
-    }
-    if (run !== undefined) return { actor, why: 'a goroutine stays on its thread' }
-    return {
-      actor,
-      why: this.#staying.get(cell) ?? 'its handler, its step or its move did not end in time, or no other node was up',
-    }
   }
 
   async #moveAll(cells: readonly Cell[]): Promise<void> {

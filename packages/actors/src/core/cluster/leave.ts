@@ -8,7 +8,8 @@
 // - A thread that is unreachable until the deadline learns the replacement from other threads (node-down.ts).
 // - A thread of this node that is blocked or lost neither fails the leave, nor holds it up long past the deadline.
 import { handOver, type HandoverStep } from '../channels/handover.ts'
-import { Drain, type ThreadDrainResult, type Left } from './drain.ts'
+import { Drain, type ThreadDrainResult } from './drain.ts'
+import { joinLists, type Left, leftBehind, logLosses, MAY_HAVE_ACTORS } from './left-behind.ts'
 import { type ActorId, isLoss, NodeRefused, SystemClosed } from '../errors.ts'
 import { withTimeout } from '../timeout.ts'
 import type { NodeInfo } from '../peers/node-settings.ts'
@@ -36,6 +37,8 @@ export interface Drained {
   readonly moved: number
   /** The actors that could not move, each as `{ actor, why }`. A blocked thread is listed in place of its actors. */
   readonly left: readonly Left[]
+  /** Set by `leave` if actors have lost their state: how many. Their entries in `left` have `lost: true`. */
+  readonly lost?: number
   /** The work that did not end in time, each as `{ actor, work }`. Absent if there is none. */
   readonly cut?: readonly Cut[]
   /** Set by `leave` if other nodes still need data from this one, and says why. Start it again with the same disk. */
@@ -58,24 +61,45 @@ export async function drainNode(
   const cut: Cut[] = []
   // An actor may move to, or spawn on, a thread that was already drained, so repeat until a round finds nothing.
   for (let moved = 0, round = 1; ; round++) {
-    const others = threads().map(thread => drainThread(core, thread, order))
-    const all = await Promise.all([new Drain(core, order).run(), ...others])
-    for (const [count] of all) moved += count
-    for (const [, , , cuts = []] of all) for (const one of cuts) cut.push(one)
-    const isDone = (round > 1 && !all.some(([, , busy]) => busy)) || core.platform.now() > order.until
-    if (isDone) return { moved, left: all.flatMap(([, left]) => left), ...listOf(cut) }
+    const others = threads()
+    const asked = others.map(thread => askInTime<ThreadDrainResult>(core, thread, 'drain', order))
+    const all = await Promise.all([new Drain(core, order).run(), ...asked])
+    const results = all.filter(result => result !== undefined)
+    for (const [count] of results) moved += count
+    for (const [, , cuts] of results) for (const one of cuts) cut.push(one)
+    const silent = others.filter((_, at) => all[at + 1] === undefined)
+    // A lost thread's actors come back on its replacement, where the next round finds them.
+    if (silent.length > 0) await core.sleep(Math.min(MIN_STEP_MS, order.until - core.platform.now()))
+    const isEmpty = round > 1 && silent.length === 0 && !results.some(([, busy]) => busy)
+    if (isEmpty || core.platform.now() > order.until)
+      return { moved, left: order.stage === 'leave' ? [] : await listLeft(core, others, silent, order), ...listOf(cut) }
   }
 }
 
-async function drainThread(core: ClusterThread, thread: number, order: DrainOrder): Promise<ThreadDrainResult> {
-  const result = core.calls.ask(thread, 'drain', [order]).catch(ignoreLoss) as Promise<ThreadDrainResult | undefined>
-  const ms = Math.max(0, order.until - core.platform.now()) + RESULT_MARGIN_MS
-  const drained = await withTimeout(core, ms, result)
-  if (drained !== undefined) return drained
-  // A lost thread's actors come back on its replacement, where the next round finds them.
-  await core.sleep(Math.min(MIN_STEP_MS, order.until - core.platform.now()))
-  const why = `it ${core.peers.hasLost(thread) ? 'was lost' : 'is blocked'}, and may not have moved its actors`
-  return [0, [{ actor: core.threadIds.describe(thread) as ActorId, why }], true]
+/** Lists what is left on this thread and the `others`. Those that were `silent` in the drain are not asked again. */
+async function listLeft(
+  core: ClusterThread,
+  others: readonly number[],
+  silent: readonly number[],
+  order: DrainOrder,
+): Promise<Left[]> {
+  const lists = others.map(async thread => {
+    const left = silent.includes(thread) ? undefined : await askInTime<Left[]>(core, thread, 'leftBehind', order)
+    const why = `it ${core.peers.hasLost(thread) ? 'was lost' : 'is blocked'}, and ${MAY_HAVE_ACTORS}`
+    return left ?? [{ actor: core.threadIds.describe(thread) as ActorId, why }]
+  })
+  return joinLists(await Promise.all([leftBehind(core, order.stage === 'last'), ...lists]))
+}
+
+/** Resolves with undefined if the thread is blocked or lost. */
+function askInTime<T>(
+  core: ClusterThread,
+  thread: number,
+  call: 'drain' | 'leftBehind',
+  order: DrainOrder,
+): Promise<T | undefined> {
+  const result = core.calls.ask(thread, call, [order]).catch(ignoreLoss) as Promise<T | undefined>
+  return withTimeout(core, Math.max(0, order.until - core.platform.now()) + RESULT_MARGIN_MS, result)
 }
 
 function ignoreLoss(error: unknown): undefined {
@@ -96,16 +120,26 @@ export async function leaveNode(
   const noticeEnd = core.platform.now() + NOTICE_MS
   const stepsEnded = new Close(core, { ...ending, deadline: { at: until, isFirm: true } }).finishSteps()
   const order = drainOrder(core, until, 'leave')
-  const [first] = await Promise.all([drainNode(core, ending.threads, order), stepsEnded])
+  const drained = drainNode(core, ending.threads, order)
+  const jobsEnded = drained.then(() => new Close(core, ending).finishJobs(order.cutAt))
+  const [first] = await Promise.all([drained, stepsEnded, jobsEnded])
   const { copiesMs } = stageTimes({ at: until, isFirm: true }, core.platform.now())
   const keepDisk = finishCopies && !ending.isOvertaken() ? await finishCopies(copiesMs) : undefined
   const { moved, left, cut = [] } = await drainNode(core, ending.threads, { ...order, stage: 'last' })
+  if (!ending.isOvertaken()) logLosses(core, left)
+  const lost = left.filter(one => one.lost).length
   grantOvertime(core, ending)
   const close = new Close(core, ending)
   if (left.length > 0) await close.stopHooked()
   // A node that still has actors must not retire: the others would never report those as lost.
   if (await stopRemaining(core, close, ending, until, noticeEnd)) await retire(core, ending.threads(), until)
-  return { moved: first.moved + moved, left, ...listOf([...(first.cut ?? []), ...cut]), ...(keepDisk && { keepDisk }) }
+  return {
+    moved: first.moved + moved,
+    left,
+    ...(lost > 0 && { lost }),
+    ...listOf([...(first.cut ?? []), ...cut]),
+    ...(keepDisk && { keepDisk }),
+  }
 }
 
 function grantOvertime({ platform }: ClusterThread, { deadline }: Ending): void {

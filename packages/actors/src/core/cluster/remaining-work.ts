@@ -92,7 +92,7 @@ export class RemainingWork {
 
   /** Cuts what is left when the node is about to stop its remaining actors. */
   cut(): void {
-    if (!this.#clusterGoesOn) return // all actors stop with their work, as in a close
+    if (!this.#clusterGoesOn) return this.#core.closeStages.cutJobs() // other work stops with its actor, as in a close
     cutLeftWork(this.#core, NODE_LEAVES)
     for (const cell of this.#core.directory) if (roleOf(cell) === 'pinned key') warnOfDropped(cell, NODE_LEAVES)
     for (const cell of [...this.#core.directory].filter(isAtWork)) {

@@ -4,6 +4,7 @@
 import type { Address } from '../actors/address.ts'
 import type { GroupThread } from '../groups/thread.ts'
 import type { LastHandoff } from './last-handoff.ts'
+import type { Left } from './left-behind.ts'
 import type { Names } from './names.ts'
 import type { Nodes } from './nodes.ts'
 import type { Retirements } from './retire.ts'
@@ -36,6 +37,8 @@ export interface ClusterThread extends GroupThread {
   readonly calls: GroupThread['calls'] & {
     /** Probes a named actor. Its name is claimed again if it is alive, and released otherwise. */
     named(address: Address, name: string): void
+    /** Resolves with undefined if the actor's node cannot answer. */
+    lostTree(address: Address, why: string): Promise<Left[] | undefined>
     hasEnded(address: Address): Promise<boolean>
     ask(thread: number, operation: ClusterRequest, args: unknown): Promise<unknown>
     send(thread: number, operation: ClusterNotice, args: unknown): void
@@ -54,6 +57,7 @@ export interface ClusterThread extends GroupThread {
  */
 type ClusterRequest =
   | 'drain'
+  | 'leftBehind'
   | 'leaveChannels'
   | 'empty'
   | 'retire'

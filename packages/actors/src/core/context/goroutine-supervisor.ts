@@ -238,6 +238,7 @@ export class GoroutineSupervisor {
     const { address } = data.run!
     const end = typeof answer === 'string' || data.isRunObsolete ? undefined : answer
     const mayGoOn = !data.isStopped && (!core.phase.isStopping || isDeparted(cell))
+    entry.isHeld ||= core.closeStages.endsJobs
     data.run = undefined
     data.isRunObsolete = false
     if (end === undefined) return mayGoOn ? void this.#start(entry) : this.#settle(entry)

@@ -1,7 +1,7 @@
 // One thread's part in closing a system. close.ts, on the main thread, starts each stage.
 //
-// The stages are: steps; begin; stop and settle for each behavior with a `stopping` hook, newest first; finish; cut
-// off; close resources.
+// The stages are: steps and jobs; begin; stop and settle for each behavior with a `stopping` hook, newest first;
+// finish; cut off; close resources.
 //
 // Invariants:
 // - While hooks run, all other actors still serve, so a hook can use them to save its state.
@@ -12,15 +12,23 @@ import { inMessage } from '../actors/display-names.ts'
 import { type Cell, NO_STATE } from '../turns/cell.ts'
 import { type CutOff, Expired, SystemClosed } from '../errors.ts'
 import { resourcesOf } from '../resources.ts'
+import { cutGoroutine } from './cuts.ts'
+import { emptyThread, type Round } from './emptying.ts'
 import { HookMessages } from './hook-messages.ts'
 import { revoke } from '../turns/turns.ts'
 import { beginStopping, requestStop, stopped } from './lifecycle.ts'
 import { stopAll } from './shutdown.ts'
 import type { SupervisionThread } from './thread.ts'
 
+const SYSTEM_ENDS = 'its system shuts down'
+const JOB_WAS_CUT =
+  'did not end in time for the shutdown, and was cut; pass its ctx.signal to the wait between two jobs, or raise the deadline'
+
 export type CloseRequest =
   /** The thread starts no more steps of workflows, and replies once those under way have ended or were aborted. */
   | { readonly stage: 'steps'; readonly withinMs: number }
+  /** The thread asks its supervised goroutines to end, and replies when they have: with true, if it had any. */
+  | { readonly stage: 'jobs'; readonly until: number; readonly movedUntil: number }
   /** Begins the close. The reply lists this thread's behaviors with `stopping` hooks, and their stop order (rank). */
   | { readonly stage: 'begin' }
   | { readonly stage: 'stop'; readonly rank: number; readonly graceMs: number }
@@ -61,6 +69,8 @@ export class CloseStages {
   /** The actors whose `stopping` hooks must not run, because the close ran out of time before they started. */
   readonly #skipped = new WeakSet<Cell>()
   #progress = 0
+  /** True from the stage `jobs` on: a supervised goroutine that ends is not followed by another. */
+  endsJobs = false
 
   constructor(core: SupervisionThread) {
     this.#core = core
@@ -118,6 +128,8 @@ export class CloseStages {
     switch (request.stage) {
       case 'steps':
         return this.#finishSteps(request.withinMs)
+      case 'jobs':
+        return this.#finishJobs(request.until, request.movedUntil)
       case 'begin':
         return this.#begin()
       case 'stop':
@@ -144,6 +156,27 @@ export class CloseStages {
     await Promise.all([...this.#hooked].flatMap(({ extra }) => extra?.transactions?.steps?.finish(ms) ?? []))
   }
 
+  async #finishJobs(until: number, movedUntil: number): Promise<boolean> {
+    const { directory, platform } = this.#core
+    if (!this.endsJobs) for (const { extra } of directory) extra?.supervisor?.hold()
+    this.endsJobs = true
+    let hadJobs = false
+    const isAwaited = ({ extra }: Cell): boolean => extra!.run!.successor === undefined || platform.now() < movedUntil
+    const advance = (round: Round): boolean => {
+      const hasJobs = platform.now() < until && round['ask to end'].some(isAwaited)
+      hadJobs ||= hasJobs
+      return !hasJobs
+    }
+    await emptyThread(this.#core, 'jobs', { why: SYSTEM_ENDS, deadlines: [until, movedUntil], advance })
+    return hadJobs
+  }
+  /** Reports the jobs that have outlasted the stage `jobs`, as their goroutines are about to be stopped. */
+  cutJobs(): void {
+    for (const cell of this.endsJobs ? this.#core.directory : [])
+      if (cell.extra?.run?.supervised !== undefined && cell.status === 'running')
+        cutGoroutine(cell, SYSTEM_ENDS, JOB_WAS_CUT)
+  }
+
   /** Prepares for the stop of all remaining actors, by a close or by a leave. */
   beginLastStage(): void {
     this.#startHooks()
@@ -153,6 +186,7 @@ export class CloseStages {
   }
 
   #startHooks(): void {
+    this.cutJobs()
     this.#core.phase.advance('runHooks')
     for (const { turn, status } of this.#hooked) {
       if (status === 'stopping' && turn !== undefined && turn.slot >= 0) this.#core.timers.clear(turn)

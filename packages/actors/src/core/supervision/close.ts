@@ -29,6 +29,8 @@ export interface Ending {
   /** Called when all actors have stopped, before the resources close. */
   readonly onActorsStopped?: (() => void) | undefined
   readonly deadline: Deadline
+  /** True if supervised goroutines may finish their current jobs before any actor stops. */
+  readonly finishesJobs: boolean
   /** The other living threads of this process. */
   readonly threads: () => readonly number[]
   /** Another thread's count of unfinished hooks, even if that thread is blocked or lost. */
@@ -57,10 +59,9 @@ export function checkCloseOptions(options: CloseOptions): void {
 export async function stopActors(core: SupervisionThread, ending: Ending): Promise<CloseIncomplete | undefined> {
   const close = new Close(core, ending)
   const hadHooks = close.hasHooks
-  if (hadHooks) {
-    await close.finishSteps()
-    await close.stopHooked()
-  }
+  if (ending.finishesJobs) await Promise.all([close.finishSteps(), new Close(core, ending).finishJobs()])
+  else if (hadHooks) await close.finishSteps()
+  if (hadHooks || close.hasHooks) await close.stopHooked()
   await close.finish()
   const unnamed = hadHooks || close.hasHooks ? await close.cutOff('all') : 0
   await close.closeResources()
@@ -126,9 +127,28 @@ export class Close {
       (waitedMs, waiting) =>
         waitedMs >= stepsMs + storingRunsMs ||
         this.#times.totalMs <= storingRunsMs ||
-        waiting.every(thread => this.#silentMs.get(thread)! > silenceMs + PROGRESS_INTERVAL_MS),
+        this.#areSilent(waiting, silenceMs),
     )
     this.#stalledMs = Math.max(0, ...this.#silentMs.values())
+  }
+
+  /**
+   * Lets supervised goroutines finish their jobs while all actors still serve. Those whose actors have moved were asked
+   * earlier, and have until `movedUntil`.
+   */
+  async finishJobs(movedUntil = Infinity): Promise<void> {
+    const { platform } = this.#core
+    const { jobsMs, silenceMs } = this.#times
+    const until = platform.now() + jobsMs
+    const givesUp: GivesUp = (_, waiting) => platform.now() > until || this.#areSilent(waiting, silenceMs)
+    // A job may start another on a thread that has answered already.
+    for (let hadJobs = this.#ending.finishesJobs; hadJobs && platform.now() < until;) {
+      const answers = await this.#ask<boolean>(this.threads, { stage: 'jobs', until, movedUntil }, givesUp)
+      hadJobs = [...answers.values()].includes(true)
+    }
+  }
+  #areSilent(threads: readonly number[], ms: number): boolean {
+    return threads.every(thread => this.#silentMs.get(thread)! > ms + PROGRESS_INTERVAL_MS)
   }
 
   /** Stops the actors with `stopping` hooks, one behavior at a time, and waits until their messages are handled. */

@@ -4,6 +4,7 @@
 // Invariants:
 // - A call for an actor that is about to leave is deferred, and runs where the actor ends up.
 // - A call for an actor that has ended finds no cell, and reports that to its caller.
+import { type Left, lostTree } from '../cluster/left-behind.ts'
 import { ActorRef } from '../actors/ref.ts'
 import type { Address } from '../actors/address.ts'
 import { fenceTo } from '../actors/gate.ts'
@@ -122,6 +123,14 @@ export class ActorCalls extends Calls<CallName, CalledThread> {
     if (cell !== undefined || gone) return hasStopped(cell)
     const retry = (): Promise<boolean> => this.hasEnded(address)
     return (await this.askActor(address, 'hasEnded', [ref(address)], false, retry).catch(() => false)) === true
+  }
+  async lostTree(address: Address, why: string): Promise<Left[] | undefined> {
+    const { cell, gone } = this.#locate(address)
+    if (cell !== undefined || gone) return await lostTree(this.core, cell, why)
+    // The call follows its actor, which may be on any node.
+    if (this.core.nodes.lacking('lostTrees') !== undefined) return undefined
+    const answer = this.askActor(address, 'lostTree', [ref(address), why], false, () => this.lostTree(address, why))
+    return (await answer.catch(() => undefined)) as Left[] | undefined
   }
   /**
    * Stops the actor if it is idle, and resolves with true if so. It does not count as idle while the requesting actor

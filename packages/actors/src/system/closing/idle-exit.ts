@@ -49,6 +49,8 @@ interface IdleExitDeps {
   /** The ids of the other threads that host actors. */
   hosts(): readonly number[]
   leave(): Promise<unknown>
+  /** Tells the shutdown why the process ends. */
+  onEnding(cause: 'signal' | 'idle'): void
 }
 
 export class IdleExit implements KeepAlive {
@@ -88,7 +90,10 @@ export class IdleExit implements KeepAlive {
   /** Makes the system hold the process until a server has closed. Call it again whenever one closes. */
   followServers(hasClosed: boolean): void {
     if (this.#isStopped) return
-    const startGrace = (): void => void (this.#graceEndsAt = performance.now() + SIGNAL_GRACE_MS)
+    const startGrace = (): void => {
+      this.#graceEndsAt = performance.now() + SIGNAL_GRACE_MS
+      this.#deps.onEnding('signal')
+    }
     this.#stopObserving ??= observeSignals(startGrace)
     if (this.#graceEndsAt !== undefined) startGrace()
     this.#setRule(hasClosed ? 'unawaited' : 'never')
@@ -179,6 +184,7 @@ export class IdleExit implements KeepAlive {
   readonly #onBeforeExit = (): void => {
     if (!this.#hasSeenBeforeExit) setImmediate(() => (this.#hasSeenBeforeExit = true))
     else if (!this.isHolding) {
+      this.#deps.onEnding('idle')
       this.leave().catch((error: unknown) =>
         process.emitWarning(`an idle system has not closed in order: ${String(error)}`, 'TroupeWarning'),
       )

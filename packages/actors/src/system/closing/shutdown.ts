@@ -1,11 +1,12 @@
 // The one sequence that ends a system, real or simulated: for `close`, `leave`, a signal and an expulsion.
 //
-//   leave:  steps end, actors move ─▶ copies end ─▶ hooks ─▶ all others stop ─▶ another node takes over ─▶ close
-//   close:  steps end ─▶ hooks ─▶ all others stop ─▶ resources ─▶ commits ─▶ channels ─▶ threads ─▶ links, store
+//   leave:  steps end, actors move ─▶ jobs, copies end ─▶ hooks ─▶ all others stop ─▶ another node takes over ─▶ close
+//   close:  steps, jobs end ─▶ hooks ─▶ all others stop ─▶ resources ─▶ commits ─▶ channels ─▶ threads ─▶ links, store
 //
 // Invariants:
 // - The deadline becomes a point in time once, and all stages share it (core/supervision/stage-times.ts).
 // - A leave ends in a close, even if it fails. A close overtakes a leave, which then starts no further stage.
+// - Supervised goroutines finish their jobs in a leave and after a signal. A plain close and an idle exit stop them at once.
 // - Whatever a stage has cut off is reported once, by the close.
 import { warnOfOptions } from '../../client/option-warnings.ts'
 import { type Drained, drainNode, drainOrder, handOverAtClose, leaveNode } from '../../core/cluster/leave.ts'
@@ -54,6 +55,8 @@ export interface ClusterMember {
 export class Shutdown {
   /** Undefined unless the process is a node. */
   cluster: ClusterMember | undefined
+  /** Set once the process ends for another reason than a call of the program. */
+  cause: 'signal' | 'idle' | undefined
   readonly #core: Core
   readonly #process: ClosingProcess
   readonly #system: Sends
@@ -124,7 +127,7 @@ export class Shutdown {
       if (!this.isClosing) await (this.#closing = this.#close(deadline))
       throw error
     }
-    await (this.#closing ??= this.#close(deadline))
+    await (this.#closing ??= this.#close(deadline, this.cause !== 'idle'))
     return drained
   }
 
@@ -132,7 +135,7 @@ export class Shutdown {
     return (this.#handingOver ??= this.#asLeavingNode('leave', async cluster => {
       const drained = await leaveNode(
         this.#core,
-        this.#ending(deadline, () => this.isClosing),
+        this.#ending(deadline, this.cause !== 'idle', () => this.isClosing),
         movesEnd,
         this.#core.platform.node?.dataDir === undefined ? undefined : ms => this.#finishCopies(ms),
       )
@@ -171,16 +174,17 @@ export class Shutdown {
     })
   }
 
-  async #close(deadline: Deadline): Promise<void> {
+  async #close(deadline: Deadline, isGraceful = this.cause === 'signal'): Promise<void> {
     const core = this.#core
     const process = this.#process
     for (const closed of this.#onClose) closed()
     const delivered = process.beginClose?.()
     if (delivered !== undefined) await withTimeout(core, stageTimes(deadline, core.platform.now()).totalMs, delivered)
     process.stopReplacingThreads()
+    const finishesJobs = isGraceful && !core.closeStages.endsJobs && this.cluster?.isExpelled !== true
     let incomplete = await stopActors(
       core,
-      this.#ending(deadline, () => false),
+      this.#ending(deadline, finishesJobs, () => false),
     )
     if (process.usesStore()) incomplete = await drainStore(core, process.threads(), deadline, incomplete)
     const isMember = this.cluster?.isExpelled === false && this.#handingOver === undefined
@@ -198,9 +202,9 @@ export class Shutdown {
   #deadlineIn(ms: number, isFirm = true): Deadline {
     return { at: this.#core.platform.now() + ms, isFirm }
   }
-  #ending(deadline: Deadline, isOvertaken: () => boolean): Ending {
+  #ending(deadline: Deadline, finishesJobs: boolean, isOvertaken: () => boolean): Ending {
     const { threads, hooksOn, onActorsStopped } = this.#process
-    return { deadline, threads, hooksOn, onActorsStopped, cutOff: this.#cutOff, isOvertaken }
+    return { deadline, finishesJobs, threads, hooksOn, onActorsStopped, cutOff: this.#cutOff, isOvertaken }
   }
 }
 

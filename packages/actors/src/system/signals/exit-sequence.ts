@@ -1,16 +1,17 @@
 // The stages between a signal and the exit of a process, real or simulated.
 //
-//   not ready ─▶ delay ─▶ set-up and requests end ─▶ steps end, actors move ─▶ close ─▶ `after`
+//   not ready ─▶ delay ─▶ set-up and requests end ─▶ steps and jobs end, actors move ─▶ close ─▶ `after`
 //
 // Invariants:
 // - The sequence ends by the deadline. A stage that hangs or fails leaves time for the later ones.
-// - The exit code is 0 only if no stage has failed or was cut off, and no other node still needs this one's disk.
+// - The exit code is 0 only if no stage has failed or was cut off, the deadline has cost no actor its state, and no
+//   other node still needs this one's disk.
 // - An expulsion skips to the close, because no other node answers any more.
 import { once } from 'node:events'
 import type { Server } from 'node:net'
 import { setTimeout as sleep } from 'node:timers/promises'
 import { checkOptionKeys } from '../../core/behaviors/definition.ts'
-import { NO_OTHER_NODE } from '../../core/cluster/drain.ts'
+import { isLostToDeadline } from '../../core/cluster/left-behind.ts'
 import { messageOf, SystemClosed } from '../../core/errors.ts'
 import { checkOption } from '../../core/option-checks.ts'
 import { type StageTimes, stageTimes } from '../../core/supervision/stage-times.ts'
@@ -90,6 +91,7 @@ export class ExitSequence {
     const { deadline = DEFAULT_DEADLINE_MS, after } = this.#options
     const { shutdown } = this.#system
     this.#endsAt = this.#process.now() + deadline
+    shutdown.cause = 'signal'
     await this.#leave()
     this.#hasLeft = true
     await this.#stage('closing', after ? this.#times.closeLimitMs : this.remainingMs, () =>
@@ -141,11 +143,7 @@ export class ExitSequence {
     const isLast = !this.#system.hasOtherNodes()
     try {
       const { left, keepDisk } = await shutdown.handOver(shutdownMs, movesMs)
-      if (keepDisk !== undefined) this.#process.fail()
-      // Nodes that stop together are all the last one: their actors are meant to end.
-      const [first, ...others] = isLast ? [] : left.filter(({ why }) => why !== NO_OTHER_NODE)
-      const more = others.length > 0 ? `, nor could ${others.length} more` : ''
-      if (first !== undefined) this.log('warn', `${first.actor} could not move (${first.why})${more}`)
+      if (keepDisk !== undefined || left.some(isLostToDeadline)) this.#process.fail()
     } catch (error) {
       if (!(error instanceof SystemClosed)) throw error
       // After a timeout or an expulsion, the close is this sequence's own.

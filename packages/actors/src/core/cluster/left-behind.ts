@@ -1,0 +1,116 @@
+// Lists the actors that a drain or a leave has not moved, and those whose state ends with the node.
+//
+// Invariants:
+// - In a leave, an actor never moves after it was listed.
+// - The list includes what ends with such an actor: its descendants on any node, and the idle keys of a shard.
+import type { Address } from '../actors/address.ts'
+import { inMessage } from '../actors/display-names.ts'
+import { identify } from '../actors/keys.ts'
+import { traitsOf } from '../behaviors/traits.ts'
+import type { ActorId } from '../errors.ts'
+import { childrenOf } from '../supervision/started-goroutines.ts'
+import { roleOf } from '../supervision/work-rules.ts'
+import { withTimeout } from '../timeout.ts'
+import type { Cell } from '../turns/cell.ts'
+import { managesOwnWork } from '../turns/under-way.ts'
+import type { ClusterThread } from './thread.ts'
+
+/** An actor that could not be moved off the node, and the reason. */
+export interface Left {
+  readonly actor: ActorId
+  /** Set for a key of a group. */
+  readonly key?: string
+  readonly why: string
+  /** Set by `leave` if the actor's state has ended with the node, because no store or replica has it. */
+  readonly lost?: true
+}
+
+/** Why an actor stays when all other nodes have left, or are leaving too. */
+export const NO_OTHER_NODE = 'no other node is up'
+export const MAY_HAVE_ACTORS = 'may not have moved its actors'
+const LATE = 'its handler, its step or its move did not end in time, or no other node was up'
+/** How long the list waits for other nodes: to confirm the last moves, and again to name descendants. */
+const ANSWER_TIMEOUT_MS = 500
+const CONFIRMATION_POLL_MS = 5
+
+/** Why a drain has given an actor up. The later drains of a leave may have no time to find that out again. */
+export const refusalOf = new WeakMap<Cell, string>()
+
+/** Lists the actors of this thread. `isFinal`: they are about to stop. */
+export async function leftBehind(core: ClusterThread, isFinal: boolean): Promise<Left[]> {
+  const { directory, handoffs, platform, nodes } = core
+  const here = (): Cell[] => [...directory].filter(cell => ['actor', 'goroutine'].includes(roleOf(cell)))
+  const otherwise = nodes.hosting.every(({ state }) => state === 'leaving') ? NO_OTHER_NODE : LATE
+  const why = (cell: Cell): string => reasonOf(cell) ?? otherwise
+  if (!isFinal) return here().map(cell => ({ ...identify(cell.address, cell), why: why(cell) }))
+  // An actor with a stop record refuses moves, which its shard may still ask for.
+  for (const cell of here()) cell.ensureExtra().ensureStop()
+  const until = platform.now() + ANSWER_TIMEOUT_MS
+  while (handoffs.departures.leaving.length > 0 && platform.now() < until) await core.sleep(CONFIRMATION_POLL_MS)
+  const cells = here().concat(handoffs.departures.leaving)
+  const own = cells.flatMap(cell => describeEnd(cell, why(cell)))
+  const below = cells.flatMap(cell => {
+    const away = [...(cell.extra?.remoteChildren?.values() ?? [])].filter(child => !directory.at(core.routes.of(child)))
+    return away.map(child => askForTree(core, child, `its ancestor ${cell.address.id} could not move: ${why(cell)}`))
+  })
+  return own.concat((await Promise.all(below)).flat())
+}
+
+function reasonOf(cell: Cell): string | undefined {
+  const run = cell.extra?.run
+  if (run === undefined) return refusalOf.get(cell)
+  if (!run.isAskedToEnd) return 'a goroutine stays on its thread'
+  const sequel = run.successor === undefined ? '' : '; its actor has moved, and unfinished work starts again there'
+  return `the goroutine was asked to end, and is still at work${sequel}`
+}
+
+function describeEnd(cell: Cell, why: string): Left[] {
+  const { address, extra, state } = cell
+  const isLost = roleOf(cell) === 'actor' && extra?.transactions === undefined && !managesOwnWork(cell)
+  const entries: Left[] = [{ ...identify(address, cell), why, ...(isLost && { lost: true }) }]
+  const idleKeys = typeof state === 'object' ? traitsOf(address.protocol)?.idleKeys?.(state as never) : undefined
+  for (const key of idleKeys ?? []) entries.push({ actor: address.id, key, why, lost: true })
+  return entries
+}
+
+/** Lists an actor and its descendants, as far as they lose their state with an ancestor. */
+export async function lostTree(core: ClusterThread, cell: Cell | undefined, why: string): Promise<Left[]> {
+  if (cell === undefined) return []
+  await undefined // a tree may be deeper than the stack
+  const below = await Promise.all((cell.extra ? childrenOf(cell) : []).map(child => askForTree(core, child, why)))
+  return describeEnd(cell, why)
+    .filter(({ lost }) => lost)
+    .concat(below.flat())
+}
+/** If the actor's node is too old or too slow to answer, only the actor itself is known. */
+async function askForTree(core: ClusterThread, address: Address, why: string): Promise<Left[]> {
+  const tree = await withTimeout(core, ANSWER_TIMEOUT_MS, core.calls.lostTree(address, why))
+  return tree ?? [{ ...identify(address), why, lost: true }]
+}
+
+/** Joins the lists of all threads. A child may be in that of its own thread, and in that of its parent's. */
+export function joinLists(lists: readonly Left[][]): Left[] {
+  return [
+    ...new Map(lists.flat().map(one => [one.key === undefined ? one.actor : `${one.actor} ${one.key}`, one])).values(),
+  ]
+}
+
+/** True if more time might have saved a state. */
+export const isLostToDeadline = ({ why, lost }: Left): boolean => why.endsWith(lost ? LATE : MAY_HAVE_ACTORS)
+
+/** Logs one line for all losses. The actors of the last node, or of nodes that stop together, are meant to end. */
+export function logLosses(core: ClusterThread, left: readonly Left[]): void {
+  const lost = left.filter(one => one.lost)
+  const example = lost.find(isLostToDeadline) ?? lost.find(({ why }) => !why.endsWith(NO_OTHER_NODE))
+  const parts = left.filter(({ why }) => why.endsWith(MAY_HAVE_ACTORS)).map(({ actor, why }) => `${actor}: ${why}`)
+  if (example !== undefined) {
+    const count =
+      lost.length === 1
+        ? '1 actor could not move, and has lost its state:'
+        : `${lost.length} actors could not move, and have lost their state, such as`
+    parts.unshift(`${count} ${inMessage(example.actor)} (${example.why})`)
+  }
+  const level = left.some(isLostToDeadline) ? 'error' : 'warn'
+  if (level === 'error') parts.push('raise the deadline')
+  if (parts.length > 0) core.emit('log', { actor: 'shutdown', level, text: parts.join('; '), data: undefined })
+}
