@@ -10,6 +10,7 @@ import type { Cell } from '../turns/cell.ts'
 import { MoveFailed, messageOf } from '../errors.ts'
 import { withTimeout } from '../timeout.ts'
 import { emptyThread, type Round } from '../supervision/emptying.ts'
+import { stoppingMs } from '../supervision/stage-times.ts'
 import { roleOf } from '../supervision/work-rules.ts'
 import { drainTargets, hasCodeOf } from '../supervision/drain-targets.ts'
 import { moveAway } from '../moving/evacuation.ts'
@@ -89,22 +90,24 @@ export class Drain {
     const busyHosts = round['hand over'].filter(
       host => host.status === 'running' && !host.extra!.handover!.toOtherNodes(),
     )
-    if (platform.now() > this.#order.until) return true
     const here = round.move.filter(cell => !this.#staying.has(cell))
+    const { until, cutAt, stage } = this.#order
+    const movesEnd = stage === 'drain' ? until : Math.max(cutAt, until - stoppingMs(here.length))
+    if (platform.now() > movesEnd) return true
     for (const cell of here) this.#seen.add(cell)
     const isMoving = handoffs.departures.leaving.length + handoffs.arrivals.size > 0
     this.#sawMove ||= isMoving
     // A move that is committed has no deadline, and its target may be blocked.
-    const limitMs = this.#order.until + COMMIT_GRACE_MS - platform.now()
-    if (here.length > 0) await withTimeout(core, limitMs, this.#moveAll(here))
+    const limitMs = movesEnd + COMMIT_GRACE_MS - platform.now()
+    if (here.length > 0) await withTimeout(core, limitMs, this.#moveAll(here, movesEnd))
     if (here.length > 0 || isMoving || this.#work.isAwaited(round, busyHosts.length > 0)) return false
     // Wait until the other threads of this node have received what this thread sent, including spawns.
     await withTimeout(core, limitMs, Promise.all(core.others().map(thread => handoffs.senders.flushed(thread))))
     return this.#movable.length === 0
   }
 
-  async #moveAll(cells: readonly Cell[]): Promise<void> {
-    const { until, cutAt } = this.#order
+  async #moveAll(cells: readonly Cell[], until: number): Promise<void> {
+    const { cutAt } = this.#order
     const { refused } = await moveAway(
       this.#core,
       cells,

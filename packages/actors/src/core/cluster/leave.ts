@@ -9,7 +9,7 @@
 // - A thread of this node that is blocked or lost neither fails the leave, nor holds it up long past the deadline.
 import { handOver, type HandoverStep } from '../channels/handover.ts'
 import { Drain, type ThreadDrainResult } from './drain.ts'
-import { joinLists, type Left, leftBehind, logLosses, MAY_HAVE_ACTORS } from './left-behind.ts'
+import { isLostToDeadline, joinLists, type Left, leftBehind, logLosses, MAY_HAVE_ACTORS } from './left-behind.ts'
 import { type ActorId, isLoss, NodeRefused, SystemClosed } from '../errors.ts'
 import { withTimeout } from '../timeout.ts'
 import type { NodeInfo } from '../peers/node-settings.ts'
@@ -30,6 +30,8 @@ const REPLACEMENT_TIMEOUT_MS = 500
 const NOTICE_MS = 300
 /** How long past the deadline a drain waits for a thread's result. The thread itself may wait a second for a move. */
 const RESULT_MARGIN_MS = 1_500
+/** A thread that lists many actors on a busy machine must not pass for blocked, or nobody would count them. */
+const RESULT_MARGIN_PER_ACTOR_MS = 0.1
 
 /** The result of `drain` and `leave`. */
 export interface Drained {
@@ -55,14 +57,25 @@ export function drainOrder({ platform }: ClusterThread, until: number, stage: Dr
 /** Drains the current thread and `threads`, the other threads of this node. */
 export async function drainNode(
   core: ClusterThread,
-  threads: () => readonly number[],
+  { threads, actorsOn }: Pick<Ending, 'threads' | 'actorsOn'>,
   order: DrainOrder,
 ): Promise<Drained> {
   const cut: Cut[] = []
+  /** Resolves with undefined if the thread is blocked or lost. */
+  const ask = <T>(thread: number, call: 'drain' | 'leftBehind'): Promise<T | undefined> => {
+    const marginMs = RESULT_MARGIN_MS + RESULT_MARGIN_PER_ACTOR_MS * actorsOn(thread)
+    const result = core.calls.ask(thread, call, [order]).catch(ignoreLoss) as Promise<T | undefined>
+    return withTimeout(core, Math.max(0, order.until - core.platform.now()) + marginMs, result)
+  }
+  const leftOn = async (thread: number, isSilent: boolean): Promise<Left[]> => {
+    const left = isSilent ? undefined : await ask<Left[]>(thread, 'leftBehind')
+    const why = `it ${core.peers.hasLost(thread) ? 'was lost' : 'is blocked'}, and ${MAY_HAVE_ACTORS}`
+    return left ?? [{ actor: core.threadIds.describe(thread) as ActorId, why }]
+  }
   // An actor may move to, or spawn on, a thread that was already drained, so repeat until a round finds nothing.
   for (let moved = 0, round = 1; ; round++) {
     const others = threads()
-    const asked = others.map(thread => askInTime<ThreadDrainResult>(core, thread, 'drain', order))
+    const asked = others.map(thread => ask<ThreadDrainResult>(thread, 'drain'))
     const all = await Promise.all([new Drain(core, order).run(), ...asked])
     const results = all.filter(result => result !== undefined)
     for (const [count] of results) moved += count
@@ -71,35 +84,12 @@ export async function drainNode(
     // A lost thread's actors come back on its replacement, where the next round finds them.
     if (silent.length > 0) await core.sleep(Math.min(MIN_STEP_MS, order.until - core.platform.now()))
     const isEmpty = round > 1 && silent.length === 0 && !results.some(([, busy]) => busy)
-    if (isEmpty || core.platform.now() > order.until)
-      return { moved, left: order.stage === 'leave' ? [] : await listLeft(core, others, silent, order), ...listOf(cut) }
+    if (!isEmpty && core.platform.now() <= order.until) continue
+    if (order.stage === 'leave') return { moved, left: [], cut } // the last drain makes the list
+    const lists = others.map(thread => leftOn(thread, silent.includes(thread)))
+    const left = joinLists(await Promise.all([leftBehind(core, order.stage === 'last'), ...lists]))
+    return { moved, left, ...listOf(cut) }
   }
-}
-
-/** Lists what is left on this thread and the `others`. Those that were `silent` in the drain are not asked again. */
-async function listLeft(
-  core: ClusterThread,
-  others: readonly number[],
-  silent: readonly number[],
-  order: DrainOrder,
-): Promise<Left[]> {
-  const lists = others.map(async thread => {
-    const left = silent.includes(thread) ? undefined : await askInTime<Left[]>(core, thread, 'leftBehind', order)
-    const why = `it ${core.peers.hasLost(thread) ? 'was lost' : 'is blocked'}, and ${MAY_HAVE_ACTORS}`
-    return left ?? [{ actor: core.threadIds.describe(thread) as ActorId, why }]
-  })
-  return joinLists(await Promise.all([leftBehind(core, order.stage === 'last'), ...lists]))
-}
-
-/** Resolves with undefined if the thread is blocked or lost. */
-function askInTime<T>(
-  core: ClusterThread,
-  thread: number,
-  call: 'drain' | 'leftBehind',
-  order: DrainOrder,
-): Promise<T | undefined> {
-  const result = core.calls.ask(thread, call, [order]).catch(ignoreLoss) as Promise<T | undefined>
-  return withTimeout(core, Math.max(0, order.until - core.platform.now()) + RESULT_MARGIN_MS, result)
 }
 
 function ignoreLoss(error: unknown): undefined {
@@ -120,14 +110,16 @@ export async function leaveNode(
   const noticeEnd = core.platform.now() + NOTICE_MS
   const stepsEnded = new Close(core, { ...ending, deadline: { at: until, isFirm: true } }).finishSteps()
   const order = drainOrder(core, until, 'leave')
-  const drained = drainNode(core, ending.threads, order)
+  const drained = drainNode(core, ending, order)
   const jobsEnded = drained.then(() => new Close(core, ending).finishJobs(order.cutAt))
   const [first] = await Promise.all([drained, stepsEnded, jobsEnded])
   const { copiesMs } = stageTimes({ at: until, isFirm: true }, core.platform.now())
   const keepDisk = finishCopies && !ending.isOvertaken() ? await finishCopies(copiesMs) : undefined
-  const { moved, left, cut = [] } = await drainNode(core, ending.threads, { ...order, stage: 'last' })
+  const { moved, left, cut = [] } = await drainNode(core, ending, { ...order, stage: 'last' })
   if (!ending.isOvertaken()) logLosses(core, left)
   const lost = left.filter(one => one.lost).length
+  // Moves that have ended early, to leave time for the stops, have used up the deadline too.
+  if (ending.deadline.at === until && left.some(isLostToDeadline)) ending.deadline.at = core.platform.now()
   grantOvertime(core, ending)
   const close = new Close(core, ending)
   if (left.length > 0) await close.stopHooked()

@@ -49,7 +49,7 @@ export class RemainingWork {
     if (stage !== 'leave' || until === Infinity) return () => {}
     let earlier = new Map<Cell, number>()
     const check = (): void => {
-      const cells = this.#clusterGoesOn ? movable() : []
+      const cells = this.#clusterGoesOn ? movable().filter(cell => openTurns(cell).length > 0) : []
       const isStuck = (cell: Cell): boolean =>
         openTurns(cell).some(({ serial }) => serial <= (earlier.get(cell) ?? -Infinity))
       for (const cell of cells.filter(isStuck)) cutTurns(cell, NODE_LEAVES)

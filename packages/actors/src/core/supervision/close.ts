@@ -35,6 +35,8 @@ export interface Ending {
   readonly threads: () => readonly number[]
   /** Another thread's count of unfinished hooks, even if that thread is blocked or lost. */
   readonly hooksOn: (thread: number) => number
+  /** The same for its actors. */
+  readonly actorsOn: (thread: number) => number
   /** The actors that the stages have cut off so far. */
   readonly cutOff: CutOff[]
   /** True once a close has taken over from this leave. */

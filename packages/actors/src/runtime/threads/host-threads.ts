@@ -135,10 +135,10 @@ export class HostThreads implements LogicalThreads {
     return Array.from({ length: this.#deps.memory.threadTable.incarnations - 1 }, (_, i) => i + 1)
   }
 
-  /** Returns how many actors of a thread have an unfinished `stopping` hook. Works for a blocked thread, too. */
-  hooksOn(thread: number): number {
+  /** Returns a thread's numbers of actors and of unfinished `stopping` hooks. Works for a blocked thread, too. */
+  countsOf(thread: number): Pick<ThreadHeartbeat, 'actors' | 'hooks'> {
     const { threadTable } = this.#deps.memory
-    return new ThreadHeartbeat(threadTable, threadTable.slotOf(thread)).hooks
+    return new ThreadHeartbeat(threadTable, threadTable.slotOf(thread))
   }
 
   /** Returns the cause of a thread's loss and forgets it, so only the first call gets it. */

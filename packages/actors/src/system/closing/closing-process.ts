@@ -10,7 +10,8 @@ export function closingProcess(main: MainThread): ClosingProcess {
   let answered: Promise<void>[] = []
   return {
     threads: () => main.livingHosts(),
-    hooksOn: thread => hosts!.hooksOn(thread),
+    hooksOn: thread => hosts!.countsOf(thread).hooks,
+    actorsOn: thread => hosts!.countsOf(thread).actors,
     beginClose: () => {
       main.idleExit?.stop()
       answered = Array.from(main.gateways.endpoints, endpoint => endpoint.close())

@@ -30,7 +30,7 @@ const EXPELLED_CLOSE_TIMEOUT_MS = 2_000
 const THREAD_EXIT_TIMEOUT_MS = 1_000
 
 /** What a real and a simulated process do differently, in the order in which a close calls it. */
-export interface ClosingProcess extends Pick<Ending, 'threads' | 'hooksOn' | 'onActorsStopped'> {
+export interface ClosingProcess extends Pick<Ending, 'threads' | 'hooksOn' | 'actorsOn' | 'onActorsStopped'> {
   /** Refuses calls from outside. Returns a promise if messages must be delivered before any actor stops. */
   beginClose?(): Promise<void> | undefined
   stopReplacingThreads(): void
@@ -82,7 +82,7 @@ export class Shutdown {
     const { deadline = LEAVE_TIMEOUT_MS } = options
     const { at } = this.#deadlineIn(timeToMove('drain', deadline))
     return await this.#asLeavingNode('drain', () =>
-      drainNode(this.#core, this.#process.threads, drainOrder(this.#core, at, 'drain')),
+      drainNode(this.#core, this.#process, drainOrder(this.#core, at, 'drain')),
     )
   }
 
@@ -203,8 +203,8 @@ export class Shutdown {
     return { at: this.#core.platform.now() + ms, isFirm }
   }
   #ending(deadline: Deadline, finishesJobs: boolean, isOvertaken: () => boolean): Ending {
-    const { threads, hooksOn, onActorsStopped } = this.#process
-    return { deadline, finishesJobs, threads, hooksOn, onActorsStopped, cutOff: this.#cutOff, isOvertaken }
+    const { threads, hooksOn, actorsOn, onActorsStopped } = this.#process
+    return { deadline, finishesJobs, threads, hooksOn, actorsOn, onActorsStopped, cutOff: this.#cutOff, isOvertaken }
   }
 }
 

@@ -23,6 +23,7 @@ export function closingProcess(world: World, member: SimMember | undefined): Clo
     })
   return {
     threads: () => living().map(({ thread }) => thread),
+    actorsOn: thread => world.threads[thread]!.core.directory.size,
     hooksOn: thread => world.threads[thread]!.core.closeStages.pendingHooks,
     stopReplacingThreads: () => world.logicalThreads.close(),
     usesStore,
