@@ -120,6 +120,7 @@ const actors: Entry = {
         'Task',
         'GoAllOptions',
         'ProduceOptions',
+        'SupervisedOptions',
         'offload',
         'Offload',
         'progress',

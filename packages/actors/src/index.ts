@@ -95,6 +95,7 @@ export { node, thread } from './api/scope.ts'
 export type {
   GoAllOptions,
   ProduceOptions,
+  SupervisedOptions,
   Node,
   Place,
   RootSpawnOptions,

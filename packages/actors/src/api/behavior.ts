@@ -184,6 +184,11 @@ export interface Context<State = any, Names extends string = string> extends Sco
    * has moved, or when this turn takes too long. In a `cancellable` handler, also when the caller stops waiting.
    */
   readonly signal: AbortSignal
+  /**
+   * In a `cancellable` handler: runs a job or a cleanup as if the caller were still waiting, and resolves with its result.
+   * The turn's time limit still applies. In other handlers and in hooks, it only calls `work`.
+   */
+  shield<T>(work: () => T): Promise<Awaited<T>>
   /** Writes lines for the system's `log` event. */
   readonly log: Log
   /**

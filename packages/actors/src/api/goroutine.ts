@@ -13,8 +13,8 @@ import { callable, goroutineValue } from '../core/context/goroutine.ts'
 import type { Scope } from './scope.ts'
 
 /**
- * `ctx`, the first argument of a goroutine's function. It can be used until the goroutine has ended; after that, each
- * use throws TurnEnded.
+ * `ctx`, the first argument of a goroutine's function. It can be used until the goroutine has ended; after that, its
+ * methods fail with TurnEnded.
  */
 export interface GoContext<M = never> extends Scope {
   /** The goroutine's inbox: receives the values sent to `task.mailbox`. It is closed when the goroutine has ended. */
@@ -32,6 +32,12 @@ export interface GoContext<M = never> extends Scope {
    * `signal` is aborted. Pass `ctx.signal` to a sleep between two jobs, so that it does not delay a leave or an upgrade.
    */
   sleep(ms: number, options?: { readonly signal?: AbortSignal | undefined }): Promise<void>
+  /**
+   * Runs a job or a cleanup that must not be interrupted, and resolves with its result. Inside `work`, all operations and
+   * `ctx.signal` behave as if the goroutine had been neither stopped nor asked to end. The deadlines of a stop, a leave
+   * and a close still apply, and the log reports a shield that they cut.
+   */
+  shield<T>(work: () => T): Promise<Awaited<T>>
   /** The time of day, in ms since 1970. */
   now(): number
   /** A random number from 0 up to, but not including, 1. */

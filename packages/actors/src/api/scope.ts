@@ -80,6 +80,24 @@ export interface ProduceOptions extends ChannelOptions {
   on?: Place | undefined
 }
 
+/** The options of `ctx.go` for a goroutine that its actor supervises. */
+export interface SupervisedOptions {
+  /** The goroutine's name within its actor, which runs at most one goroutine of each name at a time. */
+  localName: string
+  /**
+   * A `'service'` starts again after a move and after any failure. A `'job'` is complete once it has returned.
+   * @default neither, so Troupe guesses what a return means (docs/reference/implicit-cancellation.md)
+   */
+  kind?: 'job' | 'service'
+  /** Whether a job starts again after it has thrown anything but a refusal. @default false */
+  restart?: boolean
+  /**
+   * Whether this start waits behind the earlier goroutines of its name. Otherwise it starts nothing while one is running.
+   * @default false
+   */
+  queue?: boolean
+}
+
 /** The options of `goAll`. */
 export interface GoAllOptions {
   /** How many of the goroutines run at once. The others start in order, as earlier ones end. @default no limit */
@@ -107,9 +125,8 @@ export interface Scope {
    * Starts a goroutine with copies of its arguments, and returns its task at once: `go(worker(jobs))`. Throws
    * InvalidCall, NotSendable, MailboxFull or SystemClosed. Later errors reject `task.done`. With a `localName`, an actor
    * supervises the goroutine: it has at most one of that name, which follows it to other threads, nodes and versions.
-   * With `restart: true`, that goroutine starts again after it has thrown.
    */
-  go<R, M>(start: Start<R, M>, options?: SpawnOptions | { localName: string; restart?: boolean }): Task<R, M>
+  go<R, M>(start: Start<R, M>, options?: SpawnOptions | SupervisedOptions): Task<R, M>
   go<A extends unknown[], R, M>(goroutine: Goroutine<A, R, M>, ...args: A): Task<R, M>
   /**
    * Runs goroutines that fail together, and resolves with their results in order: `await goAll([fetchUser(id),

@@ -127,7 +127,7 @@ export function lockHolderOf(ref: AnyRef): LockHolder | undefined {
 }
 const isPipe = ({ kind }: Work): boolean => kind === 'piped promise'
 
-/** A cancelled turn gets no more locks. A stopped goroutine does, as it may need one to clean up. */
+/** Cancelled code gets locks only in a shield. A stopped goroutine that is not explicit gets them anywhere, to clean up. */
 function beginLockWait(owner: Cell): ReturnType<LockHolder['beginWait']> {
   const scope = (owner.core as Core).channels.scopeOf(owner)
   const controller = new AbortController()
@@ -136,8 +136,8 @@ function beginLockWait(owner: Cell): ReturnType<LockHolder['beginWait']> {
     controller.abort(wait.listed?.turnReason ?? error)
     end()
   })
-  if (scope.turnReason === undefined) scope.add(wait)
-  else controller.abort(scope.turnReason)
+  if (scope.lockRefusal === undefined) scope.add(wait)
+  else controller.abort(scope.lockRefusal)
   return { signal: controller.signal, end }
 }
 

@@ -16,6 +16,8 @@ interface RunningCode {
   readonly transaction?: RevocableTurn | null
   /** Set in the function of a transaction over several actors, which runs in no turn. */
   readonly coordinator?: Partial<Pick<RevocableTurn, 'held'>>
+  /** Identifies the innermost `ctx.shield` that has called the code. */
+  readonly shield?: object
   /** The owner of the lock whose `using` has called the code. */
   readonly lock?: object
   /** Takes the unhandled rejections of a workflow's function, where a branch may fail days before it is awaited. */

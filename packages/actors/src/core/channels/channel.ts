@@ -58,7 +58,7 @@ export class Chan {
   readonly core: ChannelThread
   readonly capacity: number
   readonly overflow: ChannelOverflow
-  /** True once this thread knows that the channel serves as no semaphore (core/turns/held-slots.ts). */
+  /** True once this thread knows that the channel serves as no semaphore (core/turns/legacy/held-slots.ts). */
   isQueue: boolean
   key: ChannelKey | undefined
   home: Home | undefined = undefined

@@ -26,6 +26,7 @@ import { CancelScope } from '../turns/cancel-scope.ts'
 import type { ChannelThread } from './thread.ts'
 import { wakeFlushes } from './send-order.ts'
 import { cancellationOf } from '../turns/cancellable-ask.ts'
+import { shieldOf } from '../turns/shields.ts'
 
 /** The number of channel operations between two checks of whether to yield, if the platform sets no pace. */
 const OPERATIONS_PER_YIELD_CHECK = 64
@@ -104,6 +105,8 @@ export class Channels {
     const extra = owner.ensureExtra()
     const waits = extra.waits ?? CancelScope.of(owner)
     waits.since = this.#coarseNow
+    const shield = waits.hasShields ? shieldOf(owner) : undefined
+    if (shield !== undefined) return shield
     if (owner.loaded?.hasCancellable === true) return cancellationOf(owner)?.scope ?? waits
     const turn = extra.transactions?.ownTurn()
     return turn === undefined ? waits : waits.ofTransaction(turn)

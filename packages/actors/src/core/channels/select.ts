@@ -24,6 +24,7 @@ import { Alarm, type TimerNode } from '../timers.ts'
 import type { WaitNode } from '../turns/waits.ts'
 import type { ChannelThread } from './thread.ts'
 import type { CancelScope } from '../turns/cancel-scope.ts'
+import { needsPause, paced } from '../turns/paced-rejections.ts'
 
 // ── the calls ────────────────────────────────────────────────────────────────────────────────────────────────
 // The entry points of `select` and `trySelect`.
@@ -51,7 +52,7 @@ export function selectFrom(cases: Cases, options: { signal?: AbortSignal | undef
   const first = firstChannel('select', cases)
   const stopped = first && pendingStopOf(first, cases)
   if (stopped !== undefined) return stopped
-  if (signal?.aborted === true) return Promise.reject(aborted(signal))
+  if (signal?.aborted === true) return rejectAsAborted(signal, first)
   if (first === undefined) return selectWithoutChannels(cases, signal)
   const { core } = first.chan
   core.scheduler.balancer?.usesChannel(first.owner)
@@ -59,6 +60,12 @@ export function selectFrom(cases: Cases, options: { signal?: AbortSignal | undef
   const won = tryCases(names, cases, () => core.platform.random(), true)
   if (won !== undefined) return core.channels.shouldYield() ? core.channels.yieldThen(won) : Promise.resolve(won)
   return new Selection(core, first.owner).wait(names, cases, signal)
+}
+function rejectAsAborted(signal: AbortSignal, first: ChannelCase | undefined): Promise<never> {
+  const error = aborted(signal)
+  if (first !== undefined) return paced(first.chan.core, first.owner, Promise.reject(error))
+  if (!needsPause(signal)) return Promise.reject(error)
+  return bareClock.noted(new Promise((_, reject) => bareClock.after(1, () => reject(error))))
 }
 function pendingStopOf(first: ChannelCase, cases: Cases): Promise<never> | undefined {
   const { owner, sends, chan } = first

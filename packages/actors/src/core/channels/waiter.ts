@@ -19,6 +19,7 @@ import type { WaitNode } from '../turns/waits.ts'
 import type { ChannelThread } from './thread.ts'
 import type { CancelScope, Operation } from '../turns/cancel-scope.ts'
 import { cancellableScopeOf } from '../turns/cancellable-ask.ts'
+import { markHandled, paced } from '../turns/paced-rejections.ts'
 
 export abstract class Waiter {
   queue: WaitQueue | undefined = undefined
@@ -250,14 +251,16 @@ export class Wait extends Waiter implements WaitNode {
   }
   /** True if this wait of a cancelled turn may be taking or freeing a slot of a semaphore. */
   get mayUseSlot(): boolean {
-    return !this.chan.isQueue && (this.selection ?? this).listed?.turnReason !== undefined
+    const scope = (this.selection ?? this).listed
+    return !this.chan.isQueue && scope?.turnReason !== undefined && !scope.isExplicit
   }
   cancel(reason: Error): void {
     const { proxy } = this.chan
     if (proxy === undefined) return this.abandon(reason)
-    // Code that receives what it has sent may be freeing a slot of a semaphore, which a returned value would take again.
-    const keepsValue = !this.sends && hasSentTo(this.owner!, proxy.key)
-    if (!keepsValue && !this.mayUseSlot) return this.abandon(reason)
+    const isExplicit = this.listed?.isExplicit === true
+    // Other code that receives what it has sent may be freeing a slot of a semaphore, which a returned value would take again.
+    const keepsValue = !isExplicit && !this.sends && hasSentTo(this.owner!, proxy.key)
+    if (isExplicit ? !this.sends : !keepsValue && !this.mayUseSlot) return this.abandon(reason)
     // Only the home can tell whether the operation has happened.
     proxy.withdraw(this.ticket)
     proxy.ensureReadiness().afterAnswer(() => {
@@ -317,8 +320,7 @@ export function rejectAsEnded(owner: Cell): Promise<never> {
   const rejection = owner.core.platform.yieldToEventLoop().then(() => {
     throw ownerEndedError(owner)
   })
-  rejection.catch(() => {}) // avoids an unhandled rejection if no code awaits it
-  return rejection
+  return paced(owner.core, owner, markHandled(rejection))
 }
 /** Throws TurnEnded if the owner has stopped, because a stopped actor may not send or receive. */
 export function checkNotStopped(owner: Cell | undefined): void {

@@ -28,6 +28,7 @@ import * as deathWatch from '../supervision/death-watch.ts'
 import { threadOf, scopeOwner } from './thread.ts'
 import { handlesMessage, noteOrigin } from '../supervision/standing-work.ts'
 import { recordOf } from '../turns/under-way.ts'
+import { shieldOf } from '../turns/shields.ts'
 
 /** The fields of a context that are created on first use. */
 interface LazyFields {
@@ -141,7 +142,7 @@ export class Context extends ActorScope {
    * later readers see the abort.
    */
   abort(reason: Error): void {
-    const { signal } = this
+    const signal = this.#takeSignal()
     if (!signal.aborted) this.#lazy!.abort!.abort(reason)
     this.#lazy!.layers?.forEach(layer => layer.abort(reason))
   }
@@ -187,6 +188,11 @@ export class Context extends ActorScope {
   }
   /** Aborted when the actor stops, restarts or has moved, or when its turn is cancelled or exceeds its time limit. */
   get signal(): AbortSignal {
+    const cell = this[scopeOwner]()
+    const isShielded = this.#turn?.shields !== undefined && shieldOf(cell) !== undefined
+    return isShielded ? (cell.context ??= cell.core.contextOf(cell, undefined)).lifeSignal : this.#takeSignal()
+  }
+  #takeSignal(): AbortSignal {
     this.#lazyFields().isSignalTaken = true
     const cell = this[scopeOwner]()
     if (cell.turn?.method.name === 'started' && cell.context !== undefined) hookRunOf(cell).usesSignal = true

@@ -1,15 +1,16 @@
 // The `ctx` that the body of a goroutine receives.
 //
 // Invariants:
-// - It is valid as long as its actor's context. Later use throws TurnEnded.
-// - A goroutine that has been asked to stop cannot start goroutines or actors.
+// - It is valid as long as its actor's context. Later use fails with TurnEnded. A wait rejects with it, and
+//   `signal` and `mailbox` can still be read, so that a loop which catches all errors reaches its `await`.
+// - A goroutine that has been asked to stop can start goroutines or actors only in a shield.
 // - A sleep is both a timer and a wait in the goroutine's scope, so a stop interrupts it.
 import type { ActorRef } from '../actors/ref.ts'
 import type { BehaviorValue } from '../behaviors/definition.ts'
 import type { Cell } from '../turns/cell.ts'
 import type { Channel } from '../channels/ends.ts'
 import type { Context } from './context.ts'
-import { Aborted, InvalidCall, describeValue } from '../errors.ts'
+import { Aborted, InvalidCall, describeValue, TurnEnded } from '../errors.ts'
 import type { GroupOptions } from './goroutine-group.ts'
 import type { GoroutineRunner } from './goroutine-run.ts'
 import { ActorScope } from './scope.ts'
@@ -19,14 +20,17 @@ import { TimerNode } from '../timers.ts'
 import { pendingStop, rejectAsEnded } from '../channels/waiter.ts'
 import { threadOf, scopeOwner } from './thread.ts'
 import { goSupervised, type SupervisedTask } from './supervised-task.ts'
-import type { WaitNode } from '../turns/waits.ts'
+import { INCARNATION_ENDED, type WaitNode } from '../turns/waits.ts'
 import type { CancelScope } from '../turns/cancel-scope.ts'
 import { signalOf } from '../channels/select.ts'
+import { markHandled, paced } from '../turns/paced-rejections.ts'
+import { shieldOf } from '../turns/shields.ts'
 
 export class GoContext extends ActorScope {
   readonly #context: Context
   readonly #running: GoroutineRunner
   readonly #mailbox: Channel['receiver']
+  #endedSignal: AbortSignal | undefined = undefined
 
   constructor(context: Context, running: GoroutineRunner, mailbox: Channel) {
     super()
@@ -44,12 +48,13 @@ export class GoContext extends ActorScope {
   }
 
   get mailbox(): Channel['receiver'] {
-    this[scopeOwner]()
     return this.#mailbox
   }
-  /** Aborted when the goroutine is asked to stop or to make way for its successor, or has ended. */
+  /** Aborted when the goroutine is asked to stop or to make way for its successor, or has ended. In a shield, only then. */
   get signal(): AbortSignal {
-    return this.#running.bodySignal(this.#context.signal)
+    const running = this.#running
+    if (this.#context.isEnded) return (this.#endedSignal ??= AbortSignal.abort(new TurnEnded(INCARNATION_ENDED)))
+    return shieldOf(running.cell) === undefined ? running.bodySignal(this.#context.signal) : running.endSignal
   }
   sleep(ms: number, options?: { signal?: AbortSignal | undefined }): Promise<void> {
     const { cell } = this.#running
@@ -68,8 +73,13 @@ export class GoContext extends ActorScope {
       new Promise<void>((done, failed) => Sleep.begin(cell, ms, signal, done, failed)),
       `${ms} ms`,
     )
-    slept.catch(() => {}) // A stop may reject a sleep that is not awaited. Avoid an unhandled rejection.
-    return slept
+    return markHandled(signal?.aborted === true ? paced(cell.core, cell, slept) : slept)
+  }
+  override shield<T>(work: () => T): Promise<Awaited<T>> {
+    return this.#context.isEnded ? rejectAsEnded(this.#running.cell) : super.shield(work)
+  }
+  override run(work: unknown, ...args: unknown[]): Promise<unknown> {
+    return this.#context.isEnded ? rejectAsEnded(this.#running.cell) : super.run(work, ...args)
   }
 
   override go(what: unknown, ...rest: unknown[]): Task | SupervisedTask {
@@ -78,8 +88,13 @@ export class GoContext extends ActorScope {
     return goSupervised(cell, what, rest[0]) ?? this.#running.go(cell, what, rest)
   }
   override goAll(calls: Iterable<unknown>, options?: GroupOptions): Promise<unknown[]> {
-    this[scopeOwner]()
-    this.#running.checkNotStopping('goAll')
+    const { cell } = this.#running
+    if (this.#context.isEnded) return rejectAsEnded(cell)
+    try {
+      this.#running.checkNotStopping('goAll')
+    } catch (error) {
+      return paced(cell.core, cell, markHandled(Promise.reject(error)))
+    }
     return super.goAll(calls, options)
   }
   override spawn(behavior: BehaviorValue, init?: unknown, options?: SpawnOptions): ActorRef {

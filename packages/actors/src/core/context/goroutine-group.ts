@@ -23,6 +23,7 @@ import { GoroutineCall, goroutineValue, notAGoroutine } from './goroutine.ts'
 import { go, newMailbox, Task } from './task.ts'
 import { type ScopeOwner, scopeOwner, threadOf } from './thread.ts'
 import type { CancelScope } from '../turns/cancel-scope.ts'
+import { paced } from '../turns/paced-rejections.ts'
 
 export interface GroupOptions {
   readonly limit?: number | undefined
@@ -49,7 +50,7 @@ interface Placement {
 export function goAll(by: ScopeOwner, calls: Iterable<unknown>, options: GroupOptions = {}): Promise<unknown[]> {
   checkArguments(calls, options)
   const { signal } = options
-  if (signal?.aborted === true) return Promise.reject(abortedError(signal, 'no'))
+  if (signal?.aborted === true) return paced(threadOf(by), by.cell, Promise.reject(abortedError(signal, 'no')))
   return pendingStop(by.cell) ?? new GoroutineGroup(by, calls[Symbol.iterator](), options).start()
 }
 

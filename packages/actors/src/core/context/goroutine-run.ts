@@ -3,7 +3,8 @@
 // Invariants:
 // - `ended` settles once, after the actor and its children have stopped, with the body's result or error.
 // - A stop cancels the body's scope, and aborts its signal. A request to end only aborts the signal.
-// - The body then has a grace period to clean up. It may wait again, and an error that it throws is not a fault.
+//   Both reach the goroutines that it has started only when none of its shields is open.
+// - The body then has a grace period to clean up. An error that it throws is not a fault.
 //   Such an error is logged, unless the stop has caused it.
 // - A goroutine is never restarted. A supervised one is followed by a new one (goroutine-supervisor.ts).
 // - A goroutine that ends leaves the goroutines that it started running, as in Go. One that is stopped stops them.
@@ -32,7 +33,7 @@ import {
 } from '../errors.ts'
 import { GoContext } from './go-context.ts'
 import { cutGoroutine, harmlessEnds } from '../supervision/cuts.ts'
-import { beginStopping, isAlive } from '../supervision/lifecycle.ts'
+import { beginStopping, isAlive, requestStop } from '../supervision/lifecycle.ts'
 import type { Context } from './context.ts'
 import { go, Task } from './task.ts'
 import { threadOf } from './thread.ts'
@@ -40,7 +41,7 @@ import { Alarm } from '../timers.ts'
 import * as turns from '../turns/turns.ts'
 import { INCARNATION_ENDED } from '../turns/waits.ts'
 import { birthOf } from '../frames/channel-frame.ts'
-import { TrackedAbort } from './abort-delivery.ts'
+import { isErrorOfIdleWait, TrackedAbort } from '../turns/legacy/rules.ts'
 import { markUnfinished } from './goroutine-adoption.ts'
 import type { SupervisedEntry } from './goroutine-supervisor.ts'
 import { CancelScope } from '../turns/cancel-scope.ts'
@@ -48,6 +49,8 @@ import { takeOutput } from './producer.ts'
 import { TaskWait } from './task-wait.ts'
 import { childrenOf } from '../supervision/started-goroutines.ts'
 import { runUnnested } from '../supervision/trampoline.ts'
+import { DEFAULT_WORK_LIMIT_MS } from '../supervision/settling.ts'
+import { shieldOf, warnOfCutCleanup } from '../turns/shields.ts'
 
 /** Throws InvalidCall unless a received start request is consistent: `go` for a goroutine, `spawn` for an actor. */
 export function checkStart(call: 'spawn' | 'go', behavior: BehaviorValue, init: unknown): void {
@@ -59,10 +62,15 @@ export function checkStart(call: 'spawn' | 'go', behavior: BehaviorValue, init: 
     )
 }
 
-/** Delays the result of a supervised goroutine until the goroutines below it have ended, or it is stopped. */
-async function afterDescendants(runner: GoroutineRunner, result: unknown): Promise<unknown> {
-  const value = await result
+/** Resolves when the goroutines below a supervised one have ended, or it is stopped. */
+async function awaitDescendants(runner: GoroutineRunner): Promise<void> {
   const { cell } = runner
+  // A shield that is still open may start more of them.
+  const shields = cell.turn?.shields
+  if (shields?.isOpen) {
+    runner.cancelBranches()
+    await new Promise<void>(resolve => shields.afterAll(resolve))
+  }
   runner.awaitsDescendants = true
   const signal = cell.context?.lifeSignal
   const stopped = new Promise(resolve => signal?.addEventListener('abort', resolve))
@@ -73,7 +81,6 @@ async function afterDescendants(runner: GoroutineRunner, result: unknown): Promi
     const ended = Promise.all(children.map(child => threadOf(cell).calls.adoptGoroutine(child, 'await', [])))
     await Promise.race([stopped, ended])
   }
-  return value
 }
 
 /** A stop ends a goroutine's waits with these, and also the actors and channels that are stopped along with it. */
@@ -89,6 +96,9 @@ function isErrorOfStop(error: unknown): boolean {
 const ABORTED_JOB =
   'was asked to end for a move, a leave or an upgrade, and its ctx.signal has cut a job; pass that signal only to the wait for the next job'
 
+const IGNORED_REQUEST =
+  'was asked to end, and was cut after 30 s, as it or one of its children went on; end each loop when its ctx.signal is aborted'
+
 type GoroutineOutcome = { readonly value: unknown } | { readonly error: TroupeError }
 
 export class GoroutineRunner {
@@ -103,6 +113,7 @@ export class GoroutineRunner {
   supervised: SupervisedEntry | undefined = undefined
   /** True if the goroutine, or one below it, ends to make way for a successor. */
   isUnfinished = false
+  isExplicit: boolean
   awaitsDescendants = false
   needsOvertime = false
   /** True for a goroutine of `produce`. It has no successor, so it ignores a request to end. */
@@ -114,8 +125,8 @@ export class GoroutineRunner {
   /** The goroutines that this one has started and that are still running. */
   readonly #started = new Set<Task>()
   #outcome: GoroutineOutcome | undefined = undefined
-  /** True if the body has returned after a cut that never reached its code. */
-  #hasOutrunCut = false
+  /** True if the body's return has completed its work, whether or not it was stopped or cut. */
+  #isComplete = false
   /** Set if Troupe stops the goroutine, because its thread or its code is replaced. */
   #cut: TroupeError | undefined = undefined
   /** True if a handler has started the goroutine. What a hook starts, it may start again on the same channels. */
@@ -124,7 +135,8 @@ export class GoroutineRunner {
   #endRequest: TroupeError | undefined = undefined
   /** True if the request to end applies to all goroutines below this one, also to those that start later. */
   #reachesAll = false
-  #bodyAbort: TrackedAbort | undefined = undefined
+  #bodyAbort: AbortController | TrackedAbort | undefined = undefined
+  #cancelRequestLimit: (() => void) | undefined = undefined
   #args: readonly unknown[] | undefined = undefined
   #senders: readonly Sender[] | undefined = undefined
   #grace: Alarm | undefined = undefined
@@ -136,6 +148,7 @@ export class GoroutineRunner {
     this.cell = cell
     this.owner = owner
     this.#by = by
+    this.isExplicit = by?.extra?.run?.isExplicit === true
     this.#servesMessage = cell.parent !== undefined && by?.turn?.after === undefined
     this.ended = new Promise((resolve, reject) => {
       this.#resolve = resolve
@@ -148,20 +161,21 @@ export class GoroutineRunner {
     return this.#args ?? (Array.isArray(this.cell.init) ? this.cell.init.slice(0, -1) : [])
   }
   get hasEndedByItself(): boolean {
-    const isUndisturbed = (this.stopped ?? this.#cut) === undefined || this.#hasOutrunCut
-    return this.#senders !== undefined && isUndisturbed && !this.isUnfinished
+    const isUndisturbed = (this.stopped ?? this.#cut) === undefined && !this.isUnfinished
+    return this.#isComplete || (this.#senders !== undefined && isUndisturbed)
   }
   /** Returns the body's `ctx.signal`, which follows that of its actor. */
   bodySignal(ofActor: AbortSignal): AbortSignal {
     if (this.#bodyAbort !== undefined) return this.#bodyAbort.signal
-    const tracked = (this.#bodyAbort = new TrackedAbort())
-    const abort = (): void => tracked.abort(this.#endRequest ?? (ofActor.reason as Error), this.cell.core.platform)
+    const controller = this.isExplicit ? new AbortController() : new TrackedAbort(this.cell.core.platform)
+    this.#bodyAbort = controller
+    const abort = (): void => controller.abort(this.#endRequest ?? (ofActor.reason as Error))
     if (this.#endRequest !== undefined || ofActor.aborted) abort()
     else ofActor.addEventListener('abort', abort)
-    return tracked.signal
+    return controller.signal
   }
   get isAbortReceived(): boolean {
-    return this.#bodyAbort?.isReceived === true
+    return this.#bodyAbort instanceof TrackedAbort && this.#bodyAbort.isReceived
   }
   get endSignal(): AbortSignal {
     return (this.#end ??= new AbortController()).signal
@@ -178,18 +192,20 @@ export class GoroutineRunner {
     if (this.isProducer) [this.#endRequest, this.#reachesAll] = [undefined, false]
     if (cell.parent !== undefined) this.#args = args
     const senders = (this.#senders = args.filter(arg => arg instanceof Sender))
+    this.isExplicit ||= this.isProducer
+    if (this.isExplicit) CancelScope.of(cell).makeExplicit()
     const run = cell.loaded!.behavior[body]!
     turns.hook(
       cell,
       'body',
       ctx => {
         const result = run(new GoContext(ctx as Context, this, mailbox), ...args)
-        return this.supervised === undefined ? result : afterDescendants(this, result)
+        return this.supervised === undefined ? result : this.#withDescendants(result)
       },
       (error, value) => {
         this.#judgeEnd(error)
         // The next goroutine goes on with the channels of this one.
-        const restarts = this.supervised?.restarts === true && !(toRefusal(error) instanceof Refusal)
+        const restarts = this.supervised?.restarts === true && !this.#givesUp(error)
         const isContinued = this.hasEndedByItself ? restarts : (this.successor ?? this.#endRequest) !== undefined
         if (error !== undefined && !isContinued) {
           this.#failCutStreams()
@@ -201,11 +217,39 @@ export class GoroutineRunner {
     )
   }
 
+  /** Delays the end of a supervised goroutine until its descendants have ended, unless it has failed by itself. */
+  async #withDescendants(result: unknown): Promise<unknown> {
+    try {
+      const value = await result
+      if (this.isExplicit && this.#makesWay(undefined)) this.limitEndRequest()
+      await awaitDescendants(this)
+      return value
+    } catch (error) {
+      if (!this.#makesWay(error)) throw error
+      this.#askDescendantsToEnd()
+      this.limitEndRequest()
+      await awaitDescendants(this)
+      throw error
+    }
+  }
+  /** True if the body ends because it was asked to, so that another run must go on with its work. */
+  #makesWay(error: unknown): boolean {
+    if (this.#endRequest === undefined) return false
+    const kind = this.supervised?.kind
+    if (kind === undefined) return this.isAbortReceived || isCausedBy(error, WorkCut)
+    return kind === 'service' || (error !== undefined && !this.#givesUp(error))
+  }
+  /** A refusal is the goroutine's answer, and no fault. A service owes no answer. */
+  #givesUp(error: unknown): boolean {
+    return this.supervised?.kind !== 'service' && toRefusal(error) instanceof Refusal
+  }
   /** Decides whether a body that was asked to end, or was cut, has ended because of that. */
   #judgeEnd(error: unknown): void {
-    if (this.#endRequest !== undefined && (this.isAbortReceived || isCausedBy(error, WorkCut)))
-      markUnfinished(this.cell)
-    this.#hasOutrunCut = this.#cut !== undefined && error === undefined && !CancelScope.of(this.cell).isSeen
+    if (this.#makesWay(error)) markUnfinished(this.cell)
+    if (error !== undefined) return
+    this.#isComplete = this.isExplicit
+      ? this.supervised?.kind === 'job'
+      : this.#cut !== undefined && !this.isUnfinished && !CancelScope.of(this.cell).isSeen
   }
 
   /** Handles the end of the body. An undefined `error` means that the body returned `value`. */
@@ -216,8 +260,9 @@ export class GoroutineRunner {
     scheduler.balancer?.goroutineEnded(cell)
     if (error !== undefined && this.#endRequest !== undefined && isCausedBy(error, WorkCut)) {
       // A wait that has had no effect leaves no job unfinished. Any other use of the signal may.
-      const isOfTimer = (error as Error).stack?.includes('node:timers/promises') === true
-      const isOfIdleWait = error instanceof Aborted ? error.ran === 'no' || harmlessEnds.has(error) : isOfTimer
+      // Explicit code has put what must not be interrupted into a shield.
+      const isOfIdleWait =
+        CancelScope.of(cell).isExplicit || harmlessEnds.has(error as Error) || isErrorOfIdleWait(error)
       // A goroutine below this one reports its own unfinished job.
       const isOfDescendant = this.#reachesAll && error instanceof ActorStopped && error.actor !== cell.address.id
       if (isOfIdleWait || isOfDescendant) this.cut(this.#endRequest)
@@ -230,9 +275,11 @@ export class GoroutineRunner {
       (phase.isStoppingAll && error instanceof SystemClosed)
     ) {
       this.#outcome = { error: this.#stoppedBy(error) }
-      if (!(error instanceof Refusal || isReaderLeft(error) || hasCause(error, isErrorOfStop)))
+      if (error === cell.extra!.waits?.lateSendError) warnOfCutCleanup(cell)
+      else if (!(error instanceof Refusal || isReaderLeft(error) || hasCause(error, isErrorOfStop)))
         threadOf(cell).log(cell, 'warn', `the goroutine threw while it was being stopped: ${messageOf(error)}`, error)
-    } else if (error instanceof Refusal) this.#outcome = { error: failures.tracedRefusal(error, cell.address, 'body') }
+    } else if (this.#givesUp(error))
+      this.#outcome = { error: failures.tracedRefusal(error as Refusal, cell.address, 'body') }
     else return cell.fault(error, 'body', undefined)
     beginStopping(cell, 'stopped', undefined)
   }
@@ -280,7 +327,7 @@ export class GoroutineRunner {
     })
     core.timers.set(this.#grace, core.platform.now() + CLOSE_GRACE_MS)
     scope.cancel(stopped, () => {
-      for (const task of this.#started) void task.stop()
+      this.#afterShields(() => this.#started.forEach(task => void task.stop()))
       cell.context?.abort(stopped)
     })
   }
@@ -289,8 +336,12 @@ export class GoroutineRunner {
   askToEnd(reason: TroupeError, reachesAll: boolean): void {
     if (this.stopped !== undefined || this.isProducer || !isAlive(this.cell)) return
     this.#endRequest ??= reason
-    this.#bodyAbort?.abort(this.#endRequest, this.cell.core.platform)
-    if (this.#reachesAll || !(reachesAll || this.supervised !== undefined)) return
+    this.#bodyAbort?.abort(this.#endRequest)
+    // A job's return completes it, so the parts of its work must not end early unless it throws.
+    if (this.supervised === undefined ? reachesAll : this.supervised.kind !== 'job') this.#askDescendantsToEnd()
+  }
+  #askDescendantsToEnd(): void {
+    if (this.#reachesAll) return
     this.#reachesAll = true
     this.awaitLateChild ??= child => this.passRequestTo(child)
     for (const task of this.#started) this.passRequestTo(Task.addressOf(task))
@@ -301,7 +352,25 @@ export class GoroutineRunner {
     if (!this.#reachesAll) return
     // Outside of groups and supervised goroutines, nobody tells a starter whether its goroutines have made way.
     this.isUnfinished ||= (this.supervised ?? this.owner) === undefined && this.#started.size > 0
-    runUnnested(() => threadOf(this.cell).calls.askToEnd(goroutine))
+    this.#afterShields(() => runUnnested(() => threadOf(this.cell).calls.askToEnd(goroutine)))
+  }
+  limitEndRequest(): void {
+    const { cell } = this
+    if (this.stopped !== undefined || !isAlive(cell)) return
+    this.#cancelRequestLimit ??= cell.core.later(DEFAULT_WORK_LIMIT_MS, () => {
+      cutGoroutine(cell, 'it has ignored a request to end', IGNORED_REQUEST)
+      requestStop(cell, false)
+    })
+  }
+  cancelBranches(): void {
+    const scope = CancelScope.of(this.cell)
+    const reason = new TurnEnded(`the function of ${this.cell.address.id} has ended; await all work inside it`)
+    if (!scope.isPending) scope.cancel(reason, () => this.#bodyAbort?.abort(reason))
+  }
+  #afterShields(then: () => void): void {
+    const shields = this.cell.turn?.shields
+    if (shields === undefined) then()
+    else shields.afterAll(then)
   }
   get isAskedToEnd(): boolean {
     return this.#endRequest !== undefined
@@ -321,6 +390,7 @@ export class GoroutineRunner {
   /** Settles `ended` after the actor has stopped. `error` is the cause of the stop, if there is one. */
   finish(error: TroupeError | undefined): void {
     if (this.#grace !== undefined) this.cell.core.timers.clear(this.#grace)
+    this.#cancelRequestLimit?.()
     this.#end?.abort(new TurnEnded(INCARNATION_ENDED))
     const outcome = this.#outcome
     if (outcome !== undefined && 'value' in outcome) this.#resolve(outcome.value)
@@ -341,16 +411,17 @@ export class GoroutineRunner {
     const { task, ended } = go(host, what, rest)
     this.#started.add(task)
     this.passRequestTo(Task.addressOf(task))
+    if (this.stopped !== undefined) this.#afterShields(() => void task.stop())
     const forget = (): void => void this.#started.delete(task)
     ended.then(forget, forget)
     return task
   }
-  /** Throws ActorStopped if the goroutine is being stopped, because nothing would stop what it starts now. */
+  /** Throws ActorStopped if the goroutine is being stopped, unless the running code is shielded. */
   checkNotStopping(call: 'go' | 'goAll' | 'spawn'): void {
-    if (this.stopped === undefined) return
+    if (this.stopped === undefined || shieldOf(this.cell) !== undefined) return
     CancelScope.of(this.cell).noteSeen()
     const { id } = this.cell.address
-    throw new ActorStopped(`${call}: ${id} is being stopped, and can start nothing any more`, {
+    throw new ActorStopped(`${call}: ${id} is being stopped, and can start nothing any more outside ctx.shield`, {
       actor: id,
       method: call,
     })

@@ -4,6 +4,7 @@
 // Invariants:
 // - A name has at most one run. The next one starts when that has ended, or its thread is lost.
 // - A run that ends by itself settles its name, unless it has failed and may restart. After any other end, a new one starts.
+// - A start with `queue` has an entry of its own. The entries of one name run in the order of their starts.
 // - The end of a run reaches the actor wherever it is. Until then, the run's thread keeps it for those who ask.
 // - After a move, no run starts before `started` has had the chance to give it new arguments.
 import type { Address } from '../actors/address.ts'
@@ -15,9 +16,10 @@ import type { Chan } from '../channels/channel.ts'
 import { type Channel, End } from '../channels/ends.ts'
 import { failIfAbandoned } from '../channels/kept-senders.ts'
 import type { Outcome } from '../channels/stream.ts'
-import { ActorFault, ActorStopped, InvalidCall, SystemClosed } from '../errors.ts'
+import { ActorFault, ActorStopped, InvalidCall, MailboxFull, SystemClosed } from '../errors.ts'
 import { hasEarlierGoroutines, originOfCall, takeEarlierGoroutine } from '../supervision/started-goroutines.ts'
-import { type Restarts, supervise } from '../supervision/strategy.ts'
+import { describeArguments } from '../supervision/argument-text.ts'
+import { restartDelayMs, windowMs } from '../supervision/strategy.ts'
 import type { Cell } from '../turns/cell.ts'
 import { type AdoptionAnswer, endOf, threadSupports } from './goroutine-adoption.ts'
 import type { GoroutineRunner } from './goroutine-run.ts'
@@ -30,11 +32,29 @@ const MAX_OUTCOMES = 100
 /** For this long after a move no outcome is dropped, as `started` and the waiting tasks have yet to ask for them. */
 const ARRIVAL_MS = 10_000
 
+const MAX_COMPARED_VALUES = 10_000
+/** The most starts that wait under one name. They move with the actor, and are part of its checkpoints. */
+const MAX_QUEUED = 10_000
+/** In the key of a queued start, this follows the name. */
+const QUEUE_MARK = '\0queued '
+
+export type GoroutineKind = 'job' | 'service'
 /** What a call of `go` asks for. The goroutine is given by its name, as each node has its own modules. */
-export type GoroutineSpec = readonly [goroutine: string, args: readonly unknown[], restart: boolean, file: string]
+export type GoroutineSpec = readonly [
+  goroutine: string,
+  args: readonly unknown[],
+  restart: boolean,
+  file: string,
+  kind?: GoroutineKind,
+]
 
 /** Tells namesakes apart by their module's folder and file. The rest of its URL may differ between nodes. */
 export const fileOf = (code: BehaviorValue): string => withoutQuery(code[source].url).split('/').slice(-2).join('/')
+
+/** Returns a key that no other start has. The caller makes it, as its task must not wait for the actor's thread. */
+export const queuedKey = ({ platform }: ContextThread, name: string): string =>
+  name + QUEUE_MARK + platform.random().toString(36).slice(2) + platform.random().toString(36).slice(2)
+export const nameIn = (key: string): string => key.split(QUEUE_MARK, 1)[0]!
 
 /** The record of one name. It is sent to other nodes as it is. Only `outcome` and `isStopped` remain at the end. */
 interface EntryWire {
@@ -44,11 +64,17 @@ interface EntryWire {
   isStopped?: boolean | undefined
   /** True if `run` has been stopped, and the name was used again before it had ended. */
   isRunObsolete?: boolean
+  /** True if `spec` has other arguments than those with which `run` has started. */
+  hasNewerArgs?: boolean
   outcome?: Outcome
 }
 
 export class SupervisedEntry {
+  /** The name, or the key of a queued start. */
+  readonly key: string
   readonly name: string
+  /** That of the latest run on this thread. */
+  kind: GoroutineKind | undefined = undefined
   data: EntryWire
   /** Undefined until this thread has found the goroutine by its name. */
   code: GoroutineValue | undefined = undefined
@@ -56,14 +82,17 @@ export class SupervisedEntry {
   isOfStartedHook = false
   /** True while no run may start, because the actor has just arrived or is about to go. */
   isHeld = false
-  failures: Restarts = []
+  /** How many runs in a row have failed soon after their start, and when the latest run has started. */
+  failures = 0
+  startedAt = -Infinity
   streams: Chan[] = []
   cancelBackoff: (() => void) | undefined = undefined
   /** Set if a task waits. Resolves with undefined if the actor moves away first. */
   awaited: PromiseWithResolvers<Outcome | undefined> | undefined = undefined
 
-  constructor(name: string, data: EntryWire) {
-    this.name = name
+  constructor(key: string, data: EntryWire) {
+    this.key = key
+    this.name = nameIn(key)
     this.data = data
   }
   /** A run may learn only after its start that the mailbox was lost with a thread. That is no failure of its own. */
@@ -80,17 +109,18 @@ export class GoroutineSupervisor {
   readonly entries = new Map<string, SupervisedEntry>()
   readonly #cell: Cell
   readonly #core: ContextThread
-  /** The names that have an outcome, oldest first. */
+  /** By name: the entries without an outcome, oldest first. Only the first may run. */
+  readonly #queues = new Map<string, Set<SupervisedEntry>>()
+  /** While `started` runs again: the latest entry of each name that the actor has brought along. */
+  #arrived: Map<string, SupervisedEntry> | undefined = undefined
+  /** The keys that have an outcome, oldest first. */
   readonly #settled = new Set<string>()
   #keepsOutcomesUntil = -Infinity
 
   constructor(cell: Cell, wire: readonly [string, EntryWire][] = []) {
     this.#cell = cell
     this.#core = threadOf(cell)
-    for (const [name, data] of wire) {
-      this.entries.set(name, new SupervisedEntry(name, data))
-      if (data.outcome !== undefined) this.#settled.add(name)
-    }
+    for (const [key, data] of wire) this.#list(new SupervisedEntry(key, data))
   }
   static of(cell: Cell): GoroutineSupervisor {
     return (cell.ensureExtra().supervisor ??= new GoroutineSupervisor(cell)) as GoroutineSupervisor
@@ -99,24 +129,30 @@ export class GoroutineSupervisor {
     return Array.from(this.entries, ([name, { data }]) => [name, data])
   }
   get hasWork(): boolean {
-    return this.entries.values().some(({ data }) => data.outcome === undefined)
+    return this.#queues.size > 0
   }
 
   // ── requests ────────────────────────────────────────────────────────────────────────────────────────────────
 
   /** Starts the work of this name unless it is under way. `code` is missing if the call comes from another thread. */
-  declare(name: string, spec: GoroutineSpec, code?: GoroutineValue, isOfStartedHook = false): SupervisedEntry {
+  declare(key: string, spec: GoroutineSpec, code?: GoroutineValue, isOfStartedHook = false): SupervisedEntry {
     const cell = this.#cell
-    const known = this.entries.get(name)
+    // The queue has moved with the actor, so `started` must not fill it again.
+    const queued = isOfStartedHook && key !== nameIn(key) ? this.#arrived?.get(nameIn(key)) : undefined
+    if (queued !== undefined) return Object.assign(queued, { isOfStartedHook })
+    const known = this.entries.get(key)
     const isNew = known === undefined || known.data.isStopped || (known.data.outcome !== undefined && !isOfStartedHook)
-    const entry = isNew ? this.#add(name, known) : known
+    const entry = isNew ? this.#add(key, known) : known
     entry.isOfStartedHook ||= isOfStartedHook
     if (entry.data.outcome !== undefined) return entry
-    const before = { spec: entry.data.spec!, code: entry.code }
+    const before = { spec: entry.data.spec!, code: entry.code, hasNewerArgs: entry.data.hasNewerArgs === true }
     cell.extra!.transactions?.ownTurn()?.onRollback(() => {
       if (isNew) void this.stop(entry)
-      else if (entry.data.outcome === undefined) [entry.data.spec, entry.code] = [before.spec, before.code]
+      else if (entry.data.outcome === undefined)
+        [entry.data.spec, entry.code, entry.data.hasNewerArgs] = [before.spec, before.code, before.hasNewerArgs]
     })
+    if (!isNew && !isOfStartedHook && !before.hasNewerArgs && differ(cell, before.spec, spec))
+      entry.data.hasNewerArgs = true
     entry.data.spec = spec
     entry.code = code
     entry.isHeld = false
@@ -128,14 +164,23 @@ export class GoroutineSupervisor {
     void this.#start(entry)
     return entry
   }
-  #add(name: string, previous: SupervisedEntry | undefined): SupervisedEntry {
+  #add(key: string, previous: SupervisedEntry | undefined): SupervisedEntry {
+    if ((this.#queues.get(nameIn(key))?.size ?? 0) > MAX_QUEUED)
+      throw new MailboxFull(`go: ${MAX_QUEUED} starts are queued as '${nameIn(key)}'; send so many jobs over a channel`)
     const run = previous?.data.run
-    const entry = new SupervisedEntry(name, { mailbox: newMailbox(this.#cell), run, isRunObsolete: run !== undefined })
+    const entry = new SupervisedEntry(key, { mailbox: newMailbox(this.#cell), run, isRunObsolete: run !== undefined })
     entry.isOfStartedHook = previous?.isOfStartedHook === true
+    this.entries.delete(key)
+    this.#list(entry)
     if (previous !== undefined) this.#settle(previous)
-    this.#settled.delete(name)
-    this.entries.set(name, entry)
+    this.#settled.delete(key)
     return entry
+  }
+  #list(entry: SupervisedEntry): void {
+    const { key, name, data } = entry
+    this.entries.set(key, entry)
+    if (data.outcome === undefined) this.#queues.set(name, (this.#queues.get(name) ?? new Set()).add(entry))
+    else this.#settled.add(key)
   }
   async stop(entry: SupervisedEntry): Promise<void> {
     const { data } = entry
@@ -152,6 +197,7 @@ export class GoroutineSupervisor {
   onArrived(): void {
     this.#keepsOutcomesUntil = this.#core.platform.now() + ARRIVAL_MS
     this.hold()
+    this.#arrived = new Map(this.entries.values().map(entry => [entry.name, entry]))
     for (const entry of this.entries.values()) {
       entry.isOfStartedHook = false
       if (entry.data.run !== undefined) this.#replace(entry, entry.data.run.address, 'adopt')
@@ -161,6 +207,7 @@ export class GoroutineSupervisor {
     for (const entry of this.entries.values()) entry.isHeld = true
   }
   onRunning(): void {
+    this.#arrived = undefined
     for (const entry of this.entries.values()) {
       entry.isHeld = false
       void this.#start(entry)
@@ -172,6 +219,10 @@ export class GoroutineSupervisor {
       entry.awaited?.resolve(undefined)
       entry.awaited = undefined
       const { run, spec } = entry.data
+      if (spec !== undefined && (spec[4] || entry.key !== entry.name) && !threadSupports(core, to, 'goroutineKinds')) {
+        const text = `the goroutine '${spec[0]}' has moved to a node with a Troupe older than 0.7.0, which ignores kind and queue; update that node`
+        core.stateChecks.warnOnce(this.#cell, text)
+      }
       if (spec === undefined || threadSupports(core, to, 'supervisedGoroutines')) continue
       const why = 'its actor has moved to a node with a Troupe older than 0.6.0'
       core.stateChecks.warnOnce(this.#cell, `the goroutine '${spec[0]}' ends, as ${why}; update that node`)
@@ -181,13 +232,29 @@ export class GoroutineSupervisor {
   /** At the end of the actor's incarnation. The runs are its children, and stop as such. */
   end(): void {
     this.#cell.extra!.supervisor = undefined
-    for (const entry of this.entries.values()) this.#settle(entry)
+    this.hold()
+    for (const entry of this.entries.values()) {
+      const { spec, run } = entry.data
+      if (entry.key !== entry.name && spec !== undefined && run === undefined && !isDeparted(this.#cell))
+        this.#core.deadLetters.add(this.#cell.address, spec[0], 'stopped')
+      this.#settle(entry)
+    }
   }
 
   // ── runs ────────────────────────────────────────────────────────────────────────────────────────────────────
 
-  #mayStart({ data, isHeld, cancelBackoff }: SupervisedEntry): boolean {
-    return (data.outcome ?? data.run ?? cancelBackoff) === undefined && !isHeld && !isDeparted(this.#cell)
+  #mayStart(entry: SupervisedEntry): boolean {
+    const { name, data, isHeld, cancelBackoff } = entry
+    // A stopped run passes to the next entry of its key, which is at the end of the queue.
+    const run = data.run ?? this.entries.get(name)?.data.run
+    return entry === this.#firstOf(name) && (run ?? cancelBackoff) === undefined && !isHeld && !isDeparted(this.#cell)
+  }
+  #firstOf(name: string): SupervisedEntry | undefined {
+    return this.#queues.get(name)?.values().next().value
+  }
+  #startNext(name: string): void {
+    const next = this.#firstOf(name)
+    if (next !== undefined) void this.#start(next)
   }
   /** Starts a run if one is due. That is synchronous if the code is known. */
   async #start(entry: SupervisedEntry): Promise<void> {
@@ -206,9 +273,13 @@ export class GoroutineSupervisor {
       entry.streams = streams
       const runner = core.directory.at(address)!.extra!.run as GoroutineRunner
       runner.supervised = entry
+      entry.kind = spec[4]
+      runner.isExplicit = entry.kind !== undefined
+      entry.startedAt = core.platform.now()
+      delete data.hasNewerArgs
       data.run = new ActorRef(address, undefined)
       cell.extra!.touch()
-      void this.#reportEnd(entry.name, runner)
+      void this.#reportEnd(entry.key, runner)
     } catch (error) {
       if (error instanceof SystemClosed) return // The actor is about to move or to stop.
       core.spawning.reportFailedStart(cell.address, error)
@@ -217,7 +288,7 @@ export class GoroutineSupervisor {
   }
   #replace(entry: SupervisedEntry, run: Address, wish: 'adopt' | 'replace'): void {
     entry.data.run = new ActorRef(run, undefined)
-    void this.#core.calls.adoptGoroutine(run, wish, []).then(answer => this.onRunEnded(entry.name, run.id, answer))
+    void this.#core.calls.adoptGoroutine(run, wish, []).then(answer => this.onRunEnded(entry.key, run.id, answer))
   }
   async #reportEnd(name: string, runner: GoroutineRunner): Promise<void> {
     const { spawning, calls } = this.#core
@@ -241,12 +312,16 @@ export class GoroutineSupervisor {
     entry.isHeld ||= core.closeStages.endsJobs
     data.run = undefined
     data.isRunObsolete = false
-    if (end === undefined) return mayGoOn ? void this.#start(entry) : this.#settle(entry)
+    if (end === undefined) return mayGoOn ? this.#startNext(entry.name) : this.#settle(entry)
     if (end[0] === 'value') this.#settle(entry, { value: end[1] })
     else if (mayGoOn && entry.restarts && end[1] instanceof ActorFault) return this.#restart(entry)
     else {
       if (entry.awaited === undefined && !isDeparted(cell)) reportUnobserved(core, address.id, end[1])
       this.#settle(entry, { error: core.failures.portable(reasonOf(core, address, end[1])) })
+    }
+    if (data.hasNewerArgs && mayGoOn) {
+      const text = `the goroutine '${data.spec![0]}' was started with other arguments while it was running under the same localName, and has ended without running them; pass queue: true to ctx.go`
+      core.stateChecks.warnOnce(cell, text)
     }
     // Without this, the actor of a lost thread would run the work again.
     const { checkpoint } = cell.extra!
@@ -254,18 +329,23 @@ export class GoroutineSupervisor {
       core.timers.set(checkpoint, core.platform.now() + checkpoint.within)
   }
   #restart(entry: SupervisedEntry): void {
-    const rules = { ...this.#cell.loaded!.supervision, onFault: 'restart' as const, max: Infinity }
-    const { decision, restarts } = supervise(rules, entry.failures, undefined, this.#core.platform.now())
-    entry.failures = restarts
-    entry.cancelBackoff = this.#core.later(decision.kind === 'restart' ? decision.delay : 0, () => {
+    const rules = this.#cell.loaded!.supervision
+    if (this.#core.platform.now() - entry.startedAt >= Math.max(windowMs(rules), restartDelayMs(rules, Infinity)))
+      entry.failures = 0
+    entry.cancelBackoff = this.#core.later(restartDelayMs(rules, entry.failures++), () => {
       entry.cancelBackoff = undefined
       void this.#start(entry)
     })
   }
   /** Ends the work of a name. Without an outcome, it counts as stopped. */
   #settle(entry: SupervisedEntry, outcome?: Outcome): void {
-    const { name, data } = entry
+    const { key, name, data } = entry
     if (data.outcome !== undefined) return
+    const queue = this.#queues.get(name)!
+    queue.delete(entry)
+    if (queue.size === 0) this.#queues.delete(name)
+    // The caller may be about to give the next entry its arguments, or to stop it too.
+    else if (!this.#core.phase.isStopping) void Promise.resolve().then(() => this.#startNext(name))
     entry.data = { outcome: outcome ?? stoppedOutcome(this.#cell.address, name), isStopped: data.isStopped }
     entry.cancelBackoff?.()
     for (const chan of entry.streams.splice(0)) void failIfAbandoned(chan, this.#cell)
@@ -273,7 +353,7 @@ export class GoroutineSupervisor {
     // A run that is about to be stopped must not take this for the end of its input.
     if (!isDeparted(this.#cell)) void Promise.resolve(data.mailbox!).then(closeMailbox)
     this.#cell.extra!.touch()
-    this.#settled.add(name)
+    this.#settled.add(key)
     for (const oldest of this.#settled) {
       if (this.#settled.size <= MAX_OUTCOMES || this.#core.platform.now() < this.#keepsOutcomesUntil) break
       this.#settled.delete(oldest)
@@ -282,12 +362,18 @@ export class GoroutineSupervisor {
   }
 }
 
+/** Arguments that are too large to compare count as equal, so that correct code gets no warning. */
+function differ({ core }: Cell, ...specs: [GoroutineSpec, GoroutineSpec]): boolean {
+  const [a, b] = specs.map(([name, args]) => describeArguments(core, [name, ...args], MAX_COMPARED_VALUES))
+  return a!.text !== b!.text || a!.channels.some((chan, index) => chan !== b!.channels[index])
+}
+
 /** True if the actor's list may have been sent to another thread. */
 export const isDeparted = ({ status }: Cell): boolean => status === 'leaving' || status === 'moved'
 
 export function stoppedOutcome({ id }: Address, name: string, how = 'was stopped'): Outcome {
   const about = { actor: id, method: 'body', ran: 'unknown' as const }
-  return { error: new ActorStopped(`the goroutine '${name}' of ${id} ${how}`, about) }
+  return { error: new ActorStopped(`the goroutine '${nameIn(name)}' of ${id} ${how}`, about) }
 }
 
 async function findGoroutine(core: ContextThread, [name, , , file]: GoroutineSpec): Promise<GoroutineValue> {

@@ -25,6 +25,9 @@ import { childLabel, noteOrigin } from '../supervision/standing-work.ts'
 import type { Turn } from '../turns/turn.ts'
 import { awaited } from '../keep-alive.ts'
 import { goSupervised, type SupervisedTask } from './supervised-task.ts'
+import { cancellableScopeOf } from '../turns/cancellable-ask.ts'
+import { Shields } from '../turns/shields.ts'
+import { checkOption } from '../option-checks.ts'
 
 type LogLevel = 'info' | 'warn' | 'error'
 
@@ -145,6 +148,14 @@ export abstract class ActorScope extends Scope {
       if (cell.extra?.merges !== true) core.leaseGate.bind(child)
     }
     return new ActorRef(address, cell)
+  }
+  async shield<T>(work: () => T): Promise<Awaited<T>> {
+    checkOption('shield', 'its argument', work, typeof work === 'function', 'a function: ctx.shield(async () => …)')
+    const cell = this[scopeOwner]()
+    const turn = this[scopeTurn]?.() ?? cell.turn
+    // Nothing cancels the other turns.
+    if (cell.extra?.run === undefined && turn?.method.cancellable !== true) return await work()
+    return await (turn!.shields ??= new Shields(cell)).run(work, () => cancellableScopeOf(cell))
   }
   get log(): Record<LogLevel, (text: string, data?: unknown) => void> {
     const cell = this[scopeOwner]()

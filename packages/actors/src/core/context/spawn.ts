@@ -41,7 +41,7 @@ import type { ContextThread } from './thread.ts'
 import { identify } from '../actors/keys.ts'
 import { free } from '../buffers.ts'
 import { setStatus } from '../turns/status.ts'
-import { type AdoptionAnswer, dismissReaders } from './goroutine-adoption.ts'
+import { type AdoptionAnswer, dismissReaders, threadSupports } from './goroutine-adoption.ts'
 import { GoroutineSupervisor } from './goroutine-supervisor.ts'
 import type { Chan } from '../channels/channel.ts'
 import { collectStreams } from '../channels/ends.ts'
@@ -99,7 +99,8 @@ export type SpawnCall = [
   parent?: ActorRef | undefined,
   name?: string | undefined,
   pinned?: boolean | undefined,
-  owner?: ActorRef,
+  owner?: ActorRef | undefined,
+  isExplicit?: boolean,
 ]
 
 /** Where the behavior of a spawn from another thread is defined. A wrapped behavior's source is still encoded. */
@@ -322,6 +323,8 @@ export class Spawning {
       args.push(parentRef, options.name, pinned)
     if (owner !== undefined && (home < FIRST_REMOTE_THREAD || supports(core.nodes.releaseOf(home), 'goroutineOwners')))
       args.push(new ActorRef(owner, undefined))
+    if (call === 'go' && by?.extra?.run?.isExplicit === true && threadSupports(core, home, 'goroutineKinds'))
+      args[8] = true
     try {
       core.nodes.spawnedOn(home)
       const outcome = core.calls.begin(home, call, args, true, by?.address)
@@ -389,7 +392,7 @@ export class Spawning {
 
   /** Handles a spawn from another thread. Resolves when the actor has started, or when the goroutine has ended. */
   receive(call: Call, spawned: SpawnCall, birth: number): Promise<unknown> {
-    const [encoded, number, serial, init, parent, name, pinned, owner] = spawned
+    const [encoded, number, serial, init, parent, name, pinned, owner, isExplicit] = spawned
     const isNumbered = typeof encoded === 'number' || 'sourceNumber' in encoded
     const from = isNumbered ? this.#sourceNumbers.decode(encoded, birth) : encoded
     const core = this.#core
@@ -404,6 +407,7 @@ export class Spawning {
     cell.pinned = pinned
     if (name !== undefined) cell.ensureExtra().name = name
     const outcome = outcomeOf(call, cell, undefined, owner?.address)
+    if (isExplicit === true) cell.extra!.run!.isExplicit = true
     if (parent !== undefined && parent.address.home !== birth) core.calls.childAdopted(parent.address, cell)
     try {
       checkOpen(core, call, birth)

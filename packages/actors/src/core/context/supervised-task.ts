@@ -7,18 +7,21 @@ import { ActorRef } from '../actors/ref.ts'
 import { checkOptionKeys } from '../behaviors/definition.ts'
 import { type Channel, collectStreams, type Sender } from '../channels/ends.ts'
 import type { Outcome } from '../channels/stream.ts'
-import { InvalidCall, SystemClosed } from '../errors.ts'
+import { InvalidCall, MailboxFull, SystemClosed } from '../errors.ts'
 import { awaited } from '../keep-alive.ts'
-import { checkFlag, checkOption } from '../option-checks.ts'
+import { checkChoice, checkFlag, checkOption } from '../option-checks.ts'
 import { ownerOf } from '../supervision/cuts.ts'
 import { isAlive } from '../supervision/lifecycle.ts'
 import type { Cell } from '../turns/cell.ts'
 import type { AdoptionAnswer } from './goroutine-adoption.ts'
 import {
   fileOf,
+  type GoroutineKind,
   type GoroutineSpec,
   GoroutineSupervisor,
   isDeparted,
+  nameIn,
+  queuedKey,
   stoppedOutcome,
   type SupervisedEntry,
 } from './goroutine-supervisor.ts'
@@ -34,14 +37,36 @@ export type SupervisorRequest =
 const NEEDS_ACTOR =
   'go: a goroutine with a localName belongs to an actor; call ctx.go in a behavior, or in its goroutines'
 
+interface Options {
+  readonly localName: string
+  readonly kind?: GoroutineKind
+  readonly restart?: boolean
+  readonly queue?: boolean
+}
+const OPTION_KEYS = ['localName', 'restart', 'kind', 'queue'] satisfies (keyof Options)[]
+
+function checkedOptions(options: object): Options {
+  const { localName: name, kind, restart, queue } = options as Options
+  checkOption('go', 'localName', name, typeof name === 'string' && name !== '', 'a string that is not empty')
+  checkChoice('go', 'kind', kind, ['job', 'service'])
+  checkFlag('go', 'restart', restart)
+  checkOption(
+    'go',
+    'restart',
+    restart,
+    restart !== false || kind !== 'service',
+    'left out, as a service always restarts',
+  )
+  checkFlag('go', 'queue', queue)
+  checkOptionKeys('go with a localName', options, OPTION_KEYS)
+  return options as Options
+}
+
 /** Returns undefined unless the arguments of `go` ask for a supervised goroutine. Throws as `go` does. */
 export function goSupervised({ cell }: ScopeOwner, call: unknown, options: unknown): SupervisedTask | undefined {
   if (!(call instanceof GoroutineCall) || typeof options !== 'object' || options === null) return undefined
-  if (!('localName' in options || 'restart' in options)) return undefined
-  const { localName: name, restart } = options as { localName: string; restart?: boolean }
-  checkOption('go', 'localName', name, typeof name === 'string' && name !== '', 'a string that is not empty')
-  checkFlag('go', 'restart', restart)
-  checkOptionKeys('go with a localName', options, ['localName', 'restart'])
+  if (!OPTION_KEYS.some(option => option in options)) return undefined
+  const { localName, kind, restart = kind === 'service', queue } = checkedOptions(options)
   if (cell === undefined) throw new InvalidCall(NEEDS_ACTOR)
   const core = threadOf(cell)
   const owner = new ActorRef(ownerOf(cell), cell)
@@ -50,16 +75,20 @@ export function goSupervised({ cell }: ScopeOwner, call: unknown, options: unkno
   const { goroutine } = call
   core.checkEarlyReply?.(cell, 'go', call.args)
   const [args] = collectStreams(() => core.copyFor(call.args, actor, `${goroutine.name}: arguments`) as unknown[])
-  const spec = [goroutine.name, args, restart === true, fileOf(goroutine)] as const
+  const plain = [goroutine.name, args, restart, fileOf(goroutine)] as const
+  const spec: GoroutineSpec = kind === undefined ? plain : [...plain, kind]
+  const key = queue === true ? queuedKey(core, localName) : localName
   if (actor === cell || actor?.status === 'running') {
-    const entry = GoroutineSupervisor.of(actor).declare(name, spec, goroutine, cell.turn?.method.name === 'started')
-    return new SupervisedTask(owner, name, { entry })
+    const entry = GoroutineSupervisor.of(actor).declare(key, spec, goroutine, cell.turn?.method.name === 'started')
+    return new SupervisedTask(owner, entry.key, { entry })
   }
-  const declared = core.calls.supervise(owner.address, name, ['go', spec])
+  const declared = core.calls.supervise(owner.address, key, ['go', spec])
   declared.catch(
-    (error: unknown) => error instanceof InvalidCall && core.spawning.reportFailedStart(cell.address, error),
+    (error: unknown) =>
+      (error instanceof InvalidCall || error instanceof MailboxFull) &&
+      core.spawning.reportFailedStart(cell.address, error),
   )
-  return new SupervisedTask(owner, name, { declared })
+  return new SupervisedTask(owner, key, { declared })
 }
 
 /** Answers a request on the actor's thread. `cell` is undefined if the actor has ended. */
@@ -130,7 +159,7 @@ export class SupervisedTask {
   }
 
   get id(): string {
-    return `${this.#actor.id}/${this.#name}`
+    return `${this.#actor.id}/${nameIn(this.#name)}`
   }
   get mailbox(): Sender {
     const known = this.#known

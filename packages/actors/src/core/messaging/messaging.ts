@@ -28,6 +28,8 @@ import { Copier } from '../values/copy.ts'
 import { ASKED, MANY_ARGUMENTS, METHOD_SHIFT, ONE_ARGUMENT, UNBOUND } from '../frames/message.ts'
 import { fenceTo, localReceiver, queueFor, refuseToWait } from '../actors/gate.ts'
 import { MESSAGE_BYTES } from '../transit.ts'
+import { paced } from '../turns/paced-rejections.ts'
+import { shieldOf } from '../turns/shields.ts'
 
 export abstract class Messaging implements RefReceiver {
   abstract readonly core: MessagingThread
@@ -192,16 +194,18 @@ export abstract class Messaging implements RefReceiver {
     ask.via = ref.via
     if (limits?.onLateReply !== undefined) ask.onLateReply(limits.onLateReply)
     ask.until = now + (limits?.deadline ?? this.limits.askDeadline)
+    const isShielded = (owner as Cell | undefined)?.extra?.waits?.hasShields && shieldOf(owner as Cell) !== undefined
+    const isDetached = isShielded || limits?.lasting === true
     // A nested ask must not outlast the ask that the current turn handles.
-    const outer = limits?.lasting === true ? undefined : turn?.asker
+    const outer = isDetached ? undefined : turn?.asker
     const nested = outer !== undefined && outer.until < ask.until ? new NestedAsk(turn as Turn, ask) : undefined
     if (limits?.signal !== undefined) ask.follow(limits.signal)
-    if (limits?.lasting === true) ask.detach()
+    if (isDetached) ask.detach()
     else if (owner?.loaded?.hasCancellable === true) cancellationOf(owner as Cell)?.scope.addAsk(ask)
     if (ask.via !== undefined && heldActors(this.core)?.includes(ask.via.id)) ask.fail(askOfHeldActor(ask.via.id, name))
     if (transactions?.isLateWork === true && limits?.lasting !== true)
       ask.fail(new TurnEnded(`${name}: the turn that has started this work was taken back`))
-    if (ask.settled) return promise
+    if (ask.settled) return paced(core, owner as Cell | undefined, promise)
     try {
       if (transactions?.isStored === false) this.#sendWhenStored(ask, owner!, method, shape, argument)
       else this.#send(ask, owner, method, shape, argument, nested)

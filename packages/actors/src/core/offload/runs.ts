@@ -23,6 +23,8 @@ import type { Turn } from '../turns/turn.ts'
 import { type Patience, watchPatience } from './patience.ts'
 import type { CancelScope } from '../turns/cancel-scope.ts'
 import { waitNode } from '../turns/waits.ts'
+import { paced } from '../turns/paced-rejections.ts'
+import { shieldOf } from '../turns/shields.ts'
 
 export class Offloads {
   readonly #core: OffloadThread
@@ -61,7 +63,7 @@ export class Offloads {
       const run = this.#begin(work, args, owner, signal, turn)
       return (run.userPromise = this.#core.noted(run.promise, `run '${run.name}'`))
     } catch (error) {
-      return Promise.reject(error)
+      return paced(this.#core, owner, Promise.reject(error))
     }
   }
 
@@ -99,8 +101,10 @@ export class Offloads {
     if (signal !== undefined) this.#follow(signal, run)
     run.transfers = job.transfers
     if (options !== undefined) this.#limit(run, options)
-    if (turn !== undefined || options !== undefined)
-      this.#watch(run, options?.deadline ?? Infinity, turn, owner === undefined && signal === undefined)
+    // A shielded run does not depend on the patience of its turn's caller.
+    const waiting = turn?.shields !== undefined && shieldOf(owner!) !== undefined ? undefined : turn
+    if (waiting !== undefined || options !== undefined)
+      this.#watch(run, options?.deadline ?? Infinity, waiting, owner === undefined && signal === undefined)
     if (listeners.length > 0) this.#listen(run, listeners)
     try {
       if (core.platform.thread === 0) run.queued = this.#ensureQueue().add(job, run)
@@ -163,7 +167,7 @@ export class Offloads {
   #scopeOf(owner: Cell, name: string): CancelScope {
     const { lifeSignal } = (owner.context ??= owner.core.contextOf(owner, undefined))
     const scope = this.#core.channels.scopeOf(owner)
-    if (!lifeSignal.aborted && scope.turnReason === undefined) return scope
+    if ((!lifeSignal.aborted && scope.turnReason === undefined) || scope === shieldOf(owner)) return scope
     scope.noteSeen()
     throw scope.turnReason ?? ownerEndedError(name, owner, lifeSignal.reason)
   }

@@ -2,7 +2,8 @@
 //
 // Invariants:
 // - An actor restarts at most `max` times in any `within` ms. The next fault stops it and escalates to its parent.
-// - The delay doubles with each restart in that window, so a crash loop uses less and less time.
+// - The delay doubles with each restart in that window, so a crash loop uses less and less time. Once the delays
+//   outgrow the window, it goes on doubling while the actor runs for less time than it has waited.
 // - If `onFault` throws or returns an invalid value, the fault escalates.
 // - Work that Troupe has cut is not the actor's fault. It resumes, unless an `onFault` function decides otherwise.
 // - An actor that has met a refusal for overload always resumes. A restart would cost its state, and add to the load.
@@ -20,12 +21,19 @@ export type SupervisionDecision =
   | { readonly kind: 'stop' }
   | { readonly kind: 'escalate' }
 
-/** The times of an actor's restarts in the last `within` ms, oldest first. They count towards the restart limit. */
+/** The times of an actor's restarts in the last `within` ms or in its crash loop, oldest first. */
 export type Restarts = readonly number[]
 
 const DEFAULT_MAX_RESTARTS = 5
 const DEFAULT_WINDOW_MS = 10_000
 const DEFAULT_BACKOFF = { first: 10, longest: 1_000 }
+/** Enough to get from a millisecond to a month. */
+const MAX_DOUBLINGS = 32
+
+export const windowMs = ({ within = DEFAULT_WINDOW_MS }: Supervision): number => within
+/** Returns the delay of a restart that follows so many `earlier` ones. */
+export const restartDelayMs = ({ backoff = DEFAULT_BACKOFF }: Supervision, earlier: number): number =>
+  backoffMs(backoff.first, earlier, backoff.longest)
 
 /**
  * The default of a pool's members, whose faults mostly come from their inputs. A worker resumes. If it must restart, that
@@ -57,13 +65,13 @@ export function supervise(
     case 'escalate':
       return { decision: { kind: action }, restarts }
     case 'restart': {
-      const within = rules.within ?? DEFAULT_WINDOW_MS
-      const recent = restarts.filter(at => now - at < within)
+      const recent = restarts.filter(at => now - at < windowMs(rules))
       if (recent.length >= (rules.max ?? DEFAULT_MAX_RESTARTS))
         return { decision: { kind: 'escalate' }, restarts: recent }
-      const { first, longest } = rules.backoff ?? DEFAULT_BACKOFF
-      const delay = backoffMs(first, recent.length, longest)
-      return { decision: { kind: 'restart', delay, times: recent.length + 1 }, restarts: [...recent, now] }
+      const isLoop = now - (restarts.at(-1) ?? -Infinity) < 2 * restartDelayMs(rules, restarts.length - 1)
+      const counted = isLoop ? restarts.slice(-Math.max(recent.length, MAX_DOUBLINGS)) : recent
+      const delay = restartDelayMs(rules, counted.length)
+      return { decision: { kind: 'restart', delay, times: recent.length + 1 }, restarts: [...counted, now] }
     }
     default:
       return assertNever(action)

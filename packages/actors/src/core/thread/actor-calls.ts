@@ -169,8 +169,11 @@ export class ActorCalls extends Calls<CallName, CalledThread> {
     const { core } = this
     const { cell, gone } = this.#locate(actor)
     const retry = (): Promise<unknown> => this.supervise(actor, name, request)
-    if (cell === undefined && !gone && threadSupports(core, core.routes.threadIdOf(actor), 'supervisedGoroutines'))
-      return await this.askActor(actor, 'supervise', [ref(actor), name, request], false, retry)
+    if (cell === undefined && !gone && threadSupports(core, core.routes.threadIdOf(actor), 'supervisedGoroutines')) {
+      const dropsKind = request[0] === 'go' && !threadSupports(core, core.routes.threadIdOf(actor), 'goroutineKinds')
+      const sent = dropsKind ? ['go', request[1].slice(0, 4)] : request
+      return await this.askActor(actor, 'supervise', [ref(actor), name, sent], false, retry)
+    }
     return await new Promise(resolve => {
       if (cell === undefined || !core.handoffs.departures.defers(cell, () => resolve(retry())))
         resolve(answerRequest(ref(actor), cell, name, request))

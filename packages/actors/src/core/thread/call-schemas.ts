@@ -93,7 +93,7 @@ export const spawnSchemas = [
   optional('text'),
   optional('flag'),
 ] as const
-export const goSchemas: readonly CallSchema[] = [...spawnSchemas, optional('ref')]
+export const goSchemas: readonly CallSchema[] = [...spawnSchemas, optional('ref'), optional('flag')]
 export const endedSchema: CallSchema = {
   fields: { actor: 'text', why: { oneOf: ['stopped', 'faulted', 'lost'] }, error: optional('text') },
 }

@@ -1,17 +1,16 @@
 // A scope lists the waits of some code, so that they can end together. Each actor and goroutine has one. A cancellable
-// turn and the turn of a persistent actor get a child of it. docs/actors/cancellation.md has the rules for users.
+// turn, a shield and the turn of a persistent actor get a child of it. docs/actors/cancellation.md has the rules for users.
 //
 // Invariants:
 // - A wait is in one scope from its start until its end. A child that closes leaves its waits to its parent.
-// - A cancellation is pending until a wait has reported it. That of a turn stays pending until the turn ends.
-// - A pending cancellation keeps the code from taking new work. It spares what frees a semaphore (held-slots.ts), and
-//   brief cleanup (cleanup-allowance.ts).
+// - While a cancellation is pending, it refuses new waits. For explicit code it stays pending, and refuses all of them.
+// - For other code it spares what looks like cleanup (legacy/), and a goroutine's is over once a wait has reported it.
 import type { Ask } from '../actors/ask.ts'
 import type { RevocableTurn } from '../actors/revocable-turn.ts'
-import { TurnEnded } from '../errors.ts'
+import { ActorStopped, TurnEnded } from '../errors.ts'
 import type { Cell } from './cell.ts'
-import { CleanupAllowance, SPARED_MS } from './cleanup-allowance.ts'
-import { type CountedChannel, HeldSlots } from './held-slots.ts'
+import { type CountedChannel, ImplicitCleanup } from './legacy/rules.ts'
+import { markHandled, paced } from './paced-rejections.ts'
 import { isChannelOrGroup, isRunOrLock, type WaitNode, waitNode } from './waits.ts'
 
 /**
@@ -23,25 +22,30 @@ export type Operation = 'take' | 'send' | 'offer' | { readonly sleepMs: number }
 interface Cancellation {
   readonly reason: Error
   readonly at: number
-  readonly allowance: CleanupAllowance
   isSeen: boolean
 }
 
 export class CancelScope {
   /** When the latest wait began, to about a second. Infinity if that is not known. */
   since = Infinity
-  /** True while a cancellation has yet to be reported. */
+  /** True while a cancellation refuses new waits. */
   isPending = false
   /** Set if this is the scope of a turn that was cancelled or rolled back: the error for its runs and locks. */
   turnReason: Error | undefined = undefined
+  /** True if the code says what it means: it has used a shield, or is part of a job, a service or a producer. */
+  isExplicit = false
+  /** True once a child of this scope has been a shield. */
+  hasShields = false
+  /** The error of the latest send that an explicit goroutine has tried although it had been told of its stop. */
+  lateSendError: Error | undefined = undefined
   /** Undefined for the code outside actors. */
   readonly #cell: Cell | undefined
   readonly #parent: CancelScope | undefined
-  /** By the ask or the transaction of their turns. */
+  /** By their shield, or by the ask or the transaction of their turns. */
   #children: Map<object, CancelScope> | undefined = undefined
   #first: WaitNode | undefined = undefined
   #hasWaitEnded = false
-  #slots: HeldSlots | undefined = undefined
+  #implicit: ImplicitCleanup | undefined = undefined
   #cancellation: Cancellation | undefined = undefined
 
   constructor(cell?: Cell, parent?: CancelScope) {
@@ -52,8 +56,24 @@ export class CancelScope {
     return (cell.ensureExtra().waits ??= new CancelScope(cell))
   }
 
+  get isOfTurn(): boolean {
+    return this.#parent !== undefined
+  }
+  get #implicitCleanup(): ImplicitCleanup | undefined {
+    return this.isExplicit ? undefined : (this.#implicit ??= new ImplicitCleanup(this.#cell!, this))
+  }
+  makeExplicit(): void {
+    this.#implicit?.stopTimer()
+    this.#implicit = undefined
+    this.isExplicit = true
+    this.isPending = this.#cancellation !== undefined
+  }
+
   // ── waits ───────────────────────────────────────────────────────────────────────────────────────────────────
 
+  get isWaiting(): boolean {
+    return this.#first !== undefined
+  }
   has(test: (wait: WaitNode) => boolean): boolean {
     return this[Symbol.iterator]().some(test)
   }
@@ -81,9 +101,8 @@ export class CancelScope {
     this.add(wait)
     ask.onSettled(unlist)
     if (this.#cancellation === undefined) return
-    const { at, reason, allowance } = this.#cancellation
-    const isLater = this.#parent === undefined && ask.startedAt >= at
-    if (isLater && (this.isSeen || allowance.spareOnce('ask'))) return
+    const { at, reason } = this.#cancellation
+    if (!this.isOfTurn && ask.startedAt >= at && this.#implicitCleanup?.allowsAsk()) return
     this.noteSeen()
     ask.abort(reason, true)
   }
@@ -103,7 +122,7 @@ export class CancelScope {
   abandon(error: Error, keeps?: (wait: WaitNode) => boolean): boolean {
     const waits = [...this].filter(wait => keeps?.(wait) !== true)
     for (const wait of waits) wait.abandon(error)
-    this.#cancellation?.allowance.stopTimer()
+    this.#implicit?.stopTimer()
     return waits.some(isChannelOrGroup)
   }
   /** Call this before aborting an owner's signal: a lock that is freed at that signal must wait for cancelled runs. */
@@ -119,11 +138,21 @@ export class CancelScope {
     ;(this.#children ??= new Map()).set(key, child)
     return child
   }
-  closeChild(key: object): void {
+  openShield(key: object): void {
+    this.hasShields = true
+    this.openChild(key).makeExplicit()
+  }
+  childOf(key: object | undefined): CancelScope | undefined {
+    return key && this.#children?.get(key)
+  }
+  /** Passes the child's remaining waits to the scope `to`. */
+  closeChild(key: object, to: CancelScope = this): void {
     const child = this.#children?.get(key)
     if (child === undefined) return
     this.#children!.delete(key)
-    for (const wait of [...child]) if (child.remove(wait)) this.add(wait)
+    if (!child.isWaiting) return
+    for (const wait of [...child]) if (child.remove(wait)) to.add(wait)
+    if (to.isPending) to.cancelWaits()
   }
   /** Returns the scope of a persistent actor's turn, whose waits end with its rollback. */
   ofTransaction(turn: RevocableTurn): CancelScope {
@@ -146,23 +175,20 @@ export class CancelScope {
 
   /** Interrupts the code, which may then clean up. What the listeners of its signal begin is part of that cleanup. */
   cancel(reason: Error, abortSignal?: () => void): void {
-    const { core } = this.#cell!
-    const allowance = new CleanupAllowance(core, () => {
-      if (this.cancelWaits(this.isSeen ? ['lock', 'ask'] : ['lock'])) this.noteReported()
-    })
-    this.#cancellation = { reason, at: core.platform.now(), allowance, isSeen: false }
+    if (!this.isOfTurn) this.#implicitCleanup?.onStop()
+    this.#cancellation = { reason, at: this.#cell!.core.platform.now(), isSeen: false }
     const isReported = this.cancelWaits()
     abortSignal?.()
-    this.isPending = !isReported || this.#parent !== undefined
+    this.isPending = !isReported || this.isOfTurn || this.isExplicit
   }
-  /** Interrupts the present waits of a cancelled scope. Returns true if one of them reports the cancellation. */
+  /** Interrupts the present waits outside shields. Returns true if one of them reports the cancellation. */
   cancelWaits(keptKinds: readonly WaitNode['kind'][] = []): boolean {
     const { reason } = this.#cancellation!
-    const waits = [...this].filter(({ kind }) => !keptKinds.includes(kind))
+    const waits = [...this].filter(({ kind, listed }) => listed === this && !keptKinds.includes(kind))
     for (const wait of waits) {
       if (wait.cancel === undefined) wait.abandon(reason)
       else wait.cancel(reason)
-      if (wait.sends === true && wait.listed === undefined) this.#slots?.free(wait.chan!, false)
+      if (wait.sends === true && wait.listed === undefined) this.#implicit?.noteFreed(wait.chan!)
       this.noteSeen()
     }
     // A worker may catch the error of one job's ask or lock, and must still take no other job.
@@ -172,6 +198,10 @@ export class CancelScope {
   get reason(): Error {
     return this.#cancellation!.reason
   }
+  /** The error for a new lock request, if the scope refuses those. */
+  get lockRefusal(): Error | undefined {
+    return this.turnReason ?? (this.isExplicit ? this.#cancellation?.reason : undefined)
+  }
   /** True if a stop has reached the goroutine's code in any way: as an error, or through its signal. */
   get isSeen(): boolean {
     return this.#cancellation?.isSeen === true || this.#cell!.extra!.run!.isAbortReceived
@@ -180,73 +210,41 @@ export class CancelScope {
   noteSeen(): void {
     if (this.#cancellation !== undefined) this.#cancellation.isSeen = true
   }
-  /** Notes that a goroutine has got its stop as the error of a wait. It may then wait as usual. */
+  /** Notes that a goroutine has got its stop as the error of a wait. Unless it is explicit, it may then wait as usual. */
   noteReported(): void {
     this.noteSeen()
-    this.isPending = false
-    this.#cancellation!.allowance.stopTimer()
+    this.isPending = this.isExplicit
+    this.#implicit?.stopTimer()
   }
 
   /** Notes an operation of a goroutine or a cancellable turn. Returns its rejection if a pending cancellation refuses it. */
   check(operation: Operation, chan?: CountedChannel, value?: unknown): Promise<never> | undefined {
-    const { isPending } = this
-    if (operation === 'send' || operation === 'offer') {
-      if (isPending && !this.#sparesSend(chan!)) return this.#refuse()
-      if (operation === 'send') this.noteSend(chan!, value)
-      return undefined
-    }
-    if (operation !== 'take') return !isPending || this.#sparesSleep(operation.sleepMs) ? undefined : this.#refuse()
-    if (isPending && chan !== undefined && (chan.isKnownEmpty || this.#mayBorrow(chan))) return this.#refuse()
-    const freesSlot = chan !== undefined && this.#slotsIn(chan)?.free(chan, isPending) === true
-    if (!isPending) return undefined
-    if (!freesSlot) return this.#refuse()
-    // Other code may have taken the slot's value, so the wait needs a time limit.
-    if (this.#parent === undefined) this.#cancellation!.allowance.spareOnce(chan)
-    return undefined
+    if (!this.isPending && chan?.isQueue !== false) return undefined
+    const isAllowed = this.#implicitCleanup?.allows(operation, chan, value) ?? !this.isPending
+    return isAllowed ? undefined : this.#refuse(operation)
   }
   /** Throws if a pending cancellation refuses a send or receive that does not wait. */
   checkTry(chan: CountedChannel, sends: boolean): void {
-    if (!this.isPending || (sends ? !this.#slots?.isNextRound(chan) : this.#slotsIn(chan)?.free(chan, true))) return
-    if (this.#parent === undefined) this.noteReported()
+    if (!this.isPending || this.#implicitCleanup?.allowsTry(chan, sends) !== false) return
+    if (!this.isOfTurn) this.noteReported()
     throw this.reason
   }
   noteSend(chan: CountedChannel, value: unknown): void {
-    // A turn cannot discard its cancellation to free its slots, so their values may differ.
-    this.#slotsIn(chan)?.noteSend(chan, this.#parent === undefined ? value : null, this.#first !== undefined)
+    this.#implicitCleanup?.noteSend(chan, value)
   }
   /** Notes that a receive that does not wait has taken a value. `checkTry` has counted that of a cancelled turn. */
   noteTaken(chan: CountedChannel): void {
-    if (!this.isPending || this.#parent === undefined) this.#slotsIn(chan)?.free(chan, false)
+    if (!this.isPending || !this.isOfTurn) this.#implicitCleanup?.noteFreed(chan)
   }
-  #slotsIn({ isQueue }: CountedChannel): HeldSlots | undefined {
-    return isQueue ? undefined : (this.#slots ??= new HeldSlots())
-  }
-  /** A goroutine that knows of no stop may be going on to borrow from a pool that it had filled itself. */
-  #mayBorrow(chan: CountedChannel): boolean {
-    return this.#slots?.holdsData(chan) === true && !this.isSeen && !this.#cancellation!.allowance.hasSpared(chan)
-  }
-  #refuse(): Promise<never> {
-    const { reason } = this.#cancellation!
-    if (this.#parent === undefined) {
-      this.noteReported()
-      return markHandled(Promise.reject(reason))
-    }
+  #refuse(operation: Operation): Promise<never> {
+    const { reason, isSeen } = this.#cancellation!
+    const { core, address } = this.#cell!
     // A turn is refused again and again, and its retry loop must not starve the thread.
-    const { core } = this.#cell!
-    return markHandled(core.noted(core.platform.yieldToEventLoop(), 'a channel').then(() => Promise.reject(reason)))
+    if (this.isOfTurn)
+      return markHandled(core.noted(core.platform.yieldToEventLoop(), 'a channel').then(() => Promise.reject(reason)))
+    const isLateSend = this.isExplicit && isSeen && operation === 'send'
+    if (isLateSend) this.lateSendError = new ActorStopped(reason.message, { actor: address.id, cause: reason })
+    this.noteReported()
+    return paced(core, this.#cell, markHandled(Promise.reject(isLateSend ? this.lateSendError : reason)))
   }
-  #sparesSend(chan: CountedChannel): boolean {
-    if (this.#slots?.isNextRound(chan) === true) return false
-    const { allowance } = this.#cancellation!
-    return this.#parent !== undefined || allowance.spareOnce(chan) || (this.isSeen && allowance.spareRepeatedSend())
-  }
-  #sparesSleep(ms: number): boolean {
-    return ms < SPARED_MS && this.isSeen && this.#cancellation!.allowance.spareOnce('sleep')
-  }
-}
-
-/** An operation may not be awaited, and its refusal must not be an unhandled rejection. */
-function markHandled(rejection: Promise<never>): Promise<never> {
-  rejection.catch(() => {})
-  return rejection
 }

@@ -15,6 +15,7 @@ import type { Cell } from './cell.ts'
 import type { Turn, TurnContext } from './turn.ts'
 import { runningCode } from '../actors/running-code.ts'
 import type { CancelScope } from './cancel-scope.ts'
+import { shieldOf } from './shields.ts'
 
 const CALLER_EXPIRED = "its caller's deadline has passed"
 const CALLER_ABORTED = 'its caller has stopped waiting'
@@ -37,15 +38,17 @@ export function isCausedByCancellation(error: unknown): boolean {
   })
 }
 
-/** Returns the ask whose cancellation applies to the running code of an actor, unless that may be background work. */
+/** Returns the ask whose cancellation applies to the running code of an actor, unless that is shielded or may be background work. */
 export function cancellationOf(cell: Cell): CancellableAsk | undefined {
   const ask = runningCode(cell.core.platform).cancellation as CancellableAsk | undefined
-  return ask?.cell === cell && ask.ownsWork ? ask : undefined
+  return ask?.cell === cell && ask.ownsWork && shieldOf(cell) === undefined ? ask : undefined
 }
 
 /** Returns the scope of the running code if that is a goroutine or a cancellable turn. */
 export function cancellableScopeOf(cell: Cell): CancelScope | undefined {
   const { extra } = cell
+  const shield = shieldOf(cell)
+  if (shield !== undefined) return shield
   if (extra?.run !== undefined) return extra.waits ?? cell.core.cancellations.scopeOf(cell)
   return cell.loaded?.hasCancellable === true ? cancellationOf(cell)?.scope : undefined
 }

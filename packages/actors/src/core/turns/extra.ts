@@ -109,6 +109,12 @@ interface Body {
   /** Passes a request that reaches all on to a goroutine below this one. */
   passRequestTo(goroutine: Address): void
   readonly isAskedToEnd: boolean
+  /** Cuts the goroutine unless it obeys its request to end within the time that a move waits for work. */
+  limitEndRequest(): void
+  /** Cancels the code outside shields that is still running after the goroutine's function has ended. */
+  cancelBranches(): void
+  /** True if it is a job, a service or a producer, or was started by one. The rules of legacy/ then do not apply. */
+  isExplicit: boolean
   /** True if the abort of its `ctx.signal` has reached its code. */
   readonly isAbortReceived: boolean
   /** True if it is unnamed, and has started goroutines (`overtimeMs` in core/supervision/cuts.ts). */

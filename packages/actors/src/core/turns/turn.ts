@@ -14,6 +14,7 @@ import type { TakenMessage } from './mailbox.ts'
 import type { Method } from '../behaviors/protocol.ts'
 import { TimerNode } from '../timers.ts'
 import { ASKED, MANY_ARGUMENTS } from '../frames/message.ts'
+import type { Shields } from './shields.ts'
 
 /** The members of a handler's `ctx` that the runtime uses to end or abort it (core/context/context.ts). */
 export interface TurnContext {
@@ -70,6 +71,8 @@ export class Turn extends TimerNode implements TakenMessage {
    * stops at its deadline leaves the next ask a moment to start, so none would ever expire in the queue itself.
    */
   onLateEnd: ((now: number) => void) | undefined = undefined
+  /** Set once a goroutine's body or a cancellable turn has called `ctx.shield`. */
+  shields: Shields | undefined = undefined
   #chain: Chain | undefined = undefined
 
   get asker(): Asker | undefined {
@@ -117,6 +120,7 @@ export class Turn extends TimerNode implements TakenMessage {
     this.context = undefined
     this.hasPiped = false
     this.onLateEnd = undefined
+    this.shields = undefined
     this.#chain = undefined
     this.ended = true
   }

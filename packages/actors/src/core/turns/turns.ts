@@ -195,7 +195,8 @@ function callWith({ handler }: Method, ctx: TurnContext, args: unknown[]): unkno
 
 function callCancellable(turn: Turn, ctx: TurnContext): unknown {
   if (turn.from instanceof CancellableAsk) turn.from.start(turn)
-  return callInContext(turn, ctx)
+  const result = callInContext(turn, ctx)
+  return turn.shields === undefined ? result : Promise.resolve(result)
 }
 function callInContext({ cell, head, method, argument, chain }: Turn, ctx: TurnContext): unknown {
   const args = argumentList(head & (ONE_ARGUMENT | MANY_ARGUMENTS), argument)
@@ -288,11 +289,17 @@ function hold(
   else if (turn.slot >= 0) core.timers.clear(turn)
   // A user's thenable may throw, or call back synchronously or twice. Promise.resolve makes it behave.
   Promise.resolve(promise).then(
-    value => settle(cell, turn, value),
+    value => (turn.shields?.isOpen ? afterShields(turn, settle, value) : settle(cell, turn, value)),
     (error: unknown) => {
-      if (!turn.ended) handleThrow(cell, turn, error)
+      if (turn.shields?.isOpen) afterShields(turn, handleThrow, error)
+      else if (!turn.ended) handleThrow(cell, turn, error)
     },
   )
+}
+/** A function can end before its shields, as when `Promise.all` rejects while another branch is at work. */
+function afterShields(turn: Turn, end: typeof settle, outcome: unknown): void {
+  turn.cell.extra?.run?.cancelBranches()
+  turn.shields!.afterAll(() => turn.ended || end(turn.cell, turn, outcome))
 }
 
 function settle(cell: Cell, turn: Turn, value: unknown): void {
@@ -437,6 +444,7 @@ export function endTurns(cell: Cell, error: () => TroupeError): void {
     if (cell.context !== undefined) contextsOfCutTurns.add(cell.context)
     sendHeldAsks(cell.core)
     close(cell, turn)
+    turn.shields?.cut()
     turn.context?.revoke()
     turn.asker?.fail(error())
   }

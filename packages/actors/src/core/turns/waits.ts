@@ -1,7 +1,7 @@
 // What a wait must offer to be listed in a scope (cancel-scope.ts), and the errors with which an actor's end rejects it.
 // The list is intrusive, because adding and removing a wait is the whole cost of a rendezvous.
 import type { CancelScope } from './cancel-scope.ts'
-import type { CountedChannel } from './held-slots.ts'
+import type { CountedChannel } from './legacy/rules.ts'
 import { TurnEnded, WorkCut } from '../errors.ts'
 
 /** The error message for work that is cut off when its actor's incarnation ends. */

@@ -9,6 +9,7 @@ import type { Cell } from '../../core/turns/cell.ts'
 import { Congestion, hasWaitedLong, type Waiter } from '../../core/turns/overload/congestion.ts'
 import type { TurnThread } from '../../core/turns/thread.ts'
 import { type Turn, openTurns } from '../../core/turns/turn.ts'
+import { shieldOf } from '../../core/turns/shields.ts'
 
 /** A handler's place in a line: the result of `joinLine`. */
 export interface PlaceInLine {
@@ -36,7 +37,7 @@ export function joinLine(server: AnyRef, name: string, onRefused: (error: Error)
   const { owner, limits } = server as unknown as Partial<ActorRef>
   const turn = limits?.lasting === true || owner === undefined ? undefined : turnOf(owner as Cell)
   const asker = turn?.asker
-  if (asker === undefined || asker.until === Infinity) return undefined
+  if (asker === undefined || asker.until === Infinity || shieldOf(owner as Cell) !== undefined) return undefined
   const { core } = owner as Cell
   const ofThread = lines.get(core) ?? new Map<string, Line>()
   const id = `${server.id} ${name}`

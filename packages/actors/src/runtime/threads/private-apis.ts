@@ -1,4 +1,4 @@
-// The uses of Node.js APIs that are not public, apart from time/rebuilt-timers.ts and core/context/abort-delivery.ts.
+// The uses of Node.js APIs that are not public, apart from time/rebuilt-timers.ts and core/turns/legacy/abort-delivery.ts.
 // docs/reference/process.md lists all.
 //
 // Invariant: on a runtime that lacks one of them, its function returns a neutral value.

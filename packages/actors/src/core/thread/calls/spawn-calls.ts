@@ -31,7 +31,12 @@ import { answerRequest, type SupervisorRequest } from '../../context/supervised-
 const runEndSchema: CallSchema = { either: ['text', { items: [{ oneOf: ['value', 'error'] }, 'any'] }] }
 const supervisorRequestSchema: CallSchema = {
   either: [
-    { items: [{ oneOf: ['go'] }, { items: ['text', list('any'), 'flag', 'text'] }] },
+    {
+      items: [
+        { oneOf: ['go'] },
+        { items: ['text', list('any'), 'flag', 'text', { oneOf: ['job', 'service'] }], least: 4 },
+      ],
+    },
     { items: [{ oneOf: ['ended'] }, 'text', runEndSchema] },
     { items: [{ oneOf: ['await', 'stop', 'mailbox'] }] },
   ],

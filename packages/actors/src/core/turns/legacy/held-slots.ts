@@ -42,6 +42,9 @@ export class HeldSlots {
     slots.isFreedAfterCancel = isCancelled && !slots.isMixed
     return !slots.isMixed
   }
+  holdsAny(chan: CountedChannel): boolean {
+    return this.#of(chan).count > 0
+  }
   /** True if the value in the channel is a string or an object, which the code may need back for its own sake. */
   holdsData(chan: CountedChannel): boolean {
     const value = this.#byChannel.get(chan)?.value

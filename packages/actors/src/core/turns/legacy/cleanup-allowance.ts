@@ -1,6 +1,6 @@
 // What a goroutine may still do while its stop is pending. Cleanup in `finally` cannot be told from a loop that goes on,
 // so each kind of operation is spared once, for a short time. test/cancellation/cleanup.simulation.test.ts has such pairs.
-import type { Cell } from './cell.ts'
+import type { Cell } from '../cell.ts'
 
 /** How long a spared operation may wait. */
 export const SPARED_MS = 500

@@ -2,7 +2,7 @@
 // request to end cannot have returned because of it, so it has completed its work.
 //
 // Invariant: in doubt, an abort counts as received, since work that is repeated does less harm than work that is lost.
-import type { Platform } from '../platform.ts'
+import type { Platform } from '../../platform.ts'
 
 /** Returns the signals that `AbortSignal.any` has made from this one. Node.js lists them under a private symbol. */
 function dependentsOf(signal: AbortSignal): AbortSignal[] {
@@ -23,20 +23,25 @@ const isOfFetch = (listener: unknown): boolean => String(listener).includes('acR
 export class TrackedAbort {
   readonly #controller = new AbortController()
   readonly signal: AbortSignal = this.#controller.signal
+  readonly #platform: Pick<Platform, 'getEventListeners'>
   #isAborted = false
   #isReceived = false
   /** For each watched property: a test of whether code has replaced it. */
   readonly #watches: (() => boolean)[] = []
 
+  constructor(platform: Pick<Platform, 'getEventListeners'>) {
+    this.#platform = platform
+  }
+
   /** True once the abort has called a listener, has failed a `fetch`, or has been found by a test of the signal. */
   get isReceived(): boolean {
     return this.#isReceived || this.#watches.some(isReplaced => isReplaced())
   }
-  abort(reason: object, platform: Pick<Platform, 'getEventListeners'>): void {
+  abort(reason: object): void {
     if (this.#isAborted) return
     this.#isAborted = true
     const signals = [this.signal, ...dependentsOf(this.signal).filter(({ aborted }) => !aborted)]
-    const listeners = signals.flatMap(signal => platform.getEventListeners?.(signal, 'abort'))
+    const listeners = signals.flatMap(signal => this.#platform.getEventListeners?.(signal, 'abort'))
     this.#isReceived = !listeners.every(isOfFetch) || !(seesDependents ??= canSeeDependents())
     // Only a `fetch` that is still under way fails with the error, and then reads or rewrites its stack.
     if (!this.#isReceived && listeners.length > 0) this.#watch(reason, 'stack')

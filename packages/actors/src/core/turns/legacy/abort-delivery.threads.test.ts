@@ -5,7 +5,7 @@ import { createServer } from 'node:http'
 import type { AddressInfo } from 'node:net'
 import { setTimeout } from 'node:timers/promises'
 import { afterAll, describe, expect, test } from 'vitest'
-import { ActorStopped } from '../errors.ts'
+import { ActorStopped } from '../../errors.ts'
 import { TrackedAbort } from './abort-delivery.ts'
 
 const server = createServer(({ url }, response) => {
@@ -45,9 +45,9 @@ const RECEIVES: Record<string, Use> = {
 
 describe.for(['plain', 'combined'])('the abort of a %s signal', kind => {
   async function isReceivedBy(use: Use): Promise<boolean> {
-    const tracked = new TrackedAbort()
+    const tracked = new TrackedAbort({ getEventListeners })
     const signal = kind === 'plain' ? tracked.signal : AbortSignal.any([tracked.signal, AbortSignal.timeout(1e6)])
-    await use(signal, () => tracked.abort(new ActorStopped('should end'), { getEventListeners }))
+    await use(signal, () => tracked.abort(new ActorStopped('should end')))
     return tracked.isReceived
   }
   test.for(Object.keys(MISSES))('does not reach %s', async name => {

@@ -1,0 +1,69 @@
+// `ctx.shield`: code that a stop, a request to end or a caller that gives up does not interrupt.
+//
+// Invariants:
+// - A shield covers the code that its function calls and awaits, and no other branch of the same goroutine or turn.
+// - Its waits are in a scope of their own, which is never cancelled. Those that outlast it pass to the code around it.
+// - A turn does not end by itself while it has an open shield. If a deadline ends it, the log says so.
+import { runningCode, runWith } from '../actors/running-code.ts'
+import { layersIn } from '../behaviors/traits.ts'
+import type { CancelScope } from './cancel-scope.ts'
+import type { Cell } from './cell.ts'
+
+/** Returns the scope of the open shield that covers the running code of `cell`, if there is one. */
+export function shieldOf(cell: Cell): CancelScope | undefined {
+  const waits = cell.extra?.waits
+  return waits?.hasShields === true ? waits.childOf(runningCode(cell.core.platform).shield) : undefined
+}
+
+/** The shields of a goroutine's body, or of a cancellable turn. */
+export class Shields {
+  readonly #cell: Cell
+  readonly #open = new Set<object>()
+  readonly #postponed: (() => void)[] = []
+
+  constructor(cell: Cell) {
+    this.#cell = cell
+  }
+  get isOpen(): boolean {
+    return this.#open.size > 0
+  }
+
+  /** Runs `work` in a new shield. `outer` returns the scope of the code around it. */
+  async run<T>(work: () => T, outer: () => CancelScope | undefined): Promise<Awaited<T>> {
+    const { cancellations, platform } = this.#cell.core
+    const waits = cancellations.scopeOf(this.#cell)
+    const shield = {}
+    outer()?.makeExplicit()
+    waits.openShield(shield)
+    this.#open.add(shield)
+    try {
+      return await runWith(platform, { shield }, work)
+    } finally {
+      waits.closeChild(shield, outer())
+      this.#open.delete(shield)
+      if (!this.isOpen) for (const then of this.#postponed.splice(0)) then()
+    }
+  }
+  /** Calls `then` as soon as no shield is open. */
+  afterAll(then: () => void): void {
+    if (this.isOpen) this.#postponed.push(then)
+    else then()
+  }
+  /** Called when the turn is ended from outside. */
+  cut(): void {
+    if (!this.isOpen) return
+    const cell = this.#cell
+    const text = `a ctx.shield of '${nameOf(cell)}' was cut, as it did not end in time for a stop, a restart, a leave or a close; shorten its work, or give that a longer deadline`
+    cell.core.stateChecks.warnOnce(cell, text)
+    for (const shield of this.#open) cell.extra!.waits!.closeChild(shield)
+    this.#open.clear()
+    for (const then of this.#postponed.splice(0)) then()
+  }
+}
+
+export function warnOfCutCleanup(cell: Cell): void {
+  const text = `the stop of '${nameOf(cell)}' has refused a channel operation that may be part of its cleanup; put cleanup into ctx.shield(async () => …)`
+  cell.core.stateChecks.warnOnce(cell, text)
+}
+
+const nameOf = ({ address }: Cell): string => layersIn(address.protocol).at(-1)!.name
