@@ -8,7 +8,7 @@ import { sharded } from '@troupe/ring'
 import { expect, test } from 'vitest'
 import { failing, following, handling, outcomes, type Plan, slow, starter, waiting, WAITS } from './waits.ts'
 
-const PAGE = readFileSync(new URL('../../docs/actors/cancellation.md', import.meta.url), 'utf8')
+const PAGE = readFileSync(new URL('../../docs/reference/goroutines.md', import.meta.url), 'utf8')
 
 /** Begins the wait, and ends its code within a second. */
 type Ending = (sim: Simulation, plan: Plan, cluster: SimulatedNodes) => Promise<unknown>

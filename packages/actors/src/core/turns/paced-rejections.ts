@@ -4,8 +4,8 @@ import type { Cell } from './cell.ts'
 
 /** One in this many is delayed, so code that gives up at its first errors is not. */
 const REJECTIONS_PER_PAUSE = 16
-/** The delay for a goroutine that should have ended, so that its loop does not keep a core busy either. */
-const PAUSE_MS = 50
+/** For a goroutine that should have ended, the delay grows, so that its loop does not keep a core busy either. */
+const PAUSE_MS_PER_REJECTION = 0.25
 /** After this many, the operations of an actor or goroutine that has stopped never settle, which ends such a loop. */
 const MAX_REJECTIONS = 1_024
 
@@ -30,7 +30,7 @@ function pause(core: Cell['core'], owner: Cell | undefined): Promise<void> {
   if (run === undefined || !(run.isAskedToEnd || owner!.extra!.stop?.isImmediate))
     return core.platform.yieldToEventLoop()
   run.limitEndRequest()
-  return new Promise(resolve => core.later(PAUSE_MS, resolve))
+  return new Promise(resolve => core.later(counts.get(owner!)! * PAUSE_MS_PER_REJECTION, resolve))
 }
 
 /** An operation may not be awaited, and its refusal must not be an unhandled rejection. */

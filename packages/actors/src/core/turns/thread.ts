@@ -42,7 +42,7 @@ export interface TurnThread extends ActorThread {
   readonly directory: Directory
   readonly lifecycle: Lifecycle
   readonly deadLetters: DeadLetters
-  readonly stateChecks: { warnOnce(cell: Cell, text: string): void }
+  readonly stateChecks: ActorThread['stateChecks'] & { warnOnce(cell: Cell, text: string): void }
   /** The work that is under way on this thread. Its actors may have moved since. */
   readonly work: Set<Work>
   /** The nested asks whose frames wait until the running handler yields. */

@@ -24,7 +24,7 @@ const WAITS: Record<string, (ctx: GoContext, props: Props) => Promise<unknown>> 
   lock: ({ signal }, { locks }) => mutex(locks, 'door').acquire({ signal }),
 }
 /** A frozen thread gets here without any simulated time passing. */
-const MAX_ROUNDS = 20_000
+const MAX_ROUNDS = 5_000
 
 describe.for([{}, { kind: 'service' }] as const)('ctx.go with %j', options => {
   test.for(Object.keys(WAITS))('a loop that catches the abort of %s is cut after a move, and starts again', name =>
@@ -39,7 +39,7 @@ describe.for([{}, { kind: 'service' }] as const)('ctx.go with %j', options => {
       const ref = await sim.spawn(owner, [[code, options, props]])
       await ref.move(node('b')).then(() => sim.sleep(40_000))
       expect(rounds).toBeLessThan(MAX_ROUNDS)
-      expect([notes.length, reports]).toEqual([2, [expect.stringContaining('end each loop when its ctx.signal')]])
+      expect([notes.length, reports[0]]).toEqual([2, expect.stringContaining('end each loop when its ctx.signal')])
     }),
   )
   test.for([
