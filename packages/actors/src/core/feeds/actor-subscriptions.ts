@@ -20,13 +20,11 @@ export type SubscriptionData = readonly [token: number, hearing: SubscriptionWir
  * continues with the first event of the next actor that is started for the same (sharding) key.
  */
 const ENDED = '~ended'
-const initialRequest = ({ at }: SubscriptionWire): FollowRequestWire => ({
-  begin: true,
-  after: at === '' ? 0 : at === ENDED ? MAX_RETAINED_EVENTS : at,
-})
 
 const selfOf = (cell: Cell): ActorRef => cell.extra!.as?.bound(cell) ?? threadOf(cell).feeds.refOf(cell)
-function sendRequest(cell: Cell, token: number, { to }: SubscriptionWire, request: FollowRequestWire): void {
+/** Asks the publisher for all events after the last received one. It may know the subscription already. */
+export function subscribe(cell: Cell, token: number, { to, at }: SubscriptionWire): void {
+  const request: FollowRequestWire = { begin: true, after: at === '' ? 0 : at === ENDED ? MAX_RETAINED_EVENTS : at }
   to.tellUnknown(FOLLOW, [selfOf(cell), token, request])
 }
 
@@ -38,16 +36,8 @@ export function follow(cell: Cell, subscription: SubscriptionWire): void {
   more.transactions?.ownTurn()?.onRollback(() => more.subscriptions?.delete(token))
   if (more.as !== undefined) noteOrigin(cell, subscription.method)
   more.touch()
-  threadOf(cell).feeds.hears(cell)
-  sendRequest(cell, token, subscription, { begin: true, after: 0 })
-}
-
-/** Renews an actor's subscriptions, to fetch any events that were lost with a thread. */
-export function renew(cell: Cell): void {
-  for (const [token, subscription] of cell.extra?.subscriptions ?? []) {
-    const { at } = subscription
-    sendRequest(cell, token, subscription, at === '' || at === ENDED ? initialRequest(subscription) : { after: at })
-  }
+  threadOf(cell).feeds.register(cell, token, subscription)
+  if (!subscription.isShared) subscribe(cell, token, subscription)
 }
 
 export function receiveUpdate(cell: Cell, token: number, update: FeedUpdateWire, sender: ActorRef | undefined): void {
@@ -56,11 +46,12 @@ export function receiveUpdate(cell: Cell, token: number, update: FeedUpdateWire,
   if (update.lost !== true || update.events.length > 0) deliver(cell, subscription, update)
   if (update.lost !== true) return
   if (update.ended === true) subscription.at = ENDED
-  sendRequest(cell, token, subscription, initialRequest(subscription))
+  subscribe(cell, token, subscription)
 }
 function deliver(cell: Cell, subscription: SubscriptionWire, { at, events }: FeedUpdateWire): void {
   const [generation, last] = parseEventId(at)
   const [before, lastReceived] = parseEventId(subscription.at)
+  if (generation === before && last <= lastReceived) return // after a move, two threads may pass the same events on
   const first = last - events.length
   const fresh = generation === before ? events.slice(Math.max(0, lastReceived - first)) : events
   subscription.at = at
@@ -78,5 +69,5 @@ export function unsubscribeAll(cell: Cell): void {
   const hears = cell.extra?.subscriptions
   if (hears === undefined) return
   cell.extra!.subscriptions = undefined
-  for (const [token, { to }] of hears) to.tellUnknown(UNFOLLOW, [selfOf(cell), token])
+  for (const [token, { to, isShared }] of hears) if (!isShared) to.tellUnknown(UNFOLLOW, [selfOf(cell), token])
 }

@@ -7,6 +7,7 @@
 // - The feed is part of the actor: it moves with it, is in its checkpoints, and survives a restart.
 // - A pool's router follows each member that has a feed, and passes its events, changes and dismissals on.
 // - The feed sends through refs that the actor holds, so all replicas have the same feed, and only the leader sends.
+// - A turn without events visits only the followers that it concerns, as there may be one for each key of a group.
 import { ActorRef } from '../actors/ref.ts'
 import { RoutedRef } from '../actors/keyed-ref.ts'
 import type { Identity } from '../actors/caller.ts'
@@ -77,9 +78,10 @@ export interface FeedUpdateWire {
 interface Follower {
   readonly ref: ActorRef
   readonly token: number
+  /** Grows with each new follower. All replicas send in this order, also those that have started from a snapshot. */
+  readonly position: number
   /** The number of the last event sent to the follower. */
   lastSent: number
-  armed: boolean
   missed: boolean
   /** True if the follower has just subscribed or renewed, and gets an update even if nothing is new. */
   isNew: boolean
@@ -113,6 +115,9 @@ export type FeedData = readonly [
   ])[],
 ]
 
+/** With `checkpoint: 'turn'`, one following actor in this many may be unsaved. To save each would take quadratic time. */
+const FOLLOWERS_PER_UNSAVED = 32
+
 export const isPoolMember = ({ loaded }: Cell): boolean => loaded?.mayEnd !== undefined
 /** A pool counts each read in handlers of its own, which must not cause the next read. */
 const isPoolsOwn = ({ loaded }: Cell, turn: Turn | undefined): boolean =>
@@ -140,8 +145,17 @@ export function checksumOf(here: ReadonlyMap<number, unknown>): string {
 
 export class Feed implements ActorFeed {
   readonly #cell: Cell
-  readonly #history: History
+  readonly history: History
   readonly #followers = new Map<string, Follower>()
+  /** The followers that may have pages: listeners, and a pool's router. */
+  readonly #withPages = new Set<Follower>()
+  readonly #armed = new Set<Follower>()
+  /** The followers that may need an update although there is no new event. */
+  readonly #due = new Set<Follower>()
+  /** The number of the latest event at the last `publish`. -1 makes the next one visit all followers. */
+  #lastPublished = -1
+  #nextPosition = 0
+  #unsavedFollowers = 0
   #pending: PendingChange[] = []
   /** The events since the last update to the followers. One turn may emit more than the history retains. */
   #unsent: FeedEvent[] = []
@@ -150,7 +164,7 @@ export class Feed implements ActorFeed {
 
   private constructor(cell: Cell, history: History) {
     this.#cell = cell
-    this.#history = history
+    this.history = history
   }
   /** Returns the actor's feed (its recent events and its subscribers), and creates it if there is none. */
   static of(ctx: Context, cell: Cell): Feed {
@@ -158,7 +172,7 @@ export class Feed implements ActorFeed {
     if (extra.feed !== undefined) return extra.feed as Feed
     const feed = (extra.feed = new Feed(cell, firstHistory(ctx, cell)))
     const router = isPoolMember(cell) && new ActorRef(cell.parent!, cell)
-    if (router) feed.#followers.set(keyOf(router, ROUTER_TOKEN), { ...newFollower(router, ROUTER_TOKEN), armed: true })
+    if (router) feed.#armed.add(feed.#add(router, ROUTER_TOKEN))
     return feed
   }
   /**
@@ -170,22 +184,18 @@ export class Feed implements ActorFeed {
       cell,
       new History(isOld ? newGeneration(cell.core.platform.random()) : generation, last, kept),
     )
-    for (const [ref, token, lastSent, armed, here, dismissals = 0] of followers)
-      feed.#followers.set(keyOf(ref, token), {
-        ...newFollower(ref, token),
-        lastSent,
-        armed,
-        here: new Map(here),
-        dismissals,
-        isNew: isOld,
-        missed: isOld && token === ROUTER_TOKEN,
-      })
+    for (const [ref, token, lastSent, armed, here, dismissals = 0] of followers) {
+      const follower = feed.#add(ref, token, here)
+      Object.assign(follower, { lastSent, dismissals, isNew: isOld, missed: isOld && token === ROUTER_TOKEN })
+      if (armed) feed.#armed.add(follower)
+    }
     return feed
   }
   data(): FeedData {
-    const { born: generation, last, kept } = this.#history
-    const followers = [...this.#followers.values()].map(({ ref, token, lastSent, armed, here, dismissals }) => {
-      return [ref, token, lastSent, armed, [...here], dismissals] as const
+    const { born: generation, last, kept } = this.history
+    const followers = Array.from(this.#followers.values(), follower => {
+      const { ref, token, lastSent, here, dismissals } = follower
+      return [ref, token, lastSent, this.#armed.has(follower), [...here], dismissals] as const
     })
     return [generation, last, kept, followers]
   }
@@ -233,7 +243,7 @@ export class Feed implements ActorFeed {
   }
   /** A pool's member waits for its router to have a dismissal, as its later replies do not pass the router. */
   #dismissAtRouter({ ref }: Follower): Promise<unknown> {
-    const update: FeedUpdateWire = { at: this.#history.id, events: [], testedUpTo: 0 }
+    const update: FeedUpdateWire = { at: this.history.id, events: [], testedUpTo: 0 }
     return ref
       .bound(undefined)
       .askUnknown(HEARD, [ROUTER_TOKEN, update])
@@ -241,8 +251,7 @@ export class Feed implements ActorFeed {
   }
   /** At the end of the turn, unsubscribes the pages whose identity passes `test`. */
   dismiss(turn: Turn | undefined, test: (who: Identity) => boolean): void {
-    for (const of of this.#followers.values()) {
-      if (!isListener(of.ref) && of.token !== ROUTER_TOKEN) continue
+    for (const of of this.#withPages) {
       const numbers = [...of.here].flatMap(([number, who]) => (who !== undefined && test(who) ? [number] : []))
       const testedUpTo = of.here.keys().reduce((highest, number) => Math.max(highest, number), 0)
       this.#pending.push({ turn, out: { of, numbers, testedUpTo } })
@@ -256,7 +265,7 @@ export class Feed implements ActorFeed {
     if (changed === true || ended === true) this.#hasChanged = true
     if (missed === true) this.onChangedElsewhere(true)
     if (testedUpTo !== undefined || ended === true)
-      for (const of of this.#followers.values()) this.#pending.push({ turn, out: { of, numbers: [], testedUpTo: 0 } })
+      for (const of of this.#withPages) this.#pending.push({ turn, out: { of, numbers: [], testedUpTo: 0 } })
     for (const event of events) this.#pending.push({ turn, event })
   }
   discard(turn?: Turn, count = 0): void {
@@ -284,12 +293,13 @@ export class Feed implements ActorFeed {
   #apply(changes: readonly PendingChange[]): void {
     for (const { event: emitted, out } of changes) {
       if (emitted !== undefined) {
-        this.#history.add(emitted)
+        this.history.add(emitted)
         this.#unsent.push(emitted)
       }
       if (out === undefined) continue
       const { of, numbers, testedUpTo } = out
       of.testedUpTo ??= testedUpTo
+      this.#due.add(of)
       for (const number of numbers) if (this.#leave(of, number)) of.out.push(number)
     }
     this.#cell.extra!.touch()
@@ -303,6 +313,7 @@ export class Feed implements ActorFeed {
       follower.dismissals++
       if (follower.token === ROUTER_TOKEN) follower.testedUpTo = 0
     }
+    this.#lastPublished = -1
     this.#hasIncarnationEnded = true
   }
   onStarted(): void {
@@ -316,7 +327,7 @@ export class Feed implements ActorFeed {
     this.publish()
   }
   onChangedElsewhere(hasMissedEvents: boolean): void {
-    if (hasMissedEvents) this.#history.skip()
+    if (hasMissedEvents) this.history.skip()
     this.#hasChanged = true
     this.publish()
   }
@@ -328,44 +339,60 @@ export class Feed implements ActorFeed {
     const key = keyOf(ref, token)
     let follower = this.#followers.get(key)
     const isInStep = follower !== undefined && (checksum === undefined || checksum === checksumOf(follower.here))
-    if (!isInStep && begin !== true) return sendUpdate(ref, token, { at: this.#history.id, events: [], lost: true })
+    if (!isInStep && begin !== true) return sendUpdate(ref, token, { at: this.history.id, events: [], lost: true })
     if (follower === undefined) {
-      follower = newFollower(ref, token)
-      this.#followers.set(key, follower)
+      follower = this.#add(ref, token)
       if (isListener(ref)) ctx.watch(ref, GONE)
     }
     if (begin === true) {
       const staying = new Map(here)
       for (const number of follower.here.keys()) if (!staying.has(number)) this.#leave(follower, number)
-    } else if (after !== undefined && armed === true) follower.isStale = !follower.armed
+    } else if (after !== undefined && armed === true) follower.isStale = !this.#armed.has(follower)
     if (after !== undefined) {
-      const { number, missed } = this.#history.since(after)
+      const { number, missed } = this.history.since(after)
       Object.assign(follower, { lastSent: number, missed, isNew: true })
     }
     for (const [number, who] of here) this.#join(follower, number, who)
     for (const number of gone) this.#leave(follower, number)
-    if (armed !== undefined) follower.armed = armed
+    if (armed === true) this.#armed.add(follower)
+    else if (armed === false) this.#armed.delete(follower)
     // An interleaving read may have seen what an open turn has changed after its `dismiss`.
     const isDismissing = this.#pending.some(({ turn, out }) => turn !== undefined && out !== undefined)
     if (echo !== undefined && !isDismissing) follower.echo = echo
-    this.#cell.extra!.touch()
+    this.#due.add(follower)
+    this.#noteUnsaved(follower)
   }
   unfollow(ref: ActorRef, token: number): void {
     this.#drop(keyOf(ref, token))
   }
-  /** Removes all subscriptions of a follower that has stopped. */
+  /** Removes all subscriptions of a listener that has stopped. */
   gone(id: string): void {
-    for (const [key, { ref }] of this.#followers) if (ref.id === id) this.#drop(key)
+    for (const { ref, token } of this.#withPages) if (ref.id === id) this.unfollow(ref, token)
   }
   dropFollowers(isLost: (address: Address) => boolean): void {
     for (const [key, { ref, here }] of this.#followers)
-      if (!isListener(ref) && here.size === 0 && isLost(ref.address)) this.#followers.delete(key)
+      if (!isListener(ref) && here.size === 0 && isLost(ref.address)) this.#drop(key)
+  }
+  #add(ref: ActorRef, token: number, pages?: FollowRequestWire['here']): Follower {
+    const [position, here] = [this.#nextPosition++, new Map(pages)]
+    const follower = { ref, token, position, here, lastSent: 0, isNew: true, dismissals: 0, echo: 0, ...clearedFlags() }
+    this.#followers.set(keyOf(ref, token), follower)
+    if (isListener(ref) || token === ROUTER_TOKEN) this.#withPages.add(follower)
+    return follower
   }
   #drop(key: string): void {
     const follower = this.#followers.get(key)
     if (follower === undefined) return
     this.#followers.delete(key)
     for (const number of follower.here.keys()) this.#leave(follower, number)
+    this.#noteUnsaved(follower)
+    for (const subset of [this.#withPages, this.#armed]) subset.delete(follower)
+  }
+  /** Has the next checkpoint save the followers. An actor that it lacks subscribes again, and loses no retained event. */
+  #noteUnsaved(follower: Follower): void {
+    const mayWait = this.#cell.extra!.checkpoint?.within === 0 && !this.#withPages.has(follower)
+    if (mayWait && ++this.#unsavedFollowers * FOLLOWERS_PER_UNSAVED < this.#followers.size) return
+    this.#unsavedFollowers = 0
     this.#cell.extra!.touch()
   }
   #join({ ref, token, here }: Follower, number: number, who: Identity | undefined): void {
@@ -387,24 +414,24 @@ export class Feed implements ActorFeed {
    * count, because their end is not noticed.
    */
   get hasListeners(): boolean {
-    return this.#followers.values().some(({ ref }) => isListener(ref))
+    return this.#withPages.values().some(({ ref }) => isListener(ref))
   }
 
   subscribersOf(kind: string): Identity[] {
-    const all = [...this.#followers.values()].flatMap(({ here }) => [...here.values()])
+    const all = [...this.#withPages].flatMap(({ here }) => [...here.values()])
     return all.filter(who => who?.['~identity'] === kind) as Identity[]
   }
 
   publish(): void {
-    const { id, last } = this.#history
+    const { id, last } = this.history
     const hasChanged = this.#hasChanged
     this.#hasChanged = false
-    for (const [key, follower] of this.#followers) {
+    for (const follower of this.#takeDue(hasChanged)) {
       const { ref, token, lastSent, missed, isNew, out, testedUpTo } = follower
-      const changed = (hasChanged || follower.isStale) && follower.armed
+      const changed = (hasChanged || follower.isStale) && this.#armed.has(follower)
       if (lastSent === last && !changed && !isNew && testedUpTo === undefined) continue
       if (this.#isUnreachable(ref)) {
-        this.#drop(key)
+        this.unfollow(ref, token)
         continue
       }
       if (testedUpTo !== undefined) follower.dismissals++
@@ -417,32 +444,41 @@ export class Feed implements ActorFeed {
         ...(missed && { missed }),
         ...(changed && { changed }),
       }
-      if (changed && token !== ROUTER_TOKEN) follower.armed = false
+      if (changed && token !== ROUTER_TOKEN) this.#armed.delete(follower)
       Object.assign(follower, { lastSent: last, isNew: false }, clearedFlags())
       sendUpdate(ref, token, update)
     }
     if (this.#unsent.length > 0) this.#unsent = []
     if (this.#hasChanged) this.publish() // dropping an unreachable follower removed its pages, which is a change
   }
+  /** Returns the followers that may need an update, in the order in which they have subscribed. */
+  #takeDue(hasChanged: boolean): Iterable<Follower> {
+    const hasEvents = this.#lastPublished !== this.history.last
+    this.#lastPublished = this.history.last
+    if (hasChanged && !hasEvents) for (const follower of this.#armed) this.#due.add(follower)
+    const due = [...this.#due].filter(follower => this.#followers.get(keyOf(follower.ref, follower.token)) === follower)
+    if (this.#due.size > 0) this.#due.clear()
+    return hasEvents ? this.#followers.values() : due.sort((a, b) => a.position - b.position)
+  }
   end(): void {
-    const { id } = this.#history
+    const { id } = this.history
     const [parent, key] = [this.#cell.parent?.cell, this.#cell.extra!.as]
     if (parent !== undefined && key !== undefined && this.hasListeners)
       finalIds.set(parent, (finalIds.get(parent) ?? new Map<string, string>()).set(key.id, id))
     for (const { ref, token, lastSent } of this.#followers.values())
       sendUpdate(ref.bound(undefined), token, { at: id, events: this.#eventsAfter(lastSent), lost: true, ended: true })
-    this.#followers.clear()
+    for (const followers of [this.#followers, this.#withPages, this.#armed]) followers.clear()
   }
   redirectActors(): void {
     for (const [key, { ref, token, lastSent }] of this.#followers) {
       if (isListener(ref)) continue
       this.#drop(key)
-      sendUpdate(ref.bound(undefined), token, { at: this.#history.id, events: this.#eventsAfter(lastSent), lost: true })
+      sendUpdate(ref.bound(undefined), token, { at: this.history.id, events: this.#eventsAfter(lastSent), lost: true })
     }
   }
   #eventsAfter(number: number): FeedEvent[] {
-    const isUpToDate = number === this.#history.last - this.#unsent.length
-    return isUpToDate ? this.#unsent : this.#history.after(number)
+    const isUpToDate = number === this.history.last - this.#unsent.length
+    return isUpToDate ? this.#unsent : this.history.after(number)
   }
   /**
    * True if the subscriber has stopped or its thread is lost. Always false in a replicated actor, whose replicas must
@@ -456,19 +492,6 @@ export class Feed implements ActorFeed {
   }
 }
 
-const newFollower = (ref: ActorRef, token: number): Follower => {
-  return {
-    ref,
-    token,
-    lastSent: 0,
-    armed: false,
-    isNew: true,
-    here: new Map(),
-    dismissals: 0,
-    echo: 0,
-    ...clearedFlags(),
-  }
-}
 const clearedFlags = () => ({ missed: false, isStale: false, out: [] as number[], testedUpTo: undefined })
 
 /** The behavior name of the hidden actor, one per thread, that subscribes to actors' events for code outside actors. */

@@ -3,7 +3,7 @@
 //
 // Invariants:
 // - The handlers are not part of a behavior's protocol. A node that lacks them answers with UnknownMethod.
-// - Each thread has one listener, spawned when a program first follows a feed. The listener never moves.
+// - Each thread has one listener, spawned for the first subscription that needs it. The listener never moves.
 // - No timer runs while there are no subscriptions.
 import { ActorRef } from '../actors/ref.ts'
 import { type BehaviorValue, type Handler, source } from '../behaviors/definition.ts'
@@ -14,8 +14,9 @@ import { FOLLOW, GONE, HEARD, UNFOLLOW } from '../behaviors/built-in.ts'
 import { Feed, type FeedData, type FeedUpdateWire, type FollowRequestWire, isPoolMember, LISTENER } from './feed.ts'
 import type { Identity } from '../actors/caller.ts'
 import { Following, type FeedUpdate } from './following.ts'
-import { follow, receiveUpdate, type SubscriptionData, renew, unsubscribeAll } from './actor-subscriptions.ts'
+import { follow, receiveUpdate, type SubscriptionData, unsubscribeAll } from './actor-subscriptions.ts'
 import type { SubscriptionWire } from '../turns/actor-feed.ts'
+import { Audience } from './audience.ts'
 import type { ResumePoint } from './history.ts'
 import { scopeOwner } from '../context/thread.ts'
 import type { Method } from '../behaviors/protocol.ts'
@@ -48,7 +49,7 @@ const handlers: Record<string, Handler> = {
   [HEARD](ctx, token, update) {
     const [context, cell] = contextAndCell(ctx)
     if (token === ROUTER_TOKEN) Feed.of(context, cell).relay(context.turn, update as FeedUpdateWire)
-    else threadOf(cell).feeds.heard(cell, token as number, update as FeedUpdateWire, context.sender)
+    else threadOf(cell).feeds.heard(cell, token as number | string, update as FeedUpdateWire, context.sender)
   },
 }
 const contextAndCell = (ctx: unknown): [Context, Cell] => [ctx as Context, (ctx as Context)[scopeOwner]()]
@@ -70,15 +71,14 @@ addTraits({ ...listener[source], handlers: [], traits: { label: 'event listener'
 export class ThreadFeeds {
   readonly #core: FeedThread
   readonly #followings = new Map<number, Following>()
-  /**
-   * The actors on this thread that subscribe to other actors' events, and whose subscriptions are renewed periodically.
-   */
-  readonly #subscribingActors = new Set<Cell>()
+  /** The subscriptions of this thread's actors, by the id of their publisher. */
+  readonly #audiences = new Map<string, Audience>()
   #lastToken = 0
   #listener: ActorRef | undefined
   #methods: readonly Method[] | undefined
   #cancel: (() => void) | undefined
   #due = Infinity
+  #isAfterLoss = false
 
   constructor(core: FeedThread) {
     this.#core = core
@@ -183,6 +183,8 @@ export class ThreadFeeds {
     const cell = new Cell(core, address, 'placed', undefined, undefined)
     // It serves the program of this process, so a drain neither moves nor reports it.
     cell.pinned = cell.ensureExtra().resident = true
+    // On a worker it counts as a proxy, which an upgrade stops with the old thread.
+    if (core.platform.thread !== 0) cell.extra!.group = core.groups.get(loaded.protocol, LISTENER)
     core.spawning.place(cell, loaded)
     core.directory.add(cell)
     return (this.#listener = new ActorRef(address, undefined))
@@ -190,7 +192,8 @@ export class ThreadFeeds {
 
   // ── actors ────────────────────────────────────────────────────────────────────────────────────────────────────
 
-  heard(cell: Cell, token: number, update: FeedUpdateWire, sender: ActorRef | undefined): void {
+  heard(cell: Cell, token: number | string, update: FeedUpdateWire, sender: ActorRef | undefined): void {
+    if (typeof token === 'string') return this.#audiences.get(token)?.probeAnswered(update.at)
     if (cell.address !== this.#listener?.address) return receiveUpdate(cell, token, update, sender)
     const following = this.#followings.get(token)
     if (following !== undefined) following.take(update)
@@ -202,13 +205,13 @@ export class ThreadFeeds {
     if (recorded !== undefined)
       throw recorded.refused('event.follow', 'each replica would follow; let another actor do that, and tell this one')
     const args = hearing.args.map(arg => cell.core.copyFor(arg, cell))
-    follow(cell, { ...hearing, args })
+    follow(cell, { ...hearing, args, ...(this.#audiences.get(hearing.to.id)?.isFull && { isShared: true }) })
   }
-  /**
-   * Registers a local actor that subscribes to another's events, so that its subscriptions are renewed periodically.
-   */
-  hears(cell: Cell): void {
-    this.#subscribingActors.add(cell)
+  /** Registers the subscription of a local actor, so that it is renewed periodically. */
+  register(cell: Cell, token: number, subscription: SubscriptionWire): void {
+    const { id } = subscription.to
+    if (!this.#audiences.has(id)) this.#audiences.set(id, new Audience(this.#core))
+    this.#audiences.get(id)!.add({ cell, token, subscription })
     this.#renewIn(RENEW_INTERVAL_MS)
   }
   /** Cancels an actor's subscriptions to other actors' events, because it has stopped or restarts. */
@@ -224,7 +227,7 @@ export class ThreadFeeds {
     if (feed !== undefined) cell.ensureExtra().feed = Feed.from(cell, feed, isOld)
     if (hears.length === 0) return
     cell.ensureExtra().subscriptions = new Map(hears)
-    this.hears(cell)
+    for (const [token, subscription] of hears) this.register(cell, token, subscription)
   }
 
   // ── renewal ───────────────────────────────────────────────────────────────────────────────────────────────────
@@ -233,7 +236,8 @@ export class ThreadFeeds {
    * Schedules an early renewal after the loss of a thread or node, as followed actors may have been revived elsewhere.
    */
   lost(): void {
-    if (this.#followings.size + this.#subscribingActors.size > 0) this.#renewIn(RENEW_AFTER_LOSS_MS)
+    this.#isAfterLoss = this.#audiences.size > 0
+    if (this.#followings.size + this.#audiences.size > 0) this.#renewIn(RENEW_AFTER_LOSS_MS)
   }
   #renewIn(ms: number): void {
     const due = this.#core.platform.now() + ms
@@ -247,12 +251,8 @@ export class ThreadFeeds {
     this.#cancel = undefined
     if (this.#core.phase.isStoppingAll) return
     for (const following of this.#followings.values()) following.renew()
-    for (const cell of this.#subscribingActors) {
-      const { status, extra } = cell
-      if (status === 'moved' || status === 'stopped' || extra?.subscriptions === undefined)
-        this.#subscribingActors.delete(cell)
-      else if (status === 'running') renew(cell)
-    }
-    if (this.#followings.size + this.#subscribingActors.size > 0) this.#renewIn(RENEW_INTERVAL_MS)
+    for (const [id, audience] of this.#audiences) if (!audience.renew(this.#isAfterLoss)) this.#audiences.delete(id)
+    this.#isAfterLoss = false
+    if (this.#followings.size + this.#audiences.size > 0) this.#renewIn(RENEW_INTERVAL_MS)
   }
 }

@@ -18,7 +18,7 @@ import { stateFrom } from '../../core/behaviors/registry.ts'
 import { grantsLeases } from '../../core/behaviors/traits.ts'
 import { toRefusal } from '../../core/values/declared-refusals.ts'
 import { type ActorId, InvalidCall, Refusal, type TroupeError, UnknownMethod } from '../../core/errors.ts'
-import type { FeedData } from '../../core/feeds/feed.ts'
+import type { Feed, FeedData } from '../../core/feeds/feed.ts'
 import { Settled } from '../../core/groups/settled.ts'
 import { nextPeriod } from '../../core/turns/self-calls.ts'
 import { isPromise } from '../../core/turns/turn.ts'
@@ -242,14 +242,14 @@ export class RecordedActor {
   snapshot(): unknown {
     const { core, cell } = this.#recording
     if (--cell.loaded!.copiesUntilCheck < 0) core.stateChecks.copies.check(cell, true)
-    const plain = this.#plain()
+    const { feed } = cell.extra!
+    const plain: RecordedSnapshotWire = { ...this.#plain(), ...(feed !== undefined && { feed: feed.data() }) }
     const bare = bareObjectsIn(plain.state)
     return bare.length === 0 ? plain : { ...plain, bare }
   }
-  #plain(): RecordedSnapshotWire {
+  #plain(): Omit<RecordedSnapshotWire, 'feed'> {
     const { cell, behavior, timers, watches, made, origin, recoveredAt, restoredAt } = this.#recording
-    const { feed } = cell.extra!
-    const all = {
+    return {
       state: plainOf(behavior, cell.state),
       timers: [...timers],
       watches: [...watches.values()],
@@ -258,7 +258,6 @@ export class RecordedActor {
       ...(recoveredAt !== undefined && { recoveredAt }),
       ...(restoredAt !== undefined && { restoredAt }),
     }
-    return feed === undefined ? all : { ...all, feed: feed.data() }
   }
   /** The version of the actor's behavior. Store it with each snapshot. */
   get version(): number {
@@ -315,10 +314,10 @@ export class RecordedActor {
    * measure of the cost.
    */
   hashState(): { readonly hash: number; readonly size: number } {
-    const { state, timers, watches, feed } = this.#plain()
-    const [, count = 0, events = []] = (feed ?? []) as Partial<FeedData>
+    const { state, timers, watches } = this.#plain()
+    const { last = 0, kept = [] } = (this.#recording.cell.extra!.feed as Feed | undefined)?.history ?? {}
     const hasher = new ValueHasher(this.#recording.core, this.#stateStrings)
-    const hash = hasher.hash([state, timers, watches, count, events.slice(-HASHED_EVENTS)])
+    const hash = hasher.hash([state, timers, watches, last, kept.slice(-HASHED_EVENTS)])
     this.#stateStrings = hasher.strings!
     return { hash, size: hasher.size }
   }

@@ -1,0 +1,105 @@
+// The subscriptions of one thread's actors to one publisher. The publisher knows the first ones. All others share one
+// subscription of the thread's listener, so a publisher's work does not grow with the keys of a group.
+//
+// Invariants:
+// - Both kinds have the publisher's event ids, so a subscription can continue on any thread and in any release.
+// - Except after a loss, a subscription that lacks no event gets no message, and so keeps no key awake.
+import { ActorRef } from '../actors/ref.ts'
+import { FOLLOW, HEARD } from '../behaviors/built-in.ts'
+import type { SubscriptionWire } from '../turns/actor-feed.ts'
+import type { Cell } from '../turns/cell.ts'
+import { subscribe } from './actor-subscriptions.ts'
+import type { Following } from './following.ts'
+import { type FeedEvent, MAX_RETAINED_EVENTS } from './history.ts'
+import type { FeedThread } from './thread.ts'
+
+/** How many subscriptions of a thread go to one publisher directly, and so keep their order with its other messages. */
+const MAX_DIRECT_SUBSCRIPTIONS = 1_000
+/** How long the request for a shared subscription may wait, as behind those of the direct ones. */
+const SUBSCRIBE_DEADLINE_MS = 60_000
+
+interface Member {
+  readonly cell: Cell
+  readonly token: number
+  readonly subscription: SubscriptionWire
+  /** The last event id when the unanswered probe was sent. */
+  atProbe?: string | undefined
+}
+const isActive = ({ cell: { status, extra }, token, subscription }: Member): boolean =>
+  status !== 'moved' && status !== 'stopped' && extra?.subscriptions?.get(token) === subscription
+
+export class Audience {
+  readonly #core: FeedThread
+  #direct: Member[] = []
+  #sharing: Member[] = []
+  #shared: Following | undefined
+
+  constructor(core: FeedThread) {
+    this.#core = core
+  }
+  get isFull(): boolean {
+    return this.#direct.length >= MAX_DIRECT_SUBSCRIPTIONS
+  }
+  add(member: Member): void {
+    if (member.subscription.isShared !== true) return void this.#direct.push(member)
+    this.#sharing.push(member)
+    if (this.#shared !== undefined) this.#update(member)
+    else if (!this.#core.phase.isStoppingAll) this.#share(member.subscription.to)
+  }
+  /** Drops ended subscriptions, and has the others fetch the events that they lack. Returns false if none is left. */
+  renew(isAfterLoss: boolean): boolean {
+    this.#direct = this.#direct.filter(isActive)
+    this.#sharing = this.#sharing.filter(isActive)
+    for (const member of this.#sharing) this.#update(member)
+    if (this.#sharing.length === 0 && this.#shared !== undefined) {
+      this.#core.feeds.end(this.#shared)
+      this.#shared = undefined
+    }
+    const running = this.#direct.filter(({ cell }) => cell.status === 'running')
+    // A revived publisher may have kept its event ids, but not all of its followers.
+    if (isAfterLoss) for (const { cell, token, subscription } of running) subscribe(cell, token, subscription)
+    else if (running.length > 0) this.#probe(running)
+    return this.#direct.length + this.#sharing.length > 0
+  }
+
+  /**
+   * Asks for the publisher's latest event id, by renewing a subscription that does not exist: its token is the
+   * publisher's id. The answer goes to a subscriber that is not busy, and passes no shard.
+   */
+  #probe(members: readonly Member[]): void {
+    for (const member of members) member.atProbe = member.subscription.at
+    const { cell, subscription } = members.findLast(one => !one.cell.turn && !one.cell.mailbox?.count) ?? members[0]!
+    subscription.to.tellUnknown(FOLLOW, [new ActorRef(cell.address, cell), subscription.to.id, {}])
+  }
+  /** Renews the direct subscriptions that are not at `latest`, and have not advanced since the probe. */
+  probeAnswered(latest: string): void {
+    for (const member of this.#direct) {
+      const { cell, token, subscription, atProbe } = member
+      member.atProbe = undefined
+      if (atProbe === subscription.at && atProbe !== latest && isActive(member)) subscribe(cell, token, subscription)
+    }
+  }
+
+  /** The first update has the past events, for subscribers that move here. After a failure, the next renewal retries. */
+  #share(publisher: ActorRef): void {
+    let isFirst = true
+    const pass = ({ events }: { events: readonly FeedEvent[] }): void => {
+      for (const member of this.#sharing) this.#update(member, isFirst || events.length === 0 ? undefined : events)
+      isFirst = false
+    }
+    const to = publisher.bound(undefined, { deadline: SUBSCRIBE_DEADLINE_MS })
+    this.#shared = this.#core.feeds.follow(to, MAX_RETAINED_EVENTS, pass, () => {})
+    void this.#shared.begin()
+  }
+  /** Passes new events on to a subscriber, or by default the retained ones that it lacks. */
+  #update(member: Member, events?: readonly FeedEvent[]): void {
+    const { cell, token, subscription } = member
+    const history = this.#shared?.history
+    if (history === undefined || !isActive(member)) return
+    if ((subscription.at ||= history.id) === history.id) return
+    events ??= history.after(history.since(subscription.at).number)
+    // An event counts as a use of a key, although its shard does not see this one.
+    if (cell.extra!.as !== undefined) cell.extra!.hasCalledItself = true
+    new ActorRef(cell.address, undefined).tellUnknown(HEARD, [token, { at: history.id, events }])
+  }
+}
