@@ -1,8 +1,9 @@
 // One of the three processes of a run. It answers each request of run.ts with one message, and ends with that process.
-import { equal } from 'node:assert/strict'
+import { deepEqual, equal } from 'node:assert/strict'
 import { join } from 'node:path'
 import { setTimeout as sleep } from 'node:timers/promises'
 import { createSystem, type Ref } from '@troupe/actors'
+import { postgres } from '@troupe/actors/persistent'
 import { replicated } from '@troupe/paxos'
 import { counter } from './actors.ts'
 import { type Call, LIMITS, ROWS } from './rows.ts'
@@ -20,6 +21,9 @@ process.once('disconnect', () => process.kill(process.pid, 'SIGKILL'))
 const system = await createSystem({
   threads: 1,
   dataDir: join(folder, name),
+  ...(settings.postgres !== undefined && {
+    store: postgres(settings.postgres, { schema: settings.row.replace('-', '_') }),
+  }),
   node: { name, cluster: 'scale', listen: address(name), join: NODES.map(address), expect: 3, within: 60_000 },
 })
 if (!settings.verbose)
@@ -34,6 +38,12 @@ async function open(): Promise<'opened'> {
   unrelated = await system.spawn(replicated(counter, { name: 'unrelated' }))
   call = await ROWS[settings.row](system, settings)
   return 'opened'
+}
+
+async function leave(): Promise<'left'> {
+  const { left } = await system.leave(LIMITS)
+  deepEqual(left.slice(0, 3), [])
+  return 'left'
 }
 
 function takeUsage(): Usage {
@@ -66,7 +76,9 @@ async function runRound(round: Round): Promise<RoundResult> {
     if (firstFailure === undefined) setTimeout(givenUp.resolve, AFTER_FAILURE_MS)
     firstFailure ??= String(error).replaceAll(/\s+/g, ' ')
   }
-  const succeed = (): void => {
+  const keysByNode: Record<string, number> = {}
+  const succeed = (node: string | void): void => {
+    if (node) keysByNode[node] = (keysByNode[node] ?? 0) + 1
     failed--
     stall.refresh()
   }
@@ -83,11 +95,11 @@ async function runRound(round: Round): Promise<RoundResult> {
   clearTimeout(stall)
   const unrelatedMs = await longest
   if (failed > 0) firstFailure ??= `no answer for ${STALL_MS / 1_000} s`
-  return { failed, firstFailure, unrelatedMs }
+  return { failed, firstFailure, unrelatedMs, keysByNode }
 }
 
 async function answer(request: Request): Promise<void> {
-  process.send!(request === 'usage' ? takeUsage() : await (request === 'open' ? open() : runRound(request)))
+  process.send!(await (typeof request === 'string' ? { open, leave, usage: takeUsage }[request]() : runRound(request)))
 }
 process.on('message', (request: Request) => void answer(request)) // a rejection ends the process, and so the run
 process.send!('joined')

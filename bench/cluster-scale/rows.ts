@@ -5,12 +5,13 @@ import { lockServer, mutex } from '@troupe/lock'
 import { replicated } from '@troupe/paxos'
 import { available, sharded, singleton } from '@troupe/ring'
 import { counter, echo, type EchoReply, mergedVisits, visits } from './actors.ts'
+import { RECIPES } from './recipes.ts'
 import { CALL_DEADLINE_MS, type Round, type RowName, type Settings } from './settings.ts'
 
-/** Calls the item with this index, and rejects if its answer is wrong. */
-export type Call = (index: number, round: Round) => Promise<void>
+/** Calls the item with this index, and rejects if its answer is wrong. A recipe returns the key's node. */
+export type Call = (index: number, round: Round) => Promise<string | void>
 /** Runs on every node when it starts. */
-type Row = (system: System, settings: Settings) => Call | Promise<Call>
+export type Row = (system: System, settings: Settings) => Call | Promise<Call>
 
 export const LIMITS = { deadline: CALL_DEADLINE_MS }
 
@@ -86,4 +87,5 @@ export const ROWS: Readonly<Record<RowName, Row>> = {
   locks: lockNames,
   singletons,
   channels,
+  ...RECIPES,
 }

@@ -1,23 +1,37 @@
 // Takes one row on three processes through its phases: creation, a burst, a kill, that node's return, and rest.
+// A recipe has a leave and a join instead.
 //
-// Invariants: each phase but the last calls every item once and checks the answer. No phase waits for the cluster to
+// Invariants: each phase but `rest` calls every item and checks the answer. No phase waits for the cluster to
 // settle first. The run ends with the first phase in which a call fails.
 import { type ChildProcess, fork } from 'node:child_process'
 import { once } from 'node:events'
 import { setTimeout as sleep } from 'node:timers/promises'
+import { postgresUrl } from '../peers/postgres.ts'
 import { folder } from '../peers/processes.ts'
-import { NODES, type Request, type RoundResult, type Settings, type Usage } from './settings.ts'
+import {
+  isRecipe,
+  needsPostgres,
+  NODES,
+  type Request,
+  type RoundResult,
+  type Settings,
+  type Usage,
+} from './settings.ts'
 
-/** The calls in flight while the items are created. All later phases make their calls at once. */
+/** The calls in flight while the items are created. Except in recipes, all later phases make their calls at once. */
 const CREATION_WIDTH = 64
 const OPEN_TIMEOUT_MS = 180_000
 const REST_MS = 1_000
+/** A recipe rests for 1 ms a key, but at most for the interval at which subscriptions are checked. */
+const MAX_RECIPE_REST_MS = 10_000
 
 /** Processor time and memory are sums over the running nodes. */
 export interface Phase extends RoundResult, Usage {
   readonly name: string
   readonly ms: number
 }
+
+type Phases = Record<string, () => Promise<RoundResult>>
 
 class Nodes {
   readonly #running = new Map<string, ChildProcess>()
@@ -65,11 +79,35 @@ class Nodes {
   }
 }
 
+const rest = (ms: number): Promise<RoundResult> => sleep(ms, { failed: 0, unrelatedMs: 0 })
+
+function recipePhases(nodes: Nodes, size: number, victim: string, callAll: () => Promise<RoundResult>): Phases {
+  return {
+    create: () => nodes.open(NODES).then(callAll),
+    calls: callAll,
+    rest: () => rest(Math.min(size, MAX_RECIPE_REST_MS)),
+    leave: async () => (await Promise.all([callAll(), nodes.ask(victim, 'leave')]))[0],
+    /** Calls all keys again and again, until no more of them arrive at the new node. */
+    async join() {
+      await nodes.kill([victim])
+      await nodes.start([victim])
+      await nodes.open([victim])
+      for (let [arrived, unrelatedMs] = [-1, 0]; ; await rest(Math.min(size, REST_MS))) {
+        const result = await callAll()
+        const keys = result.keysByNode![victim] ?? 0
+        unrelatedMs = Math.max(unrelatedMs, result.unrelatedMs)
+        if (result.failed > 0 || keys <= arrived) return { ...result, unrelatedMs }
+        arrived = keys
+      }
+    },
+  }
+}
+
 /** Yields each phase when it has ended. Throws after a phase with failed calls. */
 export async function* runPhases(settings: Settings): AsyncGenerator<Phase> {
   const { size, awake = size, victim = NODES[0]! } = settings
   const caller = NODES[(NODES.indexOf(victim) + 1) % NODES.length]!
-  const nodes = new Nodes(settings)
+  const nodes = new Nodes({ ...settings, postgres: needsPostgres(settings.row) ? await postgresUrl() : undefined })
   let number = 0
   const callAll = (count = awake, width = count): Promise<RoundResult> => {
     const peers = nodes.names.filter(name => name !== caller)
@@ -81,14 +119,17 @@ export async function* runPhases(settings: Settings): AsyncGenerator<Phase> {
     await nodes.open(names)
     return await callAll()
   }
-  const phases = {
+  const crashPhases: Phases = {
     create: () => nodes.open(NODES).then(() => callAll(size, CREATION_WIDTH)),
     burst: () => callAll(),
     kill: () => nodes.kill([victim]).then(() => callAll()),
     return: () => startAndCall([victim]),
     ...(settings.restart && { restart: () => nodes.kill(NODES).then(() => startAndCall(NODES)) }),
-    rest: () => sleep<RoundResult>(REST_MS, { failed: 0, unrelatedMs: 0 }),
+    rest: () => rest(REST_MS),
   }
+  const phases = isRecipe(settings.row)
+    ? recipePhases(nodes, size, victim, () => callAll(size, CREATION_WIDTH))
+    : crashPhases
   try {
     await nodes.start(NODES)
     await nodes.takeUsage()

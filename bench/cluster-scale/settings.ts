@@ -1,11 +1,25 @@
 // What a run can be asked to do, and the messages between its process and its three nodes.
 
+/** The rows that go through a leave and a join, instead of a kill. */
+export const RECIPE_TITLES = {
+  neighbours: 'keys that tell each other',
+  idle: 'keys that stop when idle',
+  listed: 'persistent keys from keysOf',
+  'broadcast-plain': 'keys that follow a singleton',
+  'broadcast-persistent': 'keys that follow a persistent actor',
+  'broadcast-replicated': 'keys that follow a replicated actor',
+}
+export type RecipeName = keyof typeof RECIPE_TITLES
+export const isRecipe = (row: RowName): boolean => row in RECIPE_TITLES
+export const needsPostgres = (row: RowName): boolean => row === 'listed' || row === 'broadcast-persistent'
+
 export const ROW_TITLES = {
   replicated: 'replicated keys',
   available: 'available keys',
   locks: 'lock names',
   singletons: 'singletons',
   channels: 'pairs of channels',
+  ...RECIPE_TITLES,
 }
 export type RowName = keyof typeof ROW_TITLES
 
@@ -22,8 +36,10 @@ export interface Settings {
   readonly idle?: number | undefined
   /** Whether the run ends with a kill and a restart of all nodes. */
   readonly restart?: boolean | undefined
-  /** The node that is killed. The next one in NODES makes the calls. */
+  /** The node that is killed, or leaves. The next one in NODES makes the calls. */
   readonly victim?: string | undefined
+  /** The URL of the PostgreSQL server, if the row needs one. */
+  readonly postgres?: string | undefined
   /** Whether the nodes print their logs, faults and dead letters. */
   readonly verbose?: boolean | undefined
 }
@@ -46,10 +62,12 @@ export interface RoundResult {
   readonly firstFailure?: string | undefined
   /** The longest call to the unrelated replicated actor. */
   readonly unrelatedMs: number
+  /** For a recipe: how many keys have answered from each node. */
+  readonly keysByNode?: Readonly<Record<string, number>>
 }
 export interface Usage {
   /** Processor time since the previous request for it. */
   readonly cpuMs: number
   readonly residentBytes: number
 }
-export type Request = 'open' | 'usage' | Round
+export type Request = 'open' | 'usage' | 'leave' | Round

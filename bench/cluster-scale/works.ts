@@ -2,7 +2,7 @@
 import { scaled, type Trial, type Trials } from '../harness/measure.ts'
 import { type Figure, OURS, type Work } from '../harness/runner.ts'
 import { runPhases } from './run.ts'
-import { ROW_TITLES, type Settings } from './settings.ts'
+import { isRecipe, needsPostgres, RECIPE_TITLES, type RecipeName, ROW_TITLES, type Settings } from './settings.ts'
 
 const RUNS: readonly Settings[] = [
   { row: 'replicated', size: 600, restart: true },
@@ -10,10 +10,14 @@ const RUNS: readonly Settings[] = [
   ...(['available', 'locks', 'singletons', 'channels'] as const).flatMap(row =>
     [100, 1_000, 10_000].map(size => ({ row, size })),
   ),
+  ...(Object.keys(RECIPE_TITLES) as RecipeName[]).map(row => ({ row, size: 100_000 })),
 ]
 
 /** Sizes read 100, 1k and 10k, so that no id contains another one, and `--only` can choose each. */
-const idOf = ({ row, size }: Settings): string => `scale-cluster-${row}-${size < 1_000 ? size : `${size / 1_000}k`}`
+function idOf({ row, size }: Settings): string {
+  if (isRecipe(row)) return `scale-sharding-${row}${needsPostgres(row) ? '-postgresql' : ''}`
+  return `scale-cluster-${row}-${size < 1_000 ? size : `${size / 1_000}k`}`
+}
 
 function workOf(settings: Settings): Work {
   const title = `${settings.size.toLocaleString('en')} ${ROW_TITLES[settings.row]} on three nodes`
@@ -23,7 +27,9 @@ function workOf(settings: Settings): Work {
     unit,
     better: 'less',
   })
-  const phases = ['create', 'burst', 'kill', 'return', ...(settings.restart ? ['restart'] : [])]
+  const phases = isRecipe(settings.row)
+    ? ['create', 'calls', 'leave', 'join']
+    : ['create', 'burst', 'kill', 'return', ...(settings.restart ? ['restart'] : [])]
   return {
     id: idOf(settings),
     rounds: 1,
@@ -33,6 +39,7 @@ function workOf(settings: Settings): Work {
       ...phases.map(phase => figure(phase, phase, 'ms')),
       figure('unrelated', 'longest call to an unrelated actor', 'ms'),
       figure('cpu', 'processor time', 'ms'),
+      ...(isRecipe(settings.row) ? [figure('idleCpu', 'CPU at rest', 'ms/s')] : []),
       figure('memory', 'resident memory', 'MB'),
     ],
   }
@@ -41,10 +48,12 @@ function workOf(settings: Settings): Work {
 function trialOf(settings: Settings): Trial {
   return async plan => {
     const phases = await Array.fromAsync(runPhases({ ...settings, size: scaled(plan, settings.size, 4) }))
+    const rest = phases.find(({ name }) => name === 'rest')!
     return {
       ...Object.fromEntries(phases.map(({ name, ms }) => [name, ms])),
       unrelated: Math.max(...phases.map(phase => phase.unrelatedMs)),
       cpu: phases.reduce((sum, phase) => sum + phase.cpuMs, 0),
+      idleCpu: (1_000 * rest.cpuMs) / rest.ms,
       memory: Math.max(...phases.map(phase => phase.residentBytes)) / 1e6,
     }
   }

@@ -141,7 +141,7 @@ function contendersOf(work: string): typeof contenders {
   if (work.startsWith('programs-')) return programContenders
   if (work.startsWith('savina-')) return savinaContenders
   if (work.startsWith('jobs-')) return jobContenders
-  if (work.startsWith('scale-cluster-'))
+  if (/^scale-(cluster|sharding)-/.test(work))
     return { troupe: async () => (await import('../cluster-scale/works.ts')).trials }
   if (work.startsWith('scale-')) return scaleContenders
   return /^(persistent|workflows)-/.test(work) ? storedContenders : contenders

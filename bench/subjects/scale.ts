@@ -8,7 +8,7 @@ import { join } from 'node:path'
 import { clusterWorks } from '../cluster-scale/works.ts'
 import { type Plan, scaled } from '../harness/measure.ts'
 import { type Goal, OURS, type Prepared, type Subject, type Work } from '../harness/runner.ts'
-import { findPostgres, startPostgres } from '../peers/postgres.ts'
+import { findPostgres, POSTGRES_URL, startPostgres } from '../peers/postgres.ts'
 import { folder } from '../peers/processes.ts'
 import { type Content, FILLED_STORES, type FilledStore, TOUCH_ONCE } from '../workloads/scale.ts'
 import { NO_POSTGRES } from './stores.ts'
@@ -90,7 +90,7 @@ async function prepare(chosen: readonly Work[], plan: Plan): Promise<Prepared> {
   }
   for (const store of stores) if (store.work !== TOUCH_ONCE) await fill(store)
   return {
-    env: { [FILLED_STORES]: JSON.stringify(stores) },
+    env: { [FILLED_STORES]: JSON.stringify(stores), ...(server && { [POSTGRES_URL]: server.url }) },
     works,
     notes: works.length < chosen.length ? [`${NO_POSTGRES}: its rows are left out`] : [],
     close: () => server?.stop(),
