@@ -5,7 +5,8 @@
 // sender moves with the actor, and is part of its checkpoints.
 import type { Address } from '../actors/address.ts'
 import type { Cell } from '../turns/cell.ts'
-import { MANY_ARGUMENTS } from '../frames/message.ts'
+import { MANY_ARGUMENTS, METHOD_SHIFT } from '../frames/message.ts'
+import { MESSAGE_BYTES } from '../transit.ts'
 import type { MessagingThread } from './thread.ts'
 
 /** A message with a sequence number. `from` is the logical sender's name, which survives failover. */
@@ -23,5 +24,7 @@ export function receiveNumbered(
   if ((extra.lastSequences?.get(from) ?? 0) >= number) return
   ;(extra.lastSequences ??= new Map()).set(from, number)
   extra.touch()
-  core.tell(cell.address, undefined, core.platform.methods.intern(method), MANY_ARGUMENTS, args)
+  // `core.tell` would queue it behind this thread's later messages, if the actor has just moved here.
+  const head = (core.platform.methods.intern(method) << METHOD_SHIFT) | MANY_ARGUMENTS
+  cell.accept(head, undefined, core.copyFor(args, cell), MESSAGE_BYTES + core.copied.bytes)
 }

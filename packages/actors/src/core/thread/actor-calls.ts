@@ -65,15 +65,15 @@ export class ActorCalls extends Calls<CallName, CalledThread> {
     calls[name].run(this.core, [ref(to), ...args] as never, this.core.platform.thread)
   }
 
-  /** Makes a one-way call that reports the end of `sender`, without overtaking the messages that `sender` has sent. */
-  #tellBehindMessages(to: Address, name: CallName, notice: unknown, sender: Cell | undefined): void {
+  /** Makes a one-way call that does not overtake the messages that `sender` has sent, even if either actor has moved. */
+  #tellBehindMessages(to: Address, name: CallName, args: readonly unknown[], sender: Cell | undefined): void {
     const { core } = this
     const { cell, gone } = this.#locate(to)
     if (gone) return
     const isDirect = cell !== undefined && this.#isDirect(to) && fenceTo(sender, to) === undefined
-    if (!isDirect) return this.sendBehindMessages(to, name, [ref(to), notice], sender)
-    if (core.handoffs.departures.defers(cell, () => this.#tellBehindMessages(to, name, notice, sender))) return
-    calls[name].run(core, [ref(to), notice] as never, core.platform.thread)
+    if (!isDirect) return this.sendBehindMessages(to, name, [ref(to), ...args], sender)
+    if (core.handoffs.departures.defers(cell, () => this.#tellBehindMessages(to, name, args, sender))) return
+    calls[name].run(core, [ref(to), ...args] as never, core.platform.thread)
   }
 
   /**
@@ -267,7 +267,7 @@ export class ActorCalls extends Calls<CallName, CalledThread> {
     this.#tell(address, 'unwatch', ref(watcher))
   }
   ended(watcher: Address, how: Ended, sender?: Cell): void {
-    this.#tellBehindMessages(watcher, 'ended', how, sender)
+    this.#tellBehindMessages(watcher, 'ended', [how], sender)
   }
   /**
    * Makes a goroutine a child of `parent`, the parent of whoever started it. Stops the goroutine if `parent` has
@@ -312,13 +312,15 @@ export class ActorCalls extends Calls<CallName, CalledThread> {
     this.#tell(parent, 'childGone', ref(child))
   }
   childFault(parent: Address, error: TroupeError, child: Cell): void {
-    this.#tellBehindMessages(parent, 'childFault', error, child)
+    this.#tellBehindMessages(parent, 'childFault', [error], child)
   }
   piped(to: Address, incarnation: number, number: number, args: unknown[]): void {
     this.#tell(to, 'piped', incarnation, number, args)
   }
-  once(to: Address, message: NumberedMessage): void {
-    this.#tell(to, 'once', ...message)
+  /** A numbered message must not overtake an earlier one, which would then be dropped as a duplicate. */
+  once(to: Address, message: NumberedMessage, sender: Cell | undefined): void {
+    if (this.#locate(to).gone) this.#tell(to, 'once', ...message) // makes it a dead letter
+    else this.#tellBehindMessages(to, 'once', message, sender)
   }
   pipeFailed(to: Address, incarnation: number, number: number, error: unknown): void {
     this.#tell(to, 'pipeFailed', incarnation, number, this.core.failures.toTroupeError(error))

@@ -10,6 +10,7 @@ import { ROUTE_ONCE, RoutedRef } from '../../core/actors/keyed-ref.ts'
 import { ValueHasher } from '../../core/actors/value-hash.ts'
 import { handlerIn } from '../../core/behaviors/built-in.ts'
 import { Sealed as SealedValue, sealedBy, unsealed } from '../../core/values/sealed.ts'
+import type { Cell } from '../../core/turns/cell.ts'
 import type { AnyBehavior } from '../../api/behavior.ts'
 import type { Events } from '../../api/events.ts'
 import type { HandleOf } from '../hosted.ts'
@@ -118,7 +119,11 @@ export function tellOnce(
     return ref.tellOnce(from, number, outer, rest)
   }
   if (ref instanceof ActorRef) {
-    ;(ref.address.core as HostingThread).calls.once(ref.address, [from, number, method, args])
+    ;(ref.address.core as HostingThread).calls.once(
+      ref.address,
+      [from, number, method, args],
+      ref.owner as Cell | undefined,
+    )
     return undefined
   }
   ;(to.tell as Record<string, (...args: readonly unknown[]) => void>)[method]!(...args)
