@@ -29,16 +29,23 @@ export async function drain(cluster: Cluster, node: string): Promise<ActionResul
   // Only a restart ends a drain, so one that cannot work must not begin.
   if ((await cluster.living()).every(one => one.node === node || one.state !== 'up'))
     throw new InspectError('failed', `no other node is up that could take the actors of node ${node}`)
-  const { moved, left } = await cluster.askOne({ node, thread: 0 }, 'drain', null, DRAIN_TIMEOUT_MS)
+  const { moved, left, channels } = await cluster.askOne({ node, thread: 0 }, 'drain', null, DRAIN_TIMEOUT_MS)
   const haveMoved = `${plural(moved, 'actor')} ${moved === 1 ? 'has' : 'have'} moved`
+  const atRisk = channels
+    ? ` It still has ${plural(channels.length, 'channel')} that other nodes use; only a leave moves those.`
+    : ''
   if (left.length === 0)
-    return { message: `Node ${node} is drained: ${haveMoved}. It takes none until it restarts.`, moved, left: [] }
+    return {
+      message: `Node ${node} is drained: ${haveMoved}. It takes none until it restarts.${atRisk}`,
+      moved,
+      left: [],
+    }
   const isOwn = ({ actor }: Left): number => Number(isInternal(actor.slice(0, actor.lastIndexOf('#'))))
   const listed = left.toSorted((a, b) => isOwn(a) - isOwn(b)).slice(0, MAX_LISTED_ACTORS)
   const { answers } = await cluster.askAll('related', { callerIds: [], ids: listed.map(({ actor }) => actor) }, node)
   const labels = new Map(answers.flatMap(({ value }) => value.labels))
   return {
-    message: `Node ${node} is not drained: ${haveMoved}, and ${left.length} could not. Those end with the node.`,
+    message: `Node ${node} is not drained: ${haveMoved}, and ${left.length} could not. Those end with the node.${atRisk}`,
     moved,
     left: listed.map(({ actor, why }) => ({ actor: (labels.get(actor) ?? labelOfId(actor)).label, why })),
   }

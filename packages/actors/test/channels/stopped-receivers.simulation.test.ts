@@ -39,7 +39,7 @@ export const keeper = behavior(import.meta, {
 })
 
 const JOBS = [1, 2, 3]
-const SEEDS = Number(process.env['SEEDS'] ?? 1)
+const SEEDS = Math.ceil(Number(process.env['SEEDS'] ?? 50) / 10)
 const PLACES = { 'the same thread': thread(0), 'another thread': thread(1), 'another node': node('b') }
 
 async function forSeeds(run: (cluster: SimulatedNodes) => Promise<void>): Promise<void> {

@@ -367,7 +367,7 @@ export class Channels {
     const packing = pack(home, entry, maxValues)
     if (packing === undefined) return peers!.placement.stay()
     const proxy = new Proxy(this, entry)
-    const state = ship(home, packing, proxy)
+    const state = ship(home, packing, proxy, true)
     this.vacate(home, entry, to, proxy)
     entry.epoch++
     this.core.calls.send(to, 'adopt', state)

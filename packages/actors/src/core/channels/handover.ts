@@ -19,6 +19,9 @@ import type { Channels } from './channels.ts'
 import type { ChannelEntry } from './entries.ts'
 import type { Home } from './home.ts'
 import { hasFeature, keyFromWire, keyToWire, type KeyWire, takesChannels } from './lookup.ts'
+import { breakOff } from './loss.ts'
+import type { ChannelPeer } from './peers.ts'
+import type { Proxy } from './proxy.ts'
 import { departureOf, RECEIVES, sidesLostWithHome } from './sides.ts'
 import { type ChannelState, encoded, pack, type PackedValue, ship } from './relocation.ts'
 import type { ChannelThread } from './thread.ts'
@@ -48,7 +51,7 @@ export async function handOver(channels: Channels, step: HandoverStep, until: nu
 }
 
 /** Resolves when the threads have handled the frames that this one has sent to them. */
-async function flush(core: ChannelThread, threads: Iterable<number>): Promise<void> {
+export async function flush(core: ChannelThread, threads: Iterable<number>): Promise<void> {
   const reachable = [...threads].filter(thread => !core.stalls.isBlocked(thread))
   await Promise.allSettled(reachable.map(thread => core.calls.ask(thread, 'openAsks', [[]])))
 }
@@ -70,13 +73,12 @@ async function giveUpEnds(channels: Channels, until: number): Promise<void> {
     // A home of an older release must see this thread as lost, or its waiters would not learn of the leave.
     if (proxy === undefined || (!takesChannels(core, homeThread) && entry.held === undefined)) continue
     if (proxy.leave(departureOf(entry, hasFeature(core, homeThread, 'channelHolders')))) entry.pendingByes++
-    proxy.quit()
     disown(channels, entry)
   }
   await waitForEntries(channels, until, entry => entry.pendingByes > 0 && !core.stalls.isBlocked(entry.homeThread))
 }
 /** Polls until no entry is pending. Each round tests all of them, since a test may send the frame that it waits for. */
-async function waitForEntries({ core, entries }: Channels, until: number, isPending: EntryTest): Promise<void> {
+export async function waitForEntries({ core, entries }: Channels, until: number, isPending: EntryTest): Promise<void> {
   while (Array.from(entries, isPending).includes(true) && core.platform.now() < until)
     await core.sleep(POLL_INTERVAL_MS)
 }
@@ -86,6 +88,7 @@ function disown({ core, hasLeft }: Channels, entry: ChannelEntry): void {
   // A program may close its channels after its system, which must not throw.
   if (entry.known !== undefined && !core.phase.isStoppingAll) entry.known.broken ??= hasLeft
   entry.pins = 0
+  entry.proxy?.quit()
   entry.proxy = undefined
   entry.lose()
 }
@@ -125,9 +128,9 @@ export function isStillRead({ known, movedSides }: ChannelEntry): boolean {
 }
 
 /** Lists the threads that could take a home, best first: its receivers, its other peers, and one of each node. */
-function targetsOf({ core, peers }: Home): number[] {
+export function targetsOf(core: ChannelThread, peers: readonly ChannelPeer[]): number[] {
   const { nodes, stalls } = core
-  const holders = peers!.all.toSorted((a, b) => Number(b.received) - Number(a.received)).map(({ thread }) => thread)
+  const holders = peers.toSorted((a, b) => Number(b.received) - Number(a.received)).map(({ thread }) => thread)
   const others = nodes.hosting.map(({ id }) => nodes.threadOf(nameOf(id), undefined, 'leave'))
   const risk = (thread: number): number => {
     const { state, hosts } = nodes.infoOf(thread)!
@@ -152,16 +155,27 @@ async function sendHome(channels: Channels, entry: ChannelEntry): Promise<void> 
   if ((peers.all.length === 0 && peers.strayEnds === 0) || isReadAfterClose(home)) return
   // Without a receiver the channel ends here, so that its senders fail instead of filling a buffer that nobody reads.
   if ((lostSides & RECEIVES) !== 0 && !mayGetReceiver(home, entry)) return
-  const targets = targetsOf(home)
+  const targets = targetsOf(core, peers.all)
   const isOver = home.state === 'closed' && home.buffer.count === 0 && peers.hasSentEnd
   const isNeeded = !isOver && peers.all.some(({ thread }) => stays(core, thread))
   if (targets.length === 0)
     return isNeeded ? warnOfLoss(channels, entry, 'no other node runs Troupe 0.5 or later') : undefined
   const packing = pack(home, entry, Infinity)
   if (packing === undefined) return warnOfLoss(channels, entry, 'one of its values cannot be sent')
-  const state: ChannelState = { ...ship(home, packing, undefined), lostSides }
+  await transfer(home, { ...ship(home, packing, undefined, false), lostSides }, targets).catch((error: unknown) => {
+    if (!(error instanceof NodeRefused)) warnOfLoss(channels, entry, messageOf(error))
+  })
+}
+
+/** Gives a shipped home to one of the targets. A thread that goes on with a `proxy` takes it back if all refuse. */
+export async function transfer(home: Home, state: ChannelState, targets: number[], proxy?: Proxy): Promise<void> {
+  const { channels, platform } = home.core
+  const { entry, all } = home.peers!
+  const announce = (to: number): void => {
+    for (const { thread } of all) channels.sendToPeer(thread, entry.key, MOVED, to, state.epoch, 0)
+  }
   // Frames that came early go on as frames, since they have thread ids in them.
-  entry.held = peers.all.flatMap(({ early }) =>
+  entry.held = all.flatMap(({ early }) =>
     Array.from(
       early?.values() ?? [],
       ({ frame, value }) =>
@@ -170,18 +184,25 @@ async function sendHome(channels: Channels, entry: ChannelEntry): Promise<void> 
     ),
   )
   home.room?.release()
-  channels.vacate(home, entry, core.platform.thread).quit()
-  disown(channels, entry)
+  channels.vacate(home, entry, platform.thread, proxy)
+  if (proxy === undefined) disown(channels, entry)
   try {
-    entry.homeThread = await offer(core, state, targets)
+    entry.homeThread = await offer(home.core, state, targets)
     entry.epoch = state.epoch
     channels.forwardedTo.add(entry.homeThread)
-    for (const { thread } of peers.all) channels.sendToPeer(thread, entry.key, MOVED, entry.homeThread, entry.epoch, 0)
+    announce(entry.homeThread)
   } catch (error) {
-    entry.homeThread = -1
-    if (!(error instanceof NodeRefused)) warnOfLoss(channels, entry, messageOf(error))
+    if (proxy !== undefined && error instanceof NodeRefused) {
+      announce(platform.thread)
+      channels.adopt(state, platform.thread)
+    } else {
+      breakOff(channels, entry, targets[0]!)
+      entry.homeThread = -1
+    }
+    throw error
+  } finally {
+    entry.releaseHeld()
   }
-  entry.releaseHeld()
 }
 
 /** A program can still read the values that it has collected when its system has closed. */
@@ -213,7 +234,10 @@ async function offer(core: ChannelThread, { values, ...state }: ChannelState, ta
       const departures = hasFeature(core, to, 'channelHolders')
         ? rest.departures
         : { strayEnds: rest.departures.strayEnds, departedSides: 0, survivingSides: 0 }
-      await core.calls.ask(to, 'takeChannel', [key, last.map(seal), { ...rest, departures }])
+      const peers = hasFeature(core, to, 'drainedChannels')
+        ? rest.peers
+        : rest.peers.map(([thread, early, { isIdle: _isIdle, ...fields }]) => [thread, early, fields])
+      await core.calls.ask(to, 'takeChannel', [key, last.map(seal), { ...rest, departures, peers }])
       return to
     } catch (error) {
       if (!(error instanceof NodeRefused || (isLoss(error) && core.peers.hasEnded(to)))) throw error

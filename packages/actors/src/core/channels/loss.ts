@@ -13,7 +13,7 @@ import type { Home } from './home.ts'
 import type { Channels } from './channels.ts'
 import { askLocation, lookUp, mayHaveLeft } from './lookup.ts'
 import { FIRST_REMOTE_THREAD } from '../platform.ts'
-import { failWaitersOf, possibleSides, usedSides } from './sides.ts'
+import { BOTH_SIDES, failWaitersOf, possibleSides, usedSides } from './sides.ts'
 import { cancelProducer } from './stream.ts'
 
 /** What a node has forwarded before it left, and has not arrived this long after it, counts as lost. */
@@ -119,6 +119,11 @@ function losePeers(home: Home, thread: number): void {
   const peers = home.peers!
   const lostPeers = peers.all.filter(peer => peer.thread === thread)
   if (lostPeers.length === 0) return
+  if (lostPeers.some(({ isIdle }) => isIdle)) {
+    // As after a leave, waiters fail if no running code holds the other side.
+    peers.doubtedSides = BOTH_SIDES
+    peers.departedNode = home.core.threadIds.node(thread)
+  }
   for (const peer of lostPeers) peers.leave(peer, true)
   if (!home.core.peers.hasEnded(thread) && lostPeers.some(({ received }) => received)) cancelProducer(home.chan)
   const lost = possibleSides(lostPeers) & ~(usedSides(home) | possibleSides(peers.all))

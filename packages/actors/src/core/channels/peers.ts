@@ -45,6 +45,8 @@ export class ChannelPeer {
   sent = false
   received = false
   sends = 0
+  /** True from IDLE until the thread gets another end. Meanwhile, its unused ends give it no role (sides.ts). */
+  isIdle = false
   /** True if the peer goes by reports of room (room.ts). `tries` counts the values that it has sent so. */
   watchesRoom = false
   tries = 0
@@ -246,13 +248,10 @@ export class ChannelPeers {
     const { home } = this
     const { channels } = home.core
     switch (message.op) {
+      case frame.IDLE:
+        return void Object.assign(peer, { isIdle: true, sent: false, received: false })
       case frame.GREET:
-        // The thread that sent a stray end has accounted for it.
-        if (!channels.entries.isStray(home, message.ticket)) endArrived(home)
-        this.changed()
-        home.chan.stream?.publish(peer.thread)
-        if (home.state !== 'open') this.#notifyClosed(peer)
-        return channels.entries.registered(home.chan.key!, message.ticket)
+        return this.#register(peer, message.ticket)
       case frame.SEND:
         return this.#applySend(peer, message, value)
       case frame.RECEIVE:
@@ -298,6 +297,17 @@ export class ChannelPeers {
     }
   }
 
+  #register(peer: ChannelPeer, via: number): void {
+    const { home } = this
+    const { entries } = home.core.channels
+    peer.isIdle = false
+    // The thread that sent a stray end has accounted for it.
+    if (!entries.isStray(home, via)) endArrived(home)
+    this.changed()
+    home.chan.stream?.publish(peer.thread)
+    if (home.state !== 'open') this.#notifyClosed(peer)
+    entries.registered(home.chan.key!, via)
+  }
   /** Pauses the receivers if a stopped one has been served. Its thread answers the REVOKE behind that value. */
   #awaitReturn(peer: ChannelPeer, ticket: number): void {
     const { home } = this
@@ -452,7 +462,7 @@ export class ChannelPeers {
     const to = placement.betterThread(home.core.platform.now(), home.received, home.sent)
     // Skip the move if thread `to` no longer uses the channel: its frames can arrive after it has unregistered.
     if (to === undefined || to === home.core.platform.thread || !this.has(to) || home.core.peers.hasLost(to)) return
-    // Only a leave moves a home to another node: it would be lost with that node, which its creator does not expect.
+    // Only a leave or drain moves a home to another node: it would be lost with that node, which its creator does not expect.
     if (to >= FIRST_REMOTE_THREAD || home.core.channels.hasLeft !== undefined) return placement.stay()
     if (this.entry.epoch >= MAX_MOVES) return placement.stay()
     if (home.granted > 0) {

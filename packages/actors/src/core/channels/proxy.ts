@@ -86,6 +86,11 @@ export class Proxy extends TimerNode {
     return report === undefined ? this.#post(frame.BYE, 0) : this.#post(frame.DEPART, report)
   }
 
+  /** Tells the home that no code on this thread uses the channel. Returns false if it cannot. */
+  reportIdle(): boolean {
+    return hasFeature(this.core, this.entry.homeThread, 'drainedChannels') && this.#post(frame.IDLE, 0)
+  }
+
   /** Stops the proxy because the channel is broken for this thread. */
   quit(): void {
     if (this.slot >= 0) this.core.timers.clear(this)
@@ -246,6 +251,7 @@ export class Proxy extends TimerNode {
     if (!isNewNode) this.#post(frame.SWITCHED, epoch)
     this.routes.push(entry.homeThread)
     this.readiness?.reset()
+    this.slots.gauge = undefined // a drain releases it
     entry.homeThread = to
     entry.epoch = epoch
     if (isNewNode) this.#post(frame.SWITCHED, epoch)

@@ -43,7 +43,7 @@ type PackedPeer = [
   early: [frame: ChannelFrameData, value: PackedValue][],
   fields: Pick<ChannelPeer, 'incarnation'> & Partial<Pick<ChannelPeer, (typeof PEER_FIELDS)[number]>>,
 ]
-const PEER_FIELDS = ['next', 'sent', 'received', 'credit', 'revoking', 'watchesRoom', 'tries'] as const
+const PEER_FIELDS = ['next', 'sent', 'received', 'credit', 'revoking', 'watchesRoom', 'tries', 'isIdle'] as const
 
 /** A channel with more buffered values changes threads only if it must, since serializing them blocks its thread. */
 const MAX_VALUES_TO_MOVE = 4_096
@@ -108,12 +108,18 @@ interface Packing {
  * Commits the move of a channel's buffer and wait queues after `pack`, and returns the state to send to the new thread.
  * Local waiters pass to `proxy`, which represents the channel here from now on. A leaving node has neither. Cannot fail.
  */
-export function ship(home: Home, { values, sent, peers, entry }: Packing, proxy: Proxy | undefined): ChannelState {
+export function ship(
+  home: Home,
+  { values, sent, peers, entry }: Packing,
+  proxy: Proxy | undefined,
+  isWithinNode: boolean,
+): ChannelState {
   const { senders, receivers, state } = home
   const { dropped, strayEnds, departedSides, survivingSides, doubtedSides } = home.peers!
   const here = home.core.platform.thread
+  const roles = { sent: home.sent > 0, received: home.received > 0 }
   if (proxy !== undefined)
-    peers.unshift([here, [], { incarnation: proxy.incarnation, sent: home.sent > 0, received: home.received > 0 }])
+    peers.unshift(packPeer(home.core, Object.assign(new ChannelPeer(here, proxy.incarnation, 0), roles), []))
   return {
     key: entry.key,
     capacity: entry.capacity,
@@ -128,9 +134,9 @@ export function ship(home: Home, { values, sent, peers, entry }: Packing, proxy:
     peers,
     dropped: Array.from(dropped, text => text.split(' ').map(Number) as [number, number]),
     departures: { strayEnds, departedSides, survivingSides, doubtedSides },
-    ...(proxy && { errors: [home.noSender, home.noReceiver].map(error => error && packError(error)) }),
+    ...(isWithinNode && { errors: [home.noSender, home.noReceiver].map(error => error && packError(error)) }),
     isShared: home.chan.isShared === true,
-    ...(proxy && home.room?.gauge && { knownSlots: home.room.known, isInexact: home.room.isInexact }),
+    ...(isWithinNode && home.room?.gauge && { knownSlots: home.room.known, isInexact: home.room.isInexact }),
     ...(home.chan.stream && { stream: home.chan.stream.status }),
   }
 }

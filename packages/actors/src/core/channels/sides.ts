@@ -23,9 +23,10 @@ export function usedSides({ sent, received }: Home | ChannelPeer): number {
   return (sent ? SENDS : 0) | (received ? RECEIVES : 0)
 }
 export function possibleSides(peers: readonly ChannelPeer[]): number {
-  return peers.reduce((sides, peer) => sides | (usedSides(peer) || BOTH_SIDES), 0)
+  return peers.reduce((sides, peer) => sides | (usedSides(peer) || (peer.isIdle ? 0 : BOTH_SIDES)), 0)
 }
-const lostSidesOf = ({ noSender, noReceiver }: Home): number => (noSender ? SENDS : 0) | (noReceiver ? RECEIVES : 0)
+export const lostSidesOf = ({ noSender, noReceiver }: Home): number =>
+  (noSender ? SENDS : 0) | (noReceiver ? RECEIVES : 0)
 
 /** Fails the present and future waiters that only the `lost` sides could serve. */
 export function failWaitersOf(home: Home, lost: number, errorOf: () => Error): void {

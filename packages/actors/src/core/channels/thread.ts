@@ -37,7 +37,7 @@ export interface ChannelThread extends MessagingThread {
   /** Notes a send or a close by which a moving actor may end its goroutines (core/context/goroutine-adoption.ts). */
   readonly spawning: { dismissReaders(cell: Cell, chan: Chan): void }
   readonly calls: MessagingThread['calls'] & {
-    ask(thread: number, operation: HandoverCall, args: unknown): Promise<unknown>
+    ask(thread: number, operation: HandoverCall | 'usedChannels' | 'drainChannels', args: unknown): Promise<unknown>
     /** Sends a retiring thread's successor the current location of each channel that has moved away from here. */
     ask(thread: number, operation: 'formerly', all: readonly ForwardingRecord[]): Promise<unknown>
     /** Moves a channel to `thread` by sending it the channel's buffered values and waiters. */

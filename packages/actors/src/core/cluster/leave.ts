@@ -43,6 +43,8 @@ export interface Drained {
   readonly lost?: number
   /** The work that did not end in time, each as `{ actor, work }`. Absent if there is none. */
   readonly cut?: readonly Cut[]
+  /** Set by `drain`: the channels that other nodes would still lose with this one. Absent if there are none. */
+  readonly channels?: readonly { readonly channel: string; readonly why: string }[]
   /** Set by `leave` if other nodes still need data from this one, and says why. Start it again with the same disk. */
   readonly keepDisk?: string
 }

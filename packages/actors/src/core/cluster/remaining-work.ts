@@ -69,6 +69,7 @@ export class RemainingWork {
     const now = this.#core.platform.now()
     // Data is never given up for a deadline that the program has not set.
     if (until === Infinity && isHandingOver) return true
+    if (stage === 'drain' && now < cutAt && round.wait.some(followsMovedActor)) return true
     return this.#remaining(round, isHandingOver).some(kind => now < ends[WORK_RULES[kind].awaitedBy])
   }
   *#remaining(round: Round, isHandingOver: boolean): Generator<RemainingKind> {
@@ -100,6 +101,11 @@ export class RemainingWork {
       else for (const kind of workOf(cell)) reportCut(cell, kind)
     }
   }
+}
+
+/** True for a supervised goroutine that finishes its job here. Its channels can move only when it has ended. */
+function followsMovedActor({ core, extra, parent }: Cell): boolean {
+  return extra?.run?.supervised !== undefined && (core.directory.at(parent!)?.status ?? 'moved') === 'moved'
 }
 
 /** A key that cannot move gets the time to handle its messages, and the timers that those have set. */

@@ -96,6 +96,8 @@ export const CLOSE_IF_OPEN: number = variantOf(CLOSE)
 export const PROBE: number = variantOf(WANT)
 /** Asks for ROOM. */
 export const WATCH_ROOM: number = variantOf(WANT, 2)
+/** No code on the sender, a thread of a drained node, uses its ends. So its loss cuts no sender or receiver. */
+export const IDLE: number = variantOf(WANT, 3)
 /** The home answers FLUSH with FLUSHED, which shows that it has applied all earlier frames. */
 export const FLUSH: number = variantOf(SWITCHED)
 export const FLUSHED: number = variantOf(SETTLED)
@@ -109,6 +111,7 @@ export function wireTicketOf({ op, ticket }: ChannelFrame): number {
   if (op === PUT_BY_GAUGE) return 1
   if (op === PUT_BY_REPORT) return 2
   if (op === PUT_BACK) return 3
+  if (op === IDLE) return -2
   if (op === CLOSE_IF_OPEN || op === ABANDON) return ~ticket
   return op === PROBE || op === DEPART ? ticket : -1
 }
@@ -116,7 +119,7 @@ function readVariant(frame: ChannelFrame): void {
   const { op, ticket } = frame
   if (op === PUT) frame.op = ticket === 1 ? PUT_BY_GAUGE : ticket === 3 ? PUT_BACK : PUT_BY_REPORT
   else if (op === WITHDRAW) [frame.op, frame.ticket] = [ABANDON, ~ticket]
-  else if (op === WANT) frame.op = ticket === -1 ? WATCH_ROOM : PROBE
+  else if (op === WANT) frame.op = ticket === -1 ? WATCH_ROOM : ticket === -2 ? IDLE : PROBE
   else if (op === BYE) frame.op = DEPART
   else if (op === SWITCHED) frame.op = FLUSH
   else if (op === SETTLED) frame.op = FLUSHED

@@ -139,7 +139,7 @@ const waiters = list(items('thread', 'whole', 'number', 'number', 'any', { oneOf
 const channelPeer: CallSchema = {
   fields: {
     ...{ incarnation: 'whole', next: 'number', sent: 'flag', received: 'flag' },
-    ...{ credit: 'whole', revoking: 'flag', watchesRoom: 'flag', tries: 'number' },
+    ...{ credit: 'whole', revoking: 'flag', watchesRoom: 'flag', tries: 'number', isIdle: optional('flag') },
   },
 }
 const channelState: CallSchema = {

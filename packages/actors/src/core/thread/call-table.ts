@@ -27,7 +27,7 @@ const NAMES = [
   'runPatience', 'queryIndex', 'runOutcomes', 'leaveChannels', 'takeChannel', 'settleChannels', 'findChannel',
   'adoptGoroutine', 'followAsk', 'cancelAsk', 'followGoroutine', 'backlog',
   'supervise', 'markUnfinished', 'askToEnd', 'channelSides',
-  'leftBehind', 'lostTree',
+  'leftBehind', 'lostTree', 'usedChannels', 'drainChannels',
 ] as const
 export type CallName = (typeof NAMES)[number]
 export const callNames: readonly string[] = NAMES

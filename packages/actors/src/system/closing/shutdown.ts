@@ -9,6 +9,7 @@
 // - Supervised goroutines finish their jobs in a leave and after a signal. A plain close and an idle exit stop them at once.
 // - Whatever a stage has cut off is reported once, by the close.
 import { warnOfOptions } from '../../client/option-warnings.ts'
+import { drainChannels } from '../../core/channels/drain.ts'
 import { type Drained, drainNode, drainOrder, handOverAtClose, leaveNode } from '../../core/cluster/leave.ts'
 import { type CutOff, InvalidCall, SystemClosed } from '../../core/errors.ts'
 import { checkTimeout } from '../../core/option-checks.ts'
@@ -81,9 +82,11 @@ export class Shutdown {
     warnOfOptions('drain', options, { deadline: 'number' })
     const { deadline = LEAVE_TIMEOUT_MS } = options
     const { at } = this.#deadlineIn(timeToMove('drain', deadline))
-    return await this.#asLeavingNode('drain', () =>
-      drainNode(this.#core, this.#process, drainOrder(this.#core, at, 'drain')),
-    )
+    return await this.#asLeavingNode('drain', async () => {
+      const drained = await drainNode(this.#core, this.#process, drainOrder(this.#core, at, 'drain'))
+      const channels = await drainChannels(this.#core, this.#process.threads(), at)
+      return channels.length === 0 ? drained : { ...drained, channels }
+    })
   }
 
   async leave(options: CloseOptions = {}): Promise<Drained> {

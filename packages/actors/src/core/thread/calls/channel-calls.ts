@@ -1,4 +1,5 @@
 // The control calls that move and find the homes of channels. Operations on channels have frames of their own.
+import { drainHomes, usedChannels } from '../../channels/drain.ts'
 import { handOver, type HandoverStep, settleOlderPeers, type TakeCall, takeHome } from '../../channels/handover.ts'
 import { keyFromWire, type KeyWire, locationOf } from '../../channels/lookup.ts'
 import { holdingsOf } from '../../channels/sides.ts'
@@ -15,6 +16,8 @@ export const channelCalls = {
     for (const entry of all) core.channels.entries.takeOverForwarding(entry)
   }),
   leaveChannels: byNode((core, call: [HandoverStep, until: number]) => handOver(core.channels, ...call)),
+  usedChannels: byNode((core, [ms]: [number]) => usedChannels(core.channels, ms)),
+  drainChannels: byNode((core, call: [ms: number, used: number[] | undefined]) => drainHomes(core.channels, ...call)),
   takeChannel: byAll(channelSchemas, (core, call: TakeCall, from) => takeHome(core.channels, call, from), 2),
   settleChannels: byAll([], (core, _: [], from) => settleOlderPeers(core.channels, from)),
   findChannel: byAll(['thread', 'whole'], (core, key: KeyWire) => locationOf(core.channels, keyFromWire(key))),
