@@ -5,12 +5,14 @@
 // - After an unanswered attempt, the next one carries `troupe-again`, the ms since the first attempt. If the call may
 //   have run and no record of it remains, it does not run again, and the caller gets `ran: 'unknown'`.
 // - Only calls that have not run, or got no response, are retried. Other errors go to the caller.
+// - Only the first attempt may use a WebSocket, so a retry has the page's current cookies.
 // - While the server seems down, a probe precedes each attempt. So a call made during an outage runs once afterwards.
 import type { CallOptions, Problem } from './door-types.ts'
 import { eventsOf } from './event-stream.ts'
-import { type CallError, failure, failureOf } from './failure.ts'
+import { type CallError, cutOff, failure, failureOf } from './failure.ts'
 import type { Ran } from './refusal.ts'
 import type { Requests } from './requests.ts'
+import { NOT_RUN } from './socket-calls.ts'
 import { fromJson, toJson } from './value.ts'
 import { backoffMs } from './backoff.ts'
 
@@ -62,7 +64,8 @@ export async function call(
   const controller = new AbortController()
   const deadlineTimer = setTimeout(() => controller.abort(), remainingMs() + DEADLINE_GRACE_MS)
   const ended = signal ? AbortSignal.any([controller.signal, signal]) : controller.signal
-  const headers = { 'content-type': type, 'idempotency-key': encodeURIComponent(idempotencyKey || newId()) }
+  const key = encodeURIComponent(idempotencyKey || newId())
+  const headers = (): Record<string, string> => ({ 'idempotency-key': key, prefer: `wait=${remainingMs() / 1_000}` })
   const target = query ? path + (path.includes('?') ? '&' : '?') + query : path
   let ran: Ran = 'no'
   const date = Date.now() // `performance.now()` may stop while the machine sleeps
@@ -74,9 +77,16 @@ export async function call(
       const before: Ran = ran
       const retryHeaders = before === 'no' ? {} : { 'troupe-again': `${age()}` }
       try {
+        if (tries === 0 && typeof body === 'string' && requests.socketCalls?.()) {
+          ran = 'unknown'
+          const reply = await requests.callBySocket(target, body, headers(), ended)
+          if (reply !== NOT_RUN) return reply
+          ran = 'no'
+          ended.throwIfAborted()
+        }
         if (requests.isDown) await requests.probe(ended)
         ran = 'unknown'
-        const all = { ...headers, ...retryHeaders, prefer: `wait=${remainingMs() / 1_000}` }
+        const all = { 'content-type': type, ...headers(), ...retryHeaders }
         const response = await requests.send(target, { method: 'POST', body, headers: all, signal: ended, ...STREAMED })
         return await replyOf(response, ended, controller)
       } catch (thrown) {
@@ -145,4 +155,3 @@ async function* valuesOf(response: Response, signal: AbortSignal, request: Abort
     request.abort()
   }
 }
-const cutOff = (): CallError => failure('unreachable', 'the reply was cut off')

@@ -10,7 +10,7 @@ import { type CallBody, encodeArguments, call, queryOf, encodeKey } from './call
 import type { AnyDoor, CallOptions, Client, FollowOptions, Stop } from './door-types.ts'
 import { failure } from './failure.ts'
 import { Feeds } from './feeds.ts'
-import { warnOfOptions } from './option-warnings.ts'
+import { warnOfOptions, warnOnce } from './option-warnings.ts'
 import { type ClientOptions, type LocalGateway, Requests } from './requests.ts'
 
 /** The default type argument of `client`. It makes the compiler ask for the type of a gateway. */
@@ -34,12 +34,14 @@ export function client(to: string | URL | object, options: ClientOptions = {}): 
   warnOfOptions('client', options, {
     headers: 'function',
     fetch: 'function',
+    calls: 'string',
     state: 'function',
     changed: 'function',
     problem: 'function',
   })
   const requests = new Requests(to as string | URL | LocalGateway, options)
-  const { problem = console.error } = options
+  const { problem = console.error, calls = 'http' } = options
+  if (!['http', 'websocket'].includes(calls)) warnOnce("client: calls must be 'http' or 'websocket'")
   const deps = { requests, feeds: new Feeds(requests, options), problem, tells: new Map<string, Promise<number>>() }
   return lazyRecord(door => remote(deps, `/${door}`, {}))
 }

@@ -16,3 +16,5 @@ export function failureOf({ status, code, detail, ran, refused, data, issues, re
 
 export const failure = (code: string, detail: string, ran: Ran = 'unknown', status = 0): CallError =>
   failureOf({ status, code, detail, ran })
+
+export const cutOff = (): CallError => failure('unreachable', 'the reply was cut off')

@@ -1,7 +1,7 @@
 // All feeds of a client. They share one connection: a WebSocket if the gateway accepts one, else an event stream.
 //
 // Invariants:
-// - There is at most one connection, and messages from a replaced one are ignored.
+// - There is at most one connection, and feeds ignore a replaced one. A replaced WebSocket first finishes its calls.
 // - An event stream has a fixed set of feeds. To change the set, a new stream replaces it, and each feed resumes after
 //   its last received event.
 // - While a WebSocket is slow to open, an event stream carries the feeds. Only one of the two delivers at a time.
@@ -15,6 +15,7 @@ import { eventsOf, IDLE_TIMEOUT_MS } from './event-stream.ts'
 import { type CallError, failureOf } from './failure.ts'
 import { type Feed, scheduleRetry } from './feed.ts'
 import { ALL_FEEDS, type ClientOptions, type Requests } from './requests.ts'
+import { SocketCalls } from './socket-calls.ts'
 import { fromJson } from './value.ts'
 
 /**
@@ -34,6 +35,7 @@ interface Connection {
   readonly ending: AbortController
   /** Sends a message; only set for a WebSocket. Does nothing until the socket opens, when all feeds are requested. */
   send?: ((message: object) => void) | undefined
+  calls?: SocketCalls
   /** Ends the event stream; only set while one carries the feeds. */
   stream?: AbortController | undefined
   /** When the feeds of a closing gateway are requested again. They share the time, so that they share a request. */
@@ -71,11 +73,15 @@ export class Feeds {
   constructor(requests: Requests, options: ClientOptions) {
     this.#requests = requests
     this.#options = options
-    requests.onCallerChange = () => {
-      this.#close()
-      for (const feed of this.#all(isOpen)) feed.from = 0
-      this.#schedule()
-    }
+    requests.onCallerChange = () => this.#reconnect()
+    if (options.calls !== 'websocket') return
+    // A feed that is new or dismissed may mean a login or a logout, so calls use HTTP until the probe has shown the caller.
+    requests.socketCalls = () => (this.#areAllOpen() ? this.#connection?.calls : undefined)
+  }
+  #reconnect(): void {
+    this.#close()
+    for (const feed of this.#all(isOpen)) feed.from = 0
+    this.#schedule()
   }
 
   follow(path: string, callbacks: Pick<Feed, 'onData' | 'missed' | 'problem' | 'state'>, signal?: AbortSignal): Stop {
@@ -108,6 +114,9 @@ export class Feeds {
   }
   #all(which: (feed: Feed) => boolean): Feed[] {
     return [...this.#feeds.values()].filter(which)
+  }
+  #areAllOpen(): boolean {
+    return this.#all(isOpen).length === this.#feeds.size
   }
 
   #close(): void {
@@ -193,22 +202,34 @@ export class Feeds {
       const socket = new WebSocket(this.#requests.socketUrl, 'troupe')
       let settle: () => void = reject
       const slowTimer = setTimeout(onSlow, SLOW_HANDSHAKE_MS)
-      const close = (): void => {
+      const { signal: replaced } = connection.ending
+      const send = (text: string): boolean => {
+        const canSend = socket.readyState === socket.OPEN
+        if (canSend) socket.send(text)
+        return canSend
+      }
+      const calls = new SocketCalls(send, () => {
+        this.#requests.isDown = true // the gateway may be closing
+        if (!replaced.aborted) this.#reconnect()
+      })
+      const close = (event?: object): void => {
         clearTimeout(slowTimer)
         clearTimeout(timer)
         socket.onopen = socket.onclose = socket.onerror = socket.onmessage = null
         socket.close()
         settle()
+        calls.end((event as { reason?: string } | undefined)?.reason)
       }
       let timer = setTimeout(close, HANDSHAKE_TIMEOUT_MS)
-      connection.ending.signal.addEventListener('abort', close)
+      replaced.addEventListener('abort', () => calls.drain(close))
       socket.onclose = socket.onerror = close
       socket.onopen = () => {
         clearTimeout(slowTimer)
         connection.stream?.abort()
         connection.stream = undefined
         this.#stale = false
-        connection.send = message => socket.readyState === socket.OPEN && socket.send(JSON.stringify(message))
+        connection.send = message => replaced.aborted || send(JSON.stringify(message))
+        connection.calls = calls
         this.#subscribe(connection, this.#all(isOpen))
       }
       socket.onmessage = ({ data }) => {
@@ -216,7 +237,9 @@ export class Feeds {
         this.#socketFailures = 0
         clearTimeout(timer)
         timer = setTimeout(close, IDLE_TIMEOUT_MS)
-        this.#receive(String(data))
+        const message = fromJson(String(data)) as FeedMessageWire
+        calls.receive(message)
+        if (!replaced.aborted) this.#receive(String(data), message)
       }
     })
   }
@@ -229,8 +252,7 @@ export class Feeds {
     this.#requests.headers().then(ask, (error: CallError) => this.#interrupt(feeds, error))
   }
 
-  #receive(text: string): void {
-    const message = fromJson(text) as FeedMessageWire
+  #receive(text: string, message = fromJson(text) as FeedMessageWire): void {
     const { of, id, event, data, offer } = message
     if (offer !== undefined) this.#requests.offered(offer)
     const feeds = this.#all(feed => of === undefined || feed.of === of)
@@ -244,7 +266,7 @@ export class Feeds {
     if (event === 'problem') return this.#interrupt(feeds, failureOf(data as Problem))
     if (feed.liveSince === undefined) feed.state?.('open')
     feed.liveSince ??= performance.now()
-    if (this.#state !== 'refused' && this.#all(isOpen).length === this.#feeds.size) this.#reportState('open')
+    if (this.#state !== 'refused' && this.#areAllOpen()) this.#reportState('open')
     feed.last = id ?? feed.last
     const { logins = this.#requests.logins } = feed
     feed.logins = this.#requests.logins

@@ -9,6 +9,7 @@
 // - Responses may arrive out of order, so a new token replaces only the token that its own request sent.
 import type { FeedState, Problem } from './door-types.ts'
 import { type CallError, failure, failureOf } from './failure.ts'
+import { NOT_RUN, type SocketCalls } from './socket-calls.ts'
 import { fromJson } from './value.ts'
 
 /** Options of a client. */
@@ -21,6 +22,12 @@ export interface ClientOptions {
    * @default `fetch`
    */
   fetch?: (url: string, init: RequestInit) => Promise<Response>
+  /**
+   * With `'websocket'`, `ask` and `tell` use the WebSocket of the client's feeds while one is open, which is faster. They
+   * then have the cookies with which it was opened.
+   * @default 'http'
+   */
+  calls?: 'http' | 'websocket'
   /**
    * Called when the state of the feeds changes: `'waiting'` while one is interrupted, `'open'` when all are running,
    * and `'refused'` when one will not be tried again.
@@ -60,6 +67,9 @@ const MAX_SESSIONS = 1_000
 /** The maximum length of the session tokens kept for one actor, because servers limit the size of headers. */
 const MAX_SESSION_LENGTH = 4_096
 
+/** True if a message on a WebSocket can carry these headers of the application. */
+const fitsSocket = (headers: object): boolean => Object.keys(headers).every(name => name === 'authorization')
+
 /** The HTTP layer of a client: adds headers, tracks session tokens, and turns failures into CallErrors. */
 export class Requests {
   readonly url: string
@@ -82,6 +92,8 @@ export class Requests {
   onCallerChange = (): void => {}
   /** Called when the caller's identity has changed and was not refused. The React hooks then retry refused feeds. */
   onLogin?: () => void
+  /** Returns the calls of the open WebSocket, if the next call may use it. */
+  socketCalls?: () => SocketCalls | undefined
   /** How often the caller has changed. */
   logins = 0
 
@@ -112,9 +124,8 @@ export class Requests {
    */
   async send(path: string, init: PlainRequestInit): Promise<Response> {
     const customHeaders = await this.headers()
-    const actor = path.slice(0, path.lastIndexOf('/'))
-    const sentToken = this.#sessions.get(actor) ?? ''
-    const all = { ...init.headers, ...(sentToken && { [SESSION_HEADER]: sentToken }), ...customHeaders }
+    const [session, onSession] = this.#sessionOf(path)
+    const all = { ...init.headers, ...session, ...customHeaders }
     const response = await this.#fetch(this.url + path, { ...init, headers: all }).catch(() => {
       init.signal?.throwIfAborted()
       this.isDown = true
@@ -139,15 +150,9 @@ export class Requests {
     }
     this.isDown = status === 503
     this.offered(offer)
-    const isPlain = Object.keys(customHeaders).every(name => name === 'authorization')
-    this.sockets = isPlain && this.#usesGlobalFetch && headers.get('troupe-feeds') === 'websocket'
+    this.sockets = fitsSocket(customHeaders) && this.#usesGlobalFetch && headers.get('troupe-feeds') === 'websocket'
     const token = headers.get(SESSION_HEADER)
-    if (token !== null) {
-      const all = [token, this.#sessions.get(actor)?.replace(sentToken, '')]
-      this.#sessions.delete(actor) // reinsert, so that the least recently used actor is evicted first
-      this.#sessions.set(actor, all.join().slice(0, MAX_SESSION_LENGTH)) // the gateway ignores a truncated token
-      if (this.#sessions.size > MAX_SESSIONS) this.#sessions.delete(this.#sessions.keys().next().value!)
-    }
+    if (token !== null) onSession(token)
     if (response.ok) return response
     const text = await response.text()
     // any other body is a Response with which the application's `identify` has refused the caller
@@ -160,6 +165,30 @@ export class Requests {
           'no',
           status,
         )
+  }
+
+  /** Makes a call on the open WebSocket, and resolves with its reply or NOT_RUN. Rejects like `send`. */
+  async callBySocket(path: string, args: string, callHeaders: object, signal: AbortSignal): Promise<unknown> {
+    const customHeaders = await this.headers()
+    const calls = this.socketCalls?.()
+    if (!calls || !fitsSocket(customHeaders)) return NOT_RUN
+    const [session, onSession] = this.#sessionOf(path)
+    const headers = { ...callHeaders, ...session, ...customHeaders }
+    const caller = this.#caller === 'refused' ? undefined : this.#caller
+    return calls.call({ path, headers, caller }, args, signal, onSession)
+  }
+
+  /** Returns the session header of a request, and the function that records the token of its response. */
+  #sessionOf(path: string): [header: Record<string, string>, onSession: (token: string) => void] {
+    const actor = path.slice(0, path.lastIndexOf('/'))
+    const sentToken = this.#sessions.get(actor) ?? ''
+    const onSession = (token: string): void => {
+      const all = [token, this.#sessions.get(actor)?.replace(sentToken, '')]
+      this.#sessions.delete(actor) // reinsert, so that the least recently used actor is evicted first
+      this.#sessions.set(actor, all.join().slice(0, MAX_SESSION_LENGTH)) // the gateway ignores a truncated token
+      if (this.#sessions.size > MAX_SESSIONS) this.#sessions.delete(this.#sessions.keys().next().value!)
+    }
+    return [sentToken ? { [SESSION_HEADER]: sentToken } : {}, onSession]
   }
 
   /**

@@ -21,6 +21,8 @@ export interface Incoming {
   readonly isMessage?: boolean
   /** A hash of the caller's identity, by which a client notices a login. Set once `identify` has returned. */
   callerTag?: string
+  /** If it is set, a caller with another hash is refused. */
+  expectedCallerTag?: string | undefined
   /** The body in chunks. Throws if other code has read it. */
   readonly body: AsyncIterable<Uint8Array> | undefined
   /** Reads the whole body. Rejects with Denied if it exceeds `maxBytes`, is cut off, or stalls. */
@@ -103,16 +105,32 @@ export class NodeIncoming implements Incoming {
     const hasBody = this.method !== 'GET' && this.method !== 'HEAD'
     return this.#buildRequest(hasBody ? { body: Readable.toWeb(this.#request) as ReadableStream, ...STREAMED } : {})
   }
-  #buildRequest(more: RequestInit): Request {
+  head(): RequestHead {
     const scheme = 'encrypted' in this.#request.socket ? 'https' : 'http'
     const host = this.header('host') ?? DEFAULT_HOST
     if (NOT_IN_HOST.test(host)) throw new Denied(400, 'bad-request', 'the Host header is not valid')
-    const headers = Object.entries(this.#request.headers).flatMap(([name, value = []]) =>
-      name.startsWith(':') ? [] : [value].flat().map((item): [string, string] => [name, item]),
-    )
-    const init = { method: this.method, headers, signal: this.signal(), ...more }
-    return requestOf(`${scheme}://${host}${this.target}`, init)
+    const headers: RequestHead['headers'] = []
+    for (const [name, value = []] of Object.entries(this.#request.headers)) {
+      if (name.startsWith(':')) continue
+      for (const item of Array.isArray(value) ? value : [value]) headers.push([name, item])
+    }
+    return { origin: `${scheme}://${host}`, headers }
   }
+  #buildRequest(more: RequestInit): Request {
+    const { origin, headers } = this.head()
+    return requestOf(origin + this.target, { method: this.method, headers, signal: this.signal(), ...more })
+  }
+}
+
+/** The parts of a request that the requests within it inherit. */
+interface RequestHead {
+  readonly origin: string
+  readonly headers: [name: string, value: string][]
+}
+function headOf(incoming: Incoming): RequestHead {
+  if (incoming instanceof NodeIncoming) return incoming.head() // saves building a Request
+  const { url, headers } = incoming.request()
+  return { origin: new URL(url).origin, headers: [...headers] }
 }
 
 /** Creates a Request. Throws Denied if the URL, the method or a header is invalid. */
@@ -199,24 +217,27 @@ export class InnerIncoming implements Incoming {
   readonly isMessage = true
   readonly #outer: Incoming
   readonly #headers: Readonly<Record<string, string>>
-  readonly #signal: AbortSignal
+  readonly #cancelled: { readonly signal: AbortSignal }
+  readonly #bytes: Buffer | undefined
   readonly method: string
   readonly target: string
-  readonly body: AsyncIterable<Uint8Array> | undefined
 
   constructor(
     outer: Incoming,
     target: string,
     headers: Readonly<Record<string, string>>,
-    signal: AbortSignal,
+    cancelled: { readonly signal: AbortSignal },
     body?: string,
   ) {
     this.#outer = outer
     this.#headers = headers
-    this.#signal = signal
+    this.#cancelled = cancelled
     this.method = body === undefined ? 'GET' : 'POST'
     this.target = target
-    this.body = body === undefined ? undefined : once(Buffer.from(body))
+    this.#bytes = body === undefined ? undefined : Buffer.from(body)
+  }
+  get body(): AsyncIterable<Uint8Array> | undefined {
+    return this.#bytes && once(this.#bytes)
   }
   get address(): string | undefined {
     return this.#outer.address
@@ -224,22 +245,24 @@ export class InnerIncoming implements Incoming {
   get isLocal(): boolean | undefined {
     return this.#outer.isLocal
   }
-  read(maxBytes: number): Promise<Buffer> {
-    return readBody(this.body, maxBytes)
+  async read(maxBytes: number): Promise<Buffer> {
+    const bytes = this.#bytes ?? Buffer.alloc(0)
+    if (bytes.length > maxBytes) throw tooLarge(maxBytes)
+    return bytes
   }
   header(name: string): string | undefined {
     return this.#headers[name] ?? this.#outer.header(name)
   }
   get hasHungUp(): boolean {
-    return this.#signal.aborted
+    return this.signal().aborted
   }
   signal(): AbortSignal {
-    return this.#signal
+    return this.#cancelled.signal
   }
   request(): Request {
-    const { url, headers } = this.#outer.request()
-    const all = { ...Object.fromEntries(headers), ...this.#headers }
-    return requestOf(`${new URL(url).origin}${this.target}`, { method: this.method, headers: all })
+    const { origin, headers } = headOf(this.#outer)
+    const all = [...headers.filter(([name]) => !Object.hasOwn(this.#headers, name)), ...Object.entries(this.#headers)]
+    return requestOf(origin + this.target, { method: this.method, headers: all })
   }
 }
 async function* once(bytes: Uint8Array): AsyncGenerator<Uint8Array> {

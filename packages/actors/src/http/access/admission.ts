@@ -127,6 +127,8 @@ export class Admission {
     if (who instanceof Response) throw new IdentifyRefusal(who)
     const caller = new IdentifiedCaller(who ?? undefined, askedAt)
     incoming.callerTag = hash('sha256', caller.json ?? '', 'base64url').slice(0, 12)
+    if ((incoming.expectedCallerTag ?? incoming.callerTag) !== incoming.callerTag)
+      throw new Denied(401, 'unauthorized', 'the caller has changed')
     return caller
   }
 

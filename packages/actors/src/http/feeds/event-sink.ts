@@ -12,9 +12,12 @@
  */
 export interface FeedMessage {
   readonly id?: string
-  readonly event?: 'missed' | 'again' | 'problem' | 'end' | 'reply'
+  readonly event?: 'missed' | 'again' | 'problem' | 'end' | 'reply' | 'stream' | 'cut'
   /** The payload, as JSON text. */
-  readonly data?: string
+  readonly data?: string | undefined
+  /** In the answer to a call: the headers `troupe-offer` and `troupe-session`. */
+  readonly offer?: string | undefined
+  readonly session?: string | undefined
 }
 
 /** The heartbeat of an event stream, an empty comment. Proxies and clients close a connection that is idle for long. */
@@ -38,12 +41,15 @@ export class EventSink implements AsyncIterable<string> {
   readonly #onDrain: (() => void)[] = []
   /** Called to close the connection of a client that is cut off. The code that writes to the connection sets it. */
   onCut: (() => void) | undefined
+  /** Writes a message past the empty queue, and returns false if the connection has a backlog. WebSockets set it. */
+  tryWrite: ((text: string) => boolean) | undefined
   /** The id that the client gives all its connections. Two of them overlap when one replaces the other. */
   line: string | undefined
   /** The text of a heartbeat on this connection. */
   readonly #heartbeatText: string
   #queue: string[] = []
   #chars = 0
+  /** Set while the reader waits for a message, and so has written all earlier ones. */
   #wake: (() => void) | undefined
   #hasEnded = false
   #isQuiet = true
@@ -63,6 +69,10 @@ export class EventSink implements AsyncIterable<string> {
   get hasEnded(): boolean {
     return this.#hasEnded
   }
+  /** True from the call of `end` on, also while running calls keep the sink open. */
+  get isEnding(): boolean {
+    return this.#isEnding
+  }
   get #isBehind(): boolean {
     return this.#queue.length > BEHIND_MESSAGES || this.#chars > BEHIND_CHARS
   }
@@ -76,6 +86,7 @@ export class EventSink implements AsyncIterable<string> {
   push(text: string): void {
     if (this.#hasEnded) return
     this.#isQuiet = false
+    if (this.#wake !== undefined && this.#queue.length === 0 && this.tryWrite?.(text) === true) return
     this.#queue.push(text)
     this.#chars += text.length
     if (this.#isBehind) this.#watchReader()
@@ -138,6 +149,7 @@ export class EventSink implements AsyncIterable<string> {
         return undefined
       }
       await new Promise<void>(wake => (this.#wake = wake))
+      this.#wake = undefined
     }
     let [count, chars] = [0, 0]
     while (count < this.#queue.length && chars < CHUNK_CHARS) chars += this.#queue[count++]!.length
@@ -164,7 +176,8 @@ export class EventSink implements AsyncIterable<string> {
 }
 
 /** Returns true if this message is the last one of its subscription or call. */
-export const isLast = ({ event }: FeedMessage): boolean => event !== undefined && event !== 'missed'
+export const isLast = ({ event }: FeedMessage): boolean =>
+  event !== undefined && event !== 'missed' && event !== 'stream'
 
 /** Formats a message as a server-sent event. */
 export function eventText({ id, event, data }: FeedMessage): string {
@@ -172,12 +185,11 @@ export function eventText({ id, event, data }: FeedMessage): string {
   return `${fields.filter(Boolean).join('\n')}\n\n`
 }
 /** Formats a message as JSON with the number of its feed, for a connection that carries several feeds. */
-export function numberedText(of: number, { id, event, data }: FeedMessage): string {
-  const fields = [
-    `"of":${of}`,
-    event && `"event":"${event}"`,
-    id && `"id":"${id}"`,
-    data !== undefined && `"data":${data}`,
-  ]
-  return `{${fields.filter(Boolean).join(',')}}`
+export function numberedText(of: number, { id, event, data, offer, session }: FeedMessage): string {
+  let text = `{"of":${of}`
+  if (event) text += `,"event":"${event}"`
+  if (id) text += `,"id":"${id}"`
+  if (offer) text += `,"offer":"${offer}"`
+  if (session !== undefined) text += `,"session":${JSON.stringify(session)}`
+  return data === undefined ? `${text}}` : `${text},"data":${data}}`
 }

@@ -84,7 +84,7 @@ export class FeedRoutes {
         sink.push(`data: ${numberedText(subscription.of, message)}\n\n`)
         if (isLast(message) && --open === 0) sink.end()
       }
-      void this.subscribe(incoming, subscription, sink, closed.signal, send, () => caller)
+      void this.subscribe(incoming, subscription, sink, closed, send, () => caller)
     }
     return { status: 200, headers: { ...STREAM_HEADERS, ...startLocalHeartbeat(incoming, sink) }, body: sink }
   }
@@ -97,7 +97,7 @@ export class FeedRoutes {
     outer: Incoming,
     { path, headers }: RequestMessageWire,
     sink: EventSink,
-    closed: AbortSignal,
+    closed: { readonly signal: AbortSignal },
     send: (message: FeedMessage) => void,
     identify: (inner: Incoming) => IdentifiedCaller | Promise<IdentifiedCaller>,
   ): Promise<(() => void) | undefined> {

@@ -11,9 +11,13 @@ export interface RequestMessageWire {
   readonly path: string
   readonly headers?: Readonly<Record<string, string>>
   /** The arguments of a call. Absent for a feed. */
-  readonly args?: readonly unknown[]
+  readonly args?: readonly unknown[] | undefined
   /** On a WebSocket: what an event stream has as the header `troupe-line`. */
-  readonly line?: string
+  readonly line?: string | undefined
+  /** For a call: how many values of a streamed reply the gateway may send, until the client adds more credit. */
+  readonly credit?: number | undefined
+  /** For a call: the `troupe-caller` that the client has last seen. The call does not run as any other caller. */
+  readonly caller?: string | undefined
 }
 
 const HEADERS = new Set([
@@ -25,16 +29,19 @@ const HEADERS = new Set([
   'tracestate',
   'baggage',
   'troupe-again',
+  'troupe-session',
 ])
 const MAX_FEEDS_PER_STREAM = 1_000
 
-/** Parses one message of a WebSocket. One without a path cancels the feed or call of its number. Throws Denied. */
+/** Parses one message of a WebSocket. One without a path adds credit to its request, or else cancels it. Throws Denied. */
 export function parseRequestMessage(
   message: unknown,
-): RequestMessageWire | { readonly of: number; readonly path?: undefined } {
-  const { of, path, headers = {}, args, line } = Object(message) as Partial<Record<keyof RequestMessageWire, unknown>>
+): RequestMessageWire | { readonly of: number; readonly path?: undefined; readonly credit: number | undefined } {
+  const fields = Object(message) as Partial<Record<keyof RequestMessageWire, unknown>>
+  const { of, path, headers = {}, args, line, credit, caller } = fields
   if (!Number.isSafeInteger(of)) throw badRequest('a message needs a number, `of`')
-  if (path === undefined) return { of: of as number }
+  if (credit !== undefined && !isCount(credit)) throw badRequest('credit must be a positive integer')
+  if (path === undefined) return { of: of as number, credit }
   if (typeof path !== 'string' || !path.startsWith('/')) throw badRequest('path must begin with a slash')
   if (typeof headers !== 'object' || headers === null) throw badRequest('headers must be an object of strings')
   for (const [name, value] of Object.entries(headers)) {
@@ -45,7 +52,7 @@ export function parseRequestMessage(
       throw badRequest(`the header '${name}' has a character that HTTP does not allow`)
   }
   if (args !== undefined && !Array.isArray(args)) throw badRequest('args must be a list')
-  const optional = { ...(args !== undefined && { args }), ...(typeof line === 'string' && { line }) }
+  const optional = { args, credit, line: stringOrNone(line), caller: stringOrNone(caller) }
   return { of: of as number, path, headers: headers as Record<string, string>, ...optional }
 }
 /** Parses the list of feeds that a client requests on one event stream. Throws Denied. */
@@ -59,4 +66,6 @@ export function parseSubscriptions(list: unknown): readonly RequestMessageWire[]
     return request
   })
 }
+const isCount = (value: unknown): value is number => Number.isSafeInteger(value) && (value as number) > 0
+const stringOrNone = (value: unknown): string | undefined => (typeof value === 'string' ? value : undefined)
 const badRequest = (detail: string): Denied => new Denied(400, 'bad-request', detail)

@@ -5,17 +5,18 @@
 // - A message is answered as an HTTP request would be, with the same limits.
 // - A connection is closed if its client violates the protocol, or does not answer a ping.
 // - The queue for a client that does not read has the same bound as that of an event stream.
+// - A call does not run once its reply cannot be sent. So after an orderly close, no unanswered call has run.
 // - A connection has the cookies of its upgrade. Once they stand for another caller, or none, the client must reconnect.
 import type { RawData, WebSocket } from 'ws'
-import { fromJson, toJson } from '../../client/value.ts'
+import { ALL_ANSWERED } from '../../client/socket-calls.ts'
 import type { IdentifiedCaller } from '../access/admission.ts'
 import type { FeedDeps, FeedRoutes } from './feed-routes.ts'
 import { type Incoming, InnerIncoming } from '../incoming.ts'
-import { isLast, type FeedMessage, numberedText, EventSink } from './event-sink.ts'
-import type { HttpAnswer } from '../answer.ts'
-import { Denied } from '../problem.ts'
+import { numberedText, EventSink } from './event-sink.ts'
+import { Denied, problemAnswer, SESSION_HEADER } from '../problem.ts'
 import { ReplyStream } from '../calls/streamed-reply.ts'
 import { type RequestMessageWire, parseRequestMessage } from './request-messages.ts'
+import { SocketRequest } from './socket-request.ts'
 
 /** The WebSocket close code for a server that is going away. */
 const CLOSE_GOING_AWAY = 1001
@@ -39,7 +40,7 @@ export class Sockets {
   /** Serves one WebSocket. `incoming` is the upgrade request, whose host and origin have been checked. */
   serve(socket: WebSocket, incoming: Incoming): void {
     const sink = new EventSink('{}')
-    const open = new Map<number, () => void>()
+    const open = new Map<number, SocketRequest>()
     let isAlive = true
     const pings = setInterval(() => {
       if (!isAlive) socket.terminate()
@@ -47,66 +48,55 @@ export class Sockets {
       socket.ping()
     }, PING_INTERVAL_MS).unref()
     sink.onCut = () => socket.terminate()
+    sink.tryWrite = text => {
+      const isFree = socket.readyState === socket.OPEN && socket.bufferedAmount === 0
+      if (isFree) socket.send(text)
+      return isFree
+    }
     this.#deps.feeds.addSink(sink)
     socket.on('pong', () => (isAlive = true))
     socket.on('error', () => socket.terminate())
     socket.on('close', () => {
       clearInterval(pings)
       sink.cut()
-      for (const end of open.values()) end()
+      for (const request of open.values()) request.cancel()
     })
     socket.on('message', data => {
       isAlive = true
       try {
-        this.#receive(incoming, sink, open, fromJson(textOf(data), 100))
+        this.#receive(incoming, sink, open, JSON.parse(textOf(data)))
       } catch (error) {
         socket.close(CLOSE_POLICY_VIOLATION, closeReason(error))
       }
     })
-    sink.push(`{"offer":"${this.#deps.offer()}"}`)
+    sink.push(`{"offer":"${this.#deps.offer()}","maxBytes":${this.#deps.limiter.limits.body}}`)
     void pump(sink, socket)
   }
 
-  #receive(outer: Incoming, sink: EventSink, open: Map<number, () => void>, message: unknown): void {
-    const request = parseRequestMessage(message)
-    const { of } = request
+  #receive(outer: Incoming, sink: EventSink, open: Map<number, SocketRequest>, json: unknown): void {
+    if (sink.hasEnded) return
+    const message = parseRequestMessage(json)
+    const { of, credit } = message
     const before = open.get(of)
-    if (request.path === undefined) {
-      open.delete(of)
-      return before?.()
-    }
+    if (message.path === undefined) return credit === undefined ? before?.cancel() : before?.addCredit(credit)
     if (before !== undefined) throw new TypeError(`the number ${of} is taken`)
     if (open.size >= MAX_OPEN) {
       const detail = `${MAX_OPEN} feeds and calls on one WebSocket are the limit`
       const data = this.#deps.problemJson(new Denied(429, 'too-many-requests', detail, { retryAfter: 1 }))
       return sink.push(numberedText(of, { event: 'problem', data }))
     }
-    sink.line ??= request.line
-    const cancelled = new AbortController()
-    open.set(of, () => cancelled.abort())
-    const send = (feedMessage: FeedMessage): void => {
-      if (cancelled.signal.aborted) return
-      if (isLast(feedMessage)) open.delete(of)
-      sink.push(numberedText(of, feedMessage))
-    }
-    void (request.args === undefined
-      ? this.#follow(outer, request, sink, cancelled.signal, send)
-      : this.#call(outer, request, sink, cancelled.signal, send).finally(sink.holdOpen()))
+    sink.line ??= message.line
+    const request = new SocketRequest(sink, open, of, credit)
+    if (message.args === undefined) void this.#follow(outer, message, request)
+    else if (sink.isEnding && credit !== undefined) request.send({ event: 'again' })
+    else void this.#call(outer, message, JSON.stringify(message.args), request)
   }
 
-  async #follow(
-    outer: Incoming,
-    request: RequestMessageWire,
-    sink: EventSink,
-    cancelled: AbortSignal,
-    send: (feedMessage: FeedMessage) => void,
-  ): Promise<void> {
+  async #follow(outer: Incoming, message: RequestMessageWire, request: SocketRequest): Promise<void> {
     const identify = (inner: Incoming): Promise<IdentifiedCaller> =>
-      this.#routes.identify(inner).finally(() => this.#checkCookies(inner, sink))
-    const stop = await this.#routes.subscribe(outer, request, sink, cancelled, send, identify)
-    if (stop === undefined) return
-    if (cancelled.aborted) stop()
-    else cancelled.addEventListener('abort', stop)
+      this.#routes.identify(inner).finally(() => this.#checkCookies(inner, request.sink))
+    const stop = await this.#routes.subscribe(outer, message, request.sink, request, request.send, identify)
+    if (stop !== undefined) request.onCancel(stop)
   }
   /** Ends a connection whose cookies no longer identify the same caller. The page may have renewed them meanwhile. */
   #checkCookies(inner: Incoming, sink: EventSink): void {
@@ -119,39 +109,26 @@ export class Sockets {
     sink.end()
   }
 
-  async #call(
-    outer: Incoming,
-    { path, headers, args }: RequestMessageWire,
-    sink: EventSink,
-    cancelled: AbortSignal,
-    send: (feedMessage: FeedMessage) => void,
-  ): Promise<void> {
-    const callHeaders = { ...headers, accept: 'application/json', 'content-type': 'application/json' }
-    const inner = new InnerIncoming(outer, this.#deps.base + path, callHeaders, cancelled, toJson(args))
+  async #call(outer: Incoming, message: RequestMessageWire, args: string, request: SocketRequest): Promise<void> {
+    const { path, caller, credit } = message
+    const callHeaders = { accept: 'application/json', 'content-type': 'application/json', ...message.headers }
+    const inner: Incoming = new InnerIncoming(outer, this.#deps.base + path, callHeaders, request, args)
+    inner.expectedCallerTag = caller
+    const release = request.sink.holdOpen()
     try {
-      await sendAnswer(await this.#deps.answer(inner), sink, cancelled, send)
+      const answer = await this.#deps.answer(inner).catch(refusal => problemAnswer(this.#deps.problem(refusal)))
+      const { status, headers, body } = answer
+      if (status === 401 && caller !== undefined && caller !== inner.callerTag) return request.send({ event: 'again' })
+      const head = credit === undefined ? undefined : { offer: this.#deps.offer(), session: headers[SESSION_HEADER] }
+      if (!(body instanceof ReplyStream))
+        return request.send({ event: status < 400 ? 'reply' : 'problem', data: body as string | undefined, ...head })
+      if (head !== undefined) request.send({ event: 'stream', ...head })
+      await request.sendStream(body)
     } catch (error) {
-      send({ event: 'problem', data: this.#deps.problemJson(error) })
+      request.send({ event: 'problem', data: this.#deps.problemJson(error) })
+    } finally {
+      release()
     }
-  }
-}
-
-async function sendAnswer(
-  { status, body }: HttpAnswer,
-  sink: EventSink,
-  cancelled: AbortSignal,
-  send: (feedMessage: FeedMessage) => void,
-): Promise<void> {
-  if (status >= 400) return send({ event: 'problem', data: body as string })
-  if (!(body instanceof ReplyStream))
-    return send({ event: 'reply', ...(body !== undefined && { data: body as string }) })
-  body.onCut = () => sink.cut()
-  if (cancelled.aborted) body.leave()
-  cancelled.addEventListener('abort', () => body.leave())
-  for (let feedMessage = await body.next(); feedMessage !== undefined; feedMessage = await body.next()) {
-    send(feedMessage)
-    await sink.drained()
-    if (sink.hasEnded) body.leave()
   }
 }
 
@@ -163,11 +140,10 @@ async function pump(sink: EventSink, socket: WebSocket): Promise<void> {
       await new Promise<void>(sent => socket.send(text, () => sent()))
     }
   }
-  socket.close(CLOSE_GOING_AWAY)
+  socket.close(CLOSE_GOING_AWAY, ALL_ANSWERED)
 }
 
 /** Returns a safe reason for a close frame. The text may quote the caller, and `ws` throws above 123 bytes. */
 const closeReason = (error: unknown): string => (error as Error).message.slice(0, 100).replaceAll(/[^ -~]/g, '?')
 
-const textOf = (data: RawData): string =>
-  (Array.isArray(data) ? Buffer.concat(data) : Buffer.from(data as Buffer)).toString()
+const textOf = (data: RawData): string => (Array.isArray(data) ? Buffer.concat(data) : (data as Buffer)).toString()
