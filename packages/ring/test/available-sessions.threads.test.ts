@@ -2,17 +2,17 @@
 // gateway that reaches.
 import { createSystem, identity, type System } from '@troupe/actors'
 import { client } from '@troupe/actors/client'
-import { anyone, door, gateway } from '@troupe/actors/http'
+import { anyone, door, gateway, serve } from '@troupe/actors/http'
 import { simulateNodes } from '@troupe/actors/testing'
 import { available, Behind, session, sharded } from '@troupe/ring'
-import { afterEach, expect, test } from 'vitest'
+import { afterEach, expect, onTestFinished, test, vi } from 'vitest'
 import { post } from './fixtures/posts.ts'
 
 const systems: System[] = []
 afterEach(async () => void (await Promise.all(systems.splice(0).map(system => system.close()))))
 
 const user = identity<string>('user')
-async function open(name: string) {
+async function open(name: string, onRequest?: (request: Request) => void) {
   const cluster = `sessions-${process.pid}`
   const node = { name, cluster, join: name === 'a' ? [] : ['a'], within: 60_000 }
   const system = await createSystem({ threads: 0, node })
@@ -22,7 +22,11 @@ async function open(name: string) {
   const doors = {
     posts: door(posts, { reads: ['read'], calls: ['view', 'like'], unchecked: true, allow: anyone }),
   }
-  return gateway(system, doors, { identify: () => user('ann'), limits: { rate: 100_000 } })
+  const identify = (request: Request) => {
+    onRequest?.(request)
+    return user('ann')
+  }
+  return gateway(system, doors, { identify, limits: { rate: 100_000 } })
 }
 
 test('whoever comes in at another gateway sees what was done at the last one', async () => {
@@ -55,6 +59,21 @@ test('whoever comes in at another gateway sees what was done at the last one', a
   expect(sent.slice(-2)).toEqual([told, ','])
   const behind = await a.fetch(new Request('http://localhost/posts/p1/read', { headers: { 'troupe-session': told } }))
   expect([behind.status, await behind.json()]).toMatchObject([409, { code: 'behind', ran: 'no', data: { lost: true } }])
+})
+
+test("calls: 'websocket' sends the session token of the last reply", async () => {
+  let last = new Headers()
+  const api = await open('a', ({ method, headers }) => void (method === 'POST' && (last = headers)))
+  const server = await serve(api, 0)
+  onTestFinished(() => server.close())
+  const { posts } = client<typeof api>(server.url, { calls: 'websocket' })
+  const stop = posts.at('p1').live('read', () => {})
+  const view = (key: string) => posts.at(key).ask.view()
+  await vi.waitUntil(() => view('p1').then(() => last.has('upgrade')), 20_000)
+  await view('p2')
+  await view('p2')
+  stop()
+  expect([last.get('upgrade'), last.get('troupe-session')]).toEqual(['websocket', expect.any(String)])
 })
 
 test('an answer that was overtaken takes nothing back', async () => {

@@ -66,6 +66,7 @@ test('a WebSocket that takes over from an open event stream is the same page', a
 
 test.each([
   ['no JSON', '{'],
+  ['a negative credit', '{"of":1,"credit":-1}'],
   ['no number', '{"path":"/shop/left"}'],
   ['a header that a proxy may set', '{"of":1,"path":"/shop/left","headers":{"x-user":"ann"}}'],
 ])('who breaks the rules is cut off: %s', async (_, text) => {
