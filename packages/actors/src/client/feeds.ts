@@ -212,13 +212,13 @@ export class Feeds {
         this.#requests.isDown = true // the gateway may be closing
         if (!replaced.aborted) this.#reconnect()
       })
-      const close = (event?: object): void => {
+      const close = (event?: Event & { reason?: string }): void => {
         clearTimeout(slowTimer)
         clearTimeout(timer)
         socket.onopen = socket.onclose = socket.onerror = socket.onmessage = null
         socket.close()
         settle()
-        calls.end((event as { reason?: string } | undefined)?.reason)
+        calls.end(event?.reason)
       }
       let timer = setTimeout(close, HANDSHAKE_TIMEOUT_MS)
       replaced.addEventListener('abort', () => calls.drain(close))

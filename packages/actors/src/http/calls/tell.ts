@@ -11,6 +11,7 @@ import { RoutedRef } from '../../core/actors/keyed-ref.ts'
 import type { ActorRef } from '../../core/actors/ref.ts'
 import { toRefusal } from '../../core/values/declared-refusals.ts'
 import { Expired, TroupeError } from '../../core/errors.ts'
+import { withTimeout } from '../../core/timeout.ts'
 import { hasActor, hasCensus } from '../../hosting/keys/census.ts'
 import type { AuthorizedRequest } from '../access/access-control.ts'
 import { discardReply } from './streamed-reply.ts'
@@ -23,6 +24,8 @@ const MAILBOX_TIMEOUT_MS = 3_600_000
  * confirm delivery.
  */
 const UNCONFIRMED_WAIT_MS = 250
+/** Most handlers reply within this time. That confirms the tell, and saves the round trip of a probe. */
+const PROBE_DELAY_MS = 5
 
 export interface Tell {
   readonly args: readonly unknown[]
@@ -60,6 +63,10 @@ export async function deliver(
     return (ref.with({ caller: who }).tell as Methods<void>)[name]!(...args)
   const to = ref.with({ deadline: MAILBOX_TIMEOUT_MS, caller: who })
   const handled = (to.ask as Methods<Promise<unknown>>)[name]!(...args).then(discardReply, rethrowUnlessRan)
+  if (ref instanceof RoutedRef || ref.address.cell === undefined) {
+    const isHandled = handled.then(() => true)
+    if (await withTimeout(core, PROBE_DELAY_MS, isHandled)) return
+  }
   await Promise.race([handled, Promise.all([confirmArrival(core, ref, timeoutMs), tell.upload])])
 }
 
