@@ -267,13 +267,14 @@ test('an unnamed goroutine starts again if it returns because its worker has mad
   }))
 
 test('a second call joins the running goroutine, and starts a new one after its end or its stop', () =>
-  staged(async ({ spawn, a }) => {
+  staged(async ({ spawn, a, reports }) => {
     const ref = await spawn()
     const twice = (ctx: Ctx) => Promise.all([10, 20].map(ms => ctx.go(call(invoice, ms), NAMED).done))
     expect([await inHandler(ref, twice), await inHandler(ref, twice)]).toEqual([
       [1, 1],
       [2, 2],
     ])
+    expect(reports.splice(0)).toEqual([expect.stringContaining('pass queue: true')])
     await inHandler(ref, ctx =>
       ctx.go(call(counted(ctx => ctx.sleep(1e9).finally((): unknown => ctx.sleep(500)))), NAMED),
     )
