@@ -14,5 +14,9 @@ export const CHANGED_RULES: Readonly<Record<string, readonly ChangedRule[]>> = {
       tests: /overload\/shedding.*the proxy of a replicated actor refuses/,
       why: 'It passes by its one seed. The release fails it with 8 of 10 seeds.',
     },
+    {
+      tests: /under-way\/supervised.*a second call joins the running goroutine/,
+      why: 'The log warns of a start whose different arguments never run.',
+    },
   ],
 }
