@@ -3,10 +3,9 @@ import { behavior, goroutine, node, pool, type Produced, type Ref, type Sender, 
 import { persistent } from '@troupe/actors/persistent'
 import { type SimulatedNodes, simulateNodes, type Simulation } from '@troupe/actors/testing'
 import { replicated } from '@troupe/paxos'
-import { sharded, singleton } from '@troupe/ring'
+import { available, sharded, singleton } from '@troupe/ring'
 import { describe, expect, expectTypeOf, test } from 'vitest'
-import { UNRELATED_MODULE } from '../under-way/columns.ts'
-import { agent, count, read, reader } from './producers.ts'
+import { agent, count, read, reader, TooLong } from './producers.ts'
 
 interface Stage {
   readonly cluster: SimulatedNodes
@@ -17,6 +16,7 @@ interface Stage {
   readonly reports: string[]
 }
 const SEEDS = Number(process.env['PRODUCE_SEEDS'] ?? 1)
+const UNRELATED_MODULE = new URL('../under-way/unrelated.ts', import.meta.url)
 const WHOLE = [...Array.from({ length: 40 }, (_, index) => index + 1), 'end']
 
 async function staged(run: (stage: Stage) => Promise<void>): Promise<void> {
@@ -120,10 +120,11 @@ describe.for([{}, { capacity: 4 }, { on: node('b', 0), capacity: 4 }, { on: node
   },
 )
 
-test('an upgrade that cuts a producer gives the reader ActorStopped', () =>
-  staged(async ({ cluster, ref }) => {
-    const all = read(await ref.ask.answer('waits'))
-    await cluster.system('b').upgrade(UNRELATED_MODULE, { goroutines: 500 })
+test('an upgrade that aborts a producer gives the reader ActorStopped, even if the producer returns', () =>
+  staged(async ({ a }) => {
+    const all = read(a.produce(count, 'waits'))
+    await a.sleep(500)
+    await a.upgrade(UNRELATED_MODULE)
     expect(await all).toEqual([1, 2, 'ActorStopped'])
   }))
 
@@ -179,6 +180,7 @@ test('a move does not abort the signal of a producer below a supervised goroutin
 
 test.for<[string, (a: Simulation) => Promise<Pick<Ref<typeof agent>, 'ask'>>]>([
   ['pool', a => a.spawn(pool(agent, { size: 2 }))],
+  ['available', async a => (await a.spawn(available(agent))).at('key')],
   ['singleton', a => a.spawn(singleton(agent))],
   ['sharded', async a => (await a.spawn(sharded(agent, { shards: 2, idle: 300 }))).at('key')],
   ['persistent', async a => (await a.spawn(sharded(persistent(agent), { shards: 2, idle: 300 }))).at('key')],
@@ -190,7 +192,33 @@ test.for<[string, (a: Simulation) => Promise<Pick<Ref<typeof agent>, 'ask'>>]>([
   }),
 )
 
+const undone = behavior(import.meta, {
+  name: 'undone',
+  state: () => ({}),
+  handlers: {
+    async answer(ctx) {
+      await ctx.produce(count, 'waits').receive()
+      throw TooLong()
+    },
+  },
+})
+test('the rollback of a persistent turn stops its producer', () =>
+  staged(async ({ a, reports }) => {
+    const key = (await a.spawn(sharded(persistent(undone), { shards: 1 }))).at('key')
+    await expect(key.ask.answer()).rejects.toThrow('too long')
+    await a.sleep(500)
+    expect(reports).toEqual(['stopped'])
+  }))
+
+test('a close right after the reply does not make the stream look empty', () =>
+  staged(async ({ a, ref }) => {
+    const [all] = await Promise.all([read(await ref.ask.answer('waits')), a.close()])
+    expect(all.at(-1)).toBe('SystemClosed')
+  }))
+
 test('ctx.produce is refused in a replicated actor', () =>
   staged(async ({ a }) => {
-    await expect((await a.spawn(replicated(agent))).ask.answer('returns')).rejects.toThrow('ctx.produce')
+    await expect((await a.spawn(replicated(agent, { durable: false }))).ask.answer('returns')).rejects.toThrow(
+      'ctx.produce',
+    )
   }))

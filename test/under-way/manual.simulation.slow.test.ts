@@ -32,6 +32,7 @@ const ROW_OF_MEMBER: Record<keyof Context, RowName | undefined> = {
   go: 'goroutine',
   produce: 'goroutine',
   goAll: 'goroutine, result piped',
+  produce: 'goroutine',
   run: 'piped run',
   shield: LEAVES_NOTHING,
   caller: LEAVES_NOTHING,

@@ -65,8 +65,13 @@ export function takeOutput(runner: GoroutineRunner, args: unknown[]): boolean {
   stream.tieToThisThread()
   const stop = (): void => requestStop(cell, false)
   // Only a body that has begun can be interrupted.
-  if (stream.signal.aborted) void Promise.resolve().then(stop)
-  else stream.signal.addEventListener('abort', stop)
+  void Promise.resolve().then(() => {
+    // An upgrade aborts a goroutine's signal long before it stops it, and a return in between would look complete.
+    for (const signal of [stream.signal, cell.context?.lifeSignal]) {
+      if (signal?.aborted === true) stop()
+      else signal?.addEventListener('abort', stop)
+    }
+  })
   void runner.ended.then(
     () => (runner.stopped === undefined ? stream.close() : stream.fail(runner.stopped)),
     (error: unknown) => stream.fail(reasonOf(threadOf(cell), cell.address, error)),
