@@ -21,6 +21,7 @@ import type { WaitNode } from '../turns/waits.ts'
 import type { GoContext } from './go-context.ts'
 import { GoroutineCall, goroutineValue, notAGoroutine } from './goroutine.ts'
 import { go, newMailbox, Task } from './task.ts'
+import { watchForCycle } from './task-cycle.ts'
 import { type ScopeOwner, scopeOwner, threadOf } from './thread.ts'
 import type { CancelScope } from '../turns/cancel-scope.ts'
 import { paced } from '../turns/paced-rejections.ts'
@@ -91,7 +92,8 @@ class GoroutineGroup implements WaitNode {
 
   start(): Promise<unknown[]> {
     const core = threadOf(this.#by)
-    this.#promise = core.noted(this.#outcome.promise, 'the end of its goAll')
+    const ended = core.noted(this.#outcome.promise, 'the end of its goAll')
+    this.#promise = watchForCycle(this.#by.cell, 'goAll', ended, () => this.#running)
     core.channels.waitsOf(this.#by.cell).add(this)
     this.#signal?.addEventListener('abort', this.#onAbort)
     this.#fill()

@@ -2,6 +2,7 @@
 // they stay valid through all runs. They send their requests to that actor's supervisor (goroutine-supervisor.ts).
 //
 // Invariant: a request follows a moving actor, and waits for the `go` of its own task.
+import type { Address } from '../actors/address.ts'
 import { flush } from '../actors/gate.ts'
 import { ActorRef } from '../actors/ref.ts'
 import { checkOptionKeys } from '../behaviors/definition.ts'
@@ -27,6 +28,7 @@ import {
 } from './goroutine-supervisor.ts'
 import { GoroutineCall } from './goroutine.ts'
 import { closeMailbox, newMailbox } from './task.ts'
+import { watchForCycle } from './task-cycle.ts'
 import { type ContextThread, type ScopeOwner, threadOf } from './thread.ts'
 
 export type SupervisorRequest =
@@ -187,7 +189,7 @@ export class SupervisedTask {
       this.#done = this.#core.noted(ended, `the end of ${this.id}`)
       this.#done.catch(() => {}) // The caller may attach its handler later.
     }
-    return this.#done
+    return (this.#done = watchForCycle(this.#by, 'task.done', this.#done, () => this.#runs()))
   }
   async #awaitEnd(): Promise<unknown> {
     const [core, by] = [this.#core, this.#by]
@@ -203,7 +205,15 @@ export class SupervisedTask {
     if ('error' in outcome) throw outcome.error
     return core.copyFor(outcome.value, by)
   }
-  async stop(): Promise<void> {
+  /** The goroutine that runs for the name now, if this thread knows of one. */
+  #runs(): Address[] {
+    const run = this.#known.entry?.data.run
+    return run === undefined ? [] : [run.address]
+  }
+  stop(): Promise<void> {
+    return watchForCycle(this.#by, 'task.stop()', this.#stop(), () => this.#runs())
+  }
+  async #stop(): Promise<void> {
     const { entry } = this.#known
     if (entry?.data.outcome !== undefined) return
     // An abort listener of a moving actor means the present run, but its stop would reach the one that `started` begins next.

@@ -18,6 +18,7 @@ import type { Cell } from '../turns/cell.ts'
 import { ownCodec } from '../values/sendable.ts'
 import type { GoroutineRunner } from './goroutine-run.ts'
 import { closeMailbox, newMailbox, reasonOf, Task } from './task.ts'
+import { watchForCycle } from './task-cycle.ts'
 import { type ContextThread, threadOf } from './thread.ts'
 import { threadSupports } from './goroutine-adoption.ts'
 import { SupervisedTask } from './supervised-task.ts'
@@ -61,7 +62,7 @@ class TaskCopy {
       this.#done = this.#core.noted(this.#awaitEnd(), `the end of ${this.id}`)
       this.#done.catch(() => {}) // The caller may attach its handler later.
     }
-    return this.#done
+    return (this.#done = watchForCycle(this.#by, 'task.done', this.#done, () => [this.#packed[0].address]))
   }
   async #awaitEnd(): Promise<unknown> {
     const core = this.#core
@@ -75,7 +76,10 @@ class TaskCopy {
     if ('error' in outcome) throw outcome.error
     return outcome.value
   }
-  async stop(): Promise<void> {
+  stop(): Promise<void> {
+    return watchForCycle(this.#by, 'task.stop()', this.#stop(), () => [this.#packed[0].address])
+  }
+  async #stop(): Promise<void> {
     this.#core.turnTracker?.running?.stops(this.id)
     if (this.#outcome === undefined) await this.#core.stop(this.#packed[0].address, false, this.#by)
   }

@@ -32,6 +32,7 @@ import { parseGoArguments } from './goroutine.ts'
 import { adopt } from './goroutine-adoption.ts'
 import { threadOf as threadAt } from '../peers/thread-ids.ts'
 import { flush } from '../actors/gate.ts'
+import { watchForCycle } from './task-cycle.ts'
 import { type ContextThread, type ScopeOwner, threadOf } from './thread.ts'
 import { awaited } from '../keep-alive.ts'
 
@@ -102,7 +103,7 @@ export class Task {
       this.#done = this.#by?.extra?.run?.trackDone(this, done) ?? done
       this.#done.catch(() => {}) // The caller may attach its handler later.
     }
-    return this.#done
+    return (this.#done = watchForCycle(this.#by, 'task.done', this.#done, () => [this.#address]))
   }
   /** Settles like the goroutine, but only after its earlier messages have reached the actor `by`. */
   async #endedAfterMessages(by: Cell): Promise<unknown> {
@@ -119,7 +120,8 @@ export class Task {
   stop(): Promise<void> {
     this.#isStopped = true
     this.#core.turnTracker?.running?.stops(this.id)
-    return this.#core.stop(this.#address, false, this.#by)
+    const stopped = this.#core.stop(this.#address, false, this.#by)
+    return watchForCycle(this.#by, 'task.stop()', stopped, () => [this.#address])
   }
 
   /** Starts a goroutine for an actor's `started` hook, unless that has begun an equal one before a move. */
