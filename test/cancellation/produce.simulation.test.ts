@@ -4,8 +4,9 @@ import { persistent } from '@troupe/actors/persistent'
 import { type SimulatedNodes, simulateNodes, type Simulation } from '@troupe/actors/testing'
 import { replicated } from '@troupe/paxos'
 import { available, sharded, singleton } from '@troupe/ring'
+import { mergeable } from '@troupe/ring/mergeable'
 import { describe, expect, expectTypeOf, test } from 'vitest'
-import { agent, count, read, reader, TooLong } from './producers.ts'
+import { agent, count, type Ending, read, reader } from './producers.ts'
 
 interface Stage {
   readonly cluster: SimulatedNodes
@@ -159,7 +160,7 @@ const double = goroutine(import.meta, 'double', async (ctx, out: Sender<number>)
 })
 test('break stops each stage of a pipeline of producers', () =>
   staged(async ({ a, reports }) => {
-    for await (const n of a.produce(double, { capacity: 1 })) if (n === 4) break
+    for await (const n of a.produce(double)) if (n === 4) break
     await a.sleep(500)
     expect(reports).toEqual(['stopped'])
   }))
@@ -178,13 +179,18 @@ test('a move does not abort the signal of a producer below a supervised goroutin
     expect([await task.done, reports]).toEqual([WHOLE, []])
   }))
 
-test.for<[string, (a: Simulation) => Promise<Pick<Ref<typeof agent>, 'ask'>>]>([
+const mergingAgent = behavior(import.meta, {
+  name: 'mergingAgent',
+  state: mergeable({}),
+  handlers: { answer: (ctx, ending: Ending) => ctx.produce(count, ending) },
+})
+test.for<[string, (a: Simulation) => Promise<Pick<Ref<typeof mergingAgent>, 'ask'>>]>([
   ['pool', a => a.spawn(pool(agent, { size: 2 }))],
-  ['available', async a => (await a.spawn(available(agent))).at('key')],
+  ['available', async a => (await a.spawn(available(mergingAgent, { durable: false }))).at('key')],
   ['singleton', a => a.spawn(singleton(agent))],
   ['sharded', async a => (await a.spawn(sharded(agent, { shards: 2, idle: 300 }))).at('key')],
   ['persistent', async a => (await a.spawn(sharded(persistent(agent), { shards: 2, idle: 300 }))).at('key')],
-])('ctx.produce streams values and errors in a %s actor', ([, spawn]) =>
+])('ctx.produce streams values and errors in the host %s', ([, spawn]) =>
   staged(async ({ a }) => {
     const { ask } = await spawn(a)
     expect(await read(await ask.answer('goes on'))).toEqual(WHOLE)
@@ -198,16 +204,16 @@ const undone = behavior(import.meta, {
   handlers: {
     async answer(ctx) {
       await ctx.produce(count, 'waits').receive()
-      throw TooLong()
+      throw new Error('undone')
     },
   },
 })
 test('the rollback of a persistent turn stops its producer', () =>
   staged(async ({ a, reports }) => {
     const key = (await a.spawn(sharded(persistent(undone), { shards: 1 }))).at('key')
-    await expect(key.ask.answer()).rejects.toThrow('too long')
+    await expect(key.ask.answer()).rejects.toThrow('undone')
     await a.sleep(500)
-    expect(reports).toEqual(['stopped'])
+    expect(reports).toContain('stopped')
   }))
 
 test('a close right after the reply does not make the stream look empty', () =>

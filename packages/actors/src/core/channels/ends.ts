@@ -132,7 +132,6 @@ export class Receiver extends End {
 class Values implements AsyncIterator<unknown> {
   readonly #chan: Chan
   readonly #owner: Cell | undefined
-  #isFirst = true
   constructor(chan: Chan, owner: Cell | undefined) {
     this.#chan = chan
     this.#owner = owner
@@ -140,11 +139,8 @@ class Values implements AsyncIterator<unknown> {
   next(): Promise<IteratorResult<unknown>> {
     const chan = this.#chan
     const next = chan.receive(this.#owner, true) as Promise<IteratorResult<unknown>>
-    // A remote home may say only just before the first value that the channel has a producer.
-    const mayBeProduced = chan.stream?.isProduced === true || (this.#isFirst && chan.home === undefined)
-    this.#isFirst = false
     // The loop of a stopped reader ends by a rejection, without calling `return`.
-    if (mayBeProduced) this.#cancelIfRejected(next)
+    if (chan.stream?.isProduced === true) this.#cancelIfRejected(next)
     return next
   }
   #cancelIfRejected(next: Promise<unknown>): void {

@@ -19,7 +19,6 @@ import { checkSides, departed, endArrived } from './sides.ts'
 import { RemoteWaiters, waiterOf } from './remote-waiter.ts'
 import { CAN_RECEIVE, CAN_SEND, IS_DRAINED } from './readiness.ts'
 import type { Proxy } from './proxy.ts'
-import { MAX_MOVES } from '../frames/move-frame.ts'
 import { wakeFlushes } from './send-order.ts'
 
 // ── one peer ─────────────────────────────────────────────────────────────────────────────────────────────────
@@ -464,7 +463,7 @@ export class ChannelPeers {
     if (to === undefined || to === home.core.platform.thread || !this.has(to) || home.core.peers.hasLost(to)) return
     // Only a leave or drain moves a home to another node: it would be lost with that node, which its creator does not expect.
     if (to >= FIRST_REMOTE_THREAD || home.core.channels.hasLeft !== undefined) return placement.stay()
-    if (this.entry.epoch >= MAX_MOVES) return placement.stay()
+    if (this.entry.epoch % frame.PRODUCED_EPOCH >= frame.MAX_HOME_MOVES) return placement.stay()
     if (home.granted > 0) {
       placement.leaving = true
       return this.revoke()

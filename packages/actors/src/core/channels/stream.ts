@@ -56,12 +56,9 @@ export function isReaderLeft(error: unknown): boolean {
   return error instanceof Error && (readerLeftErrors.has(error) || readerLeftErrors.has(error.cause as object))
 }
 
-/** The channels that were cancelled before their status could arrive. */
-const earlyCancels = new WeakSet<Chan>()
 /** Stops the producer of a channel of `produce`. Has no effect on any other channel. */
 export function cancelProducer(chan: Chan): void {
-  if (chan.stream?.isProduced !== true) earlyCancels.add(chan)
-  else if (!chan.closed) chan.stream.report({ isCancelled: true })
+  if (chan.stream?.isProduced === true && !chan.closed) chan.stream.report({ isCancelled: true })
 }
 
 /**
@@ -71,7 +68,7 @@ export function cancelProducer(chan: Chan): void {
 export class Stream {
   readonly #chan: Chan
   status: StreamStatus = { version: 0 }
-  /** True once this thread knows that `produce` has made the channel. Its end then follows only from its producer's. */
+  /** True if `produce` has made the channel. Its end then follows only from its producer's. */
   isProduced = false
   #left = new AbortController()
 
@@ -143,7 +140,6 @@ export class Stream {
     this.isProduced ||= status.producer !== undefined
     if (status.readers === 0 || status.isCancelled) this.#readerLeft()
     else if (this.#left.signal.aborted) this.#left = new AbortController()
-    if (earlyCancels.delete(this.#chan)) cancelProducer(this.#chan)
   }
   /** Stops this thread's goroutine of `produce`, as the lost channel can take its values to no reader. */
   onBroken(): void {

@@ -4,7 +4,7 @@
 // - The channel closes without an error only if the producer has returned, and was not stopped before.
 // - The producer's thread ends the channel, so the end follows the values. The starter's thread reports a producer that
 //   never began, and the channel's home one that is lost (core/channels/stream.ts).
-import { body, checkOptionKeys } from '../behaviors/definition.ts'
+import { checkOptionKeys } from '../behaviors/definition.ts'
 import type { ChannelOptions } from '../channels/channel.ts'
 import { End, Receiver, Sender } from '../channels/ends.ts'
 import { InvalidCall, SystemClosed } from '../errors.ts'
@@ -37,10 +37,7 @@ ownCodec('troupe output', (sender: Sender) => new Output(sender))(Output, ({ sen
 export function produce(by: ScopeOwner, what: unknown, rest: readonly unknown[], go: Go): Receiver {
   if (typeof what !== 'function') throw new InvalidCall(USAGE)
   const core = threadOf(by)
-  const parameters = goroutineOf(what)?.[body].length
-  // A goroutine that takes only `ctx` and the sender has the type of `out => write(out)`, so options may follow it too.
-  const takesOptions = parameters === undefined || (parameters === 2 && rest.length === 1)
-  const [args, options] = takesOptions ? [[], rest[0] ?? {}] : [rest, {}]
+  const [args, options] = goroutineOf(what) === undefined ? [[], rest[0] ?? {}] : [rest, {}]
   checkOptionKeys('produce', options, ['capacity', 'overflow', 'on'] satisfies (keyof ProduceOptions)[])
   const { on, ...channelOptions } = options as ProduceOptions
   if (on !== undefined && !threadSupports(core, threadAt(core, on, 'produce'), 'producers'))

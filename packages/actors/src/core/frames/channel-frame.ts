@@ -216,3 +216,11 @@ export function readChannelFrame(words: Int32Array, base: number, claims: boolea
   into.claimWord = claims ? words[base + 9]! : 0
   if (into.op === PUT || into.op === WANT || into.op === BYE ? into.ticket !== 0 : into.ticket < 0) readVariant(into)
 }
+
+/**
+ * The first epoch of a channel of `produce`. A thread must know such a channel as soon as it decodes an end. Older nodes
+ * would refuse an end with another field, but they only compare epochs.
+ */
+export const PRODUCED_EPOCH: number = 2 ** 30
+/** After this many moves only a leave moves a home, so that no other channel reaches PRODUCED_EPOCH. */
+export const MAX_HOME_MOVES: number = PRODUCED_EPOCH - 2 ** 20

@@ -116,7 +116,7 @@ export function fenceFrame(of: ActorNumbers, kind: FenceKind, whose: number, tic
   return new Uint8Array(words.buffer)
 }
 
-/** The most moves of one actor or channel. An epoch cannot wrap, and undone moves and revivals need some more. */
+/** The most moves of one actor. An epoch cannot wrap, and undone moves and revivals need some more. */
 export const MAX_MOVES = 2 ** 31 - 2 ** 16
 
 /** Tickets run from 1 to this, and then start again. That of a barrier is doubled, and must still fit into a word. */
