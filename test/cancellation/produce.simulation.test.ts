@@ -181,12 +181,12 @@ test('a move does not abort the signal of a producer below a supervised goroutin
 
 const mergingAgent = behavior(import.meta, {
   name: 'mergingAgent',
-  state: mergeable({}),
+  state: () => mergeable({}),
   handlers: { answer: (ctx, ending: Ending) => ctx.produce(count, ending) },
 })
 test.for<[string, (a: Simulation) => Promise<Pick<Ref<typeof mergingAgent>, 'ask'>>]>([
   ['pool', a => a.spawn(pool(agent, { size: 2 }))],
-  ['available', async a => (await a.spawn(available(mergingAgent, { durable: false }))).at('key')],
+  ['available', a => a.spawn(available(mergingAgent, { durable: false }))],
   ['singleton', a => a.spawn(singleton(agent))],
   ['sharded', async a => (await a.spawn(sharded(agent, { shards: 2, idle: 300 }))).at('key')],
   ['persistent', async a => (await a.spawn(sharded(persistent(agent), { shards: 2, idle: 300 }))).at('key')],

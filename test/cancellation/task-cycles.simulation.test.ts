@@ -21,7 +21,7 @@ const WAITS = {
   'returns stop()': task => task.stop(),
   'awaits stop()': async task => await task.stop(),
   'awaits stop().catch()': async task => await task.stop().catch(() => {}),
-  'awaits Promise.all of stop()': task => Promise.all([task.stop()]),
+  'awaits Promise.all of stop()': task => Promise.all([task.stop(), sim.sleep(1)]),
   'awaits done': async task => await task.done,
   'polls done': task => Promise.race([task.done, sim.sleep(3_000)]),
   'gives stop() a short timeout': task => Promise.race([task.stop(), sim.sleep(900)]),

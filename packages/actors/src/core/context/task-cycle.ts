@@ -52,7 +52,7 @@ class WatchedEnd<T> extends Promise<T> {
   }
   /** The built-in `finally` passes both callbacks to `then`, and would count as a wait. */
   override finally(onEnd?: (() => void) | null): Promise<T> {
-    return new WatchedEnd(super.then().finally(onEnd), this.#wait)
+    return new WatchedEnd(super.then(value => value).finally(onEnd), this.#wait)
   }
 }
 
